@@ -5,6 +5,7 @@
 import { parseJson, utf8Bytes } from "../core/index.ts";
 import { ByteReader, ByteWriter, textOf, viewOf } from "./bytes.ts";
 import { xxh32 } from "./checksum.ts";
+import { isUnreadable } from "./disk.ts";
 import type { LogState } from "./log-state.ts";
 import type { Segment } from "./segment.ts";
 import type { Steps } from "./steps.ts";
@@ -12,8 +13,8 @@ import { packTable } from "./table-packing.ts";
 
 export const CHECKPOINT_FILE = "index";
 const VERSION = 1;
-/** A log with fewer segments is scanned at each start, which also verifies it. */
-const MIN_SEGMENTS = 3;
+/** A log smaller than this many full segments is scanned at each start, which also verifies it. */
+const MIN_SEGMENTS = 2;
 const BLOCK_HEADER_BYTES = 8;
 
 const FIELDS = [
@@ -63,7 +64,8 @@ function packedTableOf(segment: Segment, isLast: boolean): Uint8Array | null {
 export function* writeCheckpoint(state: LogState): Steps {
   const { segments } = state.index;
   const { owner } = state.options;
-  if (owner === undefined || state.disk.isVolatile || segments.length < MIN_SEGMENTS) return;
+  const size = segments.reduce((sum, one) => sum + one.liveBytes + one.garbageBytes, 0);
+  if (owner === undefined || state.disk.isVolatile || size < MIN_SEGMENTS * state.segmentBytes) return;
   const packed = segments.map((segment, i) => packedTableOf(segment, i === segments.length - 1));
   const summary: Summary = {
     lastSeq: state.lastSeq,
@@ -121,7 +123,7 @@ export function readCheckpoint(state: LogState, names: readonly string[]): boole
     state.index.count += segment.live;
   }
   for (const [key, value] of summary.notes) state.notes.set(key, value);
-  Object.assign(state.lost, summary.lost);
+  Object.assign(state.lost, { count: summary.lost.seqs.length }, summary.lost);
   state.lastSeq = summary.lastSeq;
   owner.restoreState(reader.take(reader.remaining));
   return true;
@@ -156,7 +158,7 @@ function blockReader(state: LogState): () => Uint8Array | null {
   const size = state.disk.size(path);
   const header = new Uint8Array(BLOCK_HEADER_BYTES);
   let position = 0;
-  return () => {
+  const read = (): Uint8Array | null => {
     if (position + BLOCK_HEADER_BYTES > size) return null;
     position += state.disk.read(path, position, header);
     const length = viewOf(header).getUint32(0, true);
@@ -164,5 +166,13 @@ function blockReader(state: LogState): () => Uint8Array | null {
     const block = new Uint8Array(length);
     position += state.disk.read(path, position, block);
     return checksum(state, block) === viewOf(header).getInt32(4, true) ? block : null;
+  };
+  return () => {
+    try {
+      return read();
+    } catch (error) {
+      if (isUnreadable(error)) return null;
+      throw error;
+    }
   };
 }

@@ -11,15 +11,17 @@ import { Encoder } from "./encoder.ts";
 import * as frame from "./frame.ts";
 import type { LogState } from "./log-state.ts";
 import { eachRange, Removals } from "./removals.ts";
-import { Scanner, type ScannedFrame } from "./segment-scan.ts";
+import { Scanner, type ScannedFrame } from "./read/segment-scan.ts";
 import { OWNER_COLUMN, REMOVED, type Segment } from "./segment.ts";
 import { runSteps, type Steps } from "./steps.ts";
+import type { UnwrittenRemovals } from "./unwritten-removals.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export const REWRITE_FILE = "rewrite.tmp";
 
 /** What the compactor needs from its log. */
 export interface Compacted {
+  readonly unwritten: UnwrittenRemovals;
   sync(done: Completion): void;
   /** Reports and removes a record that is damaged. */
   lose(seq: number, segment: Segment): void;
@@ -29,6 +31,8 @@ export class Compactor {
   readonly #state: LogState;
   readonly #queue: WriteQueue;
   readonly #log: Compacted;
+  /** Files that have left the index and are still to be deleted, in this order. */
+  readonly #obsolete: string[] = [];
   #isRunning = false;
   #whenStopped: (() => void) | null = null;
   #lastError = "";
@@ -61,53 +65,97 @@ export class Compactor {
 
   *#run(): Steps {
     while (this.#whenStopped === null) {
-      const unused = this.#findUnused();
-      const group = unused === null && this.#queue.failure === null ? this.#findRewrite() : [];
-      if (unused !== null) yield* this.#delete(unused);
-      else if (group.length > 0) yield* this.#rewrite(group);
-      else return;
+      const { failure } = this.#queue;
+      if (failure === null) yield* this.#dropUnused();
+      else if (this.#state.options.isQueue === true) yield* this.#dropFromFailingQueue();
+      else if (failure.code === "full") yield* this.#dropFromFullDisk();
+      const group = this.#obsolete.length > 0 || failure !== null ? [] : this.#findRewrite();
+      if (group.length > 0) yield* this.#rewrite(group);
+      else if (this.#obsolete.length === 0) return;
+      yield* this.#deleteObsolete();
     }
   }
 
-  /** A segment that has no live record and no REMOVE frame that an older segment needs. */
-  #findUnused(): Segment | null {
-    const { segments } = this.#state.index;
+  /** The closed segments that have no live record and no REMOVE frame that an older one needs. */
+  #findUnused(mayDrop: (segment: Segment, isOldest: boolean) => boolean = () => true): Segment[] {
+    const unused: Segment[] = [];
     let removedUpTo = 0;
-    for (let i = 0; i + 1 < segments.length; i++) {
-      const segment = segments[i] as Segment;
-      // On a full disk the log cannot be synced, but deleting is the only way to make room.
-      const isSafe =
-        this.#queue.failure === null ||
-        this.#state.options.isQueue === true ||
-        (segment.replacedByWrite <= this.#queue.written && (segments.at(-1)?.written ?? 0) > 0);
-      if (segment.live === 0 && segment.lowestRemoved > removedUpTo && isSafe) return segment;
-      if (segment.live < segment.count) removedUpTo = segment.last;
+    for (const [i, segment] of this.#state.index.segments.slice(0, -1).entries()) {
+      const isUnused = segment.live === 0 && segment.lowestRemoved > removedUpTo;
+      if (isUnused && mayDrop(segment, i === unused.length)) unused.push(segment);
+      else if (segment.live < segment.count) removedUpTo = segment.last;
     }
-    return null;
+    return unused;
   }
 
-  *#delete(segment: Segment): Steps {
-    if (this.#queue.failure?.code === "full") yield (done) => this.#queue.syncWritten(done);
-    else yield (done) => this.#log.sync(done);
-    this.#checkRunning();
-    yield* this.#deleteFiles([segment]);
+  *#dropUnused(): Steps {
+    const unused = this.#findUnused();
+    if (unused.length === 0) return;
+    yield (done) => this.#log.sync(done);
+    this.#drop(unused);
+  }
+
+  /** The log cannot be synced, but deleting is the only way to make room. */
+  *#dropFromFullDisk(): Steps {
+    const { unwritten } = this.#log;
+    const { index } = this.#state;
+    if (unwritten.hasChanged) yield* unwritten.save();
+    const floor = index.count === 0 ? Infinity : unwritten.savedFloor;
+    // This file has the newest notes. The mark can stand in for it only if no older file remains.
+    const newest = index.segments.findLast((segment) => segment.written > 0);
+    const unused = this.#findUnused((segment, isOldest) => {
+      const isReplaced = segment.replacedByWrite <= this.#queue.written;
+      return (isReplaced || segment.last <= floor) && (segment !== newest || isOldest);
+    });
+    if (unused.length === 0) return;
+    const isSaved = yield* unwritten.save();
+    this.#drop(unused.filter((segment) => isSaved || segment.id < (newest?.id ?? 0)));
+  }
+
+  /** Frees the memory of unwritten segments before any disk operation, because those may fail. */
+  *#dropFromFailingQueue(): Steps {
     const { segments } = this.#state.index;
-    segments.splice(segments.indexOf(segment), 1);
+    const unused = segments.slice(0, -1).filter((segment) => segment.live === 0);
+    for (const { lowestRemoved, id } of unused) {
+      // Without this segment's REMOVE frames, only a rewrite removes those records for good.
+      for (const older of segments) {
+        older.isStale ||= older.id < id && older.last >= lowestRemoved && older.live < older.count;
+      }
+    }
+    this.#drop(unused);
+    const hasChanged = unused.length > 0 || this.#log.unwritten.hasChanged;
+    if (hasChanged && this.#queue.failure?.code === "full") yield* this.#log.unwritten.save();
   }
 
-  *#deleteFiles(segments: readonly Segment[]): Steps {
-    const { disk, options } = this.#state;
-    for (const segment of segments) {
-      this.#queue.forget(segment);
-      yield (done) => disk.remove(segment.path, done);
+  #drop(unused: readonly Segment[]): void {
+    const { segments } = this.#state.index;
+    this.#checkRunning();
+    for (const segment of unused) {
+      segments.splice(segments.indexOf(segment), 1);
+      this.#discardFile(segment);
     }
-    yield (done) => disk.syncFolder(options.folder, done);
+  }
+
+  #discardFile(segment: Segment): void {
+    this.#queue.forget(segment);
+    this.#obsolete.push(segment.path);
+  }
+
+  /** Each deletion is synced, because the next file may hold the removals of this one's records. */
+  *#deleteObsolete(): Steps {
+    const { disk, options } = this.#state;
+    while (this.#obsolete.length > 0) {
+      this.#checkRunning();
+      yield (done) => disk.remove(this.#obsolete[0] as string, done);
+      yield (done) => disk.syncFolder(options.folder, done);
+      this.#obsolete.shift();
+    }
   }
 
   /** The first segment that is worth rewriting, with the neighbours that can be merged into it. */
   #findRewrite(): Segment[] {
     const sealed = this.#state.index.segments.slice(0, -1);
-    const limit = this.#state.segmentBytes;
+    const limit = this.#state.maxLiveBytes();
     const isWasteful = (segment: Segment): boolean => {
       // The head of a queue or of a log with limits will be deleted whole, without copying.
       const isHead = segment === sealed[0] && segment.firstLive === segment.count - segment.live;
@@ -140,11 +188,7 @@ export class Compactor {
     try {
       yield (done) => this.#log.sync(done);
       yield (done) => disk.remove(temporary, done);
-      for (const bytes of copy.chunks()) {
-        const position = copy.target.size - bytes.length;
-        yield (done) => disk.write(temporary, position, bytes, done);
-        this.#checkRunning();
-      }
+      yield* copy.writeTo(temporary, () => this.#checkRunning());
       yield (done) => disk.sync(temporary, done);
       yield (done) => this.#log.sync(done);
       this.#checkRunning();
@@ -159,7 +203,7 @@ export class Compactor {
     }
     copy.replaceSources();
     yield (done) => disk.syncFolder(state.options.folder, done);
-    if (sources.length > 1) yield* this.#deleteFiles(sources.slice(1));
+    for (const source of sources.slice(1)) this.#discardFile(source);
   }
 
   #checkRunning(): void {
@@ -187,27 +231,29 @@ class Copy {
     this.#encoder = new Encoder(this.target, { ...state.codec }, !state.disk.isVolatile);
   }
 
-  /** The bytes of the new file. Each chunk ends at `target.size` and is valid until the next. */
-  *chunks(): Generator<Uint8Array, void, void> {
+  /** Writes the new file. `check` runs before each write, and throws to end the copy. */
+  *writeTo(path: string, check: () => void): Steps {
     const encoder = this.#encoder;
-    const scanner = new Scanner(this.#state.disk, this.#state.codec);
+    const scanner = new Scanner(this.#state.disk, this.#state.codec, false);
     const visitor = { frame: (current: ScannedFrame) => this.#copy(current), damage: () => {} };
     encoder.writeSignature();
     encoder.control(frame.LAST, this.#olderUpTo, NO_BYTES);
     const notes = this.#state.disk.isVolatile ? [] : this.#state.notes;
     for (const [key, value] of notes) encoder.note(this.#olderUpTo, key, value);
-    for (const source of this.#sources) {
-      const scan = scanner.scan(source, visitor);
-      while (scan.next().done !== true) {
-        yield encoder.out.written();
-        encoder.out.length = 0;
-      }
-    }
+    const write = (): Steps => this.#write(path, check);
+    for (const source of this.#sources) yield* scanner.scan(source, visitor, write);
     const { last } = this.#sources.at(-1) as Segment;
     this.target.lowestRemoved = this.#removals.lowest;
     if (this.#removals.lowest === Infinity) encoder.control(frame.LAST, last, NO_BYTES);
     else encoder.control(frame.REMOVE, last, this.#removals.take(0));
-    yield encoder.out.written();
+    yield* write();
+  }
+
+  *#write(path: string, check: () => void): Steps {
+    const { out } = this.#encoder;
+    check();
+    yield (done) => this.#state.disk.write(path, this.target.size - out.length, out.written(), done);
+    out.length = 0;
   }
 
   /** Visits the live records that the scan did not find. */

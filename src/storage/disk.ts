@@ -1,7 +1,8 @@
 /** What the log store needs from its platform: a disk, and a host that schedules tasks. */
 import type { LogLevel, Millis } from "../core/index.ts";
 
-export type StorageErrorCode = "full" | "io" | "version" | "key" | "locked" | "closed";
+/** "unreadable": the device failed a read. "busy": the process has no free file descriptor. */
+export type StorageErrorCode = "full" | "io" | "unreadable" | "busy" | "version" | "key" | "locked" | "closed";
 
 export class StorageError extends Error {
   override readonly name = "StorageError";
@@ -13,8 +14,12 @@ export class StorageError extends Error {
   }
 }
 
+export const isUnreadable = (error: unknown): error is StorageError =>
+  error instanceof StorageError && error.code === "unreadable";
+
 /** Receives the outcome of an operation: null on success. */
 export type Completion = (error: StorageError | null) => void;
+export type ReadCompletion = (error: StorageError | null, count: number) => void;
 
 /**
  * A tree of files. Paths are relative to its root and separated by `/`.
@@ -33,6 +38,9 @@ export interface Disk {
   size(path: string): number;
   /** Fills `into` from `position`. Returns fewer bytes than its length only at the end of the file. */
   read(path: string, position: number, into: Uint8Array): number;
+  /** Whether `read` is likely to wait for the device, so that `readInBackground` should be used. */
+  mayBlockOnRead(): boolean;
+  readInBackground(path: string, position: number, into: Uint8Array, done: ReadCompletion): void;
   /** Creates the file and its folders if needed. `bytes` is borrowed until `done` runs. */
   write(path: string, position: number, bytes: Uint8Array, done: Completion): void;
   /** Until the file is synced, a power failure can bring the removed bytes back. */

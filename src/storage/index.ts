@@ -9,15 +9,17 @@ export {
   viewOf,
 } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
-export { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
+export { StorageError, type Completion, type Disk, type ReadCompletion, type StorageHost } from "./disk.ts";
 export { HEADER_BYTES as FRAME_HEADER_BYTES, MAX_RECORD_BYTES } from "./frame.ts";
 export { Log } from "./log.ts";
+export { LogClock, type DatedRecords } from "./log-clock.ts";
 export type { LogIndex } from "./log-index.ts";
 export type { LogOptions, LogOwner } from "./log-state.ts";
 export { MemoryDisk } from "./memory/memory-disk.ts";
 export { folderName, isFolderName, nameOfFolder } from "./folder-names.ts";
 export type { Cipher, Encryption } from "./pack.ts";
-export { RecordView } from "./reader.ts";
+export type { Wake } from "./read/read-queue.ts";
+export { RecordView } from "./read/segment-reader.ts";
 export { OWNER_COLUMN } from "./segment.ts";
-export { pause, readFile, replaceFile, runSteps, type Steps } from "./steps.ts";
+export { pause, readFile, readHint, replaceFile, runSteps, type Steps } from "./steps.ts";
 export { SimulatedDisk } from "./memory/simulated-disk.ts";

@@ -1,14 +1,16 @@
 /** A log's options, and the state that its recovery, appends and compaction share. */
-import { finish, type Millis, type S2Workspace } from "../core/index.ts";
+import type { Millis, S2Workspace } from "../core/index.ts";
 import type { Disk, StorageHost } from "./disk.ts";
-import { HEADER_BYTES, MEMBER, RECORD } from "./frame.ts";
 import { LogIndex } from "./log-index.ts";
 import type { Cipher, Codec } from "./pack.ts";
-import { Scanner, type ScannedFrame } from "./segment-scan.ts";
-import { LENGTH, OFFSET, OWNER_COLUMN, REMOVED, Segment } from "./segment.ts";
+import type { ScannedFrame } from "./read/segment-scan.ts";
+import { OWNER_COLUMN, Segment } from "./segment.ts";
 import { packTable, unpackTable } from "./table-packing.ts";
 
 const DEFAULT_SEGMENT_BYTES = 8 * 1024 * 1024;
+/** Only whole files can be freed on a full disk, so a log's records are spread over several. */
+const SEGMENTS_PER_LOG = 8;
+const MIN_LIVE_BYTES = 1024 * 1024;
 const MAX_LISTED_LOSSES = 10_000;
 
 export interface LogOptions {
@@ -23,13 +25,15 @@ export interface LogOptions {
   readonly compression?: S2Workspace | null;
   /** A new segment starts after this many bytes, counted before compression. */
   readonly segmentBytes?: number;
-  /** Without an owner, the log keeps an index in memory only for the segments in use. */
+  /** Without an owner, the log packs the index of all segments that are not in use. */
   readonly owner?: LogOwner;
   /**
-   * No record replaces another, and sequences may be assigned again after a crash. On a full disk,
-   * such a log deletes its unused segments even if the newer ones are not written yet.
+   * The log stays in use while writes fail, and its sequences may be assigned again after a crash.
+   * It then drops its unused segments, written or not, and it retries a failed fsync.
    */
   readonly isQueue?: boolean;
+  /** The notes without which the log is useless. The mark holds a copy. They must change rarely. */
+  readonly vitalNotes?: readonly string[];
 }
 
 /** A user of a log that keeps numbers of its own in each row of the index. */
@@ -57,7 +61,7 @@ export class LogState {
   readonly index = new LogIndex((segment) => this.#reload(segment));
   /** An empty value stands for a deleted note. */
   readonly notes = new Map<string, string>();
-  readonly lost = { seqs: [] as number[], bytes: 0 };
+  readonly lost = { seqs: [] as number[], count: 0, bytes: 0 };
   lastSeq = 0;
 
   constructor(options: LogOptions) {
@@ -72,6 +76,14 @@ export class LogState {
     return `${this.options.folder}/${name}`;
   }
 
+  /** A segment is full when its live records have this size, even below `segmentBytes`. */
+  maxLiveBytes(): number {
+    if (this.disk.isVolatile) return this.segmentBytes;
+    const total = this.index.segments.reduce((sum, segment) => sum + segment.liveBytes, 0);
+    const share = Math.max(MIN_LIVE_BYTES, Math.floor(total / SEGMENTS_PER_LOG));
+    return Math.min(this.segmentBytes, share);
+  }
+
   newSegment(name: string): Segment {
     const stride = OWNER_COLUMN + (this.options.owner?.columns ?? 0);
     return new Segment(this.options.folder, name, stride);
@@ -83,17 +95,26 @@ export class LogState {
     for (let seq = from; seq <= to && seqs.length < MAX_LISTED_LOSSES; seq++) seqs.push(seq);
     const { label } = this.options;
     if (from > to) return this.host.log("warn", `Storage of ${label}: ${cause}`);
+    this.lost.count += to - from + 1;
     this.lost.bytes += bytes;
     const range = from === to ? `sequence ${from}` : `sequences ${from} to ${to}`;
     this.host.log("error", `Storage of ${label} lost ${range}: ${cause}`);
   }
 
-  /** Frees the tables that a scan can rebuild, except that of `kept` and of the last segment. */
+  /** Damaged records in `[from, to]` had already been removed, so they do not count as lost. */
+  retractLoss(from: number, to: number): void {
+    const { lost } = this;
+    if (from > (lost.seqs.at(-1) ?? 0)) return;
+    const kept = lost.seqs.filter((seq) => seq < from || seq > to);
+    lost.count -= lost.seqs.length - kept.length;
+    lost.seqs = kept;
+  }
+
+  /** Packs the tables of a log without an owner, except that of `kept` and of the last segment. */
   unloadOthers(kept: Segment | null): void {
     if (this.options.owner !== undefined) return;
     for (const segment of this.index.segments.slice(0, -1)) {
-      if (segment !== kept && segment.isIntact && segment.written === segment.size)
-        segment.unload();
+      if (segment !== kept) unload(segment);
     }
   }
 
@@ -104,43 +125,23 @@ export class LogState {
   prepareTable(segment: Segment): void {
     const rows = (this.index.segments.at(-2)?.count ?? 0) + 1;
     const older = this.index.segments.at(-3);
-    if (older?.isIntact === true && older.isLoaded) {
-      const { table, count, stride } = older;
-      if (this.options.owner !== undefined) older.packedTable = packTable(table, count, stride);
-      if (older.packedTable !== null || older.written === older.size) {
-        older.unload();
-        if (table.length >= rows * stride) return void (segment.table = table);
-      }
-    }
-    segment.resize(rows + (rows >> 4));
+    const table = older === undefined ? null : unload(older);
+    if (table !== null && table.length >= rows * segment.stride) segment.table = table;
+    else segment.resize(rows + (rows >> 3));
   }
 
   #reload(segment: Segment): void {
-    if (segment.packedTable !== null) {
-      segment.table = unpackTable(segment.packedTable, segment.count, segment.stride);
-      segment.packedTable = null;
-      if (segment.live === 0) segment.removeAll();
-      return;
-    }
     this.unloadOthers(segment);
-    const table = new Int32Array(segment.count * segment.stride).fill(REMOVED);
-    let liveBytes = 0;
-    const frame = ({ kind, seq, offset, start, end }: ScannedFrame): void => {
-      const row = seq - segment.base;
-      if ((kind !== RECORD && kind !== MEMBER) || row < 0 || row >= segment.count) return;
-      table[row * segment.stride + OFFSET] = offset;
-      table[row * segment.stride + LENGTH] = end - start;
-      liveBytes += HEADER_BYTES + end - start;
-    };
-    finish(new Scanner(this.disk, this.codec).scan(segment, { frame, damage: () => {} }));
-    segment.table = table;
-    segment.liveBytes = liveBytes;
-    for (let row = 0; row < segment.count; row++) {
-      if (segment.lengthOf(row) !== REMOVED) continue;
-      segment.live--;
-      this.index.count--;
-      const seq = segment.seqOf(row);
-      this.reportLoss(seq, seq, 0, `${this.disk.describe(segment.path)} is damaged`);
-    }
+    segment.table = unpackTable(segment.packedTable as Uint8Array, segment.count, segment.stride);
+    segment.packedTable = null;
+    if (segment.live === 0) segment.removeAll();
   }
+}
+
+/** Packs the table of a segment if that is possible, and returns the array that is then free. */
+function unload(segment: Segment): Int32Array | null {
+  const { table, count, stride } = segment;
+  if (!segment.isIntact || !segment.isLoaded || count === 0) return null;
+  segment.unload(packTable(table, count, stride));
+  return table;
 }

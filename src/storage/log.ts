@@ -8,17 +8,20 @@ import type { Millis, S2Workspace } from "../core/index.ts";
 import { ByteWriter, copyBytes, NO_BYTES } from "./bytes.ts";
 import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import { Compactor, REWRITE_FILE } from "./compactor.ts";
-import { StorageError, type Completion } from "./disk.ts";
+import type { Completion } from "./disk.ts";
 import { Encoder } from "./encoder.ts";
 import * as frame from "./frame.ts";
 import type { LogIndex } from "./log-index.ts";
 import { LogState, type LogOptions } from "./log-state.ts";
-import { encodeMark, MARK_FILE, readMark } from "./sequence-mark.ts";
-import { Reader, RecordView } from "./reader.ts";
+import { Mark } from "./mark.ts";
+import { LogReader } from "./read/log-reader.ts";
+import type { Wake } from "./read/read-queue.ts";
+import type { RecordView } from "./read/segment-reader.ts";
 import { cutAfter, recover } from "./recovery.ts";
 import { Removals } from "./removals.ts";
 import { isSegmentName, OFFSET, segmentName, type Segment } from "./segment.ts";
 import { runSteps, type Steps } from "./steps.ts";
+import { UnwrittenRemovals } from "./unwritten-removals.ts";
 import { WriteQueue } from "./write-queue.ts";
 
 /** A batch is written early once it has this size. */
@@ -37,7 +40,9 @@ export class Log {
   readonly #state: LogState;
   readonly #queue: WriteQueue;
   readonly #encoder: Encoder;
-  readonly #reader: Reader;
+  readonly #reader: LogReader;
+  readonly #mark: Mark;
+  readonly #unwritten: UnwrittenRemovals;
   readonly #compactor: Compactor;
   readonly #removals = new Removals();
   #changedNotes: Set<string> | null = null;
@@ -46,8 +51,9 @@ export class Log {
   #isSkipUnwritten = false;
   /** The first sequence of the atomic group that is open, or 0. */
   #groupStart = 0;
-  #markedSeq = 0;
-  #isMarking = false;
+  /** The current batch has removed all records up to this sequence. */
+  #floor = 0;
+  #maxLiveBytes: number;
   #isFlushDue = false;
   #isClosed = false;
   #wasUsed = false;
@@ -60,9 +66,10 @@ export class Log {
     this.index = state.index;
     const files = disk.list(options.folder);
     const names = files.filter(isSegmentName).sort();
-    this.#markedSeq = readMark(disk, state.pathOf(MARK_FILE));
+    this.#mark = new Mark(state);
     const hasCheckpoint = files.includes(CHECKPOINT_FILE) && readCheckpoint(state, names);
-    const isIncomplete = !hasCheckpoint && recover(state, names, this.#markedSeq);
+    const tail = hasCheckpoint ? "complete" : recover(state, names, this.#mark);
+    const isIncomplete = tail !== "complete";
     for (const name of [CHECKPOINT_FILE, REWRITE_FILE]) {
       if (files.includes(name)) disk.remove(state.pathOf(name), ignore);
     }
@@ -71,15 +78,26 @@ export class Log {
     // The last sequence may be known only from the mark or a torn frame until it is written again.
     const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
     this.#queue.adopt(this.index.segments, writtenSeq);
-    const active = this.index.segments.at(-1) ?? this.#addSegment(1);
+    const last = this.index.segments.at(-1);
+    const active = last === undefined || tail === "unusable" ? this.#addSegment((last?.id ?? 0) + 1) : last;
+    this.#maxLiveBytes = state.maxLiveBytes();
     this.#encoder = new Encoder(active, state.codec, !disk.isVolatile);
-    this.#reader = new Reader(this.#readBytes, state.codec, !disk.isVolatile);
+    this.#reader = new LogReader(state, this.#queue, this.#encoder);
+    this.#unwritten = new UnwrittenRemovals(state, this.#queue, this.#mark);
     this.#compactor = new Compactor(state, this.#queue, {
+      unwritten: this.#unwritten,
       sync: (done) => this.sync(done),
       lose: (seq, segment) => this.#lose(seq, segment),
     });
     if (isIncomplete || active.size === 0) this.#writePreamble();
+    for (const [from, to] of this.#mark.backup.removed) this.#removeRange(from, to);
     this.#touch();
+  }
+
+  /** The first record, or `lastSeq + 1`. */
+  get firstSeq(): number {
+    const segment = this.index.segments.find(({ live }) => live > 0);
+    return segment?.seqOf(segment.firstLive) ?? this.lastSeq + 1;
   }
 
   get lastSeq(): number {
@@ -97,7 +115,7 @@ export class Log {
     return this.#state.disk.isVolatile ? this.#state.lastSeq : this.#queue.syncedSeq;
   }
 
-  /** The error that blocks writes. Changes are still queued, so callers must stop appending. */
+  /** The error that blocks writes. Changes are still queued, and count in `pendingBytes`. */
   get failure(): StorageError | null {
     return this.#queue.failure;
   }
@@ -106,8 +124,8 @@ export class Log {
     return this.#queue.pendingBytes + this.#encoder.out.length;
   }
 
-  /** The records that were lost to damage. */
-  get lost(): { readonly seqs: readonly number[]; readonly bytes: number } {
+  /** The records that were lost to damage. `seqs` lists only the first 10,000. */
+  get lost(): { readonly seqs: readonly number[]; readonly count: number; readonly bytes: number } {
     return this.#state.lost;
   }
 
@@ -164,23 +182,17 @@ export class Log {
     this.#changed();
   }
 
-  /** Points `into` at a record's body. False if it cannot be read. */
-  read(seq: number, into: RecordView): boolean {
+  /**
+   * Points `into` at a record's body. A damaged record is counted as lost and removed. If the result
+   * is false and the record still exists, the disk is slow or has failed: `wake` is then called when
+   * it is worth trying again. Without `wake`, the call waits for a slow disk.
+   */
+  read(seq: number, into: RecordView, wake: Wake | null = null): boolean {
     if (this.#isClosed || !this.index.seek(seq)) return false;
-    const { segment, table, at, length } = this.index;
-    const offset = table[at + OFFSET] as number;
-    if (offset === segment.size) this.#encoder.closePack();
     this.#touch();
-    try {
-      if (this.#reader.read(segment, offset, seq, length, into)) return true;
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
-      const text = `Storage of ${this.#state.options.label} cannot read sequence ${seq}`;
-      this.#state.host.log("error", `${text}: ${error.message}`);
-      return false;
-    }
-    this.#lose(seq, segment);
-    return false;
+    const result = this.#reader.readCurrent(seq, into, wake);
+    if (result === "damaged") this.#lose(seq, this.index.segment);
+    return result === "read";
   }
 
   /** Removes a record. False if it does not exist. */
@@ -194,12 +206,7 @@ export class Log {
 
   /** Removes all records below a sequence. */
   removeBelow(seq: number): void {
-    const before = this.index.count;
-    const from = this.index.segments.find((segment) => segment.live > 0);
-    const first = from?.seqOf(from.firstLive) ?? seq;
-    const last = Math.min(seq - 1, this.lastSeq);
-    if (first <= last) this.index.removeRange(first, last, this.#removedFrom);
-    if (this.index.count < before) this.#recordRemoval(first, last);
+    this.#removeRange(1, Math.min(seq - 1, this.lastSeq));
   }
 
   /** Removes a record and overwrites it on the disk: in place, or soon by a rewrite of its file. */
@@ -208,7 +215,7 @@ export class Log {
     if (!this.index.seek(seq)) return false;
     const { segment, table, at, length } = this.index;
     const position = table[at + OFFSET] as number;
-    if (this.#isStandalone(segment, position, seq, length) && !segment.isRewriting) {
+    if (this.#reader.isStandalone(seq) && !segment.isRewriting) {
       const zeros = new ByteWriter();
       zeros.extend(frame.HEADER_BYTES + length);
       frame.writeHeader(zeros.view, 0, frame.ERASED, seq, length);
@@ -254,6 +261,14 @@ export class Log {
     this.#queue.whenWritten(done);
   }
 
+  /** Like `whenCommitted`, but only for removals, which can also be committed on a full disk. */
+  whenRemoved(done: Completion): void {
+    this.whenCommitted((error) => {
+      if (error?.code === "full") runSteps(this.#state.host, this.#commitRemovals(), done);
+      else done(error);
+    });
+  }
+
   /** Calls back when all changes so far are durable. */
   sync(done: Completion): void {
     this.#endBatch();
@@ -282,9 +297,9 @@ export class Log {
   abandon(done: () => void): void {
     this.#isClosed = true;
     this.#cancelUpkeep?.();
-    this.#reader.clear();
+    this.#reader.stop();
     const afterMark = (): void => {
-      if (this.#isMarking) this.#state.host.after(1, afterMark);
+      if (this.#mark.isWriting) this.#state.host.after(1, afterMark);
       else done();
     };
     this.#queue.stop(() => this.#compactor.stop(afterMark));
@@ -292,52 +307,55 @@ export class Log {
 
   *#close(): Steps {
     yield (done) => this.#compactor.stop(() => done(null));
-    yield (done) => this.sync(done);
+    try {
+      yield (done) => this.sync(done);
+    } catch (error) {
+      if (this.failure?.code === "full" && this.#unwritten.hasChanged) yield* this.#unwritten.save();
+      throw error;
+    }
     if (this.#isClosed) return;
     this.#isClosed = true;
     yield* writeCheckpoint(this.#state);
   }
 
-  #isStandalone(segment: Segment, offset: number, seq: number, length: number): boolean {
-    if (offset === segment.size) return false;
-    try {
-      const isIntact = this.#reader.read(segment, offset, seq, length, new RecordView());
-      return isIntact && this.#reader.wasStandalone;
-    } catch (error) {
-      if (error instanceof StorageError) return false;
-      throw error;
-    }
+  *#commitRemovals(): Steps {
+    yield* this.#unwritten.save();
+    if (this.#unwritten.areSaved) return;
+    // Compaction may still make room for them.
+    yield (done) => void this.#state.host.after(2 * UPKEEP_DELAY, () => done(null));
+    yield (done) => this.whenCommitted(done);
+  }
+
+  #removeRange(from: number, to: number): void {
+    const before = this.index.count;
+    const first = Math.max(from, this.firstSeq);
+    if (first <= to) this.index.removeRange(first, to, this.#removedFrom);
+    if (this.index.count === before) return;
+    if (from === 1 && !this.#mayReplace) this.#floor = to;
+    this.#recordRemoval(first, to);
+  }
+
+  /** Whether the current batch has a record, which may replace those that are removed now. */
+  get #mayReplace(): boolean {
+    return this.lastSeq > this.#batchAfter;
   }
 
   #lose(seq: number, segment: Segment): void {
     if (!this.index.seek(seq)) return;
-    const cause = `${this.#state.disk.describe(segment.path)} is damaged`;
+    const cause = `${this.#state.disk.describe(segment.path)} ${segment.fault}`;
     this.#state.reportLoss(seq, seq, frame.HEADER_BYTES + this.index.length, cause);
     this.#state.options.owner?.damaged(seq);
     this.remove(seq);
   }
 
   readonly #removedFrom = (segment: Segment): void => {
-    if (this.#queue.failure === null) segment.replacedByWrite = this.#queue.queued + 1;
+    if (this.#mayReplace) segment.replacedByWrite = this.#queue.queued + 1;
   };
 
   #recordRemoval(from: number, to: number): void {
     if (!this.#state.disk.isVolatile) this.#removals.add(from, to);
     this.#changed();
   }
-
-  /** Reads from the file, or from the buffer that still waits to be written there. */
-  readonly #readBytes = (segment: Segment, position: number, into: Uint8Array): number => {
-    if (position < segment.written) {
-      const length = Math.min(into.length, segment.written - position);
-      const part = length === into.length ? into : into.subarray(0, length);
-      return this.#state.disk.read(segment.path, position, part);
-    }
-    const chunk = this.#queue.find(segment, position);
-    const bytes = (chunk?.data ?? this.#encoder.out).written();
-    const start = position - (chunk?.position ?? segment.size - bytes.length);
-    return copyBytes(bytes, start, Math.min(bytes.length, start + into.length), into, 0);
-  };
 
   #changed(): void {
     if (this.#isFlushDue) return;
@@ -356,9 +374,11 @@ export class Log {
     if (this.#isClosed || this.#groupStart > 0) return;
     const { segment } = this.#encoder;
     const { lastSeq, notes } = this.#state;
+    let removals: Uint8Array | null = null;
     if (this.#removals.lowest < Infinity) {
       segment.lowestRemoved = Math.min(segment.lowestRemoved, this.#removals.lowest);
-      this.#control(frame.REMOVE, this.#removals.take(lastSeq - this.#batchAfter));
+      removals = this.#removals.take(lastSeq - this.#batchAfter);
+      this.#control(frame.REMOVE, removals);
     } else if (this.#isSkipUnwritten) this.#control(frame.LAST, NO_BYTES);
     this.#isSkipUnwritten = false;
     this.#batchAfter = lastSeq;
@@ -370,6 +390,10 @@ export class Log {
     }
     this.#encoder.closePack();
     this.#drain();
+    if (removals !== null && this.#queue.pendingBytes > 0) {
+      this.#unwritten.add(removals, this.index.count === 0 ? lastSeq : this.#floor);
+    }
+    this.#floor = 0;
   }
 
   #control(kind: number, body: Uint8Array): void {
@@ -406,8 +430,9 @@ export class Log {
   }
 
   #rollIfFull(): void {
-    const { liveBytes, garbageBytes } = this.#encoder.segment;
-    if (liveBytes + garbageBytes < this.#state.segmentBytes) return;
+    const { liveBytes, garbageBytes, hasBadSector } = this.#encoder.segment;
+    const hasRoom = liveBytes < this.#maxLiveBytes && liveBytes + garbageBytes < this.#state.segmentBytes;
+    if (hasRoom && !hasBadSector) return;
     this.#roll();
     this.#state.prepareTable(this.#encoder.segment);
     this.#state.host.defer(() => this.#compactor.start());
@@ -424,6 +449,7 @@ export class Log {
       sealed.isStale ||= sealed.liveBytes / sealed.packs < MIN_PACK_BYTES && sealed.live > 0;
     }
     this.#encoder.segment = this.#addSegment(sealed.id + 1);
+    this.#maxLiveBytes = this.#state.maxLiveBytes();
     this.#writePreamble();
     this.#state.unloadOthers(this.index.segment === sealed ? null : this.index.segment);
   }
@@ -437,14 +463,16 @@ export class Log {
 
   readonly #upkeep = (): void => {
     this.#cancelUpkeep = null;
-    const { isStale, garbageBytes, liveBytes } = this.#encoder.segment;
+    const { isStale, hasBadSector, garbageBytes, liveBytes, live, count } = this.#encoder.segment;
     const isWasteful = garbageBytes > Math.max(2 * liveBytes, this.#state.segmentBytes / 16);
-    if ((isStale || isWasteful) && this.failure === null) this.#roll();
+    // Only a closed segment is compacted. While writes fail, it can be deleted but not rewritten.
+    const isUnused = live === 0 && count > 0;
+    if (this.failure === null ? isStale || isWasteful || hasBadSector : isUnused) this.#roll();
     this.#writeMark();
     this.#compactor.start();
     const isIdle = !this.#wasUsed && this.failure === null;
     if (isIdle) {
-      this.#reader.clear();
+      this.#reader.trim();
       this.#encoder.trim();
       this.#queue.trim();
     } else this.#touch();
@@ -452,13 +480,6 @@ export class Log {
   };
 
   #writeMark(): void {
-    const { disk } = this.#state;
-    const seq = this.#queue.writtenSeq;
-    if (disk.isVolatile || this.#isMarking || seq <= this.#markedSeq) return;
-    this.#isMarking = true;
-    disk.write(this.#state.pathOf(MARK_FILE), 0, encodeMark(seq), (error) => {
-      this.#isMarking = false;
-      if (error === null) this.#markedSeq = seq;
-    });
+    this.#mark.update(this.#queue.writtenSeq);
   }
 }

@@ -1,21 +1,24 @@
 /** Rebuilds a log's index from its segment files, and cuts off a torn tail. */
-import { finish } from "../core/index.ts";
 import { ByteReader, MalformedError, textOf } from "./bytes.ts";
-import type { Disk } from "./disk.ts";
+import { type Disk, StorageError } from "./disk.ts";
 import * as frame from "./frame.ts";
 import type { LogState } from "./log-state.ts";
-import { MARK_FILE } from "./sequence-mark.ts";
+import type { Mark } from "./mark.ts";
 import { eachRange } from "./removals.ts";
-import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./segment-scan.ts";
-import type { Segment } from "./segment.ts";
+import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./read/segment-scan.ts";
+import { MARK_FILE, type Segment } from "./segment.ts";
+import { runBlocking } from "./steps.ts";
 
 /**
- * Scans the named segments into `state`. Returns whether the last segment lacks notes or the last
- * sequence, which must then be written again before older segments may be deleted.
+ * The state of the last segment. "incomplete": it lacks notes or the last sequence, which must be
+ * written again before older segments may be deleted. "unusable": nothing may be appended to it.
  */
-export function recover(state: LogState, names: readonly string[], mark: number): boolean {
-  const scanner = new Scanner(state.disk, state.codec);
-  let isIncomplete = false;
+type Tail = "complete" | "incomplete" | "unusable";
+
+/** Scans the named segments into `state`. */
+export function recover(state: LogState, names: readonly string[], mark: Mark): Tail {
+  const scanner = new Scanner(state.disk, state.codec, true);
+  let tail: Tail = "complete";
   let missingUpTo = 0;
   for (const name of names) {
     const segment = state.newSegment(name);
@@ -24,17 +27,27 @@ export function recover(state: LogState, names: readonly string[], mark: number)
     // Equal segments need equal tables, and growing one leaves garbage behind.
     segment.resize(state.index.segments.at(-1)?.count ?? 0);
     state.index.segments.push(segment);
-    const replay = new Replay(state, segment, missingUpTo);
-    finish(scanner.scan(segment, replay));
-    isIncomplete = replay.finish(name === names.at(-1));
+    const replay = new Replay(state, segment, mark, missingUpTo);
+    runBlocking(scanner.scan(segment, replay));
+    tail = replay.finish(name === names.at(-1));
     missingUpTo = replay.missingUpTo;
     segment.resize(segment.count);
     state.unloadOthers(null);
   }
-  if (mark <= state.lastSeq) return isIncomplete;
-  state.reportLoss(state.lastSeq + 1, mark, 0, "the end of the log did not reach the disk");
-  state.lastSeq = mark;
-  return true;
+  return completeFromMark(state, mark) && tail === "complete" ? "incomplete" : tail;
+}
+
+/** Adds the notes and sequences that only the mark has, and returns whether there were any. */
+function completeFromMark(state: LogState, { seq, backup }: Mark): boolean {
+  const missing = [...backup.notes].filter(([key]) => !state.notes.has(key));
+  for (const [key, value] of missing) state.notes.set(key, value);
+  const found = state.lastSeq;
+  // On a full disk, the segments with the last sequences may have been deleted.
+  const hasRecords = state.index.count > 0;
+  const firstLost = (hasRecords ? found : Math.max(found, backup.usedSeq)) + 1;
+  if (seq >= firstLost) state.reportLoss(firstLost, seq, 0, "the end of the log did not reach the disk");
+  state.lastSeq = Math.max(found, seq, backup.usedSeq);
+  return missing.length > 0 || state.lastSeq > found;
 }
 
 /** Truncates the files at the first frame, or damage, that follows the sequence `seq`. */
@@ -56,7 +69,7 @@ export function cutAfter(state: LogState, seq: number): void {
       damageStart = Infinity;
     },
   };
-  finish(new Scanner(disk, state.codec).scan(segment, visitor));
+  runBlocking(new Scanner(disk, state.codec, true).scan(segment, visitor));
   cutFile(disk, segment.path, Math.min(cut, damageStart));
 }
 
@@ -80,6 +93,7 @@ class Replay implements ScanVisitor {
   missingUpTo: number;
   readonly #state: LogState;
   readonly #segment: Segment;
+  readonly #mark: Mark;
   readonly #startSeq: number;
   readonly #notes = new Set<string>();
   #hasFrames = false;
@@ -88,7 +102,8 @@ class Replay implements ScanVisitor {
   /** The first member of the atomic group that is open, or 0. */
   #groupStart = 0;
 
-  constructor(state: LogState, segment: Segment, missingUpTo: number) {
+  constructor(state: LogState, segment: Segment, mark: Mark, missingUpTo: number) {
+    this.#mark = mark;
     this.#state = state;
     this.#segment = segment;
     this.#startSeq = state.lastSeq;
@@ -97,6 +112,12 @@ class Replay implements ScanVisitor {
 
   damage(damage: Damage): void {
     this.#damage.push(damage);
+    if (!this.#segment.hasBadSector) return;
+    // The sector may have held newer values than those found so far.
+    for (const key of this.#state.options.vitalNotes ?? []) {
+      const value = this.#mark.backup.notes.get(key);
+      if (value !== undefined) this.#state.notes.set(key, value);
+    }
   }
 
   frame(current: ScannedFrame): void {
@@ -104,7 +125,7 @@ class Replay implements ScanVisitor {
     const state = this.#state;
     const isRecord = kind === frame.RECORD || kind === frame.MEMBER;
     const isNew = isRecord || kind === frame.ERASED;
-    if (this.#damage.length > 0) this.#reportDamage(isNew ? seq - 1 : seq, "is damaged");
+    if (this.#damage.length > 0) this.#reportDamage(isNew ? seq - 1 : seq, this.#segment.fault);
     else if (!this.#hasFrames && kind === frame.LAST) this.#checkGap(seq);
     this.#hasFrames = true;
     if ((isRecord || kind === frame.NOTE) && !current.isEncrypted && state.codec.cipher !== null) {
@@ -120,21 +141,41 @@ class Replay implements ScanVisitor {
     this.#segment.last = state.lastSeq;
   }
 
-  /** Returns whether the segment lacks notes or the last sequence. */
-  finish(isLast: boolean): boolean {
+  finish(isLast: boolean): Tail {
     const state = this.#state;
     const segment = this.#segment;
-    const tail = this.#damage[0];
+    const [tail] = this.#damage;
+    const isTorn = isLast && !segment.hasBadSector && (tail !== undefined || !this.#hasFrames);
     this.#abortGroup(Infinity);
-    const cause = isLast ? "ended with an incomplete write, which was cut off" : "is damaged";
-    if (tail !== undefined) this.#reportDamage(0, cause);
-    if (isLast && (tail !== undefined || !this.#hasFrames)) {
-      segment.size = this.#hasFrames ? (tail?.offset ?? 0) : 0;
-      cutFile(state.disk, segment.path, segment.size);
-    }
+    if (isTorn) this.#reportDamage(0, "ended with an incomplete write, which was cut off");
+    else if (tail !== undefined) this.#reportDamage(isLast ? this.#lastIn(tail) : 0, segment.fault);
+    const isUsable = isTorn ? this.#cut(this.#hasFrames ? (tail?.offset ?? 0) : 0) : !segment.hasBadSector;
     segment.written = segment.size;
     segment.last = state.lastSeq;
-    return tail !== undefined || !this.#hasFrames || this.#notes.size < state.notes.size;
+    if (!isUsable) return "unusable";
+    return isTorn || this.#notes.size < state.notes.size ? "incomplete" : "complete";
+  }
+
+  /** The last sequence in an unreadable tail. If the mark is out of date, the highest that fits. */
+  #lastIn({ offset, seq }: Damage): number {
+    const known = Math.max(this.#state.lastSeq, seq, 1);
+    const marked = this.#mark.seq;
+    if (marked >= known) return marked;
+    return known + Math.floor((this.#segment.size - offset) / frame.HEADER_BYTES);
+  }
+
+  /** False if the disk refuses, as a read-only one does. */
+  #cut(size: number): boolean {
+    const { disk, host } = this.#state;
+    this.#segment.size = size;
+    try {
+      cutFile(disk, this.#segment.path, size);
+      return true;
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      host.log("warn", `Cannot repair ${this.#place()}: ${error.message}`);
+      return false;
+    }
   }
 
   /** A segment starts with the last sequence of the one before, which may have lost its end. */
@@ -186,6 +227,7 @@ class Replay implements ScanVisitor {
     eachRange(body, (from, to) => {
       this.#segment.lowestRemoved = Math.min(this.#segment.lowestRemoved, from);
       this.#state.index.removeRange(from, to);
+      if (this.#state.options.isQueue === true) this.#state.retractLoss(from, to);
     });
   }
 

@@ -1,6 +1,8 @@
 /** The body of a REMOVE frame: ranges of removed sequences. */
 import { ByteReader, ByteWriter } from "./bytes.ts";
 
+export type Range = readonly [from: number, to: number];
+
 /** Collects removed sequences, and joins adjacent ones into ranges. */
 export class Removals {
   /** The lowest sequence added since the last `take`; Infinity if there is none. */

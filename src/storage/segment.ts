@@ -13,6 +13,8 @@ const MIN_ROWS = 8;
 const NO_ROWS = new Int32Array(0);
 const FILE_NAME = /^(\d{10})-([0-9a-f]{8})\.log$/;
 
+export const MARK_FILE = "mark";
+
 export function segmentName(id: number, salt: number): string {
   return `${String(id).padStart(10, "0")}-${(salt >>> 0).toString(16).padStart(8, "0")}.log`;
 }
@@ -34,7 +36,7 @@ export class Segment {
 
   /** One row per record in the file, in order. Empty while the index is unloaded. */
   table: Int32Array = NO_ROWS;
-  /** The table in packed form while it is unloaded. Without it, a scan rebuilds the table. */
+  /** The table in packed form while it is unloaded. */
   packedTable: Uint8Array | null = null;
   /** The sequence of each row. Null while they are consecutive from `base`. */
   seqs: Float64Array | null = null;
@@ -53,6 +55,8 @@ export class Segment {
   /** Must be rewritten: it holds erased or unencrypted data, or would compress much better. */
   isStale = false;
   isRewriting = false;
+  /** A read has failed. Nothing more is appended, because the last sector may be the bad one. */
+  hasBadSector = false;
   /** The last write that may hold a record which replaced one of this segment. */
   replacedByWrite = 0;
 
@@ -65,6 +69,11 @@ export class Segment {
 
   get id(): number {
     return Number(this.name.slice(0, 10));
+  }
+
+  /** Why a record of this file is lost, for log lines. */
+  get fault(): string {
+    return this.hasBadSector ? "has an unreadable sector" : "is damaged";
   }
 
   get isLoaded(): boolean {
@@ -106,7 +115,8 @@ export class Segment {
     return this.seqs === null && this.live === this.count && !this.isRewriting;
   }
 
-  unload(): void {
+  unload(packed: Uint8Array): void {
+    this.packedTable = packed;
     this.table = NO_ROWS;
   }
 

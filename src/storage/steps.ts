@@ -1,6 +1,6 @@
 /** Runs a sequence of disk operations, written as a generator, without promises. */
 import { errorOf, type Procedure, runProcedure } from "../core/index.ts";
-import { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
+import { isUnreadable, StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
 
 /** A procedure whose operations fail with a `StorageError`. */
 export type Steps<T = void> = Procedure<T>;
@@ -17,12 +17,29 @@ export function runSteps(host: StorageHost, steps: Steps, done: Completion): voi
   runProcedure(steps, (step) => host.after(0, step), ended);
 }
 
+/** Runs steps that use only blocking operations. */
+export function runBlocking<T>(steps: Steps<T>): T {
+  const step = steps.next();
+  if (step.done !== true) throw new Error("a blocking operation has yielded");
+  return step.value;
+}
+
 /** The content of a file, or null if it does not exist. */
 export function readFile(disk: Disk, path: string): Uint8Array | null {
   const size = disk.size(path);
   if (size < 0) return null;
   const bytes = new Uint8Array(size);
   return bytes.subarray(0, disk.read(path, 0, bytes));
+}
+
+/** Like `readFile`, for a file that is not essential. One with a bad sector counts as missing. */
+export function readHint(disk: Disk, path: string): Uint8Array | null {
+  try {
+    return readFile(disk, path);
+  } catch (error) {
+    if (isUnreadable(error)) return null;
+    throw error;
+  }
 }
 
 /** Replaces a file atomically and durably. */

@@ -11,6 +11,8 @@ const MAX_CHUNK_BYTES = 1024 * 1024;
 const MAX_SPARE_BUFFERS = 16;
 
 interface Chunk {
+  /** The value of `queued` when it was added. */
+  readonly number: number;
   readonly segment: Segment;
   readonly position: number;
   readonly data: ByteWriter;
@@ -29,6 +31,7 @@ export interface WriteQueueOptions {
   readonly host: StorageHost;
   readonly folder: string;
   readonly syncInterval: Millis | "always";
+  readonly isQueue?: boolean;
 }
 
 export class WriteQueue {
@@ -41,13 +44,16 @@ export class WriteQueue {
   syncedSeq = 0;
   pendingBytes = 0;
 
-  readonly #chunks: Chunk[] = [];
+  #chunks: Chunk[] = [];
   readonly #spare: ByteWriter[] = [];
   readonly #options: WriteQueueOptions;
   readonly #beforeSync: () => void;
   /** The files that are written and not synced. There is usually one. */
-  #dirty: readonly string[] = [];
-  #forgotten: WeakSet<Segment> | null = null;
+  #dirty: readonly Segment[] = [];
+  /** The chunk in flight belongs to a file that is being deleted. */
+  #isWriteObsolete = false;
+  #writeFailure: StorageError | null = null;
+  #syncFailure: StorageError | null = null;
   #isFolderDirty = true;
   readonly #writeWaiters: Waiter[] = [];
   readonly #syncWaiters: Waiter[] = [];
@@ -69,7 +75,7 @@ export class WriteQueue {
 
   /** Takes over the files that recovery found. */
   adopt(segments: readonly Segment[], lastSeq: number): void {
-    this.#dirty = segments.map(({ path }) => path);
+    this.#dirty = [...segments];
     this.writtenSeq = lastSeq;
     if (segments.length > 0) this.#scheduleSync();
   }
@@ -87,9 +93,8 @@ export class WriteQueue {
     }
     const data = this.#spare.pop() ?? new ByteWriter();
     data.swap(from);
-    this.#chunks.push({ segment, position, data, seq });
-    this.queued++;
-    if (this.failure === null) this.#pump();
+    this.#chunks.push({ number: ++this.queued, segment, position, data, seq });
+    this.#pump();
   }
 
   /** The queued chunk that holds a position of a file. */
@@ -111,7 +116,11 @@ export class WriteQueue {
 
   /** Discards queued writes to a file that is being deleted. */
   forget(segment: Segment): void {
-    (this.#forgotten ??= new WeakSet()).add(segment);
+    const inFlight = this.#isWriting ? this.#chunks[0] : undefined;
+    this.#isWriteObsolete ||= inFlight?.segment === segment;
+    this.#chunks = this.#chunks.filter((chunk) => chunk.segment !== segment || chunk === inFlight);
+    this.pendingBytes = this.#chunks.reduce((sum, { data }) => sum + data.length, 0);
+    this.#dirty = this.#dirty.filter((other) => other !== segment);
   }
 
   whenWritten(done: Completion): void {
@@ -181,8 +190,6 @@ export class WriteQueue {
       const chunk = this.#chunks[0];
       if (chunk === undefined) break;
       this.#isWriting = true;
-      if (this.#forgotten?.has(chunk.segment) === true) this.#wrote(null);
-      else
         this.#options.disk.write(
           chunk.segment.path,
           chunk.position,
@@ -196,19 +203,24 @@ export class WriteQueue {
   readonly #wrote = (error: StorageError | null): void => {
     this.#isWriting = false;
     if (this.#isBroken) return this.#checkStopped();
+    if (this.#isWriteObsolete) {
+      this.#isWriteObsolete = false;
+      this.pendingBytes -= (this.#chunks.shift() as Chunk).data.length;
+      return this.#pump();
+    }
     if (error !== null) return this.#fail(error);
-    const { segment, position, data, seq } = this.#chunks.shift() as Chunk;
+    const { number, segment, position, data, seq } = this.#chunks.shift() as Chunk;
     segment.written = Math.max(segment.written, position + data.length);
-    this.written++;
+    this.written = number;
     this.writtenSeq = seq;
     this.pendingBytes -= data.length;
     data.length = 0;
     if (this.#spare.length < MAX_SPARE_BUFFERS) this.#spare.push(data);
-    if (this.#dirty.lastIndexOf(segment.path) < 0) this.#dirty = this.#dirty.concat(segment.path);
+    if (this.#dirty.lastIndexOf(segment) < 0) this.#dirty = this.#dirty.concat(segment);
     if (position === 0) this.#isFolderDirty = true;
-    if (this.failure !== null && this.#chunks.length === 0) {
-      this.failure = null;
-      this.#options.host.log("notice", `Writing to ${this.#place()} works again`);
+    if (this.#writeFailure !== null && this.#chunks.length === 0) {
+      this.#writeFailure = null;
+      this.#updateFailure();
     }
     if (this.failure === null) this.#scheduleSync();
     this.#settleSoon();
@@ -219,13 +231,21 @@ export class WriteQueue {
     return this.#options.disk.describe(this.#options.folder);
   }
 
-  #fail(error: StorageError): void {
+  #updateFailure(): void {
     const { host } = this.#options;
-    if (this.failure === null) {
-      host.log("error", `Cannot write to ${this.#place()}, retrying: ${error.message}`);
+    const failure = this.#writeFailure ?? this.#syncFailure;
+    if (failure !== null && this.failure === null) {
+      host.log("error", `Cannot write to ${this.#place()}, retrying: ${failure.message}`);
+    } else if (failure === null && this.failure !== null) {
+      host.log("notice", `Writing to ${this.#place()} works again`);
     }
-    this.failure = error;
-    this.#cancelRetry = host.after(RETRY_DELAY, () => {
+    this.failure = failure;
+  }
+
+  #fail(error: StorageError): void {
+    this.#writeFailure = error;
+    this.#updateFailure();
+    this.#cancelRetry = this.#options.host.after(RETRY_DELAY, () => {
       this.#cancelRetry = null;
       this.#pump();
     });
@@ -233,9 +253,14 @@ export class WriteQueue {
   }
 
   #scheduleSync(): void {
-    const { disk, host, syncInterval } = this.#options;
+    const { disk, syncInterval } = this.#options;
     if (disk.isVolatile || syncInterval === "always") return this.#sync();
-    this.#cancelInterval ??= host.after(syncInterval, () => {
+    if (this.#cancelInterval === null) this.#syncAfter(syncInterval);
+  }
+
+  #syncAfter(delay: Millis): void {
+    this.#cancelInterval?.();
+    this.#cancelInterval = this.#options.host.after(delay, () => {
       this.#cancelInterval = null;
       this.#sync();
     });
@@ -244,36 +269,50 @@ export class WriteQueue {
   #sync(): void {
     if (this.#isSyncing || this.#isBroken || this.synced === this.written) return;
     const { written, writtenSeq } = this;
-    const paths = [...this.#dirty];
+    const segments = this.#dirty;
     const withFolder = this.#isFolderDirty;
     this.#dirty = [];
     this.#isFolderDirty = false;
     this.#isSyncing = true;
     this.#beforeSync();
-    this.#syncFiles(paths, withFolder, (error) => {
+    this.#syncFiles([...segments], withFolder, (error) => {
       this.#isSyncing = false;
       if (this.#isBroken) return this.#checkStopped();
       if (error === null) {
         this.synced = written;
         this.syncedSeq = writtenSeq;
+        this.#syncFailure = null;
+        this.#updateFailure();
         if (this.written > written) this.#scheduleSync();
-      } else {
-        this.failure = error;
-        this.#isBroken = true;
-        const text = `Cannot sync ${this.#place()}; it is read-only until the next start`;
-        this.#options.host.log("error", `${text}: ${error.message}`);
-      }
+      } else this.#failSync(error, segments);
       this.#settleSoon();
     });
   }
 
-  #syncFiles(paths: string[], withFolder: boolean, done: Completion): void {
+  #failSync(error: StorageError, segments: readonly Segment[]): void {
+    const mayHaveDropped = error.code !== "busy";
+    if (mayHaveDropped && this.#options.isQueue !== true) {
+      this.failure = error;
+      this.#isBroken = true;
+      const text = `Cannot sync ${this.#place()}; it is read-only until the next start`;
+      return this.#options.host.log("error", `${text}: ${error.message}`);
+    }
+    // A second fsync does not write the dropped pages, but a rewrite of the files does.
+    if (mayHaveDropped) for (const segment of segments) segment.isStale = true;
+    this.#dirty = [...new Set([...segments, ...this.#dirty])];
+    this.#isFolderDirty = true;
+    this.#syncFailure = error;
+    this.#updateFailure();
+    this.#syncAfter(RETRY_DELAY);
+  }
+
+  #syncFiles(segments: Segment[], withFolder: boolean, done: Completion): void {
     const { disk, folder } = this.#options;
     if (disk.isVolatile) return done(null);
-    const path = paths.shift();
+    const path = segments.shift()?.path;
     if (path === undefined) return withFolder ? disk.syncFolder(folder, done) : done(null);
     disk.sync(path, (error) => {
-      if (error === null) this.#syncFiles(paths, withFolder, done);
+      if (error === null) this.#syncFiles(segments, withFolder, done);
       else done(error);
     });
   }

@@ -1,6 +1,6 @@
 /** A disk in memory. */
 import { NO_BYTES } from "../bytes.ts";
-import { StorageError, type Completion, type Disk } from "../disk.ts";
+import { StorageError, type Completion, type Disk, type ReadCompletion } from "../disk.ts";
 
 const PAGE_BYTES = 64 * 1024;
 
@@ -68,6 +68,21 @@ export class MemoryDisk implements Disk {
 
   read(path: string, position: number, into: Uint8Array): number {
     return this.existing(path).read(position, into);
+  }
+
+  mayBlockOnRead(): boolean {
+    return false;
+  }
+
+  readInBackground(path: string, position: number, into: Uint8Array, done: ReadCompletion): void {
+    let count: number;
+    try {
+      count = this.read(path, position, into);
+    } catch (error) {
+      if (error instanceof StorageError) return done(error, 0);
+      throw error;
+    }
+    done(null, count);
   }
 
   write(path: string, position: number, bytes: Uint8Array, done: Completion): void {

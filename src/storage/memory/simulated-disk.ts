@@ -1,11 +1,17 @@
 /**
- * A disk for tests, with the faults of real ones: slow operations, a full disk, flipped bits, and
- * power failures that tear writes and lose unsynced sectors and names.
+ * A disk for tests, with the faults of real ones: slow operations, no space or inodes, a read-only
+ * mount, flipped bits, unreadable sectors, and power failures that tear writes and lose
+ * unsynced sectors and names.
  */
-import { StorageError, type Completion, type StorageHost } from "../disk.ts";
+import { StorageError, type Completion, type ReadCompletion, type StorageHost } from "../disk.ts";
 import { MemoryDisk, MemoryFile } from "./memory-disk.ts";
 
 const SECTOR_BYTES = 512;
+/** Reads fail in units of this size. */
+const PAGE_BYTES = 4096;
+
+const readOnly = (): StorageError => new StorageError("io", "read-only file system");
+const full = (): StorageError => new StorageError("full", "no space left on device");
 
 /** A change of names that no folder sync has made durable yet. */
 interface NameChange {
@@ -25,17 +31,25 @@ export class SimulatedDisk extends MemoryDisk {
   override readonly isVolatile = false;
   /** Writes fail once the files together would exceed this size. */
   capacity = Infinity;
+  /** The number of inodes. */
+  maxFiles = Infinity;
+  isReadOnly = false;
+  /** Fails each read, as a disconnected device does. */
+  failsReads = false;
   /** The longest delays. A write with no delay completes before `write` returns. */
   writeDelay = 0;
+  readDelay = 0;
   syncDelay = 1;
   /** Fails each fsync of a file, as a dying device does. */
   failsSyncs = false;
-  readonly counts = { writes: 0, syncs: 0 };
+  /** `blockingReads` counts the calls of `read` while there is a `readDelay`. */
+  readonly counts = { writes: 0, syncs: 0, blockingReads: 0 };
 
   #host: StorageHost;
   #durableNames = new Map<string, MemoryFile>();
   #nameChanges: NameChange[] = [];
   #durableContent = new WeakMap<MemoryFile, Uint8Array>();
+  readonly #badPages = new WeakMap<MemoryFile, readonly number[]>();
   #inFlight = new Set<{ file: MemoryFile; position: number; bytes: Uint8Array }>();
   /** Operations of a process that has crashed never complete. */
   #generation = 0;
@@ -54,9 +68,39 @@ export class SimulatedDisk extends MemoryDisk {
     return [...this.files.keys()];
   }
 
+  override read(path: string, position: number, into: Uint8Array): number {
+    if (this.readDelay > 0) this.counts.blockingReads++;
+    const file = this.existing(path);
+    const end = Math.min(position + into.length, file.size);
+    const isBad = (start: number): boolean => start < end && position < start + PAGE_BYTES;
+    if (this.failsReads || this.#badPages.get(file)?.some(isBad) === true) {
+      throw new StorageError("unreadable", "input/output error");
+    }
+    return file.read(position, into);
+  }
+
+  override mayBlockOnRead(): boolean {
+    return this.readDelay > 0;
+  }
+
+  override readInBackground(path: string, position: number, into: Uint8Array, done: ReadCompletion): void {
+    this.#later(this.readDelay, () => {
+      // The inherited method calls `read`, which must not count here.
+      if (this.readDelay > 0) this.counts.blockingReads--;
+      super.readInBackground(path, position, into, done);
+    });
+  }
+
+  override truncate(path: string, size: number): void {
+    if (this.isReadOnly) throw readOnly();
+    super.truncate(path, size);
+  }
+
   override write(path: string, position: number, bytes: Uint8Array, done: Completion): void {
     this.counts.writes++;
     const isNew = !this.files.has(path);
+    if (this.isReadOnly) return done(readOnly());
+    if (isNew && this.files.size >= this.maxFiles) return done(full());
     const write = { file: this.created(path), position, bytes };
     if (isNew) this.#nameChanges.push({ folder: parentOf(path), paths: [[path, write.file]] });
     const complete = (): void => {
@@ -64,7 +108,7 @@ export class SimulatedDisk extends MemoryDisk {
       const free = this.capacity === Infinity ? Infinity : this.capacity - this.usedBytes;
       const room = Math.max(0, write.file.size + Math.max(0, free) - position);
       write.file.write(position, bytes.subarray(0, room));
-      done(room < bytes.length ? new StorageError("full", "no space left on device") : null);
+      done(room < bytes.length ? full() : null);
     };
     if (this.writeDelay === 0) return complete();
     this.#inFlight.add(write);
@@ -100,6 +144,7 @@ export class SimulatedDisk extends MemoryDisk {
   }
 
   override rename(from: string, to: string): void {
+    if (this.isReadOnly) throw readOnly();
     const paths = this.within(from).flatMap((path) => [
       [path, null] as const,
       [to + path.slice(from.length), this.existing(path)] as const,
@@ -109,9 +154,17 @@ export class SimulatedDisk extends MemoryDisk {
   }
 
   override remove(path: string, done: Completion): void {
+    if (this.isReadOnly) return done(readOnly());
     const paths = this.within(path).map((inner) => [inner, null] as const);
     this.#nameChanges.push({ folder: parentOf(path), paths });
     super.remove(path, done);
+  }
+
+  /** Makes the 4 KiB around a position unreadable, for as long as the file exists. */
+  breakSector(path: string, position: number): void {
+    const file = this.existing(path);
+    const start = position - (position % PAGE_BYTES);
+    this.#badPages.set(file, [...(this.#badPages.get(file) ?? []), start]);
   }
 
   /** Flips one bit of a file, on the device and in the cache. */
@@ -163,6 +216,7 @@ export class SimulatedDisk extends MemoryDisk {
     const survivor = new MemoryFile();
     survivor.write(0, bytes);
     this.#durableContent.set(survivor, bytes);
+    this.#badPages.set(survivor, this.#badPages.get(file) ?? []);
     return survivor;
   }
 

@@ -1,19 +1,19 @@
 /**
  * A folder of the file system as a `Disk`.
  *
- * A write normally goes to the page cache on the calling thread, which takes less time than a round
- * trip through the thread pool. Once writes block, they move to the pool for a while. The removal
- * of files and all syncs except `syncBlocking` run in the pool.
+ * Reads and writes normally use the page cache on the calling thread, which takes less time than a
+ * round trip through the thread pool. Once they block, they move to the pool for a while. The
+ * removal of files and all syncs except `syncBlocking` run in the pool.
  */
 import * as fs from "node:fs";
 import { dirname, join, resolve, sep } from "node:path";
 import { messageOf, type Millis } from "../../core/index.ts";
-import { StorageError, type Completion, type Disk } from "../index.ts";
+import { StorageError, type Completion, type Disk, type ReadCompletion } from "../index.ts";
 import { lockFolder } from "./lock.ts";
+import { codeOf, FOLDER_MODE, isMissing, isOutOfFiles, OpenFiles, withDescriptor } from "./open-files.ts";
+import { type Finished, PoolQueue } from "./pool-queue.ts";
+import { ReadLatency } from "./read-latency.ts";
 
-const MAX_OPEN_FILES = 256;
-const FILE_MODE = 0o600;
-const FOLDER_MODE = 0o700;
 /** A write that takes longer has waited for the device, or for a processor. */
 const SLOW_WRITE: Millis = 2;
 /** After a slow write, writes use the pool for this many times its duration. */
@@ -22,25 +22,36 @@ const POOL_FACTOR = 50;
 const MAX_INLINE_BYTES = 2 * 1024 * 1024;
 /** Leaves threads of Node's pool free for writes, DNS and cryptography. */
 const MAX_CONCURRENT_SYNCS = 2;
-/** A sync that found no free file descriptor is tried again after this delay. */
-const SYNC_RETRY_DELAY: Millis = 100;
-
-interface OpenFile {
-  readonly fd: number;
-  readonly isWritable: boolean;
-  /** Operations in the pool. The descriptor is closed only when there are none. */
-  users: number;
-  isEvicted: boolean;
-}
-
-const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? "";
-const isMissing = (error: unknown): boolean => ["ENOENT", "ENOTDIR"].includes(codeOf(error));
+const MAX_CONCURRENT_READS = 2;
+const MAX_CONCURRENT_WRITES = 16;
+/** What the round trip through the pool may add to a read from the page cache. */
+const POOL_OVERHEAD: Millis = 1;
+/** How systems report a sector that the device or the file system's checksum rejects. */
+const BAD_SECTOR_CODES = ["EIO", "EBADMSG", "ENODATA", "EILSEQ"];
 
 function storageError(error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   if (codeOf(error) === "ENOSPC") return new StorageError("full", "no space left on device");
   if (codeOf(error) === "EDQUOT") return new StorageError("full", "disk quota exceeded");
-  return new StorageError("io", messageOf(error));
+  return new StorageError(isOutOfFiles(error) ? "busy" : "io", messageOf(error));
+}
+
+function readError(error: unknown): StorageError {
+  const isBadSector = BAD_SECTOR_CODES.includes(codeOf(error));
+  return isBadSector ? new StorageError("unreadable", messageOf(error)) : storageError(error);
+}
+
+function completing(done: Completion): Finished {
+  return (error) => done(error === null ? null : storageError(error));
+}
+
+/** A card that has turned read-only can still be read, and may be mounted for writing again. */
+function checkPermission(folder: string): void {
+  try {
+    fs.accessSync(folder, fs.constants.W_OK);
+  } catch (error) {
+    if (codeOf(error) !== "EROFS") throw error;
+  }
 }
 
 function attempt<T>(operation: () => T): T {
@@ -56,7 +67,7 @@ export async function openNodeDisk(folder: string): Promise<NodeDisk> {
   const root = resolve(folder);
   try {
     fs.mkdirSync(root, { recursive: true, mode: FOLDER_MODE });
-    fs.accessSync(root, fs.constants.W_OK);
+    checkPermission(root);
     return new NodeDisk(root, await lockFolder(root));
   } catch (error) {
     throw storageError(error);
@@ -67,12 +78,16 @@ export class NodeDisk implements Disk {
   readonly isVolatile = false;
   readonly #root: string;
   #unlock: (() => void) | null;
-  /** In the order of opening. The oldest is closed first. */
-  readonly #files = new Map<string, OpenFile>();
+  readonly #files = new OpenFiles((path) => {
+    this.#checkOpen();
+    return this.describe(path);
+  });
   /** Folders whose entry in their parent is known to be durable. */
   readonly #durableFolders = new Set<string>();
-  readonly #waitingSyncs: (() => void)[] = [];
-  #syncs = 0;
+  readonly #syncs = new PoolQueue(MAX_CONCURRENT_SYNCS);
+  readonly #reads = new PoolQueue(MAX_CONCURRENT_READS);
+  readonly #writes = new PoolQueue(MAX_CONCURRENT_WRITES);
+  readonly #latency = new ReadLatency(performance.now());
   #poolUntil = 0;
 
   constructor(root: string, unlock: () => void) {
@@ -95,7 +110,7 @@ export class NodeDisk implements Disk {
 
   list(folder: string): string[] {
     try {
-      return fs.readdirSync(this.describe(folder));
+      return withDescriptor(() => fs.readdirSync(this.describe(folder)));
     } catch (error) {
       if (isMissing(error)) return [];
       throw storageError(error);
@@ -113,56 +128,78 @@ export class NodeDisk implements Disk {
   }
 
   read(path: string, position: number, into: Uint8Array): number {
+    const began = performance.now();
     try {
-      const { fd } = this.#open(path, false);
+      const { fd } = this.#files.open(path, false);
       let total = 0;
       for (let count = -1; count !== 0 && total < into.length; total += count) {
         count = fs.readSync(fd, into, total, into.length - total, position + total);
       }
       return total;
     } catch (error) {
-      throw storageError(error);
+      throw readError(error);
+    } finally {
+      const now = performance.now();
+      this.#latency.record(now, now - began, into.length);
     }
+  }
+
+  mayBlockOnRead(): boolean {
+    return this.#latency.mayBlock(performance.now());
+  }
+
+  readInBackground(path: string, position: number, into: Uint8Array, done: ReadCompletion): void {
+    // Only the event loop's idle time is certain to have been spent on the device.
+    const began = performance.nodeTiming.idleTime;
+    let total = 0;
+    const read = (fd: number, finished: Finished): void => {
+      fs.read(fd, into, total, into.length - total, position + total, (error, count) => {
+        if (error !== null) return finished(error);
+        total += count;
+        if (count > 0 && total < into.length) read(fd, finished);
+        else finished(null);
+      });
+    };
+    this.#reads.add(path, this.#withFile(path, false, read), (error) => {
+      const waited = performance.nodeTiming.idleTime - began - POOL_OVERHEAD;
+      this.#latency.record(performance.now(), waited, into.length);
+      done(error === null ? null : readError(error), total);
+    });
   }
 
   write(path: string, position: number, bytes: Uint8Array, done: Completion): void {
     const began = performance.now();
-    const usesPool = began < this.#poolUntil || bytes.length > MAX_INLINE_BYTES;
-    let file: OpenFile;
+    if (began < this.#poolUntil || bytes.length > MAX_INLINE_BYTES) {
+      return this.#writeInPool(path, position, bytes, done);
+    }
     try {
-      file = this.#open(path, true);
-      if (!usesPool) {
-        for (let at = 0; at < bytes.length;) {
-          at += fs.writeSync(file.fd, bytes, at, bytes.length - at, position + at);
-        }
+      const { fd } = this.#files.open(path, true);
+      for (let at = 0; at < bytes.length;) {
+        at += fs.writeSync(fd, bytes, at, bytes.length - at, position + at);
       }
     } catch (error) {
       return done(storageError(error));
     }
-    if (usesPool) return this.#writeInPool(file, position, bytes, done);
     const took = performance.now() - began;
     if (took > SLOW_WRITE) this.#poolUntil = began + POOL_FACTOR * took;
     done(null);
   }
 
   truncate(path: string, size: number): void {
-    attempt(() => fs.ftruncateSync(this.#open(path, true).fd, size));
+    attempt(() => fs.ftruncateSync(this.#files.open(path, true).fd, size));
   }
 
   sync(path: string, done: Completion): void {
-    this.#inSyncSlot(done, (finished) => {
+    const start = (finished: Finished): void => {
       if (!this.#files.has(path) && this.size(path) < 0) return finished(null);
-      const file = this.#open(path, true);
-      file.users++;
-      fs.fdatasync(file.fd, (error) => {
-        this.#release(file);
-        finished(error);
-      });
-    });
+      // Only Windows needs write access for this, which a read-only card refuses.
+      this.#withFile(path, process.platform === "win32", fs.fdatasync)(finished);
+    };
+    this.#syncs.add(path, start, completing(done));
   }
 
   syncBlocking(path: string): void {
-    attempt(() => fs.fdatasyncSync(this.#open(path, true).fd));
+    attempt(() => fs.fdatasyncSync(this.#files.open(path, true).fd));
   }
 
   syncFolder(folder: string, done: Completion): void {
@@ -175,7 +212,7 @@ export class NodeDisk implements Disk {
         done(parentError);
       });
     };
-    this.#inSyncSlot(syncParent, (finished) => {
+    const start = (finished: Finished): void => {
       fs.open(this.describe(folder), "r", (error, fd) => {
         if (error !== null) return finished(isMissing(error) ? null : error);
         fs.fsync(fd, (syncError) => {
@@ -184,7 +221,8 @@ export class NodeDisk implements Disk {
           fs.close(fd, () => finished(isUnsupported ? null : syncError));
         });
       });
-    });
+    };
+    this.#syncs.add(folder, start, completing(syncParent));
   }
 
   rename(from: string, to: string): void {
@@ -200,96 +238,48 @@ export class NodeDisk implements Disk {
   remove(path: string, done: Completion): void {
     if (this.#unlock === null) return done(new StorageError("closed", "the store is closed"));
     this.#evictWithin(path);
-    fs.rm(this.describe(path), { recursive: true, force: true }, (error) => {
-      done(error === null ? null : storageError(error));
-    });
+    fs.rm(this.describe(path), { recursive: true, force: true }, completing(done));
   }
 
   #checkOpen(): void {
     if (this.#unlock === null) throw new StorageError("closed", "the store is closed");
   }
 
-  #writeInPool(file: OpenFile, position: number, bytes: Uint8Array, done: Completion): void {
-    file.users++;
-    fs.write(file.fd, bytes, 0, bytes.length, position, (error, count) => {
-      const isPartial = error === null && count < bytes.length;
-      if (isPartial) this.#writeInPool(file, position + count, bytes.subarray(count), done);
-      this.#release(file);
-      if (!isPartial) done(error === null ? null : storageError(error));
-    });
-  }
-
-  #inSyncSlot(done: Completion, operation: (finished: (error: unknown) => void) => void): void {
-    if (this.#syncs === MAX_CONCURRENT_SYNCS) {
-      this.#waitingSyncs.push(() => this.#inSyncSlot(done, operation));
-      return;
-    }
-    this.#syncs++;
-    const finished = (error: unknown): void => {
-      // No data was dropped, so this must not count as a failed fsync.
-      if (error !== null && ["EMFILE", "ENFILE"].includes(codeOf(error)) && this.#unlock !== null) {
-        return void setTimeout(start, SYNC_RETRY_DELAY);
-      }
-      // Always later, so that a queue of syncs that fail at once does not nest.
-      process.nextTick(() => {
-        this.#syncs--;
-        this.#waitingSyncs.shift()?.();
-        done(error === null ? null : storageError(error));
+  #writeInPool(path: string, position: number, bytes: Uint8Array, done: Completion): void {
+    let total = 0;
+    const write = (fd: number, finished: Finished): void => {
+      fs.write(fd, bytes, total, bytes.length - total, position + total, (error, count) => {
+        if (error !== null) return finished(error);
+        total += count;
+        if (total < bytes.length) write(fd, finished);
+        else finished(null);
       });
     };
-    const start = (): void => {
-      try {
-        operation(finished);
-      } catch (error) {
+    this.#writes.add(path, this.#withFile(path, true, write), completing(done));
+  }
+
+  /** An operation for the pool that keeps its file open until it has finished. */
+  #withFile(
+    path: string,
+    isWritable: boolean,
+    operation: (fd: number, finished: Finished) => void,
+  ): (finished: Finished) => void {
+    return (finished) => {
+      const file = this.#files.open(path, isWritable);
+      file.users++;
+      operation(file.fd, (error) => {
+        this.#files.release(file);
         finished(error);
-      }
+      });
     };
-    start();
-  }
-
-  #open(path: string, isWritable: boolean): OpenFile {
-    const known = this.#files.get(path);
-    if (known !== undefined && (known.isWritable || !isWritable)) return known;
-    this.#checkOpen();
-    this.#evict(path);
-    if (this.#files.size >= MAX_OPEN_FILES) this.#evict(this.#files.keys().next().value ?? "");
-    const full = this.describe(path);
-    const flags = isWritable ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDONLY;
-    let fd: number;
-    try {
-      fd = fs.openSync(full, flags, FILE_MODE);
-    } catch (error) {
-      if (!isWritable || !isMissing(error)) throw error;
-      fs.mkdirSync(dirname(full), { recursive: true, mode: FOLDER_MODE });
-      fd = fs.openSync(full, flags, FILE_MODE);
-    }
-    const file = { fd, isWritable, users: 0, isEvicted: false };
-    this.#files.set(path, file);
-    return file;
-  }
-
-  #release(file: OpenFile): void {
-    if (--file.users === 0 && file.isEvicted) fs.close(file.fd, () => {});
-  }
-
-  #evict(path: string): void {
-    const file = this.#files.get(path);
-    if (file === undefined) return;
-    this.#files.delete(path);
-    file.isEvicted = true;
-    if (file.users > 0) return;
-    try {
-      fs.closeSync(file.fd);
-    } catch {
-      // The next sync of the file reports a delayed write error.
-    }
   }
 
   /** Forgets the file or folder at `path` and everything in it. */
   #evictWithin(path: string): void {
     const isWithin = (other: string): boolean =>
       path === "" || other === path || other.startsWith(`${path}/`);
-    for (const other of this.#files.keys()) if (isWithin(other)) this.#evict(other);
+    this.#files.evictAll(isWithin);
+    this.#writes.cancel(isWithin);
     for (const other of this.#durableFolders)
       if (isWithin(other)) this.#durableFolders.delete(other);
   }

@@ -2,22 +2,38 @@
  * HOT PATH. Reads records through a few cached windows of the files. A window grows while it is
  * read sequentially. Returned bytes stay valid, unless the read was transient.
  */
-import { NO_BYTES, viewOf } from "./bytes.ts";
-import * as frame from "./frame.ts";
-import { decodePack, type Codec } from "./pack.ts";
-import type { Segment } from "./segment.ts";
+import { NO_BYTES, viewOf } from "../bytes.ts";
+import * as frame from "../frame.ts";
+import { decodePack, type Codec } from "../pack.ts";
+import type { Segment } from "../segment.ts";
 
 const { HEADER_BYTES } = frame;
 const MAX_WINDOWS = 8;
 const MAX_READ_AHEAD = 128 * 1024;
+/** A read in the background has a high fixed cost, so it takes more. */
+const MIN_BACKGROUND_BYTES = 16 * 1024;
+const MAX_BACKGROUND_READ_AHEAD = 512 * 1024;
 /** A read that starts at most this far after a window counts as sequential. */
 const MAX_SEQUENTIAL_GAP = 4096;
 /** Small reads share a slab, because allocating a buffer costs more than reading it. */
 const SLAB_BYTES = 16 * 1024;
 const NO_VIEW = viewOf(NO_BYTES);
 
-/** Fills `into` from a file position, and returns how many bytes were available. */
-export type ReadSource = (segment: Segment, position: number, into: Uint8Array) => number;
+/** The read failed, and is to be repeated in the background. */
+export const READ_FAILED = -1;
+
+export interface ReadSource {
+  /** Whether a read from this position must be left to the background. */
+  wouldBlock(segment: Segment, position: number): boolean;
+  /** Fills `into` from a file position. Returns how many bytes were available, or `READ_FAILED`. */
+  read(segment: Segment, position: number, into: Uint8Array): number;
+}
+
+export interface FileRange {
+  readonly segment: Segment;
+  readonly offset: number;
+  readonly length: number;
+}
 
 /** A record's body as `bytes[start, end)`. */
 export class RecordView {
@@ -44,9 +60,11 @@ class Window {
   isReusable = false;
 }
 
-export class Reader {
+export class SegmentReader {
   /** Whether the last record read was outside any pack or atomic group. */
   wasStandalone = false;
+  /** What the last read needs from the disk, if it failed only because it would have blocked. */
+  missed: FileRange | null = null;
 
   readonly #source: ReadSource;
   readonly #codec: Codec;
@@ -70,8 +88,21 @@ export class Reader {
     this.#slab = new Window();
   }
 
-  /** Reads the record whose frame or pack is at `offset`. False if it is damaged. */
+  /** Adds a range that was read in the background. */
+  insert({ segment, offset, length }: FileRange, bytes: Uint8Array): void {
+    const window = this.#evict();
+    window.segment = segment;
+    window.from = offset;
+    window.to = offset + length;
+    window.bytes = bytes;
+    window.view = viewOf(bytes);
+    window.at = 0;
+    window.isReusable = false;
+  }
+
+  /** Reads the record whose frame or pack is at `offset`. False if it is damaged or `missed`. */
   read(segment: Segment, offset: number, seq: number, length: number, into: RecordView): boolean {
+    this.missed = null;
     if (this.#pack.segment === segment && this.#pack.from === offset) {
       return this.#readPacked(seq, into);
     }
@@ -140,19 +171,29 @@ export class Reader {
     const ahead = predecessor === null ? 0 : 4 * (predecessor.to - predecessor.from);
     const wanted = Math.max(expected, Math.min(ahead, MAX_READ_AHEAD));
     const length = Math.min(wanted, segment.size - offset);
+    const most = Math.max(expected, MIN_BACKGROUND_BYTES, Math.min(ahead, MAX_BACKGROUND_READ_AHEAD));
+    if (this.#source.wouldBlock(segment, offset)) return this.#miss(segment, offset, needed, most);
     const window = predecessor ?? this.#evict();
     window.segment = null;
     const isReused = mayReuse && window.isReusable && window.bytes.length >= length;
     if (!isReused) this.#allocate(window, length);
-    const count = this.#source(
+    const count = this.#source.read(
       segment,
       offset,
       window.bytes.subarray(window.at, window.at + length),
     );
+    if (count === READ_FAILED) return this.#miss(segment, offset, needed, most);
     window.segment = segment;
     window.from = offset;
     window.to = offset + count;
     return count >= needed ? window : null;
+  }
+
+  #miss(segment: Segment, offset: number, needed: number, wanted: number): null {
+    const length = Math.min(wanted, segment.written - offset);
+    // A frame is written in one piece, so one that seems to end later is damaged.
+    if (length >= needed) this.missed = { segment, offset, length };
+    return null;
   }
 
   #evict(): Window {

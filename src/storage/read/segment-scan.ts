@@ -1,9 +1,11 @@
 /** Reads a segment file frame by frame, and finds the next intact frame after damage. */
-import { viewOf } from "./bytes.ts";
-import { StorageError, type Disk } from "./disk.ts";
-import * as frame from "./frame.ts";
-import { decodePack, ENCRYPTED, type Codec } from "./pack.ts";
-import type { Segment } from "./segment.ts";
+import { viewOf } from "../bytes.ts";
+import { StorageError, type Disk } from "../disk.ts";
+import * as frame from "../frame.ts";
+import { decodePack, ENCRYPTED, type Codec } from "../pack.ts";
+import type { Segment } from "../segment.ts";
+import type { Steps } from "../steps.ts";
+import { SectorReader } from "./sectors.ts";
 
 const { HEADER_BYTES, SIGNATURE_BYTES } = frame;
 const CHUNK_BYTES = 256 * 1024;
@@ -38,6 +40,7 @@ export interface ScanVisitor {
 /** Scans files with one reused buffer. */
 export class Scanner {
   readonly #disk: Disk;
+  readonly #sectors: SectorReader;
   readonly #codec: Codec;
   readonly #frame = new ScannedFrame();
   #bytes: Uint8Array = new Uint8Array(0);
@@ -46,14 +49,15 @@ export class Scanner {
   #from = 0;
   #to = 0;
 
-  constructor(disk: Disk, codec: Codec) {
+  constructor(disk: Disk, codec: Codec, isBlocking: boolean) {
+    this.#sectors = new SectorReader(disk, isBlocking);
     this.#disk = disk;
     this.#codec = codec;
   }
 
-  /** Yields after each chunk. Throws if the file has a newer format or cannot be read. */
-  *scan(segment: Segment, visitor: ScanVisitor): Generator<void, void, void> {
-    this.#fill(segment, 0, 0);
+  /** Throws if the file has a newer format or cannot be read. */
+  *scan(segment: Segment, visitor: ScanVisitor, afterChunk?: () => Steps): Steps {
+    yield* this.#fill(segment, 0, 0);
     const version = frame.versionOf(this.#bytes.subarray(0, this.#to));
     if (version > frame.FORMAT_VERSION) {
       throw new StorageError(
@@ -65,18 +69,18 @@ export class Scanner {
     let offset = SIGNATURE_BYTES;
     while (offset < segment.size) {
       offset = this.#intactFrames(segment, offset, visitor);
-      if (offset < segment.size) offset = this.#refillOrSkip(segment, offset, visitor);
-      yield;
+      if (offset < segment.size) offset = yield* this.#refillOrSkip(segment, offset, visitor);
+      if (afterChunk !== undefined) yield* afterChunk();
     }
   }
 
-  #fill(segment: Segment, offset: number, atLeast: number): void {
+  *#fill(segment: Segment, offset: number, atLeast: number): Steps {
     const length = Math.min(Math.max(atLeast, CHUNK_BYTES), segment.size - offset);
     if (length > this.#bytes.length) {
       this.#bytes = new Uint8Array(length);
       this.#view = viewOf(this.#bytes);
     }
-    if (this.#disk.read(segment.path, offset, this.#bytes.subarray(0, length)) < length) {
+    if ((yield* this.#sectors.read(segment, offset, this.#bytes.subarray(0, length))) < length) {
       throw new StorageError("io", `${this.#disk.describe(segment.path)} has been truncated`);
     }
     this.#from = offset;
@@ -131,20 +135,20 @@ export class Scanner {
   }
 
   /** Loads the frame at `offset` if it is only incomplete in the buffer; otherwise skips it. */
-  #refillOrSkip(segment: Segment, offset: number, visitor: ScanVisitor): number {
+  *#refillOrSkip(segment: Segment, offset: number, visitor: ScanVisitor): Steps<number> {
     if (offset + HEADER_BYTES > this.#to && this.#to < segment.size) {
-      this.#fill(segment, offset, 0);
+      yield* this.#fill(segment, offset, 0);
       return offset;
     }
     if (!this.#isHeaderAt(segment, offset)) {
-      const next = this.#findHeader(segment, offset + 1);
+      const next = yield* this.#findHeader(segment, offset + 1);
       visitor.damage({ offset, length: next - offset, kind: 0, seq: 0 });
       return next;
     }
     const at = offset - this.#from;
     const end = offset + HEADER_BYTES + frame.lengthAt(this.#view, at);
     if (end > this.#to && end <= segment.size) {
-      this.#fill(segment, offset, end - offset);
+      yield* this.#fill(segment, offset, end - offset);
       return offset;
     }
     const next = Math.min(end, segment.size);
@@ -160,14 +164,14 @@ export class Scanner {
   }
 
   /** The offset of the next intact frame, or the size of the file. */
-  #findHeader(segment: Segment, from: number): number {
+  *#findHeader(segment: Segment, from: number): Steps<number> {
     for (let offset = from; offset + HEADER_BYTES <= segment.size; offset++) {
-      if (offset + HEADER_BYTES > this.#to) this.#fill(segment, offset, 0);
+      if (offset + HEADER_BYTES > this.#to) yield* this.#fill(segment, offset, 0);
       if (!this.#isHeaderAt(segment, offset)) continue;
       // The header check has only 24 bits, so the checksum must confirm a match.
       const length = HEADER_BYTES + frame.lengthAt(this.#view, offset - this.#from);
       if (offset + length > segment.size) continue;
-      if (offset + length > this.#to) this.#fill(segment, offset, length);
+      if (offset + length > this.#to) yield* this.#fill(segment, offset, length);
       if (frame.isChecksumValid(this.#view, offset - this.#from, segment.salt)) return offset;
     }
     return segment.size;

@@ -1,0 +1,213 @@
+/**
+ * Keeps the ages of a log's records right when the system clock is wrong or is set.
+ *
+ * A record keeps the date that it was stamped with. Each jump of the clock ends an epoch, which is
+ * a range of sequences with a shift that converts their stamps to the present clock.
+ *
+ * - While the server runs, the monotonic clock measures a jump exactly.
+ * - A start before the last known date is a jump back, after an unknown downtime.
+ * - A later start is downtime, unless it ends a period in which the clock was known to be wrong.
+ * - When such a period ends, the records from before it get their true age. The records from within
+ *   it keep the age that was measured, which may be too low but is never too high.
+ */
+import { type Millis, wallTime, type WallTime } from "../core/index.ts";
+
+/** `docs/storage.md` describes the value. */
+const NOTE = "dates";
+const VERSION = 1;
+/** A smaller difference between the two clocks is drift. */
+const MIN_JUMP: Millis = 2000;
+/** 2025-01-01. A clock that shows an earlier date has not been set. */
+const EARLIEST_DATE = 1_735_689_600_000;
+/** While the date is wrong it is saved this often, because the next start cannot infer the uptime. */
+const WRONG_DATE_SAVE_INTERVAL: Millis = 600_000;
+const MAX_EPOCHS = 256;
+const NONE = -1;
+
+/** A log, or a store on top of one. */
+export interface DatedRecords {
+  /** No record is below this sequence. */
+  readonly firstSeq: number;
+  readonly lastSeq: number;
+  getNote(key: string): string | null;
+  setNote(key: string, value: string): void;
+}
+
+export interface Clocks {
+  /** A clock that never jumps. */
+  now(): Millis;
+  /** The date in milliseconds since 1970, which may jump. */
+  date(): number;
+}
+
+export interface LogClockOptions {
+  /** The stamp of the last record, or another date that the log has seen. Null if there is none. */
+  readonly newest: number | null;
+  /** The shift of the existing records of a log that has no epochs yet. */
+  readonly shift?: Millis;
+  /** The clock has jumped while running. `moved` tells by how much a record's `dateOf` changed. */
+  readonly changed?: (jump: Millis, moved: (seq: number) => Millis) => void;
+}
+
+type Epoch = readonly [lastSeq: number, shift: Millis];
+
+const NO_EPOCHS: readonly Epoch[] = [];
+
+function shiftIn(epochs: readonly Epoch[], seq: number): Millis {
+  let shift = 0;
+  for (let i = epochs.length - 1; i >= 0 && seq <= (epochs[i] as Epoch)[0]; i--) {
+    shift = (epochs[i] as Epoch)[1];
+  }
+  return shift;
+}
+
+export class LogClock {
+  /** The jump that was found at the start, or 0. */
+  readonly jumpAtStart: Millis;
+  readonly #records: DatedRecords;
+  readonly #clocks: Clocks;
+  readonly #changed: LogClockOptions["changed"];
+  #epochs = NO_EPOCHS;
+  /** How far the clock has gone back and not yet forward again. */
+  #behind: Millis = 0;
+  /** The last record from before a start with an old date, until the clock is right again. */
+  #trustedSeq = NONE;
+  /** The date minus the monotonic clock. */
+  #offset: Millis;
+  #savedDate = -Infinity;
+
+  constructor(records: DatedRecords, clocks: Clocks, options: LogClockOptions) {
+    const { newest, shift = 0 } = options;
+    const date = clocks.date();
+    this.#records = records;
+    this.#clocks = clocks;
+    this.#changed = options.changed;
+    this.#offset = date - clocks.now();
+    const isAdopted = !this.#load() && shift !== 0;
+    if (isAdopted) this.#epochs = [[records.lastSeq, shift]];
+    const known = Math.max(this.#savedDate, (newest ?? -Infinity) + this.shiftOf(records.lastSeq));
+    const jump = (this.jumpAtStart = known === -Infinity ? 0 : this.#jumpBetween(known, date));
+    if (jump < 0 && this.#trustedSeq === NONE && known >= EARLIEST_DATE) {
+      this.#trustedSeq = records.lastSeq;
+    }
+    if (jump !== 0) this.#applyJump(jump);
+    if (jump !== 0 || isAdopted || known === -Infinity) this.#save(date);
+  }
+
+  /** Whether a clock has been saved with these records. */
+  static isSavedIn(records: DatedRecords): boolean {
+    return records.getNote(NOTE) !== null;
+  }
+
+  /** HOT PATH. The present date. Call it before a record is appended, and before `dateOf`. */
+  date(): WallTime {
+    const date = this.#clocks.date();
+    const offset = date - this.#clocks.now();
+    const jump = offset - this.#offset;
+    this.#offset = offset;
+    if (Math.abs(jump) >= MIN_JUMP) this.#jumped(jump, date);
+    else if (this.#isWrong(date) && date - this.#savedDate > WRONG_DATE_SAVE_INTERVAL) {
+      this.#save(date);
+    }
+    return wallTime(date);
+  }
+
+  /** What must be added to the dates in a record to express them by the present clock. */
+  shiftOf(seq: number): Millis {
+    return shiftIn(this.#epochs, seq);
+  }
+
+  /** When a record was stored, by the present clock. */
+  dateOf(seq: number, stamp: number): number {
+    const shift = shiftIn(this.#epochs, seq);
+    // An imported log may have stamps of several clocks in one epoch.
+    return shift > 0 && stamp + shift > this.#savedDate + MIN_JUMP ? stamp : stamp + shift;
+  }
+
+  /** The last sequence before each jump, in order. */
+  get jumps(): number[] {
+    return this.#epochs.map(([lastSeq]) => lastSeq);
+  }
+
+  /** Saves the date, for a log whose records do not show when they were written. */
+  saveDate(): void {
+    const date = this.date();
+    if (date - this.#savedDate >= MIN_JUMP) this.#save(date);
+  }
+
+  /** The last jump was a sleep of the machine, so the records before it have aged. */
+  slept(length: Millis): void {
+    const date = this.date();
+    const end = this.#epochs.at(-1)?.[0] ?? 0;
+    this.#epochs = this.#epochs.map(([lastSeq, shift]) => [lastSeq, shift - length]);
+    this.#save(date);
+    this.#changed?.(0, (seq) => (seq <= end ? -length : 0));
+  }
+
+  /** Call it before the log is closed. */
+  stop(): void {
+    const date = this.date();
+    if (this.#isWrong(date)) this.#save(date);
+  }
+
+  #isWrong(date: number): boolean {
+    return this.#trustedSeq !== NONE || date < EARLIEST_DATE;
+  }
+
+  /** The part of the difference between two runs' dates that does not count as downtime. */
+  #jumpBetween(known: number, date: number): Millis {
+    const gap = date - known;
+    if (gap <= -MIN_JUMP || (known < EARLIEST_DATE && date >= EARLIEST_DATE)) return gap;
+    if (this.#behind === 0 || gap < this.#behind - MIN_JUMP) return 0;
+    return this.#trustedSeq === NONE ? this.#behind : gap;
+  }
+
+  #jumped(jump: Millis, date: number): void {
+    const before = this.#epochs;
+    this.#applyJump(jump);
+    this.#save(date);
+    this.#changed?.(jump, (seq) => this.shiftOf(seq) - shiftIn(before, seq));
+  }
+
+  #applyJump(jump: Millis): void {
+    const { firstSeq, lastSeq } = this.#records;
+    const epochs = this.#epochs.filter(([last]) => last >= Math.min(firstSeq, lastSeq));
+    if (lastSeq > (epochs.at(-1)?.[0] ?? 0)) epochs.push([lastSeq, 0]);
+    const downtime = Math.max(0, jump - this.#behind);
+    const shifted = epochs.map(([last, shift]): Epoch => {
+      return [last, Math.round(shift + jump - (last <= this.#trustedSeq ? downtime : 0))];
+    });
+    this.#epochs = joined(shifted);
+    this.#behind -= jump;
+    if (this.#behind >= MIN_JUMP) return;
+    this.#behind = 0;
+    this.#trustedSeq = NONE;
+  }
+
+  #load(): boolean {
+    const numbers = this.#records.getNote(NOTE)?.split(" ").map(Number) ?? [];
+    const [version, date = 0, behind = 0, trustedSeq = NONE, ...pairs] = numbers;
+    if (version !== VERSION) return false;
+    const { lastSeq } = this.#records;
+    this.#savedDate = date;
+    this.#behind = behind;
+    this.#trustedSeq = Math.min(trustedSeq, lastSeq);
+    this.#epochs = Array.from({ length: pairs.length / 2 }, (_, i) => {
+      return [Math.min(pairs[2 * i] ?? 0, lastSeq), pairs[2 * i + 1] ?? 0];
+    });
+    return true;
+  }
+
+  #save(date: number): void {
+    this.#savedDate = date;
+    const numbers = [VERSION, date, this.#behind, this.#trustedSeq, ...this.#epochs.flat()];
+    this.#records.setNote(NOTE, numbers.map(Math.round).join(" "));
+  }
+}
+
+/** Joins the two oldest epochs if there are too many. The larger shift lets no record expire early. */
+function joined(epochs: readonly Epoch[]): readonly Epoch[] {
+  const [first, second, ...rest] = epochs;
+  if (epochs.length <= MAX_EPOCHS || first === undefined || second === undefined) return epochs;
+  return [[second[0], Math.max(first[1], second[1])], ...rest];
+}

@@ -1,0 +1,141 @@
+/**
+ * The `mark` file, which holds what a log must not lose with a segment. `docs/storage.md` has the
+ * layout. A log also opens without it.
+ *
+ * - The last written sequence, so that the sequences of a lost tail are not assigned again.
+ * - A copy of the vital notes, because one sector may hold all their other copies.
+ * - On a full disk, the removals and notes that no segment has room for. The file is padded, and
+ *   overwriting it needs no free space.
+ */
+import { utf8Bytes } from "../core/index.ts";
+import { ByteReader, ByteWriter, NO_BYTES, textOf, viewOf } from "./bytes.ts";
+import { xxh32 } from "./checksum.ts";
+import type { Completion } from "./disk.ts";
+import type { LogState } from "./log-state.ts";
+import { SECTOR_BYTES } from "./read/sectors.ts";
+import { eachRange, type Range } from "./removals.ts";
+import { MARK_FILE } from "./segment.ts";
+import { readHint, type Steps } from "./steps.ts";
+
+const VERSION = 1;
+const SEQ_BYTES = 12;
+/** The sequence, then the checksum and length of the backup, its version and its encryption flag. */
+const HEADER_BYTES = SEQ_BYTES + 10;
+const MIN_PADDING = 1024;
+
+export interface Backup {
+  /** Sequences up to this one were used, and are not lost if no segment has them. */
+  readonly usedSeq: number;
+  readonly notes: ReadonlyMap<string, string>;
+  readonly removed: readonly Range[];
+}
+
+const NO_BACKUP: Backup = { usedSeq: 0, notes: new Map(), removed: [] };
+
+export class Mark {
+  /** What the file holds. A part that is missing or damaged is empty. */
+  seq = 0;
+  backup = NO_BACKUP;
+  isWriting = false;
+  readonly #state: LogState;
+  #size: number;
+  #isEncrypted = false;
+
+  constructor(state: LogState) {
+    this.#state = state;
+    const bytes = readHint(state.disk, state.pathOf(MARK_FILE)) ?? NO_BYTES;
+    const view = viewOf(bytes);
+    this.#size = bytes.length;
+    if (bytes.length < SEQ_BYTES || view.getInt32(8, true) !== xxh32(view, 0, 8, 0)) return;
+    this.seq = view.getFloat64(0, true);
+    if (bytes.length < HEADER_BYTES || bytes[20] !== VERSION) return;
+    const end = HEADER_BYTES + view.getUint32(16, true);
+    if (end > bytes.length || view.getInt32(12, true) !== xxh32(view, 16, end, 0)) return;
+    const stored = bytes.subarray(HEADER_BYTES, end);
+    this.#isEncrypted = bytes[21] === 1;
+    const body = this.#isEncrypted ? state.codec.cipher?.open(MARK_FILE, stored) : stored;
+    if (body) this.backup = decodeBackup(new ByteReader(body));
+  }
+
+  /** Starts writing the sequence and the vital notes if they have changed. Errors are ignored. */
+  update(seq: number): void {
+    const { disk, notes, options, codec } = this.#state;
+    if (disk.isVolatile || this.isWriting) return;
+    const vital = options.vitalNotes ?? [];
+    const isCurrent =
+      this.backup !== NO_BACKUP &&
+      this.#isEncrypted === (codec.cipher !== null) &&
+      vital.every((key) => notes.get(key) === this.backup.notes.get(key));
+    if (isCurrent && seq <= this.seq) return;
+    const kept = (): Backup["notes"] => new Map([...notes].filter(([key]) => vital.includes(key)));
+    this.#write(seq, isCurrent ? this.backup : { ...this.backup, notes: kept() }, () => {});
+  }
+
+  /**
+   * Durably saves all notes, and as many of the removals as fit into the file. The records up to
+   * `seq` must be synced, and no write of the mark may be in flight.
+   */
+  *save(seq: number, removed: readonly Range[]): Steps {
+    const { disk, notes } = this.#state;
+    const usedSeq = removed.reduce((highest, [, to]) => Math.max(highest, to), seq);
+    const backup = { usedSeq, notes: new Map(notes), removed: [...removed] };
+    const room = Math.max(this.#size, SECTOR_BYTES) - HEADER_BYTES;
+    while (backup.removed.length > 0 && this.#encode(backup).length > room) {
+      backup.removed.length = Math.floor(0.9 * backup.removed.length);
+    }
+    yield (done) => this.#write(seq, backup, done, 0);
+    yield (done) => disk.sync(this.#state.pathOf(MARK_FILE), done);
+  }
+
+  #write(newest: number, backup: Backup, done: Completion, padding = MIN_PADDING): void {
+    const state = this.#state;
+    const seq = Math.max(newest, this.seq);
+    const bytes = backup === this.backup ? new Uint8Array(SEQ_BYTES) : this.#layOut(backup, padding);
+    const view = viewOf(bytes);
+    view.setFloat64(0, seq, true);
+    view.setInt32(8, xxh32(view, 0, 8, 0), true);
+    this.isWriting = true;
+    state.disk.write(state.pathOf(MARK_FILE), 0, bytes, (error) => {
+      this.isWriting = false;
+      if (error !== null) return done(error);
+      this.seq = seq;
+      this.backup = backup;
+      this.#isEncrypted = state.codec.cipher !== null;
+      this.#size = Math.max(this.#size, bytes.length);
+      done(null);
+    });
+  }
+
+  /** The whole file, without the sequence. */
+  #layOut(backup: Backup, padding: number): Uint8Array {
+    const body = this.#encode(backup);
+    const end = HEADER_BYTES + body.length;
+    const size = Math.ceil((end + padding) / SECTOR_BYTES) * SECTOR_BYTES;
+    const bytes = new Uint8Array(Math.max(size, this.#size));
+    const view = viewOf(bytes);
+    view.setUint32(16, body.length, true);
+    bytes.set([VERSION, this.#state.codec.cipher === null ? 0 : 1], 20);
+    bytes.set(body, HEADER_BYTES);
+    view.setInt32(12, xxh32(view, 16, end, 0), true);
+    return bytes;
+  }
+
+  #encode({ usedSeq, notes, removed }: Backup): Uint8Array {
+    const out = new ByteWriter().varint(usedSeq).varint(notes.size);
+    for (const text of [...notes].flat()) {
+      const bytes = utf8Bytes(text);
+      out.varint(bytes.length).put(bytes);
+    }
+    for (const [from, to] of removed) out.varint(from).varint(to - from);
+    return this.#state.codec.cipher?.seal(MARK_FILE, out.written()) ?? out.written();
+  }
+}
+
+function decodeBackup(body: ByteReader): Backup {
+  const text = (): string => textOf(body.take(body.varint()));
+  const usedSeq = body.varint();
+  const notes = new Map(Array.from({ length: body.varint() }, () => [text(), text()]));
+  const removed: Range[] = [];
+  eachRange(body, (from, to) => removed.push([from, to]));
+  return { usedSeq, notes, removed };
+}

@@ -1,0 +1,70 @@
+/**
+ * Reads a segment file around its unreadable sectors. Such a sector reads as zeros, so the frames
+ * in it fail their checksums and are handled like any other damage.
+ */
+import { isUnreadable, type StorageError, type Disk } from "../disk.ts";
+import { MARK_FILE, type Segment } from "../segment.ts";
+import type { Steps } from "../steps.ts";
+
+/** The page size. The system fails a whole page if one of its sectors is bad. */
+export const SECTOR_BYTES = 4096;
+
+export class SectorReader {
+  readonly #disk: Disk;
+  readonly #isBlocking: boolean;
+
+  /** The steps of a blocking reader never yield. */
+  constructor(disk: Disk, isBlocking: boolean) {
+    this.#disk = disk;
+    this.#isBlocking = isBlocking;
+  }
+
+  /** Returns the number of bytes read. Throws if the whole device fails, because that may pass. */
+  *read(segment: Segment, position: number, into: Uint8Array): Steps<number> {
+    const whole = yield* this.#attempt(segment.path, position, into);
+    if (typeof whole === "number") return whole;
+    for (let at = 0; at < into.length;) {
+      const part = into.subarray(at, at + SECTOR_BYTES - ((position + at) % SECTOR_BYTES));
+      const count = yield* this.#attempt(segment.path, position + at, part);
+      if (typeof count !== "number") {
+        if (!(yield* this.#isDeviceWorking(segment, position + at))) throw count;
+        segment.hasBadSector = true;
+        part.fill(0);
+      } else if (count < part.length) return at + count;
+      at += part.length;
+    }
+    return into.length;
+  }
+
+  /** False if the log has sectors other than the one at `failed`, and a sample of them fails too. */
+  *#isDeviceWorking({ path, name }: Segment, failed: number): Steps<boolean> {
+    const sectorOf = (position: number): number => Math.floor(position / SECTOR_BYTES);
+    const samples = [0, this.#disk.size(path) - 1]
+      .filter((position) => sectorOf(position) !== sectorOf(failed))
+      .map((position) => ({ file: path, position }));
+    const mark = path.slice(0, -name.length) + MARK_FILE;
+    if (this.#disk.size(mark) > 0) samples.unshift({ file: mark, position: 0 });
+    for (const { file, position } of samples) {
+      if (typeof (yield* this.#attempt(file, position, new Uint8Array(1))) === "number") return true;
+    }
+    return samples.length === 0;
+  }
+
+  *#attempt(path: string, position: number, into: Uint8Array): Steps<number | StorageError> {
+    const disk = this.#disk;
+    try {
+      if (this.#isBlocking || !disk.mayBlockOnRead()) return disk.read(path, position, into);
+      let total = 0;
+      yield (done) => {
+        disk.readInBackground(path, position, into, (error, count) => {
+          total = count;
+          done(error);
+        });
+      };
+      return total;
+    } catch (error) {
+      if (isUnreadable(error)) return error;
+      throw error;
+    }
+  }
+}
