@@ -11,16 +11,17 @@ import {
   type Disk,
   FRAME_HEADER_BYTES,
   Log,
+  LogClock,
   MAX_RECORD_BYTES,
   type StorageHost,
 } from "../storage/index.ts";
 import { type Incoming, RecordWriter, SpoolRecord } from "./record.ts";
 import type { SpooledMessage } from "./types.ts";
 
-/** The note with the difference between the date and the spool's clock. */
-const CLOCK_NOTE = "clock";
-/** A smaller change of that difference is drift, not a jump. */
-const MIN_CLOCK_JUMP: Millis = 2000;
+/** In a spool of an earlier release, this note holds the date minus the times in the records. */
+const LEGACY_CLOCK_NOTE = "clock";
+/** A drained spool has no record that shows the date, so appends also save it this often. */
+const DATE_SAVE_INTERVAL: Millis = 60_000;
 /** Short, because V8 discards optimized code when a branch runs for the first time. */
 const CLOCK_CHECK_INTERVAL: Millis = 1;
 /** The spool syncs by its own setting, which a reload can change. This is only the log's backstop. */
@@ -54,10 +55,10 @@ export class SpoolQueue {
   readonly #label: string;
   readonly #writer: RecordWriter;
   readonly #record = new SpoolRecord();
-  /** The spool's clock is the host's steady clock plus this. */
-  readonly #clockBase: Millis;
-  #dateOffset: Millis;
-  #clockCheckedAt: Millis;
+  readonly #clock: LogClock;
+  /** The date for new records, and when it was read. */
+  #date = 0;
+  #clockCheckedAt: Millis = -Infinity;
 
   /** Throws a `StorageError` if the files cannot be read. */
   constructor(host: SpoolHost, place: QueuePlace) {
@@ -66,38 +67,40 @@ export class SpoolQueue {
     this.#writer = new RecordWriter(() => host.random());
     this.log = new Log({ ...place, host, syncInterval: LOG_SYNC_INTERVAL, isQueue: true });
     this.#recount();
-    this.#dateOffset = Number(this.log.getNote(CLOCK_NOTE)) || 0;
     const newest = this.log.index.previous(this.log.lastSeq);
     const record = this.#record;
     const hasNewest = this.read(newest, record);
-    const newestTime = hasNewest ? record.time : -Infinity;
     this.recoveredSize = hasNewest ? FRAME_HEADER_BYTES + record.end - record.start : 0;
-    // The date tells how long the server was down, unless it has gone back.
-    this.#clockCheckedAt = host.now();
-    this.#clockBase = Math.max(host.date() - this.#dateOffset, newestTime) - host.now();
-    this.checkClock();
+    this.#clock = new LogClock(this.log, host, {
+      newest: hasNewest ? record : null,
+      shift: Number(this.log.getNote(LEGACY_CLOCK_NOTE)) || 0,
+      changed: (jump) => this.#clockJumped(jump),
+    });
+    if (this.#clock.jumpAtStart !== 0) this.#clockJumped(this.#clock.jumpAtStart);
+    // The clock's note must precede the records that depend on it.
+    this.log.flush();
   }
 
   get count(): number {
     return this.log.index.count;
   }
 
-  /** The spool's clock. It follows the date between runs, and never jumps during one. */
-  get time(): Millis {
-    return this.#clockBase + this.#host.now();
+  /** Jumps of the date do not count. */
+  ageOf({ seq, time }: SpoolRecord): Millis {
+    return Math.max(0, this.#clock.date() - this.#clock.dateOf(seq, time));
   }
 
   get oldestAge(): Millis {
-    return this.next(0, this.#record) ? Math.max(0, this.time - this.#record.time) : 0;
+    return this.next(0, this.#record) ? this.ageOf(this.#record) : 0;
   }
 
   /** Records a jump of the date, so that the next run does not mistake it for downtime. */
   checkClock(): void {
-    const offset = this.#host.date() - this.time;
-    const jump = offset - this.#dateOffset;
-    if (Math.abs(jump) < MIN_CLOCK_JUMP) return;
-    this.#dateOffset = offset;
-    this.log.setNote(CLOCK_NOTE, String(Math.round(offset)));
+    this.#clock.date();
+  }
+
+  #clockJumped(jump: Millis): void {
+    this.#clockCheckedAt = -Infinity;
     const change = `${jump > 0 ? "forward" : "back"} by ${formatDuration(Math.round(Math.abs(jump)))}`;
     this.#host.log("warn", `The clock jumped ${change}; ages in ${this.#label} are not affected`);
   }
@@ -114,10 +117,10 @@ export class SpoolQueue {
     const now = this.#host.now();
     if (now - this.#clockCheckedAt > CLOCK_CHECK_INTERVAL) {
       this.#clockCheckedAt = now;
-      this.checkClock();
+      this.#date = this.#clock.saveDate(DATE_SAVE_INTERVAL);
     }
     const at = log.begin(size - FRAME_HEADER_BYTES);
-    this.#writer.write(m, served, this.#clockBase + now, log.buffer, at);
+    this.#writer.write(m, served, this.#date, log.buffer, at);
     newest.bytes = log.buffer.bytes;
     newest.view = log.buffer.view;
     newest.start = at;
@@ -196,7 +199,7 @@ export class SpoolQueue {
         seq: record.seq,
         subject: latin1ToUtf8(record.subject),
         reply: latin1ToUtf8(latin1(bytes, record.replyStart, record.replyEnd)),
-        age: Math.max(0, this.time - record.time),
+        age: this.ageOf(record),
         header: latin1ToUtf8(latin1(bytes, payloadStart, bodyStart)),
         payload: new Uint8Array(bytes.subarray(bodyStart, payloadStart + record.size)),
       });

@@ -79,7 +79,7 @@ export class Spool implements SenderOwner {
       inFlight: Math.min(queue.count, this.#sender?.inFlight ?? 0),
       resent: this.#resent,
       discarded: { ...this.#discarded },
-      damaged: queue.log.lost.seqs.length,
+      damaged: queue.log.lost.count,
       isFull: this.#isFull,
       error: queue.log.failure?.message ?? "",
     };
@@ -251,11 +251,10 @@ export class Spool implements SenderOwner {
     const { queue, settings } = this;
     if (settings.maxAge === 0 || queue.count === 0) return true;
     const record = this.#record;
-    const oldest = queue.time - settings.maxAge;
     // The record that was read last is at least as old as all that are left.
-    if (record.seq > 0 && record.time > oldest) return true;
+    if (record.seq > 0 && queue.ageOf(record) < settings.maxAge) return true;
     for (let left = MAX_EXPIRED_AT_ONCE; left > 0; left--) {
-      if (!queue.next(0, record) || record.time > oldest) return true;
+      if (!queue.next(0, record) || queue.ageOf(record) < settings.maxAge) return true;
       this.#discard(record.seq, "maxAge");
       this.#hasOverflowed = false;
     }

@@ -65,7 +65,8 @@ export function* writeCheckpoint(state: LogState): Steps {
   const { segments } = state.index;
   const { owner } = state.options;
   const size = segments.reduce((sum, one) => sum + one.liveBytes + one.garbageBytes, 0);
-  if (owner === undefined || state.disk.isVolatile || size < MIN_SEGMENTS * state.segmentBytes) return;
+  if (owner === undefined || state.disk.isVolatile || size < MIN_SEGMENTS * state.segmentBytes)
+    return;
   const packed = segments.map((segment, i) => packedTableOf(segment, i === segments.length - 1));
   const summary: Summary = {
     lastSeq: state.lastSeq,

@@ -252,7 +252,8 @@ class Copy {
   *#write(path: string, check: () => void): Steps {
     const { out } = this.#encoder;
     check();
-    yield (done) => this.#state.disk.write(path, this.target.size - out.length, out.written(), done);
+    yield (done) =>
+      this.#state.disk.write(path, this.target.size - out.length, out.written(), done);
     out.length = 0;
   }
 

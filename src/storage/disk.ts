@@ -2,7 +2,15 @@
 import type { LogLevel, Millis } from "../core/index.ts";
 
 /** "unreadable": the device failed a read. "busy": the process has no free file descriptor. */
-export type StorageErrorCode = "full" | "io" | "unreadable" | "busy" | "version" | "key" | "locked" | "closed";
+export type StorageErrorCode =
+  | "full"
+  | "io"
+  | "unreadable"
+  | "busy"
+  | "version"
+  | "key"
+  | "locked"
+  | "closed";
 
 export class StorageError extends Error {
   override readonly name = "StorageError";

@@ -9,7 +9,13 @@ export {
   viewOf,
 } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
-export { StorageError, type Completion, type Disk, type ReadCompletion, type StorageHost } from "./disk.ts";
+export {
+  StorageError,
+  type Completion,
+  type Disk,
+  type ReadCompletion,
+  type StorageHost,
+} from "./disk.ts";
 export { HEADER_BYTES as FRAME_HEADER_BYTES, MAX_RECORD_BYTES } from "./frame.ts";
 export { Log } from "./log.ts";
 export { LogClock, type DatedRecords } from "./log-clock.ts";

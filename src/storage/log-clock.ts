@@ -41,8 +41,8 @@ export interface Clocks {
 }
 
 export interface LogClockOptions {
-  /** The stamp of the last record, or another date that the log has seen. Null if there is none. */
-  readonly newest: number | null;
+  /** The newest record, or null if there is none. */
+  readonly newest: { readonly seq: number; readonly time: number } | null;
   /** The shift of the existing records of a log that has no epochs yet. */
   readonly shift?: Millis;
   /** The clock has jumped while running. `moved` tells by how much a record's `dateOf` changed. */
@@ -85,7 +85,9 @@ export class LogClock {
     this.#offset = date - clocks.now();
     const isAdopted = !this.#load() && shift !== 0;
     if (isAdopted) this.#epochs = [[records.lastSeq, shift]];
-    const known = Math.max(this.#savedDate, (newest ?? -Infinity) + this.shiftOf(records.lastSeq));
+    const isAfterJumps = newest !== null && (isAdopted || this.shiftOf(newest.seq) === 0);
+    const stamped = isAfterJumps ? newest.time + this.shiftOf(newest.seq) : -Infinity;
+    const known = Math.max(this.#savedDate, stamped);
     const jump = (this.jumpAtStart = known === -Infinity ? 0 : this.#jumpBetween(known, date));
     if (jump < 0 && this.#trustedSeq === NONE && known >= EARLIEST_DATE) {
       this.#trustedSeq = records.lastSeq;
@@ -129,10 +131,11 @@ export class LogClock {
     return this.#epochs.map(([lastSeq]) => lastSeq);
   }
 
-  /** Saves the date, for a log whose records do not show when they were written. */
-  saveDate(): void {
+  /** Saves the date at most once per interval, for a log whose records may not show it. */
+  saveDate(interval = MIN_JUMP): WallTime {
     const date = this.date();
-    if (date - this.#savedDate >= MIN_JUMP) this.#save(date);
+    if (date - this.#savedDate >= interval) this.#save(date);
+    return date;
   }
 
   /** The last jump was a sleep of the machine, so the records before it have aged. */

@@ -8,7 +8,7 @@ import type { Millis, S2Workspace } from "../core/index.ts";
 import { ByteWriter, copyBytes, NO_BYTES } from "./bytes.ts";
 import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import { Compactor, REWRITE_FILE } from "./compactor.ts";
-import type { Completion } from "./disk.ts";
+import type { Completion, StorageError } from "./disk.ts";
 import { Encoder } from "./encoder.ts";
 import * as frame from "./frame.ts";
 import type { LogIndex } from "./log-index.ts";
@@ -79,7 +79,8 @@ export class Log {
     const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
     this.#queue.adopt(this.index.segments, writtenSeq);
     const last = this.index.segments.at(-1);
-    const active = last === undefined || tail === "unusable" ? this.#addSegment((last?.id ?? 0) + 1) : last;
+    const active =
+      last === undefined || tail === "unusable" ? this.#addSegment((last?.id ?? 0) + 1) : last;
     this.#maxLiveBytes = state.maxLiveBytes();
     this.#encoder = new Encoder(active, state.codec, !disk.isVolatile);
     this.#reader = new LogReader(state, this.#queue, this.#encoder);
@@ -310,7 +311,8 @@ export class Log {
     try {
       yield (done) => this.sync(done);
     } catch (error) {
-      if (this.failure?.code === "full" && this.#unwritten.hasChanged) yield* this.#unwritten.save();
+      if (this.failure?.code === "full" && this.#unwritten.hasChanged)
+        yield* this.#unwritten.save();
       throw error;
     }
     if (this.#isClosed) return;
@@ -431,7 +433,8 @@ export class Log {
 
   #rollIfFull(): void {
     const { liveBytes, garbageBytes, hasBadSector } = this.#encoder.segment;
-    const hasRoom = liveBytes < this.#maxLiveBytes && liveBytes + garbageBytes < this.#state.segmentBytes;
+    const hasRoom =
+      liveBytes < this.#maxLiveBytes && liveBytes + garbageBytes < this.#state.segmentBytes;
     if (hasRoom && !hasBadSector) return;
     this.#roll();
     this.#state.prepareTable(this.#encoder.segment);

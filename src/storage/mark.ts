@@ -90,7 +90,8 @@ export class Mark {
   #write(newest: number, backup: Backup, done: Completion, padding = MIN_PADDING): void {
     const state = this.#state;
     const seq = Math.max(newest, this.seq);
-    const bytes = backup === this.backup ? new Uint8Array(SEQ_BYTES) : this.#layOut(backup, padding);
+    const bytes =
+      backup === this.backup ? new Uint8Array(SEQ_BYTES) : this.#layOut(backup, padding);
     const view = viewOf(bytes);
     view.setFloat64(0, seq, true);
     view.setInt32(8, xxh32(view, 0, 8, 0), true);

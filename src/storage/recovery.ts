@@ -45,7 +45,8 @@ function completeFromMark(state: LogState, { seq, backup }: Mark): boolean {
   // On a full disk, the segments with the last sequences may have been deleted.
   const hasRecords = state.index.count > 0;
   const firstLost = (hasRecords ? found : Math.max(found, backup.usedSeq)) + 1;
-  if (seq >= firstLost) state.reportLoss(firstLost, seq, 0, "the end of the log did not reach the disk");
+  if (seq >= firstLost)
+    state.reportLoss(firstLost, seq, 0, "the end of the log did not reach the disk");
   state.lastSeq = Math.max(found, seq, backup.usedSeq);
   return missing.length > 0 || state.lastSeq > found;
 }
@@ -149,7 +150,9 @@ class Replay implements ScanVisitor {
     this.#abortGroup(Infinity);
     if (isTorn) this.#reportDamage(0, "ended with an incomplete write, which was cut off");
     else if (tail !== undefined) this.#reportDamage(isLast ? this.#lastIn(tail) : 0, segment.fault);
-    const isUsable = isTorn ? this.#cut(this.#hasFrames ? (tail?.offset ?? 0) : 0) : !segment.hasBadSector;
+    const isUsable = isTorn
+      ? this.#cut(this.#hasFrames ? (tail?.offset ?? 0) : 0)
+      : !segment.hasBadSector;
     segment.written = segment.size;
     segment.last = state.lastSeq;
     if (!isUsable) return "unusable";

@@ -1,6 +1,12 @@
 /** Runs a sequence of disk operations, written as a generator, without promises. */
 import { errorOf, type Procedure, runProcedure } from "../core/index.ts";
-import { isUnreadable, StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
+import {
+  isUnreadable,
+  StorageError,
+  type Completion,
+  type Disk,
+  type StorageHost,
+} from "./disk.ts";
 
 /** A procedure whose operations fail with a `StorageError`. */
 export type Steps<T = void> = Procedure<T>;

@@ -190,12 +190,12 @@ export class WriteQueue {
       const chunk = this.#chunks[0];
       if (chunk === undefined) break;
       this.#isWriting = true;
-        this.#options.disk.write(
-          chunk.segment.path,
-          chunk.position,
-          chunk.data.written(),
-          this.#wrote,
-        );
+      this.#options.disk.write(
+        chunk.segment.path,
+        chunk.position,
+        chunk.data.written(),
+        this.#wrote,
+      );
     }
     this.#isPumping = false;
   }

@@ -228,7 +228,8 @@ test("writing resumes by itself when a full disk has room again", () => {
 
 test("removing records makes room on a disk that the log itself has filled", () => {
   const it = setUp({ segmentBytes: 1000 });
-  it.disk.capacity = 5500;
+  it.host.run(1000);
+  it.disk.capacity = it.disk.usedBytes + 5500;
   while (it.log.failure === null) {
     it.append("x".repeat(100));
     it.log.flush();

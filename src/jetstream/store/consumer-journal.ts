@@ -1,7 +1,7 @@
 /** A consumer's stored state: a snapshot and the changes since, as the records of a log. */
 import { copyBytes, Log, RecordView, type Completion } from "../../storage/index.ts";
 import type { ConsumerStore } from "./message-store.ts";
-import { StoredAsset, type Place, type StoreContext } from "./stored-asset.ts";
+import { StoredAsset, type Place, type StoreContext, VITAL_NOTES } from "./stored-asset.ts";
 
 /** The first byte of a record. */
 const CHANGE = 0;
@@ -16,7 +16,13 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
   constructor(context: StoreContext, place: Place) {
     super(context, place);
     const { host, syncInterval } = context;
-    this.log = new Log({ ...place, host, syncInterval, segmentBytes: SEGMENT_BYTES });
+    this.log = new Log({
+      ...place,
+      host,
+      syncInterval,
+      segmentBytes: SEGMENT_BYTES,
+      vitalNotes: VITAL_NOTES,
+    });
   }
 
   read(): Uint8Array[] {

@@ -9,14 +9,27 @@ import {
   runSteps,
   viewOf,
 } from "../../storage/index.ts";
-import type { Completion, LogIndex, LogOptions, LogOwner, Steps } from "../../storage/index.ts";
+import type {
+  Completion,
+  LogIndex,
+  LogOptions,
+  LogOwner,
+  Steps,
+  Wake,
+} from "../../storage/index.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
 import { MatchCounter } from "./match-counter.ts";
 import { COLUMNS, MessageIndex, STEP_EFFORT, SUBJECT } from "./message-index.ts";
 import * as record from "./message-record.ts";
 import type * as api from "./message-store.ts";
 import { MessageView } from "./message-view.ts";
-import { DRAFT_FILE, recoverAssets, StoredAsset, vacateFolder } from "./stored-asset.ts";
+import {
+  DRAFT_FILE,
+  recoverAssets,
+  StoredAsset,
+  vacateFolder,
+  VITAL_NOTES,
+} from "./stored-asset.ts";
 import type { Place, StoreContext } from "./stored-asset.ts";
 import { PatternSet } from "./pattern-set.ts";
 import { SubjectTable } from "./subject-table.ts";
@@ -34,6 +47,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   readonly kind: api.StorageKind;
   listener: api.StoreListener | null = null;
   bytes = 0;
+  isWaiting = false;
 
   protected log: Log;
   readonly #logOptions: LogOptions;
@@ -66,6 +80,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
       host: context.host,
       syncInterval: context.syncInterval,
       owner: this.#owner(),
+      vitalNotes: VITAL_NOTES,
     };
     this.log = new Log(this.#logOptions);
     this.#rows = this.log.index;
@@ -227,6 +242,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     else this.log.whenCommitted(done);
   }
 
+  whenRemoved(done: Completion): void {
+    this.log.whenRemoved(done);
+  }
+
   /** A stream's metadata is always synced, whatever the sync interval. */
   override saveMeta(meta: string, done?: Completion): void {
     super.saveMeta(meta);
@@ -273,17 +292,20 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return count;
   }
 
-  load(seq: number, into: MessageView): boolean {
+  load(seq: number, into: MessageView, wake?: Wake): boolean {
     this.#record.isTransient = into.isTransient;
-    if (!this.log.read(seq, this.#record) || !record.readRecord(this.#record, into)) return false;
+    const isRead = this.log.read(seq, this.#record, wake);
+    this.isWaiting = !isRead && this.has(seq) && this.failure?.code !== "closed";
+    if (!isRead || !record.readRecord(this.#record, into)) return false;
     into.seq = seq;
     return true;
   }
 
-  loadNext(filter: api.StoreFilter | null, from: number, into: MessageView): boolean {
+  loadNext(filter: api.StoreFilter | null, from: number, into: MessageView, wake?: Wake): boolean {
+    this.isWaiting = false;
     for (let seq = this.nextSeq(filter, from); seq !== 0; seq = this.nextSeq(filter, seq + 1)) {
-      if (this.load(seq, into)) return true;
-      // A damaged message is gone now. One that remains had a read error and must not be skipped.
+      if (this.load(seq, into, wake)) return true;
+      // A damaged message is gone now. One that remains must not be skipped.
       if (this.has(seq)) return false;
     }
     return false;

@@ -6,7 +6,7 @@
  * inside `flush()` or in a task of the `StorageHost`, never inside a call that changes the store.
  */
 import type { Latin1, Task, WallTime } from "../../core/index.ts";
-import type { Completion, StorageError } from "../../storage/index.ts";
+import type { Completion, StorageError, Wake } from "../../storage/index.ts";
 import type { MessageView } from "./message-view.ts";
 
 export type StorageKind = "file" | "memory";
@@ -120,6 +120,8 @@ export interface MessageStore extends Durable {
   readonly committedSeq: number;
   /** Messages up to this sequence survive a power failure. */
   readonly syncedSeq: number;
+  /** Like `whenCommitted`, but only for removals, which can also be committed on a full disk. */
+  whenRemoved(done: Completion): void;
   /** Syncs all changes so far. Concurrent calls share one fsync. */
   sync(done: Completion): void;
   /** Bytes that wait for the disk. A stream applies backpressure when this grows. */
@@ -130,10 +132,15 @@ export interface MessageStore extends Durable {
   /** Removes many messages without calling the listener, and returns their number. */
   purge(request?: PurgeRequest): number;
 
-  /** Fills the view. False if the message does not exist or cannot be read. */
-  load(seq: number, into: MessageView): boolean;
+  /**
+   * Fills the view. False if the message does not exist, or with `isWaiting` set if it cannot be read
+   * now. `wake` is then called once it is worth trying again. Without `wake`, a slow disk blocks.
+   */
+  load(seq: number, into: MessageView, wake?: Wake): boolean;
   /** Loads the first matching message at or after `from`. */
-  loadNext(filter: StoreFilter | null, from: number, into: MessageView): boolean;
+  loadNext(filter: StoreFilter | null, from: number, into: MessageView, wake?: Wake): boolean;
+  /** The last load failed only because the disk is slow or does not respond. */
+  readonly isWaiting: boolean;
   /** Reads the time of a message from the disk or its cache. */
   timeAt(seq: number): Timestamp | null;
   /** The first message stored at or after the time, or `lastSeq + 1`. */

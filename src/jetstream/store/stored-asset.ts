@@ -7,6 +7,7 @@ import type { Durable, Recovered } from "./message-store.ts";
 /** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
 const META_NOTES = ["meta", "meta-copy"] as const;
 const NAME_NOTES = ["name", "name-copy"] as const;
+export const VITAL_NOTES = [META_NOTES[0], NAME_NOTES[0]];
 /** Marks a draft. It is a file and not a note, so that damage cannot bring it back. */
 export const DRAFT_FILE = "draft";
 const TRASH_PREFIX = "deleted.";

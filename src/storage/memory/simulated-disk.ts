@@ -83,7 +83,12 @@ export class SimulatedDisk extends MemoryDisk {
     return this.readDelay > 0;
   }
 
-  override readInBackground(path: string, position: number, into: Uint8Array, done: ReadCompletion): void {
+  override readInBackground(
+    path: string,
+    position: number,
+    into: Uint8Array,
+    done: ReadCompletion,
+  ): void {
     this.#later(this.readDelay, () => {
       // The inherited method calls `read`, which must not count here.
       if (this.readDelay > 0) this.counts.blockingReads--;

@@ -10,7 +10,14 @@ import { dirname, join, resolve, sep } from "node:path";
 import { messageOf, type Millis } from "../../core/index.ts";
 import { StorageError, type Completion, type Disk, type ReadCompletion } from "../index.ts";
 import { lockFolder } from "./lock.ts";
-import { codeOf, FOLDER_MODE, isMissing, isOutOfFiles, OpenFiles, withDescriptor } from "./open-files.ts";
+import {
+  codeOf,
+  FOLDER_MODE,
+  isMissing,
+  isOutOfFiles,
+  OpenFiles,
+  withDescriptor,
+} from "./open-files.ts";
 import { type Finished, PoolQueue } from "./pool-queue.ts";
 import { ReadLatency } from "./read-latency.ts";
 

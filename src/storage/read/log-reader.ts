@@ -69,7 +69,11 @@ export class LogReader implements ReadSource {
   read(segment: Segment, position: number, into: Uint8Array): number {
     if (position < segment.written) {
       const length = Math.min(into.length, segment.written - position);
-      return this.#readFile(segment, position, length === into.length ? into : into.subarray(0, length));
+      return this.#readFile(
+        segment,
+        position,
+        length === into.length ? into : into.subarray(0, length),
+      );
     }
     const chunk = this.#writes.find(segment, position);
     const bytes = (chunk?.data ?? this.#encoder.out).written();

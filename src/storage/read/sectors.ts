@@ -45,7 +45,8 @@ export class SectorReader {
     const mark = path.slice(0, -name.length) + MARK_FILE;
     if (this.#disk.size(mark) > 0) samples.unshift({ file: mark, position: 0 });
     for (const { file, position } of samples) {
-      if (typeof (yield* this.#attempt(file, position, new Uint8Array(1))) === "number") return true;
+      if (typeof (yield* this.#attempt(file, position, new Uint8Array(1))) === "number")
+        return true;
     }
     return samples.length === 0;
   }

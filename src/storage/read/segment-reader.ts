@@ -171,7 +171,11 @@ export class SegmentReader {
     const ahead = predecessor === null ? 0 : 4 * (predecessor.to - predecessor.from);
     const wanted = Math.max(expected, Math.min(ahead, MAX_READ_AHEAD));
     const length = Math.min(wanted, segment.size - offset);
-    const most = Math.max(expected, MIN_BACKGROUND_BYTES, Math.min(ahead, MAX_BACKGROUND_READ_AHEAD));
+    const most = Math.max(
+      expected,
+      MIN_BACKGROUND_BYTES,
+      Math.min(ahead, MAX_BACKGROUND_READ_AHEAD),
+    );
     if (this.#source.wouldBlock(segment, offset)) return this.#miss(segment, offset, needed, most);
     const window = predecessor ?? this.#evict();
     window.segment = null;

@@ -225,10 +225,11 @@ test("a stream whose metadata is lost is offline, and its files stay", () => {
   const it = setUp();
   put(it.catalog.create("A", "S", "file", "the config"), "s", "precious");
   const [found] = it.restart(() => {
-    const [path = ""] = it.holds("the config");
-    const bytes = Buffer.from(readFile(it.disk, path) ?? []);
-    for (const at of [bytes.indexOf("the config"), bytes.lastIndexOf("the config")])
-      it.disk.flipBit(path, at);
+    for (const path of it.holds("the config")) {
+      const bytes = Buffer.from(readFile(it.disk, path) ?? []);
+      for (const at of [bytes.indexOf("the config"), bytes.lastIndexOf("config")])
+        it.disk.flipBit(path, at);
+    }
   });
   ok(found?.store === null);
   deepEqual([found.name, it.holds("precious").length], ["S", 1]);
@@ -255,7 +256,7 @@ test("encryption hides everything, can be added later, and its key can be change
     host.wait((done) => storage.close(done));
   };
   use(null, 1);
-  equal(holds("secret").length, 2);
+  equal(holds("secret").length, 4);
   use({ key: "one" }, 2);
   deepEqual(holds("secret"), []);
   for (const wrong of [null, { key: "two" }]) equal((open(wrong) as StorageError).code, "key");
