@@ -18,11 +18,13 @@ import {
   type UserIdentity,
   waitFor,
 } from "../core/index.ts";
+import { Fifo } from "./fifo.ts";
 import type { Context } from "./host.ts";
 import { type HeldMessage, Publisher, textRange } from "./messages/publisher.ts";
 import { Responses } from "./messages/responses.ts";
 import { NEVER } from "./packets/connect.ts";
 import type { Session } from "./session/session.ts";
+import { BrokerStatus } from "./status.ts";
 import { CONSUMER_NOT_FOUND } from "./store/feed.ts";
 import { RetainedMessages } from "./store/retained.ts";
 import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
@@ -60,6 +62,7 @@ export class AccountBroker implements Waiter {
   readonly store: Store;
   readonly retained: RetainedMessages;
   readonly publisher: Publisher;
+  readonly status: BrokerStatus;
   /** All by session key. */
   readonly holders = new Map<string, Holder>();
   readonly #turns = new Map<string, (() => void)[]>();
@@ -70,6 +73,9 @@ export class AccountBroker implements Waiter {
   #responses: Responses | null = null;
   #opening: ((error: unknown) => void)[] | null = null;
   #resyncs = 0;
+  #writes = 0;
+  #answers = 0;
+  readonly #afterWrites = new Fifo<{ readonly writes: number; readonly resume: () => void }>();
   #willBytes = 0;
 
   constructor(context: Context, account: Account) {
@@ -77,6 +83,7 @@ export class AccountBroker implements Waiter {
     this.store = new Store(context, account);
     this.retained = new RetainedMessages(this.store);
     this.publisher = new Publisher(context, account, this.store, this.retained);
+    this.status = new BrokerStatus(this);
     this.#name = context.randomName();
     this.store.listen("$MQTT.takeover", (source, m) => this.#noticed(source, m));
   }
@@ -91,10 +98,20 @@ export class AccountBroker implements Waiter {
   }
 
   /** The account is the `Waiter` for writes that no client waits for. */
-  expect(): void {}
+  expect(): void {
+    this.#writes++;
+  }
 
   answered(error: string | null): void {
     if (error !== null) this.store.warn(writeError(error));
+    this.#answers++;
+    while (this.#afterWrites.first?.writes === this.#answers) this.#afterWrites.shift()?.resume();
+  }
+
+  /** Waits for the answers to the writes so far, such as those of a will. */
+  *awaitWrites(): Procedure {
+    const writes = this.#writes;
+    if (this.#answers < writes) yield (resume) => this.#afterWrites.push({ writes, resume });
   }
 
   /** Makes sure that the streams exist and that the retained messages are loaded. */

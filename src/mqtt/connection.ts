@@ -55,6 +55,7 @@ import {
 } from "./packets/requests.ts";
 import type { PacketHandler, Splitter } from "./packets/splitter.ts";
 import { byte, field, sendPacket, uint16, uint32, varint, varintSize } from "./packets/writer.ts";
+import type { Filter } from "./session/filter.ts";
 import { Incoming, MAX_TOPIC_ALIAS } from "./session/incoming.ts";
 import { Session } from "./session/session.ts";
 
@@ -185,6 +186,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (account?.holders.get(this.#key) === this) account.holders.delete(this.#key);
     if (account === null || session === null) return;
     this.session = null;
+    account.status.closed(this);
     const mayHaveConsumer = session.close();
     if (this.#will !== null) this.#sendWill(account, session, this.#will);
     this.#will = null;
@@ -205,6 +207,10 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
       `Closing because a new connection has the same client ID ${quoted(this.clientId)}`,
     );
     engine.close(this.link, "Duplicate Client ID");
+  }
+
+  filterAdded(filter: Filter): void {
+    this.#account?.status.watch(this, filter);
   }
 
   storeFailed(error: unknown): void {
@@ -273,6 +279,8 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     const { link } = this;
     if (!isOpen(link)) return;
     const earlier = yield* account.load(this.#key, connect.cleanStart);
+    // Subscribers must get the will of an earlier connection before this one's first message.
+    yield* account.awaitWrites();
     const session = new Session(account.store, this, this.#key, connect.sessionExpiry, earlier);
     if (session.isStored && isOpen(link))
       yield* session.isPresent ? session.saveProgress() : session.save();
@@ -351,13 +359,14 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   }
 
   *#subscribe(session: Session, request: Subscribe): Procedure {
-    const { retained } = this.#account as AccountBroker;
+    const { status, retained } = this.#account as AccountBroker;
     const { deliveries } = session;
     const granted = yield* session.subscribe(request.filters, request.subscriptionId);
     const shown = granted.codes.map((code) =>
       this.isV5 ? code : Math.min(code, REASON.unspecified),
     );
     this.#sendCodes(codes.SUBACK, request.packetId, shown);
+    yield* status.sendRetained(this, granted.wantRetained);
     for (const filter of granted.wantRetained) {
       for (const entry of filter.subs.flatMap(({ subject }) => retained.match(subject))) {
         const message = deliveries.mayRetain(filter, entry) ? yield* retained.read(entry) : null;

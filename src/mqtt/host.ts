@@ -31,6 +31,8 @@ export interface MqttHost {
   readonly settings: MqttSettings;
   /** In operator mode the password is a user JWT. */
   readonly takesJwts: boolean;
+  readonly started: Millis;
+  readonly version: string;
   readonly isLameDuck: boolean;
   /** Whether messages may go to other servers. */
   readonly hasLinks: boolean;

@@ -6,6 +6,7 @@ import {
   copyBytes,
   countOut,
   type Engine,
+  hashBytes,
   isText,
   latin1,
   latin1Bytes,
@@ -38,7 +39,7 @@ export interface Recipient {
   readonly maxPacketSize: number;
 }
 
-/** An encoded PUBLISH at QoS 1 or 2. Its identifier and remaining lifetime are set when it is sent. */
+/** An encoded PUBLISH. Its identifier and remaining lifetime are set when it is sent. */
 export interface KeptPacket {
   readonly slab: Slab;
   readonly start: number;
@@ -48,6 +49,7 @@ export interface KeptPacket {
   readonly expiryAt: number;
   readonly expires: number;
   readonly payloadSize: number;
+  readonly topicHash: number;
 }
 
 /** Compares `length` bytes, which must be at least 4, word by word. */
@@ -72,6 +74,11 @@ export class PublishEncoder {
 
   constructor(engine: Engine) {
     this.#engine = engine;
+  }
+
+  /** A hash of the loaded message's topic, small enough to need no heap number. */
+  get topicHash(): number {
+    return hashBytes(this.#engine.accounts.hashKey, this.#topic.bytes, 0, this.#topicLength) >>> 2;
   }
 
   get #now(): number {
@@ -102,7 +109,7 @@ export class PublishEncoder {
     countOut(this.#engine, to.link, this.#payload.length);
   }
 
-  /** Encodes the loaded message at QoS 1 or 2. Returns null if it is too large for the client. */
+  /** Encodes the loaded message for later. Returns null if it is too large for the client. */
   keep(to: Recipient, flags: number, subscriptionId: number, more = ""): KeptPacket | null {
     const length = this.#prepare(to, flags, subscriptionId, more);
     if (length < 0) return null;
@@ -114,11 +121,11 @@ export class PublishEncoder {
     const slab = this.#arena;
     const start = this.#arenaUsed;
     const idAt = this.#putHead(slab, start, flags, length);
-    const end = (this.#arenaUsed = this.#putBody(slab, idAt + 2, to));
+    const end = (this.#arenaUsed = this.#putBody(slab, idAt + (flags > 1 ? 2 : 0), to));
     const payloadSize = this.#payload.length;
     const { expires } = this.facts;
     const expiryAt = to.isV5 && expires > 0 ? end - payloadSize - 4 : 0;
-    return { slab, start, end, idAt, expiryAt, expires, payloadSize };
+    return { slab, start, end, idAt, expiryAt, expires, payloadSize, topicHash: this.topicHash };
   }
 
   /** The seconds until a message expires, rounded up. */

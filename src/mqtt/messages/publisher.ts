@@ -22,6 +22,8 @@ import { headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./header
 import { CERTIFICATES, isBirth } from "./sparkplug.ts";
 
 const DOLLAR = 36;
+/** The subjects of the streams, shared filters and status values. A bridge reports its connection. */
+const OWN_SUBJECT = /^\$(MQTT|share|SYS\.broker(?!\.connection\.))\./;
 export const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
 /** Upper bounds of the header bytes that a copy adds, besides the topic and the author. */
 const RETAINED_OVERHEAD = 64;
@@ -150,9 +152,8 @@ export class Publisher {
     return mapped === "" || this.#context.port.permits(link, mapped) ? mapped : null;
   }
 
-  /** Only the broker publishes on the subjects of its streams. */
   #refusesOwnSubject(origin: Origin, subject: Latin1): boolean {
-    if (!subject.startsWith("$MQTT.")) return false;
+    if (!OWN_SUBJECT.test(subject)) return false;
     if (origin instanceof Link) refusePublish(this.#context.engine, origin, subject, null);
     return true;
   }

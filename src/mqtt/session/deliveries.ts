@@ -80,6 +80,11 @@ export class Deliveries {
     return { ...progress, sent, copies: [...progress.copies, ...earlier] };
   }
 
+  /** The session's consumer has this many messages to deliver. */
+  setBacklog(count: number): void {
+    this.#outgoing?.order.setBacklog(count);
+  }
+
   close(): void {
     this.#outgoing?.close();
   }
@@ -97,7 +102,11 @@ export class Deliveries {
     const { facts } = encoder;
     // The stored copy of a message stays in the account and on the subject where it was published.
     const isImported = m.imported !== IMPORTED_NOT;
-    if (facts.qos > 0 && filter.qos > 0 && !isImported && !facts.isRepublished) return 1;
+    if (facts.qos > 0 && filter.qos > 0 && !isImported && !facts.isRepublished) {
+      // In a shared subscription, another member may get the stored copy.
+      if (filter.queue === "") this.outgoing.order.expect(encoder.topicHash);
+      return 1;
+    }
     const isRetained = (options & RETAIN_AS_PUBLISHED) !== 0 && (facts.retain || frames.isRetained);
     const retain = isRetained || isCertificate(m.bytes, m.subjectStart, m.subjectEnd) ? RETAIN : 0;
     const isRequest = client.isV5 && m.replyEnd !== 0 && !facts.hasResponseTopic;
@@ -105,7 +114,7 @@ export class Deliveries {
     const qos = Math.min(filter.qos, facts.qos || facts.requestedQos);
     sub.delivered++;
     if (facts.hasResponseTopic) this.#allowAnswer(m);
-    if (qos === 0) encoder.send(client, retain, filter.id, more);
+    if (qos === 0) this.#sendInOrder(retain, filter.id, more);
     else if (this.isOverfull)
       this.#context.port.defer(() => engine.close(client.link, "Slow Consumer (Pending Bytes)"));
     else this.#addUnstored(filter, qos, retain, more);
@@ -153,6 +162,15 @@ export class Deliveries {
     this.outgoing.add(Object.assign(new Delivery(packet, qos, null), details));
   }
 
+  #sendInOrder(flags: number, subscriptionId: number, more: string): void {
+    const { encoder } = this.#context;
+    const order = this.#outgoing?.order;
+    if (order?.mustHold(encoder) !== true)
+      return encoder.send(this.#client, flags, subscriptionId, more);
+    const packet = encoder.keep(this.#client, flags, subscriptionId, more);
+    if (packet !== null) order.hold(packet);
+  }
+
   #wants(filter: Filter, m: Message): boolean {
     const { subjectStart } = deliveryInfo;
     const sub = filter.match(m.bytes, subjectStart, m.replyEnd);
@@ -186,7 +204,7 @@ export class Deliveries {
     const qos = Math.min(filter.qos, facts.qos || 1);
     const retain = (filter.options & RETAIN_AS_PUBLISHED) !== 0 && facts.retain ? RETAIN : 0;
     const packet = encoder.keep(this.#client, (qos << 1) | retain, filter.id);
-    if (packet === null) return;
+    if (packet === null) return this.outgoing.order.sent(encoder.topicHash);
     const delivery = new Delivery(packet, qos, receipt);
     delivery.filter = filter;
     delivery.copy = copy;

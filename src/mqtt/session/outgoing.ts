@@ -13,6 +13,7 @@ import { DUP, MAX_PACKET_ID, PUBACK, PUBCOMP, PUBREL, REASON } from "../packets/
 import { sendAck } from "../packets/writer.ts";
 import type { Receipt } from "../store/feed.ts";
 import type { Progress } from "../store/session-record.ts";
+import { TopicOrder } from "./topic-order.ts";
 
 /** The distance between the identifiers of a message's copies for overlapping filters. */
 const COPY_STRIDE = 8191;
@@ -55,6 +56,7 @@ export class Outgoing {
   lastSent = 0;
   /** The size of the waiting deliveries that no consumer's window limits. */
   unstoredBytes = 0;
+  readonly order: TopicOrder;
   readonly #context: Context;
   readonly #client: OutgoingClient;
   /** Stores the session, and then calls back. */
@@ -73,12 +75,16 @@ export class Outgoing {
     this.#context = context;
     this.#client = client;
     this.#save = save;
+    this.order = new TopicOrder(context.engine, client.link, this.#waiting);
     this.#timer = context.engine.scheduler.timers.create("MQTT repeat", (now) => this.#repeat(now));
   }
 
   add(delivery: Delivery): void {
     if (delivery.receipt !== null) delivery.receipt.open++;
     else this.unstoredBytes += sizeOf(delivery);
+    // A stored message was announced by its live copy.
+    if (delivery.receipt === null && delivery.packet !== null)
+      this.order.expect(delivery.packet.topicHash);
     this.#waiting.push(delivery);
     this.#fill();
   }
@@ -161,6 +167,7 @@ export class Outgoing {
 
   close(): void {
     this.#timer.cancel();
+    this.order.close();
   }
 
   #fill(): void {
@@ -178,6 +185,7 @@ export class Outgoing {
         packet !== null && packet.expires > 0 && encoder.secondsLeft(packet.expires) === 0;
       if (delivery.filter?.isRemoved === true || hasExpired) {
         this.#settle(delivery);
+        this.#dequeued(delivery);
         continue;
       }
       let id =
@@ -188,7 +196,12 @@ export class Outgoing {
       this.#inFlightBytes += sizeOf(delivery);
       if (receipt !== null && delivery.copy >= 0) this.lastSent = receipt.seq;
       this.#transmit(delivery);
+      this.#dequeued(delivery);
     }
+  }
+
+  #dequeued({ packet, copy }: Delivery): void {
+    if (packet !== null && copy !== SHARED_COPY) this.order.sent(packet.topicHash);
   }
 
   #unstoredId(): number {

@@ -37,6 +37,7 @@ export interface SessionClient extends OutgoingClient {
   readonly clientId: Latin1;
   /** A bridge does not get its own messages back, and gets the retain flag as it was published. */
   readonly isBridge: boolean;
+  filterAdded(filter: Filter): void;
   /** Closes the connection because the store failed. */
   storeFailed(error: unknown): void;
 }
@@ -109,6 +110,10 @@ export class Session implements FeedReader {
     return this.#store.sessionPrefix + this.key;
   }
 
+  get filterCount(): number {
+    return this.#filters.size;
+  }
+
   get #lifetime(): Millis {
     return this.expiry === NEVER ? Infinity : this.expiry * 1000;
   }
@@ -128,6 +133,7 @@ export class Session implements FeedReader {
     this.#listFilters();
     const { deliveries } = this;
     deliveries.resume(earlier);
+    if (deliveries.stored.length > 0) deliveries.outgoing.order.awaitBacklog();
     deliveries.sentBefore = earlier.sent ?? 0;
     for (const [subject, qos, id] of earlier.retained) {
       const [entry] = retained.match(utf8ToLatin1(subject));
@@ -298,6 +304,7 @@ export class Session implements FeedReader {
     const code = filter.subscribe(this.#store.context.engine, link);
     if (code !== REASON.success) return code;
     this.#filters.set(text, filter);
+    this.#client.filterAdded(filter);
     return filter;
   }
 
@@ -358,7 +365,7 @@ export class Session implements FeedReader {
       inactive_threshold: lifetime === Infinity ? 0 : lifetime * NANOS_PER_MILLI,
       mem_storage: this.#inMemory,
     };
-    yield* this.#feed.configure(settings, always);
+    this.deliveries.setBacklog(yield* this.#feed.configure(settings, always));
   }
 
   *#updateShares(): Procedure {

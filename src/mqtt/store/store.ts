@@ -63,7 +63,7 @@ export interface Answer {
   readonly seq?: number;
   readonly created?: string;
   readonly config?: { readonly allow_msg_ttl?: boolean; readonly subjects?: readonly string[] };
-  readonly state?: { readonly last_seq?: number };
+  readonly state?: { readonly last_seq?: number; readonly messages?: number };
   readonly message?: { readonly seq?: number; readonly hdrs?: string; readonly data?: string };
   readonly delivered?: { readonly consumer_seq?: number; readonly stream_seq?: number };
   readonly num_ack_pending?: number;

@@ -9,8 +9,10 @@ import {
   type MqttSettings,
   type StoreLocation,
 } from "../../mqtt/index.ts";
+import { now } from "../clock.ts";
 import { authOptions } from "../login/auth-options.ts";
 import { Timer } from "../timer.ts";
+import { FROND_VERSION } from "../version.ts";
 import type { MqttServer } from "./slot.ts";
 import { StoreInterest } from "./store-interest.ts";
 
@@ -21,6 +23,8 @@ const CONNECT_TIMEOUT = 10_000;
 
 export class MqttService implements MqttHost {
   readonly engine: Engine;
+  readonly started = now();
+  readonly version = FROND_VERSION;
   readonly broker: Broker;
   readonly interest: StoreInterest;
   readonly copies = COPY_POLICY;

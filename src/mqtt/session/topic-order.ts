@@ -1,0 +1,149 @@
+/**
+ * Keeps a client's QoS 0 messages behind the earlier QoS 1 and 2 messages of the same topic.
+ *
+ * QoS 0 messages arrive live, while the others take the slower way through the store. Their live
+ * copies still pass by in the publisher's order. So each topic counts the live copies and the
+ * deliveries, and a QoS 0 message waits until the deliveries have caught up. This also works for
+ * publishers on other servers. A stored copy may never come, so each wait has a timeout.
+ */
+import { countOut, type Engine, type Link, type Millis, type Timer } from "../../core/index.ts";
+import { Fifo } from "../fifo.ts";
+import type { KeptPacket } from "../messages/publish-encoder.ts";
+
+/** How long a topic waits for its next delivery. */
+const STORE_TIMEOUT: Millis = 2000;
+/** After this time without an acknowledgement, QoS 0 passes a full window. */
+const WINDOW_TIMEOUT: Millis = 500;
+const CHECK_INTERVAL: Millis = 250;
+const MAX_TOPICS = 4096;
+/** Up to this many topics are kept between their messages, which saves an object per message. */
+const REUSED_TOPICS = 64;
+/** The share of `max_pending` that may wait. Above it, the messages are sent out of order. */
+const HELD_SHARE = 1 / 8;
+const PACKET_OVERHEAD = 160;
+
+interface Topic {
+  expected: number;
+  sent: number;
+  deadline: Millis;
+  /** Each packet is due when `sent` reaches `after`. */
+  held: Fifo<{ readonly packet: KeptPacket; readonly after: number }> | null;
+}
+
+const sizeOf = ({ start, end }: KeptPacket): number => end - start + PACKET_OVERHEAD;
+
+export class TopicOrder {
+  readonly #engine: Engine;
+  readonly #link: Link;
+  /** The deliveries that wait for the client's window. */
+  readonly #waiting: { readonly size: number };
+  /** By hash. Topics that collide only wait for each other. */
+  readonly #topics = new Map<number, Topic>();
+  /** Stands for all topics while a resumed session reads its queue. */
+  #backlog: Topic | null = null;
+  #heldBytes = 0;
+  #lastSent: Millis = 0;
+  #timer: Timer | null = null;
+
+  constructor(engine: Engine, link: Link, waiting: { readonly size: number }) {
+    this.#engine = engine;
+    this.#link = link;
+    this.#waiting = waiting;
+  }
+
+  /** Holds all topics until the queued messages, which `setBacklog` counts, have been sent. */
+  awaitBacklog(): void {
+    this.#backlog = this.#newTopic();
+    this.#backlog.sent = -Infinity;
+  }
+
+  setBacklog(count: number): void {
+    const backlog = this.#backlog;
+    if (backlog?.sent === -Infinity) this.#advance(backlog, backlog.expected - count);
+  }
+
+  /** A delivery at QoS 1 or 2 is on its way. */
+  expect(hash: number): void {
+    let topic = this.#find(hash);
+    if (topic === undefined) {
+      if (this.#topics.size >= MAX_TOPICS) return;
+      this.#topics.set(hash, (topic = this.#newTopic()));
+    }
+    if (topic.expected++ === topic.sent) topic.deadline = this.#engine.now + STORE_TIMEOUT;
+  }
+
+  /** A delivery at QoS 1 or 2 has been sent or dropped. */
+  sent(hash: number): void {
+    this.#lastSent = this.#engine.now;
+    const topic = this.#find(hash);
+    if (topic === undefined || topic.sent === topic.expected) return;
+    if (topic !== this.#backlog) topic.deadline = this.#lastSent + STORE_TIMEOUT;
+    this.#advance(topic, topic.sent + 1);
+    if (topic.sent === topic.expected && this.#topics.size > REUSED_TOPICS)
+      this.#topics.delete(hash);
+  }
+
+  /** Whether a QoS 0 message would overtake a delivery. The hash is only read if necessary. */
+  mustHold(message: { readonly topicHash: number }): boolean {
+    if (this.#timer === null) return false;
+    const topic = this.#find(message.topicHash);
+    return topic !== undefined && topic.sent < topic.expected;
+  }
+
+  /** Takes a packet for which `mustHold` was true. */
+  hold(packet: KeptPacket): void {
+    const topic = this.#find(packet.topicHash) as Topic;
+    (topic.held ??= new Fifo()).push({ packet, after: topic.expected });
+    this.#heldBytes += sizeOf(packet);
+    if (this.#heldBytes > this.#engine.options.maxPending * HELD_SHARE) this.#expire(Infinity);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #find(hash: number): Topic | undefined {
+    return this.#backlog ?? this.#topics.get(hash);
+  }
+
+  #newTopic(): Topic {
+    const { scheduler, now } = this.#engine;
+    if (this.#timer === null) {
+      this.#timer = scheduler.timers.create("MQTT order", (at) => this.#check(at));
+      this.#timer.set(now + CHECK_INTERVAL);
+    }
+    return { expected: 0, sent: 0, deadline: now + STORE_TIMEOUT, held: null };
+  }
+
+  #advance(topic: Topic, sent: number): void {
+    const { held } = topic;
+    topic.sent = sent;
+    if (topic === this.#backlog && sent === topic.expected) this.#backlog = null;
+    if (held === null) return;
+    while (held.first !== undefined && held.first.after <= sent) {
+      const { packet } = held.first;
+      held.shift();
+      this.#heldBytes -= sizeOf(packet);
+      if (this.#link.state !== "active") continue;
+      this.#link.out.append(packet.slab, packet.start, packet.end);
+      countOut(this.#engine, this.#link, packet.payloadSize);
+    }
+  }
+
+  #check(now: Millis): void {
+    const isStalled = this.#waiting.size > 0 && now >= this.#lastSent + WINDOW_TIMEOUT;
+    this.#expire(isStalled ? Infinity : now);
+    if (this.#backlog === null && this.#topics.size === 0) this.#timer = null;
+    else this.#timer?.set(now + CHECK_INTERVAL);
+  }
+
+  /** Sends what has waited until its deadline, and forgets the topics that wait for nothing. */
+  #expire(now: Millis): void {
+    const backlog = this.#backlog;
+    if (backlog !== null && backlog.deadline <= now) this.#advance(backlog, backlog.expected);
+    for (const [hash, topic] of this.#topics) {
+      if (topic.deadline <= now) this.#advance(topic, topic.expected);
+      if (topic.sent === topic.expected) this.#topics.delete(hash);
+    }
+  }
+}
