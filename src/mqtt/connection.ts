@@ -147,7 +147,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
       if (isOversized) this.#discard(type, 1 + varintSize(length) + length + PLAIN_HEADER_SIZE);
       return;
     }
-    if (first !== codes.CONNECT << 4) throw violation("the first packet should be a CONNECT");
+    if (first >> 4 !== codes.CONNECT) throw violation("the first packet should be a CONNECT");
     if (length > MAX_CONNECT)
       throw new PacketError(REASON.tooLarge, `CONNECT of ${length} bytes exceeds ${MAX_CONNECT}`);
     link.login.longestLine = length;
@@ -160,7 +160,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     const type = first >> 4;
     if (engine.options.trace)
       traceOperation(engine, link, "<<-", `${PACKET_NAMES[type]} size=${reader.end - reader.at}`);
-    if (session === null) this.#readVersion(reader);
+    if (session === null) this.#readVersion(first & 15, reader);
     if (reader.isPadded && this.isV5) throw malformed("padded remaining length");
     if (session === null) this.#logIn(reader);
     else if (type === codes.PUBLISH) this.#incomingOf(session).publish(first & 15, reader);
@@ -242,8 +242,9 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     this.#timeout.set(now + TOPIC_TIMEOUT);
   }
 
-  #readVersion(reader: PacketReader): void {
+  #readVersion(flags: number, reader: PacketReader): void {
     const { level, isBridge } = readVersion(reader);
+    if (flags !== 0 && level > 3) throw malformed("invalid fixed header for CONNECT");
     this.#level = level;
     this.isV5 = level === 5;
     this.isBridge = isBridge;
@@ -288,13 +289,13 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     this.session = session;
     this.#will = connect.will;
     this.#connect = null;
-    this.#sendConnack(session, connect);
     if (connect.keepAlive > 0) this.#watchKeepAlive(connect.keepAlive * KEEP_ALIVE_MILLIS);
+    this.#sendConnack(session, connect);
     yield* session.restore(account.retained);
   }
 
   #sendConnack(session: Session, connect: Connect): void {
-    const { engine, host } = this.#host;
+    const { host } = this.#host;
     const maxPacket = maxPacketOf(this.link);
     let properties = byte(PROPERTY.topicAliasMaximum) + uint16(MAX_TOPIC_ALIAS);
     if (maxPacket < Infinity) properties += byte(PROPERTY.maximumPacketSize) + uint32(maxPacket);
@@ -304,7 +305,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     const rest = this.isV5 ? varint(properties.length) + properties : "";
     // MQTT 3.1 has no Session Present flag.
     const flags = session.isPresent && this.#level > 3 ? 1 : 0;
-    sendPacket(engine, this.link, codes.CONNACK, byte(flags) + byte(0) + rest);
+    this.#send(codes.CONNACK, byte(flags) + byte(0) + rest);
   }
 
   #watchKeepAlive(limit: number): void {
@@ -385,7 +386,20 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
 
   #sendCodes(type: number, id: number, results: readonly number[]): void {
     const body = uint16(id) + (this.isV5 ? varint(0) : "") + results.map(byte).join("");
-    if (isOpen(this.link)) sendPacket(this.#host.engine, this.link, type, body);
+    if (isOpen(this.link)) this.#send(type, body);
+  }
+
+  /** Sends an answer. If it exceeds the client's maximum packet size, the connection closes. */
+  #send(type: number, body: string): void {
+    const { engine } = this.#host;
+    if (1 + varintSize(body.length) + body.length <= this.maxPacketSize)
+      return sendPacket(engine, this.link, type, body);
+    engine.log(
+      "error",
+      this.link,
+      `${PACKET_NAMES[type]} exceeds the client's maximum packet size`,
+    );
+    engine.close(this.link, "Protocol Violation");
   }
 
   #fail(error: PacketError): void {

@@ -23,7 +23,7 @@ import { CERTIFICATES, isBirth } from "./sparkplug.ts";
 
 const DOLLAR = 36;
 /** The subjects of the streams, shared filters and status values. A bridge reports its connection. */
-const OWN_SUBJECT = /^\$(MQTT|share|SYS\.broker(?!\.connection\.))\./;
+const OWN_SUBJECT = /^\$(MQTT|share|SYS\.broker(?!\.connection\.[^.]+\.state$))\./;
 export const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
 /** Upper bounds of the header bytes that a copy adds, besides the topic and the author. */
 const RETAINED_OVERHEAD = 64;

@@ -58,7 +58,8 @@ export function readVersion(reader: PacketReader): { level: Level; isBridge: boo
 export function readConnect(reader: PacketReader, level: Level): Connect {
   const isV5 = level === 5;
   const flags = reader.byte();
-  checkFlags(flags, isV5);
+  // MQTT 3.1 leaves the reserved bit undefined.
+  checkFlags(level === 3 ? flags & ~RESERVED : flags, isV5);
   const cleanStart = (flags & CLEAN) !== 0;
   const keepAlive = reader.uint16();
   const { numbers, texts } = isV5 ? readProperties(reader, "connect") : NO_PROPERTIES;

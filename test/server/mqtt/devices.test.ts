@@ -97,6 +97,22 @@ test("MQTT 3.1 resumes a session without the present flag, and may repeat PUBREL
   assert.equal(await nameless.next(CONNACK), u16(2));
 });
 
+test("only MQTT 3.1 may set the unused bits of CONNECT", async (t) => {
+  const server = await start(t, MQTT);
+  const [old, strict] = [Client.open(server), Client.open(server)];
+  old.send(packet(0x12, field("MQIsdp") + bytes(3, 3) + u16(0) + field("old")));
+  strict.send(bytes(0x12) + connectPacket({}).slice(1));
+  assert.equal(await old.next(CONNACK), u16(0));
+  await until("the close", () => strict.isClosed);
+});
+
+test("a client whose maximum packet size has no room for CONNACK is closed", async (t) => {
+  const client = Client.open(await start(t, MQTT), true);
+  client.send(connectPacket({ v5: true, properties: bytes(0x27, 0, 0, 0, 2) }));
+  await until("the close", () => client.isClosed);
+  assert.equal(client.received, "");
+});
+
 test("a WebSocket subprotocol selects MQTT on any path", async (t) => {
   const server = await start(t, { ...MQTT, websocket: { port: -1, noTls: true } });
   for (const [path, protocol] of [
