@@ -113,6 +113,15 @@ declare const LIMITS: {
         readonly effect: "The largest users get no new subscriptions.";
         readonly notice: "those who hold much get no more subscriptions";
     };
+    readonly max_feature_memory: {
+        readonly unit: "size";
+        readonly default: 0;
+        readonly min: 0;
+        readonly zero: "means a third of the JavaScript heap";
+        readonly description: "Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.";
+        readonly effect: "The largest users are refused more, and their oldest message ids are evicted.";
+        readonly notice: "JetStream and MQTT refuse what needs more memory, and evict the oldest message ids";
+    };
     readonly max_closed_clients: {
         readonly unit: "count";
         readonly default: 10000;

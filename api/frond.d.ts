@@ -1202,6 +1202,11 @@ interface OptionsInput {
      * Memory for all subscriptions. 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
      */
     readonly maxSubscriptionMemory?: number | undefined;
+    /**
+     * Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.
+     * 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
+     */
+    readonly maxFeatureMemory?: number | undefined;
     /** Number of closed connections that monitoring keeps. Default: `10000`. */
     readonly maxClosedClients?: number | undefined;
     /**

@@ -10,6 +10,7 @@ export { atOnce, each, finish, gather, some, sorted, type Task } from "./contrac
 export { effort } from "./contract/effort.ts";
 export { FairQueue } from "./contract/fair-queue.ts";
 export { type Job, JobRunner, StepBudget, TimeBudget } from "./contract/job-runner.ts";
+export { FeatureMemory, type MemoryShare } from "./runtime/limits/feature-memory.ts";
 export { MemoryBudget } from "./contract/memory-budget.ts";
 export { type Timer, TimerQueue } from "./contract/timer-queue.ts";
 export { BaseEngine } from "./engine.ts";

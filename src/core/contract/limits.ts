@@ -126,6 +126,16 @@ export const LIMITS = {
     effect: "The largest users get no new subscriptions.",
     notice: "those who hold much get no more subscriptions",
   },
+  max_feature_memory: {
+    unit: "size",
+    default: 0,
+    min: 0,
+    zero: "means a third of the JavaScript heap",
+    description:
+      "Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.",
+    effect: "The largest users are refused more, and their oldest message ids are evicted.",
+    notice: "JetStream and MQTT refuse what needs more memory, and evict the oldest message ids",
+  },
   max_closed_clients: {
     unit: "count",
     default: 10_000,
