@@ -7,7 +7,7 @@ export { nextState, type StateTable } from "./contract/state-table.ts";
 export { LINK_STATES } from "./contract/link-state.ts";
 export { IdMap } from "./contract/id-map.ts";
 export { atOnce, each, finish, gather, some, sorted, type Task } from "./contract/task.ts";
-export { effort } from "./contract/effort.ts";
+export { effort, MUCH_EFFORT } from "./contract/effort.ts";
 export { FairQueue } from "./contract/fair-queue.ts";
 export { type Job, JobRunner, StepBudget, TimeBudget } from "./contract/job-runner.ts";
 export { FeatureMemory, type MemoryShare } from "./runtime/limits/feature-memory.ts";

@@ -15,13 +15,13 @@ import {
   type Procedure,
   sha256,
   type Timer,
-  type UserIdentity,
   waitFor,
 } from "../core/index.ts";
 import { Fifo } from "./fifo.ts";
 import type { Context } from "./host.ts";
-import { type HeldMessage, Publisher, textRange } from "./messages/publisher.ts";
+import { Publisher, textRange } from "./messages/publisher.ts";
 import { Responses } from "./messages/responses.ts";
+import { Wills } from "./messages/wills.ts";
 import { NEVER } from "./packets/connect.ts";
 import type { Session } from "./session/session.ts";
 import { BrokerStatus } from "./status.ts";
@@ -29,11 +29,9 @@ import { CONSUMER_NOT_FOUND } from "./store/feed.ts";
 import { RetainedMessages } from "./store/retained.ts";
 import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
 import { MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
+import { UnsavedMessages } from "./store/unsaved.ts";
 
 const RESYNC_RETRY: Millis = 1000;
-/** The memory for one account's delayed wills. Above it, the oldest are published early. */
-const MAX_WILL_BYTES = 32 * 1024 * 1024;
-const WILL_OVERHEAD = 512;
 
 /** A connection that holds, or is about to hold, a client identifier. */
 export interface Holder {
@@ -42,13 +40,6 @@ export interface Holder {
   /** Closes the connection. `isRemote`: the session moved to another server. */
   takenOver(isRemote: boolean): void;
   storeFailed(error: unknown): void;
-}
-
-/** A will that waits for its delay. */
-interface Pending {
-  readonly size: number;
-  readonly timer: Timer;
-  readonly run: () => void;
 }
 
 /** 96 bits of a client identifier's hash, so that no client can choose another's key. */
@@ -63,10 +54,11 @@ export class AccountBroker implements Waiter {
   readonly retained: RetainedMessages;
   readonly publisher: Publisher;
   readonly status: BrokerStatus;
+  readonly wills: Wills;
+  readonly unsaved: UnsavedMessages;
   /** All by session key. */
   readonly holders = new Map<string, Holder>();
   readonly #turns = new Map<string, (() => void)[]>();
-  readonly #wills = new Map<string, Pending>();
   readonly #expiries = new Map<string, Timer>();
   /** Marks this server's takeover notices. */
   readonly #name: string;
@@ -76,7 +68,7 @@ export class AccountBroker implements Waiter {
   #writes = 0;
   #answers = 0;
   readonly #afterWrites = new Fifo<{ readonly writes: number; readonly resume: () => void }>();
-  #willBytes = 0;
+  #failedWrites = 0;
 
   constructor(context: Context, account: Account) {
     this.context = context;
@@ -84,6 +76,8 @@ export class AccountBroker implements Waiter {
     this.retained = new RetainedMessages(this.store);
     this.publisher = new Publisher(context, account, this.store, this.retained);
     this.status = new BrokerStatus(this);
+    this.wills = new Wills(this.store, this.publisher, this);
+    this.unsaved = new UnsavedMessages(this);
     this.#name = context.randomName();
     this.store.listen("$MQTT.takeover", (source, m) => this.#noticed(source, m));
   }
@@ -103,7 +97,7 @@ export class AccountBroker implements Waiter {
   }
 
   answered(error: string | null): void {
-    if (error !== null) this.store.warn(writeError(error));
+    if (error !== null) this.#warnSoon(error);
     this.#answers++;
     while (this.#afterWrites.first?.writes === this.#answers) this.#afterWrites.shift()?.resume();
   }
@@ -112,6 +106,16 @@ export class AccountBroker implements Waiter {
   *awaitWrites(): Procedure {
     const writes = this.#writes;
     if (this.#answers < writes) yield (resume) => this.#afterWrites.push({ writes, resume });
+  }
+
+  #warnSoon(error: string): void {
+    if (this.#failedWrites++ > 0) return;
+    // Thousands of writes can time out together.
+    this.context.port.defer(() => {
+      const others = this.#failedWrites - 1;
+      this.store.warn(writeError(others === 0 ? error : `${error} (and ${others} more)`));
+      this.#failedWrites = 0;
+    });
   }
 
   /** Makes sure that the streams exist and that the retained messages are loaded. */
@@ -158,7 +162,7 @@ export class AccountBroker implements Waiter {
     const record = stored === null ? null : parseRecord(stored.payload);
     const continues = record !== null && !cleanStart && !this.#hasExpired(record);
     // A delayed will is due when its session ends, and is void if the session continues.
-    if (!continues) this.#wills.get(key)?.run();
+    if (!continues) this.wills.publishNow(key);
     this.#cancelTimers(key);
     if (record === null) return null;
     if (!continues) {
@@ -192,32 +196,6 @@ export class AccountBroker implements Waiter {
     });
     timer.set(engine.now + expiry * 1000);
     this.#expiries.set(key, timer);
-  }
-
-  /** Publishes a will after `delay`. `make` builds it then, so that its expiry counts from there. */
-  publishWill(key: string, delay: Millis, origin: UserIdentity, make: () => HeldMessage): void {
-    const { engine, port } = this.context;
-    const run = (): void => {
-      this.#removeWill(key);
-      port.defer(() => void this.publisher.publishHeld(origin, make(), this));
-    };
-    if (delay === 0) return run();
-    const timer = engine.scheduler.timers.create("MQTT will", run);
-    timer.set(engine.now + delay);
-    const { subject, lines, payload } = make();
-    const size = WILL_OVERHEAD + subject.length + lines.length + payload.length;
-    this.#removeWill(key);
-    this.#wills.set(key, { size, timer, run });
-    this.#willBytes += size;
-    for (const oldest of this.#wills.values()) {
-      if (this.#willBytes <= MAX_WILL_BYTES) break;
-      oldest.run();
-    }
-  }
-
-  /** Publishes the delayed wills at once, because the server stops. */
-  flushWills(): void {
-    for (const { run } of this.#wills.values()) run();
   }
 
   /** Catches up with a store behind a link that was down, and tries until that succeeds. */
@@ -265,15 +243,8 @@ export class AccountBroker implements Waiter {
     return closed !== null && closed + expiry * 1000 <= world.date(now);
   }
 
-  #removeWill(key: string): void {
-    const will = this.#wills.get(key);
-    will?.timer.cancel();
-    this.#willBytes -= will?.size ?? 0;
-    this.#wills.delete(key);
-  }
-
   #cancelTimers(key: string): void {
-    this.#removeWill(key);
+    this.wills.cancel(key);
     this.#expiries.get(key)?.cancel();
     this.#expiries.delete(key);
   }

@@ -1,36 +1,23 @@
 /** The entry point of the MQTT layer: one broker serves all MQTT connections of an engine. */
 import {
   type Account,
-  deliverOrAnswer,
   type Engine,
   FeaturePort,
-  identityOf,
-  isBeyond,
-  latin1,
   type Latin1,
   type Link,
   type LinkCodec,
   type Message,
   nuidOf,
-  type Origin,
-  type Procedure,
-  replyOf,
-  subjectOf,
 } from "../core/index.ts";
 import { AccountBroker } from "./account-broker.ts";
 import { Connection, type ConnectionHost } from "./connection.ts";
 import type { MqttHost } from "./host.ts";
-import { Frames, Range } from "./messages/frames.ts";
-import { encodeValue, factsOf, linesOf } from "./messages/headers.ts";
-import { authorOf, type HeldMessage } from "./messages/publisher.ts";
+import { Frames } from "./messages/frames.ts";
 import { PublishEncoder } from "./messages/publish-encoder.ts";
-import { topicOfSubject } from "./messages/topic.ts";
+import { takesMessage } from "./nats-messages.ts";
 import { Splitter } from "./packets/splitter.ts";
 
 const NAME_LENGTH = 22;
-const UPPER_N = 78;
-const LF = 10;
-const REQUEST_LINE = /^nmqtt-(qos|pub|retain):.*\r\n/gim;
 
 export class Broker implements ConnectionHost {
   readonly host: MqttHost;
@@ -85,7 +72,7 @@ export class Broker implements ConnectionHost {
   stop(done: () => void): void {
     for (const link of this.engine.links.values())
       if (link.codec !== null) this.engine.close(link, "Server Shutdown");
-    for (const broker of this.#accounts.values()) broker.flushWills();
+    for (const broker of this.#accounts.values()) broker.wills.flush();
     this.isStopping = true;
     this.port.beforeFlush(() => {
       if (this.engine.scheduler.work.length > 0) return;
@@ -93,54 +80,7 @@ export class Broker implements ConnectionHost {
     });
   }
 
-  /**
-   * Publishes the message of a NATS client that asks for a QoS or for retention, as if an MQTT
-   * client had sent it. Returns false for any other message.
-   */
   takesMessage(link: Link, m: Message): boolean {
-    if (m.trace !== null || !hasOwnHeader(m)) return false;
-    const start = m.payloadStart + m.headerLength;
-    const block = latin1(m.bytes, m.payloadStart, start);
-    const { qos: sentQos, requestedQos: qos, retain, hasResponseTopic } = factsOf(block, false);
-    const subject = subjectOf(m);
-    if (sentQos > 0 || (qos === 0 && !retain) || subject.startsWith("$MQTT.")) return false;
-    const reply = m.replyEnd === 0 ? "" : replyOf(m);
-    const payload = new Range().set(m, start, m.payloadStart + m.size);
-    const lines = linesOf(block).replace(REQUEST_LINE, "") + (retain ? "Nmqtt-Retain:1\r\n" : "");
-    const topic = reply === "" || hasResponseTopic ? null : topicOfSubject(reply);
-    const storeLines = topic === null ? "" : `Nmqtt-Response-Topic:${encodeValue(topic)}\r\n`;
-    const message = { subject, qos, retain, lines, storeLines, reply, author: authorOf(link) };
-    const broker = this.accountOf(link);
-    this.frames.setSubject(subject);
-    if (isBeyond(link.maxPayload, broker.publisher.sizeOf(message, payload.length))) {
-      this.engine.log("warn", link, "Not stored for MQTT: the stored copy exceeds max_payload");
-      return false;
-    }
-    const live = broker.publisher.layOutLive(message, payload);
-    deliverOrAnswer(this.engine, link, live, link.account.resolve(live));
-    live.release();
-    if (broker.store.isOpen) broker.publisher.store(link, message, payload, broker);
-    else {
-      const held = { ...message, payload: payload.copy() };
-      const store = this.#storeWhenOpen(broker, identityOf(link), held);
-      this.port.start(store, (error) => broker.store.warn(error));
-    }
-    return true;
+    return takesMessage(this, link, m);
   }
-
-  *#storeWhenOpen(broker: AccountBroker, origin: Origin, message: HeldMessage): Procedure {
-    yield* broker.open();
-    this.frames.setSubject(message.subject);
-    broker.publisher.store(origin, message, Range.of(message.payload), broker);
-  }
-}
-
-/** HOT PATH (NATS messages with headers). Whether a header line begins with `Nm`, in any case. */
-function hasOwnHeader({ bytes, payloadStart, headerLength }: Message): boolean {
-  for (let i = payloadStart, end = payloadStart + headerLength - 2; i < end; i++) {
-    if (bytes[i] !== LF) continue;
-    const isN = ((bytes[i + 1] as number) & ~32) === UPPER_N;
-    if (isN && ((bytes[i + 2] as number) & ~32) === UPPER_N - 1) return true;
-  }
-  return false;
 }

@@ -5,11 +5,9 @@
 import { StoreFull } from "./errors.ts";
 import {
   type ClosedState,
-  identityOf,
   isBeyond,
   isOpen,
   type Latin1,
-  latin1Bytes,
   latin1ToUtf8,
   type Link,
   type LinkCodec,
@@ -22,9 +20,9 @@ import {
 } from "../core/index.ts";
 import { type AccountBroker, type Holder, keyOf } from "./account-broker.ts";
 import type { Context } from "./host.ts";
-import { propertyLines } from "./messages/headers.ts";
-import { authorOf, type HeldMessage, PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
+import { PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
 import { topicOfSubject } from "./messages/topic.ts";
+import { type KeptWill, willMessage } from "./messages/wills.ts";
 import * as codes from "./packets/codes.ts";
 import {
   CONNACK_311,
@@ -58,6 +56,7 @@ import { byte, field, sendPacket, uint16, uint32, varint, varintSize } from "./p
 import type { Filter } from "./session/filter.ts";
 import { Incoming, MAX_TOPIC_ALIAS } from "./session/incoming.ts";
 import { Session } from "./session/session.ts";
+import { NO_MEMORY } from "./store/store.ts";
 
 /** The longest CONNECT. It has room for a will of the greatest size and for a JWT. */
 const MAX_CONNECT = 96 * 1024;
@@ -92,7 +91,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   #key = "";
   #level: Level = 4;
   #oversized: OversizedPacket | null = null;
-  #will: Will | null = null;
+  #will: KeptWill | null = null;
   #incoming: Incoming | null = null;
   /** Closes the connection: for its keep-alive, or after an oversized packet. */
   #timeout: Timer | null = null;
@@ -180,16 +179,18 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   closing(state: ClosedState): void {
     this.#sendReason(state);
     this.#timeout?.cancel();
+    this.#incoming?.close();
     this.#connect = this.#incoming = null;
     const { session } = this;
     const account = this.#account;
     if (account?.holders.get(this.#key) === this) account.holders.delete(this.#key);
+    const delay = this.#willDelay(session);
+    const will = this.#takeWill();
     if (account === null || session === null) return;
     this.session = null;
     account.status.closed(this);
     const mayHaveConsumer = session.close();
-    if (this.#will !== null) this.#sendWill(account, session, this.#will);
-    this.#will = null;
+    if (will !== null) account.wills.publishAfter(delay, session.key, this.link, will);
     if (this.#hasMoved && session.isStored) return;
     const end = account.inTurn(this.#key, this.#end(account, session, mayHaveConsumer));
     this.#host.port.start(end, (error) => account.store.warn(error));
@@ -198,7 +199,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   takenOver(isRemote: boolean): void {
     // The will is due as at any other disconnect. Only the session's new server could cancel a
     // delayed one, so it is cancelled here.
-    if (isRemote && this.#willDelay(this.session) > 0) this.#will = null;
+    if (isRemote && this.#willDelay(this.session) > 0) this.#takeWill();
     this.#hasMoved = isRemote;
     const { engine } = this.#host;
     engine.log(
@@ -268,7 +269,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
 
   *#start(account: AccountBroker, connect: Connect): Procedure {
     if (!isOpen(this.link)) return;
-    const error = connect.will === null ? null : this.#sizeError(account, connect.will);
+    const error = connect.will === null ? null : this.#keepWill(account, connect.will);
     if (error !== null) return this.#fail(error);
     account.claim(this.#key, this);
     // The disconnect of the connection that was taken over gets its turn first.
@@ -287,7 +288,6 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
       yield* session.isPresent ? session.saveProgress() : session.save();
     if (!isOpen(link)) return;
     this.session = session;
-    this.#will = connect.will;
     this.#connect = null;
     if (connect.keepAlive > 0) this.#watchKeepAlive(connect.keepAlive * KEEP_ALIVE_MILLIS);
     this.#sendConnack(session, connect);
@@ -354,29 +354,20 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
         throw violation("DISCONNECT cannot make a session persistent");
       this.#hasNewExpiry = expiry !== session.expiry;
       session.expiry = expiry;
-      if (reason === REASON.success) this.#will = null;
+      if (reason === REASON.success) this.#takeWill();
       engine.close(link, "Client Closed");
     }
   }
 
   *#subscribe(session: Session, request: Subscribe): Procedure {
     const { status, retained } = this.#account as AccountBroker;
-    const { deliveries } = session;
     const granted = yield* session.subscribe(request.filters, request.subscriptionId);
     const shown = granted.codes.map((code) =>
       this.isV5 ? code : Math.min(code, REASON.unspecified),
     );
     this.#sendCodes(codes.SUBACK, request.packetId, shown);
     yield* status.sendRetained(this, granted.wantRetained);
-    for (const filter of granted.wantRetained) {
-      for (const entry of filter.subs.flatMap(({ subject }) => retained.match(subject))) {
-        const message = deliveries.mayRetain(filter, entry) ? yield* retained.read(entry) : null;
-        if (!isOpen(this.link)) return;
-        if (message !== null) deliveries.sendRetained(filter, entry, message);
-        if (deliveries.isOverfull)
-          return this.#host.engine.close(this.link, "Slow Consumer (Pending Bytes)");
-      }
-    }
+    yield* session.sendRetained(retained, granted.wantRetained);
   }
 
   *#unsubscribe(session: Session, id: number, filters: readonly Latin1[]): Procedure {
@@ -437,27 +428,18 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     return Math.min(seconds, session?.expiry ?? 0) * 1000;
   }
 
-  #sendWill(account: AccountBroker, session: Session, will: Will): void {
-    const { link } = this;
-    // The permissions are released with the link, so they are checked now.
-    const subject = account.publisher.admit(link, will.subject);
-    if (subject === null || subject === "") return;
-    const author = authorOf(link);
-    account.publishWill(session.key, this.#willDelay(session), identityOf(link), () =>
-      this.#messageOf(will, subject, author),
-    );
+  #takeWill(): KeptWill | null {
+    const will = this.#will;
+    if (will !== null) this.#account?.wills.release(will);
+    this.#will = null;
+    return will;
   }
 
-  #messageOf({ qos, retain, ...will }: Will, subject: Latin1, author: string): HeldMessage {
-    const { engine } = this.#host;
-    const flag = this.isV5 && retain ? "Nmqtt-Retain:1\r\n" : "";
-    const lines = flag + propertyLines(will.properties, engine.world.date(engine.now));
-    const payload = latin1Bytes(will.payload);
-    return { subject, payload, qos, retain, author, lines, storeLines: "", reply: "" };
-  }
-
-  #sizeError({ publisher }: AccountBroker, will: Will): PacketError | null {
-    const message = this.#messageOf(will, will.subject, authorOf(this.link));
+  /** Returns the error if the will is refused. */
+  #keepWill({ publisher, wills }: AccountBroker, will: Will): PacketError | null {
+    this.#will = wills.keep(this.link, will, this.isV5);
+    if (this.#will === null) return new PacketError(REASON.quota, `Will message: ${NO_MEMORY}`);
+    const message = willMessage(this.#host, this.#will);
     this.#host.frames.setSubject(will.subject);
     const size = publisher.sizeOf(message, message.payload.length);
     const { maxPayload } = this.link;

@@ -1,5 +1,5 @@
 /** What the MQTT layer needs from the server, and what its parts share. */
-import type { Account, Engine, FeaturePort, Link, Millis } from "../core/index.ts";
+import type { AcceptedUser, Account, Engine, FeaturePort, Link, Millis } from "../core/index.ts";
 import type { Frames } from "./messages/frames.ts";
 import type { PublishEncoder } from "./messages/publish-encoder.ts";
 
@@ -25,6 +25,9 @@ export interface StoreLocation {
   readonly domain: string;
 }
 
+/** Returns a user with its current permissions, or null if it has been removed or revoked. */
+export type LoginCheck = () => AcceptedUser | null;
+
 export interface MqttHost {
   readonly engine: Engine;
   /** The current settings. A reload replaces them. */
@@ -38,6 +41,8 @@ export interface MqttHost {
   readonly hasLinks: boolean;
   /** Calls `done` when spools have committed the link's messages. False if nothing is pending. */
   whenSpooled(link: Link, done: () => void): boolean;
+  /** Call this at the link's login. The check still works after the link has closed. */
+  watchLogin(link: Link): LoginCheck;
   locate(account: string): StoreLocation;
   /** The error that keeps a stream of this server from writing, such as a full disk, or null. */
   writeFailure(account: string, stream: string): string | null;

@@ -17,6 +17,7 @@ const FIRST_LINE = "NATS/1.0\r\n";
 const PLAIN_NAME = /^(?!nmqtt-|nats-(trace-|request-info$|last-sequence$))[!-9;-~]+$/i;
 /** A value that keeps its bytes in a header. Clients trim blanks at both ends. */
 const UNSAFE_VALUE = /[\r\n]|^[ \t]|[ \t]$/;
+const INTERNAL_LINE = /^nmqtt-(origin|proof|rorigin|rsource|from)[ \t]*:|[\r\n]/i;
 
 export const headerBlock = (lines: string): string => `${FIRST_LINE}${lines}\r\n`;
 
@@ -58,6 +59,12 @@ export function propertyLines({ numbers, texts, user }: Properties, now: number)
     lines += isPlain ? `${name}:${value}\r\n` : encodedPair(name, value);
   }
   return lines;
+}
+
+/** Removes the lines that only a broker may write, and those that could hide one in a bare LF. */
+export function withoutInternal(lines: string): string {
+  const kept = lines.split("\r\n").filter((line) => line !== "" && !INTERNAL_LINE.test(line));
+  return kept.map((line) => `${line}\r\n`).join("");
 }
 
 /** Encodes the `Nats-` headers of a message, so that MQTT's own streams do not act on them. */

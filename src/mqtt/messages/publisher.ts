@@ -16,7 +16,7 @@ import {
 } from "../../core/index.ts";
 import type { Context } from "../host.ts";
 import type { RetainedMessages } from "../store/retained.ts";
-import { MESSAGES, type Store, type Waiter } from "../store/store.ts";
+import { ITEM_BYTES, MESSAGES, type Store, type Waiter } from "../store/store.ts";
 import { Range } from "./frames.ts";
 import { headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./headers.ts";
 import { CERTIFICATES, isBirth } from "./sparkplug.ts";
@@ -46,6 +46,13 @@ export interface Publication {
 export interface HeldMessage extends Publication {
   readonly subject: Latin1;
   readonly payload: Uint8Array;
+}
+
+/** The memory that a held message takes. */
+export function heldSize(message: Omit<HeldMessage, "payload">, payloadSize: number): number {
+  const { subject, lines, storeLines, reply } = message;
+  const texts = subject.length + lines.length + storeLines.length + reply.length;
+  return ITEM_BYTES + texts + payloadSize;
 }
 
 /** The configured user behind a link, or "". */
@@ -112,7 +119,7 @@ export class Publisher {
     if ((qos === 0 && !isRetained) || !host.hasLinks) return size + lines.length;
     const origin = frames.subjectLength + (retain ? utf8ToLatin1(author) : CERTIFICATES).length;
     const stored = storedLines(lines).length + storeLines.length + (qos === 2 ? QOS_2_OVERHEAD : 0);
-    const mark = this.#store.rules.originLine(frames).length;
+    const mark = this.#store.rules.markSize(frames);
     return size + stored + mark + (isRetained ? RETAINED_OVERHEAD + origin : 0);
   }
 
@@ -131,10 +138,7 @@ export class Publisher {
     const { rules } = this.#store;
     if (message.qos === 0 || rules.deniesExport(frames)) return;
     const flag = message.retain ? "Nmqtt-Retain:1\r\n" : "";
-    const header = messageHeader(
-      message.qos,
-      lines + flag + message.storeLines + rules.originLine(frames),
-    );
+    const header = messageHeader(message.qos, lines + flag + message.storeLines);
     this.#store.saveShared(origin, MESSAGES, header, payload, expires, waiter);
   }
 

@@ -13,11 +13,12 @@ import {
   latin1Bytes,
   type Link,
   logViolation,
+  type MemoryShare,
   type Millis,
   type UserIdentity,
 } from "../../core/index.ts";
 import type { Context } from "../host.ts";
-import { encodeValue, headerBlock, linesOf } from "./headers.ts";
+import { encodeValue, headerBlock, linesOf, withoutInternal } from "./headers.ts";
 
 const LIFETIME: Millis = 120_000;
 /** The memory for one account's open requests. Above it, the oldest are evicted. */
@@ -50,11 +51,12 @@ export class Responses {
   readonly #prefix: string;
   readonly #open = new Map<string, OpenRequest>();
   readonly #identities = new WeakMap<Link, UserIdentity>();
-  #bytes = 0;
+  readonly #memory: MemoryShare;
 
   constructor(context: Context, account: Account) {
     this.#context = context;
     this.#account = account;
+    this.#memory = context.engine.limits.features.share(account.name);
     this.#prefix = `_INBOX.${context.randomName()}.`;
     const inbox = `${this.#prefix}*` as Latin1;
     context.engine.subscribeInternal(account, inbox, "", (answer) => this.#answered(answer));
@@ -68,9 +70,9 @@ export class Responses {
     if (!isDelegated && !permissions.subscribe.allowsSubscription(subject, "")) return "";
     const { now } = this.#context.engine;
     for (const [reply, oldest] of this.#open) {
-      if (oldest.expires > now && this.#bytes < MAX_BYTES) break;
+      if (oldest.expires > now && this.#memory.used < MAX_BYTES && this.#memory.admits(0)) break;
       this.#open.delete(reply);
-      this.#bytes -= oldest.bytes;
+      this.#memory.release(oldest.bytes);
     }
     const line =
       correlation === undefined ? "" : `Nmqtt-Correlation-Data:${encodeValue(correlation)}\r\n`;
@@ -81,7 +83,7 @@ export class Responses {
     const request = { subject, line, expires: now + LIFETIME, delegator, bytes };
     const reply = this.#prefix + this.#context.randomName();
     this.#open.set(reply, request);
-    this.#bytes += bytes;
+    this.#memory.charge(bytes);
     return reply;
   }
 
@@ -96,7 +98,8 @@ export class Responses {
     }
     const given = header === null ? "" : linesOf(latin1(header, 0, header.length));
     // A service that returns the request's headers must not mark the answer as stored.
-    const lines = given.replace(/^nmqtt-(pub|response-topic):.*\r\n/gim, "") + request.line;
+    const lines =
+      withoutInternal(given).replace(/^nmqtt-(pub|response-topic):.*\r\n/gim, "") + request.line;
     const block = lines === "" ? null : latin1Bytes(headerBlock(lines));
     const answer = { subject: request.subject, reply: "", header: block, payload };
     // The answer carries the identity of the user whose permission it has passed.

@@ -2,7 +2,7 @@
  * HOT PATH (MQTT benchmarks). Splits a link's input into packets. Packets are read in place; only
  * one that spans chunks is copied, to `link.parse.carry`.
  */
-import type { Engine, Link } from "../../core/index.ts";
+import { effort, type Engine, type Link, MUCH_EFFORT } from "../../core/index.ts";
 import { malformed } from "./codes.ts";
 import { PacketReader } from "./reader.ts";
 
@@ -78,7 +78,8 @@ export class Splitter {
       reader.at = body;
       reader.end = at = body + length;
       handler.packet(first, reader);
-      if (--left === 0) {
+      if (--left === 0 || effort.steps > MUCH_EFFORT) {
+        effort.steps = 0;
         left = CHECK_INTERVAL;
         if (this.#engine.world.isTurnOver?.(this.#engine.now) === true)
           link.parse.isDeferred = true;

@@ -18,10 +18,11 @@ import { isResponseSubject } from "../messages/responses.ts";
 import { isCertificate } from "../messages/sparkplug.ts";
 import { RETAIN } from "../packets/codes.ts";
 import { deliveryInfo, type Receipt } from "../store/feed.ts";
-import type { RetainedEntry, RetainedMessage } from "../store/retained.ts";
+import type { RetainedEntry, RetainedMessage } from "../store/retained-index.ts";
 import { NO_PROGRESS, type Progress } from "../store/session-record.ts";
 import { type Filter, NO_LOCAL, RETAIN_AS_PUBLISHED } from "./filter.ts";
 import { Delivery, Outgoing, type OutgoingClient, SHARED_COPY } from "./outgoing.ts";
+import { StoredFilters } from "./stored-filters.ts";
 
 const DOLLAR = 36;
 
@@ -29,7 +30,7 @@ export class Deliveries {
   /** The filter that each of the link's subscriptions belongs to. */
   readonly filters = new Map<Subscription, Filter>();
   /** The filters that read the session's consumer. */
-  stored: readonly Filter[] = [];
+  stored = StoredFilters.NONE;
   /** Stored messages up to this sequence may have been sent on an earlier connection. */
   sentBefore = 0;
   readonly #context: Context;
@@ -60,6 +61,11 @@ export class Deliveries {
   /** Whether the waiting messages that are not stored exceed `max_pending`. */
   get isOverfull(): boolean {
     return (this.#outgoing?.unstoredBytes ?? 0) > this.#context.engine.options.maxPending;
+  }
+
+  /** Whether more than `limit` bytes wait for the client's window. */
+  hasBacklog(limit: number): boolean {
+    return (this.#outgoing?.unstoredBytes ?? 0) > limit;
   }
 
   resume({ copies, released }: Progress): void {
@@ -125,7 +131,7 @@ export class Deliveries {
   takeStored(m: Message, receipt: Receipt): void {
     if (!this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, true)) return;
     let copy = 0;
-    for (const filter of this.stored) {
+    for (const filter of this.stored.candidates(m.bytes, deliveryInfo.subjectStart, m.replyEnd)) {
       if (receipt.seq <= filter.since || !this.#wants(filter, m)) continue;
       const key = this.#earlier === null ? "" : `${receipt.seq} ${copy}`;
       const id = this.#earlier?.get(key);
@@ -174,7 +180,7 @@ export class Deliveries {
   #wants(filter: Filter, m: Message): boolean {
     const { subjectStart } = deliveryInfo;
     const sub = filter.match(m.bytes, subjectStart, m.replyEnd);
-    if (sub === null) return false;
+    if (sub === null || filter.qos === 0) return false;
     if ((filter.options & NO_LOCAL) !== 0 && this.#context.encoder.facts.from === this.#sessionKey)
       return false;
     const rules = this.#client.link.permissions?.subscribe;

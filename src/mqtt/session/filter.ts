@@ -32,6 +32,8 @@ export class Filter {
   id = 0;
   /** Only stored messages after this sequence belong to the filter. */
   since = 0;
+  /** What it counts towards the limit of a session's stored filters. */
+  storedSize = 0;
   isRemoved = false;
   subs: readonly Subscription[] = [];
   #patterns: readonly Uint8Array[] | null = null;
@@ -67,6 +69,8 @@ export class Filter {
         this.unsubscribe(engine);
         return isPermitted ? REASON.quota : REASON.notAuthorized;
       }
+      // The filter and the session's index take about as much memory again.
+      engine.limits.subscriptions.setSize(sub, 2 * sub.bytes);
       // Unlike `push`, `concat` reserves no spare capacity.
       this.subs = this.subs.concat(sub);
     }

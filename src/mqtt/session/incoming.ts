@@ -4,16 +4,18 @@
  */
 import {
   copyOf,
+  effort,
   isBeyond,
   type Latin1,
   latin1ToUtf8,
+  type MemoryShare,
   type Procedure,
   waitFor,
 } from "../../core/index.ts";
 import type { AccountBroker } from "../account-broker.ts";
 import { Range } from "../messages/frames.ts";
 import { propertyLines } from "../messages/headers.ts";
-import { authorOf, type HeldMessage, type Publication } from "../messages/publisher.ts";
+import { authorOf, type HeldMessage, heldSize, type Publication } from "../messages/publisher.ts";
 import { responseSubjectOf, topicOfSubject } from "../messages/topic.ts";
 import {
   DUP,
@@ -30,7 +32,7 @@ import { tooLarge } from "../packets/oversized.ts";
 import { NO_PROPERTIES, type Properties, PROPERTY, readProperties } from "../packets/properties.ts";
 import { isMqttText, type PacketReader } from "../packets/reader.ts";
 import { heldHeader, heldMessageOf } from "../store/held-message.ts";
-import { SESSIONS, writeError } from "../store/store.ts";
+import { ITEM_BYTES, MIN_CLIENT_BYTES, SESSIONS, writeError } from "../store/store.ts";
 import { type Ack, type AckClient, Acks } from "./acks.ts";
 import type { Session } from "./session.ts";
 
@@ -52,9 +54,6 @@ const publication: Publication = {
   author: "",
 };
 
-const sizeOf = (held: HeldMessage): number =>
-  held.subject.length + held.lines.length + held.payload.length;
-
 export class Incoming {
   readonly #account: AccountBroker;
   readonly #client: IncomingClient;
@@ -63,12 +62,14 @@ export class Incoming {
   #aliases: Map<number, Uint8Array> | null = null;
   /** By packet identifier. Null while a released message is being removed from the store. */
   readonly #held = new Map<number, HeldMessage | null>();
-  #heldBytes = 0;
+  /** Counts the held messages and the topic aliases. */
+  readonly #memory: MemoryShare;
 
   constructor(account: AccountBroker, client: IncomingClient, session: Session) {
     this.#account = account;
     this.#client = client;
     this.#session = session;
+    this.#memory = account.store.memoryShare(MIN_CLIENT_BYTES);
     this.#acks = new Acks(account.context, client);
   }
 
@@ -105,6 +106,10 @@ export class Incoming {
     }
   }
 
+  close(): void {
+    this.#memory.close();
+  }
+
   /** Handles PUBREL. */
   release(id: number): void {
     const ack = this.#acks.add(PUBCOMP, id);
@@ -113,7 +118,7 @@ export class Incoming {
       return this.#client.exclusively(this.#releaseStored(id, ack));
     if (held === undefined) ack.reason = REASON.unknownPacketId;
     if (held === undefined || held === null) return ack.done();
-    this.#heldBytes -= sizeOf(held);
+    this.#memory.release(heldSize(held, held.payload.length));
     this.#deliver(id, held, ack);
   }
 
@@ -126,12 +131,28 @@ export class Incoming {
     if (start === end) {
       const topic = this.#aliases?.get(alias ?? 0);
       if (topic === undefined) throw violation("topic cannot be empty");
+      // A packet of a few bytes can stand for a topic of 64 KiB.
+      effort.steps += topic.length >> 3;
       frames.setTopic(topic, 0, topic.length);
     } else if (!frames.setTopic(bytes, start, end)) {
       if (!isMqttText(bytes, start, end)) throw malformed("invalid UTF-8 in topic");
       throw new PacketError(REASON.badTopic, "wildcard or unsupported character in topic");
-    } else if (alias !== undefined)
+    } else if (alias !== undefined) {
+      const known = this.#aliases?.get(alias);
+      this.#charge(end - start + (known === undefined ? ITEM_BYTES : -known.length));
       (this.#aliases ??= new Map()).set(alias, copyOf(bytes, start, end));
+    }
+  }
+
+  #charge(bytes: number): void {
+    const memory = this.#memory;
+    const isAbove = memory.used + bytes > this.#account.context.engine.options.maxPending;
+    if (!isAbove && memory.admits(bytes)) return memory.charge(bytes);
+    const limit = isAbove ? "max_pending" : "max_feature_memory";
+    throw new PacketError(
+      REASON.quota,
+      `topic aliases and unreleased QoS 2 messages exceed ${limit}`,
+    );
   }
 
   #describe(qos: number, retain: boolean, properties: Properties): Publication {
@@ -178,9 +199,7 @@ export class Incoming {
       subject,
       payload: payload.copy(),
     };
-    this.#heldBytes += sizeOf(held);
-    if (this.#heldBytes > context.engine.options.maxPending)
-      throw new PacketError(REASON.quota, "unreleased QoS 2 messages exceed max_pending");
+    this.#charge(heldSize(held, held.payload.length));
     this.#held.set(id, held);
     if (!this.#session.isStored) return ack.done();
     const save = store.save(this.#heldSubject(id), heldHeader(held), Range.of(held.payload));

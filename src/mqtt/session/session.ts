@@ -6,14 +6,18 @@
  */
 import { StoreFull } from "../errors.ts";
 import {
+  each,
+  effort,
+  gather,
   type Latin1,
+  latin1Bytes,
   latin1ToUtf8,
   type Message,
   type Millis,
   type Procedure,
+  type Task,
   utf8Bytes,
   utf8ToLatin1,
-  withoutSubsets,
 } from "../../core/index.ts";
 import { Range } from "../messages/frames.ts";
 import { parseFilter } from "../messages/topic.ts";
@@ -26,12 +30,17 @@ import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
 import { Deliveries } from "./deliveries.ts";
 import { Filter, NO_LOCAL, RETAIN_AS_PUBLISHED, retainHandling } from "./filter.ts";
 import type { OutgoingClient } from "./outgoing.ts";
+import { RetainedReplay } from "./retained-replay.ts";
 import { Share } from "./share.ts";
+import { StoredFilters } from "./stored-filters.ts";
 
 /** How long the consumer of a session that is not persistent outlives a crash or a link failure. */
 const CLEAN_CONSUMER_LIFETIME: Millis = 300_000;
 /** The consumer's window exceeds the client's, so that acknowledgements may come in any order. */
 const READ_AHEAD = 256;
+/** The record and the consumer's configuration are each written in one step, so they are limited. */
+const MAX_STORED_FILTER_BYTES = 1024 * 1024;
+const STORED_FILTER_OVERHEAD = 64;
 
 export interface SessionClient extends OutgoingClient {
   readonly clientId: Latin1;
@@ -53,6 +62,17 @@ export interface Granted {
   readonly wantRetained: readonly Filter[];
 }
 
+/** What one SUBSCRIBE changes. */
+interface Change {
+  /** The new options of each filter. */
+  readonly wanted: Map<Filter, number>;
+  /** The filters that begin to get stored messages. */
+  readonly added: Set<Filter>;
+  readonly wantRetained: Filter[];
+  altersRecord: boolean;
+  isOverLimit: boolean;
+}
+
 export class Session implements FeedReader {
   /** A hash of the client identifier, which names the session in subjects. */
   readonly key: string;
@@ -70,6 +90,10 @@ export class Session implements FeedReader {
   readonly #inMemory: boolean;
   readonly #filters = new Map<Latin1, Filter>();
   #shares: Map<Filter, Share> | null = null;
+  #storedFilterBytes = 0;
+  /** Whether a filter at QoS 1 or 2 has changed since the consumers were updated. */
+  #areConsumersStale = false;
+  #replay: RetainedReplay | null = null;
   #feed: Feed | null = null;
   /** The subjects that the consumer is configured for. */
   #subjects = "";
@@ -126,20 +150,28 @@ export class Session implements FeedReader {
   *restore(retained: RetainedMessages): Procedure {
     const earlier = this.#earlier;
     if (earlier === null || !this.isReading) return;
-    for (const { filter: text, options, id, since } of earlier.filters) {
+    yield* this.#each(earlier.filters, ({ filter: text, options, id, since }) => {
       const filter = this.#filterFor(utf8ToLatin1(text));
-      if (typeof filter !== "number") Object.assign(filter, { options, id, since });
-    }
-    this.#listFilters();
+      if (typeof filter === "number") return;
+      filter.since = since;
+      this.#countStored(filter, Infinity);
+      this.#activate(filter, options, id);
+    });
+    yield* this.#listStored();
     const { deliveries } = this;
     deliveries.resume(earlier);
-    if (deliveries.stored.length > 0) deliveries.outgoing.order.awaitBacklog();
+    if (deliveries.stored.all.length > 0) deliveries.outgoing.order.awaitBacklog();
     deliveries.sentBefore = earlier.sent ?? 0;
     for (const [subject, qos, id] of earlier.retained) {
-      const [entry] = retained.match(utf8ToLatin1(subject));
+      const entry = retained.get(utf8ToLatin1(subject));
       const message = entry === undefined ? null : yield* retained.read(entry);
       if (entry === undefined || message === null) continue;
-      const filter = deliveries.stored.find((one) => deliveries.mayRetain(one, entry));
+      const filters = deliveries.stored.candidates(
+        latin1Bytes(entry.subject),
+        0,
+        entry.subject.length,
+      );
+      const filter = filters.find((one) => deliveries.mayRetain(one, entry));
       if (filter !== undefined) deliveries.sendRetained(filter, { ...entry, qos }, message, id);
     }
     if (!this.isReading) return;
@@ -153,57 +185,59 @@ export class Session implements FeedReader {
 
   /** Adds or replaces filters. When it returns, the store and the linked stores have them. */
   *subscribe(requests: readonly FilterRequest[], id: number): Procedure<Granted> {
-    const { downgradeQos2Subscribe } = this.#store.context.host.settings;
-    const wanted = new Map<Filter, number>();
-    const wantRetained: Filter[] = [];
-    let isChanged = false;
-    const codes = requests.map(({ filter: text, options }) => {
-      const known = this.#filters.get(text);
-      const filter = this.#filterFor(text);
-      if (typeof filter === "number") return filter;
-      const qos = Math.min(options & 3, downgradeQos2Subscribe || filter.queue !== "" ? 1 : 2);
-      const isBridged = this.#client.isBridge && filter.queue === "";
-      const granted = (isBridged ? NO_LOCAL | RETAIN_AS_PUBLISHED : options & ~3) | qos;
-      wanted.set(filter, granted);
-      isChanged ||= known !== filter || filter.options !== granted || filter.id !== id;
-      const handling = filter.queue === "" ? retainHandling(options) : 2;
-      if (handling === 0 || (handling === 1 && known !== filter)) wantRetained.push(filter);
-      return qos;
-    });
+    const change: Change = {
+      wanted: new Map(),
+      added: new Set(),
+      wantRetained: [],
+      altersRecord: false,
+      isOverLimit: false,
+    };
+    const { wanted, added } = change;
+    const results = yield* this.#job(gather(requests, (one) => this.#grant(one, id, change)));
+    if (change.isOverLimit) {
+      const text = `Filters are refused: the stored filters of an MQTT session are limited to ${MAX_STORED_FILTER_BYTES} bytes`;
+      this.#store.context.engine.log("warn", this.#client.link, text);
+    }
     // The consumer may be behind, and the stream may hold older messages for other sessions.
-    const added = [...wanted].filter(([filter, options]) => filter.qos === 0 && (options & 3) > 0);
-    const since = this.#feed === null || added.length === 0 ? 0 : yield* this.#lastSequence();
-    for (const [filter] of added) filter.since = since;
-    for (const [filter, options] of wanted) Object.assign(filter, { options, id });
+    const since = this.#feed === null || added.size === 0 ? 0 : yield* this.#lastSequence();
+    for (const filter of added) filter.since = since;
+    yield* this.#each(wanted, ([filter, options]) => this.#activate(filter, options, id));
     try {
       // A crash would assign the unwritten sequences again, and the filter would skip them.
-      const failure = added.length > 0 && this.isStored ? this.#store.writeFailure(MESSAGES) : null;
+      const failure = added.size > 0 && this.isStored ? this.#store.writeFailure(MESSAGES) : null;
       if (failure !== null) throw new StoreFull(`unable to add a filter: ${failure}`);
-      yield* this.#apply(isChanged);
+      yield* this.#apply(change.altersRecord);
     } catch (error) {
       if (!(error instanceof StoreFull)) throw error;
       this.#store.warn(error);
-      for (const [filter] of added) this.#remove(filter);
+      this.#areConsumersStale = true;
+      yield* this.#each(added, (filter) => this.#remove(filter));
       yield* this.#apply();
     }
-    if (added.length > 0) yield* this.#store.awaitAnnouncement();
-    const isKept = ({ filter }: FilterRequest): boolean => this.#filters.has(filter);
-    return {
-      codes: requests.map((one, i) => {
-        const code = codes[i] ?? 0;
-        return code >= REASON.unspecified || isKept(one) ? code : REASON.quota;
-      }),
-      wantRetained: wantRetained.filter(({ isRemoved }) => !isRemoved),
-    };
+    if (added.size > 0) yield* this.#store.awaitAnnouncement();
+    const codes = results.map((result) => {
+      if (typeof result === "number") return result;
+      return result.filter.isRemoved ? REASON.quota : result.qos;
+    });
+    return { codes, wantRetained: change.wantRetained.filter(({ isRemoved }) => !isRemoved) };
+  }
+
+  /** Sends the retained messages of new filters. A large set continues after it has returned. */
+  *sendRetained(retained: RetainedMessages, filters: readonly Filter[]): Procedure {
+    if (this.#replay?.isDone !== false)
+      this.#replay = new RetainedReplay(this.#store, retained, this.#client, this.deliveries);
+    yield* this.#replay.add(filters);
+    if (this.#replay.isDone) this.#replay = null;
   }
 
   /** Removes filters. Returns a reason code for each. */
   *unsubscribe(texts: readonly Latin1[]): Procedure<number[]> {
-    const codes = texts.map((text) => {
+    const remove = gather(texts, (text) => {
       const filter = this.#filters.get(text);
       if (filter !== undefined) this.#remove(filter);
       return filter === undefined ? REASON.noSubscription : REASON.success;
     });
+    const codes = yield* this.#job(remove);
     yield* this.#apply();
     return codes;
   }
@@ -282,12 +316,56 @@ export class Session implements FeedReader {
   }
 
   #mayReceive(m: Message): boolean {
-    return !this.#store.rules.deniesDelivery(m, deliveryInfo.subjectStart);
+    return !this.#store.rules.deniesDelivery(m, deliveryInfo);
   }
 
   *#saveBatch(): Procedure {
     this.#afterSave = null;
     if (!this.#isClosed) yield* this.saveProgress();
+  }
+
+  /** Runs work that grows with the number of filters in slices. */
+  #job<T>(task: Task<T>): Procedure<T> {
+    return this.#store.context.port.awaitJob(this.#store.account, task);
+  }
+
+  #each<T>(items: Iterable<T>, visit: (item: T) => void): Procedure {
+    return this.#job(each(items, visit));
+  }
+
+  /** Adds one request to `change`. Returns the reason if it is refused. */
+  #grant(
+    { filter: text, options }: FilterRequest,
+    id: number,
+    change: Change,
+  ): { filter: Filter; qos: number } | number {
+    const { downgradeQos2Subscribe } = this.#store.context.host.settings;
+    const known = this.#filters.get(text);
+    const filter = this.#filterFor(text);
+    if (typeof filter === "number") return filter;
+    const qos = Math.min(options & 3, downgradeQos2Subscribe || filter.queue !== "" ? 1 : 2);
+    if ((this.isStored || qos > 0) && !this.#countStored(filter, MAX_STORED_FILTER_BYTES)) {
+      if (known !== filter) this.#remove(filter);
+      change.isOverLimit = true;
+      return REASON.quota;
+    }
+    const isBridged = this.#client.isBridge && filter.queue === "";
+    const granted = (isBridged ? NO_LOCAL | RETAIN_AS_PUBLISHED : options & ~3) | qos;
+    change.wanted.set(filter, granted);
+    if (filter.qos === 0 && qos > 0) change.added.add(filter);
+    change.altersRecord ||= known !== filter || filter.options !== granted || filter.id !== id;
+    const handling = filter.queue === "" ? retainHandling(options) : 2;
+    if (handling === 0 || (handling === 1 && known !== filter)) change.wantRetained.push(filter);
+    return { filter, qos };
+  }
+
+  /** Returns false if the filter would take the stored filters above `limit`. */
+  #countStored(filter: Filter, limit: number): boolean {
+    if (filter.storedSize > 0) return true;
+    const size = filter.subs.length * (STORED_FILTER_OVERHEAD + filter.text.length);
+    if (this.#storedFilterBytes + size > limit) return false;
+    this.#storedFilterBytes += filter.storedSize = size;
+    return true;
   }
 
   /** Finds the filter with this text, or subscribes to it. Returns the reason if it is refused. */
@@ -298,6 +376,7 @@ export class Session implements FeedReader {
     const { link } = this.#client;
     if (link.state !== "active" || link.shutdown.isDisconnected) return known ?? REASON.unspecified;
     if (known !== undefined) this.#remove(known);
+    effort.steps += text.length;
     const parsed = parseFilter(text);
     if (parsed === null) return REASON.badFilter;
     const filter = new Filter(text, parsed);
@@ -311,24 +390,32 @@ export class Session implements FeedReader {
   #remove(filter: Filter): void {
     filter.unsubscribe(this.#store.context.engine);
     this.#filters.delete(filter.text);
+    this.#replay?.cancel(filter);
+    this.#storedFilterBytes -= filter.storedSize;
+    this.#areConsumersStale ||= filter.qos > 0;
     for (const sub of filter.subs) this.deliveries.filters.delete(sub);
   }
 
-  #listFilters(): void {
-    const filters = [...this.#filters.values()];
-    for (const filter of filters)
-      for (const sub of filter.subs) this.deliveries.filters.set(sub, filter);
-    // The copy has no spare capacity.
-    this.deliveries.stored = filters.filter(({ qos, queue }) => qos > 0 && queue === "").slice();
-    this.hasNoLocal = filters.some(({ options }) => (options & NO_LOCAL) !== 0);
+  #activate(filter: Filter, options: number, id: number): void {
+    this.#areConsumersStale ||= filter.qos !== (options & 3);
+    this.hasNoLocal ||= (options & NO_LOCAL) !== 0;
+    filter.options = options;
+    filter.id = id;
+    for (const sub of filter.subs) this.deliveries.filters.set(sub, filter);
+  }
+
+  *#listStored(): Procedure {
+    this.#areConsumersStale = false;
+    this.deliveries.stored = yield* this.#job(StoredFilters.of(this.#filters.values()));
   }
 
   /** Stores a change of the filters. The record comes first, so that no consumer is left unlisted. */
   *#apply(isChanged = true): Procedure {
     if (this.#isClosed) return;
-    this.#listFilters();
-    if (this.isStored && isChanged) yield* this.save();
-    if (this.#isClosed) return;
+    const altersConsumers = this.#areConsumersStale;
+    if (altersConsumers) yield* this.#listStored();
+    if (this.isStored && isChanged && !this.#isClosed) yield* this.save();
+    if (this.#isClosed || !altersConsumers) return;
     yield* this.#configure(this.deliveries.stored, false);
     yield* this.#updateShares();
   }
@@ -339,9 +426,9 @@ export class Session implements FeedReader {
   }
 
   /** Creates, updates or deletes the consumer. Without `always`, only if its subjects changed. */
-  *#configure(filters: readonly Filter[], always: boolean): Procedure {
-    // JetStream refuses a consumer whose one filter covers another.
-    const subjects = withoutSubsets(filters.flatMap(({ subs }) => subs.map((sub) => sub.subject)));
+  *#configure(filters: StoredFilters, always: boolean): Procedure {
+    const subjects = yield* this.#job(filters.subjects());
+    if (this.#isClosed && !always) return;
     if (!always && subjects.join(" ") === this.#subjects) return;
     this.#subjects = subjects.join(" ");
     if (subjects.length === 0) {
@@ -375,6 +462,7 @@ export class Session implements FeedReader {
       this.#shares?.delete(filter);
     }
     for (const filter of this.#filters.values()) {
+      if (this.#isClosed) return;
       if (filter.queue === "" || filter.qos === 0 || this.#shares?.has(filter) === true) continue;
       const isReading = (): boolean => this.isReading;
       const share = new Share(this.#store, filter, {

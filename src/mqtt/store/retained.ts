@@ -5,6 +5,10 @@
 import { StoreError } from "../errors.ts";
 import {
   copyOf,
+  detached,
+  each,
+  hasWildcard,
+  isValidLiteral,
   latin1,
   type Latin1,
   latin1ToUtf8,
@@ -13,6 +17,7 @@ import {
   type Millis,
   type Origin,
   type Procedure,
+  type Task,
   type Timer,
   utf8ToLatin1,
   waitFor,
@@ -27,47 +32,35 @@ import {
   answerOf,
   DISK_CHECK_INTERVAL,
   NANOS_PER_MILLI,
+  NO_MEMORY,
+  refuse,
   RETAINED,
   type Store,
   type Waiter,
 } from "./store.ts";
-import { SubjectTree } from "./subject-tree.ts";
+import { type RetainedEntry, RetainedIndex, type RetainedMessage } from "./retained-index.ts";
 
-/** The messages that one account keeps in memory. Others are read from the stream when needed. */
-const MAX_CACHED_BYTES = 32 * 1024 * 1024;
 /** A record that clears a topic is kept this long, so that all servers see it. */
 const MARKER_LIFETIME: Millis = 60_000;
 const FOLLOWER_LIFETIME: Millis = 300_000;
 const FOLLOWER_WINDOW = 256;
+/** Clearing records are deleted in batches, so that the requests do not pile up. */
+const SWEEP_BATCH = 32;
+const SWEEP_PAUSE: Millis = 10;
+/** How often the index is searched for expired messages, while it has some that can expire. */
+const EXPIRY_INTERVAL: Millis = 60_000;
 
-export interface RetainedMessage {
-  readonly header: string;
-  readonly payload: Uint8Array;
-}
-
-export interface RetainedEntry {
-  readonly subject: Latin1;
-  readonly qos: number;
-  /** Infinity while this server's write is not confirmed. */
-  seq: number;
-  /** The user that published it here, or "". */
-  readonly author: string;
-  readonly isCleared: boolean;
-  cached: RetainedMessage | null;
-  /** The number of the feed that last delivered it. Infinity if it is in memory only. */
-  generation: number;
-}
-
-const sizeOf = (message: RetainedMessage | null): number =>
-  message === null ? 0 : message.header.length + message.payload.length;
+/** Whether JetStream's API can name exactly this subject. Otherwise only its sequence does. */
+const isAddressable = (subject: Latin1): boolean =>
+  isValidLiteral(RETAINED.prefix + subject) && utf8ToLatin1(latin1ToUtf8(subject)) === subject;
 
 export class RetainedMessages implements FeedReader {
   readonly isReading = true;
   readonly #store: Store;
-  readonly #entries = new SubjectTree<RetainedEntry>();
+  readonly #entries: RetainedIndex;
   readonly #markers = new Map<RetainedEntry, Millis>();
   readonly #markerTimer: Timer;
-  #cachedBytes = 0;
+  readonly #expiryTimer: Timer;
   #feed: Feed | null = null;
   #generation = 0;
   #taken = 0;
@@ -76,8 +69,10 @@ export class RetainedMessages implements FeedReader {
   #onProgress: (() => void) | null = null;
 
   constructor(store: Store) {
-    const { engine } = store.context;
+    const { engine, port } = store.context;
     this.#store = store;
+    this.#entries = new RetainedIndex(store);
+    this.#expiryTimer = port.timer(() => port.runJob(store.account, this.#removeExpired()));
     this.#markerTimer = engine.scheduler.timers.create("MQTT markers", (now) => this.#sweep(now));
     store.listen("$MQTT.JSA.*.RD", (source, m) => this.#deletedElsewhere(source, m));
   }
@@ -96,8 +91,11 @@ export class RetainedMessages implements FeedReader {
     });
     this.#isCaughtUp = false;
     if (waiting > 0 && !(yield* this.#catchUp())) return;
-    for (const entry of this.#entries.match(">"))
+    if (generation === 1) return;
+    const removeMissing = this.#each((entry) => {
       if (entry.generation < generation && entry.seq !== Infinity) this.#remove(entry);
+    });
+    yield* context.port.awaitJob(this.#store.account, removeMissing);
   }
 
   take(m: Message): void {
@@ -105,12 +103,18 @@ export class RetainedMessages implements FeedReader {
     const subject = latin1(m.bytes, subjectStart, m.replyEnd);
     const known = this.#entries.get(subject);
     const isCurrent = (known?.generation ?? 0) >= this.#generation || known?.seq === Infinity;
-    if (known === undefined || !isCurrent || known.seq < seq) {
+    if (known === undefined ? !hasWildcard(subject) : !isCurrent || known.seq < seq) {
       const start = m.payloadStart + m.headerLength;
       const header = latin1(m.bytes, m.payloadStart, start);
       const payload = copyOf(m.bytes, start, m.payloadStart + m.size);
-      if (!this.#store.rules.deniesImport(subject, header))
-        this.#put(subject, seq, { header, payload });
+      const entry = this.#entryOf(subject, seq, { header, payload });
+      const isDenied = this.#store.rules.deniesImport("retained", subject, {
+        seq,
+        header,
+        payload,
+      });
+      if (!isDenied && (known !== undefined || this.#entries.admits(entry, true)))
+        this.#put(entry, known);
     }
     this.#lastSeq = seq;
     this.#taken++;
@@ -119,17 +123,22 @@ export class RetainedMessages implements FeedReader {
     this.#onProgress?.();
   }
 
-  /** The messages on the subjects that a pattern matches. */
-  match(pattern: string): RetainedEntry[] {
-    return this.#entries.match(pattern).filter(({ isCleared }) => !isCleared);
+  get(subject: string): RetainedEntry | undefined {
+    const entry = this.#entries.get(subject);
+    return entry?.isCleared === true ? undefined : entry;
   }
 
-  *read({ cached, subject }: RetainedEntry): Procedure<RetainedMessage | null> {
+  /** The entries that a pattern matches, cleared ones included. See `SubjectTree.match`. */
+  match(pattern: string): Iterable<RetainedEntry | null> {
+    return this.#entries.match(pattern);
+  }
+
+  *read({ cached, subject, seq }: RetainedEntry): Procedure<RetainedMessage | null> {
     if (cached !== null) return cached;
-    const stored = yield* this.#store.load(RETAINED, RETAINED.prefix + subject);
-    return stored === null || this.#store.rules.deniesImport(subject, stored.header)
-      ? null
-      : stored;
+    const key = isAddressable(subject) ? RETAINED.prefix + subject : seq;
+    const stored = key === Infinity || key === 0 ? null : yield* this.#store.load(RETAINED, key);
+    if (stored?.subject !== RETAINED.prefix + subject) return null;
+    return this.#store.rules.deniesImport("retained", subject, stored) ? null : stored;
   }
 
   /** Retains a message on the subject in `context.frames`. An empty payload clears the topic. */
@@ -141,6 +150,8 @@ export class RetainedMessages implements FeedReader {
     waiter: Waiter,
   ): void {
     const subject = this.#store.context.frames.subjectText;
+    // A mapping can produce such a subject. It would stand for other topics in the store.
+    if (hasWildcard(subject)) return refuse(waiter, "the subject has a wildcard");
     const flags = `${payload.length === 0 ? "-" : ""}${qos * 2 + 1}`;
     const source = author === "" || /[\r\n]/.test(author) ? "" : utf8ToLatin1(author);
     const header = headerBlock(
@@ -148,19 +159,25 @@ export class RetainedMessages implements FeedReader {
         `Nmqtt-ROrigin:${this.#store.rules.origin}\r\n${source && `Nmqtt-RSource:${source}\r\n`}${lines}`,
     );
     const earlier = this.#entries.get(subject);
-    const entry = this.#put(subject, Infinity, { header, payload: payload.copy() });
+    const entry = this.#entryOf(subject, Infinity, { header, payload: payload.copy() });
+    if (earlier === undefined && !this.#entries.admits(entry, false))
+      return refuse(waiter, NO_MEMORY);
+    // On a full disk, the local store would return the refused message in place of this one.
+    const fallback = this.#store.location.isLocal ? (earlier?.cached ?? null) : null;
+    this.#put(entry, earlier);
     if (this.#store.rules.deniesExport(this.#store.context.frames)) {
       // It stays until a later message replaces it, if the cache has room for it.
       entry.seq = this.#lastSeq;
       entry.generation = Infinity;
-      if (entry.cached === null && !entry.isCleared) this.#remove(entry);
-      return;
+      if (entry.cached !== null || entry.isCleared) return;
+      this.#remove(entry);
+      return refuse(waiter, "the memory for retained messages is full");
     }
     this.#store.saveShared(origin, RETAINED, header, payload, expires, {
       expect: () => waiter.expect(),
       answered: (error, text) => {
         entry.seq = error === null ? (answerOf(text).seq ?? 0) : 0;
-        if (error !== null) this.#undo(entry, earlier);
+        if (error !== null) this.#undo(entry, earlier, fallback);
         waiter.answered(error, text);
       },
     });
@@ -168,11 +185,19 @@ export class RetainedMessages implements FeedReader {
 
   /** Clears the messages from this server whose author may no longer publish them. */
   revoke(mayPublish: (author: string, subject: Latin1) => boolean, waiter: Waiter): void {
-    for (const { author, subject } of this.match(">")) {
-      if (author === "" || mayPublish(author, subject)) continue;
-      this.#store.context.frames.setSubject(subject);
-      this.save(this.#store.origin, { qos: 0, author: "", lines: "" }, new Range(), 0, waiter);
-    }
+    const { account, context, origin } = this.#store;
+    const clear = this.#each(({ author, subject, isCleared }) => {
+      if (isCleared || author === "" || mayPublish(author, subject)) return;
+      context.frames.setSubject(subject);
+      this.save(origin, { qos: 0, author: "", lines: "" }, new Range(), 0, waiter);
+    });
+    context.port.start(context.port.awaitJob(account, clear));
+  }
+
+  #each(visit: (entry: RetainedEntry) => void): Task {
+    return each(this.#entries.match(">"), (entry) => {
+      if (entry !== null) visit(entry);
+    });
   }
 
   /**
@@ -195,58 +220,78 @@ export class RetainedMessages implements FeedReader {
     return true;
   }
 
-  #put(subject: Latin1, seq: number, message: RetainedMessage): RetainedEntry {
+  #entryOf(subject: Latin1, seq: number, message: RetainedMessage): RetainedEntry {
     const { header, payload } = message;
-    const known = this.#entries.get(subject);
-    if (known !== undefined) this.#remove(known);
     const flags = Number.parseInt(headerValue(header, "Nmqtt-RFlags").replace("-", ""), 16);
     const isOwn = headerValue(header, "Nmqtt-ROrigin") === this.#store.rules.origin;
     const isCleared = payload.length === 0;
-    const fits = !isCleared && this.#cachedBytes + sizeOf(message) <= MAX_CACHED_BYTES;
-    const entry = {
+    return {
       subject,
       qos: Math.min(2, (flags >> 1) & 3),
       seq,
-      author: isOwn ? latin1ToUtf8(headerValue(header, "Nmqtt-RSource") as Latin1) : "",
+      author: isOwn ? detached(latin1ToUtf8(headerValue(header, "Nmqtt-RSource") as Latin1)) : "",
       isCleared,
-      cached: fits ? message : null,
+      expires: isCleared ? 0 : Number(headerValue(header, "Nmqtt-Expires")) || 0,
+      cached: isCleared ? null : message,
       generation: this.#generation,
     };
-    this.#entries.set(subject, entry);
-    this.#cachedBytes += sizeOf(entry.cached);
-    if (isCleared) {
-      const due = this.#store.context.engine.now + MARKER_LIFETIME;
-      this.#markers.set(entry, due);
-      if (this.#markerTimer.at === 0) this.#markerTimer.set(due);
-    }
-    return entry;
+  }
+
+  #put(entry: RetainedEntry, replaced: RetainedEntry | undefined): void {
+    if (replaced !== undefined) this.#markers.delete(replaced);
+    this.#entries.set(entry);
+    if (entry.expires > 0) this.#checkExpiryLater();
+    if (!entry.isCleared) return;
+    const due = this.#store.context.engine.now + MARKER_LIFETIME;
+    this.#markers.set(entry, due);
+    if (this.#markerTimer.at === 0) this.#markerTimer.set(due);
+  }
+
+  #checkExpiryLater(): void {
+    const timer = this.#expiryTimer;
+    if (timer.at === 0) timer.set(this.#store.context.engine.now + EXPIRY_INTERVAL);
+  }
+
+  /** The stream removes an expired message without telling its consumers. */
+  #removeExpired(): Task {
+    return this.#each((entry) => {
+      if (entry.expires <= 0) return;
+      if (this.#store.context.encoder.secondsLeft(entry.expires) === 0) this.#remove(entry);
+      else this.#checkExpiryLater();
+    });
   }
 
   /** Goes back to the earlier message after a failed write. The next `follow` has the last word. */
-  #undo(entry: RetainedEntry, earlier: RetainedEntry | undefined): void {
+  #undo(
+    entry: RetainedEntry,
+    earlier: RetainedEntry | undefined,
+    message: RetainedMessage | null,
+  ): void {
     this.#store.isOpen = false;
     if (this.#entries.get(entry.subject) !== entry) return;
     this.#remove(entry);
     if (earlier === undefined || earlier.seq === 0 || earlier.isCleared) return;
-    this.#entries.set(earlier.subject, earlier);
-    this.#cachedBytes += sizeOf(earlier.cached);
+    earlier.cached = message;
+    this.#entries.set(earlier);
   }
 
   #remove(entry: RetainedEntry): void {
-    if (this.#entries.get(entry.subject) !== entry) return;
-    this.#entries.delete(entry.subject);
+    this.#entries.remove(entry);
     this.#markers.delete(entry);
-    this.#cachedBytes -= sizeOf(entry.cached);
   }
 
   /** Deletes the records that cleared a topic, up to their own sequence only. */
   #sweep(now: Millis): void {
+    let left = SWEEP_BATCH;
     for (const [entry, due] of this.#markers) {
-      if (due > now) return this.#markerTimer.set(due);
+      if (due > now || left-- === 0) return this.#markerTimer.set(Math.max(due, now + SWEEP_PAUSE));
       this.#remove(entry);
       if (entry.seq === Infinity || entry.generation === Infinity) continue;
-      const filter = RETAINED.prefix + latin1ToUtf8(entry.subject);
-      this.#store.callLater(`STREAM.PURGE.${RETAINED.name}`, { filter, seq: entry.seq + 1 });
+      const { subject, seq } = entry;
+      const filter = RETAINED.prefix + latin1ToUtf8(subject);
+      if (isAddressable(subject))
+        this.#store.callLater(`STREAM.PURGE.${RETAINED.name}`, { filter, seq: seq + 1 });
+      else this.#store.callLater(`STREAM.MSG.DELETE.${RETAINED.name}`, { seq, no_erase: true });
     }
   }
 

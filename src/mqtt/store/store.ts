@@ -7,12 +7,15 @@ import {
   type Account,
   accountHash,
   decodeSignature,
+  effort,
   isText,
+  KIND_CLIENT,
   latin1,
   type Latin1,
   latin1ToUtf8,
   type Link,
   MatchResult,
+  type MemoryShare,
   type Message,
   type Millis,
   type Origin,
@@ -26,7 +29,7 @@ import {
 import type { Context, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import { objectOf } from "./json.ts";
-import { LinkRules } from "./link-rules.ts";
+import { LinkRules } from "../linked-stores/link-rules.ts";
 
 export interface StreamName {
   readonly name: string;
@@ -49,12 +52,21 @@ const NO_MESSAGE = 10037;
 const RETRY_INTERVAL: Millis = 200;
 /** JetStream does not answer a write that its disk has refused, so the disk's state is polled. */
 export const DISK_CHECK_INTERVAL: Millis = 100;
+/** The memory for unanswered writes that an account has even while the budget is exceeded. */
+const MIN_REQUEST_BYTES = 2 * 1024 * 1024;
 const MAX_POLL_INTERVAL: Millis = 50;
 /** Without its own limit, a stream gets `default_max_consumers`, which is too low for devices. */
 const MAX_SESSIONS = 1_000_000;
 /** How this server's JetStream begins a successful answer to a write. */
 const STORED = '{"stream":';
 const NO_ANSWER = "timeout waiting for JetStream";
+export const NO_MEMORY = "max_feature_memory is reached";
+/** The objects and table entries around the bytes of a message that is kept in memory. */
+export const ITEM_BYTES = 512;
+/** The memory that a queue of one client may use even while the budget is exceeded. */
+export const MIN_CLIENT_BYTES = 8 * 1024;
+/** Copying this many bytes counts as one step of `effort`. */
+export const BYTES_PER_STEP = 256;
 export const NANOS_PER_MILLI = 1e6;
 
 /** The members of JetStream's answers that MQTT reads. */
@@ -64,13 +76,19 @@ export interface Answer {
   readonly created?: string;
   readonly config?: { readonly allow_msg_ttl?: boolean; readonly subjects?: readonly string[] };
   readonly state?: { readonly last_seq?: number; readonly messages?: number };
-  readonly message?: { readonly seq?: number; readonly hdrs?: string; readonly data?: string };
+  readonly message?: {
+    readonly subject?: string;
+    readonly seq?: number;
+    readonly hdrs?: string;
+    readonly data?: string;
+  };
   readonly delivered?: { readonly consumer_seq?: number; readonly stream_seq?: number };
   readonly num_ack_pending?: number;
   readonly num_pending?: number;
 }
 
 export interface StoredMessage {
+  readonly subject: Latin1;
   readonly seq: number;
   readonly header: string;
   readonly payload: Uint8Array;
@@ -89,6 +107,8 @@ interface Request {
   readonly deadline: Millis;
   /** The stream that is written to, or null for a call of the API. */
   readonly stream: StreamName | null;
+  /** The memory that is counted for it. */
+  readonly size: number;
 }
 
 /** The error of a write that JetStream has refused or not answered. */
@@ -97,6 +117,12 @@ export function writeError(
   text = `unable to store a message: ${cause}`,
 ): StoreError {
   return cause === NO_ANSWER ? new StoreError(text) : new StoreFull(text);
+}
+
+/** Fails a write without sending it. */
+export function refuse(waiter: Waiter, cause: string): void {
+  waiter.expect();
+  waiter.answered(cause, "");
 }
 
 export const answerOf = (text: string): Answer => objectOf(text);
@@ -122,6 +148,7 @@ export class Store {
   readonly #domainMember: string;
   /** In the order of their deadlines. */
   readonly #requests = new Map<number, Request>();
+  readonly #requestMemory: MemoryShare;
   readonly #timer: Timer;
   readonly #allowsTtl = new Set<StreamName>();
   #lastId = 0;
@@ -133,13 +160,16 @@ export class Store {
     this.account = account;
     this.origin = context.port.own(account);
     this.location = host.locate(account.name);
+    this.#requestMemory = this.memoryShare(MIN_REQUEST_BYTES);
     this.rules = new LinkRules(engine, account);
     const { isLocal, domain } = this.location;
     this.#api = isLocal || domain === "" ? "$JS.API." : `$JS.${utf8ToLatin1(domain)}.API.`;
     this.#domainMember = isLocal || domain === "" ? "" : utf8ToLatin1(JSON.stringify(domain));
     this.#inbox = `$MQTT.JSA.${context.randomName()}.R.`;
     this.#timer = engine.scheduler.timers.create("MQTT request", (now) => this.#expire(now));
-    this.listen(`${this.#inbox}*`, (_, m) => this.#receive(m));
+    this.listen(`${this.#inbox}*`, (source, m) =>
+      source?.kind === KIND_CLIENT ? 1 : this.#receive(m),
+    );
     if (!isLocal && domain !== "") this.listen(userSubjectOf(domain), () => 0);
   }
 
@@ -150,6 +180,11 @@ export class Store {
   /** The error that keeps a stream of a local store from writing, or null. */
   writeFailure({ name }: StreamName): string | null {
     return this.location.isLocal ? this.context.host.writeFailure(this.account.name, name) : null;
+  }
+
+  /** Opens a share of `max_feature_memory` in the account. */
+  memoryShare(guaranteed = 0): MemoryShare {
+    return this.context.engine.limits.features.share(this.account.name, guaranteed);
   }
 
   /** Subscribes in the account. `receive` runs during routing, so it must not publish. */
@@ -167,9 +202,13 @@ export class Store {
     const existing = sessions.config?.subjects?.find((subject) => subject.endsWith(".>"));
     this.sessionPrefix = existing === undefined ? prefix : utf8ToLatin1(existing.slice(0, -1));
     const messages = yield* this.#ensure(MESSAGES, MESSAGES.prefix, queue);
-    yield* this.#ensure(RETAINED, RETAINED.prefix, last);
-    if (!this.location.isLocal) this.rules.locate(`${this.sessionPrefix}>` as Latin1);
+    const retained = yield* this.#ensure(RETAINED, RETAINED.prefix, last);
     this.identity = accountHash(`${this.sessionPrefix} ${Date.parse(messages.created ?? "")}`);
+    if (this.location.isLocal) return;
+    this.rules.locate(`${this.sessionPrefix}>` as Latin1, this.identity, {
+      messages: messages.state?.last_seq ?? 0,
+      retained: retained.state?.last_seq ?? 0,
+    });
   }
 
   /** Calls the API. Throws a `StoreError` for any error whose code is not in `expected`. */
@@ -206,14 +245,16 @@ export class Store {
       yield* port.sleep(delay);
   }
 
-  /** The last message on a subject, or null. */
-  *load({ name }: StreamName, subject: string): Procedure<StoredMessage | null> {
-    const request = { last_by_subj: latin1ToUtf8(subject as Latin1) };
+  /** The last message on a literal subject, or the one with a sequence. Null if there is none. */
+  *load({ name }: StreamName, key: string | number): Procedure<StoredMessage | null> {
+    const request =
+      typeof key === "number" ? { seq: key } : { last_by_subj: latin1ToUtf8(key as Latin1) };
     const { message } = yield* this.call(`STREAM.MSG.GET.${name}`, request, NO_MESSAGE);
     if (message === undefined) return null;
     const header = decodeSignature(message.hdrs ?? "") ?? new Uint8Array(0);
     const payload = decodeSignature(message.data ?? "") ?? new Uint8Array(0);
-    return { seq: message.seq ?? 0, header: latin1(header, 0, header.length), payload };
+    const subject = utf8ToLatin1(message.subject ?? "");
+    return { subject, seq: message.seq ?? 0, header: latin1(header, 0, header.length), payload };
   }
 
   /** Writes a message to the session stream and returns its sequence. */
@@ -243,21 +284,16 @@ export class Store {
     waiter: Waiter,
   ): void {
     const { port, frames } = this.context;
+    effort.steps += ((header.length + payload.length) / BYTES_PER_STEP) | 0;
+    if (!this.location.isLocal) return this.#saveRemotely(stream, header, payload, waiter);
     const id = this.#register(waiter, stream);
-    if (!this.location.isLocal) {
-      const request = frames.layOut(stream.prefix, this.#inbox, header, payload, id);
-      const { shared } = this.#withoutDenying(this.account.resolve(request).result);
-      port.publishPermitted(this.origin, request, shared);
-      return;
-    }
     const withTtl = this.#withTtl(stream, header, expires);
     const m = frames.layOut(stream.prefix, this.#inbox, withTtl, payload, id);
     const { here, away } = this.#split(m);
     port.publishPermitted(this.origin, m, here.shared);
     if (away.count === 0) return;
-    const result = this.#withoutDenying(away);
     const copy = frames.layOut(stream.prefix, "", header, payload);
-    port.publishPermitted(origin, copy, result.shared);
+    port.publishPermitted(origin, copy, away.shared);
   }
 
   /** Publishes a message of the server's own, such as an acknowledgement. */
@@ -347,15 +383,19 @@ export class Store {
     return this.#lastResult;
   }
 
-  /** A link that denies the subject in `context.frames` must not get its copies either. */
-  #withoutDenying(result: MatchResult): MatchResult {
-    const { singles, fans, servers, queues } = result;
-    if (servers.every(this.#isAllowed)) return result;
-    return new MatchResult(singles, fans, servers.filter(this.#isAllowed), null, queues);
+  /** The write may wait for its whole timeout, and a retained message keeps its subject so long. */
+  #saveRemotely(stream: StreamName, header: string, payload: Range, waiter: Waiter): void {
+    const { port, frames } = this.context;
+    const size = ITEM_BYTES + frames.subjectLength;
+    if (!this.#requestMemory.admits(size)) return refuse(waiter, NO_MEMORY);
+    this.#requestMemory.charge(size);
+    const id = this.#register(waiter, stream, size);
+    const marked = this.rules.mark(frames, header, payload);
+    port.publishPermitted(
+      this.origin,
+      frames.layOut(stream.prefix, this.#inbox, marked, payload, id),
+    );
   }
-
-  readonly #isAllowed = ({ link: { leaf } }: Subscription): boolean =>
-    leaf?.sendFilter?.denies(this.context.frames.subjectText, "") !== true;
 
   *#ask(stream: StreamName | null, send: (reply: string) => void): Procedure<Answer> {
     return yield* waitFor<Answer>((done) => {
@@ -366,11 +406,11 @@ export class Store {
   }
 
   /** Returns the number of a new request, which is the last token of its reply subject. */
-  #register(waiter: Waiter, stream: StreamName | null): number {
+  #register(waiter: Waiter, stream: StreamName | null, size = 0): number {
     const { engine, host } = this.context;
     const deadline = engine.now + host.settings.jsApiTimeout;
     const id = (this.#lastId = (this.#lastId % 0x3fffffff) + 1);
-    this.#requests.set(id, { waiter, deadline, stream });
+    this.#requests.set(id, { waiter, deadline, stream, size });
     if (this.#timer.at === 0) this.#timer.set(this.#nextCheck(deadline));
     waiter.expect();
     return id;
@@ -417,8 +457,9 @@ export class Store {
     }
   }
 
-  #finish(id: number, { waiter }: Request, error: string | null, text: string): void {
+  #finish(id: number, { waiter, size }: Request, error: string | null, text: string): void {
     this.#requests.delete(id);
+    if (size > 0) this.#requestMemory.release(size);
     waiter.answered(error, text);
   }
 }

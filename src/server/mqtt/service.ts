@@ -1,20 +1,20 @@
 /** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
-import { collectUsers } from "../../auth/users/users.ts";
 import { type MqttOptions, withMqttDefaults } from "../../config/index.ts";
 import type { Account, Engine, Link } from "../../core/index.ts";
 import {
   Broker,
   COPY_POLICY,
+  type LoginCheck,
   type MqttHost,
   type MqttSettings,
+  StoreInterest,
   type StoreLocation,
 } from "../../mqtt/index.ts";
 import { now } from "../clock.ts";
-import { authOptions } from "../login/auth-options.ts";
 import { Timer } from "../timer.ts";
 import { FROND_VERSION } from "../version.ts";
+import { listedUsers, watchLogin } from "./logins.ts";
 import type { MqttServer } from "./slot.ts";
-import { StoreInterest } from "./store-interest.ts";
 
 export { COPY_POLICY };
 
@@ -68,6 +68,10 @@ export class MqttService implements MqttHost {
     return this.#server.jetstream.service?.writeFailure(account, stream) ?? null;
   }
 
+  watchLogin(link: Link): LoginCheck {
+    return watchLogin(this.#server, link);
+  }
+
   watchAnnouncement(account: Account): () => boolean {
     return this.interest.watchAnnouncement(account);
   }
@@ -75,7 +79,7 @@ export class MqttService implements MqttHost {
   reloaded(): void {
     const { options, authentication } = this.#server;
     if (options.mqtt !== null) this.settings = this.#settingsOf(options.mqtt);
-    const { users } = collectUsers(authOptions(options, ""));
+    const users = listedUsers(options);
     // Only a list of users can tell that an author has been removed.
     const hasOthers =
       authentication.program.check !== null ||

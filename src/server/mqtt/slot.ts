@@ -1,6 +1,7 @@
 /**
  * Holds a server's MQTT broker, whose code is loaded only if the `mqtt` block has a port.
  */
+import type { OperatorAccounts } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine, Link } from "../../core/index.ts";
 import type { MqttService } from "./service.ts";
@@ -10,7 +11,7 @@ export interface MqttServer {
   readonly options: Options;
   readonly isLameDuck: boolean;
   readonly authentication: {
-    readonly operator: object | null;
+    readonly operator: { readonly accounts: OperatorAccounts } | null;
     readonly program: { readonly check: object | null };
   };
   readonly remotes: { readonly all: readonly object[] };

@@ -17,11 +17,21 @@ import {
   mayAnnounceTo,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import type { Stream, StreamWatcher } from "../../jetstream/index.ts";
-import { filteredSubjectOf, MESSAGES, SESSIONS, userSubjectOf } from "../../mqtt/index.ts";
+import { MESSAGES, SESSIONS, userSubjectOf } from "../store/store.ts";
+import { filteredSubjectOf } from "./copies.ts";
 import { FilterConfirmations } from "./filter-confirmations.ts";
 
 const ALL_COPIES = `${MESSAGES.prefix}>` as Latin1;
+
+/** What this file reads of a stream of this server. */
+interface Stream {
+  readonly name: string;
+  readonly account: { readonly name: string };
+  readonly config: { readonly retention: string; readonly subjects: readonly string[] };
+  readonly isStopped: boolean;
+  readonly consumerPatterns: readonly Latin1[];
+  readonly offlineConsumers: { readonly size: number };
+}
 
 interface AccountStore {
   readonly stream: Stream;
@@ -32,7 +42,8 @@ interface AccountStore {
   isCounted: boolean;
 }
 
-export class StoreInterest implements StreamWatcher {
+/** The server passes this to JetStream as its `StreamWatcher`. */
+export class StoreInterest {
   readonly #engine: Engine;
   readonly #port: FeaturePort;
   readonly #stores = new Map<string, AccountStore>();
