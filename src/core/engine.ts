@@ -229,6 +229,14 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     this.flush();
   }
 
+  /**
+   * Ignores all further input, PINGs included. A stopping server calls this first, so that it
+   * confirms nothing that it can no longer store or forward. Output continues.
+   */
+  stopInput(): void {
+    this.#input.isStopped = true;
+  }
+
   /** When `advance` must next be called; null = never. */
   nextDeadline(): Millis | null {
     return this.scheduler.nextDeadline(this.now);
@@ -238,7 +246,7 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
   advance(now: Millis): void {
     this.now = now;
     const { scheduler } = this;
-    scheduler.timers.fire(now);
+    scheduler.timers.fire(now, scheduler.isTurnOver);
     const slice = scheduler.nextSlice();
     if (slice === "jobs") scheduler.jobs.runSlice();
     this.flush();

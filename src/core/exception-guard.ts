@@ -17,6 +17,7 @@ export const DRIVER_CALLS = [
   "closing",
   "ended",
   "tlsEstablished",
+  "stopInput",
   "advance",
   "publish",
   "authenticated",

@@ -15,7 +15,7 @@ import { encodeJson, jsonPieces, type JsonObject } from "./json.ts";
 import { leafz, leafzOptions } from "./endpoints/leafz.ts";
 import { linkz, linkzOptions } from "./endpoints/linkz.ts";
 import { metrics } from "./metrics/metrics.ts";
-import { MonitorError, type Query, queryText } from "./query.ts";
+import { MonitorError, type Query, queryBool, queryText } from "./query.ts";
 import { debugVars, ipqueuesz, raftz, stacksz } from "./endpoints/runtime.ts";
 import { routez, routezOptions } from "./endpoints/routez.ts";
 import type { MonitorState } from "./state.ts";
@@ -73,7 +73,12 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
     counted: "/healthz",
     answer: (state, query) => atOnce(() => health(state, query)),
   },
-  "/ipqueuesz": json(null, (_, query) => atOnce(() => ipqueuesz(query)), 3),
+  "/ipqueuesz": json(
+    null,
+    (state, query) =>
+      atOnce(() => ipqueuesz(state, queryBool(query, "all"), query.get("queues") ?? "")),
+    3,
+  ),
   "/raftz": json(null, () => atOnce(raftz), 3),
   "/stacksz": {
     counted: null,

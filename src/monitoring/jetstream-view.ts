@@ -7,6 +7,8 @@ export interface JetStreamView {
   readonly config: JsonObject;
   readonly stats: JsonObject;
   readonly limits: JsonObject;
+  /** The lengths of its queues, by their names in `/ipqueuesz`. */
+  readonly queues: Readonly<Record<string, number>>;
   /** The accounts that have JetStream. */
   accountNames(): string[];
   /** The accounts that have streams on the disk, with or without JetStream. */

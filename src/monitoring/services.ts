@@ -110,10 +110,8 @@ const SERVICES = {
         true,
       ),
     ),
-  IPQUEUESZ: (_, options) =>
-    atOnce(() =>
-      ipqueuesz({ get: (name) => (name === "all" && options.flag("all") ? "1" : null) }),
-    ),
+  IPQUEUESZ: (state, options) =>
+    atOnce(() => ipqueuesz(state, options.flag("all"), options.text("filter"))),
   RAFTZ: () => atOnce(() => ({})),
   EXPVARZ: (state) => atOnce(() => debugVars(state)),
 } satisfies Record<string, Service>;

@@ -4,6 +4,9 @@ import type { BaseEngine } from "../core/index.ts";
 import type { Clock } from "./clock.ts";
 import { Timer } from "./timer.ts";
 
+/** The longest time that waiting input may delay a shutdown. */
+const FINISH_TIME = 1000;
+
 export class EngineTimer {
   readonly #engine: BaseEngine;
   readonly #clock: Clock;
@@ -30,6 +33,17 @@ export class EngineTimer {
       if (deadline <= this.#clock.now()) this.#timer.soon();
       else this.#timer.at(deadline);
     }
+  }
+
+  /** Processes the input that has been read and waits for its turn, and ignores all later input. */
+  finishInput(): void {
+    const engine = this.#engine;
+    const { deferredInput } = engine.scheduler;
+    const until = this.#clock.now() + FINISH_TIME;
+    while (!engine.isGuarded && !deferredInput.isEmpty && this.#clock.now() < until)
+      engine.advance(this.#clock.now());
+    engine.stopInput();
+    this.update();
   }
 
   stop(): void {

@@ -50,7 +50,10 @@ export class LameDuck {
   }
 
   async #closeAll(time: number): Promise<void> {
-    const links = this.#links().sort(() => Math.random() - 0.5);
+    const shuffled = this.#links().sort(() => Math.random() - 0.5);
+    // The links to hubs close last, because they carry the messages of the others.
+    const rank = ({ leaf }: Link): number => Number(leaf?.isSpoke === true);
+    const links = shuffled.sort((a, b) => rank(a) - rank(b));
     const between = Math.min(links.length === 0 ? 0 : time / links.length, MAX_CLOSE_INTERVAL);
     for (const link of links) {
       if (this.#cancelled) return;

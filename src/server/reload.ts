@@ -59,8 +59,7 @@ export async function applyReload(
   if (server.authentication.operator === null)
     server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
   closeAboveLimit(server, options.maxConnections);
-  await server.jetstream.reloaded();
-  server.mqtt.service?.reloaded();
+  for (const feature of server.features) await feature.reloaded?.();
   if (selfDescription(before) !== selfDescription(options)) server.system.events.serverChanged();
 }
 

@@ -2,6 +2,7 @@
  * The composition root of a server. It creates the engine, its timer, the listeners, the remotes
  * and the monitor from the options, and starts and stops them in order.
  */
+import type { FeatureSlot } from "./feature-slot.ts";
 import { resolve } from "node:path";
 import { encodePublicKey, encodeSeed, exceedsTimeWindow } from "../auth/index.ts";
 import { type Options, type OptionsOrigin } from "../config/index.ts";
@@ -116,7 +117,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     async (directory) => (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
     () => (this.origin?.file ? resolve(this.origin.file) : ""),
   );
-  readonly mqtt = new MqttSlot();
+  readonly mqtt: MqttSlot = new MqttSlot(this);
+  /** In the order in which they learn of links and reloads. */
+  readonly features: readonly FeatureSlot[];
   /** The source of `server.events()`. */
   readonly events = new Events();
   readonly dashboard: DashboardSlot = new DashboardSlot(this);
@@ -138,6 +141,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.crypto = this.platform.crypto;
     this.routes = new Routes(this);
     this.jetstream = new JetStreamSlot(this, deps.defaultStore ?? "temporary folder");
+    this.features = [this.jetstream, this.spools, this.mqtt];
     const operator = operatorSettings(options, this.crypto);
     this.options = withOperator(options, operator);
     this.logger = new PrintableLogger(deps.logger);
@@ -236,9 +240,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.system.serve();
       await this.#monitoring.start();
       // MQTT comes first: spools take its copies, and it watches the streams that are recovered.
-      await this.mqtt.start(this);
+      await this.mqtt.start();
       await this.spools.start();
-      await this.jetstream.follow();
+      await this.jetstream.start();
       this.checkRunning();
       await this.listeners.open();
     } catch (error) {
@@ -519,9 +523,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     }
     if (link.kind === KIND_LEAF) {
       this.remotes.of(link)?.ready();
-      this.jetstream.service?.linkUp(link);
-      this.spools.service?.linkUp(link);
-      this.mqtt.service?.broker.linkUp(link);
+      for (const { service } of this.features) service?.linkUp(link);
     }
     this.system.events.connected(link);
     this.events.connected(link);
@@ -540,8 +542,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.authentication.program.forget(link.id);
     this.remotes.closed(link);
     if (link.leaf === null) return;
-    this.spools.service?.linkClosed(link, reason);
-    this.mqtt.service?.interest.linkClosed(link);
+    for (const { service } of this.features) service?.linkClosed?.(link, reason);
   }
 
   /** Re-evaluates everything that expires at a date, after the system clock has changed. */
@@ -558,7 +559,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.#unwatchClock();
     this.log("notice", "", "Initiating Shutdown...");
     // Wills and sessions are stored while JetStream and the links still run.
-    if (this.mqtt.service !== null) await this.mqtt.service.stop();
+    if (this.mqtt.service !== null) await this.mqtt.stop();
+    this.#timer.finishInput();
     this.system.stop();
     this.dashboard.stop();
     this.slices.stop();
@@ -568,6 +570,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     for (const remote of this.remotes.all) remote.stop("Server Shutdown", true);
     await this.listeners.close();
     this.unauthenticated.close();
+    // The links are still open, so that publishers get their last acknowledgements.
     await this.jetstream.stop();
     this.authentication.operator?.stop();
     await this.#monitoring.close();

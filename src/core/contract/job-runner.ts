@@ -65,6 +65,10 @@ export class JobRunner<Owner> {
     this.#order = order;
   }
 
+  get size(): number {
+    return this.#queue.size;
+  }
+
   get isEmpty(): boolean {
     return this.#queue.size === 0;
   }

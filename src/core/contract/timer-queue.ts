@@ -4,6 +4,8 @@
  */
 import type { Millis } from "./contract.ts";
 
+const TIMERS_PER_CHECK = 32;
+
 /** A reusable one-shot timer, made by `TimerQueue.create`. */
 export interface Timer {
   /** What the timer is for; shown when its callback throws. */
@@ -67,13 +69,13 @@ export class TimerQueue {
 
   /**
    * Fires the timers that are due. A timer that a callback sets waits for the next call, so no
-   * timer can keep this loop running.
+   * timer can keep this loop running. After `isTurnOver`, the remaining timers stay due.
    */
-  fire(now: Millis): void {
+  fire(now: Millis, isTurnOver?: () => boolean): void {
     const heap = this.#heap;
     const { entries, sequence } = heap;
     heap.earliest = now;
-    for (let first = entries[0]; first !== undefined; first = entries[0]) {
+    for (let first = entries[0], count = 1; first !== undefined; first = entries[0]) {
       if (first.at > now || first.sequence > sequence) break;
       heap.remove(first);
       try {
@@ -81,6 +83,7 @@ export class TimerQueue {
       } catch (error) {
         this.#failed(first.name, error);
       }
+      if (count++ % TIMERS_PER_CHECK === 0 && isTurnOver?.() === true) break;
     }
     heap.earliest = 0;
   }

@@ -8,7 +8,7 @@ import type { Account } from "../model/account/account.ts";
 import type { Match, QueueGroup } from "../model/account/match.ts";
 import type { FeatureIdentity, Identity } from "../model/link/identity.ts";
 import { mayAnnounceTo } from "../model/link/leaf-state.ts";
-import { isOpen, Link, type Receiver, type Subscription } from "../model/link/link.ts";
+import { Link, type Receiver, type Subscription } from "../model/link/link.ts";
 import { Message, subjectOf } from "../model/message.ts";
 import { FrameBuilder, type FrameParts } from "../protocol/frame-builder.ts";
 import { addSubscription, removeSubscription } from "../registry/subscriptions.ts";
@@ -118,17 +118,6 @@ export class FeaturePort extends FeatureRunner {
   forward(link: Link, m: Message, match: Match, groups: QueueGroup[] | null = null): number {
     this.#announceNow();
     return forwardIfLineFits(this.engine, null, m, match, link, groups);
-  }
-
-  /** Stops processing a link's input. Returns the function that resumes it. */
-  pause(link: Link): () => void {
-    const { deferredInput } = this.engine.scheduler;
-    const resume = (): void => {
-      deferredInput.release(link, resume);
-      this.requestFlush();
-    };
-    if (isOpen(link)) deferredInput.hold(link, resume);
-    return resume;
   }
 
   /** Sends a PING to a leaf link, unless one is unanswered. */

@@ -2,6 +2,7 @@
  * Decides when the code of one feature runs: before a flush, in a timer or in the slices of a job.
  * These calls never nest, and an exception in one is logged and ends only that call.
  */
+import { isOpen, type Link } from "../model/link/link.ts";
 import { errorOf } from "../bytes/error-text.ts";
 import type { Millis } from "../contract/contract.ts";
 import { ExpectedError, type Procedure, runProcedure } from "../contract/procedure.ts";
@@ -11,6 +12,11 @@ import type { Account } from "../model/account/account.ts";
 import { logFailure } from "../runtime/failure.ts";
 import type { WorkQueue } from "../runtime/schedule/work-queue.ts";
 import type { SharingHost } from "../sharing/host.ts";
+
+/** A link whose input adds a task to a longer queue is paused until that task has run. */
+const MAX_BACKLOG = 16_384;
+/** Owns the tasks that must run even if the feature has stopped. */
+const ENGINE = { run: (task: () => void): void => task() };
 
 export class FeatureRunner {
   /** The feature's name in the log and in `Nats-Request-Info`. */
@@ -42,6 +48,20 @@ export class FeatureRunner {
   /** Runs `task` after the current input, before the flush. Tasks run in order. */
   defer(task: () => void): void {
     this.#work.add(this, task);
+    const { current } = this.engine.scheduler;
+    if (current !== null && this.#work.length > MAX_BACKLOG)
+      this.#work.add(ENGINE, this.pause(current));
+  }
+
+  /** Stops processing a link's input. Returns the function that resumes it. */
+  pause(link: Link): () => void {
+    const { deferredInput } = this.engine.scheduler;
+    const resume = (): void => {
+      deferredInput.release(link, resume);
+      this.requestFlush();
+    };
+    if (isOpen(link)) deferredInput.hold(link, resume);
+    return resume;
   }
 
   /** Runs `task` before every flush, after the deferred tasks. */

@@ -15,6 +15,7 @@ interface InputHost extends LinksHost {
 }
 
 export class Input {
+  isStopped = false;
   readonly #engine: InputHost;
   readonly #deferredInput: DeferredInput;
 
@@ -30,7 +31,7 @@ export class Input {
 
   /** `owned` means that the caller will not overwrite the chunk after the call. */
   feed(link: Link, chunk: Uint8Array, owned: boolean): void {
-    if (!isOpen(link)) return;
+    if (!isOpen(link) || this.isStopped) return;
     link.lastByte = this.#engine.now;
     const waits = this.#deferredInput.has(link) || this.#deferredInput.mustDefer(link);
     const taken = waits || link.state === "authenticating" ? 0 : this.#parse(link, chunk, owned);

@@ -24,6 +24,10 @@ export class PublishQueue {
     this.#builder = new FrameBuilder(engine.output.pool, new Message());
   }
 
+  get length(): number {
+    return this.#waiting.length - this.#next;
+  }
+
   get isEmpty(): boolean {
     return this.#next >= this.#waiting.length;
   }

@@ -1,13 +1,28 @@
 /** The endpoints that expose Go's runtime in nats-server. Frond gives minimal equivalents. */
 import type { Task } from "../../core/index.ts";
 import type { JsonObject } from "../json.ts";
-import { MonitorError, type Query, queryBool } from "../query.ts";
+import { MonitorError } from "../query.ts";
 import type { MonitorState } from "../state.ts";
 import { leafLinks } from "../traffic.ts";
 
-/** `/ipqueuesz`. Frond has no internal queues, so `all` shows one empty placeholder. */
-export function ipqueuesz(query: Query): JsonObject {
-  return queryBool(query, "all") ? { SendQ: { pending: 0 } } : {};
+/** `/ipqueuesz` lists the internal queues whose name contains `filter`; empty ones only with `all`. */
+export function ipqueuesz(
+  { engine, jetstream }: MonitorState,
+  all: boolean,
+  filter: string,
+): JsonObject {
+  const { work, jobs, deferredInput } = engine.scheduler;
+  const lengths = {
+    SendQ: engine.router.queue.length,
+    "Deferred input": deferredInput.size,
+    "Feature tasks": work.length,
+    Jobs: jobs.size,
+    ...jetstream?.queues,
+  };
+  const shown = Object.entries(lengths).filter(
+    ([name, pending]) => (all || pending > 0) && name.includes(filter),
+  );
+  return Object.fromEntries(shown.map(([name, pending]) => [name, { pending }]));
 }
 
 export function raftz(): never {

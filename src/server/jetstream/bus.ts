@@ -81,6 +81,8 @@ export class AccountBus implements Bus {
   /** Streams and consumers belong to the account, not to the user who created them. */
   readonly origin: FeatureIdentity;
   readonly context: BusContext;
+  /** The leaf links that have published to a stream without asking for an acknowledgement. */
+  feeders: WeakSet<Link> | null = null;
   /** By first token and subject, so that a wildcard subscription is compared with few subjects. */
   readonly #watchers = new Map<string, Map<Latin1, Set<Watcher>>>();
   /** Watched subjects whose subscriptions have changed. */
@@ -101,7 +103,7 @@ export class AccountBus implements Bus {
   }
 
   capture(subject: Latin1, handler: Handler): Closable {
-    return this.listen(subject, "", new Listener(this.context.scheduler, handler, true));
+    return this.listen(subject, "", new Listener(this.context.scheduler, handler, this));
   }
 
   /** As `subscribe`, for a listener that selects its messages. */
@@ -215,10 +217,12 @@ export class Listener implements Receiver, Recipient {
   isClosed = false;
   readonly #scheduler: Scheduler;
   readonly #handler: Handler;
-  readonly #isStream: boolean;
+  readonly #streamBus: AccountBus | null;
+  #lastSourceId = 0;
 
-  constructor(scheduler: Scheduler, handler: Handler, isStream = false) {
-    this.#isStream = isStream;
+  /** `streamBus` is given for the subject of a stream. */
+  constructor(scheduler: Scheduler, handler: Handler, streamBus: AccountBus | null = null) {
+    this.#streamBus = streamBus;
     this.#scheduler = scheduler;
     this.#handler = handler;
   }
@@ -226,9 +230,18 @@ export class Listener implements Receiver, Recipient {
   /** HOT PATH. */
   receive(source: Link | null, m: Message): number {
     const { trace } = m;
-    if (trace !== null && this.#isStream) this.#scheduler.receive(this.#traced(trace), m, source);
+    if (m.replyEnd === 0 && source !== null && source.id !== this.#lastSourceId)
+      this.#fedBy(source);
+    if (trace !== null && this.#streamBus !== null)
+      this.#scheduler.receive(this.#traced(trace), m, source);
     else if (trace === null || !trace.request.only) this.#scheduler.receive(this, m, source);
     return 1;
+  }
+
+  #fedBy(link: Link): void {
+    this.#lastSourceId = link.id;
+    const bus = this.#streamBus;
+    if (bus !== null && link.kind === KIND_LEAF) (bus.feeders ??= new WeakSet()).add(link);
   }
 
   #traced(trace: MessageTrace): Recipient {

@@ -14,6 +14,11 @@ import { InboundQueue, type Recipient } from "./inbound-queue.ts";
 const DATE_STEP = 2 ** -12;
 /** A deadline must lie after the current call to leave the network a turn. */
 const MIN_DELAY = 0.001;
+/** A link that adds a message to a larger inbound queue is paused. */
+const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
+/** The queue has its own time slice, because the input that filled it may have used up the turn. */
+const QUEUE_SLICE: Millis = 10;
+const MESSAGES_PER_CHECK = 16;
 
 /** Each consumer has several timers that may never be set, so the engine's is made on first use. */
 class LazyTimer implements Timer {
@@ -50,6 +55,8 @@ export class Scheduler {
   #recipient: Recipient | null = null;
   #received: Inbound | null = null;
   #isQueueDue = false;
+  /** Resumes the links that wait for the queue to shrink. */
+  readonly #paused: (() => void)[] = [];
   #datedAt: Millis = -1;
   #date = 0;
 
@@ -92,6 +99,9 @@ export class Scheduler {
     if (this.#port.isStopped) return;
     if (this.#port.isRunning || this.inbound.length > 0 || this.#engine.router.rewriter.depth > 0) {
       this.inbound.add(recipient, m, source);
+      const { current } = this.#engine.scheduler;
+      if (current !== null && this.inbound.bytes > MAX_QUEUED_BYTES)
+        this.#paused.push(this.#port.pause(current));
       return this.#handleQueueSoon();
     }
     this.#recipient = recipient;
@@ -107,18 +117,24 @@ export class Scheduler {
   #handleQueueSoon(): void {
     if (this.#isQueueDue || this.inbound.length === 0) return;
     this.#isQueueDue = true;
-    this.#port.defer(this.#handleQueue);
+    this.#port.defer(() => this.handleQueue(QUEUE_SLICE));
   }
 
-  readonly #handleQueue = (): void => {
+  /** Handles the messages that are queued now, for `duration` at most. */
+  handleQueue(duration: Millis): void {
     const { inbound } = this;
+    const until = this.#clock() + duration;
     try {
-      for (let left = inbound.length; left > 0; left--) inbound.handleNext();
+      for (let left = inbound.length; left > 0; left--) {
+        inbound.handleNext();
+        if (left % MESSAGES_PER_CHECK === 0 && this.#clock() > until) break;
+      }
     } finally {
       this.sender = null;
       this.#isQueueDue = false;
       inbound.compact();
+      if (inbound.bytes <= MAX_QUEUED_BYTES) for (const resume of this.#paused.splice(0)) resume();
       this.#handleQueueSoon();
     }
-  };
+  }
 }

@@ -39,9 +39,9 @@ export class JetStreamService {
   /** What monitoring shows; null until recovery is complete. */
   get view(): JetStreamView | null {
     const running = this.#running;
-    return (
-      running && jetStreamView(running.js, this.#server.options.jetstream, running.folder.path)
-    );
+    if (running === null) return null;
+    const queued = this.host.scheduler.inbound.length;
+    return jetStreamView(running.js, this.#server.options.jetstream, running.folder.path, queued);
   }
 
   /** Opens the storage and recovers the streams of all known accounts. */
@@ -120,6 +120,7 @@ export class JetStreamService {
     host.log("notice", "Initiating JetStream Shutdown...");
     await new Promise<void>((resolve) => {
       this.#run(() => {
+        for (const account of this.#apiSubscriptions.keys()) this.#endInput(running.js, account);
         for (const subscription of this.#apiSubscriptions.values()) subscription.close();
         running.js.stop(resolve);
       });
@@ -153,8 +154,33 @@ export class JetStreamService {
       const listener = new ApiListener(bus, (request) => js.api.submit(request));
       this.#apiSubscriptions.set(account, bus.listen(JETSTREAM_API as Latin1, "", listener));
     }
-    if (limits === null) js.disableAccount(account.name);
-    else js.enableAccount(bus, limits);
+    if (limits === null) {
+      this.#endInput(js, account);
+      js.disableAccount(account.name);
+    } else js.enableAccount(bus, limits);
+  }
+
+  /**
+   * Stores the accepted messages before an account's streams stop. If the server runs on, it also
+   * closes the leaf links that feed them: a spool would take the next PONG as the receipt for its
+   * messages in flight.
+   */
+  #endInput(js: JetStream, account: Account): void {
+    if (!js.accounts.has(account.name)) return;
+    const { engine, scheduler, port } = this.host;
+    scheduler.handleQueue(Infinity);
+    if (this.#server.isStopping) return;
+    const { feeders } = this.host.busOf(account);
+    for (const link of feeders === null ? [] : engine.links.values()) {
+      if (feeders?.has(link) !== true) continue;
+      engine.log(
+        "notice",
+        link,
+        "Closing the link, because the streams that it feeds are stopping",
+      );
+      engine.close(link, "Client Closed");
+      port.requestFlush();
+    }
   }
 
   #logSettings(folder: StoreFolder, settings: JetStream["options"]): void {

@@ -1,7 +1,5 @@
-/**
- * A server's place for JetStream. The code of JetStream is loaded when an option first enables it,
- * so other servers start no slower.
- */
+/** Starts and stops JetStream to match the options, also at a reload. */
+import { FeatureSlot } from "../feature-slot.ts";
 import type { Options } from "../../config/index.ts";
 import { type Engine, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
 import type { StreamWatcher } from "../../jetstream/index.ts";
@@ -12,6 +10,7 @@ import type { JetStreamService } from "./service.ts";
 export interface JetStreamServer {
   readonly engine: Engine;
   readonly options: Options;
+  readonly isStopping: boolean;
   readonly platform: { readonly clock: { now(): Millis } };
   readonly authentication: { readonly operator: OperatorMode | null };
   readonly streamWatcher: StreamWatcher | null;
@@ -22,41 +21,29 @@ export interface JetStreamServer {
 /** Where file streams are kept if no `store_dir` is given. */
 export type DefaultStore = "temporary folder" | "memory";
 
-export class JetStreamSlot {
-  /** Null while JetStream is not running. */
-  service: JetStreamService | null = null;
+export class JetStreamSlot extends FeatureSlot<JetStreamService> {
   readonly #server: JetStreamServer;
   readonly #defaultStore: DefaultStore;
-  /** Starts and stops happen one after the other. */
-  #lastChange: Promise<unknown> = Promise.resolve();
-  #isStopped = false;
 
   constructor(server: JetStreamServer, defaultStore: DefaultStore) {
+    super();
     this.#server = server;
     this.#defaultStore = defaultStore;
   }
 
-  /** Starts, stops or reconfigures JetStream to match the options. Rejects with a StartError. */
-  follow(): Promise<void> {
-    const change = this.#lastChange.then(() => this.#follow());
-    this.#lastChange = change.catch(() => {});
-    return change;
+  start(): Promise<void> {
+    return this.inTurn(() => this.#follow());
   }
 
-  /** After a reload. The rest of the new configuration holds even if JetStream cannot start. */
-  async reloaded(): Promise<void> {
-    await this.follow().catch((error: unknown) => this.#server.log("warn", "", messageOf(error)));
-  }
-
-  /** Resolves when all data is on the disk and the folder is unlocked. */
-  stop(): Promise<void> {
-    this.#isStopped = true;
-    return this.follow();
+  /** The rest of the new configuration holds even if JetStream cannot start. */
+  override async reloaded(): Promise<void> {
+    await this.start().catch((error: unknown) => this.#server.log("warn", "", messageOf(error)));
   }
 
   async #follow(): Promise<void> {
     const { service } = this;
-    if (this.#isStopped || !this.#server.options.jetstream.enabled) {
+    if (this.isStopped) return;
+    if (!this.#server.options.jetstream.enabled) {
       await service?.stop();
       this.service = null;
     } else if (service !== null) service.reloaded();

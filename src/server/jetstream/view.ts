@@ -22,6 +22,7 @@ export function jetStreamView(
   js: JetStream,
   options: JetStreamOptions,
   path: string,
+  queuedMessages: number,
 ): JetStreamView {
   const { syncInterval, limits } = options;
   const { memory, file } = js.usage;
@@ -39,6 +40,7 @@ export function jetStreamView(
       unique_tag: omit(options.uniqueTag),
       strict: omit(options.strict),
     },
+    queues: { "JetStream API queue": js.api.inflight, "JetStream inbound": queuedMessages },
     limits: {
       max_request_batch: omit(limits.maxRequestBatch),
       max_ack_pending: omit(limits.maxAckPending),

@@ -76,6 +76,14 @@ export class MqttService implements MqttHost {
     return this.interest.watchAnnouncement(account);
   }
 
+  linkUp(link: Link): void {
+    this.broker.linkUp(link);
+  }
+
+  linkClosed(link: Link): void {
+    this.interest.linkClosed(link);
+  }
+
   reloaded(): void {
     const { options, authentication } = this.#server;
     if (options.mqtt !== null) this.settings = this.#settingsOf(options.mqtt);

@@ -1,7 +1,6 @@
-/**
- * Holds a server's MQTT broker, whose code is loaded only if the `mqtt` block has a port.
- */
+/** Starts the MQTT broker if the `mqtt` block has a port. A reload cannot switch it on or off. */
 import type { OperatorAccounts } from "../../auth/index.ts";
+import { FeatureSlot } from "../feature-slot.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine, Link } from "../../core/index.ts";
 import type { MqttService } from "./service.ts";
@@ -25,9 +24,13 @@ export interface MqttServer {
   drive(work: () => void): void;
 }
 
-export class MqttSlot {
-  /** Null without MQTT. A reload cannot switch it on or off. */
-  service: MqttService | null = null;
+export class MqttSlot extends FeatureSlot<MqttService> {
+  readonly #server: MqttServer;
+
+  constructor(server: MqttServer) {
+    super();
+    this.#server = server;
+  }
 
   /** How spools treat the copies of MQTT messages. */
   get spoolPolicy(): MqttService["copies"] | undefined {
@@ -45,10 +48,14 @@ export class MqttSlot {
       : subjects;
   }
 
-  async start(server: MqttServer): Promise<void> {
-    const { mqtt } = server.options;
+  async start(): Promise<void> {
+    const { mqtt } = this.#server.options;
     if (mqtt === null || mqtt.port === 0) return;
     const { MqttService } = await import("./service.ts");
-    this.service = new MqttService(server, mqtt);
+    this.service = new MqttService(this.#server, mqtt);
+  }
+
+  override reloaded(): Promise<void> {
+    return this.inTurn(() => this.service?.reloaded());
   }
 }

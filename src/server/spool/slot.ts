@@ -1,7 +1,5 @@
-/**
- * A server's place for spools. Their code is loaded when an option first asks for one, so other
- * servers start no slower.
- */
+/** Opens and closes spools to match the options and the remotes. */
+import { FeatureSlot } from "../feature-slot.ts";
 import { type BaseEngine, type LogLevel, messageOf } from "../../core/index.ts";
 import type { Disk } from "../../storage/index.ts";
 import type { LeafPlatform } from "../platform.ts";
@@ -34,24 +32,19 @@ export interface LockedDisk extends Disk {
 /** Creates and locks a directory. Rejects with an error whose message is fit for the log. */
 export type OpenDisk = (directory: string) => Promise<LockedDisk>;
 
-export class SpoolSlot {
-  /** Null until a spool is configured. */
-  service: SpoolService | null = null;
+export class SpoolSlot extends FeatureSlot<SpoolService> {
   readonly #server: SpoolServer;
   readonly #openDisk: OpenDisk;
   readonly #configFile: () => string;
-  /** Changes happen one after the other. */
-  #lastChange: Promise<unknown> = Promise.resolve();
-  #isStopped = false;
 
   /** `configFile` returns an absolute path, or "" if the options come from no file. */
   constructor(server: SpoolServer, openDisk: OpenDisk, configFile: () => string) {
+    super();
     this.#server = server;
     this.#openDisk = openDisk;
     this.#configFile = configFile;
   }
 
-  /** Opens the configured spools. Rejects with a StartError. */
   start(): Promise<void> {
     const { options } = this.#server;
     return this.#change(
@@ -91,22 +84,12 @@ export class SpoolSlot {
   /** Resolves when the spools of remotes that a program added are open. */
   settled: Promise<void> = Promise.resolve();
 
-  /** Resolves when all messages are on the disk and the directories are unlocked. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await this.#lastChange;
-    await this.service?.stop();
-    this.service = null;
-  }
-
   #change(wanted: () => WantedSpool[], apply: () => void): Promise<void> {
-    const change = this.#lastChange.then(() => this.#switchTo(wanted(), apply));
-    this.#lastChange = change.catch(() => {});
-    return change;
+    return this.inTurn(() => this.#switchTo(wanted(), apply));
   }
 
   async #switchTo(wanted: readonly WantedSpool[], apply: () => void): Promise<void> {
-    if (this.#isStopped || (wanted.length === 0 && this.service === null)) return apply();
+    if (this.isStopped || (wanted.length === 0 && this.service === null)) return apply();
     const { SpoolService } = await import("./service.ts");
     const service = (this.service ??= new SpoolService(this.#server, this.#openDisk));
     try {

@@ -50,6 +50,7 @@ const REQUEST = struct("server.EventFilterOptions", {
   name: string,
   duration: int,
   all: bool,
+  filter: string,
   leader_only: bool,
   streams: bool,
   direct_consumer: bool,

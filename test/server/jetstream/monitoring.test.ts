@@ -135,3 +135,17 @@ test("subscribers in the system account see the API requests of other accounts",
   await Promise.all([system.nc.flush(), other.nc.flush()]);
   assert.deepEqual(seen, [[true, "$JS.API.STREAM.INFO.S", "", "A", '{"offset":0}']]);
 });
+
+test("/ipqueuesz shows the queues that hold something, and the others on request", async (t) => {
+  const { server } = await start(t, { jetstream: true, httpPort: -1 });
+  await Client.of(t, server);
+  const { engine, jetstream } = server.inner;
+  for (const link of engine.links.values()) jetstream.service?.host.port.pause(link);
+  assert.deepEqual((await monitor(server, "/ipqueuesz")).json, {
+    "Deferred input": { pending: 1 },
+  });
+  assert.deepEqual((await monitor(server, "/ipqueuesz?all=1&queues=JetStream")).json, {
+    "JetStream API queue": { pending: 0 },
+    "JetStream inbound": { pending: 0 },
+  });
+});

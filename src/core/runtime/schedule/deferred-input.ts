@@ -36,6 +36,11 @@ export class DeferredInput {
     this.#closing = closing;
   }
 
+  /** The number of links that are queued or held. */
+  get size(): number {
+    return this.#input.size;
+  }
+
   /** No link is queued for a turn. Some may be held. */
   get isEmpty(): boolean {
     return this.#queue.size === 0;

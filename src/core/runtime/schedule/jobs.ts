@@ -25,6 +25,10 @@ export class Jobs {
     this.#engine = engine;
   }
 
+  get size(): number {
+    return this.#runner.size;
+  }
+
   get isEmpty(): boolean {
     return this.#runner.isEmpty;
   }

@@ -14,16 +14,18 @@ export class Scheduler {
   readonly jobs: Jobs;
   readonly work: WorkQueue;
   readonly deferredInput: DeferredInput;
+  readonly isTurnOver: () => boolean;
   /** The link whose input is being parsed. */
   current: Link | null = null;
   #lastSlice: "jobs" | "input" = "jobs";
 
   constructor(host: OutputHost) {
     this.timers = new TimerQueue((name, error) => failed(host, null, `${name} timer`, error));
+    this.isTurnOver = () => host.world.isTurnOver?.(host.now) === true;
     this.jobs = new Jobs(host);
     this.work = new WorkQueue({
       isParsing: () => this.current !== null,
-      isTurnOver: () => host.world.isTurnOver?.(host.now) === true,
+      isTurnOver: this.isTurnOver,
     });
     this.deferredInput = new DeferredInput(
       new MemoryBudget(

@@ -3,6 +3,8 @@
  * one write carries the answers to a whole chunk.
  */
 
+const TASKS_PER_CHECK = 32;
+
 /** The feature that a task belongs to. `run` does not throw. */
 interface Owner {
   run(task: () => void): void;
@@ -28,6 +30,7 @@ export class WorkQueue {
   isDraining = false;
   readonly #host: QueueHost;
   #queued: Work[] = [];
+  #next = 0;
   #recurring: readonly Work[] = [];
 
   constructor(host: QueueHost) {
@@ -35,7 +38,7 @@ export class WorkQueue {
   }
 
   get length(): number {
-    return this.#queued.length;
+    return this.#queued.length - this.#next;
   }
 
   add(owner: Owner, task: () => void): void {
@@ -65,19 +68,20 @@ export class WorkQueue {
     this.isFlushDue = false;
     if (this.#queued.length + this.#recurring.length === 0 || this.#host.isParsing()) return;
     this.isDraining = true;
+    const host = this.#host;
     do {
-      while (this.#queued.length > 0) {
-        const batch = this.#queued;
-        this.#queued = [];
-        for (const { owner, task } of batch) owner.run(task);
-        if (!this.#mayContinue) break;
+      while (this.length > 0) {
+        // The tasks that these add wait until the clock has been read.
+        for (let left = Math.min(this.length, TASKS_PER_CHECK); left > 0; left--) {
+          const { owner, task } = this.#queued[this.#next++] as Work;
+          owner.run(task);
+        }
+        if (this.length > 0 && host.isTurnOver()) break;
       }
+      if (this.#next > 0) this.#queued = this.#queued.slice(this.#next);
+      this.#next = 0;
       for (const { owner, task } of this.#recurring) owner.run(task);
-    } while (this.#mayContinue);
+    } while (this.length > 0 && !host.isTurnOver());
     this.isDraining = false;
-  }
-
-  get #mayContinue(): boolean {
-    return this.#queued.length > 0 && !this.#host.isTurnOver();
   }
 }
