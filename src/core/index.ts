@@ -186,7 +186,12 @@ export { Outbound } from "./features/outbound.ts";
 export { type Route, Sender } from "./features/sender.ts";
 export * from "./features/client-link.ts";
 export { ExpectedError, type Procedure, runProcedure, waitFor } from "./contract/procedure.ts";
-export { type FeatureIdentity, identityOf, type UserIdentity } from "./model/link/identity.ts";
+export {
+  type FeatureIdentity,
+  hasPermission,
+  identityOf,
+  type UserIdentity,
+} from "./model/link/identity.ts";
 export type { LinkCodec, Receiver } from "./model/link/link.ts";
 export type { Relay } from "./model/link/relay.ts";
 export { IMPORTED_NOT, Message, replyOf, subjectOf } from "./model/message.ts";
@@ -202,9 +207,11 @@ export * as json from "./bytes/json-struct.ts";
 export {
   appendHeader,
   getHeader,
+  hasRequestInfo,
   removeHeader,
   removeHeadersWithPrefix,
   setHeader,
   statusHeader,
   VERSION_LINE,
+  withoutRequestInfo,
 } from "./protocol/header-block.ts";

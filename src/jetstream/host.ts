@@ -70,6 +70,8 @@ export interface Bus {
   job(task: Task): void;
   /** Whether the message that is being handled came over a leaf link. */
   isSenderLeaf(): boolean;
+  /** Whether the sender of that message has a permission. A denial is logged. */
+  senderMay(action: "publish" | "subscribe", subject: Latin1): boolean;
 }
 
 export type Handler = (message: Inbound) => void;

@@ -140,6 +140,10 @@ export class MemoryBus implements Bus {
     });
   }
 
+  senderMay(): boolean {
+    return true;
+  }
+
   isSenderLeaf(): boolean {
     return this.isLeafLinked;
   }

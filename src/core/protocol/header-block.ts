@@ -3,11 +3,15 @@
  * - Exactly, as nats-server reads the headers that it acts on. The first of two equal names counts.
  * - Leniently (`lenientLines`, `setLenient`), to remove a header that a sender must not set.
  */
-import type { Latin1 } from "../bytes/ascii.ts";
+import { type Latin1, latin1 } from "../bytes/ascii.ts";
 
-const [LF, CR] = [10, 13];
+const [TAB, LF, CR, BLANK] = [9, 10, 13, 32];
 
 export const VERSION_LINE = "NATS/1.0\r\n";
+/** The sender's identity, which only a service import may set. */
+export const REQUEST_INFO = "Nats-Request-Info";
+export const REQUEST_INFO_LINES = lenientLines(REQUEST_INFO);
+const LOWER_REQUEST_INFO = REQUEST_INFO.toLowerCase();
 
 /** The value of the header with exactly this name. */
 export function getHeader(block: string, name: string): Latin1 | undefined {
@@ -124,5 +128,32 @@ function cut(block: Latin1, start: number, end: number): Latin1 {
 }
 
 function isBlank(code: number): boolean {
-  return code === 32 || code === 9;
+  return code === BLANK || code === TAB;
+}
+
+/** HOT PATH. Whether a line starts with `Nats-Request-Info` in any spelling. Makes no string. */
+export function hasRequestInfo(bytes: Uint8Array, from: number, end: number): boolean {
+  const last = end - REQUEST_INFO.length;
+  for (let at = from; at < last; at++) {
+    if (bytes[at] !== LF && bytes[at] !== CR) continue;
+    let start = at + 1;
+    while (start < last && (bytes[start] === BLANK || bytes[start] === TAB)) start++;
+    let i = 0;
+    while (
+      i < LOWER_REQUEST_INFO.length &&
+      lowerCase(bytes[start + i]) === LOWER_REQUEST_INFO.charCodeAt(i)
+    )
+      i++;
+    if (i === LOWER_REQUEST_INFO.length) return true;
+  }
+  return false;
+}
+
+const lowerCase = (c: number = 0): number => (c >= 65 && c <= 90 ? c + 32 : c);
+
+/** Removes `Nats-Request-Info` in any spelling. The result is empty if nothing else remains. */
+export function withoutRequestInfo(block: Latin1): Latin1 {
+  const bytes = replaceLines(block, REQUEST_INFO_LINES, "");
+  const kept = latin1(bytes, 0, bytes.length);
+  return kept === `${VERSION_LINE}\r\n` ? "" : kept;
 }

@@ -4,16 +4,21 @@
  */
 import type { Identity } from "../model/link/identity.ts";
 import { clientTypeOf } from "../contract/contract.ts";
-import { latin1, type Latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
+import { latin1, type Latin1, latin1Bytes, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
-import { lenientLines, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
+import {
+  hasRequestInfo,
+  replaceLines,
+  REQUEST_INFO,
+  REQUEST_INFO_LINES,
+  VERSION_LINE,
+  withoutRequestInfo,
+} from "../protocol/header-block.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
 import { requesterOf, Link } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
 
-const HEADER = "Nats-Request-Info";
-const LINES = lenientLines(HEADER);
 const FAST_BATCH = ".$FI";
 const DOLLAR = 36;
 
@@ -94,7 +99,11 @@ export class RequestInfo {
     const block = needsReply ? this.#withReply(link, sent) : this.#blockOf(link);
     if (m.headerEnd === 0) return block;
     const old = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
-    return replaceLines(old, LINES, latin1(block, VERSION_LINE.length, block.length - 2));
+    return replaceLines(
+      old,
+      REQUEST_INFO_LINES,
+      latin1(block, VERSION_LINE.length, block.length - 2),
+    );
   }
 
   /**
@@ -125,13 +134,14 @@ export class RequestInfo {
 }
 
 /** The headers of a message that has no sender, without any request info. Null if it has none. */
-export function withoutRequestInfo(m: Message): Uint8Array | null {
-  const block = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
-  return block.search(LINES) < 0 ? null : replaceLines(block, LINES, "");
+export function anonymousHeader({ bytes, payloadStart, headerLength }: Message): Uint8Array | null {
+  const end = payloadStart + headerLength;
+  if (!hasRequestInfo(bytes, payloadStart, end)) return null;
+  return latin1Bytes(withoutRequestInfo(latin1(bytes, payloadStart, end)));
 }
 
 function blockWith(json: string): Uint8Array {
-  return utf8Bytes(`${VERSION_LINE}${HEADER}: ${json}\r\n\r\n`);
+  return utf8Bytes(`${VERSION_LINE}${REQUEST_INFO}: ${json}\r\n\r\n`);
 }
 
 function isOfFastBatch({ bytes, replyStart, replyEnd }: Message): boolean {

@@ -27,7 +27,7 @@ import type { Account } from "../model/account/account.ts";
 import type { ServiceImportSpec } from "../model/account/account-spec.ts";
 import type { LatencySpec, ServiceExportSpec } from "../model/account/exports.ts";
 import { Measurement, sampled } from "./latency.ts";
-import { type InfoDetail, RequestInfo, withoutRequestInfo } from "./request-info.ts";
+import { type InfoDetail, RequestInfo, anonymousHeader } from "./request-info.ts";
 import { mappingsOf } from "./mappings.ts";
 import { isAck, type Response, responsesOf } from "./responses.ts";
 import { TraceCrossing } from "./trace-crossing.ts";
@@ -185,7 +185,7 @@ export class ServiceImport implements Receiver {
 
   #header(source: Link | null, m: Message, to: Latin1): Uint8Array | null {
     const sender = source ?? m.identity;
-    if (sender === null || !this.#engine.options.headers) return withoutRequestInfo(m);
+    if (sender === null || !this.#engine.options.headers) return anonymousHeader(m);
     const info = sender.account === this.#importer ? this.#info : this.#chained;
     return info.header(sender, m, to);
   }

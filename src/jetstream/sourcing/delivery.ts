@@ -1,6 +1,7 @@
 /** HOT PATH. Turns a consumer's delivery into the message that a mirror or source stores. */
 import {
   ByteWriter,
+  hasRequestInfo,
   isAckSubject,
   latin1,
   type Latin1,
@@ -11,6 +12,7 @@ import {
   utf8Bytes,
   VERSION_LINE,
   wallTime,
+  withoutRequestInfo,
 } from "../../core/index.ts";
 import type { Inbound } from "../host.ts";
 import { MessageView } from "../store/index.ts";
@@ -95,7 +97,8 @@ export class Delivery {
     view.headerStart = m.payloadStart;
     view.headerEnd = view.payloadStart = m.payloadStart + m.headerLength;
     view.payloadEnd = m.payloadStart + m.size;
-    if (hasDroppedHeader(m)) this.#dropHeaders(view);
+    const hasInfo = hasRequestInfo(m.bytes, view.headerStart, view.headerEnd);
+    if (hasInfo || hasDroppedHeader(m)) this.#dropHeaders(view, hasInfo);
     if (this.#origin.kind === "source") this.#addSourceHeader(view);
     if (this.#origin.hasTransforms) {
       view.subjectBytes = latin1Bytes(this.#origin.transform(view.subject(), this.#random));
@@ -110,12 +113,13 @@ export class Delivery {
   }
 
   /** The origin has already acted on expectations and batches. */
-  #dropHeaders(view: MessageView): void {
+  #dropHeaders(view: MessageView, hasInfo: boolean): void {
     let block: Latin1 = latin1(view.headerBytes, view.headerStart, view.headerEnd);
     block = removeHeadersWithPrefix(
       removeHeadersWithPrefix(block, "Nats-Expected-"),
       "Nats-Batch-",
     );
+    if (hasInfo) block = withoutRequestInfo(block);
     if (this.#origin.kind === "source") block = removeHeader(block, SOURCE_HEADER);
     view.headerBytes = latin1Bytes(block);
     view.headerStart = 0;

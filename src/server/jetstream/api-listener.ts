@@ -5,6 +5,7 @@ import {
   latin1Bytes,
   type Link,
   type Message,
+  type Origin,
   SERVED_IN_ACCOUNT,
   utf8Bytes,
 } from "../../core/index.ts";
@@ -70,7 +71,7 @@ function hasPrefix({ bytes, subjectStart, subjectEnd }: Message, prefix: Uint8Ar
   return true;
 }
 
-function requestOf(bus: AccountBus, message: Inbound, source: Link | null): ApiRequest {
+function requestOf(bus: AccountBus, message: Inbound, source: Origin | null): ApiRequest {
   const { bytes, payloadStart, headerLength, size } = message;
   const reply = replyOf(message);
   return {
@@ -86,7 +87,7 @@ function requestOf(bus: AccountBus, message: Inbound, source: Link | null): ApiR
 }
 
 /** Advisories never show a user's token, and of another account's user only the account. */
-function requester({ account, origin, context }: AccountBus, source: Link | null): string {
+function requester({ account, origin, context }: AccountBus, source: Origin | null): string {
   const sender = source ?? origin;
   const detail = { through: "", full: sender.account === account, server: true, hidesToken: true };
   return clientInfoJson(context.engine, sender, detail);

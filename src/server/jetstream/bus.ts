@@ -4,6 +4,8 @@ import {
   type Engine,
   type FeatureIdentity,
   type FeaturePort,
+  goQuote,
+  hasPermission,
   hasWildcard,
   isOpen,
   isSubset,
@@ -11,10 +13,12 @@ import {
   KIND_LEAF,
   type Latin1,
   latin1Bytes,
-  type Link,
+  Link,
+  logViolation,
   type Match,
   type Message,
   type MessageTrace,
+  type Origin,
   type Receiver,
   type Route,
   type Sender,
@@ -146,7 +150,9 @@ export class AccountBus implements Bus {
   /** Only clients are paused: a leaf link also carries the traffic of others. */
   pauseSender(): (() => void) | null {
     const link = this.context.scheduler.sender;
-    return link?.kind === KIND_CLIENT && isOpen(link) ? this.context.port.pause(link) : null;
+    return link instanceof Link && link.kind === KIND_CLIENT && isOpen(link)
+      ? this.context.port.pause(link)
+      : null;
   }
 
   job(task: Task): void {
@@ -154,7 +160,19 @@ export class AccountBus implements Bus {
   }
 
   isSenderLeaf(): boolean {
-    return this.context.scheduler.sender?.kind === KIND_LEAF;
+    const { sender } = this.context.scheduler;
+    return sender instanceof Link && sender.kind === KIND_LEAF;
+  }
+
+  senderMay(action: "publish" | "subscribe", subject: Latin1): boolean {
+    const { engine, scheduler } = this.context;
+    const { sender } = scheduler;
+    // The rules of another account's user are about other subjects.
+    if (sender?.account !== this.account || hasPermission(sender, action, subject)) return true;
+    const kind = action === "publish" ? "Publish" : "Subscription";
+    if (sender instanceof Link)
+      logViolation(engine, sender, `${kind} Violation - Subject ${goQuote(subject)} in a header`);
+    return false;
   }
 
   watch(target: Target, changed: (hasInterest: boolean) => void): Closable {
@@ -230,11 +248,12 @@ export class Listener implements Receiver, Recipient {
   /** HOT PATH. */
   receive(source: Link | null, m: Message): number {
     const { trace } = m;
+    const origin = source ?? m.identity;
     if (m.replyEnd === 0 && source !== null && source.id !== this.#lastSourceId)
       this.#fedBy(source);
     if (trace !== null && this.#streamBus !== null)
-      this.#scheduler.receive(this.#traced(trace), m, source);
-    else if (trace === null || !trace.request.only) this.#scheduler.receive(this, m, source);
+      this.#scheduler.receive(this.#traced(trace), m, origin);
+    else if (trace === null || !trace.request.only) this.#scheduler.receive(this, m, origin);
     return 1;
   }
 
@@ -249,7 +268,7 @@ export class Listener implements Receiver, Recipient {
     return { handle: (message, source) => this.handle({ ...message, traced }, source) };
   }
 
-  handle(message: Inbound, source: Link | null): void {
+  handle(message: Inbound, source: Origin | null): void {
     if (this.isClosed) return;
     this.#scheduler.sender = source;
     this.#handler(message);

@@ -2,12 +2,12 @@
  * HOT PATH (mirrors and sources). Copies of messages that reached JetStream at a moment when its
  * code could not run. They share one buffer, which is reused once the queue is empty.
  */
-import { type Link, putBytes } from "../../core/index.ts";
+import { type Origin, putBytes } from "../../core/index.ts";
 import type { Inbound } from "../../jetstream/index.ts";
 
 /** Where a queued message goes. */
 export interface Recipient {
-  handle(message: Inbound, source: Link | null): void;
+  handle(message: Inbound, source: Origin | null): void;
 }
 
 const FIRST_SIZE = 16 * 1024;
@@ -23,7 +23,7 @@ export class InboundQueue {
   #next = 0;
   readonly #lengths: number[] = [];
   readonly #recipients: Recipient[] = [];
-  readonly #sources: (Link | null)[] = [];
+  readonly #sources: (Origin | null)[] = [];
   readonly #view = {
     bytes: this.#buffer,
     subjectStart: 0,
@@ -43,7 +43,7 @@ export class InboundQueue {
     return this.#end - this.#start;
   }
 
-  add(recipient: Recipient, m: Inbound, source: Link | null): void {
+  add(recipient: Recipient, m: Inbound, source: Origin | null): void {
     const subject = m.subjectEnd - m.subjectStart;
     const reply = m.replyEnd - m.replyStart;
     this.#reserve(subject + reply + m.size);

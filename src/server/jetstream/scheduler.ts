@@ -2,8 +2,8 @@
 import type {
   Engine,
   FeaturePort,
-  Link,
   Millis,
+  Origin,
   Timer as EngineTimer,
   WallTime,
 } from "../../core/index.ts";
@@ -45,8 +45,8 @@ class LazyTimer implements Timer {
 }
 
 export class Scheduler {
-  /** The connection whose message is being handled. */
-  sender: Link | null = null;
+  /** The origin of the message that is being handled. */
+  sender: Origin | null = null;
   readonly inbound = new InboundQueue();
   readonly #engine: Engine;
   readonly #port: FeaturePort;
@@ -95,7 +95,7 @@ export class Scheduler {
    * HOT PATH. A message reached one of JetStream's subscriptions. It is copied if JetStream sent it,
    * or if it is in the middle of an import, which would drop an immediate answer as a loop.
    */
-  receive(recipient: Recipient, m: Inbound, source: Link | null): void {
+  receive(recipient: Recipient, m: Inbound, source: Origin | null): void {
     if (this.#port.isStopped) return;
     if (this.#port.isRunning || this.inbound.length > 0 || this.#engine.router.rewriter.depth > 0) {
       this.inbound.add(recipient, m, source);

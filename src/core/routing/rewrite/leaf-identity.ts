@@ -7,7 +7,7 @@ import { any, readStruct } from "../../bytes/json-struct.ts";
 import type { RoutingHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
-import { lenientLines } from "../../protocol/header-block.ts";
+import { hasRequestInfo, REQUEST_INFO, REQUEST_INFO_LINES } from "../../protocol/header-block.ts";
 import { KEEP_REPLY, sameSubject } from "./rewrite.ts";
 
 const INFO = /^(Nats-Request-Info:.*?"acc":")([^"\\]*)"/m;
@@ -19,47 +19,26 @@ export function enterForPeer(engine: RoutingHost, m: Message): Message | null {
   return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, header);
 }
 
-const HEADER = "Nats-Request-Info";
-const NAME = HEADER.toLowerCase();
-const LINES = lenientLines(HEADER);
 /**
  * Servers write one such header, with at most a user JWT. More or longer ones are removed unread.
  */
 const MAX_LINES = 2;
 const MAX_INFO = 32 * 1024;
-const [TAB, LF, CR, BLANK] = [9, 10, 13, 32];
 
 /**
  * Enters a rewritten message whose request info names the link's account. Null if nothing changes.
  */
 export function enterAsAccount(engine: RoutingHost, link: Link, m: Message): Message | null {
-  if (!hasInfo(m)) return null;
+  if (!hasRequestInfo(m.bytes, m.payloadStart, m.payloadStart + m.headerLength)) return null;
   const header = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
   const name = utf8ToLatin1(link.account.name);
   let lines = 0;
-  const rewritten = header.replace(LINES, (line, value: string) =>
+  const rewritten = header.replace(REQUEST_INFO_LINES, (line, value: string) =>
     ++lines > MAX_LINES || value.length > MAX_INFO ? "" : lineWithAccount(line, value, name),
   );
   if (rewritten === header) return null;
   return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, latin1Bytes(rewritten));
 }
-
-/** Whether the headers include `Nats-Request-Info`. Scans the bytes without creating a string. */
-function hasInfo(m: Message): boolean {
-  const { bytes } = m;
-  const last = m.payloadStart + m.headerLength - NAME.length;
-  for (let at = m.payloadStart; at < last; at++) {
-    if (bytes[at] !== LF && bytes[at] !== CR) continue;
-    let start = at + 1;
-    while (start < last && (bytes[start] === BLANK || bytes[start] === TAB)) start++;
-    let i = 0;
-    while (i < NAME.length && lowerCase(bytes[start + i]) === NAME.charCodeAt(i)) i++;
-    if (i === NAME.length) return true;
-  }
-  return false;
-}
-
-const lowerCase = (c: number = 0): number => (c >= 65 && c <= 90 ? c + 32 : c);
 
 /** Rewrites one header line to name `account`. A line that cannot be parsed is removed. */
 function lineWithAccount(line: string, value: string, account: string): string {
@@ -78,7 +57,7 @@ function lineWithAccount(line: string, value: string, account: string): string {
     /[\u0100-\uffff]/g,
     (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-  return `${HEADER}: ${json}\r\n`;
+  return `${REQUEST_INFO}: ${json}\r\n`;
 }
 
 function headerForPeer(engine: RoutingHost, m: Message): Uint8Array | null {

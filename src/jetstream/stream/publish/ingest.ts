@@ -1,13 +1,15 @@
 /** Subscribes to a stream's subjects, and takes each published message to its writer or batch. */
+import { checkSchedulePermissions } from "../schedule/check.ts";
 import {
+  hasRequestInfo,
   type Latin1,
-  removeHeader,
   setHeader,
   statusHeader,
   TRACE_DEST,
   TRACE_DISABLED,
   utf8ToLatin1,
   VERSION_LINE,
+  withoutRequestInfo,
   writeJson,
 } from "../../../core/index.ts";
 import { type ApiError, apiError } from "../../errors.ts";
@@ -84,6 +86,11 @@ export class Ingest {
     responses.schedule();
     if (this.#stream.config.allow_direct && this.#stream.bus.isSenderLeaf())
       responses.followCopies();
+    const denial = checkSchedulePermissions(this.#stream, pub);
+    if (denial !== null) {
+      responses.error(message, denial);
+      return report?.(denial);
+    }
     if (fastReply !== "" || pub.headers.batchId !== "") {
       const refusal =
         fastReply === ""
@@ -142,9 +149,9 @@ export class Ingest {
 
 /** Removes what must not be stored: the client info of an import, and a status line. */
 function cleanHeader(pub: Publication): void {
-  if (pub.headers.requestInfo !== "") {
-    pub.editHeader((block) => removeHeader(block, "Nats-Request-Info"));
-  }
+  const { view } = pub;
+  if (hasRequestInfo(view.headerBytes, view.headerStart, view.headerEnd))
+    pub.editHeader(withoutRequestInfo);
   const { headerBytes, headerStart } = pub.view;
   if (pub.headerSize > 0 && headerBytes[headerStart + VERSION_LINE.length - 2] !== CR) {
     pub.editHeader(withoutStatus);

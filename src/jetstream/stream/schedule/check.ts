@@ -47,3 +47,23 @@ export function checkScheduleHeaders({ config, host }: Stream, pub: Publication)
     ? null
     : apiError("messageSchedulesRollupInvalid");
 }
+
+/**
+ * A schedule writes to its target and reads its source for the publisher, and a cancellation purges
+ * the schedule's subject. Call this on arrival, because another client may commit a batch.
+ */
+export function checkSchedulePermissions(stream: Stream, pub: Publication): ApiError | null {
+  const { schedule, scheduler } = pub.headers;
+  if ((schedule === "" && scheduler === "") || !stream.config.allow_msg_schedules) return null;
+  const header = headerText(pub.view);
+  const isDenied = (action: "publish" | "subscribe", name: string): boolean => {
+    const subject = getHeader(header, name) ?? "";
+    return isValidLiteral(subject) && !stream.bus.senderMay(action, subject);
+  };
+  if (isDenied("publish", "Nats-Schedule-Target")) return apiError("messageSchedulesTargetInvalid");
+  if (isDenied("subscribe", "Nats-Schedule-Source"))
+    return apiError("messageSchedulesSourceInvalid");
+  return isDenied("publish", "Nats-Scheduler")
+    ? apiError("messageSchedulesSchedulerInvalid")
+    : null;
+}
