@@ -10,6 +10,8 @@
  */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { isAscii } from "node:buffer";
+import { transformSync } from "esbuild";
 import { rolldown } from "rolldown";
 import { parseAst } from "rolldown/parseAst";
 import { buildDashboard } from "./dashboard.mjs";
@@ -54,6 +56,17 @@ const whenUsed = {
         .replaceAll(new RegExp(`\\b${name}\\.(?=\\w)`, "g"), `${name}.now.`);
     }
     return lazy;
+  },
+};
+
+/** V8 keeps each file's source in memory, and one character beyond Latin-1 doubles its size. */
+const asciiOnly = {
+  name: "ascii-only",
+  generateBundle(/** @type {unknown} */ _, /** @type {import("rolldown").OutputBundle} */ files) {
+    for (const file of Object.values(files)) {
+      if (file.type !== "chunk" || isAscii(Buffer.from(file.code))) continue;
+      file.code = transformSync(file.code, { charset: "ascii", minifyWhitespace: true }).code;
+    }
   },
 };
 
@@ -103,7 +116,7 @@ async function bundle(entries, external, output, input = {}) {
     // No file of ours is imported for its effects alone: a module need not load one that it takes nothing from.
     treeshake: output.format === "cjs" || { moduleSideEffects: false },
     checks: { ineffectiveDynamicImport: false },
-    plugins: [output.format === "cjs" ? whenUsed : inLines],
+    plugins: output.format === "cjs" ? [whenUsed, asciiOnly] : [inLines],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
     ...input,
   });

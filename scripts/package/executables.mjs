@@ -39,6 +39,13 @@ function emulatorFor(arch) {
     : null;
 }
 
+/** @param {string} folder */
+function assetNames(folder) {
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((name) => /\.js(\.cache)?$/.test(name))
+    .map((name) => name.replaceAll("\\", "/"));
+}
+
 /**
  * Writes the files that `src/cli/executable.ts` loads. Returns the licences of the packages in them.
  * @param {string} folder
@@ -59,6 +66,13 @@ async function writeAssets(folder) {
       minify: { mangle: { keepNames: true } },
     },
   });
+  for (const name of assetNames(folder)) {
+    const code = read(folder, name).replace(/^#!/, "//");
+    writeFileSync(
+      join(folder, name),
+      `(function (exports, require, module, __filename, __dirname) { ${code}\n})`,
+    );
+  }
   await build({
     input: join(root, "dist/src/cli/executable.js"),
     platform: "node",
@@ -101,10 +115,7 @@ export async function buildExecutables(arch, into) {
   try {
     const ofPackages = await writeAssets(folder);
     writeCodeCache(arch, folder);
-    const names = readdirSync(folder, { recursive: true, encoding: "utf8" })
-      .filter((name) => /\.js(\.cache)?$/.test(name))
-      .map((name) => name.replaceAll("\\", "/"));
-    const assets = Object.fromEntries(names.map((name) => [name, name]));
+    const assets = Object.fromEntries(assetNames(folder).map((name) => [name, name]));
     const files = COMMANDS.map((name) => {
       const output = join(into, name);
       writeFileSync(

@@ -11,7 +11,6 @@ import type { WorkerOptions } from "node:worker_threads";
 const ROOT = "/frond/";
 /** This loader's own asset, from which worker threads start. */
 const LOADER = "loader.js";
-const WRAPPER = "(function (exports, require, module, __filename, __dirname) { ";
 
 export class EmbeddedModules {
   /** The compiled files by name. The build saves their code as the assets `<name>.cache`. */
@@ -32,8 +31,8 @@ export class EmbeddedModules {
       throw Object.assign(error, { code: "MODULE_NOT_FOUND" });
     }
     const [filename, cachedData] = [ROOT + name, this.#read(`${name}.cache`)];
-    const code = `${WRAPPER}${source.toString().replace(/^#!/, "//")}\n})`;
-    const script = new Script(code, { filename, ...(cachedData && { cachedData }) });
+    // The build has wrapped the file in a function, because doing so here would copy its text.
+    const script = new Script(source.toString(), { filename, ...(cachedData && { cachedData }) });
     const module = { exports: {} };
     this.scripts.set(name, script);
     this.#modules.set(name, module);
