@@ -367,6 +367,46 @@ declare const ADVANCED_LIMITS: {
         readonly effect: "The message is not traced.";
         readonly notice: "messages with more headers are not traced";
     };
+    readonly request_values: {
+        readonly unit: "count";
+        readonly default: 50000;
+        readonly max: number;
+        readonly description: "JSON values in one JetStream request, such as filters. An object counts as three more.";
+        readonly effect: "The request is refused.";
+        readonly notice: "JetStream requests with more values are refused";
+    };
+    readonly stream_inputs: {
+        readonly unit: "count";
+        readonly default: 10000;
+        readonly max: number;
+        readonly description: "Subjects, sources and source transforms of one stream together.";
+        readonly effect: "A configuration that adds more is refused.";
+        readonly notice: "streams with more subjects, sources and transforms are refused";
+    };
+    readonly waiting_pulls: {
+        readonly unit: "count";
+        readonly default: 32768;
+        readonly max: number;
+        readonly description: "Waiting pull requests of one consumer, even if its `max_waiting` is higher.";
+        readonly effect: "The request is refused.";
+        readonly notice: "further pull requests of that consumer are refused";
+    };
+    readonly schedule_pattern: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Maximum length of a `Nats-Schedule` header.";
+        readonly effect: "The message is refused.";
+        readonly notice: "messages with a longer schedule are refused";
+    };
+    readonly backup_entry: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Size of the stream's state or of one consumer in a backup. An unacknowledged message takes about 60 bytes.";
+        readonly effect: "The restore fails.";
+        readonly notice: "backups with a larger state or consumer are refused";
+    };
     readonly ending_subscriptions: {
         readonly unit: "size";
         readonly default: number;

@@ -625,6 +625,24 @@ interface BoundsInput {
     /** Maximum number of headers in a traced message. Default: `1024`. */
     readonly tracedHeaders?: number | undefined;
     /**
+     * JSON values in one JetStream request, such as filters. An object counts as three more. Default:
+     * `50000`.
+     */
+    readonly requestValues?: number | undefined;
+    /** Subjects, sources and source transforms of one stream together. Default: `10000`. */
+    readonly streamInputs?: number | undefined;
+    /**
+     * Waiting pull requests of one consumer, even if its `max_waiting` is higher. Default: `32768`.
+     */
+    readonly waitingPulls?: number | undefined;
+    /** Maximum length of a `Nats-Schedule` header. Default: `1024`. */
+    readonly schedulePattern?: number | undefined;
+    /**
+     * Size of the stream's state or of one consumer in a backup. An unacknowledged message takes
+     * about 60 bytes. Default: `8388608`.
+     */
+    readonly backupEntry?: number | undefined;
+    /**
      * Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`.
      */
     readonly endingSubscriptions?: number | undefined;
@@ -1626,9 +1644,11 @@ interface InAccount {
 }
 
 type LogSink = (level: LogLevel, text: string) => void;
-interface StartOptions extends Omit<OptionsInput, "port"> {
+interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
     /** The client port. By default a free port is chosen; `null` opens none. */
     readonly port?: number | null | undefined;
+    /** The listener for MQTT clients. `true` picks a free port, or 1883 with a `configFile`. */
+    readonly mqtt?: OptionsInput["mqtt"] | boolean;
     /** Read this configuration file first; the other options override it. */
     readonly configFile?: string | undefined;
     /**

@@ -94,16 +94,6 @@ interface Permissions {
     } | null;
 }
 
-/** The branded type for strings that hold one byte per character. */
-declare const ONE_CHARACTER_PER_BYTE: unique symbol;
-/**
- * The core's form of a subject, queue name or sid. Convert with `utf8ToLatin1` and `latin1ToUtf8`.
- * The compiler rejects an ordinary string in its place.
- */
-type Latin1 = "" | (string & {
-    readonly [ONE_CHARACTER_PER_BYTE]: true;
-});
-
 /** Limits that are options at the top level of a configuration. */
 declare const LIMITS: {
     readonly max_connections: {
@@ -447,6 +437,46 @@ declare const ADVANCED_LIMITS: {
         readonly effect: "The message is not traced.";
         readonly notice: "messages with more headers are not traced";
     };
+    readonly request_values: {
+        readonly unit: "count";
+        readonly default: 50000;
+        readonly max: number;
+        readonly description: "JSON values in one JetStream request, such as filters. An object counts as three more.";
+        readonly effect: "The request is refused.";
+        readonly notice: "JetStream requests with more values are refused";
+    };
+    readonly stream_inputs: {
+        readonly unit: "count";
+        readonly default: 10000;
+        readonly max: number;
+        readonly description: "Subjects, sources and source transforms of one stream together.";
+        readonly effect: "A configuration that adds more is refused.";
+        readonly notice: "streams with more subjects, sources and transforms are refused";
+    };
+    readonly waiting_pulls: {
+        readonly unit: "count";
+        readonly default: 32768;
+        readonly max: number;
+        readonly description: "Waiting pull requests of one consumer, even if its `max_waiting` is higher.";
+        readonly effect: "The request is refused.";
+        readonly notice: "further pull requests of that consumer are refused";
+    };
+    readonly schedule_pattern: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Maximum length of a `Nats-Schedule` header.";
+        readonly effect: "The message is refused.";
+        readonly notice: "messages with a longer schedule are refused";
+    };
+    readonly backup_entry: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Size of the stream's state or of one consumer in a backup. An unacknowledged message takes about 60 bytes.";
+        readonly effect: "The restore fails.";
+        readonly notice: "backups with a larger state or consumer are refused";
+    };
     readonly ending_subscriptions: {
         readonly unit: "size";
         readonly default: number;
@@ -467,6 +497,16 @@ type AdvancedLimits = Readonly<ValuesOf<typeof ADVANCED_LIMITS>>;
 interface Limits extends ValuesOf<typeof LIMITS> {
     bounds: AdvancedLimits;
 }
+
+/** The branded type for strings that hold one byte per character. */
+declare const ONE_CHARACTER_PER_BYTE: unique symbol;
+/**
+ * The core's form of a subject, queue name or sid. Convert with `utf8ToLatin1` and `latin1ToUtf8`.
+ * The compiler rejects an ordinary string in its place.
+ */
+type Latin1 = "" | (string & {
+    readonly [ONE_CHARACTER_PER_BYTE]: true;
+});
 
 /** A negative `maxConnections` refuses all clients, and a `writeDeadline` of 0 never expires. */
 interface EngineOptions extends Limits {

@@ -316,6 +316,24 @@ export interface BoundsInput {
   /** Maximum number of headers in a traced message. Default: `1024`. */
   readonly tracedHeaders?: number | undefined;
   /**
+   * JSON values in one JetStream request, such as filters. An object counts as three more. Default:
+   * `50000`.
+   */
+  readonly requestValues?: number | undefined;
+  /** Subjects, sources and source transforms of one stream together. Default: `10000`. */
+  readonly streamInputs?: number | undefined;
+  /**
+   * Waiting pull requests of one consumer, even if its `max_waiting` is higher. Default: `32768`.
+   */
+  readonly waitingPulls?: number | undefined;
+  /** Maximum length of a `Nats-Schedule` header. Default: `1024`. */
+  readonly schedulePattern?: number | undefined;
+  /**
+   * Size of the stream's state or of one consumer in a backup. An unacknowledged message takes
+   * about 60 bytes. Default: `8388608`.
+   */
+  readonly backupEntry?: number | undefined;
+  /**
    * Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`.
    */
   readonly endingSubscriptions?: number | undefined;

@@ -11,6 +11,8 @@ export { effort, MUCH_EFFORT } from "./contract/effort.ts";
 export { FairQueue } from "./contract/fair-queue.ts";
 export { type Job, JobRunner, StepBudget, TimeBudget } from "./contract/job-runner.ts";
 export { FeatureMemory, type MemoryShare } from "./runtime/limits/feature-memory.ts";
+export { LinkedQueue } from "./contract/linked-queue.ts";
+export { type LimitName, type AdvancedLimits, DEFAULT_ADVANCED_LIMITS } from "./contract/limits.ts";
 export { MemoryBudget } from "./contract/memory-budget.ts";
 export { type Timer, TimerQueue } from "./contract/timer-queue.ts";
 export { BaseEngine } from "./engine.ts";
@@ -102,6 +104,7 @@ export {
   isAddress,
 } from "./links/dialler.ts";
 export {
+  hashText,
   copyOf,
   decodeUtf8,
   detached,
@@ -150,8 +153,7 @@ export {
 export { accountHash, withAccountHashes, type HashedAccounts } from "./subject/account-hash.ts";
 export type { EvictableCache, CacheBudget, CacheShare } from "./subject/cache-budget.ts";
 export { SubjectTree } from "./subject/subject-tree.ts";
-export { Sublist } from "./subject/sublist.ts";
-export { withoutSubsets } from "./subject/subsets.ts";
+export { nodeBytes, Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";
 export { roomFor } from "./links/input.ts";

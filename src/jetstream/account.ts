@@ -1,16 +1,27 @@
 /** JetStream of one account: its streams, limits and usage. */
-import { formatDuration, type JsonObject, messageOf, omitEmpty, rfc3339 } from "../core/index.ts";
+import {
+  finish,
+  formatDuration,
+  type JsonObject,
+  messageOf,
+  omitEmpty,
+  rfc3339,
+  some,
+  type Task,
+} from "../core/index.ts";
 import { advise } from "./advisories.ts";
 import { apiError } from "./errors.ts";
 import type { Bus, Closable, Host } from "./host.ts";
 import type { JetStream } from "./jetstream.ts";
+import { type AccountMemory, accountMemory } from "./memory.ts";
 import type { AccountLimits, TieredLimits } from "./options.ts";
 import type { MessageStore, StorageKind } from "./store/index.ts";
 import { settingsOf, type StreamConfig } from "./stream/config.ts";
 import { decodeStreamMeta, encodeStreamMeta } from "./stream/meta.ts";
+import { overlapTest } from "./stream/overlap-index.ts";
 import { Stream } from "./stream/stream.ts";
-import { SubjectSet } from "./stream/subject-set.ts";
 import { type ApiStats, UsageByKind } from "./usage.ts";
+import { Worker } from "./worker.ts";
 
 /** A stored stream that this server cannot serve. Its data stays until it is deleted. */
 interface OfflineStream {
@@ -28,6 +39,9 @@ export class JetStreamAccount {
   /** Backups and restores in progress. */
   readonly transfers = new Set<Closable>();
   readonly usage = new UsageByKind();
+  readonly memory: AccountMemory;
+  readonly worker: Worker;
+  readonly openBatches = { atomic: 0, fast: 0 };
   readonly apiStats: ApiStats = { total: 0, errors: 0 };
   #tiers: TieredLimits = new Map();
   #limits: AccountLimits | null = null;
@@ -37,6 +51,8 @@ export class JetStreamAccount {
     this.host = js.host;
     this.bus = bus;
     this.name = bus.accountName;
+    this.memory = accountMemory(bus);
+    this.worker = new Worker(js.host, bus);
     this.setLimits(limits);
   }
 
@@ -105,19 +121,26 @@ export class JetStreamAccount {
     throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
   }
 
-  /** Throws if a subject of the config collides with one of another stream. */
-  checkSubjectsFree({ name, subjects }: StreamConfig): void {
-    const wanted = new SubjectSet(subjects);
-    for (const other of this.streams.values()) {
-      if (other.name === name) continue;
-      if (other.config.subjects.some((used) => wanted.collisions(used).length > 0)) {
-        throw apiError("streamSubjectOverlap");
+  /** Whether a subject of the config collides with one of another stream, when the task ends. */
+  *overlapsOtherStream({ name, subjects }: StreamConfig): Task<boolean> {
+    const overlaps = yield* overlapTest(subjects);
+    const checked = new Set<StreamConfig>();
+    // A stream may be updated or restored meanwhile.
+    for (let before = -1; checked.size > before;) {
+      before = checked.size;
+      for (const { config } of this.streams.values()) {
+        if (config.name === name || checked.has(config)) continue;
+        if (yield* some(config.subjects, overlaps)) return true;
+        checked.add(config);
+        yield;
       }
     }
+    return false;
   }
 
   /** Makes the empty store of a new stream. The config has passed `checkStreamConfig`. */
   createStore(config: StreamConfig, created = rfc3339(this.host.date())): MessageStore {
+    if (this.js.accounts.get(this.name) !== this) throw apiError("notEnabledForAccount");
     try {
       const meta = encodeStreamMeta({ config, created });
       const store = this.js.storage.create(this.name, config.name, config.storage, meta);
@@ -131,11 +154,12 @@ export class JetStreamAccount {
   }
 
   /** Starts the stream of a store from `createStore`, which a restore may have filled. */
-  startStream(store: MessageStore, beforeStart?: (stream: Stream) => void): Stream {
+  *startStream(store: MessageStore, beforeStart?: (stream: Stream) => Task): Task<Stream> {
     const stream = this.#open(store);
-    this.js.attachFeatures(stream);
-    beforeStart?.(stream);
-    stream.start();
+    yield* this.js.attachFeatures(stream);
+    if (beforeStart !== undefined) yield* beforeStart(stream);
+    if (!stream.isStopped) yield* stream.start();
+    if (stream.isStopped) throw apiError("streamNotFound");
     stream.advise("create");
     return stream;
   }
@@ -147,8 +171,8 @@ export class JetStreamAccount {
       else this.#recoverStream(found.name, found.store);
     }
     for (const stream of this.streams.values()) {
-      this.js.attachFeatures(stream);
-      stream.start();
+      finish(this.js.attachFeatures(stream));
+      finish(stream.start());
     }
   }
 

@@ -21,3 +21,6 @@ export const NANOS_PER_SECOND = 1e9;
 
 /** Sequences are numbers, which are exact up to 2^53. This leaves room for 2^52 messages. */
 export const MAX_FIRST_SEQ = 2 ** 52;
+
+/** The effort of starting or stopping a stream or consumer, with its files and subscriptions. */
+export const ASSET_EFFORT = 2048;

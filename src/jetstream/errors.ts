@@ -15,6 +15,11 @@ export class ApiError extends Error {
     this.errCode = errCode;
   }
 
+  /** The same error, with a cause that nats-server does not have. */
+  because(cause: string): ApiError {
+    return new ApiError(this.code, this.errCode, `${this.message}: ${cause}`);
+  }
+
   /** The error as it appears in responses. */
   toWire(): { code: number; err_code: number; description: string } {
     return { code: this.code, err_code: this.errCode, description: this.message };

@@ -1,4 +1,5 @@
 /** The parts that JetStream is assembled from, beyond the streams themselves. */
+import { atOnce, type Task } from "../core/index.ts";
 import { ACCOUNT_ROUTES, CLUSTER_ROUTES } from "./api/account-routes.ts";
 import type { ApiRoute } from "./api/call.ts";
 import { STREAM_ROUTES } from "./api/stream-routes.ts";
@@ -13,7 +14,7 @@ export interface Feature {
    * Called once for each created, restored or recovered stream, in the order of the features.
    * At recovery, all streams of the account exist by then.
    */
-  readonly attach?: (stream: Stream) => void;
+  readonly attach?: (stream: Stream) => Task;
 }
 
 export const FEATURES: readonly Feature[] = [
@@ -23,5 +24,5 @@ export const FEATURES: readonly Feature[] = [
   { routes: CLUSTER_ROUTES },
   // Before the consumers, because recovery may shorten a mirror.
   { attach: attachSourcing },
-  { routes: CONSUMER_ROUTES, attach: recoverConsumers },
+  { routes: CONSUMER_ROUTES, attach: (stream) => atOnce(() => recoverConsumers(stream)) },
 ];

@@ -7,7 +7,9 @@
  */
 import {
   type Latin1,
+  type LimitName,
   type LogLevel,
+  type MemoryShare,
   type Millis,
   Outbound,
   type Task,
@@ -68,6 +70,12 @@ export interface Bus {
   pauseSender(): (() => void) | null;
   /** Runs long work in slices, from the next turn on. Accounts take turns. `task.return()` cancels. */
   job(task: Task): void;
+  /** Copies the message that is being handled. The result passes it to `handler`, with its sender. */
+  postpone(message: Inbound, handler: Handler): () => void;
+  /** Opens a share of `max_feature_memory` that may always hold `guaranteed` bytes. */
+  memory(guaranteed: number): MemoryShare;
+  /** Tells the operator that a limit has taken effect in this account. */
+  reportLimit(name: LimitName): void;
   /** Whether the message that is being handled came over a leaf link. */
   isSenderLeaf(): boolean;
   /** Whether the sender of that message has a permission. A denial is logged. */

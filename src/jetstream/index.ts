@@ -13,5 +13,5 @@ export type { AccountLimits, JetStreamOptions, TieredLimits } from "./options.ts
 export type { StreamWatcher } from "./stream/attachments.ts";
 export type { Stream } from "./stream/stream.ts";
 export { headerOf } from "./headers.ts";
-export { replyOf, send, subjectOf } from "./messaging.ts";
+export { copyOfMessage, replyOf, send, subjectOf, waitingSize } from "./messaging.ts";
 export type { StreamStorage } from "./store/index.ts";

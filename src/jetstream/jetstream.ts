@@ -1,5 +1,5 @@
 /** JetStream of one server: its accounts, its API and its share of memory and disk. */
-import type { Millis } from "../core/index.ts";
+import type { Millis, Task } from "../core/index.ts";
 import { JetStreamAccount } from "./account.ts";
 import { ApiDispatcher } from "./api/dispatcher.ts";
 import { FEATURES } from "./features.ts";
@@ -22,8 +22,8 @@ export class JetStream {
   readonly api: ApiDispatcher;
   readonly usage = new UsageByKind();
   readonly apiStats: ApiStats = { total: 0, errors: 0 };
-  /** Open atomic and fast batches of all streams, and the bytes that the atomic ones hold. */
-  readonly openBatches = { atomic: 0, fast: 0, bytes: 0 };
+  /** Open atomic and fast batches of all streams. */
+  readonly openBatches = { atomic: 0, fast: 0 };
   watcher: StreamWatcher | null = null;
   readonly #accounts = new Map<string, JetStreamAccount>();
   readonly #recentWarnings = new Set<string>();
@@ -71,8 +71,9 @@ export class JetStream {
   }
 
   /** Gives a stream its consumers, mirror and sources. */
-  attachFeatures(stream: Stream): void {
-    for (const feature of FEATURES) feature.attach?.(stream);
+  *attachFeatures(stream: Stream): Task {
+    for (const { attach } of FEATURES)
+      if (attach !== undefined && !stream.isStopped) yield* attach(stream);
   }
 
   /** Logs a warning that many messages may cause, once in ten seconds. */

@@ -37,3 +37,33 @@ export function replyOf(message: Inbound): Latin1 {
 export function bodyTextOf({ bytes, payloadStart, headerLength, size }: Inbound): string {
   return latin1ToUtf8(latin1(bytes, payloadStart + headerLength, payloadStart + size));
 }
+
+/** A copy that owns its bytes. */
+export function copyOfMessage(message: Inbound): Inbound {
+  const { bytes: from, headerLength, size } = message;
+  const subjectEnd = message.subjectEnd - message.subjectStart;
+  const replyEnd = subjectEnd + message.replyEnd - message.replyStart;
+  const bytes = new Uint8Array(replyEnd + size);
+  bytes.set(from.subarray(message.subjectStart, message.subjectEnd));
+  bytes.set(from.subarray(message.replyStart, message.replyEnd), subjectEnd);
+  bytes.set(from.subarray(message.payloadStart, message.payloadStart + size), replyEnd);
+  const offsets = {
+    subjectStart: 0,
+    subjectEnd,
+    replyStart: subjectEnd,
+    replyEnd,
+    payloadStart: replyEnd,
+  };
+  return {
+    bytes,
+    ...offsets,
+    headerLength,
+    size,
+    ...(message.traced && { traced: message.traced }),
+  };
+}
+
+/** The memory that a message takes while it waits, with the objects that refer to it. */
+export function waitingSize(m: Inbound): number {
+  return 1024 + m.subjectEnd - m.subjectStart + m.replyEnd - m.replyStart + m.size;
+}

@@ -1,5 +1,5 @@
 /** Rules for names, descriptions and metadata that streams and consumers share. */
-import { isJetStreamAction, utf8ToLatin1 } from "../core/index.ts";
+import { effort, isJetStreamAction, utf8ToLatin1 } from "../core/index.ts";
 import { API_LEVEL, SERVER_VERSION } from "./constants.ts";
 
 export type Metadata = ReadonlyMap<string, string>;
@@ -28,6 +28,11 @@ export function metadataSize(metadata: Metadata): number {
   return size;
 }
 
+/** The memory of the metadata, as a map and as stored text. */
+export function metadataMemory(metadata: Metadata): number {
+  return 96 * metadata.size + 4 * metadataSize(metadata);
+}
+
 /** Metadata as it is stored: the API level that the asset needs replaces the server's keys. */
 export function storedMetadata(metadata: Metadata, requiredLevel: number): Metadata {
   const stored = new Map(metadata).set(REQUIRED_LEVEL, String(requiredLevel));
@@ -48,6 +53,7 @@ export function requiredLevelOf(metadata: Metadata): number {
 
 /** Orders names as Go does, by their UTF-8 bytes. */
 export function compareNames(a: string, b: string): number {
+  effort.steps += 2 + (a.length >> 3);
   if (a === b) return 0;
   return utf8ToLatin1(a) < utf8ToLatin1(b) ? -1 : 1;
 }

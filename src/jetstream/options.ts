@@ -1,5 +1,5 @@
 /** Settings of JetStream for the server and for one account. */
-import type { Millis } from "../core/index.ts";
+import { type AdvancedLimits, DEFAULT_ADVANCED_LIMITS, type Millis } from "../core/index.ts";
 
 export interface JetStreamOptions {
   readonly serverName: string;
@@ -27,6 +27,8 @@ export interface JetStreamOptions {
   /** Feature flag `js_api_reply_v2`. */
   readonly replyV2: boolean;
   readonly limits: ServerLimits;
+  /** The server's `bounds` block. */
+  readonly bounds: AdvancedLimits;
 }
 
 /** The block `jetstream.limits`. Zero means no limit. */
@@ -56,6 +58,7 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
   infoQueueLimit: 10_000,
   maxPending: 64 * 2 ** 20,
   maxPayload: 2 ** 20,
+  bounds: DEFAULT_ADVANCED_LIMITS,
   ackV2: false,
   replyV2: false,
   limits: {

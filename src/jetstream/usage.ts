@@ -2,6 +2,8 @@
 
 export class Usage {
   used = 0;
+  /** The members of open atomic batches. Counted only for accounts. */
+  staged = 0;
   /** The sum of `max_bytes` over the streams that have one. */
   reserved = 0;
 }

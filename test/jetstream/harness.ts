@@ -1,8 +1,10 @@
 /** JetStream on an in-memory host with a simulated disk and virtual time, and a client for it. */
 import { equal } from "node:assert/strict";
 import {
-  latin1Bytes,
+  FeatureMemory,
   type Latin1,
+  latin1,
+  latin1Bytes,
   latin1ToUtf8,
   utf8ToLatin1,
   wallTime,
@@ -66,6 +68,12 @@ export class Received {
 
 export class Harness {
   readonly disk: SimulatedDisk;
+  /** `max_feature_memory`. */
+  memoryLimit = Infinity;
+  readonly memory = new FeatureMemory(
+    () => this.memoryLimit,
+    (account) => this.bus(account).reportLimit("max_feature_memory"),
+  );
   readonly #options: HarnessOptions;
   /** Replaced by a restart, like `js` and the buses. */
   clock = new VirtualHost();
@@ -89,7 +97,10 @@ export class Harness {
     let bus = this.#buses.get(account);
     if (bus === undefined) {
       const { clock } = this;
-      this.#buses.set(account, (bus = new MemoryBus(account, (task) => clock.defer(task))));
+      this.#buses.set(
+        account,
+        (bus = new MemoryBus(account, (task) => clock.defer(task), this.memory)),
+      );
       this.#serveApi(bus);
     }
     return bus;
@@ -249,13 +260,14 @@ export class Harness {
         subject: subject as Latin1,
         header: header as Latin1,
         body: latin1Bytes(body),
+        size: subject.length + header.length + body.length,
         client: () => JSON.stringify({ acc: bus.accountName }),
         respond: (response, responseHeader) => {
           bus.route({
             subject: reply,
             reply: "",
             header: responseHeader,
-            body: utf8ToLatin1(response),
+            body: latin1(response, 0, response.length),
           });
         },
       });

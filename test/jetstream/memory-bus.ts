@@ -1,6 +1,22 @@
 /** Core NATS for one account, reduced to what JetStream's `Bus` needs. */
-import { isSubset, latin1, latin1Bytes, type Latin1, type Task } from "../../src/core/index.ts";
-import type { Bus, Closable, Handler, Outbound, Target } from "../../src/jetstream/index.ts";
+import {
+  FeatureMemory,
+  isSubset,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  type MemoryShare,
+  type Task,
+} from "../../src/core/index.ts";
+import {
+  type Bus,
+  type Closable,
+  copyOfMessage,
+  type Handler,
+  type Inbound,
+  type Outbound,
+  type Target,
+} from "../../src/jetstream/index.ts";
 
 /** All members have one character per byte. */
 export interface Routed {
@@ -22,12 +38,20 @@ export class MemoryBus implements Bus {
   canPause = true;
   paused = 0;
   isLeafLinked = false;
+  /** The limits that have taken effect. */
+  readonly reached = new Set<string>();
+  readonly #budget: FeatureMemory;
   readonly #defer: (task: () => void) => void;
   readonly #subscriptions = new Set<Subscription>();
   readonly #watchers = new Set<() => void>();
   #drained: (() => void)[] | null = null;
 
-  constructor(accountName: string, defer: (task: () => void) => void) {
+  constructor(
+    accountName: string,
+    defer: (task: () => void) => void,
+    budget = new FeatureMemory(() => Infinity),
+  ) {
+    this.#budget = budget;
     this.accountName = accountName;
     this.#defer = defer;
   }
@@ -142,6 +166,19 @@ export class MemoryBus implements Bus {
 
   senderMay(): boolean {
     return true;
+  }
+
+  postpone(message: Inbound, handler: Handler): () => void {
+    const copy = copyOfMessage(message);
+    return () => handler(copy);
+  }
+
+  memory(guaranteed: number): MemoryShare {
+    return this.#budget.share(this.accountName, guaranteed);
+  }
+
+  reportLimit(name: string): void {
+    this.reached.add(name);
   }
 
   isSenderLeaf(): boolean {

@@ -71,6 +71,10 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     low: { maxCacheSize: 7 },
     inForce: ({ engine }) => engine.accounts.caches.limit,
   },
+  max_feature_memory: {
+    low: { maxFeatureMemory: 7 },
+    inForce: ({ engine }) => engine.limits.features.limit,
+  },
   max_connection_memory: {
     low: { maxConnectionMemory: 7 },
     inForce: ({ engine }) => engine.limits.logins.limit,

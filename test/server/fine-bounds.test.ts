@@ -69,6 +69,24 @@ const answeredAgain = (requests: number): Case => ({
   },
 });
 
+const STREAM = { name: "S", subjects: ["s.*"], allow_msg_schedules: true };
+
+/** `provoke` gets a function that makes requests to the JetStream API. */
+const inJetStream = (
+  provoke: (api: (subject: string, body: object) => Promise<unknown>, server: Server) => unknown,
+): Case => ({
+  low: 1,
+  options: () => ({ jetstream: true }),
+  provoke: (_t, server) =>
+    provoke(
+      async (subject, body) =>
+        (
+          await server.request(`$JS.API.${subject}`, JSON.stringify(body), { timeout: LONG })
+        ).json(),
+      server,
+    ),
+});
+
 const CASES: Readonly<Record<keyof AdvancedLimits, Case>> = {
   httpHeaders: { low: 100, provoke: toMonitor(`${GET}A: ${"a".repeat(200)}\r\n\r\n`) },
   httpOpenRequests: { low: 5000, provoke: toMonitor(`${GET}A: ${"a".repeat(6000)}`) },
@@ -140,6 +158,29 @@ const CASES: Readonly<Record<keyof AdvancedLimits, Case>> = {
     low: 2,
     provoke: toClientPort(`${CONNECT}HPUB a ${TRACED.length} ${TRACED.length}\r\n${TRACED}\r\n`),
   },
+  requestValues: inJetStream((api) => api("STREAM.CREATE.S", STREAM)),
+  streamInputs: inJetStream((api) => api("STREAM.CREATE.S", { ...STREAM, subjects: ["a", "b"] })),
+  waitingPulls: inJetStream(async (api, server) => {
+    await api("STREAM.CREATE.S", STREAM);
+    await api("CONSUMER.CREATE.S.C", { stream_name: "S", config: { durable_name: "C" } });
+    server.subscribe("r.*", () => {});
+    for (const reply of ["r.1", "r.2"])
+      server.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "", { reply });
+  }),
+  schedulePattern: inJetStream(async (api, server) => {
+    await api("STREAM.CREATE.S", STREAM);
+    server.publish("s.a", "", { headers: { "Nats-Schedule": "@daily" } });
+  }),
+  backupEntry: inJetStream(async (api, server) => {
+    await api("STREAM.CREATE.S", STREAM);
+    const restore = (await api("STREAM.RESTORE.T", { config: { name: "T" } })) as {
+      deliver_subject: string;
+    };
+    server.subscribe("chunks", ({ data }) =>
+      server.publish(restore.deliver_subject, data, { reply: "r" }),
+    );
+    await api("STREAM.SNAPSHOT.S", { deliver_subject: "chunks" });
+  }),
   endingSubscriptions: {
     low: 1,
     async provoke(t, server) {

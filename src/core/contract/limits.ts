@@ -394,6 +394,48 @@ export const ADVANCED_LIMITS = {
     effect: "The message is not traced.",
     notice: "messages with more headers are not traced",
   },
+  request_values: {
+    unit: "count",
+    default: 50_000,
+    max: MIB,
+    description:
+      "JSON values in one JetStream request, such as filters. An object counts as three more.",
+    effect: "The request is refused.",
+    notice: "JetStream requests with more values are refused",
+  },
+  stream_inputs: {
+    unit: "count",
+    default: 10_000,
+    max: MIB,
+    description: "Subjects, sources and source transforms of one stream together.",
+    effect: "A configuration that adds more is refused.",
+    notice: "streams with more subjects, sources and transforms are refused",
+  },
+  waiting_pulls: {
+    unit: "count",
+    default: 32_768,
+    max: MIB,
+    description: "Waiting pull requests of one consumer, even if its `max_waiting` is higher.",
+    effect: "The request is refused.",
+    notice: "further pull requests of that consumer are refused",
+  },
+  schedule_pattern: {
+    unit: "size",
+    default: KIB,
+    max: 64 * KIB,
+    description: "Maximum length of a `Nats-Schedule` header.",
+    effect: "The message is refused.",
+    notice: "messages with a longer schedule are refused",
+  },
+  backup_entry: {
+    unit: "size",
+    default: 8 * MIB,
+    max: 256 * MIB,
+    description:
+      "Size of the stream's state or of one consumer in a backup. An unacknowledged message takes about 60 bytes.",
+    effect: "The restore fails.",
+    notice: "backups with a larger state or consumer are refused",
+  },
   ending_subscriptions: {
     unit: "size",
     default: 8 * MIB,

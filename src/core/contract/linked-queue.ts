@@ -1,5 +1,6 @@
 /** A first-in, first-out queue from which any item can be removed in constant time. */
 export class LinkedQueue<T> {
+  size = 0;
   #first: Place<T> | null = null;
   #last: Place<T> | null = null;
 
@@ -21,6 +22,7 @@ export class LinkedQueue<T> {
     if (this.#last === null) this.#first = place;
     else this.#last.newer = place;
     this.#last = place;
+    this.size++;
     return place;
   }
 
@@ -29,6 +31,14 @@ export class LinkedQueue<T> {
     else older.newer = newer;
     if (newer === null) this.#last = older;
     else newer.older = older;
+    this.size--;
+  }
+
+  /** Removes and returns the oldest item. */
+  shift(): T | undefined {
+    const first = this.#first;
+    if (first !== null) this.remove(first);
+    return first?.item;
   }
 
   *[Symbol.iterator](): Generator<T> {

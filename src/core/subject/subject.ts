@@ -2,7 +2,8 @@
  * Validates and matches subjects. Tokens are separated by ".", `*` and `>` are wildcards only as
  * whole tokens, and comparison is bytewise.
  */
-import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
+import type { Latin1 } from "../bytes/ascii.ts";
+import { effort } from "../contract/effort.ts";
 
 /** More tokens than fit in a client's control line. Only a server link can exceed it. */
 export const MAX_TOKENS = 2048;
@@ -96,26 +97,26 @@ export function areTokensWithin(narrow: readonly string[], wide: readonly string
 
 /** `isSubset` for Unicode patterns, such as those in a configuration or a JWT. */
 export function isTextSubset(narrow: string, wide: string): boolean {
-  return isSubset(utf8ToLatin1(narrow), utf8ToLatin1(wide));
+  return isSubset(narrow as Latin1, wide as Latin1);
 }
 
 /** Whether some literal subject matches both. */
 export function collide(a: Latin1, b: Latin1): boolean {
-  const x = a.split(".");
-  const y = b.split(".");
-  const shorter = Math.min(x.length, y.length);
-  for (let i = 0; i < shorter; i++) {
-    const s = x[i];
-    const t = y[i];
+  for (let i = 0, k = 0; ;) {
+    const s = a.slice(i, tokenEnd(a, i));
+    const t = b.slice(k, tokenEnd(b, k));
+    effort.steps += 1 + ((s.length + t.length) >> 10);
     if (s === ">" || t === ">") return true;
     if (s !== t && s !== "*" && t !== "*") return false;
+    i += s.length + 1;
+    k += t.length + 1;
+    if (i > a.length || k > b.length) return i > a.length && k > b.length;
   }
-  return x.length === y.length;
 }
 
 /** `collide` for patterns as text. */
 export function textsCollide(a: string, b: string): boolean {
-  return collide(utf8ToLatin1(a), utf8ToLatin1(b));
+  return collide(a as Latin1, b as Latin1);
 }
 
 /** Whether the literal subject in `bytes[start, end)` matches a pattern of subscription bytes. */

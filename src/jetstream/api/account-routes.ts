@@ -1,5 +1,5 @@
 /** API requests about a whole account, and those that only a cluster could serve. */
-import { type JsonObject, omitEmpty } from "../../core/index.ts";
+import { finish, type JsonObject, omitEmpty, type Task } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { API_LEVEL } from "../constants.ts";
 import { apiError } from "../errors.ts";
@@ -48,7 +48,12 @@ function accountInfo(call: ApiCall): JsonObject {
     api: { level: API_LEVEL, total: apiStats.total, errors: apiStats.errors },
     tiers:
       flat === undefined
-        ? new Map(byTier.map(([tier, limits]) => [tier, tierInfo(tier === "R1" ? account : null, limits)]))
+        ? new Map(
+            byTier.map(([tier, limits]) => [
+              tier,
+              tierInfo(tier === "R1" ? account : null, limits),
+            ]),
+          )
         : undefined,
   };
 }
@@ -77,7 +82,7 @@ function tierInfo(account: JetStreamAccount | null, limits: AccountLimits): Json
 }
 
 /** Also deletes the data of an account that is no longer configured. */
-function purge(call: ApiCall): JsonObject {
+function* purge(call: ApiCall): Task<JsonObject> {
   const { js } = call;
   const name = call.arg(0);
   if (hasPathSeparator(name)) {
@@ -87,9 +92,14 @@ function purge(call: ApiCall): JsonObject {
   const details = `streams: ${account?.streams.size ?? 0}, hasAccount: ${account !== undefined}`;
   js.host.log("notice", `Purge request for account ${name} (${details})`);
   if (account === undefined) {
-    for (const found of js.storage.recover(name)) (found.store === null ? found : found.store).destroy();
+    for (const found of js.storage.recover(name))
+      (found.store === null ? found : found.store).destroy();
   } else {
-    for (const stream of account.streams.values()) stream.delete();
+    for (const stream of account.streams.values()) {
+      // In one step, because the account could otherwise reuse the name too early.
+      finish(stream.delete());
+      yield;
+    }
     for (const offline of account.offline.values()) offline.destroy();
     account.offline.clear();
   }

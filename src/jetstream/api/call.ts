@@ -1,13 +1,30 @@
 /** One API request as its handler sees it, and the rows of the API's table. */
-import { type JsonObject, latin1, type Latin1, latin1ToUtf8, omitEmpty, RawJson, writeJson } from "../../core/index.ts";
+import {
+  ByteWriter,
+  effort,
+  finish,
+  type JsonObject,
+  latin1,
+  type Latin1,
+  latin1ToUtf8,
+  omitEmpty,
+  RawJson,
+  type Task,
+  utf8Bytes,
+  writeJson,
+} from "../../core/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { advise } from "../advisories.ts";
 import { type ApiError, apiError } from "../errors.ts";
 import { needsHigherLevel } from "../headers.ts";
 import type { Bus } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";
+import { jsonSizeFault } from "../json-size.ts";
 import type { Stream } from "../stream/stream.ts";
+import type { Work } from "../worker.ts";
 import { type Codec, decodeSequence, refuseUnknown } from "./codec.ts";
+
+const PIECE_LENGTH = 128 * 1024;
 
 /** A request on `$JS.API.>` as the server hands it over. Its bytes are not borrowed. */
 export interface ApiRequest {
@@ -17,10 +34,12 @@ export interface ApiRequest {
   /** The header block; empty without one. */
   readonly header: Latin1;
   readonly body: Uint8Array;
+  /** The memory that the request takes while it waits. */
+  readonly size: number;
   /** The requester as JSON (the `client` of advisories). */
   client(): string;
   /** Sends the response. `header` is a complete block, or empty. */
-  respond(body: string, header: string): void;
+  respond(body: Uint8Array, header: string): void;
 }
 
 export interface ApiRoute {
@@ -29,7 +48,7 @@ export interface ApiRoute {
   /** The response type after `io.nats.jetstream.api.v1.`. */
   readonly type: string;
   /** Returns the members of the response or throws an `ApiError`. Null means no response now. */
-  handle(call: ApiCall): JsonObject | null;
+  handle(call: ApiCall): JsonObject | null | Work<JsonObject | null>;
   /** Members that error responses have too. */
   readonly errorMembers?: JsonObject;
   /** Read-only requests wait in a queue of their own, behind the others. */
@@ -88,10 +107,12 @@ export class ApiCall {
   }
 
   /** Decodes the body, strictly unless the server says otherwise. */
-  decode<T>(codec: Codec<T>): T {
-    if (this.js.options.strict) return decodeSequence(this.text, codec, refuseUnknown);
+  decode<T>(codec: Codec<T>, text = this.text): T {
+    const fault = jsonSizeFault(text, this.js.options.bounds.requestValues, this.request.bus);
+    if (fault !== null) throw apiError("invalidJSON", fault);
+    if (this.js.options.strict) return decodeSequence(text, codec, refuseUnknown);
     let unknown = "";
-    const value = decodeSequence(this.text, codec, (name) => (unknown ||= name));
+    const value = decodeSequence(text, codec, (name) => (unknown ||= name));
     if (unknown !== "") {
       const where = `${this.request.bus.accountName} > ${latin1ToUtf8(this.request.subject)}`;
       const field = JSON.stringify(unknown.slice(0, 256));
@@ -112,17 +133,21 @@ export class ApiCall {
 
   /** Sends the response. Only a handler that returned null calls this itself. */
   succeed(members: JsonObject): void {
-    this.#respond(members, false);
+    finish(this.respond(members));
   }
 
   fail(error: ApiError): void {
-    this.#respond({ error: error.toWire(), ...this.#route.errorMembers }, true);
+    finish(this.respond({ error: error.toWire(), ...this.#route.errorMembers }, true));
   }
 
-  #respond(members: JsonObject, isError: boolean): void {
+  /** Yields only if the response is large. */
+  *respond(members: JsonObject, isError = false): Task {
     const { js, request } = this;
-    const response = writeJson({ type: `io.nats.jetstream.api.v1.${this.#route.type}`, ...members });
-    request.respond(response, this.responseHeader);
+    const response = writeJson({
+      type: `io.nats.jetstream.api.v1.${this.#route.type}`,
+      ...members,
+    });
+    request.respond(yield* encoded(response), this.responseHeader);
     if (!isError && this.#route.isUnaudited === true) return;
     for (const stats of [js.apiStats, js.accounts.get(request.bus.accountName)?.apiStats]) {
       if (stats === undefined) continue;
@@ -134,21 +159,22 @@ export class ApiCall {
       client: this.client(),
       subject: latin1ToUtf8(request.subject),
       request: omitEmpty(this.text),
-      response,
+      response: response.slice(0, js.options.maxPayload),
       domain: omitEmpty(js.options.domain),
     }));
   }
 }
 
-/** One page of a sorted list, and the members that describe it. */
-export function page<T>(
-  items: readonly T[],
-  requestedOffset: number,
-  limit: number,
-): { total: number; offset: number; limit: number; items: T[] } {
-  const offset = Math.min(Math.max(requestedOffset, 0), items.length);
-  return { total: items.length, offset, limit, items: items.slice(offset, offset + limit) };
+/** UTF-8, in steps. */
+function* encoded(text: string): Task<Uint8Array> {
+  effort.steps += Math.min(text.length, PIECE_LENGTH) >> 2;
+  if (text.length <= PIECE_LENGTH) return utf8Bytes(text);
+  const out = new ByteWriter();
+  for (let at = 0; at < text.length;) {
+    const splitsPair = (text.codePointAt(at + PIECE_LENGTH - 1) ?? 0) > 0xffff;
+    out.put(utf8Bytes(text.slice(at, (at += PIECE_LENGTH + (splitsPair ? 1 : 0)))));
+    effort.steps += PIECE_LENGTH >> 2;
+    yield;
+  }
+  return out.written();
 }
-
-/** The `errorMembers` of a paged response. */
-export const EMPTY_PAGE = { total: 0, offset: 0, limit: 0 };

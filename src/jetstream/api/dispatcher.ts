@@ -1,14 +1,25 @@
 /** Queues API requests, finds their route, runs the common checks and sends the response. */
-import { latin1ToUtf8, omitEmpty, stackOf, writeJson } from "../../core/index.ts";
+import {
+  effort,
+  type JsonObject,
+  latin1ToUtf8,
+  omitEmpty,
+  stackOf,
+  utf8Bytes,
+  writeJson,
+} from "../../core/index.ts";
 import { advise } from "../advisories.ts";
 import { API_PREFIX } from "../constants.ts";
 import { ApiError, apiError } from "../errors.ts";
-import type { Timer } from "../host.ts";
+import type { Bus } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";
+import { OUT_OF_MEMORY } from "../memory.ts";
+import type { Work } from "../worker.ts";
 import { ApiCall, type ApiRequest, type ApiRoute } from "./call.ts";
+import { type Lane, RequestQueue } from "./request-queue.ts";
 
-/** Requests that run before the network gets a turn. */
-const MAX_CALLS_PER_TURN = 64;
+/** What a request costs besides the effort that its handler counts. */
+const EFFORT_PER_CALL = 256;
 
 interface Queued {
   readonly route: ApiRoute;
@@ -19,20 +30,17 @@ interface Queued {
 export class ApiDispatcher {
   readonly #js: JetStream;
   readonly #routes: readonly (readonly [pattern: readonly string[], route: ApiRoute])[];
-  readonly #main: Queued[] = [];
-  readonly #info: Queued[] = [];
-  readonly #nextTurn: Timer;
-  #isScheduled = false;
+  readonly #queues = new Map<Bus, RequestQueue>();
+  readonly #waiting = { main: 0, info: 0 };
 
   constructor(js: JetStream, routes: readonly ApiRoute[]) {
     this.#js = js;
     this.#routes = routes.map((route) => [route.subject.split("."), route]);
-    this.#nextTurn = js.host.timer(this.#drain);
   }
 
   /** Requests that wait for their turn. */
   get inflight(): number {
-    return this.#main.length + this.#info.length;
+    return this.#waiting.main + this.#waiting.info;
   }
 
   /** Takes a request on `$JS.API.>`. An unknown subject gets no response. */
@@ -48,41 +56,42 @@ export class ApiDispatcher {
   }
 
   stop(): void {
-    this.#main.length = this.#info.length = 0;
-    this.#nextTurn.clear();
+    for (const queue of this.#queues.values()) queue.stop();
   }
 
   #enqueue(queued: Queued): void {
     const { host, options } = this.#js;
-    const isInfo = queued.route.isInfo === true;
-    const queue = isInfo ? this.#info : this.#main;
-    const dropped = queue.push(queued);
-    if (dropped >= (isInfo ? options.infoQueueLimit : options.requestQueueLimit)) {
-      queue.length = 0;
-      const name = isInfo ? "JetStream API info queue" : "JetStream API queue";
-      host.log("warn", `${name} limit reached, dropping ${dropped} requests`);
-      advise(host, host.systemBus, "API.LIMIT_REACHED", "api_limit_reached", () => ({
-        server: options.serverName,
-        domain: omitEmpty(options.domain),
-        dropped,
-      }));
+    const { route, request, args } = queued;
+    const lane = route.isInfo === true ? "info" : "main";
+    const queue =
+      this.#queues.get(request.bus) ?? new RequestQueue(host, request.bus, this.#waiting);
+    this.#queues.set(request.bus, queue);
+    if (!queue.add(lane, this.#serve(queued), request.size)) {
+      new ApiCall(this.#js, route, request, args).fail(OUT_OF_MEMORY);
     }
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    host.defer(this.#drain);
+    const limit = lane === "info" ? options.infoQueueLimit : options.requestQueueLimit;
+    if (this.#waiting[lane] >= limit) this.#dropLongest(lane);
   }
 
-  readonly #drain = (): void => {
-    for (let count = 0; count < MAX_CALLS_PER_TURN; count++) {
-      const next = this.#main.shift() ?? this.#info.shift();
-      if (next === undefined) break;
-      this.#serve(next);
-    }
-    this.#isScheduled = this.inflight > 0;
-    if (this.#isScheduled) this.#nextTurn.set(0);
-  };
+  /** Only the account with the most waiting requests loses them. */
+  #dropLongest(lane: Lane): void {
+    const { host, options } = this.#js;
+    const longest = [...this.#queues.values()].reduce((a, b) =>
+      b.lengthOf(lane) > a.lengthOf(lane) ? b : a,
+    );
+    const dropped = longest.lengthOf(lane);
+    longest.clear(lane);
+    const name = lane === "info" ? "JetStream API info queue" : "JetStream API queue";
+    host.log("warn", `${name} limit reached, dropping ${dropped} requests`);
+    advise(host, host.systemBus, "API.LIMIT_REACHED", "api_limit_reached", () => ({
+      server: options.serverName,
+      domain: omitEmpty(options.domain),
+      dropped,
+    }));
+  }
 
-  #serve({ route, request, args }: Queued): void {
+  *#serve({ route, request, args }: Queued): Work {
+    effort.steps += EFFORT_PER_CALL + (request.body.length >> 3);
     const js = this.#js;
     const { bus } = request;
     const fromSystem = bus.accountName === js.host.systemBus?.accountName;
@@ -92,7 +101,10 @@ export class ApiDispatcher {
       if (bus.hasLeafLinks()) return;
       if (fromSystem && route.subject !== "INFO") {
         const error = apiError("notEnabledForAccount").toWire();
-        request.respond(writeJson({ type: "io.nats.jetstream.api.v1.system_response", error }), "");
+        request.respond(
+          utf8Bytes(writeJson({ type: "io.nats.jetstream.api.v1.system_response", error })),
+          "",
+        );
         return;
       }
     }
@@ -102,8 +114,9 @@ export class ApiDispatcher {
         call.checkLevel();
         call.account();
       }
-      const members = route.handle(call);
-      if (members !== null) call.succeed(members);
+      const result = route.handle(call);
+      const members = isWork(result) ? yield* result : result;
+      if (members !== null) yield* call.respond(members);
     } catch (cause) {
       if (cause instanceof ApiError) {
         call.fail(cause);
@@ -113,6 +126,10 @@ export class ApiDispatcher {
       call.fail(apiError("streamGeneral", "internal error; see the server's log"));
     }
   }
+}
+
+function isWork<T>(result: JsonObject | null | Work<T>): result is Work<T> {
+  return result !== null && Symbol.iterator in result;
 }
 
 /** What the pattern's wildcards match, or null if the subject does not match. */

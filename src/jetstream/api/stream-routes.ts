@@ -1,10 +1,25 @@
 /** The `STREAM.*` requests, except snapshot and restore. */
-import { encodeBase64, finish, type JsonObject, type Latin1, latin1ToUtf8, omitEmpty, textsCollide, utf8ToLatin1 } from "../../core/index.ts";
+import {
+  effort,
+  encodeBase64,
+  finish,
+  gather,
+  type JsonObject,
+  type Latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  omitEmpty,
+  sorted,
+  type Task,
+  textsCollide,
+  utf8ToLatin1,
+  writeJson,
+} from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../constants.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
 import { compareNames, hasPathSeparator } from "../names.ts";
-import { MessageView } from "../store/index.ts";
+import { type MessageStore, MessageView } from "../store/index.ts";
 import { checkStreamConfig } from "../stream/config-check.ts";
 import { originFilterFault } from "../stream/config-origins.ts";
 import { checkStreamUpdate } from "../stream/config-update.ts";
@@ -12,8 +27,10 @@ import { isSameConfig, refuseIf, STREAM_CONFIG } from "../stream/config.ts";
 import { GET_REQUEST, hasPosition, isContradictory, loadRequested } from "../stream/get-request.ts";
 import type { Stream } from "../stream/stream.ts";
 import { formatTimestamp } from "../time.ts";
-import { type ApiCall, type ApiRoute, EMPTY_PAGE, page } from "./call.ts";
+import type { Work } from "../worker.ts";
+import { type ApiCall, type ApiRoute } from "./call.ts";
 import { bool, int64, record, text, uint64 } from "./codec.ts";
+import { EMPTY_PAGE, page, writeItems } from "./paging.ts";
 
 const SUBJECTS_PAGE_SIZE = 100_000;
 /** `deleted_details` lists no more sequences than this. */
@@ -26,7 +43,11 @@ const INFO_REQUEST = record("JSApiStreamInfoRequest", {
   subjects_filter: text,
 });
 const LIST_REQUEST = record("JSApiStreamListRequest", { offset: int64, subject: text });
-const PURGE_REQUEST = record("JSApiStreamPurgeRequest", { seq: uint64, filter: text, keep: uint64 });
+const PURGE_REQUEST = record("JSApiStreamPurgeRequest", {
+  seq: uint64,
+  filter: text,
+  keep: uint64,
+});
 const DELETE_REQUEST = record("JSApiMsgDeleteRequest", { seq: uint64, no_erase: bool });
 
 export const STREAM_ROUTES: readonly ApiRoute[] = [
@@ -54,8 +75,18 @@ export const STREAM_ROUTES: readonly ApiRoute[] = [
     errorMembers: { ...EMPTY_PAGE, streams: [] },
     handle: list,
   },
-  { subject: "STREAM.PURGE.*", type: "stream_purge_response", errorMembers: { purged: 0 }, handle: purge },
-  { subject: "STREAM.MSG.GET.*", type: "stream_msg_get_response", isUnaudited: true, handle: getMessage },
+  {
+    subject: "STREAM.PURGE.*",
+    type: "stream_purge_response",
+    errorMembers: { purged: 0 },
+    handle: purge,
+  },
+  {
+    subject: "STREAM.MSG.GET.*",
+    type: "stream_msg_get_response",
+    isUnaudited: true,
+    handle: getMessage,
+  },
   { subject: "STREAM.MSG.DELETE.*", type: "stream_msg_delete_response", handle: deleteMessage },
 ];
 
@@ -67,7 +98,7 @@ function respondAfter(call: ApiCall, failure: ApiErrorName, members: () => JsonO
   };
 }
 
-function create(call: ApiCall): JsonObject | null {
+function* create(call: ApiCall): Task<null> {
   const account = call.account();
   const { pedantic, ...given } = call.decode(CONFIG_REQUEST);
   if (given.name !== call.arg(0)) throw apiError("streamMismatch");
@@ -78,102 +109,132 @@ function create(call: ApiCall): JsonObject | null {
     "stream has no mirror but does have mirror direct",
   );
   account.checkRoomFor(given);
-  const config = checkStreamConfig(account, given, pedantic);
+  const config = yield* checkStreamConfig(account, given, pedantic);
   if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
+  const overlaps = yield* account.overlapsOtherStream(config);
   account.checkNotOffline(config.name);
   const existing = account.streams.get(config.name);
   if (existing === undefined) {
     account.checkRoomFor(config);
     const fault = originFilterFault(config);
     if (fault !== null) throw apiError("streamCreate", fault);
-    account.checkSubjectsFree(config);
+    if (overlaps) throw apiError("streamSubjectOverlap");
   } else if (!isSameConfig(existing.config, config)) {
     throw apiError("streamNameExist");
   }
-  const stream = existing ?? account.startStream(account.createStore(config));
+  const stream = existing ?? (yield* account.startStream(account.createStore(config)));
   const response = { ...stream.info(), domain: undefined, did_create: true };
   stream.store.whenCommitted((error) => {
     if (error === null) return call.succeed(response);
     call.js.host.log("warn", `Stream create failed for '${stream.label}': ${error.message}`);
-    if (existing === undefined && !stream.isStopped) stream.delete();
+    if (existing === undefined && !stream.isStopped) finish(stream.delete());
     return call.fail(apiError("streamCreate", "error creating store for stream"));
   });
   return null;
 }
 
-function update(call: ApiCall): null {
+function* update(call: ApiCall): Task<null> {
   const { pedantic, ...given } = call.decode(CONFIG_REQUEST);
-  const config = checkStreamConfig(call.account(), given, pedantic);
+  const config = yield* checkStreamConfig(call.account(), given, pedantic);
   if (config.name !== call.arg(0)) throw apiError("streamMismatch");
+  const overlaps = yield* call.account().overlapsOtherStream(config);
   const stream = call.stream();
-  stream.update(checkStreamUpdate(stream, config), respondAfter(call, "streamUpdate", () => stream.info()));
+  yield* stream.update(
+    checkStreamUpdate(stream, config, overlaps),
+    respondAfter(call, "streamUpdate", () => stream.info()),
+  );
   return null;
 }
 
-function deleteStream(call: ApiCall): JsonObject {
+function* deleteStream(call: ApiCall): Task<JsonObject> {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
   const { offline } = call.account();
   offline.get(call.arg(0))?.destroy();
-  if (!offline.delete(call.arg(0))) call.stream().delete();
+  if (!offline.delete(call.arg(0))) yield* call.stream().delete();
   return { success: true };
 }
 
-function info(call: ApiCall): JsonObject {
+function* info(call: ApiCall): Task<JsonObject> {
   const request = call.decodeOptional(INFO_REQUEST);
-  const stream = call.stream();
+  const { store } = call.stream();
   const { clusterName, serverName } = call.js.options;
-  const counts = request.subjects_filter === "" ? [] : subjectCounts(stream, request.subjects_filter);
-  const { items, ...paging } = page(counts, request.offset, SUBJECTS_PAGE_SIZE);
+  const all =
+    request.subjects_filter === "" ? [] : yield* subjectsOf(store, request.subjects_filter);
+  const { items, ...paging } = page(all, request.offset, SUBJECTS_PAGE_SIZE);
+  const subjects = yield* writeItems(items, (subject) => countMember(store, subject), ["{", "}"]);
+  const gaps = request.deleted_details ? yield* store.deleted(MAX_DELETED_DETAILS) : [];
+  const deleted = yield* writeItems(gaps, String);
   return {
-    ...(counts.length === 0 ? EMPTY_PAGE : { ...paging, offset: Math.max(request.offset, 0) }),
-    ...stream.info({
-      subjects: new Map(items.map(([subject, count]) => [latin1ToUtf8(subject), count])),
-      deleted: request.deleted_details ? finish(stream.store.deleted(MAX_DELETED_DETAILS)) : undefined,
+    ...(all.length === 0 ? EMPTY_PAGE : { ...paging, offset: Math.max(request.offset, 0) }),
+    ...call.stream().info({
+      subjects: items.length === 0 ? undefined : subjects,
+      deleted: gaps.length === 0 ? undefined : deleted,
       cluster: { name: omitEmpty(clusterName), leader: serverName },
     }),
   };
 }
 
-function subjectCounts({ store }: Stream, filter: string): (readonly [Latin1, number])[] {
-  const counts: (readonly [Latin1, number])[] = [];
-  finish(store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject, count) => {
-    counts.push([subject, count]);
-  }));
-  return counts.sort(([a], [b]) => (a < b ? -1 : 1));
+function* subjectsOf(store: MessageStore, filter: string): Task<Latin1[]> {
+  const subjects: Latin1[] = [];
+  yield* store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject) =>
+    subjects.push(subject),
+  );
+  return yield* sorted(subjects, (a, b) => {
+    effort.steps += 1 + (a.length >> 8);
+    return a < b ? -1 : 1;
+  });
 }
 
-function matchingStreams(call: ApiCall, subject: string): Stream[] {
-  return [...call.account().streams.values()]
-    .filter(({ config }) => subject === "" || config.subjects.some((own) => textsCollide(own, subject)))
-    .sort((a, b) => compareNames(a.name, b.name));
+function countMember(store: MessageStore, subject: Latin1): string {
+  const count = store.subjectCount(store.findSubject(latin1Bytes(subject), 0, subject.length));
+  return `${writeJson(latin1ToUtf8(subject))}:${count}`;
 }
 
-function names(call: ApiCall): JsonObject {
+function matchingStreams(call: ApiCall, subject: string): Task<Stream[]> {
+  const collides = (own: string): boolean => textsCollide(own, subject);
+  return gather(call.account().streams.values(), (stream) =>
+    subject === "" || stream.config.subjects.some(collides) ? stream : undefined,
+  );
+}
+
+function* names(call: ApiCall): Task<JsonObject> {
   const { offset, subject } = call.decodeOptional(LIST_REQUEST);
-  const all = matchingStreams(call, subject).map((stream) => stream.name);
+  const all = (yield* matchingStreams(call, subject)).map((stream) => stream.name);
   if (subject === "") all.push(...call.account().offline.keys());
-  const { items, ...paging } = page(all.sort(compareNames), offset, NAMES_PAGE_SIZE);
+  const { items, ...paging } = page(yield* sorted(all, compareNames), offset, NAMES_PAGE_SIZE);
   return { ...paging, streams: items.length === 0 ? null : items };
 }
 
-function list(call: ApiCall): JsonObject {
+function* list(call: ApiCall): Task<JsonObject> {
   const { offset, subject } = call.decodeOptional(LIST_REQUEST);
-  const { items, ...paging } = page(matchingStreams(call, subject), offset, LIST_PAGE_SIZE);
+  const all = yield* sorted(yield* matchingStreams(call, subject), (a, b) =>
+    compareNames(a.name, b.name),
+  );
+  const { items, ...paging } = page(all, offset, LIST_PAGE_SIZE);
   const offline = new Map([...call.account().offline].map(([name, { reason }]) => [name, reason]));
   return {
     ...paging,
-    streams: items.map((stream) => stream.info({ isListed: true })),
+    streams: yield* writeItems(
+      items.filter((stream) => !stream.isStopped),
+      (stream) => writeJson(stream.info({ isListed: true })),
+    ),
     ...(offline.size > 0 && { missing: [...offline.keys()], offline }),
   };
 }
 
-function purge(call: ApiCall): null {
+/** The id of a removed message still counts as a duplicate, so it must be read first. */
+function* keepMessageIds(stream: Stream): Work {
+  yield* stream.writer.dedupe.loaded();
+  if (stream.isStopped) throw apiError("streamNotFound");
+}
+
+function* purge(call: ApiCall): Work<null> {
   const { seq, keep, filter } = call.decodeOptional(PURGE_REQUEST);
   if (seq > 0 && keep > 0) throw apiError("badRequest");
   const stream = call.stream();
   if (stream.config.sealed) throw apiError("streamSealed");
   if (stream.config.deny_purge) throw apiError("streamPurgeFailed", "stream purge not permitted");
-  stream.writer.dedupe.load();
+  yield* keepMessageIds(stream);
   const purged = stream.purge({ filter: utf8ToLatin1(filter), below: seq, keep });
   return respondWhenRemoved(call, stream, "streamGeneral", { success: true, purged });
 }
@@ -190,13 +251,13 @@ function respondWhenRemoved(
   return null;
 }
 
-function getMessage(call: ApiCall): JsonObject {
+function* getMessage(call: ApiCall): Work<JsonObject> {
   if (call.isEmpty) throw apiError("badRequest");
   const request = call.decode(GET_REQUEST);
   if (request.batch > 0 || request.max_bytes > 0) throw apiError("badRequest");
   if (!hasPosition(request) || isContradictory(request)) throw apiError("badRequest");
   const view = new MessageView();
-  if (!loadRequested(call.stream(), request, view)) throw apiError("noMessageFound");
+  if (!(yield* loadRequested(call.stream().store, request, view))) throw apiError("noMessageFound");
   const header = request.no_hdr ? null : view.header();
   return {
     message: {
@@ -209,20 +270,23 @@ function getMessage(call: ApiCall): JsonObject {
   };
 }
 
-function deleteMessage(call: ApiCall): null {
+function* deleteMessage(call: ApiCall): Work<null> {
   if (call.isEmpty) throw apiError("badRequest");
   const { seq, no_erase } = call.decode(DELETE_REQUEST);
   const stream = call.stream();
   const { config, store } = stream;
   if (config.sealed) throw apiError("streamSealed");
   if (config.deny_delete) throw apiError("streamMsgDeleteFailed", "message delete not permitted");
-  stream.writer.dedupe.load();
+  yield* keepMessageIds(stream);
   if (stream.remove(seq, "delete", !no_erase)) {
     return respondWhenRemoved(call, stream, "streamMsgDeleteFailed", { success: true });
   }
   // The file store of nats-server has other errors for sequences outside the stream.
   if (config.storage === "file" && (seq === 0 || seq < store.firstSeq || seq > store.lastSeq)) {
-    throw apiError("streamMsgDeleteFailed", seq > store.lastSeq ? "stream store EOF" : "no message found");
+    throw apiError(
+      "streamMsgDeleteFailed",
+      seq > store.lastSeq ? "stream store EOF" : "no message found",
+    );
   }
   throw apiError("sequenceNotFound", seq);
 }

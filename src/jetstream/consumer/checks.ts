@@ -4,11 +4,13 @@ import {
   hasWildcard,
   isTextSubset,
   isValidSubject,
-  withoutSubsets,
+  some,
+  type Task,
 } from "../../core/index.ts";
 import { MAX_DESCRIPTION_LENGTH, MAX_METADATA_SIZE, NANOS_PER_MILLI } from "../constants.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
-import { byteLength, isValidName, metadataSize } from "../names.ts";
+import { byteLength, isReservedDestination, isValidName, metadataSize } from "../names.ts";
+import type { MessageStore } from "../store/index.ts";
 import { parseTime } from "../time.ts";
 import { type ConsumerConfig, filtersOf, isPush, samplePercent } from "./config.ts";
 import { type ConfigContext, FLOW_CONTROL_HEARTBEAT } from "./defaults.ts";
@@ -16,7 +18,6 @@ import { type ConfigContext, FLOW_CONTROL_HEARTBEAT } from "./defaults.ts";
 const MIN_HEARTBEAT = 100 * NANOS_PER_MILLI;
 const MIN_MAX_EXPIRES = NANOS_PER_MILLI;
 const BAD_CHARACTERS = "can not contain '.', '*', '>', '\\', '/'";
-const RESERVED_SUBJECT = /^(?:_G?R_|\$JS\.(?:API|ACK|FC|SNAPSHOT|EVENT|[^.]+\.API))\./;
 
 /** Whether the rule is broken, the error, and the detail of its description. */
 type Rule = readonly [isBroken: boolean, error: ApiErrorName, detail?: string | number];
@@ -26,7 +27,11 @@ export function isValidGroupName(name: string): boolean {
 }
 
 /** Throws the error of the first rule that a config with its defaults breaks. */
-export function checkConfig(config: ConsumerConfig, context: ConfigContext): void {
+export function* checkConfig(
+  config: ConsumerConfig,
+  context: ConfigContext,
+  store: MessageStore,
+): Task {
   enforce(generalRules(config, context));
   if (config.ack_policy === "flow_control") enforce(flowControlAckRules(config));
   enforce([
@@ -42,7 +47,7 @@ export function checkConfig(config: ConsumerConfig, context: ConfigContext): voi
   ]);
   enforce(isPush(config) ? pushRules(config, context) : pullRules(config, context));
   enforce(limitRules(config, context));
-  checkFilters(config);
+  yield* checkFilters(config, store);
   checkStart(config);
   enforce(remainingRules(config));
   enforce(priorityRules(config));
@@ -88,7 +93,7 @@ function pushRules(config: ConsumerConfig, { stream }: ConfigContext): Rule[] {
   const { deliver_subject: subject, idle_heartbeat: heartbeat } = config;
   return [
     [hasWildcard(subject), "consumerDeliverToWildcards"],
-    [!isValidSubject(subject) || RESERVED_SUBJECT.test(subject), "consumerInvalidDeliverSubject"],
+    [!isValidSubject(subject) || isReservedDestination(subject), "consumerInvalidDeliverSubject"],
     [stream.subjects.some((stored) => isTextSubset(subject, stored)), "consumerDeliverCycle"],
     [config.max_waiting !== 0, "consumerPushMaxWaiting"],
     [
@@ -134,7 +139,7 @@ function atMost(value: number, limit: number, error: ApiErrorName): Rule {
   return [limit > 0 && value > limit, error, limit];
 }
 
-function checkFilters(config: ConsumerConfig): void {
+function* checkFilters(config: ConsumerConfig, store: MessageStore): Task {
   const filters = filtersOf(config);
   enforce([
     [
@@ -144,7 +149,11 @@ function checkFilters(config: ConsumerConfig): void {
     [filters.includes(""), "consumerEmptyFilter"],
     [!filters.every(isValidSubject), "streamInvalidConfig", "invalid subject"],
   ]);
-  if (withoutSubsets(filters).length < filters.length)
+  if (filters.length < 2) return;
+  yield;
+  const set = store.filter(filters);
+  const isRepeated = set?.patterns.length !== filters.length;
+  if (isRepeated || (yield* some(filters, (filter) => set.hasWiderThan(filter))))
     throw apiError("consumerOverlappingSubjectFilters");
 }
 

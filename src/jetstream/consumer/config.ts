@@ -1,5 +1,5 @@
 /** The members of a consumer's configuration, in the order of the wire. */
-import { type Latin1, utf8ToLatin1, writeJson } from "../../core/index.ts";
+import { heapBytes, type Latin1, nodeBytes, utf8ToLatin1, writeJson } from "../../core/index.ts";
 import {
   bool,
   type Decoded,
@@ -16,8 +16,12 @@ import {
   uint64,
 } from "../api/codec.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
-import { storedMetadata } from "../names.ts";
+import { metadataMemory, storedMetadata } from "../names.ts";
+import { indexedPatterns } from "../stream/consumer-set.ts";
 import { parseTime, ZERO_TIME } from "../time.ts";
+
+const CONSUMER_BYTES = 6 * 1024;
+const FILTER_BYTES = 192;
 
 export const CONSUMER_CONFIG = record("ConsumerConfig", {
   durable_name: omit(text),
@@ -87,6 +91,14 @@ export function pauseEnd(config: ConsumerConfig): number {
 export function samplePercent({ sample_freq }: ConsumerConfig): number {
   if (sample_freq === "") return 0;
   return /^[+-]?\d{1,18}%?$/.test(sample_freq) ? Number.parseInt(sample_freq, 10) : Number.NaN;
+}
+
+/** An estimate of the memory that an idle consumer takes. */
+export function consumerMemory(config: ConsumerConfig): number {
+  const filters = filtersOf(config);
+  const nodes = indexedPatterns(filters).reduce((sum, pattern) => sum + nodeBytes(pattern), 0);
+  const texts = 2 * heapBytes(config, true) + metadataMemory(config.metadata);
+  return CONSUMER_BYTES + FILTER_BYTES * filters.length + nodes + texts;
 }
 
 export function isSameConfig(a: ConsumerConfig, b: ConsumerConfig): boolean {

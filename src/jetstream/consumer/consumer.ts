@@ -2,6 +2,7 @@
 import {
   accountHash,
   collide,
+  effort,
   isSubset,
   type JsonObject,
   type Latin1,
@@ -11,7 +12,7 @@ import {
   type WallTime,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
-import { API_PREFIX, NANOS_PER_MILLI } from "../constants.ts";
+import { API_PREFIX, ASSET_EFFORT, NANOS_PER_MILLI } from "../constants.ts";
 import { headerOf, needsHigherLevel } from "../headers.ts";
 import type { Closable, Inbound, Target } from "../host.ts";
 import { bodyTextOf, replyOf } from "../messaging.ts";
@@ -24,6 +25,7 @@ import { Acks } from "./acks.ts";
 import {
   CONSUMER_CONFIG,
   type ConsumerConfig,
+  consumerMemory,
   filtersOf,
   isInternal,
   isPush,
@@ -44,6 +46,9 @@ import { ConsumerState } from "./state/consumer-state.ts";
 import { type ConsumerMeta, encodeMeta, type SavedState } from "./state/format.ts";
 
 const EVERYTHING = [">" as Latin1];
+/** The memory of a delivered message that lacks its acknowledgement, and of a listed sequence. */
+const DELIVERY_BYTES = 80;
+const SEQUENCE_BYTES = 8;
 
 export class Consumer implements StreamConsumer {
   readonly stream: Stream;
@@ -70,12 +75,15 @@ export class Consumer implements StreamConsumer {
   readonly #store: ConsumerStore | null;
   readonly #subscriptions: readonly Closable[];
 
-  /** Starts serving. Without a saved state, the consumer begins where its deliver policy says. */
+  #deliveryBytes = 0;
+  #isStopped = false;
+
+  /** Starts serving from a saved state, or from the sequence that `findStart` has found. */
   constructor(
     stream: Stream,
     { config, created }: ConsumerMeta,
     store: ConsumerStore | null,
-    saved: SavedState | null,
+    start: SavedState | number,
   ) {
     this.stream = stream;
     this.name = config.durable_name || config.name;
@@ -93,8 +101,8 @@ export class Consumer implements StreamConsumer {
     this.pause = new Pause(this);
     this.delivery = new Delivery(this, ackPrefixes.used);
     this.outlet = isPush(config) ? new PushOutlet(this) : new PullOutlet(this);
-    if (saved === null) this.#begin();
-    else this.#resume(saved);
+    if (typeof start === "number") this.#begin(start);
+    else this.#resume(start);
     const subject = (verb: string): Latin1 =>
       utf8ToLatin1(`${API_PREFIX}CONSUMER.${verb}.${stream.name}.${this.name}`);
     this.#subscriptions = [
@@ -106,6 +114,8 @@ export class Consumer implements StreamConsumer {
     }
     this.#configure();
     stream.addConsumer(this);
+    stream.memory.assets.charge(consumerMemory(config));
+    effort.steps += ASSET_EFFORT;
   }
 
   /** Changes when a stream is deleted and created again, so that its sources can notice. */
@@ -159,6 +169,7 @@ export class Consumer implements StreamConsumer {
     const { outlet, state, stream } = this;
     const previous = this.config;
     this.config = config;
+    stream.memory.assets.charge(consumerMemory(config) - consumerMemory(previous));
     const isMoved = config.deliver_subject !== previous.deliver_subject;
     if (
       outlet instanceof PushOutlet &&
@@ -209,6 +220,11 @@ export class Consumer implements StreamConsumer {
   }
 
   stop(isDeleted: boolean): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.stream.memory.assets.release(consumerMemory(this.config));
+    this.countMemory();
+    effort.steps += ASSET_EFFORT;
     this.acks.finishBatch();
     for (const part of [this.acks, this.redelivery, this.inactivity, this.pause, this.delivery]) {
       part.close();
@@ -255,6 +271,16 @@ export class Consumer implements StreamConsumer {
     };
   }
 
+  /** Brings the charge for what the consumer remembers of single messages up to date. */
+  countMemory(): void {
+    const { pending, exhausted } = this.state;
+    const bytes =
+      DELIVERY_BYTES * (pending.size + exhausted.size) + SEQUENCE_BYTES * this.cursor.listed;
+    const change = (this.#isStopped ? 0 : bytes) - this.#deliveryBytes;
+    if (change !== 0) this.stream.memory.deliveries.charge(change);
+    this.#deliveryBytes += change;
+  }
+
   sendHeartbeat(target: Target, moreHeaders: readonly string[]): void {
     sendStatus(target, "100 Idle Heartbeat", [
       `${LAST_CONSUMER}: ${this.state.deliveredConsumer}`,
@@ -285,7 +311,7 @@ export class Consumer implements StreamConsumer {
   /** A consumer that has delivered all its matches is level with the end of the stream. */
   #scannedThrough(): number {
     const { cursor } = this;
-    const isLevel = this.outlet.isReady() && cursor.numPending() === 0;
+    const isLevel = this.outlet.isReady() && cursor.count() && cursor.numPending() === 0;
     return Math.max(cursor.next - 1, isLevel ? this.stream.store.lastSeq : 0);
   }
 
@@ -296,12 +322,12 @@ export class Consumer implements StreamConsumer {
     if (this.outlet instanceof PullOutlet) this.outlet.configure();
   }
 
-  #begin(): void {
+  #begin(start: number): void {
     const { config, state, stream } = this;
     const hasHistory = stream.config.max_msgs_per_subject !== 1;
     const isInitial = config.deliver_policy === "last_per_subject" && hasHistory;
     state.initialEnd = isInitial ? stream.store.lastSeq : 0;
-    this.cursor.seekStart(config, state.initialEnd);
+    this.cursor.seekStart(start, state.initialEnd);
     state.restart(this.cursor.next);
     this.journal.writeSnapshot();
   }

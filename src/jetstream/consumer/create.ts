@@ -1,23 +1,27 @@
 /** Creates, updates, recovers and restores the consumers of a stream. */
-import { collide, messageOf, rfc3339 } from "../../core/index.ts";
+import { finish, messageOf, rfc3339, some, type Task } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { newNuid } from "../advisories.ts";
 import { API_LEVEL, MAX_NAME_LENGTH } from "../constants.ts";
 import { apiError } from "../errors.ts";
+import { requireMemory } from "../memory.ts";
 import { byteLength, requiredLevelOf } from "../names.ts";
 import type { ConsumerStore } from "../store/index.ts";
+import { overlapTest } from "../stream/overlap-index.ts";
 import type { Stream } from "../stream/stream.ts";
 import { checkConfig, checkUpdate } from "./checks.ts";
 import {
   type ConsumerConfig,
+  consumerMemory,
   filtersOf,
   isInternal,
   isSameConfig,
   withRequiredLevel,
 } from "./config.ts";
 import { Consumer } from "./consumer.ts";
+import { findStart } from "./cursor.ts";
 import { DEFAULT_INACTIVE_THRESHOLD, withDefaults } from "./defaults.ts";
-import { readBackupEntry, writeBackupEntry } from "./state/portable.ts";
+import { type BackupEntry, writeBackupEntry } from "./state/portable.ts";
 import { decodeMeta, decodeState, encodeMeta, type SavedState } from "./state/format.ts";
 
 export const GENERATED_NAME_LENGTH = 8;
@@ -47,19 +51,27 @@ export function findConsumer(stream: Stream, name: string): Consumer | undefined
 }
 
 /** Creates or updates a consumer. `saved` runs when its config is stored, possibly at once. */
-export function putConsumer(stream: Stream, request: CreateRequest, saved: Completion): Consumer {
+export function* putConsumer(
+  stream: Stream,
+  request: CreateRequest,
+  saved: Completion,
+): Task<Consumer> {
   const existing = findConsumer(stream, request.config.durable_name || request.config.name);
   const given = existing === undefined ? request.config : withKept(request.config, existing.config);
-  const config = complete(stream, given, request.pedantic, existing?.config);
+  const config = yield* complete(stream, given, request.pedantic, existing?.config);
   if (existing === undefined) {
     if (request.action === "update") throw apiError("consumerDoesNotExist");
-    checkRoom(stream, config);
-    return start(stream, config, null, saved);
+    yield* checkRoom(stream, config);
+    return start(stream, config, yield* findStart(stream.store, config), saved);
   }
   if (request.action === "create" && !isSameConfig(config, existing.config)) {
     throw apiError("consumerAlreadyExists");
   }
-  if (!isInternal(config)) checkPartition(stream, config, existing);
+  if (!isInternal(config)) yield* checkPartition(stream, config, existing);
+  // The consumer may have expired during the checks.
+  if (stream.consumers.get(existing.name) !== existing)
+    return yield* putConsumer(stream, request, saved);
+  requireMemory(stream.memory.assets, consumerMemory(config) - consumerMemory(existing.config));
   checkUpdate(existing.config, config, existing.outlet.isInUse());
   existing.update(config, saved);
   // A mirror or source creates its consumer again when it has missed messages.
@@ -92,21 +104,21 @@ export function recoverConsumers(stream: Stream): void {
 }
 
 /** The consumers of a backup: the name and the JSON of each entry `consumers/<name>`. */
-export function exportConsumers(stream: Stream): { name: string; json: string }[] {
+export function exportConsumers(stream: Stream): { name: string; json(): string }[] {
   return consumersOf(stream)
     .filter((consumer) => !consumer.isHidden)
     .map(({ name, config, journal }) => ({
       name,
-      json: writeBackupEntry(config, journal.export()),
+      json: () => writeBackupEntry(config, journal.export()),
     }));
 }
 
 /** Starts a consumer from an entry of a backup. Throws an `ApiError` if it is not valid. */
-export function restoreConsumer(stream: Stream, name: string, json: string): void {
-  const { config: given, state } = readBackupEntry(json);
-  const config = complete(stream, { ...given, name: given.name || name }, false);
-  if (findConsumer(stream, config.name) !== undefined) throw apiError("consumerNameExist");
-  checkRoom(stream, config);
+export function* restoreConsumer(stream: Stream, name: string, entry: BackupEntry): Task {
+  const { config: given, state } = entry;
+  const config = yield* complete(stream, { ...given, name: given.name || name }, false);
+
+  yield* checkRoom(stream, config);
   start(stream, config, state, () => {}).journal.writeSnapshot();
 }
 
@@ -117,16 +129,16 @@ function withKept(given: ConsumerConfig, existing: ConsumerConfig): ConsumerConf
   return { ...given, pause_until, deliver_policy, opt_start_seq, opt_start_time };
 }
 
-function complete(
+function* complete(
   stream: Stream,
   given: ConsumerConfig,
   pedantic: boolean,
   existing?: ConsumerConfig,
-): ConsumerConfig {
+): Task<ConsumerConfig> {
   const account = stream.account.requireLimits();
   const context = { stream: stream.config, server: stream.js.options.limits, account };
   const config = withRequiredLevel(withDefaults(given, context, pedantic));
-  checkConfig(config, context);
+  yield* checkConfig(config, context, stream.store);
   // An update that leaves out the durable name must not make the consumer expire.
   const expires =
     (existing ?? config).durable_name === "" && (existing?.inactive_threshold ?? 1) > 0;
@@ -145,7 +157,7 @@ function unusedName(stream: Stream): string {
 }
 
 /** Throws if the limits or the rules of a work queue do not allow one more such consumer. */
-function checkRoom(stream: Stream, config: ConsumerConfig): void {
+function* checkRoom(stream: Stream, config: ConsumerConfig): Task {
   const count = stream.consumers.size - stream.internalConsumerCount;
   if (isInternal(config)) {
     const { maxConsumers: limit } = stream.account.requireLimits();
@@ -161,12 +173,14 @@ function checkRoom(stream: Stream, config: ConsumerConfig): void {
       if (config.deliver_policy !== "all") throw apiError("consumerWQConsumerNotDeliverAll");
       if (count > 0 && filtersOf(config).length === 0)
         throw apiError("consumerWQMultipleUnfiltered");
-      checkPartition(stream, config, null);
+      yield* checkPartition(stream, config, null);
     }
   }
   if (byteLength(config.durable_name || config.name) > MAX_NAME_LENGTH) {
     throw apiError("consumerNameTooLong", MAX_NAME_LENGTH);
   }
+  requireMemory(stream.memory.assets, consumerMemory(config));
+  if (config.deliver_policy === "last_per_subject") requireMemory(stream.memory.deliveries, 1);
 }
 
 function maxConsumers({ config, account, js }: Stream): number {
@@ -176,27 +190,29 @@ function maxConsumers({ config, account, js }: Stream): number {
 }
 
 /** On a work queue, no subject may match two consumers. */
-function checkPartition(stream: Stream, config: ConsumerConfig, self: Consumer | null): void {
+function* checkPartition(stream: Stream, config: ConsumerConfig, self: Consumer | null): Task {
   if (stream.config.retention !== "workqueue") return;
+  const others = consumersOf(stream).filter((other) => other !== self && !other.isInternal);
+  if (others.length === 0) return;
   const own = filtersOf(config);
-  for (const other of consumersOf(stream)) {
-    if (other === self || isInternal(other.config)) continue;
-    const theirs = filtersOf(other.config);
-    const overlaps = own.some((mine) => theirs.some((filter) => collide(mine, filter)));
-    if (overlaps || own.length === 0 || theirs.length === 0) {
-      throw apiError("consumerWQConsumerNotUnique");
-    }
-  }
+  const overlaps = yield* overlapTest(own.length === 0 ? [">"] : own);
+  if (yield* some(patternsOf(others), overlaps)) throw apiError("consumerWQConsumerNotUnique");
+}
+
+function* patternsOf(consumers: readonly Consumer[]): Generator<string> {
+  for (const { cursor } of consumers) yield* cursor.filter?.patterns ?? [">"];
 }
 
 function start(
   stream: Stream,
   config: ConsumerConfig,
-  state: SavedState | null,
+  state: SavedState | number,
   saved: Completion,
 ): Consumer {
   const meta = { config, created: rfc3339(stream.host.date()) };
   const name = config.durable_name || config.name;
+  if (stream.isStopped) throw apiError("streamNotFound");
+  if (stream.consumers.has(name)) throw apiError("consumerNameExist");
   let store: ConsumerStore | null = null;
   try {
     if (!config.direct)
@@ -221,7 +237,12 @@ function recover(stream: Stream, store: ConsumerStore): Consumer {
   if (level > API_LEVEL) {
     throw new Error(`unsupported - required API level: ${level}, current API level: ${API_LEVEL}`);
   }
-  return new Consumer(stream, meta, store, decodeState(store.read()));
+  return new Consumer(
+    stream,
+    meta,
+    store,
+    decodeState(store.read()) ?? finish(findStart(stream.store, meta.config)),
+  );
 }
 
 /** Removes what a crash left in a work queue between an acknowledgement and the removal. */

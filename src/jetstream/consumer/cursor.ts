@@ -1,8 +1,14 @@
 /** A consumer's position in its stream: the next new message, and how many follow. */
-import { finish, type Latin1 } from "../../core/index.ts";
-import type { MatchCount, MessageStore, MessageView, StoreFilter } from "../store/index.ts";
+import { finish, type Latin1, type Task } from "../../core/index.ts";
+import {
+  findMessage,
+  type MatchCount,
+  type MessageStore,
+  type MessageView,
+  type StoreFilter,
+} from "../store/index.ts";
 import { parseTime } from "../time.ts";
-import type { ConsumerConfig } from "./config.ts";
+import { type ConsumerConfig, filtersOf } from "./config.ts";
 
 /** The first sequence stored at or after an RFC 3339 time. */
 export function sequenceAtTime(store: MessageStore, time: string | undefined): number {
@@ -14,6 +20,8 @@ export class Cursor {
   /** The lowest stream sequence that may still be delivered for the first time. */
   next = 1;
   filter: StoreFilter | null;
+  /** The last `peek` has failed only because counting or searching needs more steps. */
+  isBehind = false;
   readonly #store: MessageStore;
   /**
    * The messages to deliver. New ones are counted on demand, so a publish costs nothing for a
@@ -24,6 +32,8 @@ export class Cursor {
   #initial: readonly number[] = [];
   #initialIndex = 0;
   #initialEnd = 0;
+  /** Finds `#initial`; null once that is done. */
+  #listing: Task | null = null;
 
   constructor(store: MessageStore, filters: readonly Latin1[]) {
     this.#store = store;
@@ -33,19 +43,24 @@ export class Cursor {
 
   /** Continues at `next`. Up to `initialEnd`, only the last message of each subject counts. */
   seek(next: number, initialEnd: number): void {
-    const lasts =
-      next <= initialEnd ? finish(this.#store.lastPerSubject(this.filter, initialEnd)) : [];
-    this.#initial = lasts;
+    this.#initial = [];
     this.#initialEnd = initialEnd;
     this.next = next;
+    this.#listing = next <= initialEnd ? this.#listInitial() : null;
     this.recount(next);
   }
 
-  /** Moves to where the deliver policy starts. */
-  seekStart(config: ConsumerConfig, initialEnd: number): void {
+  /** Moves to the result of `findStart`. */
+  seekStart(start: number, initialEnd: number): void {
     const { firstSeq, lastSeq } = this.#store;
-    this.seek(Math.max(this.#startOf(config), firstSeq, 1), initialEnd);
-    if (initialEnd > 0) this.next = Math.max(this.next, this.#initial[0] ?? lastSeq);
+    this.seek(Math.max(start, firstSeq, 1), initialEnd);
+    if (initialEnd > 0 && this.count())
+      this.next = Math.max(this.next, this.#initial[0] ?? lastSeq);
+  }
+
+  /** The number of sequences that the cursor keeps in memory. */
+  get listed(): number {
+    return this.#initial.length;
   }
 
   /** After many removals: counts again, and skips what is below `next`. */
@@ -59,26 +74,41 @@ export class Cursor {
     this.#pending.count = this.#initial.length;
   }
 
+  /** HOT PATH. Counts the pending messages for one bounded step. True if the count is complete. */
+  count(): boolean {
+    if (this.#listing !== null && this.#listing.next().done !== true) return false;
+    this.#listing = null;
+    return this.#pending.advance(this.#store.lastSeq);
+  }
+
+  /** Right after this task, `numPending` takes constant time. */
+  *counted(): Task {
+    while (!this.count()) yield;
+  }
+
+  /** Does the work that `isBehind` asks for. */
+  *catchUp(): Task {
+    let seq;
+    while ((seq = this.#findNext()) < 0) yield;
+    this.next = Math.max(this.next, seq);
+  }
+
   /** The number of matching messages that were not delivered yet. */
   numPending(): number {
-    while (!this.#pending.advance(this.#store.lastSeq));
+    if (!this.count()) finish(this.counted());
     return this.#pending.count;
   }
 
   /** HOT PATH. Loads the next new message without moving past it. */
   peek(into: MessageView): boolean {
-    const store = this.#store;
-    if (this.next <= this.#initialEnd) {
-      for (; this.#initialIndex < this.#initial.length; this.#initialIndex++) {
-        if (store.load(this.#initial[this.#initialIndex] as number, into)) return true;
-      }
-      this.#initial = [];
-      this.next = this.#initialEnd + 1;
+    for (;;) {
+      const seq = this.#findNext();
+      this.isBehind = seq < 0;
+      if (seq <= 0) return false;
+      if (this.#store.load(seq, into)) return true;
+      // A damaged message is gone now. One that remains must not be skipped.
+      if (this.#store.has(seq)) return false;
     }
-    if (this.next > store.lastSeq) return false;
-    if (this.numPending() > 0) return store.loadNext(this.filter, this.next, into);
-    this.next = store.lastSeq + 1;
-    return false;
   }
 
   /** HOT PATH. Moves past the message that `peek` has loaded. */
@@ -98,6 +128,29 @@ export class Cursor {
     else if (this.#isInitial(sequence)) this.#pending.count--;
   }
 
+  /** HOT PATH. The next new message; 0 if there is none, and negative if more steps are needed. */
+  #findNext(): number {
+    const store = this.#store;
+    if (!this.count()) return -1;
+    if (this.next <= this.#initialEnd) {
+      for (; this.#initialIndex < this.#initial.length; this.#initialIndex++) {
+        const seq = this.#initial[this.#initialIndex] as number;
+        if (store.has(seq)) return seq;
+      }
+      this.#initial = [];
+      this.next = this.#initialEnd + 1;
+    }
+    if (this.next > store.lastSeq) return 0;
+    const seq = this.#pending.count > 0 ? store.search(this.filter, this.next, 1) : 0;
+    if (seq <= 0) this.next = seq < 0 ? -seq : store.lastSeq + 1;
+    return seq;
+  }
+
+  *#listInitial(): Task {
+    this.#initial = yield* this.#store.lastPerSubject(this.filter, this.#initialEnd);
+    this.recount(this.next);
+  }
+
   #isInitial(sequence: number): boolean {
     let [low, high] = [0, this.#initial.length];
     while (low < high) {
@@ -107,20 +160,20 @@ export class Cursor {
     }
     return this.#initial[low] === sequence;
   }
+}
 
-  #startOf(config: ConsumerConfig): number {
-    const store = this.#store;
-    switch (config.deliver_policy) {
-      case "last":
-        return store.previousSeq(this.filter, store.lastSeq);
-      case "new":
-        return store.lastSeq + 1;
-      case "by_start_sequence":
-        return Math.min(config.opt_start_seq, Number.MAX_SAFE_INTEGER);
-      case "by_start_time":
-        return sequenceAtTime(store, config.opt_start_time);
-      default:
-        return store.firstSeq;
-    }
+/** The sequence at which the deliver policy starts. */
+export function* findStart(store: MessageStore, config: ConsumerConfig): Task<number> {
+  switch (config.deliver_policy) {
+    case "last":
+      return yield* findMessage(store, store.filter(filtersOf(config)), store.lastSeq, -1);
+    case "new":
+      return store.lastSeq + 1;
+    case "by_start_sequence":
+      return Math.min(config.opt_start_seq, Number.MAX_SAFE_INTEGER);
+    case "by_start_time":
+      return sequenceAtTime(store, config.opt_start_time);
+    default:
+      return store.firstSeq;
   }
 }

@@ -4,10 +4,11 @@
  * Everything that may allow a delivery calls `wake`. The loop then runs once, after the current
  * batch of input, until a message or a receiver is missing.
  */
-import { ByteWriter, type Latin1, type Millis } from "../../core/index.ts";
+import { ByteWriter, effort, type Latin1, type Millis, type Task } from "../../core/index.ts";
 import { Outbound } from "../host.ts";
 import { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";
+import { SLICE_EFFORT } from "../worker.ts";
 import { AckSubjectWriter } from "./ack-subject.ts";
 import { isInternal } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
@@ -20,6 +21,7 @@ import { NO_SLOT } from "./state/pending-table.ts";
 const MAX_BYTES_PER_RUN = 512 * 1024;
 /** The wait before asking a store again whose write or sync has failed. */
 const STORE_RETRY_DELAY: Millis = 1000;
+const MEMORY_RETRY_DELAY: Millis = 1000;
 const NO_BYTES = new Uint8Array(0);
 
 /** The views of the message that is being delivered. Runs never nest, so consumers share them. */
@@ -55,6 +57,8 @@ export class Delivery {
   #isScheduled = false;
   #isWaitingForStore = false;
   #isClosed = false;
+  /** The number of tasks that deliveries wait for. */
+  #holds = 0;
 
   constructor(consumer: Consumer, ackPrefix: Latin1) {
     const { config, stream } = consumer;
@@ -89,6 +93,21 @@ export class Delivery {
     this.#consumer.stream.host.defer(this.#run);
   };
 
+  /** Makes no deliveries until the task has ended or the consumer is closed. */
+  after(task: Task): Task {
+    this.#holds++;
+    return this.#release(task);
+  }
+
+  *#release(task: Task): Task {
+    try {
+      while (!this.#isClosed && task.next().done !== true) yield;
+    } finally {
+      this.#holds--;
+      this.wake();
+    }
+  }
+
   wakeAt(time: Millis): void {
     this.#later ??= new Deadline(this.#consumer.stream.host, this.wake);
     this.#later.noLaterThan(time);
@@ -98,7 +117,7 @@ export class Delivery {
     this.#isScheduled = false;
     const consumer = this.#consumer;
     consumer.acks.finishBatch();
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#holds > 0) return;
     const { state, stream, outlet } = consumer;
     const now = stream.host.now();
     const before = state.deliveredConsumer;
@@ -108,6 +127,7 @@ export class Delivery {
       consumer.inactivity.touch(now);
       consumer.journal.touch();
     }
+    consumer.countMemory();
     if (reason !== null) outlet.stopped(reason);
     this.wantsMessages = !this.#isScheduled && reason === "end" && outlet.isReady();
     // The views would keep a block of the store in memory.
@@ -121,15 +141,17 @@ export class Delivery {
     const { pending } = state;
     const stored = this.#stored;
     const needsAck = config.ack_policy !== "none";
-    const maxPending = config.max_ack_pending > 0 ? config.max_ack_pending : Infinity;
+    const maxPending = this.#maxPending(now);
+    const until = effort.steps + SLICE_EFFORT;
     let safeThrough = this.#safeThrough();
     for (let bytes = 0; outlet.isReady();) {
-      if (bytes >= MAX_BYTES_PER_RUN) return this.#resumeAt(now);
+      if (bytes >= MAX_BYTES_PER_RUN || effort.steps >= until) return this.#resumeAt(now);
+      if (bytes === 0 && !cursor.count()) return this.#catchUp();
       const slot = pending.dueCount === 0 ? NO_SLOT : redelivery.next();
       const isNew = slot === NO_SLOT;
       if (isNew) {
         if (pending.size >= maxPending) return "acks";
-        if (!cursor.peek(stored)) return "end";
+        if (!cursor.peek(stored)) return cursor.isBehind ? this.#catchUp() : "end";
         if (stored.seq > safeThrough) safeThrough = this.#awaitStore(stored.seq);
         if (stored.seq > safeThrough) return null;
       } else if (!stream.store.load(pending.sequence(slot), stored)) {
@@ -173,6 +195,22 @@ export class Delivery {
     }
     const subjects = stored.subjectEnd - stored.subjectStart + message.replyEnd;
     return subjects + message.headerEnd - message.headerStart + message.bodyEnd - message.bodyStart;
+  }
+
+  /** `max_ack_pending`, or 0 while there is no memory to track more messages. */
+  #maxPending(now: Millis): number {
+    const { config, state, stream } = this.#consumer;
+    if (state.pending.size + state.exhausted.size === 0 || stream.memory.deliveries.admits(0)) {
+      return config.max_ack_pending > 0 ? config.max_ack_pending : Infinity;
+    }
+    this.wakeAt(now + MEMORY_RETRY_DELAY);
+    return 0;
+  }
+
+  #catchUp(): null {
+    const { stream, cursor } = this.#consumer;
+    stream.worker.start(this.after(cursor.catchUp()));
+    return null;
   }
 
   #resumeAt(time: Millis): null {

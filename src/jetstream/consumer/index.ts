@@ -1,7 +1,7 @@
 /** Consumers: what the rest of JetStream uses of them. */
 export { CONSUMER_CONFIG } from "./config.ts";
-export { exportConsumers, recoverConsumers, restoreConsumer } from "./create.ts";
-export { fromPortableState, type PortableState } from "./state/portable.ts";
+export { consumersOf, exportConsumers, recoverConsumers, restoreConsumer } from "./create.ts";
+export { fromPortableState, type PortableState, readBackupEntry } from "./state/portable.ts";
 export { CONSUMER_ROUTES } from "./routes.ts";
 export {
   encodeMeta as encodeConsumerMeta,

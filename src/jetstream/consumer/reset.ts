@@ -1,10 +1,17 @@
 /** Serves `CONSUMER.RESET`, which a consumer subscribes to in its own account. */
-import { appendHeader, getHeader, type JsonObject, writeJson } from "../../core/index.ts";
+import {
+  appendHeader,
+  getHeader,
+  type JsonObject,
+  type Task,
+  writeJson,
+} from "../../core/index.ts";
 import { decode, record, uint64 } from "../api/codec.ts";
 import { ApiError, apiError } from "../errors.ts";
 import { headerOf, needsHigherLevel } from "../headers.ts";
 import type { Inbound } from "../host.ts";
-import { bodyTextOf, replyOf, send } from "../messaging.ts";
+import { requireMemory } from "../memory.ts";
+import { bodyTextOf, replyOf, send, waitingSize } from "../messaging.ts";
 import type { Consumer } from "./consumer.ts";
 import { sequenceAtTime } from "./cursor.ts";
 
@@ -24,13 +31,23 @@ export function serveReset(consumer: Consumer, message: Inbound): void {
   try {
     if (needsHigherLevel(header)) throw apiError("requiredApiLevel");
     const start = resetStart(consumer, body === "" ? 0 : decode(body, RESET_REQUEST).seq);
+    const { memory, worker } = consumer.stream;
+    const size = waitingSize(message);
+    requireMemory(memory.requests, size);
     consumer.reset(start);
     const wantsIdentity = getHeader(header, STREAM_IDENTITY) !== undefined;
     const identity = wantsIdentity
       ? appendHeader("", STREAM_IDENTITY, consumer.streamIdentity)
       : "";
-    // The response must precede the deliveries, which begin after this batch of input.
-    respond({ ...consumer.info(), reset_seq: start }, identity);
+    // The response must precede the deliveries.
+    const counted = consumer.delivery.after(consumer.cursor.counted());
+    function* answer(): Task {
+      yield* counted;
+      memory.requests.release(size);
+      respond({ ...consumer.info(), reset_seq: start }, identity);
+    }
+    memory.requests.charge(size);
+    worker.start(answer());
   } catch (cause) {
     if (!(cause instanceof ApiError)) throw cause;
     respond({ error: cause.toWire(), reset_seq: 0 });

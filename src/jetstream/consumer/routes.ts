@@ -5,11 +5,15 @@ import {
   getHeader,
   type JsonObject,
   omitEmpty,
+  sorted,
+  type Task,
+  writeJson,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { newNuid } from "../advisories.ts";
-import { type ApiCall, type ApiRoute, EMPTY_PAGE, page } from "../api/call.ts";
+import { type ApiCall, type ApiRoute } from "../api/call.ts";
 import { bool, decode, int64, oneOf, record, text, time } from "../api/codec.ts";
+import { EMPTY_PAGE, page, writeItems } from "../api/paging.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE, NANOS_PER_MILLI } from "../constants.ts";
 import { apiError } from "../errors.ts";
 import { compareNames, hasPathSeparator } from "../names.ts";
@@ -36,7 +40,7 @@ const UNPIN_REQUEST = record("JSApiConsumerUnpinRequest", { group: text });
 type CreateForm = "ephemeral" | "named" | "durable";
 
 function createRoute(subject: string, form: CreateForm): ApiRoute {
-  const handle = (call: ApiCall): null => create(call, form);
+  const handle = (call: ApiCall): Task<null> => create(call, form);
   return { subject, type: "consumer_create_response", ownChecks: true, handle };
 }
 
@@ -82,7 +86,7 @@ export const CONSUMER_ROUTES: readonly ApiRoute[] = [
   },
 ];
 
-function create(call: ApiCall, form: CreateForm): null {
+function* create(call: ApiCall, form: CreateForm): Task<null> {
   const request = call.text === "" ? CREATE_REQUEST.zero() : call.decode(CREATE_REQUEST);
   call.checkLevel();
   call.account();
@@ -99,12 +103,14 @@ function create(call: ApiCall, form: CreateForm): null {
   ) {
     throw apiError("consumerStreamIdentityMismatch", identity);
   }
-  respondWhenSaved(call, (saved) => {
-    const consumer = putConsumer(stream, { ...request, config }, saved);
-    if (isInternal(config)) call.responseHeader = appendHeader("", STREAM_IDENTITY, identity);
-    if (consumer.pause.isPaused()) consumer.pause.announce();
-    return consumer.info(false, form === "ephemeral" && config.name === "");
-  });
+  const response = new SavedResponse(call);
+  const consumer = yield* putConsumer(stream, { ...request, config }, response.saved);
+  if (isInternal(config)) call.responseHeader = appendHeader("", STREAM_IDENTITY, identity);
+  if (consumer.pause.isPaused()) consumer.pause.announce();
+  // Clients take `num_pending` of this response as the number of messages to expect.
+  yield* consumer.delivery.after(consumer.cursor.counted());
+  consumer.countMemory();
+  response.send(consumer.info(false, form === "ephemeral" && config.name === ""));
   return null;
 }
 
@@ -151,20 +157,26 @@ function forSourcing(stream: Stream, config: ConsumerConfig): ConsumerConfig {
   };
 }
 
-/** Responds with what `change` returns, once the store has called `saved`. */
-function respondWhenSaved(call: ApiCall, change: (saved: Completion) => JsonObject): void {
-  let members: JsonObject | undefined;
-  let outcome: Error | null | undefined;
-  const respond = (): void => {
-    if (members === undefined || outcome === undefined) return;
-    if (outcome === null) call.succeed(members);
-    else call.fail(apiError("consumerStoreFailed", outcome.message));
+/** A response that is sent once it has its members and the store has called `saved`, in any order. */
+class SavedResponse {
+  readonly #call: ApiCall;
+  #members: JsonObject | undefined;
+  #outcome: Error | null | undefined;
+
+  constructor(call: ApiCall) {
+    this.#call = call;
+  }
+
+  readonly saved: Completion = (error) => {
+    this.#outcome = error;
+    if (this.#members !== undefined) this.send(this.#members);
   };
-  members = change((error) => {
-    outcome = error;
-    respond();
-  });
-  respond();
+
+  send(members: JsonObject): void {
+    if (this.#outcome === undefined) this.#members = members;
+    else if (this.#outcome === null) this.#call.succeed(members);
+    else this.#call.fail(apiError("consumerStoreFailed", this.#outcome.message));
+  }
 }
 
 /** The consumer that the first two wildcards name. */
@@ -175,33 +187,38 @@ function requireConsumer(call: ApiCall): Consumer {
 }
 
 function listed(stream: Stream): Consumer[] {
-  const consumers = consumersOf(stream).filter((consumer) => !consumer.isHidden);
-  return consumers.sort((a, b) => compareNames(a.name, b.name));
+  return consumersOf(stream).filter((consumer) => !consumer.isHidden);
 }
 
-function names(call: ApiCall): JsonObject {
+function* names(call: ApiCall): Task<JsonObject> {
   const { offset } = call.decodeOptional(PAGE_REQUEST);
   const stream = call.stream();
   const all = [...listed(stream).map(({ name }) => name), ...stream.offlineConsumers.keys()];
-  const { items, ...paging } = page(all.sort(compareNames), offset, NAMES_PAGE_SIZE);
+  const { items, ...paging } = page(yield* sorted(all, compareNames), offset, NAMES_PAGE_SIZE);
   return { ...paging, consumers: items };
 }
 
-function list(call: ApiCall): JsonObject {
+function* list(call: ApiCall): Task<JsonObject> {
   const { offset } = call.decodeOptional(PAGE_REQUEST);
   const stream = call.stream();
-  const { items, ...paging } = page(listed(stream), offset, LIST_PAGE_SIZE);
+  const all = yield* sorted(listed(stream), (a, b) => compareNames(a.name, b.name));
+  const { items, ...paging } = page(all, offset, LIST_PAGE_SIZE);
+  for (const { cursor } of items) {
+    yield* cursor.counted();
+    yield;
+  }
   const offline = new Map([...stream.offlineConsumers].map(([name, { reason }]) => [name, reason]));
   return {
     ...paging,
-    consumers: items.map((consumer) => consumer.info(true)),
+    consumers: yield* writeItems(items, (consumer) => writeJson(consumer.info(true))),
     ...(offline.size > 0 && { missing: [...offline.keys()], offline }),
   };
 }
 
-function info(call: ApiCall): JsonObject {
+function* info(call: ApiCall): Task<JsonObject> {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
   call.checkLevel();
+  yield* requireConsumer(call).cursor.counted();
   return requireConsumer(call).info();
 }
 
@@ -220,13 +237,16 @@ function pause(call: ApiCall): null {
   const consumer = requireConsumer(call);
   const until = end === null ? ZERO_TIME : formatTimestamp(end);
   const pause_until = until === ZERO_TIME ? undefined : until;
-  respondWhenSaved(call, (saved) => {
-    consumer.update(withRequiredLevel({ ...consumer.config, pause_until }), saved);
-    const remaining = Math.min(
-      Math.round(consumer.pause.remaining() * NANOS_PER_MILLI),
-      MAX_DURATION,
-    );
-    return { paused: remaining > 0, pause_until: until, pause_remaining: omitEmpty(remaining) };
+  const response = new SavedResponse(call);
+  consumer.update(withRequiredLevel({ ...consumer.config, pause_until }), response.saved);
+  const remaining = Math.min(
+    Math.round(consumer.pause.remaining() * NANOS_PER_MILLI),
+    MAX_DURATION,
+  );
+  response.send({
+    paused: remaining > 0,
+    pause_until: until,
+    pause_remaining: omitEmpty(remaining),
   });
   return null;
 }

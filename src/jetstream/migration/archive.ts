@@ -56,6 +56,11 @@ export class ArchiveReader {
     this.#sink = sink;
   }
 
+  /** The memory of the buffer for an unfinished entry. */
+  get capacity(): number {
+    return this.#pending.bytes.length;
+  }
+
   push(piece: Uint8Array): void {
     if (this.isComplete) return;
     const pending = this.#pending.put(piece);

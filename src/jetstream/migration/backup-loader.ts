@@ -1,16 +1,27 @@
 /** Checks the entries of an uploaded archive, and stores its messages in a draft stream. */
-import { isValidSubject, latin1ToUtf8, messageOf } from "../../core/index.ts";
+import { effort, isValidSubject, latin1ToUtf8, messageOf } from "../../core/index.ts";
 import { MalformedError, textOf } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
-import { decode, int64, optional, record, time, uint64, type Decoded } from "../api/codec.ts";
+import {
+  type Codec,
+  decode,
+  type Decoded,
+  int64,
+  optional,
+  record,
+  time,
+  uint64,
+} from "../api/codec.ts";
 import { apiError } from "../errors.ts";
+import { jsonSizeFault } from "../json-size.ts";
+import { requireMemory } from "../memory.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";
 import type { StreamConfig } from "../stream/config.ts";
 import { parseTime, ZERO_TIME } from "../time.ts";
 import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink } from "./archive.ts";
 
-/** The limit for the state and all consumers together, which are held in memory. */
-const MAX_JSON_BYTES = 64 * 1024 * 1024;
+/** The memory that metadata takes while it is decoded, as a multiple of its size. */
+const DECODED_SIZE = 4;
 const MAX_CONSUMERS = 100_000;
 /** Leaves room for later messages among the integers that a number holds exactly. */
 const MAX_SEQUENCE = 2 ** 53 - 2 ** 44;
@@ -24,6 +35,11 @@ const STATE = record("StreamState", {
   consumer_count: int64,
 });
 
+/** Empties the list of deleted sequences in a stream's state. It is not needed and may be very long. */
+export function withoutDeleted(json: string): string {
+  return json.replace(/"deleted":\s*\[[\d,\s]*\]/, '"deleted":[]');
+}
+
 function check(condition: boolean, reason: string): asserts condition {
   if (!condition) throw new MalformedError(reason);
 }
@@ -34,7 +50,8 @@ export class BackupLoader implements ArchiveSink {
   readonly #config: StreamConfig;
   readonly #store: MessageStore;
   #state: Decoded<typeof STATE> | null = null;
-  #jsonBytes = 0;
+  #heldBytes = 0;
+  #subjectBytes = 0;
   /** What is charged to the account and the server until the stream counts for itself. */
   #charged = 0;
 
@@ -45,8 +62,16 @@ export class BackupLoader implements ArchiveSink {
   }
 
   checkSize(seq: number, size: number): void {
-    if (seq === 0) return check(this.#jsonBytes + size <= MAX_JSON_BYTES, "metadata is too large");
-    if (size > this.#account.js.options.maxPayload) {
+    const { js, bus } = this.#account;
+    if (seq === 0) {
+      const limit = js.options.bounds.backupEntry;
+      if (size <= limit) return;
+      bus.reportLimit("backup_entry");
+      throw new MalformedError(
+        `metadata is too large: more than ${limit} bytes (bounds.backup_entry)`,
+      );
+    }
+    if (size > js.options.maxPayload) {
       throw new MalformedError(`message sequence ${seq} exceeds maximum payload size`);
     }
     if (this.#config.max_msg_size > 0 && size > this.#config.max_msg_size) {
@@ -60,8 +85,8 @@ export class BackupLoader implements ArchiveSink {
       return this.#message(entry, state);
     }
     const name = latin1ToUtf8(entry.subject());
+    this.hold(DECODED_SIZE * (entry.payloadEnd - entry.subjectStart));
     const json = textOf(entry.payload());
-    this.#jsonBytes += entry.payloadEnd - entry.subjectStart;
     if (state === null) {
       check(name === STATE_ENTRY && entry.seq === 0, "expected state.json first");
       return this.#readState(json);
@@ -80,15 +105,38 @@ export class BackupLoader implements ArchiveSink {
     this.#store.skipTo(state.last_seq);
   }
 
-  /** Returns the charged bytes. */
-  release(): void {
+  /** Charges memory to the restore, or returns it if `bytes` is negative. Throws if it does not fit. */
+  hold(bytes: number): void {
+    const { transfers } = this.#account.memory;
+    requireMemory(transfers, bytes);
+    transfers.charge(bytes);
+    this.#heldBytes += bytes;
+  }
+
+  /** Decodes metadata of the backup under the limit for requests. */
+  readonly decode = <T>(json: string, codec: Codec<T>): T => {
+    const { js, bus } = this.#account;
+    const fault = jsonSizeFault(json, js.options.bounds.requestValues, bus);
+    if (fault !== null) throw apiError("invalidJSON", fault);
+    return decode(json, codec);
+  };
+
+  /** Returns what is charged for the messages, before the stream counts them itself. */
+  releaseMessages(): void {
     this.#addUsage(-this.#charged);
+    this.#account.memory.subjects.release(this.#subjectBytes);
+    this.#subjectBytes = 0;
+  }
+
+  release(): void {
+    this.releaseMessages();
+    this.hold(-this.#heldBytes);
   }
 
   #readState(json: string): void {
     let state;
     try {
-      state = decode(json, STATE);
+      state = this.decode(withoutDeleted(json), STATE);
     } catch (cause) {
       throw new MalformedError(`error in state.json: ${messageOf(cause)}`);
     }
@@ -125,6 +173,12 @@ export class BackupLoader implements ArchiveSink {
     store.skipTo(seq - 1);
     if (store.store(entry) === 0) throw store.failure;
     this.#chargeUpTo(store.bytes);
+    effort.steps += 16;
+    if (isKnown) return;
+    const { subjects } = this.#account.memory;
+    requireMemory(subjects, store.subjectBytes - this.#subjectBytes);
+    subjects.charge(store.subjectBytes - this.#subjectBytes);
+    this.#subjectBytes = store.subjectBytes;
   }
 
   #chargeUpTo(bytes: number): void {

@@ -1,5 +1,5 @@
 /** One stream in the folder of a nats-server, and how it is copied into a store. */
-import { messageOf, rfc3339, wallTime } from "../../core/index.ts";
+import { finish, messageOf, rfc3339, wallTime } from "../../core/index.ts";
 import { MalformedError, pause, readFile, StorageError, textOf } from "../../storage/index.ts";
 import type { Disk, Steps, StorageHost } from "../../storage/index.ts";
 import { decode, optional, record, time, type Codec } from "../api/codec.ts";
@@ -110,7 +110,7 @@ export class ForeignStream {
       );
       const state = this.#readState(`obs/${name}/o.dat`, readConsumerState);
       if (state !== null)
-        copy.replace(consumers.encodeConsumerState(consumers.fromPortableState(state)));
+        copy.replace(consumers.encodeConsumerState(finish(consumers.fromPortableState(state))));
       count++;
       yield pause;
     }

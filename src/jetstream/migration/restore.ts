@@ -1,38 +1,45 @@
 /** `STREAM.RESTORE`: receives a backup in chunks. The stream appears only once it is complete. */
 import {
+  effort,
+  finish,
   formatDuration,
   friendlyBytes,
   type JsonObject,
+  LinkedQueue,
   messageOf,
   rfc3339,
+  type Task,
   writeJson,
 } from "../../core/index.ts";
 import { S2Decoder, utf8ToLatin1, type Latin1, type Millis } from "../../core/index.ts";
-import { MalformedError, StorageError } from "../../storage/index.ts";
+import { type Completion, MalformedError, StorageError } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { newNuid } from "../advisories.ts";
 import type { ApiCall } from "../api/call.ts";
 import { int64, listOf, mapOf, optional, record, time, uint64 } from "../api/codec.ts";
-import { restoreConsumer } from "../consumer/index.ts";
+import { consumersOf, readBackupEntry, restoreConsumer } from "../consumer/index.ts";
 import { ApiError, apiError } from "../errors.ts";
 import type { Closable, Inbound, Timer } from "../host.ts";
-import { replyOf, send } from "../messaging.ts";
+import { OUT_OF_MEMORY } from "../memory.ts";
+import { replyOf, send, waitingSize } from "../messaging.ts";
 import { hasPathSeparator } from "../names.ts";
 import type { MessageStore } from "../store/index.ts";
 import { checkStreamConfig } from "../stream/config-check.ts";
 import { originFilterFault } from "../stream/config-origins.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig } from "../stream/config.ts";
 import { encodeStreamMeta } from "../stream/meta.ts";
+import type { Stream } from "../stream/stream.ts";
+import type { Work } from "../worker.ts";
 import { ArchiveReader } from "./archive.ts";
-import { BackupLoader } from "./backup-loader.ts";
+import { BackupLoader, withoutDeleted } from "./backup-loader.ts";
 import { MAX_TRANSFERS, TOO_MANY_TRANSFERS } from "./snapshot.ts";
 
 const STALL_TIMEOUT: Millis = 5000;
 /** A client waits for each chunk's answer, so it never comes near this limit. */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
-const QUEUED_CHUNK_OVERHEAD = 256;
-/** How much is decompressed before other work gets a turn. */
-const TURN_BYTES = 1024 * 1024;
+/** How much is decompressed before the restore waits for the disk, and how much is read in one step. */
+const WRITE_BYTES = 1024 * 1024;
+const STEP_BYTES = 32 * 1024;
 
 /** The state is ignored in favour of the one in the archive. Strict decoding needs its members. */
 const REQUEST = record("JSApiStreamRestoreRequest", {
@@ -53,16 +60,16 @@ const REQUEST = record("JSApiStreamRestoreRequest", {
   }),
 });
 
-export function restore(call: ApiCall): JsonObject {
+export function* restore(call: ApiCall): Task<JsonObject> {
   const account = call.account();
   if (call.isEmpty) throw apiError("badRequest");
-  const given = call.decode(REQUEST).config;
+  const given = call.decode(REQUEST, withoutDeleted(call.text)).config;
   given.name ||= call.arg(0);
   if (given.name !== call.arg(0)) throw apiError("streamMismatch");
   if (hasPathSeparator(given.name)) throw apiError("streamNameContainsPathSeparators");
-  const config = checkStreamConfig(account, given);
+  const config = yield* checkStreamConfig(account, given);
   if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
-  checkVacancy(account, config);
+  yield* checkVacancy(account, config);
   const fault = originFilterFault(config);
   if (fault !== null) throw apiError("streamRestore", fault);
   if (account.transfers.size >= MAX_TRANSFERS) throw apiError("streamRestore", TOO_MANY_TRANSFERS);
@@ -75,18 +82,31 @@ export function restore(call: ApiCall): JsonObject {
   }
 }
 
-function checkVacancy(account: JetStreamAccount, config: StreamConfig): void {
+function* checkVacancy(account: JetStreamAccount, config: StreamConfig): Task {
+  const overlaps = yield* account.overlapsOtherStream(config);
   account.checkRoomFor(config);
   if (account.streams.has(config.name) || account.offline.has(config.name)) {
     throw apiError("streamNameExistRestoreFailed");
   }
-  account.checkSubjectsFree(config);
+  if (overlaps) throw apiError("streamSubjectOverlap");
+}
+
+/** Waits for an operation of the store, and throws its error. */
+function* completed(start: (done: Completion) => void): Work {
+  const errors: StorageError[] = [];
+  yield (resume) =>
+    start((error) => {
+      if (error !== null) errors.push(error);
+      resume();
+    });
+  if (errors[0] !== undefined) throw errors[0];
 }
 
 interface Chunk {
-  bytes: Uint8Array;
+  /** Empty at the end of the backup. */
+  readonly bytes: Uint8Array;
   readonly reply: Latin1;
-  readonly isEnd: boolean;
+  readonly memory: number;
 }
 
 class Restore implements Closable {
@@ -102,10 +122,11 @@ class Restore implements Closable {
   readonly #decoder = new S2Decoder();
   readonly #subscription: Closable;
   readonly #stall: Timer;
-  /** Null once the restore has ended. */
+  /** Null once the restore has ended, or the draft has become the stream. */
   #draft: MessageStore | null;
   /** The first chunk is being processed. */
-  readonly #chunks: Chunk[] = [];
+  readonly #chunks = new LinkedQueue<Chunk>();
+  #work: Work | null = null;
   #queuedBytes = 0;
   #receivedBytes = 0;
 
@@ -131,6 +152,7 @@ class Restore implements Closable {
   }
 
   close(): void {
+    this.#work?.return();
     this.#account.transfers.delete(this);
     this.#subscription.close();
     this.#stall.clear();
@@ -140,92 +162,108 @@ class Restore implements Closable {
   }
 
   #receive(message: Inbound): void {
+    if (this.#draft === null) return;
     const reply = replyOf(message);
     if (reply === "") return this.#abort("requires reply subject for each chunk");
     const { bytes, payloadStart, headerLength, size } = message;
     const body = new Uint8Array(bytes.subarray(payloadStart + headerLength, payloadStart + size));
     this.#receivedBytes += body.length;
-    this.#queuedBytes += body.length + QUEUED_CHUNK_OVERHEAD;
-    this.#chunks.push({ bytes: body, reply, isEnd: body.length === 0 });
+    const memory = waitingSize(message);
+    this.#queuedBytes += memory;
+    this.#chunks.add({ bytes: body, reply, memory });
     if (this.#queuedBytes > MAX_QUEUED_BYTES) return this.#abort("ignores flow control");
-    if (this.#chunks.length === 1) this.#attempt(null, (draft) => this.#process(draft));
+    if (!this.#account.memory.transfers.admits(memory)) return this.#fail(OUT_OF_MEMORY);
+    this.#loader.hold(memory);
+    if (this.#work === null) this.#account.worker.start((this.#work = this.#process(this.#draft)));
   }
 
-  /** Runs the next part of the work, unless the restore has ended or the part before has failed. */
-  #attempt(error: StorageError | null, work: (draft: MessageStore) => void): void {
-    if (this.#draft === null) return;
+  *#process(draft: MessageStore): Work {
+    this.#stall.clear();
     try {
-      if (error !== null) throw error;
-      work(this.#draft);
+      for (let chunk = this.#chunks.oldest; chunk !== undefined; chunk = this.#chunks.oldest) {
+        if (chunk.bytes.length === 0) return yield* this.#complete(draft);
+        yield* this.#load(chunk.bytes, draft);
+        this.#chunks.shift();
+        this.#queuedBytes -= chunk.memory;
+        this.#loader.hold(-chunk.memory);
+        send(this.#account.bus, chunk.reply, "");
+      }
+      this.#work = null;
+      this.#stall.set(STALL_TIMEOUT);
     } catch (cause) {
+      this.#work = null;
       if (cause instanceof ApiError) return this.#fail(cause);
       this.#fail(apiError("streamRestore", messageOf(cause)));
       if (!(cause instanceof MalformedError || cause instanceof StorageError)) throw cause;
     }
   }
 
-  #process(draft: MessageStore): void {
-    const chunk = this.#chunks[0];
-    if (chunk === undefined) return this.#stall.set(STALL_TIMEOUT);
-    this.#stall.clear();
-    if (chunk.isEnd) {
-      if (!this.#archive.isComplete) throw new MalformedError("backup was truncated");
-      this.#loader.finish();
-      return draft.finishDraft((error) => this.#attempt(error, () => this.#start(draft)));
-    }
-    this.#decode(chunk);
-    draft.whenCommitted((error) => {
-      // A timer gives the network a turn, which a deferred callback does not.
-      const next = (): void => this.#attempt(error, () => this.#answer(chunk, draft));
-      if (chunk.bytes.length > 0) this.#account.host.timer(next).set(0);
-      else next();
-    });
-  }
-
-  /** Decodes the chunk or, if it expands to very much, its next part. */
-  #decode(chunk: Chunk): void {
-    let decoded = 0;
-    const error = this.#decoder.read(chunk.bytes, {
-      room: () => (decoded < TURN_BYTES ? Infinity : 0),
-      data: (piece) => {
-        decoded += piece.length;
-        this.#archive.push(piece);
-      },
-    });
-    if (error !== null) throw new MalformedError(error);
-    this.#queuedBytes -= this.#decoder.taken;
-    chunk.bytes = chunk.bytes.subarray(this.#decoder.taken);
-  }
-
-  #answer(chunk: Chunk, draft: MessageStore): void {
-    if (chunk.bytes.length === 0) {
-      this.#chunks.shift();
-      this.#queuedBytes -= QUEUED_CHUNK_OVERHEAD;
-      send(this.#account.bus, chunk.reply, "");
-    }
-    this.#process(draft);
-  }
-
-  #start(draft: MessageStore): void {
-    checkVacancy(this.#account, this.#config);
-    if (draft.failure !== null) throw draft.failure;
-    this.#loader.release();
-    const stream = this.#account.startStream(draft, (opened) => {
-      for (const { name, json } of this.#loader.consumers) {
-        try {
-          restoreConsumer(opened, name, json);
-        } catch (cause) {
-          opened.delete();
-          throw new MalformedError(
-            `failed to add consumer ${JSON.stringify(name)}: ${messageOf(cause)}`,
-          );
+  *#load(chunk: Uint8Array, draft: MessageStore): Work {
+    for (let rest = chunk; rest.length > 0; rest = rest.subarray(this.#decoder.taken)) {
+      const pieces: Uint8Array[] = [];
+      let size = 0;
+      const error = this.#decoder.read(rest, {
+        room: () => (size < WRITE_BYTES ? Infinity : 0),
+        data: (piece) => {
+          size += piece.length;
+          pieces.push(new Uint8Array(piece));
+        },
+      });
+      const buffered = this.#archive.capacity;
+      this.#loader.hold(size);
+      for (const piece of pieces) {
+        for (let at = 0; at < piece.length; at += STEP_BYTES) {
+          this.#archive.push(piece.subarray(at, at + STEP_BYTES));
+          effort.steps += STEP_BYTES >> 4;
+          yield;
         }
       }
-    });
+      this.#loader.hold(this.#archive.capacity - buffered - size);
+      if (error !== null) throw new MalformedError(error);
+      yield* completed((done) => draft.whenCommitted(done));
+    }
+  }
+
+  *#complete(draft: MessageStore): Work {
+    if (!this.#archive.isComplete) throw new MalformedError("backup was truncated");
+    this.#loader.finish();
+    yield* completed((done) => draft.finishDraft(done));
+    yield* checkVacancy(this.#account, this.#config);
+    if (draft.failure !== null) throw draft.failure;
+    this.#loader.releaseMessages();
     this.#draft = null;
+    const stream = yield* this.#account.startStream(draft, (opened) => this.#addConsumers(opened));
     const info = { ...stream.info(), domain: undefined };
+    this.#work = null;
     this.#finish("notice", "Completed restore of", "");
     draft.whenCommitted(() => this.#respond(info));
+  }
+
+  /** Deletes the stream unless it gets all its consumers. */
+  *#addConsumers(stream: Stream): Task {
+    const { consumers, decode } = this.#loader;
+    // Interest retention keeps the messages of offline consumers.
+    const waiting = { reason: "restore in progress", destroy: () => {} };
+    for (const { name } of consumers) stream.offlineConsumers.set(name, waiting);
+    let added = 0;
+    try {
+      for (const { name, json } of consumers) {
+        yield* restoreConsumer(stream, name, yield* readBackupEntry(json, decode));
+        stream.offlineConsumers.delete(name);
+        added++;
+        yield;
+      }
+    } catch (cause) {
+      for (const consumer of consumersOf(stream)) {
+        if (stream.consumers.get(consumer.name) === consumer) consumer.delete();
+        yield;
+      }
+      throw new MalformedError(
+        `failed to add consumer ${JSON.stringify(consumers[added]?.name)}: ${messageOf(cause)}`,
+      );
+    } finally {
+      if (added < consumers.length && !stream.isStopped) finish(stream.delete());
+    }
   }
 
   #abort(reason: string): void {
@@ -250,7 +288,7 @@ class Restore implements Closable {
   }
 
   #respond(members: JsonObject): void {
-    const reply = this.#chunks[0]?.reply;
+    const reply = this.#chunks.oldest?.reply;
     const type = "io.nats.jetstream.api.v1.stream_create_response";
     if (reply !== undefined) send(this.#account.bus, reply, writeJson({ type, ...members }));
   }

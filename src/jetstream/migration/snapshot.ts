@@ -1,5 +1,6 @@
 /** `STREAM.SNAPSHOT`: sends a stream as a compressed archive, in chunks with flow control. */
 import {
+  effort,
   formatDuration,
   friendlyBytes,
   isValidLiteral,
@@ -18,6 +19,7 @@ import { bool, int64, record, text, type Decoded } from "../api/codec.ts";
 import { exportConsumers } from "../consumer/index.ts";
 import { apiError } from "../errors.ts";
 import type { Closable, Timer } from "../host.ts";
+import { requireMemory } from "../memory.ts";
 import { send, subjectOf } from "../messaging.ts";
 import { isReservedDestination } from "../names.ts";
 import { MessageView } from "../store/index.ts";
@@ -33,6 +35,8 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 /** How much of the archive is read and compressed in one turn. */
 const BLOCK_BYTES = 256 * KIB;
+/** The buffers of one backup. */
+const TRANSFER_BYTES = 4 * MIB;
 const INTEREST_TIMEOUT: Millis = 2000;
 const ACK_TIMEOUT: Millis = 5000;
 
@@ -58,6 +62,8 @@ export function snapshot(call: ApiCall): JsonObject {
   }
   const { transfers } = stream.account;
   if (transfers.size >= MAX_TRANSFERS) throw apiError("streamSnapshot", TOO_MANY_TRANSFERS);
+  // One backup is always possible, so that data can be moved off a full server.
+  if (transfers.size > 0) requireMemory(stream.memory.transfers, TRANSFER_BYTES);
   const transfer = new Snapshot(call, stream, request);
   transfers.add(transfer);
   return { config: STREAM_CONFIG.write(stream.config), state: transfer.state };
@@ -81,6 +87,8 @@ class Snapshot implements Closable {
   readonly #turn: Timer;
   readonly #timeout: Timer;
   readonly #acks: Closable;
+  /** The consumers that are not written yet, last first. */
+  readonly #consumers: ReturnType<typeof exportConsumers>;
   #hasStarted = false;
   /** The reply subjects of the chunks that are not acknowledged yet. */
   readonly #unacknowledged = new Set<string>();
@@ -105,9 +113,8 @@ class Snapshot implements Closable {
     this.state = streamState(store, consumers.length);
     archive.writeMagic(this.#plain);
     archive.writeTextEntry(this.#plain, archive.STATE_ENTRY, writeJson(this.state), host.date());
-    for (const { name, json } of consumers) {
-      archive.writeTextEntry(this.#plain, archive.CONSUMER_PREFIX + name, json, host.date());
-    }
+    this.#consumers = consumers.toReversed();
+    stream.memory.transfers.charge(TRANSFER_BYTES);
     this.#advise("create", { state: this.state });
 
     this.#turn = host.timer(() => this.#step());
@@ -120,6 +127,7 @@ class Snapshot implements Closable {
 
   close(): void {
     this.#stream.account.transfers.delete(this);
+    this.#stream.memory.transfers.release(TRANSFER_BYTES);
     this.#turn.clear();
     this.#timeout.clear();
     this.#acks.close();
@@ -166,9 +174,20 @@ class Snapshot implements Closable {
 
   /** Compresses the next part of the archive. False if the disk cannot be read. */
   #readBlock(): boolean {
-    const { store } = this.#stream;
+    const { store, host } = this.#stream;
+    effort.steps += BLOCK_BYTES >> 2;
     const message = new MessageView();
     while (!this.#isRead && this.#plain.length < BLOCK_BYTES) {
+      const consumer = this.#consumers.pop();
+      if (consumer !== undefined) {
+        archive.writeTextEntry(
+          this.#plain,
+          archive.CONSUMER_PREFIX + consumer.name,
+          consumer.json(),
+          host.date(),
+        );
+        continue;
+      }
       const seq = (this.#nextSeq = store.nextSeq(null, this.#nextSeq));
       this.#isRead = seq === 0 || seq > this.#lastSeq;
       if (this.#isRead) archive.writeEnd(this.#plain);

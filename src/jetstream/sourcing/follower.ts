@@ -9,7 +9,13 @@
  * A follower watches the interest in the origin's API. It becomes `unreachable` from any state when
  * that interest goes, and requests a consumer as soon as it returns.
  */
-import { latin1ToUtf8, type Millis, utf8ToLatin1, type WallTime } from "../../core/index.ts";
+import {
+  effort,
+  latin1ToUtf8,
+  type Millis,
+  utf8ToLatin1,
+  type WallTime,
+} from "../../core/index.ts";
 import { type ApiError, apiError } from "../errors.ts";
 import type { Closable, Inbound, Target, Timer } from "../host.ts";
 import { send } from "../messaging.ts";
@@ -44,6 +50,9 @@ const MAX_SILENCE: Millis = 10_000;
 const MAX_SILENCE_AFTER_RECONNECT: Millis = 1300;
 /** Time for a new link's interest to arrive. */
 const RECONNECT_PAUSE: Millis = 100;
+const NOT_READY_PAUSE: Millis = 50;
+/** Making a follower, or one of its requests. */
+export const FOLLOWER_EFFORT = 1024;
 const ERR_INVALID_JSON = 10_025;
 const ERR_API_LEVEL = 10_185;
 const ERR_IDENTITY = 10_225;
@@ -131,6 +140,11 @@ export class Follower {
 
   #request(attempt = 0): void {
     const { bus, host, store } = this.#target;
+    effort.steps += FOLLOWER_EFFORT;
+    if (!this.#target.isReady()) {
+      this.#enter("retrying");
+      return this.#timer.set(NOT_READY_PAUSE);
+    }
     if (!this.#api.hasInterest()) {
       this.#enter("unreachable");
       this.#timer.clear();

@@ -1,11 +1,12 @@
 /** Mirrors and sources: streams that copy the messages of other streams. */
+import type { Task } from "../../core/index.ts";
 import type { Stream } from "../stream/stream.ts";
 import { Sourcing } from "./sourcing.ts";
 
 /** Every stream gets one, because an update may add sources. */
-export function attachSourcing(stream: Stream): void {
+export function attachSourcing(stream: Stream): Task {
   const { name, host, bus, store, js, writer } = stream;
-  stream.sourcing = new Sourcing({
+  const sourcing: Sourcing = new Sourcing({
     name,
     host,
     bus,
@@ -13,6 +14,10 @@ export function attachSourcing(stream: Stream): void {
     domain: js.options.domain,
     replyV2: js.options.replyV2,
     config: () => stream.config,
+    isReady: () =>
+      stream.isStarted &&
+      !sourcing.isUpdating &&
+      (stream.config.duplicate_window <= 0 || writer.dedupe.isReady()),
     storeSourced: (message) => writer.storeSourced(message),
     storeMirrored: (message) => writer.storeMirrored(message),
     remove: (seq) => void stream.remove(seq, "delete"),
@@ -22,4 +27,6 @@ export function attachSourcing(stream: Stream): void {
     },
     mirrorCaughtUp: () => stream.direct.enableMirrorDirect(),
   });
+  stream.sourcing = sourcing;
+  return sourcing.update();
 }

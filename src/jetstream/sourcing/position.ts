@@ -6,9 +6,10 @@
  * A power failure can lose copies although later writes survive. The note therefore also has the
  * last position that was synced, and copying goes back to the first loss after it.
  */
-import { getHeader, latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { effort, getHeader, latin1, latin1ToUtf8, type Task } from "../../core/index.ts";
 import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
+import { SLICE_EFFORT } from "../worker.ts";
 import type { Origin } from "./origin.ts";
 import type { SourcingTarget } from "./target.ts";
 
@@ -98,16 +99,16 @@ export function saveImportedPosition(
 }
 
 /** The stored position of an origin; null if it was never used. */
-export function loadPosition(
+export function* loadPosition(
   target: SourcingTarget,
   origin: Origin,
   copies: NewestCopies,
-): Position | null {
+): Task<Position | null> {
   const { store } = target;
   const note = readNote(store.getNote(noteKey(origin.key)));
   if (origin.kind === "mirror") return note && mirrorPosition(target, note.position);
   const writtenAt = note?.writtenAt ?? 0;
-  const newest = copies.find(origin, writtenAt);
+  const newest = yield* copies.find(origin, writtenAt);
   if (note === null && newest === undefined) return null;
   const position = note?.position ?? newPosition(newest?.seq ?? 0, store.lastSeq);
   position.seq = newest?.seq ?? position.seq;
@@ -174,11 +175,15 @@ export class NewestCopies {
   }
 
   /** Undefined if the source has no copy above the sequence `after`. */
-  find(origin: Origin, after: number): Copy | undefined {
+  *find(origin: Origin, after: number): Task<Copy | undefined> {
     const [exact, legacy] = [this.#byKey.get(origin.key), this.#byKey.get(origin.config.name)];
     const known = (legacy?.at ?? 0) > (exact?.at ?? 0) ? legacy : exact;
     if (known !== undefined) return known.at > after ? known : undefined;
     for (const copy of copiesBetween(this.#store, after, this.#unreadThrough)) {
+      if (copy === null) {
+        yield;
+        continue;
+      }
       this.#unreadThrough = copy.at - 1;
       if (!this.#byKey.has(copy.key)) this.#byKey.set(copy.key, copy);
       if (isCopyOf(copy, origin)) return copy;
@@ -195,15 +200,27 @@ function isCopyOf({ key }: Copy, origin: Origin): boolean {
 /** The stored copies of a source above the sequence `after`, newest first. */
 function* copiesOf(store: MessageStore, origin: Origin, after: number): Generator<Copy> {
   for (const copy of copiesBetween(store, after, store.lastSeq)) {
-    if (isCopyOf(copy, origin)) yield copy;
+    if (copy !== null && isCopyOf(copy, origin)) yield copy;
   }
 }
 
-function* copiesBetween(store: MessageStore, after: number, through: number): Generator<Copy> {
+/** Yields null at intervals, so that a task can pause. */
+function* copiesBetween(
+  store: MessageStore,
+  after: number,
+  through: number,
+): Generator<Copy | null> {
+  let spent = 0;
   const view = new MessageView();
   for (let at = through + 1; at > 1 && (at = store.previousSeq(null, at - 1)) > after;) {
-    const copy = store.load(at, view) ? sourceOf(view) : null;
+    const hasHeaders = store.hasHeaders(at);
+    spent += hasHeaders ? 32 + (store.sizeAt(at) >> 5) : 1;
+    const copy = hasHeaders && store.load(at, view) ? sourceOf(view) : null;
     if (copy !== null) yield { ...copy, at };
+    if (spent < SLICE_EFFORT) continue;
+    effort.steps += spent;
+    spent = 0;
+    yield null;
   }
 }
 

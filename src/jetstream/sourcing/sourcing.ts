@@ -1,7 +1,14 @@
 /** The mirror or the sources of one stream: one follower for each, kept in step with the config. */
-import { type JsonObject, type Millis, omitEmpty, type WallTime } from "../../core/index.ts";
+import {
+  effort,
+  type JsonObject,
+  type Millis,
+  omitEmpty,
+  type Task,
+  type WallTime,
+} from "../../core/index.ts";
 import { formatTimestamp, parseTime } from "../time.ts";
-import { Follower, type FollowerState } from "./follower.ts";
+import { Follower, FOLLOWER_EFFORT, type FollowerState } from "./follower.ts";
 import { Origin, type SourcingKind } from "./origin.ts";
 import {
   forgetPosition,
@@ -29,48 +36,62 @@ export interface SourcingStatus {
 }
 
 export class Sourcing {
+  /** New followers wait meanwhile, because their start positions depend on what is stored. */
+  isUpdating = false;
   readonly #target: SourcingTarget;
-  #followers: Follower[] = [];
+  /** By the key of their origin, in the order of the config. */
+  readonly #byKey = new Map<string, Follower>();
+  #isStopped = false;
 
   constructor(target: SourcingTarget) {
     this.#target = target;
-    this.update();
   }
 
   /**
    * Starts the origins that are new and stops those that are gone. The others keep their position,
    * and ask for a new consumer if their config has changed.
    */
-  update(): void {
+  *update(): Task {
     const { mirror, sources } = this.#target.config();
     const { store } = this.#target;
-    const origins = mirror
-      ? [new Origin("mirror", mirror)]
-      : (sources ?? []).map((source) => new Origin("source", source));
-    const kinds = new Map(origins.map(({ key, kind }) => [key, kind]));
-    const running = new Map<string, Follower>();
-    for (const follower of this.#followers) {
-      const { key, kind } = follower.origin;
-      if (kinds.get(key) === kind) running.set(key, follower);
-      else {
-        follower.stop(true);
-        forgetPosition(store, key);
-      }
+    const origins = new Map<string, Origin>();
+    const countByName = new Map<string, number>();
+    this.isUpdating = true;
+    for (const config of mirror ? [mirror] : (sources ?? [])) {
+      const origin = new Origin(mirror ? "mirror" : "source", config);
+      origins.set(origin.key, origin);
+      countByName.set(config.name, (countByName.get(config.name) ?? 0) + 1);
+      yield;
+    }
+    for (const [key, follower] of this.#byKey) {
+      if (origins.get(key)?.kind === follower.origin.kind) continue;
+      this.#byKey.delete(key);
+      follower.stop(true);
+      forgetPosition(store, key);
+      yield;
     }
     const copies = new NewestCopies(store);
-    this.#followers = origins.map((origin) => {
-      const follower = running.get(origin.key);
-      if (follower?.origin.isSameAs(origin) === true) return follower;
-      follower?.stop(false);
-      const stored = follower?.position ?? loadPosition(this.#target, origin, copies);
-      const position = stored ?? this.#firstPosition(origin);
-      const isRepeated = origins.some(
-        (one) => one !== origin && one.config.name === origin.config.name,
-      );
-      // The name is stored, so that a later source does not orphan a durable consumer.
-      position.consumer ||= consumerName(this.#target, origin, isRepeated);
-      return new Follower(this.#target, origin, position, stored === null);
-    });
+    for (const [key, origin] of origins) {
+      let follower = this.#byKey.get(key);
+      const stored = follower?.position ?? (yield* loadPosition(this.#target, origin, copies));
+      if (this.#isStopped) break;
+      if (follower?.origin.isSameAs(origin) !== true) {
+        follower?.stop(false);
+        const position = stored ?? this.#firstPosition(origin);
+        // The name is stored, so that a later source does not orphan a durable consumer.
+        position.consumer ||= consumerName(
+          this.#target,
+          origin,
+          countByName.get(origin.config.name) !== 1,
+        );
+        follower = new Follower(this.#target, origin, position, stored === null);
+        effort.steps += FOLLOWER_EFFORT;
+      }
+      this.#byKey.delete(key);
+      this.#byKey.set(key, follower);
+      yield;
+    }
+    this.isUpdating = false;
   }
 
   linkUp(): void {
@@ -78,10 +99,13 @@ export class Sourcing {
   }
 
   /** `isDeleted`: the stream is gone for good, and the origins may delete their consumers. */
-  stop(isDeleted: boolean): void {
-    for (const follower of this.#followers.splice(0)) {
+  *stop(isDeleted: boolean): Task {
+    this.#isStopped = true;
+    for (const [key, follower] of this.#byKey) {
+      this.#byKey.delete(key);
       follower.stop(isDeleted);
       if (!isDeleted) follower.save();
+      yield;
     }
   }
 
@@ -108,6 +132,10 @@ export class Sourcing {
       heardAt,
       lastError,
     }));
+  }
+
+  get #followers(): Follower[] {
+    return [...this.#byKey.values()];
   }
 
   /**

@@ -14,6 +14,8 @@ export interface SourcingTarget {
   /** Feature flag `js_api_reply_v2`. */
   readonly replyV2: boolean;
   config(): SourcingConfig;
+  /** Whether the stream can take copies now. */
+  isReady(): boolean;
   /** Returns an error if the message should be offered again later. A duplicate is no error. */
   storeSourced(message: MessageView): ApiError | null;
   /** The same for a mirror, which keeps the message's sequence and time. */

@@ -3,3 +3,4 @@ export type * from "./message-store.ts";
 export { MessageView } from "./message-view.ts";
 export { MAX_SUBJECT_BYTES } from "./message-record.ts";
 export { ROOT, StreamCatalog } from "./stream-catalog.ts";
+export { findMessage, loadMessage, loadNearest } from "./reading.ts";

@@ -21,6 +21,8 @@ export interface Timestamp {
 export interface StoreFilter {
   readonly patterns: readonly Latin1[];
   matches(subject: Latin1): boolean;
+  /** Whether another of the patterns matches everything that this one does. */
+  hasWiderThan(pattern: Latin1): boolean;
 }
 
 /** A running count of the messages that match a filter. */

@@ -1,15 +1,23 @@
 /** A set of subject patterns that remembers its verdict for recently seen subjects. */
-import { effort, type HashKey, hasWildcard, type Latin1 } from "../../core/index.ts";
+import { effort, type HashKey, hasWildcard, isSubset, type Latin1 } from "../../core/index.ts";
 import type { StoreFilter } from "./message-store.ts";
 import { ANY_TOKEN, hashPattern, hashTokens, tokenHashes } from "./token-index.ts";
 
-const MAX_CACHED = 1024;
+const MAX_CACHED = 4096;
 const MAX_CACHED_LENGTH = 128;
 /** Up to this many patterns are compared one by one. */
 const MAX_COMPARED = 4;
 const DOT = 46;
 const STAR = 42;
 const GREATER = 62;
+
+/**
+ * Recent verdicts of all sets, so that the cache does not grow with the number of consumers. A verdict
+ * is the set's serial number, negated for a mismatch. The name detects collisions and reused ids.
+ */
+const cachedNames = Array.from({ length: MAX_CACHED }, () => "");
+const cachedVerdicts = new Float64Array(MAX_CACHED);
+let lastSerial = 0;
 
 function matchesPattern(pattern: string, subject: string): boolean {
   effort.steps += 1 + (subject.length >> 4);
@@ -57,9 +65,7 @@ export class PatternSet implements StoreFilter {
   /** The others, each under the hash of one literal token that few patterns share. */
   readonly #byToken: Map<number, Latin1[]> | null = null;
   #hashes: number[][] | null = null;
-  /** Indexed by the low bits of a subject's id. The name detects collisions and reused ids. */
-  #cachedNames: string[] = [];
-  #cachedVerdicts: boolean[] = [];
+  readonly #serial = ++lastSerial;
 
   constructor(key: HashKey, patterns: readonly Latin1[]) {
     this.#key = key;
@@ -97,13 +103,21 @@ export class PatternSet implements StoreFilter {
   matchesId(id: number, subject: Latin1): boolean {
     // The cache would keep a long subject in memory after its last message is gone.
     if (subject.length > MAX_CACHED_LENGTH) return this.matches(subject);
-    const slot = id % MAX_CACHED;
-    if (this.#cachedNames[slot] === subject) return this.#cachedVerdicts[slot] as boolean;
-    while (this.#cachedNames.length <= slot) {
-      this.#cachedNames.push("");
-      this.#cachedVerdicts.push(false);
+    const serial = this.#serial;
+    const slot = (id + 61 * serial) % MAX_CACHED;
+    if (cachedNames[slot] !== subject || Math.abs(cachedVerdicts[slot] as number) !== serial) {
+      cachedNames[slot] = subject;
+      cachedVerdicts[slot] = this.matches(subject) ? serial : -serial;
     }
-    this.#cachedNames[slot] = subject;
-    return (this.#cachedVerdicts[slot] = this.matches(subject));
+    return cachedVerdicts[slot] === serial;
+  }
+
+  hasWiderThan(pattern: Latin1): boolean {
+    const hashes = hashPattern(this.#key, pattern).filter((hash) => hash !== ANY_TOKEN);
+    return [this.#compared, ...hashes.map((hash) => this.#byToken?.get(hash) ?? [])].some((group) =>
+      group.some(
+        (other) => other !== pattern && matchesPattern(other, pattern) && isSubset(pattern, other),
+      ),
+    );
   }
 }

@@ -1,5 +1,5 @@
 /** What a stream knows of its consumers and of its mirror or sources. */
-import type { JsonObject, Latin1 } from "../../core/index.ts";
+import type { JsonObject, Latin1, Task } from "../../core/index.ts";
 import type { SourcingStatus } from "../sourcing/sourcing.ts";
 import type { Stream } from "./stream.ts";
 
@@ -51,9 +51,9 @@ export interface StreamSourcing {
   /** The members `mirror` and `sources` of the stream's info. */
   info(): JsonObject;
   /** `stream.config` has changed. */
-  update(): void;
+  update(): Task;
   /** A leaf link of the account has come up. */
   linkUp(): void;
   status(): SourcingStatus[];
-  stop(isDeleted: boolean): void;
+  stop(isDeleted: boolean): Task;
 }

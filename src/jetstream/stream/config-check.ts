@@ -4,6 +4,7 @@ import {
   isTextSubset,
   isValidSubject,
   quoteText,
+  type Task,
   textsCollide,
 } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account.ts";
@@ -16,10 +17,11 @@ import {
   NANOS_PER_SECOND,
 } from "../constants.ts";
 import { apiError } from "../errors.ts";
+import { requireMemory } from "../memory.ts";
 import { byteLength, isValidName, metadataSize, storedMetadata } from "../names.ts";
 import { checkOrigins } from "./config-origins.ts";
-import { refuseIf, type StreamConfig } from "./config.ts";
-import { SubjectSet } from "./subject-set.ts";
+import { inputCount, refuseIf, type StreamConfig, streamMemory } from "./config.ts";
+import { OverlapIndex } from "./overlap-index.ts";
 import { transformFault } from "./transform.ts";
 
 const MAX_REPLICAS = 5;
@@ -34,11 +36,11 @@ const COUNT_LIMITS = [
 ] as const;
 
 /** Returns the config as it is stored, or throws. `pedantic` refuses instead of adjusting. */
-export function checkStreamConfig(
+export function* checkStreamConfig(
   account: JetStreamAccount,
   given: StreamConfig,
   pedantic = false,
-): StreamConfig {
+): Task<StreamConfig> {
   const config = { ...given };
   checkIdentity(config);
   checkLimits(config, pedantic);
@@ -46,8 +48,10 @@ export function checkStreamConfig(
   checkFeatures(config);
   enableImpliedFeatures(config, pedantic);
   checkPersistMode(config);
-  checkOrigins(account, config, pedantic);
-  checkSubjects(config);
+  yield;
+  checkGrowth(account, config);
+  yield* checkOrigins(account, config, pedantic);
+  yield* checkSubjects(config);
   checkMaxBytes(account, config);
   checkTransform(config);
   checkRepublish(config, pedantic);
@@ -81,6 +85,18 @@ function checkIdentity(config: StreamConfig): void {
     metadataSize(config.metadata) > MAX_METADATA_SIZE,
     `stream metadata exceeds maximum size of ${MAX_METADATA_SIZE} bytes`,
   );
+}
+
+/** A stream that is already beyond a limit can still be updated, as long as it does not grow. */
+function checkGrowth(account: JetStreamAccount, config: StreamConfig): void {
+  const existing = account.streams.get(config.name)?.config;
+  const limit = account.js.options.bounds.streamInputs;
+  const isTooMany = inputCount(config) > Math.max(limit, existing ? inputCount(existing) : 0);
+  if (isTooMany) account.bus.reportLimit("stream_inputs");
+  refuseIf(isTooMany, `more than ${limit} subjects, sources and transforms (bounds.stream_inputs)`);
+  const metadata = storedMetadata(config.metadata, requiredLevel(config));
+  const growth = streamMemory({ ...config, metadata }) - (existing ? streamMemory(existing) : 0);
+  requireMemory(account.memory.assets, growth);
 }
 
 function checkLimits(config: StreamConfig, pedantic: boolean): void {
@@ -173,13 +189,14 @@ function checkPersistMode(config: StreamConfig): void {
   refuseIf(config.allow_atomic, "async persist mode is not supported with atomic batch publish");
 }
 
-function checkSubjects(config: StreamConfig): void {
+function* checkSubjects(config: StreamConfig): Task {
   if (config.subjects.length === 0 && config.mirror === undefined && config.sources.length === 0) {
     config.subjects = [config.name];
     return;
   }
-  const overlaps = new SubjectSet(config.subjects);
+  const overlaps = yield* OverlapIndex.of(config.subjects);
   for (const [index, subject] of config.subjects.entries()) {
+    yield;
     refuseIf(!isValidSubject(subject), "invalid subject");
     if (!config.no_ack) checkAcknowledgeable(subject);
     refuseIf(

@@ -1,16 +1,19 @@
 /** Checks the `mirror` and `sources` of a stream's configuration. */
 import {
+  each,
   isTextSubset,
   isValidLiteral,
   isValidSubject,
   quoteText,
+  some,
+  type Task,
   textsCollide,
 } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
 import { isValidName } from "../names.ts";
 import { refuseIf, type StreamConfig, type StreamSource } from "./config.ts";
-import { SubjectSet } from "./subject-set.ts";
+import { OverlapIndex } from "./overlap-index.ts";
 import { transformFault } from "./transform.ts";
 
 const NOT_ON_MIRRORS: readonly (readonly [(config: StreamConfig) => boolean, ApiErrorName])[] = [
@@ -24,15 +27,15 @@ const NOT_ON_MIRRORS: readonly (readonly [(config: StreamConfig) => boolean, Api
 ];
 
 /** A local mirror also takes `mirror_direct` from its origin. */
-export function checkOrigins(
+export function* checkOrigins(
   account: JetStreamAccount,
   config: StreamConfig,
   pedantic: boolean,
-): void {
-  if (config.mirror !== undefined) checkMirror(account, config, config.mirror, pedantic);
-  checkSources(account, config);
-  checkPrefixes(account, config);
-  checkCycles(account, config);
+): Task {
+  if (config.mirror !== undefined) yield* checkMirror(account, config, config.mirror, pedantic);
+  yield* checkSources(account, config);
+  yield* checkPrefixes(account, config);
+  yield* checkCycles(account, config);
 }
 
 /** The filters that only fail when the stream starts, with the text of nats-server. */
@@ -52,18 +55,18 @@ function localOrigin(account: JetStreamAccount, source: StreamSource): StreamCon
   return source.external === undefined ? account.streams.get(source.name)?.config : undefined;
 }
 
-function checkMirror(
+function* checkMirror(
   account: JetStreamAccount,
   config: StreamConfig,
   mirror: StreamSource,
   pedantic: boolean,
-): void {
+): Task {
   for (const [isSet, error] of NOT_ON_MIRRORS) if (isSet(config)) throw apiError(error);
   if (hasInvalidConsumer(mirror)) throw apiError("mirrorDurableConsumerCfgInvalid");
   if (hasTwoFilters(mirror)) throw apiError("mirrorMultipleFiltersNotAllowed");
   refuseIf(config.subject_delete_marker_ttl > 0, "subject delete markers forbidden on mirrors");
-  checkTransforms(mirror, "mirrorInvalidSubjectFilter", "mirrorInvalidTransformDestination");
-  if (hasOverlap(mirror, textsCollide)) throw apiError("mirrorOverlappingSubjectFilters");
+  yield* checkTransforms(mirror, "mirrorInvalidSubjectFilter", "mirrorInvalidTransformDestination");
+  if (yield* hasOverlap(mirror, textsCollide)) throw apiError("mirrorOverlappingSubjectFilters");
   if (!isValidName(mirror.name)) throw apiError("mirrorInvalidStreamName");
   const origin = localOrigin(account, mirror);
   if (origin === undefined) return;
@@ -74,12 +77,13 @@ function checkMirror(
   config.mirror_direct = origin.allow_direct;
 }
 
-function checkSources(account: JetStreamAccount, config: StreamConfig): void {
+function* checkSources(account: JetStreamAccount, config: StreamConfig): Task {
   if (config.sources.length > 0 && config.allow_msg_schedules)
     throw apiError("sourceWithMsgSchedules");
   const identities = new Set<string>();
   const consumers = new Set<string>();
   for (const source of config.sources) {
+    yield;
     if (!isValidName(source.name)) throw apiError("sourceInvalidStreamName");
     const origin = JSON.stringify([source.name, source.external?.api, source.consumer?.name]);
     const transforms = source.subject_transforms;
@@ -89,8 +93,12 @@ function checkSources(account: JetStreamAccount, config: StreamConfig): void {
     if (identities.has(identity)) throw apiError("sourceDuplicateDetected");
     identities.add(identity);
     if (hasTwoFilters(source)) throw apiError("sourceMultipleFiltersNotAllowed");
-    checkTransforms(source, "sourceInvalidSubjectFilter", "sourceInvalidTransformDestination");
-    if (hasOverlap(source, isTextSubset)) throw apiError("sourceOverlappingSubjectFilters");
+    yield* checkTransforms(
+      source,
+      "sourceInvalidSubjectFilter",
+      "sourceInvalidTransformDestination",
+    );
+    if (yield* hasOverlap(source, isTextSubset)) throw apiError("sourceOverlappingSubjectFilters");
     if (hasInvalidConsumer(source)) throw apiError("sourceDurableConsumerCfgInvalid");
     if (consumers.has(origin)) throw apiError("sourceDurableConsumerDuplicateDetected");
     if (source.consumer !== undefined) consumers.add(origin);
@@ -111,12 +119,13 @@ function hasInvalidConsumer(source: StreamSource): boolean {
   return opt_start_seq !== 0 || opt_start_time !== undefined || filter_subject !== "";
 }
 
-function checkTransforms(
+function* checkTransforms(
   source: StreamSource,
   badSource: ApiErrorName,
   badDest: ApiErrorName,
-): void {
+): Task {
   for (const transform of source.subject_transforms) {
+    yield;
     if (transform.src !== "" && !isValidSubject(transform.src)) {
       throw apiError(badSource, `invalid subject ${transform.src}`);
     }
@@ -125,10 +134,13 @@ function checkTransforms(
   }
 }
 
-function hasOverlap(source: StreamSource, overlaps: (a: string, b: string) => boolean): boolean {
+function* hasOverlap(
+  source: StreamSource,
+  overlaps: (a: string, b: string) => boolean,
+): Task<boolean> {
   const filters = source.subject_transforms.map(({ src }) => src);
-  const set = new SubjectSet(filters);
-  return filters.some((filter, i) =>
+  const set = yield* OverlapIndex.of(filters);
+  return yield* some(filters.entries(), ([i, filter]) =>
     set.collisions(filter).some((k) => i !== k && overlaps(filter, filters[k] ?? "")),
   );
 }
@@ -137,18 +149,19 @@ function takesSmallerMessages({ max_msg_size }: StreamConfig, origin: StreamConf
   return max_msg_size > 0 && max_msg_size < origin.max_msg_size;
 }
 
-function checkPrefixes(account: JetStreamAccount, { mirror, sources }: StreamConfig): void {
+function* checkPrefixes(account: JetStreamAccount, { mirror, sources }: StreamConfig): Task {
   const origins = mirror === undefined ? sources : [mirror];
   const externals = origins.flatMap((origin) => origin.external ?? []);
-  const subjects = new Set(
-    origins.flatMap((origin) => localOrigin(account, origin)?.subjects ?? []),
-  );
-  for (const { deliver } of externals) {
+  const locals = new Set(origins.flatMap((origin) => localOrigin(account, origin) ?? []));
+  for (const deliver of new Set(externals.map((external) => external.deliver))) {
     if (deliver === "") continue;
     if (!isValidLiteral(deliver)) throw apiError("streamInvalidExternalDeliverySubj", deliver);
-    for (const subject of subjects) {
-      if (!textsCollide(subject, `${deliver}.${subject}`)) continue;
-      throw apiError("streamExternalDelPrefixOverlaps", deliver, subject);
+    for (const { subjects } of locals) {
+      yield;
+      yield* each(subjects, (subject) => {
+        if (!textsCollide(subject, `${deliver}.${subject}`)) return;
+        throw apiError("streamExternalDelPrefixOverlaps", deliver, subject);
+      });
     }
   }
   for (const { api } of externals) {
@@ -161,17 +174,21 @@ function checkPrefixes(account: JetStreamAccount, { mirror, sources }: StreamCon
 }
 
 /** Follows local mirrors and sources breadth-first, and refuses a path back to a visited stream. */
-function checkCycles(account: JetStreamAccount, start: StreamConfig): void {
+function* checkCycles(account: JetStreamAccount, start: StreamConfig): Task {
   const visited = new Set<string>();
   const queue = new Set([start]);
   for (const config of queue) {
     visited.add(config.name);
-    const subjects = new SubjectSet(config.subjects);
+
     for (const source of config.mirror === undefined ? config.sources : [config.mirror]) {
+      yield;
       if (source.external !== undefined) continue;
       if (visited.has(source.name)) {
         const filter = config.mirror === undefined ? source.filter_subject : "";
-        refuseIf(filter === "" || subjects.collisions(filter).length > 0, "detected cycle");
+        refuseIf(
+          filter === "" || config.subjects.some((own) => textsCollide(own, filter)),
+          "detected cycle",
+        );
         continue;
       }
       const origin = localOrigin(account, source);

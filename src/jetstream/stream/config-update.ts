@@ -15,7 +15,11 @@ const SEALED: Partial<StreamConfig> = {
 };
 
 /** Returns the config to apply, or throws. `config` has passed `checkStreamConfig`. */
-export function checkStreamUpdate(stream: Stream, config: StreamConfig): StreamConfig {
+export function checkStreamUpdate(
+  stream: Stream,
+  config: StreamConfig,
+  overlapsOtherStream: boolean,
+): StreamConfig {
   const { account, config: old } = stream;
   if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
   checkFixedMembers(old, config);
@@ -23,7 +27,7 @@ export function checkStreamUpdate(stream: Stream, config: StreamConfig): StreamC
   const growth = Math.max(config.max_bytes, 0) - Math.max(old.max_bytes, 0);
   if (growth > 0) account.checkReservation(config.storage, growth);
   checkConsumerLimits(stream, config);
-  account.checkSubjectsFree(config);
+  if (overlapsOtherStream) throw apiError("streamSubjectOverlap");
   const fault = originFilterFault(config);
   if (fault !== null) throw apiError("streamUpdate", fault);
   return config.sealed ? { ...config, ...SEALED } : config;

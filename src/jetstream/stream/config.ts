@@ -1,5 +1,5 @@
 /** The members of a stream's configuration, in the order of the wire. */
-import { writeJson } from "../../core/index.ts";
+import { heapBytes, type Latin1, nodeBytes, writeJson } from "../../core/index.ts";
 import {
   bool,
   type Decoded,
@@ -17,7 +17,12 @@ import {
   uint64,
 } from "../api/codec.ts";
 import { apiError } from "../errors.ts";
+import { metadataMemory } from "../names.ts";
 import type { StoreSettings } from "../store/index.ts";
+
+const STREAM_BYTES = 16 * 1024;
+const INPUT_BYTES = 512;
+const SOURCE_BYTES = 4096;
 
 const SUBJECT_TRANSFORM = record("SubjectTransformConfig", { src: text, dest: text });
 
@@ -87,6 +92,22 @@ export type TransformConfig = Decoded<typeof SUBJECT_TRANSFORM>;
 
 export function settingsOf(config: StreamConfig): StoreSettings {
   return { compress: config.compression === "s2", isAsync: config.persist_mode === "async" };
+}
+
+/** The number that `bounds.stream_inputs` limits. */
+export function inputCount({ subjects, mirror, sources }: StreamConfig): number {
+  const origins = mirror === undefined ? sources : [mirror, ...sources];
+  return origins.reduce(
+    (sum, origin) => sum + 1 + origin.subject_transforms.length,
+    subjects.length,
+  );
+}
+
+/** An estimate of the memory that an empty stream takes, with its subscriptions and sources. */
+export function streamMemory(config: StreamConfig): number {
+  const nodes = config.subjects.reduce((sum, subject) => sum + nodeBytes(subject as Latin1), 0);
+  const parts = inputCount(config) * INPUT_BYTES + config.sources.length * SOURCE_BYTES;
+  return STREAM_BYTES + parts + nodes + 2 * heapBytes(config) + metadataMemory(config.metadata);
 }
 
 export function isSameConfig(a: StreamConfig, b: StreamConfig): boolean {

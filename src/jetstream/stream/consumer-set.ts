@@ -2,16 +2,33 @@
  * The consumers of one stream, by name and by subject. The cost of a message depends on the
  * consumers that it concerns, so a stream can have one for each of many thousand devices.
  */
-import { hasEmptyToken, type Latin1, Sublist } from "../../core/index.ts";
+import { hasEmptyToken, hasWildcard, type Latin1, Sublist } from "../../core/index.ts";
 import type { StreamConsumer } from "./attachments.ts";
 
 /** Up to this many consumers, asking each one is cheaper than a lookup. */
 const MAX_SCANNED = 16;
 
+const MAX_INDEXED_PATTERNS = 1024;
+const MAX_INDEXED_TOKENS = 16;
+
+/** The index needs a node per token, so very many or very deep patterns are widened. */
+export function indexedPatterns(patterns: readonly Latin1[]): Latin1[] {
+  const widened =
+    patterns.length > MAX_INDEXED_PATTERNS
+      ? [">"]
+      : patterns.map((pattern) => {
+          const tokens = hasWildcard(pattern) ? pattern.split(".", MAX_INDEXED_TOKENS + 1) : [];
+          return tokens.length > MAX_INDEXED_TOKENS
+            ? tokens.with(MAX_INDEXED_TOKENS, ">").join(".")
+            : pattern;
+        });
+  return [...new Set(widened)] as Latin1[];
+}
+
 export class ConsumerSet {
   readonly #byName = new Map<string, StreamConsumer>();
   readonly #bySubject = new Sublist<StreamConsumer>();
-  /** The patterns under which each consumer is indexed. */
+  /** The patterns that each consumer had when it was indexed. */
   readonly #patterns = new Map<StreamConsumer, readonly Latin1[]>();
   /** Lists are replaced after a change, so that a loop over one is safe. */
   #all: readonly StreamConsumer[] | null = null;
@@ -51,7 +68,7 @@ export class ConsumerSet {
     const patterns = consumer.patterns();
     this.#byName.set(consumer.name, consumer);
     this.#patterns.set(consumer, patterns);
-    for (const pattern of patterns) this.#bySubject.insert(pattern, consumer);
+    for (const pattern of indexedPatterns(patterns)) this.#bySubject.insert(pattern, consumer);
     this.#count(consumer, 1);
     return earlier;
   }
@@ -79,7 +96,7 @@ export class ConsumerSet {
   #unindex(consumer: StreamConsumer): readonly Latin1[] {
     const patterns = this.#patterns.get(consumer) ?? [];
     this.#patterns.delete(consumer);
-    for (const pattern of patterns) this.#bySubject.remove(pattern, consumer);
+    for (const pattern of indexedPatterns(patterns)) this.#bySubject.remove(pattern, consumer);
     this.#count(consumer, -1);
     return patterns;
   }

@@ -1,7 +1,8 @@
 /** Serves `$JS.API.DIRECT.GET`: stored messages sent back as plain messages with headers. */
 import {
   appendHeader,
-  finish,
+  copyOf,
+  effort,
   hasWildcard,
   latin1,
   type Latin1,
@@ -14,8 +15,10 @@ import { API_PREFIX } from "../constants.ts";
 import { ApiError } from "../errors.ts";
 import { headerOf, needsHigherLevel } from "../headers.ts";
 import { type Closable, type Inbound, Outbound } from "../host.ts";
-import { bodyTextOf } from "../messaging.ts";
-import { MessageView } from "../store/index.ts";
+import { jsonSizeFault } from "../json-size.ts";
+import { bodyTextOf, waitingSize } from "../messaging.ts";
+import { loadMessage, loadNearest, MessageView } from "../store/index.ts";
+import type { Work } from "../worker.ts";
 import {
   filterOf,
   GET_REQUEST,
@@ -31,8 +34,13 @@ import type { Stream } from "./stream.ts";
 
 const QUEUE_GROUP = utf8ToLatin1("_sys_");
 const MAX_MULTI_LAST_SUBJECTS = 1024;
-/** Each filter with wildcards is compared with every subject of the stream. */
-const MAX_MULTI_LAST_WILDCARDS = 1024;
+/** Bytes that go to a requester between two checks for congestion. */
+const BYTES_PER_CHECK = 32 * 1024;
+const MULTI_LAST_BYTES_PER_CHECK = 4 * 1024 * 1024;
+/** About the size of the headers that a response adds. */
+const ENVELOPE_BYTES = 128;
+/** The memory of a compiled filter, as a multiple of its text. */
+const REQUEST_EXPANSION = 16;
 
 const status = (text: string): Uint8Array => latin1Bytes(statusHeader(text));
 const NOT_FOUND = status("404 Message Not Found");
@@ -42,6 +50,17 @@ const MALFORMED_REQUEST = status("408 Malformed Request");
 const BAD_REQUEST = status("408 Bad Request");
 const REQUIRED_LEVEL = status("412 Required Api Level");
 const TOO_MANY_RESULTS = status("413 Too Many Results");
+const TOO_MANY_VALUES = status("413 Request Exceeds bounds.request_values");
+const OUT_OF_MEMORY = status("429 Too Many Requests For max_feature_memory");
+
+/** The receiver of a response that may take several turns. */
+interface Requester {
+  readonly reply: Uint8Array;
+  uncheckedBytes: number;
+}
+
+/** A read that misses the cache is repeated as work, which does the waiting. */
+const ignoreWake = (): void => {};
 
 export class DirectGet {
   readonly #stream: Stream;
@@ -107,8 +126,8 @@ export class DirectGet {
     if (!this.#accept(message)) return;
     let isBare = false;
     if (message.size > message.headerLength) {
-      const request = parseRequest(message);
-      if (request === null) return this.#sendStatus(MALFORMED_REQUEST);
+      const request = this.#parse(message);
+      if (request === null) return;
       if (hasPosition(request) || hasBatchMembers(request)) return this.#sendStatus(BAD_REQUEST);
       isBare = request.no_hdr;
     }
@@ -116,18 +135,25 @@ export class DirectGet {
     const { bytes, subjectEnd } = message;
     const start = message.subjectStart + prefixLength;
     const handle = store.findSubject(bytes, start, subjectEnd);
-    const seq =
-      handle === 0
-        ? this.#stream.lastSeqOf(latin1(bytes, start, subjectEnd))
-        : store.subjectLastSeq(handle);
-    this.#sendOne(store.load(seq, this.#view), isBare);
+    const seq = store.subjectLastSeq(handle);
+    if (
+      seq !== 0 &&
+      store.sizeAt(seq) < BYTES_PER_CHECK &&
+      store.load(seq, this.#view, ignoreWake)
+    ) {
+      return void this.#sendLoaded(isBare);
+    }
+    const subject = latin1(bytes, start, subjectEnd);
+    if (seq === 0 && !hasWildcard(subject)) return this.#sendStatus(NOT_FOUND);
+    const load = loadNearest(store, store.filter([subject]), Infinity, -1, this.#view);
+    this.#start(message, (to) => this.#sendOne(to, load, isBare));
   }
 
   #get(message: Inbound): void {
     if (!this.#accept(message)) return;
     if (message.size === message.headerLength) return this.#sendStatus(EMPTY_REQUEST);
-    const request = parseRequest(message);
-    if (request === null) return this.#sendStatus(MALFORMED_REQUEST);
+    const request = this.#parse(message);
+    if (request === null) return;
     const isMulti = request.multi_last.length > 0;
     if (!isMulti && !hasPosition(request)) return this.#sendStatus(EMPTY_REQUEST);
     if (
@@ -138,72 +164,144 @@ export class DirectGet {
     ) {
       return this.#sendStatus(BAD_REQUEST);
     }
-    if (isMulti) this.#sendMultiLast(request);
-    else if (request.batch !== 0) this.#sendBatch(request);
-    else this.#sendOne(loadRequested(this.#stream, request, this.#view), request.no_hdr);
+    this.#start(message, (to) => {
+      if (isMulti) return this.#sendMultiLast(to, request);
+      if (request.batch !== 0) return this.#sendBatch(to, request);
+      return this.#sendOne(
+        to,
+        loadRequested(this.#stream.store, request, this.#view),
+        request.no_hdr,
+      );
+    });
   }
 
-  #sendOne(isLoaded: boolean, isBare: boolean): void {
-    if (!isLoaded) return this.#sendStatus(NOT_FOUND);
-    if (isBare) this.#response.setHeader();
-    else this.#headers.begin(this.#view).finish(this.#response);
-    this.#sendLoaded();
+  /** Null if the request has been refused. */
+  #parse(message: Inbound): GetRequest | null {
+    const { js, bus } = this.#stream;
+    const text = bodyTextOf(message);
+    try {
+      if (jsonSizeFault(text, js.options.bounds.requestValues, bus) === null)
+        return decode(text, GET_REQUEST);
+      this.#sendStatus(TOO_MANY_VALUES);
+    } catch (cause) {
+      if (!(cause instanceof ApiError)) throw cause;
+      this.#sendStatus(MALFORMED_REQUEST);
+    }
+    return null;
   }
 
-  #sendBatch(request: GetRequest): void {
+  /**
+   * Runs `serve`, and sends the status that it returns. If that takes more than this turn, a client is
+   * paused meanwhile, so its pipelined requests wait in its socket and are answered in order.
+   */
+  #start(message: Inbound, serve: (to: Requester) => Work<Uint8Array | null>): void {
+    const { worker, memory, bus } = this.#stream;
+    const size = waitingSize(message) + REQUEST_EXPANSION * message.size;
+    if (!memory.requests.admits(size)) return this.#sendStatus(OUT_OF_MEMORY);
+    const to = {
+      reply: copyOf(message.bytes, message.replyStart, message.replyEnd),
+      uncheckedBytes: 0,
+    };
+    const progress = { isDone: false, ended: (): void => {} };
+    worker.start(this.#respond(to, serve(to), progress));
+    if (progress.isDone) return;
+    const resume = bus.pauseSender();
+    memory.requests.charge(size);
+    progress.ended = () => {
+      memory.requests.release(size);
+      resume?.();
+    };
+  }
+
+  *#respond(
+    to: Requester,
+    work: Work<Uint8Array | null>,
+    progress: { isDone: boolean; ended(): void },
+  ): Work {
+    try {
+      const last = yield* work;
+      this.#response.setSubject(to.reply);
+      if (last !== null) this.#sendStatus(last);
+    } finally {
+      progress.isDone = true;
+      progress.ended();
+    }
+  }
+
+  *#sendOne(to: Requester, load: Work<boolean>, isBare: boolean): Work<Uint8Array | null> {
+    if (!(yield* load)) return NOT_FOUND;
+    this.#response.setSubject(to.reply);
+    yield* this.#pace(to, this.#sendLoaded(isBare));
+    return null;
+  }
+
+  *#sendBatch(to: Requester, request: GetRequest): Work<Uint8Array> {
     const { store } = this.#stream;
     const view = this.#view;
     const filter = filterOf(store, request);
     const start = startSeqOf(store, request);
     const matches = store.countFrom(filter, start);
-    while (!matches.advance(store.lastSeq));
+    while (!matches.advance(store.lastSeq)) yield;
     let pending = matches.count;
     let room = this.#maxBytes(request);
     let last = 0;
-    for (let count = 0; count < request.batch; count++) {
-      if (!store.loadNext(filter, last === 0 ? start : last + 1, view)) {
-        if (count === 0) return this.#sendStatus(NOT_FOUND);
+    for (let count = 0; count < request.batch && (count === 0 || room > 0); count++) {
+      if (
+        count === matches.count ||
+        !(yield* loadNearest(store, filter, Math.max(start, last + 1), 1, view))
+      ) {
+        if (count === 0) return NOT_FOUND;
         break;
       }
-      if (request.no_hdr) this.#response.setHeader();
-      else this.#setBatchHeaders(--pending, last);
-      room -= this.#sendLoaded();
+      this.#response.setSubject(to.reply);
+      const size = request.no_hdr ? this.#sendLoaded(true) : this.#sendMember(--pending, last);
+      room -= size;
       last = view.seq;
-      if (room <= 0) break;
+      if (!(yield* this.#pace(to, size))) break;
+      // Each search may have taken a whole step.
+      if (filter !== null) yield;
     }
-    this.#sendStatus(latin1Bytes(endOfBatch(pending, last)));
+    return latin1Bytes(endOfBatch(pending, last));
   }
 
-  #sendMultiLast(request: GetRequest): void {
+  *#sendMultiLast(to: Requester, request: GetRequest): Work<Uint8Array> {
     const { store } = this.#stream;
     let upTo = request.up_to_seq === 0 ? store.lastSeq : request.up_to_seq;
     if (request.up_to_time !== undefined) {
       upTo = seqAtTime(store, request.up_to_time) - 1;
-      if (upTo < store.firstSeq) return this.#sendStatus(NO_RESULTS);
+      if (upTo < store.firstSeq) return NO_RESULTS;
     }
-    const patterns = request.multi_last.map((subject) => utf8ToLatin1(subject));
-    if (patterns.filter(hasWildcard).length > MAX_MULTI_LAST_WILDCARDS) {
-      return this.#sendStatus(TOO_MANY_RESULTS);
-    }
-    const seqs = finish(
-      store.lastPerSubject(store.filter(patterns), upTo, MAX_MULTI_LAST_SUBJECTS),
-    );
-    if (seqs.length === 0) return this.#sendStatus(NO_RESULTS);
-    if (seqs.length > MAX_MULTI_LAST_SUBJECTS) return this.#sendStatus(TOO_MANY_RESULTS);
+    const filter = store.filter(request.multi_last.map((subject) => utf8ToLatin1(subject)));
+    const seqs = yield* store.lastPerSubject(filter, upTo, MAX_MULTI_LAST_SUBJECTS);
+    if (seqs.length === 0) return NO_RESULTS;
+    if (seqs.length > MAX_MULTI_LAST_SUBJECTS) return TOO_MANY_RESULTS;
     const wanted = seqs.filter((seq) => seq >= request.seq);
     let pending = wanted.length;
     let room = this.#maxBytes(request);
     let last = 0;
     for (const seq of request.batch > 0 ? wanted.slice(0, request.batch) : wanted) {
-      if (!store.load(seq, this.#view)) return this.#sendStatus(NOT_FOUND);
-      this.#setBatchHeaders(--pending, last);
-      room -= this.#sendLoaded();
+      if (!(yield* loadMessage(store, seq, this.#view))) return NOT_FOUND;
+      this.#response.setSubject(to.reply);
+      const size = this.#sendMember(--pending, last);
+      room -= size;
       last = seq;
-      if (room <= 0) break;
+      // A message that is replaced during a pause ends the response, so small responses have none.
+      if (room <= 0 || !(yield* this.#pace(to, size, MULTI_LAST_BYTES_PER_CHECK))) break;
     }
     const shownUpTo = BigInt(upTo) < 2n ** 64n ? BigInt(upTo) : 2n ** 64n - 1n;
-    const end = appendHeader(endOfBatch(pending, last), "Nats-UpTo-Sequence", String(shownUpTo));
-    this.#sendStatus(latin1Bytes(end));
+    return latin1Bytes(
+      appendHeader(endOfBatch(pending, last), "Nats-UpTo-Sequence", String(shownUpTo)),
+    );
+  }
+
+  /** Lets other work run, and waits for a slow requester. False if the requester has gone. */
+  *#pace(to: Requester, sent: number, interval = BYTES_PER_CHECK): Work<boolean> {
+    to.uncheckedBytes += sent + ENVELOPE_BYTES;
+    if (to.uncheckedBytes < interval) return true;
+    to.uncheckedBytes = 0;
+    const target = this.#stream.bus.target(latin1(to.reply, 0, to.reply.length));
+    yield target.isCongested() ? (resume) => target.whenDrained(resume) : undefined;
+    return target.hasInterest();
   }
 
   /** More than `max_pending` would only make the requester a slow consumer. */
@@ -212,34 +310,33 @@ export class DirectGet {
     return max_bytes === 0 ? maxPending : Math.min(max_bytes, maxPending);
   }
 
-  #setBatchHeaders(pending: number, last: number): void {
+  #sendMember(pending: number, last: number): number {
     this.#headers
       .begin(this.#view)
       .add("Nats-Num-Pending", pending)
       .add("Nats-Last-Sequence", last)
       .finish(this.#response);
+    return this.#sendBody();
+  }
+
+  #sendLoaded(isBare: boolean): number {
+    if (isBare) this.#response.setHeader();
+    else this.#headers.begin(this.#view).finish(this.#response);
+    return this.#sendBody();
   }
 
   /** Returns the size that counts towards `max_bytes`. */
-  #sendLoaded(): number {
+  #sendBody(): number {
     const view = this.#view;
     const { payloadStart, payloadEnd } = view;
     this.#stream.bus.publish(this.#response.setBody(view.payloadBytes, payloadStart, payloadEnd));
     const envelope = view.subjectEnd - view.subjectStart + view.headerEnd - view.headerStart;
+    effort.steps += 16 + ((envelope + payloadEnd - payloadStart) >> 6);
     return envelope + payloadEnd - payloadStart;
   }
 
   #sendStatus(header: Uint8Array): void {
     this.#stream.bus.publish(this.#response.setHeader(header).setBody());
-  }
-}
-
-function parseRequest(message: Inbound): GetRequest | null {
-  try {
-    return decode(bodyTextOf(message), GET_REQUEST);
-  } catch (cause) {
-    if (cause instanceof ApiError) return null;
-    throw cause;
   }
 }
 

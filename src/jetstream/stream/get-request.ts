@@ -11,9 +11,15 @@ import {
   time,
   uint64,
 } from "../api/codec.ts";
-import type { MessageStore, MessageView, StoreFilter } from "../store/index.ts";
+import {
+  loadMessage,
+  loadNearest,
+  type MessageStore,
+  type MessageView,
+  type StoreFilter,
+} from "../store/index.ts";
 import { parseTime } from "../time.ts";
-import type { Stream } from "./stream.ts";
+import type { Work } from "../worker.ts";
 
 export const GET_REQUEST = record("JSApiMsgGetRequest", {
   seq: uint64,
@@ -58,11 +64,20 @@ export function filterOf(store: MessageStore, { next_by_subj }: GetRequest): Sto
 }
 
 /** Loads the one message that the request names. */
-export function loadRequested(stream: Stream, request: GetRequest, into: MessageView): boolean {
-  const { store } = stream;
+export function loadRequested(
+  store: MessageStore,
+  request: GetRequest,
+  into: MessageView,
+): Work<boolean> {
   if (request.last_by_subj !== "") {
-    return store.load(stream.lastSeqOf(utf8ToLatin1(request.last_by_subj)), into);
+    return loadNearest(
+      store,
+      store.filter([utf8ToLatin1(request.last_by_subj)]),
+      Infinity,
+      -1,
+      into,
+    );
   }
-  if (request.seq > 0 && request.next_by_subj === "") return store.load(request.seq, into);
-  return store.loadNext(filterOf(store, request), startSeqOf(store, request), into);
+  if (request.seq > 0 && request.next_by_subj === "") return loadMessage(store, request.seq, into);
+  return loadNearest(store, filterOf(store, request), startSeqOf(store, request), 1, into);
 }

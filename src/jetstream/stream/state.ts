@@ -1,11 +1,11 @@
 /** The `state` of a stream as the API and the monitoring endpoints show it. */
-import { type JsonObject, omitEmpty } from "../../core/index.ts";
+import { type JsonObject, omitEmpty, type RawJson } from "../../core/index.ts";
 import type { MessageStore, Timestamp } from "../store/index.ts";
 import { formatTimestamp, ZERO_TIME } from "../time.ts";
 
 export interface StateDetails {
-  readonly subjects?: ReadonlyMap<string, number> | undefined;
-  readonly deleted?: readonly number[] | undefined;
+  readonly subjects?: RawJson | undefined;
+  readonly deleted?: RawJson | undefined;
 }
 
 export function streamState(
@@ -22,9 +22,9 @@ export function streamState(
     last_seq: store.lastSeq,
     last_ts: shownTime(store.lastTime()),
     num_subjects: omitEmpty(store.numSubjects),
-    subjects: subjects?.size === 0 ? undefined : subjects,
+    subjects,
     num_deleted: omitEmpty(store.numDeleted),
-    deleted: deleted?.length === 0 ? undefined : deleted,
+    deleted,
     lost: lost === null ? undefined : { msgs: lost.msgs, bytes: lost.bytes },
     consumer_count: consumerCount,
   };

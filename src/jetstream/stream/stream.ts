@@ -1,15 +1,27 @@
 /** One stream: its configuration, its store, its consumers, and every way a message leaves it. */
-import { type JsonObject, type Latin1, latin1Bytes, omitEmpty, rfc3339 } from "../../core/index.ts";
+import {
+  effort,
+  finish,
+  type JsonObject,
+  type Latin1,
+  latin1Bytes,
+  omitEmpty,
+  rfc3339,
+  type Task,
+} from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
-import { MAX_FIRST_SEQ } from "../constants.ts";
+import { ASSET_EFFORT, MAX_FIRST_SEQ } from "../constants.ts";
+import { apiError } from "../errors.ts";
 import type { Bus, Host } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";
+import type { AccountMemory } from "../memory.ts";
 import { shownMetadata } from "../names.ts";
-import type { MessageStore } from "../store/index.ts";
+import { MAX_SUBJECT_BYTES, type MessageStore } from "../store/index.ts";
 import type { Usage } from "../usage.ts";
+import type { Worker } from "../worker.ts";
 import type { RemovalReason, StreamConsumer, StreamSourcing } from "./attachments.ts";
-import { settingsOf, STREAM_CONFIG, type StreamConfig } from "./config.ts";
+import { settingsOf, STREAM_CONFIG, type StreamConfig, streamMemory } from "./config.ts";
 import { ConsumerSet } from "./consumer-set.ts";
 import { DirectGet } from "./direct-get.ts";
 import { Expiry } from "./expiry.ts";
@@ -33,11 +45,16 @@ interface InfoOptions extends StateDetails {
 
 const ADVISORY_SUBJECTS = { create: "CREATED", modify: "UPDATED", delete: "DELETED" };
 
+/** The memory of subjects is charged in units of this size, to keep most publishes free of it. */
+const SUBJECT_UNIT = 4096;
+
 export class Stream {
   readonly js: JetStream;
   readonly account: JetStreamAccount;
   readonly host: Host;
   readonly bus: Bus;
+  readonly worker: Worker;
+  readonly memory: AccountMemory;
   readonly store: MessageStore;
   readonly name: string;
   /** `account > stream`, for log lines. */
@@ -53,11 +70,15 @@ export class Stream {
   /** Consumers that are stored but cannot be served, with the reason. */
   readonly offlineConsumers = new Map<string, { readonly reason: string; destroy(): void }>();
   sourcing: StreamSourcing | null = null;
+  /** Whether the next new subject may not fit into the memory budget. */
+  isLowOnSubjectMemory = false;
+  isStarted = false;
   readonly #ingest: Ingest;
   #consumers = new ConsumerSet();
   #config: StreamConfig;
   #removalReason: RemovalReason = "limits";
   #countedBytes = 0;
+  #countedSubjectBytes = 0;
   #wasPurged = false;
   #isStopped = false;
 
@@ -66,6 +87,8 @@ export class Stream {
     this.account = account;
     this.host = account.host;
     this.bus = account.bus;
+    this.worker = account.worker;
+    this.memory = account.memory;
     this.store = store;
     this.name = config.name;
     this.label = `${account.name} > ${config.name}`;
@@ -117,18 +140,21 @@ export class Stream {
   }
 
   /** Applies the limits to what is stored, and subscribes. Consumers are attached by now. */
-  start(): void {
-    this.writer.start();
+  *start(): Task {
+    effort.steps += ASSET_EFFORT;
+    yield* this.writer.start();
+    if (this.#isStopped) return;
     enforceAllLimits(this);
     this.expiry.start();
     if (this.#config.retention === "interest") this.#removeAcknowledged();
-    this.#ingest.configure();
     this.direct.configure();
-    this.js.watcher?.changed(this);
+    yield* this.#ingest.configure();
+    this.isStarted = true;
+    if (!this.isStopped) this.js.watcher?.changed(this);
   }
 
   /** Applies a config that has passed `checkStreamUpdate`. `saved` runs when it is stored. */
-  update(config: StreamConfig, saved: Completion): void {
+  *update(config: StreamConfig, saved: Completion): Task {
     const previous = this.#config;
     this.#reserve(previous, -1);
     this.#reserve(config, 1);
@@ -138,9 +164,10 @@ export class Stream {
     enforceAllLimits(this);
     this.expiry.configure();
     if (config.retention === "interest" && previous.retention !== "interest") this.removeUnneeded();
-    this.#ingest.configure();
     this.direct.configure();
-    this.sourcing?.update();
+    yield* this.#ingest.configure();
+    if (this.sourcing !== null) yield* this.sourcing.update();
+    if (this.#isStopped) throw apiError("streamNotFound");
     this.js.watcher?.changed(this);
     this.advise("modify");
     this.store.saveMeta(encodeStreamMeta({ config, created: this.created }), saved);
@@ -148,13 +175,15 @@ export class Stream {
 
   /** Stops serving. A file stream stays on the disk. */
   stop(): void {
-    this.#shutDown(false);
+    this.#ingest.drain();
+    finish(this.#shutDown(false));
     if (this.store.kind === "memory") this.store.destroy();
     else this.store.flush();
   }
 
-  delete(): void {
-    this.#shutDown(true);
+  *delete(): Task {
+    effort.steps += ASSET_EFFORT;
+    yield* this.#shutDown(true);
     this.store.destroy();
     this.advise("delete");
   }
@@ -257,6 +286,12 @@ export class Stream {
     this.#countedBytes += change;
     this.accountUsage.used += change;
     this.serverUsage.used += change;
+    const subjectBytes = this.#isStopped ? 0 : this.store.subjectBytes;
+    const growth = subjectBytes - this.#countedSubjectBytes;
+    if (Math.abs(growth) < SUBJECT_UNIT && !this.#isStopped) return;
+    this.#countedSubjectBytes = subjectBytes;
+    this.memory.subjects.charge(growth);
+    this.isLowOnSubjectMemory = !this.memory.subjects.fits(MAX_SUBJECT_BYTES);
   }
 
   state(details?: StateDetails): JsonObject {
@@ -324,13 +359,15 @@ export class Stream {
       consumer.removed(seq, subject, reason);
   }
 
-  #reserve({ max_bytes }: StreamConfig, sign: 1 | -1): void {
+  #reserve(config: StreamConfig, sign: 1 | -1): void {
+    const { max_bytes } = config;
+    this.memory.assets.charge(sign * streamMemory(config));
     if (max_bytes <= 0) return;
     this.accountUsage.reserved += sign * max_bytes;
     this.serverUsage.reserved += sign * max_bytes;
   }
 
-  #shutDown(isDeleted: boolean): void {
+  *#shutDown(isDeleted: boolean): Task {
     this.#isStopped = true;
     this.account.streams.delete(this.name);
     this.js.watcher?.changed(this);
@@ -338,8 +375,11 @@ export class Stream {
     this.direct.stop();
     this.expiry.stop();
     this.writer.stop();
-    this.sourcing?.stop(isDeleted);
-    for (const consumer of this.#consumers.all) consumer.stop(isDeleted);
+    if (this.sourcing !== null) yield* this.sourcing.stop(isDeleted);
+    for (const consumer of this.consumers.values()) {
+      consumer.stop(isDeleted);
+      yield;
+    }
     this.#consumers = new ConsumerSet();
     this.store.listener = null;
     this.#reserve(this.#config, -1);

@@ -17,6 +17,7 @@ import {
   replyOf,
   send,
   subjectOf,
+  waitingSize,
 } from "../../jetstream/index.ts";
 import { type AccountBus, Listener } from "./bus.ts";
 
@@ -77,6 +78,7 @@ function requestOf(bus: AccountBus, message: Inbound, source: Origin | null): Ap
   return {
     bus,
     subject: subjectOf(message),
+    size: waitingSize(message),
     header: headerOf(message),
     body: new Uint8Array(bytes.subarray(payloadStart + headerLength, payloadStart + size)),
     client: () => requester(bus, source),

@@ -13,9 +13,11 @@ import {
   KIND_LEAF,
   type Latin1,
   latin1Bytes,
+  type LimitName,
   Link,
   logViolation,
   type Match,
+  type MemoryShare,
   type Message,
   type MessageTrace,
   type Origin,
@@ -25,7 +27,15 @@ import {
   type Subscription,
   type Task,
 } from "../../core/index.ts";
-import type { Bus, Closable, Handler, Inbound, Outbound, Target } from "../../jetstream/index.ts";
+import {
+  type Bus,
+  type Closable,
+  copyOfMessage,
+  type Handler,
+  type Inbound,
+  type Outbound,
+  type Target,
+} from "../../jetstream/index.ts";
 import type { Congestion } from "./congestion.ts";
 import type { Recipient } from "./inbound-queue.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -157,6 +167,29 @@ export class AccountBus implements Bus {
 
   job(task: Task): void {
     this.context.port.runJob(this.account, task);
+  }
+
+  postpone(message: Inbound, handler: Handler): () => void {
+    const { scheduler } = this.context;
+    const { sender } = scheduler;
+    const copy = copyOfMessage(message);
+    return () => {
+      const current = scheduler.sender;
+      scheduler.sender = sender;
+      try {
+        handler(copy);
+      } finally {
+        scheduler.sender = current;
+      }
+    };
+  }
+
+  memory(guaranteed: number): MemoryShare {
+    return this.context.engine.limits.features.share(this.accountName, guaranteed);
+  }
+
+  reportLimit(name: LimitName): void {
+    this.context.engine.limits.report(name, this.accountName);
   }
 
   isSenderLeaf(): boolean {

@@ -18,7 +18,7 @@ export interface Capacity {
 }
 
 export function jetStreamOptions(
-  { jetstream, featureFlags, maxPending, maxPayload }: Options,
+  { jetstream, featureFlags, maxPending, maxPayload, bounds }: Options,
   { serverName, serverId, clusterName }: EngineOptions,
   capacity: Capacity,
 ): JetStreamOptions {
@@ -38,6 +38,7 @@ export function jetStreamOptions(
     infoQueueLimit: jetstream.infoQueueLimit ?? jetstream.requestQueueLimit,
     maxPending,
     maxPayload,
+    bounds,
     ackV2: featureFlags["js_ack_fc_v2"] === true,
     replyV2: featureFlags["js_api_reply_v2"] === true,
     limits: {

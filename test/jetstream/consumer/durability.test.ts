@@ -1,7 +1,13 @@
 /** A consumer's state across restarts, crashes and backups. */
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { exportConsumers, restoreConsumer } from "../../../src/jetstream/consumer/index.ts";
+import { finish } from "../../../src/core/index.ts";
+import { decode } from "../../../src/jetstream/api/codec.ts";
+import {
+  exportConsumers,
+  readBackupEntry,
+  restoreConsumer,
+} from "../../../src/jetstream/consumer/index.ts";
 import { decodeMeta, decodeState } from "../../../src/jetstream/consumer/state/format.ts";
 import type { Stream } from "../../../src/jetstream/index.ts";
 import { Random, seedsOf } from "../../storage/virtual-host.ts";
@@ -108,13 +114,15 @@ test("a backup entry has the JSON of nats-server and restores the state", () => 
   f.ack(second, "-NAK");
   f.fetch(1);
   const [entry] = exportConsumers(streamOf(f));
-  const { state } = JSON.parse(entry?.json ?? "");
+  const { state } = JSON.parse(entry?.json() ?? "");
   deepEqual(
     [state.pending["3"], state.redelivered],
     [{ Sequence: 3, Timestamp: f.date * 1e6 }, { 2: 1 }],
   );
   const other = new Fixture().fill(4);
-  restoreConsumer(streamOf(other), "C", entry?.json ?? "");
+  finish(
+    restoreConsumer(streamOf(other), "C", finish(readBackupEntry(entry?.json() ?? "", decode))),
+  );
   other.restart();
   deepEqual(other.counts(), f.counts());
 });

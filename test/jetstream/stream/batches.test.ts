@@ -77,7 +77,7 @@ test("a gap, too many members or a pause abandon a batch with an advisory", () =
     advisories.map(({ json }) => json.reason),
     ["incomplete", "large", "timeout"],
   );
-  deepEqual(h.js.openBatches, { atomic: 0, fast: 0, bytes: 0 });
+  deepEqual(h.js.openBatches, { atomic: 0, fast: 0 });
 });
 
 /** Sends members given as `seq.operation`, and returns all responses. */

@@ -71,12 +71,3 @@ test("direct gets end when allow_direct is turned off", () => {
   h.updateStream({ allow_direct: false });
   deepEqual(h.requestMany("$JS.API.DIRECT.GET.S.s.a"), []);
 });
-
-test("multi_last refuses more than 1024 filters with wildcards", () => {
-  const h = new Harness();
-  h.addStream({ allow_direct: true });
-  h.publish("s.0.a", "found");
-  const get = (length: number) =>
-    h.request("$JS.API.DIRECT.GET.S", { multi_last: Array.from({ length }, (_, i) => `s.${i}.*`) });
-  deepEqual([get(1024).body, get(1025).status], ["found", "413 Too Many Results"]);
-});

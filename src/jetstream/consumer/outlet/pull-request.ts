@@ -6,6 +6,7 @@ import { ApiError } from "../../errors.ts";
 import type { ConsumerConfig } from "../config.ts";
 
 const MAX_PRIORITY = 9;
+const MAX_NAME_LENGTH = 32;
 
 const PULL_REQUEST = record("JSApiConsumerGetNextRequest", {
   batch: int64,
@@ -32,12 +33,20 @@ export function readPullRequest(body: string, config: ConsumerConfig): PullReque
   }
   try {
     const request = decode(source, PULL_REQUEST);
-    return limitRefusal(request, config) ?? groupRefusal(request, config) ?? request;
+    return (
+      limitRefusal(request, config) ?? groupRefusal(request, config) ?? withShortNames(request)
+    );
   } catch (cause) {
     if (!(cause instanceof ApiError)) throw cause;
     // The text may quote the request, and it becomes part of a header block.
     return badRequest(cause.message.replace("invalid JSON: ", "").replaceAll(/[^ -~]/g, "?"));
   }
+}
+
+/** A longer group is ignored and a longer id matches no pin, so a waiting request need not keep them. */
+function withShortNames(request: PullRequest): PullRequest {
+  const short = (name: string): string => (name.length > MAX_NAME_LENGTH ? "?" : name);
+  return { ...request, group: short(request.group), id: short(request.id) };
 }
 
 function badRequest(reason: string): string {

@@ -1,5 +1,5 @@
 /** The outlet of a pull consumer: its waiting requests, which are served round robin. */
-import type { Latin1, Millis } from "../../../core/index.ts";
+import { effort, type Latin1, type Millis } from "../../../core/index.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import type { Outbound, Target } from "../../host.ts";
 import type { Consumer } from "../consumer.ts";
@@ -15,6 +15,9 @@ const INTEREST_RETRY_DELAY: Millis = 20;
 const MIN_SWEEP_INTERVAL: Millis = 1000;
 /** Longer bodies are parsed every time instead of being kept. */
 const MAX_CACHED_BODY = 512;
+
+/** The memory of a waiting request. */
+const memoryFor = ({ subject }: Target): number => 768 + 2 * subject.length;
 
 class Waiter {
   readonly request: PullRequest;
@@ -109,10 +112,12 @@ export class PullOutlet implements Outlet {
     }
     const now = stream.host.now();
     inactivity.touch(now);
-    const refusal = this.#checkPin(request) ?? this.#checkNoWait(request);
+    const refusal =
+      this.#checkPin(request) ?? this.#checkNoWait(request) ?? this.#checkServerLimits(target);
     if (refusal !== null) sendStatus(target, refusal);
     else if (this.#hasRoom(now)) {
       const waiter = new Waiter(request, target, now);
+      stream.memory.pulls.charge(memoryFor(target));
       this.#enqueue(waiter);
       this.#mayHaveNoWait ||= request.no_wait;
       this.#deadline.noLaterThan(waiter.nextDeadline);
@@ -132,6 +137,7 @@ export class PullOutlet implements Outlet {
       const offer = this.#offer(waiter, message, size, now);
       if (offer === "skipped") {
         index++;
+        effort.steps++;
         continue;
       }
       const goesOn = offer === "delivered" && waiter.messagesLeft > 0;
@@ -139,6 +145,7 @@ export class PullOutlet implements Outlet {
       if (index === 0) waiters.shift();
       else waiters.splice(index, 1);
       if (goesOn) this.#enqueue(waiter);
+      else this.#release(waiter);
       if (offer === "delivered") return true;
     }
     return false;
@@ -147,7 +154,7 @@ export class PullOutlet implements Outlet {
   /** At the end of the stream, `no_wait` requests end. With `expires` they first need a message. */
   stopped(reason: StopReason): void {
     if (reason !== "end" || !this.#mayHaveNoWait) return;
-    this.#waiters = this.#waiters.filter(({ request, messagesLeft, isCongested, target }) => {
+    this.#retain(({ request, messagesLeft, isCongested, target }) => {
       const isOver = request.no_wait && (request.expires === 0 || messagesLeft < request.batch);
       if (isOver && !isCongested) sendStatus(target, "404 No Messages");
       return !isOver || isCongested;
@@ -164,7 +171,7 @@ export class PullOutlet implements Outlet {
       if (isDeleted) sendStatus(waiter.target, "409 Consumer Deleted");
       else waiter.end("409 Server Shutdown");
     }
-    this.#waiters = [];
+    this.#retain(() => false);
     this.#deadline.clear();
     this.pin.clear();
   }
@@ -179,11 +186,38 @@ export class PullOutlet implements Outlet {
   #checkNoWait({ no_wait, expires }: PullRequest): string | null {
     if (!no_wait) return null;
     const { cursor, state } = this.#consumer;
+    if (!cursor.count()) return null;
     const available = cursor.numPending() + state.pending.dueCount;
     if (available === 0) return expires === 0 ? "404 No Messages" : null;
     this.#sweep();
     const wanted = this.#waiters.reduce((sum, { messagesLeft }) => sum + messagesLeft, 0);
     return available < wanted ? "408 Requests Pending" : null;
+  }
+
+  #checkServerLimits(target: Target): string | null {
+    const { js, bus, memory, host } = this.#consumer.stream;
+    const limit = js.options.bounds.waitingPulls;
+    if (this.#waiters.length < limit && memory.pulls.fits(memoryFor(target))) return null;
+    if (host.now() - this.#lastSweep > MIN_SWEEP_INTERVAL) this.#sweep();
+    // A consumer's first request is part of its own size, so a flood elsewhere cannot starve it.
+    if (this.#waiters.length > 0 && !memory.pulls.admits(memoryFor(target)))
+      return "409 Exceeded MaxWaiting of max_feature_memory";
+    if (this.#waiters.length < limit) return null;
+    bus.reportLimit("waiting_pulls");
+    return "409 Exceeded MaxWaiting of bounds.waiting_pulls";
+  }
+
+  #retain(isKept: (waiter: Waiter) => boolean): void {
+    effort.steps += 8 * this.#waiters.length;
+    this.#waiters = this.#waiters.filter((waiter) => {
+      if (isKept(waiter)) return true;
+      this.#release(waiter);
+      return false;
+    });
+  }
+
+  #release({ target }: Waiter): void {
+    this.#consumer.stream.memory.pulls.release(memoryFor(target));
   }
 
   #hasRoom(now: Millis): boolean {
@@ -305,7 +339,7 @@ export class PullOutlet implements Outlet {
     const consumer = this.#consumer;
     const now = consumer.stream.host.now();
     this.#lastSweep = now;
-    this.#waiters = this.#waiters.filter((waiter) => {
+    this.#retain((waiter) => {
       if (now >= waiter.expiresAt) {
         waiter.end("408 Request Timeout");
         consumer.inactivity.touch(now);

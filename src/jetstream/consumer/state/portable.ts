@@ -1,6 +1,6 @@
 /** A consumer as the entry `consumers/<name>` of a backup, in the JSON of nats-server. */
-import { type JsonObject, writeJson } from "../../../core/index.ts";
-import { decode, type Decoded, int64, mapOf, record, uint64 } from "../../api/codec.ts";
+import { each, type JsonObject, type Task, writeJson } from "../../../core/index.ts";
+import { type Codec, type Decoded, int64, mapOf, record, uint64 } from "../../api/codec.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import { CONSUMER_CONFIG, type ConsumerConfig } from "../config.ts";
 import type { SavedEntry, SavedState } from "./format.ts";
@@ -44,18 +44,57 @@ export function writeBackupEntry(config: ConsumerConfig, state: SavedState): str
   });
 }
 
-/** Throws error 10025 if the text is not such an entry. */
-export function readBackupEntry(source: string): { config: ConsumerConfig; state: SavedState } {
-  const { config, state } = decode(source, BACKUP_ENTRY);
-  return { config, state: fromPortableState(state) };
+export interface BackupEntry {
+  readonly config: ConsumerConfig;
+  readonly state: SavedState;
+}
+
+/** Decodes JSON that is small enough for one step, or throws. */
+type Decode = <T>(source: string, codec: Codec<T>) => T;
+
+/** The compact JSON that servers write for up to 256 members of `pending` or `redelivered`. */
+const MEMBERS = /(?:"\d+":(?:\d+|\{[^{}]{0,100}\}),){1,256}/y;
+
+/** Throws error 10025 if the text is not such an entry. Its two maps may be very large. */
+export function* readBackupEntry(source: string, read: Decode): Task<BackupEntry> {
+  const { members } = PORTABLE_STATE;
+  const pending = yield* takeMembers(source, "pending", (text) => read(text, members.pending));
+  const redelivered = yield* takeMembers(pending.rest, "redelivered", (text) =>
+    read(text, members.redelivered),
+  );
+  const { config, state } = read(redelivered.rest, BACKUP_ENTRY);
+  for (const [key, value] of state.pending) pending.taken.set(key, value);
+  for (const [key, value] of state.redelivered) redelivered.taken.set(key, value);
+  const whole = { ...state, pending: pending.taken, redelivered: redelivered.taken };
+  return { config, state: yield* fromPortableState(whole) };
+}
+
+/** Decodes the leading members of a map in steps, and cuts them out of the text. */
+function* takeMembers<T>(
+  source: string,
+  name: string,
+  read: (text: string) => ReadonlyMap<string, T>,
+): Task<{ taken: Map<string, T>; rest: string }> {
+  const taken = new Map<string, T>();
+  const opening = `,"${name}":{`;
+  const found = source.indexOf(opening);
+  if (found < 0) return { taken, rest: source };
+  const start = found + opening.length;
+  for (let at = start; ; yield) {
+    MEMBERS.lastIndex = at;
+    const run = MEMBERS.exec(source)?.[0];
+    if (run === undefined) return { taken, rest: source.slice(0, start) + source.slice(at) };
+    for (const [key, value] of read(`{${run.slice(0, -1)}}`)) taken.set(key, value);
+    at += run.length;
+  }
 }
 
 /** Converts the state of a nats-server consumer. Entries that were never delivered are dropped. */
-export function fromPortableState(state: PortableState): SavedState {
+export function* fromPortableState(state: PortableState): Task<SavedState> {
   const { delivered, ack_floor: floor, pending, redelivered } = state;
   const entries = new Map<number, SavedEntry>();
-  for (const key of new Set([...pending.keys(), ...redelivered.keys()])) {
-    if (!/^[1-9]\d*$/.test(key) || Number(key) > delivered.stream_seq) continue;
+  const add = (key: string): void => {
+    if (!/^[1-9]\d*$/.test(key) || Number(key) > delivered.stream_seq) return;
     const entry = pending.get(key);
     const count = redelivered.get(key) ?? 0;
     entries.set(Number(key), {
@@ -63,7 +102,9 @@ export function fromPortableState(state: PortableState): SavedState {
       consumerSequence: entry === undefined ? 0 : Math.max(1, entry.sequence),
       time: (entry?.timestamp ?? 0) / NANOS_PER_MILLI,
     });
-  }
+  };
+  yield* each(pending.keys(), add);
+  yield* each(redelivered.keys(), add);
   return {
     deliveredConsumer: delivered.consumer_seq,
     deliveredStream: delivered.stream_seq,

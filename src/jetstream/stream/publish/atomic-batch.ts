@@ -10,6 +10,7 @@ import {
 import { advise } from "../../advisories.ts";
 import { type ApiError, apiError } from "../../errors.ts";
 import type { Inbound } from "../../host.ts";
+import { OUT_OF_MEMORY } from "../../memory.ts";
 import type { Stream } from "../stream.ts";
 import { checkAccountLimit, checkBatchArrival, checkBatchMember, Staged } from "./checks.ts";
 import {
@@ -22,14 +23,17 @@ import { headerText, type Publication } from "./publication.ts";
 import type { Responses } from "./responses.ts";
 
 const COMMIT_HEADER = "Nats-Batch-Commit";
-/** The memory that the open batches of a server may take together. */
-const MAX_STAGED_BYTES = 512 * 2 ** 20;
+/** The memory of a member besides its bytes. */
+const MEMBER_OVERHEAD = 1024;
+const ACCOUNT_FULL = apiError("accountResourcesExceeded").errCode;
 
 type AbandonReason = "timeout" | "large" | "incomplete" | "unsupported";
 
 interface Batch {
   readonly members: Publication[];
+  /** What the members count towards the storage limit, and the memory that they take. */
   bytes: number;
+  memory: number;
 }
 
 export class AtomicBatches {
@@ -48,13 +52,16 @@ export class AtomicBatches {
   }
 
   receive(request: Inbound, pub: Publication): ApiError | null {
+    const { batchId } = pub.headers;
     const error = checkBatchArrival(this.#stream, pub) ?? this.#take(request, pub);
+    // The batch must not keep the account full until it times out.
+    if (error?.errCode === ACCOUNT_FULL && this.#open.use(batchId)) this.#abandon(batchId, "large");
     if (error !== null) this.#responses.error(request, error);
     return error;
   }
 
   #take(request: Inbound, pub: Publication): ApiError | null {
-    const { config, js, store } = this.#stream;
+    const { config, js } = this.#stream;
     const id = pub.headers.batchId;
     if (!config.allow_atomic) return apiError("atomicPublishDisabled");
     if (id.length > MAX_BATCH_ID_LENGTH) return apiError("atomicPublishInvalidBatchID");
@@ -70,7 +77,7 @@ export class AtomicBatches {
     let batch = this.#open.use(id);
     if (batch === undefined) {
       if (seq !== 1) return tooLong ?? apiError("atomicPublishIncompleteBatch");
-      batch = { members: [], bytes: 0 };
+      batch = { members: [], bytes: 0, memory: 0 };
       if (!this.#open.open(id, batch)) return apiError("atomicPublishTooManyInflight");
     }
     if (commit !== undefined && commit !== "1" && commit !== "eob") {
@@ -84,17 +91,28 @@ export class AtomicBatches {
       return this.#refuse(id, "incomplete", apiError("atomicPublishIncompleteBatch"));
     }
     if (tooLong !== null) return this.#refuse(id, "large", tooLong);
-    if (commit !== "eob") {
-      const size = pub.sizeIn(store);
-      if (js.openBatches.bytes + size > MAX_STAGED_BYTES) {
-        return this.#refuse(id, "large", apiError("atomicPublishTooManyInflight"));
-      }
-      batch.members.push(pub.clone());
-      batch.bytes += size;
-      js.openBatches.bytes += size;
-    }
+    const noRoom = commit === "eob" ? null : this.#stage(batch, pub);
+    if (noRoom !== null) return this.#refuse(id, "large", noRoom);
     if (commit !== undefined) return this.#commit(request, id, batch, commit === "eob");
     this.#responses.json(request, null);
+    return null;
+  }
+
+  /** Keeps a member, which counts towards the account's storage limit from now on. */
+  #stage(batch: Batch, pub: Publication): ApiError | null {
+    const { store, js, memory, accountUsage } = this.#stream;
+    const size = pub.sizeIn(store);
+    const held = size + pub.headerSize + MEMBER_OVERHEAD;
+    // The commit writes all members in one step.
+    if (batch.bytes + size > js.options.maxBufferedSize) {
+      return apiError("atomicPublishTooLargeBatch", "more bytes than max_buffered_size");
+    }
+    if (!memory.transfers.admits(held)) return OUT_OF_MEMORY;
+    batch.members.push(pub.clone());
+    batch.bytes += size;
+    batch.memory += held;
+    accountUsage.staged += size;
+    memory.transfers.charge(held);
     return null;
   }
 
@@ -123,7 +141,10 @@ export class AtomicBatches {
   }
 
   #close(id: Latin1): void {
-    this.#stream.js.openBatches.bytes -= this.#open.close(id)?.bytes ?? 0;
+    const batch = this.#open.close(id);
+    if (batch === undefined) return;
+    this.#stream.accountUsage.staged -= batch.bytes;
+    this.#stream.memory.transfers.release(batch.memory);
   }
 
   #refuse(id: Latin1, reason: AbandonReason, error: ApiError): ApiError {

@@ -4,6 +4,7 @@
  */
 import { goQuote, isValidLiteral, type Latin1, latin1ToUtf8 } from "../../../core/index.ts";
 import { type ApiError, apiError } from "../../errors.ts";
+import { OUT_OF_MEMORY } from "../../memory.ts";
 import { MAX_SUBJECT_BYTES, MessageView } from "../../store/index.ts";
 import { checkScheduleHeaders } from "../schedule/check.ts";
 import type { Stream } from "../stream.ts";
@@ -66,6 +67,7 @@ const BATCH_CHECKS: readonly Check[] = [
   checkSchedule,
   checkRollup,
   checkBatchFits,
+  checkSubjectMemory,
   checkExpectedMsgId,
 ];
 
@@ -108,9 +110,16 @@ export function checkAccountLimit(stream: Stream, size: number): ApiError | null
   if (limits === null) return apiError("noLimits");
   const { storage } = stream.config;
   const limit = storage === "memory" ? limits.maxMemory : limits.maxStorage;
-  if (limit < 0 || stream.accountUsage.used + size <= limit) return null;
+  if (limit < 0 || stream.accountUsage.used + stream.accountUsage.staged + size <= limit)
+    return null;
   stream.js.warnRarely(`JetStream ${storage} resource limits exceeded for account: "${name}"`);
   return apiError("accountResourcesExceeded");
+}
+
+/** HOT PATH. A file stream keeps its subjects in memory too. Known subjects need no more. */
+export function checkSubjectMemory(stream: Stream, { view }: Publication): ApiError | null {
+  if (!stream.isLowOnSubjectMemory || lastSeqOn(stream, view) !== 0) return null;
+  return stream.memory.subjects.admits(view.subjectEnd - view.subjectStart) ? null : OUT_OF_MEMORY;
 }
 
 /** The errors of `discard: new`. A full stream may refuse many messages, so they are made once. */

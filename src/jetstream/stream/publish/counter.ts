@@ -1,5 +1,6 @@
 /** Turns an increment into the message that a counter stream stores (ADR-49). */
 import {
+  effort,
   getHeader,
   json,
   type Latin1,
@@ -57,5 +58,6 @@ function totalOf({ payloadBytes, payloadStart, payloadEnd }: MessageView): bigin
 }
 
 function integerOf(value: string): bigint {
+  effort.steps += value.length;
   return isInteger(value) ? BigInt(value) : 0n;
 }

@@ -1,103 +1,164 @@
 /** The message ids of a stream's duplicate window. */
-import { type Latin1, type Millis, wallTime } from "../../../core/index.ts";
+import { effort, type Latin1, type Millis, type Task, wallTime } from "../../../core/index.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import type { Timer } from "../../host.ts";
-import { MessageView } from "../../store/index.ts";
+import { loadMessage, MessageView } from "../../store/index.ts";
+import { SLICE_EFFORT, type Work } from "../../worker.ts";
 import type { Stream } from "../stream.ts";
+import { IdWindow } from "./id-window.ts";
 import { readHeaders } from "./publication.ts";
 
 const SWEEP_INTERVAL: Millis = 1000;
-/** A `Map` holds 2^24 entries at most. Beyond this number the oldest ids are evicted early. */
-const MAX_IDS = 10_000_000;
+/** Ids are charged in units of this size, and a stream may always keep one unit. */
+const UNIT_BYTES = 16 * 1024;
+const BYTES_PER_STEP = 128 * 1024;
 
 export class Dedupe {
   readonly #stream: Stream;
   readonly #timer: Timer;
-  /** Each id's position in the three lists below, counted from the first id ever. */
-  readonly #positions = new Map<Latin1, number>();
-  readonly #ids: Latin1[] = [];
-  readonly #seqs: number[] = [];
-  readonly #times: number[] = [];
-  /** The position of the lists' first entry, and the index of the first that is not evicted. */
-  #base = 0;
-  #head = 0;
-  #lastId: Latin1 = "";
-  #isLoaded: boolean;
+  readonly #window = new IdWindow();
+  #chargedBytes = 0;
+  /** Null until it is read from the store. */
+  #lastId: Latin1 | null = null;
+  /**
+   * A recovered stream reads the ids of its messages when it first needs them. This is the next
+   * sequence to read: 0 before the reading has begun, and Infinity after it.
+   */
+  #unread: number;
+  #bytesInStep = 0;
+  /** Those who wait for the reading to end; null if it is not running. */
+  #waiting: (() => void)[] | null = null;
 
   constructor(stream: Stream) {
     this.#stream = stream;
     this.#timer = stream.host.timer(() => this.sweep());
-    this.#isLoaded = stream.store.messages === 0;
+    this.#unread = stream.store.messages === 0 ? Infinity : 0;
   }
 
   /** The id of the last stored message; empty if it had none. */
   get lastId(): Latin1 {
-    this.load();
-    return this.#lastId;
+    if (this.#lastId !== null) return this.#lastId;
+    const { store } = this.#stream;
+    const view = new MessageView();
+    return (this.#lastId = store.load(store.lastSeq, view) ? readHeaders(view).msgId : "");
+  }
+
+  /** HOT PATH. Whether `find` knows all ids. If not, this starts reading them. */
+  isReady(): boolean {
+    if (this.#unread !== Infinity && this.#waiting === null) {
+      this.#waiting = [];
+      this.#stream.worker.start(this.#readInBackground());
+    }
+    return this.#unread === Infinity;
+  }
+
+  *loaded(): Work {
+    if (!this.isReady()) yield (resume) => this.#waiting?.push(resume);
+  }
+
+  /** Reads the ids with blocking reads, for a stream that has not started yet or is stopping. */
+  *load(): Task {
+    const view = new MessageView({ isTransient: true });
+    for (let seq = this.#nextUnread(); seq !== Infinity; seq = this.#nextUnread()) {
+      if (seq === 0) yield;
+      else this.#pass(seq, this.#stream.store.load(seq, view), view);
+    }
   }
 
   /** The sequence of the message with this id in the window, or 0. */
   find(id: Latin1): number {
-    this.load();
-    const position = this.#positions.get(id);
-    if (position === undefined) return 0;
-    const index = position - this.#base;
-    return (this.#times[index] ?? 0) > this.#windowStart() ? (this.#seqs[index] ?? 0) : 0;
+    const window = this.#window;
+    return window.find(id) && window.time > this.#windowStart() ? window.seq : 0;
   }
 
   /** HOT PATH. Called for every message that gets a sequence; `id` is empty if it has none. */
   add(id: Latin1, seq: number, time: number): void {
     this.#lastId = id;
-    if (id === "" || this.#stream.config.duplicate_window <= 0) return;
-    if (this.#positions.size >= MAX_IDS) this.#evictOldest();
-    this.#positions.set(id, this.#base + this.#ids.length);
-    this.#ids.push(id);
-    this.#seqs.push(seq);
-    this.#times.push(time);
-    if (!this.#timer.isSet) this.#timer.set(SWEEP_INTERVAL);
-  }
-
-  /**
-   * Reads the ids of stored messages that are still in the window. A recovered stream does this
-   * only when it first needs them, so that a stream without ids starts without reading messages.
-   */
-  load(): void {
-    if (this.#isLoaded) return;
-    this.#isLoaded = true;
-    const { store } = this.#stream;
-    const view = new MessageView();
-    const first = Math.min(store.seqAtTime(wallTime(this.#windowStart()), 0), store.lastSeq);
-    for (let seq = first; store.loadNext(null, seq, view); seq = view.seq + 1) {
-      this.add(readHeaders(view).msgId, view.seq, view.time);
-    }
+    if (id !== "" && this.#unread === Infinity) this.#remember(id, seq, time);
   }
 
   /** Evicts the ids that have left the window. */
   sweep(): void {
+    const window = this.#window;
     const start = this.#windowStart();
-    while ((this.#times[this.#head] ?? Infinity) <= start) this.#evictOldest();
-    if (2 * this.#head >= this.#ids.length) {
-      for (const list of [this.#ids, this.#seqs, this.#times]) list.splice(0, this.#head);
-      this.#base += this.#head;
-      this.#head = 0;
-    }
-    const oldest = this.#times[this.#head];
-    if (oldest !== undefined) this.#timer.set(Math.max(oldest - start, SWEEP_INTERVAL));
+    const until = effort.steps + SLICE_EFFORT;
+    while (window.findOldest() && window.time <= start && effort.steps < until)
+      window.evictOldest();
+    this.#setCharge(window.bytes);
+    if (!window.findOldest()) return;
+    this.#timer.set(window.time <= start ? 0 : Math.max(window.time - start, SWEEP_INTERVAL));
   }
 
   stop(): void {
     this.#timer.clear();
+    this.#unread = Infinity;
+    this.#setCharge(0);
+  }
+
+  /** Without room in the memory budget, the oldest ids are evicted before their time. */
+  #remember(id: Latin1, seq: number, time: number): void {
+    const { config, memory, isStopped } = this.#stream;
+    const window = this.#window;
+    if (config.duplicate_window <= 0 || isStopped) return;
+    window.add(id, seq, time);
+    if (!this.#timer.isSet) this.#timer.set(SWEEP_INTERVAL);
+    if (window.bytes < this.#chargedBytes + UNIT_BYTES) return;
+    if (!memory.messageIds.admits(UNIT_BYTES)) {
+      const kept = Math.max(window.bytes - 2 * UNIT_BYTES, UNIT_BYTES);
+      while (window.bytes > kept) window.evictOldest();
+    }
+    this.#setCharge(window.bytes);
+  }
+
+  #setCharge(bytes: number): void {
+    this.#stream.memory.messageIds.charge(bytes - this.#chargedBytes);
+    this.#chargedBytes = bytes;
+  }
+
+  *#readInBackground(): Work {
+    const view = new MessageView({ isTransient: true });
+    try {
+      for (let seq = this.#nextUnread(); seq !== Infinity; seq = this.#nextUnread()) {
+        if (seq === 0) yield;
+        else this.#pass(seq, yield* loadMessage(this.#stream.store, seq, view), view);
+      }
+    } finally {
+      this.#unread = Infinity;
+      for (const resume of this.#waiting?.splice(0) ?? []) resume();
+    }
+  }
+
+  /** The next message with headers; 0 when it is time to yield, and Infinity at the end. */
+  #nextUnread(): number {
+    const { store } = this.#stream;
+    if (this.#unread === 0) {
+      this.#lastId = this.lastId;
+      this.#unread = store.seqAtTime(wallTime(this.#windowStart()), 0);
+    }
+    while (this.#unread !== Infinity) {
+      if (this.#bytesInStep > BYTES_PER_STEP) {
+        effort.steps += this.#bytesInStep >> 4;
+        return (this.#bytesInStep = 0);
+      }
+      const seq = store.nextSeq(null, this.#unread);
+      const hasHeaders = store.hasHeaders(seq);
+
+      this.#bytesInStep += hasHeaders ? 256 + store.sizeAt(seq) : 16;
+      if (hasHeaders) return seq;
+      this.#unread = seq === 0 ? Infinity : seq + 1;
+    }
+    return Infinity;
+  }
+
+  #pass(seq: number, isLoaded: boolean, view: MessageView): void {
+    if (seq < this.#unread) return;
+    this.#unread = seq + 1;
+    const msgId = isLoaded ? readHeaders(view).msgId : "";
+    if (msgId !== "") this.#remember(msgId, view.seq, view.time);
   }
 
   #windowStart(): number {
     const { host, config } = this.#stream;
     return Math.floor(host.date() - config.duplicate_window / NANOS_PER_MILLI);
-  }
-
-  #evictOldest(): void {
-    const id = this.#ids[this.#head] ?? "";
-    // The id may have been used again since it left the window.
-    if (this.#positions.get(id) === this.#base + this.#head) this.#positions.delete(id);
-    this.#head++;
   }
 }

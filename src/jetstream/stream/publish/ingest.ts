@@ -1,10 +1,15 @@
 /** Subscribes to a stream's subjects, and takes each published message to its writer or batch. */
 import { checkSchedulePermissions } from "../schedule/check.ts";
 import {
+  each,
+  effort,
+  finish,
   hasRequestInfo,
   type Latin1,
+  LinkedQueue,
   setHeader,
   statusHeader,
+  type Task,
   TRACE_DEST,
   TRACE_DISABLED,
   utf8ToLatin1,
@@ -14,7 +19,9 @@ import {
 } from "../../../core/index.ts";
 import { type ApiError, apiError } from "../../errors.ts";
 import type { Closable, Inbound, Traced } from "../../host.ts";
-import { replyOf, send } from "../../messaging.ts";
+import { OUT_OF_MEMORY } from "../../memory.ts";
+import { replyOf, send, waitingSize } from "../../messaging.ts";
+import type { Work } from "../../worker.ts";
 import type { Stream } from "../stream.ts";
 import { AtomicBatches } from "./atomic-batch.ts";
 import { checkSingle, DUPLICATE } from "./checks.ts";
@@ -26,6 +33,7 @@ import { Responses } from "./responses.ts";
 /** With more bytes than this waiting for the disk, publishers are paused. */
 const MAX_PENDING_BYTES = 16 * 2 ** 20;
 const CR = 13;
+const POSTPONED_PER_STEP = 16;
 
 export class Ingest {
   readonly #stream: Stream;
@@ -34,6 +42,8 @@ export class Ingest {
   readonly #fast: FastBatches;
   readonly #pub = new Publication();
   readonly #subscriptions = new Map<string, Closable>();
+  /** Messages that wait for the stored message ids, and those that came behind them. */
+  readonly #postponed = new LinkedQueue<() => void>();
 
   constructor(stream: Stream) {
     this.#stream = stream;
@@ -42,39 +52,82 @@ export class Ingest {
     this.#fast = new FastBatches(stream, this.#responses);
   }
 
-  configure(): void {
-    const { subjects, allow_atomic, allow_batched } = this.#stream.config;
-    this.#subscribe(new Set(subjects));
+  *configure(): Task {
+    const stream = this.#stream;
+    const { subjects, allow_atomic, allow_batched } = stream.config;
     if (!allow_atomic) this.#atomic.clear();
     if (!allow_batched) this.#fast.clear();
+    this.#unsubscribeExcept(new Set(subjects));
+    yield* each(subjects, (subject) => {
+      if (stream.isStopped || this.#subscriptions.has(subject)) return;
+      this.#subscriptions.set(subject, stream.bus.capture(utf8ToLatin1(subject), this.#receive));
+      effort.steps += 64 + subject.length;
+    });
+  }
+
+  /** Stores the postponed messages now, because a PONG may already have confirmed them. */
+  drain(): void {
+    if (!this.#postponed.isEmpty) finish(this.#stream.writer.dedupe.load());
+    while (this.#postponed.size > 0) this.#postponed.shift()?.();
   }
 
   stop(): void {
-    this.#subscribe(new Set());
+    this.#unsubscribeExcept(new Set());
     this.#atomic.clear();
     this.#fast.clear();
     this.#responses.commit();
   }
 
-  #subscribe(subjects: ReadonlySet<string>): void {
+  #unsubscribeExcept(subjects: ReadonlySet<string>): void {
     for (const [subject, subscription] of this.#subscriptions) {
       if (subjects.has(subject)) continue;
       subscription.close();
       this.#subscriptions.delete(subject);
     }
-    for (const subject of subjects) {
-      if (this.#subscriptions.has(subject)) continue;
-      const subscription = this.#stream.bus.capture(utf8ToLatin1(subject), this.#receive);
-      this.#subscriptions.set(subject, subscription);
-    }
   }
 
   /** HOT PATH. */
   readonly #receive = (message: Inbound): void => {
-    const { writer } = this.#stream;
-    const responses = this.#responses;
     if (!this.#applyBackpressure(message)) return;
     const pub = this.#read(message);
+    const isKnown = pub.headers.msgId === "" || this.#stream.writer.dedupe.isReady();
+    if (isKnown && this.#postponed.isEmpty) this.#write(message, pub);
+    else this.#postpone(message);
+  };
+
+  /** Keeps a copy of the message, and pauses its sender if that is a client. */
+  #postpone(message: Inbound): void {
+    const stream = this.#stream;
+    const { bus, memory, worker } = stream;
+    const size = waitingSize(message);
+    if (!memory.requests.admits(size)) return this.#responses.error(message, OUT_OF_MEMORY);
+    const write = bus.postpone(message, (copy) => this.#write(copy, this.#read(copy)));
+    const resume = bus.pauseSender();
+    memory.requests.charge(size);
+    this.#postponed.add(() => {
+      memory.requests.release(size);
+      resume?.();
+      effort.steps += size >> 6;
+      if (!stream.isStopped) write();
+    });
+    if (this.#postponed.size === 1) worker.start(this.#writePostponed());
+  }
+
+  *#writePostponed(): Work {
+    const postponed = this.#postponed;
+    yield* this.#stream.writer.dedupe.loaded();
+    // A step writes at least as many as have arrived since the last one, so the queue must shrink.
+    for (let kept = postponed.size - POSTPONED_PER_STEP; ; kept -= POSTPONED_PER_STEP) {
+      while (postponed.size > Math.max(kept, 0)) postponed.shift()?.();
+      if (postponed.isEmpty) return;
+      yield;
+    }
+  }
+
+  /** HOT PATH. */
+  #write(message: Inbound, pub: Publication): void {
+    const { writer } = this.#stream;
+    const responses = this.#responses;
     const fastReply = fastBatchReply(message, pub.headers.requestInfo);
     if (pub.headerSize > 0) cleanHeader(pub);
     if (pub.headers.msgId.startsWith("q2-")) qualifyMqttId(pub, message);
@@ -103,7 +156,7 @@ export class Ingest {
     if (error === DUPLICATE) responses.ack(message, pub.duplicateOf, ',"duplicate": true');
     else if (error !== null) responses.error(message, error);
     else responses.ack(message, pub.view.seq, pub.counter === "" ? "" : `,"val":"${pub.counter}"`);
-  };
+  }
 
   /** Returns the function that adds the outcome to the message's trace. */
   #reporter(traced: Traced, subject: Latin1): (error: ApiError | null) => void {
@@ -130,9 +183,9 @@ export class Ingest {
   #applyBackpressure(message: Inbound): boolean {
     const { store, js, bus, account, name, config } = this.#stream;
     const { maxBufferedMsgs, maxBufferedSize } = js.options;
-    const isFull =
-      this.#responses.waiting >= maxBufferedMsgs || store.pendingBytes >= maxBufferedSize;
-    if ((!isFull && store.pendingBytes < MAX_PENDING_BYTES) || store.failure !== null) return true;
+    const pendingBytes = store.pendingBytes + this.#responses.waitingBytes;
+    const isFull = this.#responses.waiting >= maxBufferedMsgs || pendingBytes >= maxBufferedSize;
+    if ((!isFull && pendingBytes < MAX_PENDING_BYTES) || store.failure !== null) return true;
     const resume = bus.pauseSender();
     if (resume !== null) this.#responses.resumeAfterCommit(resume);
     if (resume !== null || !isFull) return true;

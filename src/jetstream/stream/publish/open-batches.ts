@@ -15,6 +15,7 @@ export const MAX_BATCH_ID_LENGTH = 64;
 
 /** Open batches per stream and per server, unless `limits.batch` sets them for both kinds. */
 const DEFAULT_LIMITS = { atomic: [50, 1000], fast: [1000, 50_000] } as const;
+const ASSURED_PER_ACCOUNT = 50;
 
 interface Entry<Batch> {
   readonly batch: Batch;
@@ -52,11 +53,14 @@ export class OpenBatches<Batch> {
 
   /** False if the stream or the server has too many open batches. */
   open(id: Latin1, batch: Batch): boolean {
-    const { js, host } = this.#stream;
+    const { js, host, account } = this.#stream;
     const { maxBatchesPerStream, maxBatchesTotal, batchTimeout } = js.options.limits;
     const [perStream, total] = DEFAULT_LIMITS[this.#kind];
     if (this.size >= (maxBatchesPerStream || perStream)) return false;
-    if (js.openBatches[this.#kind] >= (maxBatchesTotal || total)) return false;
+    // Other accounts cannot use up the default total so far that this one gets nothing.
+    const isAssured =
+      maxBatchesTotal === 0 && account.openBatches[this.#kind] < ASSURED_PER_ACCOUNT;
+    if (js.openBatches[this.#kind] >= (maxBatchesTotal || total) && !isAssured) return false;
     const timer = host.timer(() => {
       const left = entry.lastUsed + batchTimeout - host.now();
       if (left > 0) timer.set(left);
@@ -66,6 +70,7 @@ export class OpenBatches<Batch> {
     timer.set(batchTimeout);
     this.#entries.set(id, entry);
     js.openBatches[this.#kind]++;
+    account.openBatches[this.#kind]++;
     return true;
   }
 
@@ -75,6 +80,7 @@ export class OpenBatches<Batch> {
     entry.timer.clear();
     this.#entries.delete(id);
     this.#stream.js.openBatches[this.#kind]--;
+    this.#stream.account.openBatches[this.#kind]--;
     return entry.batch;
   }
 }

@@ -36,6 +36,7 @@ export class Responses {
   #spare: Batch | null = null;
   #isScheduled = false;
   #waiting = 0;
+  #waitingBytes = 0;
   #isDiskFull = false;
 
   constructor(stream: Stream) {
@@ -47,6 +48,11 @@ export class Responses {
   /** The number of responses that wait for the disk. */
   get waiting(): number {
     return this.#waiting;
+  }
+
+  /** The size of those responses with their reply subjects, without the open batch. */
+  get waitingBytes(): number {
+    return this.#waitingBytes;
   }
 
   /** HOT PATH. `rest` is further members, each with a comma before it, one byte per character. */
@@ -106,6 +112,7 @@ export class Responses {
     if (batch.length === 0 && batch.paused.length === 0) return;
     this.#open = this.#spare ?? new Batch();
     this.#spare = null;
+    this.#waitingBytes += batch.buffer.length;
     const { store } = this.#stream;
     // After a failure the outcome is unknown, so the publishers get no response and retry.
     const committed: Completion = (error) => {
@@ -151,6 +158,7 @@ export class Responses {
       start = end;
     }
     this.#waiting -= batch.length / 2;
+    this.#waitingBytes -= buffer.length;
     batch.length = 0;
     batch.followsCopies = false;
     buffer.reset();

@@ -4,6 +4,7 @@ import {
   hasWildcard,
   latin1Bytes,
   removeHeader,
+  type Task,
   wallTime,
 } from "../../../core/index.ts";
 import { NANOS_PER_SECOND } from "../../constants.ts";
@@ -17,6 +18,7 @@ import {
   checkAccountLimit,
   checkServerLimit,
   checkSingle,
+  checkSubjectMemory,
   DUPLICATE,
   lastSeqOn,
   STREAM_FULL,
@@ -45,9 +47,9 @@ export class Writer {
     this.configure();
   }
 
-  start(): void {
+  *start(): Task {
     // Acknowledged messages leave at once, and their ids could not be read later.
-    if (this.#stream.config.retention !== "limits") this.dedupe.load();
+    if (this.#stream.config.retention !== "limits") yield* this.dedupe.load();
     this.#scheduler.start();
   }
 
@@ -103,7 +105,8 @@ export class Writer {
   /** HOT PATH. Checks and stores a message outside a batch. */
   write(pub: Publication): ApiError | null {
     const stream = this.#stream;
-    const error = checkSingle(stream, pub) ?? checkServerLimit(stream);
+    const error =
+      checkSingle(stream, pub) ?? checkServerLimit(stream) ?? checkSubjectMemory(stream, pub);
     if (error !== null) return error;
     if (this.#skipWithoutInterest(pub)) return null;
     return checkAccountLimit(stream, pub.sizeIn(stream.store)) ?? this.#store(pub, true);

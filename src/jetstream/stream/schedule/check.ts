@@ -13,8 +13,18 @@ import type { Stream } from "../stream.ts";
 import { readSchedule } from "./pattern.ts";
 
 /** A valid schedule also gets `Nats-Rollup: sub`, so that it replaces the one before. */
-export function checkScheduleHeaders({ config, host }: Stream, pub: Publication): ApiError | null {
+export function checkScheduleHeaders(
+  { config, host, bus, js }: Stream,
+  pub: Publication,
+): ApiError | null {
   if (!config.allow_msg_schedules) return apiError("messageSchedulesDisabled");
+  const limit = js.options.bounds.schedulePattern;
+  if (pub.headers.schedule.length > limit) {
+    bus.reportLimit("schedule_pattern");
+    return apiError("messageSchedulesPatternInvalid").because(
+      `longer than ${limit} bytes (bounds.schedule_pattern)`,
+    );
+  }
   const header = headerText(pub.view);
   const schedule = readSchedule(header);
   if (schedule instanceof ApiError) return schedule;

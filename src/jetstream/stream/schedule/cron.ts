@@ -1,4 +1,5 @@
 /** Cron patterns with six fields: second, minute, hour, day of month, month, day of week. */
+import { detached, effort } from "../../../core/index.ts";
 
 interface Field {
   readonly values: ReadonlySet<number>;
@@ -39,7 +40,9 @@ function parseField(text: string, min: number, max: number, names = ""): Field |
   };
   const values = new Set<number>();
   let isOpen = false;
-  for (const item of text.split(",")) {
+  effort.steps += text.length;
+  for (const item of new Set(text.split(","))) {
+    effort.steps += 32;
     if (item === "") continue;
     const match = /^(?:([*?])|(\w+)(?:-(\w+))?)(?:\/(\d+))?$/.exec(item);
     if (match === null) return null;
@@ -89,6 +92,7 @@ function firstChange(zone: Zone, from: number, to: number): number {
 function nextLocalMatch(cron: Cron, from: number, limit: number): number | null {
   const [seconds, minutes, hours, days, months, weekdays] = cron;
   for (let time = from; time < limit;) {
+    effort.steps += 4;
     const date = new Date(time * 1000);
     const byDay = days.values.has(date.getUTCDate());
     const byWeekday = weekdays.values.has(date.getUTCDay());
@@ -103,9 +107,20 @@ function nextLocalMatch(cron: Cron, from: number, limit: number): number | null 
   return null;
 }
 
+/** By lower-case name, because a formatter is slow to make and large. There are about 600 zones. */
+const zones = new Map<string, Zone>();
+
 /** The IANA zone of this name, from the runtime's own database; null if there is none. */
 export function findZone(name: string): Zone | null {
   if (!/^[A-Z][\w/+-]{0,63}$/.test(name)) return null;
+  const key = name === "Local" ? name : name.toLowerCase();
+  const zone = zones.get(key) ?? loadZone(name);
+  if (zone !== null) zones.set(detached(key), zone);
+  return zone;
+}
+
+function loadZone(name: string): Zone | null {
+  effort.steps += 2048;
   let format: Intl.DateTimeFormat;
   try {
     format = new Intl.DateTimeFormat("en-US", {
@@ -116,6 +131,7 @@ export function findZone(name: string): Zone | null {
     return null;
   }
   return (time) => {
+    effort.steps += 64;
     const match = /GMT([+-])(\d\d):(\d\d)/.exec(format.format(time * 1000));
     if (match === null) return 0;
     return (match[1] === "-" ? -60 : 60) * (Number(match[2]) * 60 + Number(match[3]));

@@ -1,4 +1,5 @@
 /** Finds colliding subjects in a list without comparing every pair. */
+import { each, effort, type Task, textsCollide } from "../../core/index.ts";
 import { refuseIf } from "./config.ts";
 
 /** These bound the memory and the time that one request can take. */
@@ -13,32 +14,25 @@ class Node {
 }
 
 /** Throws the error for an invalid config if the list is too large to check. */
-export class SubjectSet {
+export class OverlapIndex {
   readonly #root = new Node();
+  #nodes = 0;
   #visits = 0;
 
-  constructor(subjects: readonly string[]) {
-    let nodes = 0;
-    for (const [position, subject] of subjects.entries()) {
-      let node = this.#root;
-      for (const token of subject.split(".")) {
-        let child = node.children.get(token);
-        if (child === undefined) {
-          refuseIf(++nodes > MAX_NODES, TOO_COMPLEX);
-          node.children.set(token, (child = new Node()));
-        }
-        node = child;
-      }
-      node.ends.push(position);
-    }
+  static *of(subjects: readonly string[]): Task<OverlapIndex> {
+    const index = new OverlapIndex();
+    yield* each(subjects.entries(), ([position, subject]) => index.#add(subject, position));
+    return index;
   }
 
   /** The positions, in ascending order, of the subjects that share a literal subject with this. */
   collisions(subject: string): number[] {
-    const tokens = subject.split(".");
+    const tokens = subject.split(".", MAX_NODES);
+    effort.steps += 16 + tokens.length;
     const found = new Set<Node | undefined>();
     let nodes = [this.#root];
     for (const token of tokens) {
+      if (nodes.length === 0) break;
       for (const node of nodes) found.add(node.children.get(">"));
       nodes = this.#descend(nodes, token);
     }
@@ -50,6 +44,22 @@ export class SubjectSet {
     const positions = [...found].flatMap((node) => node?.ends ?? []);
     this.#count(positions.length);
     return positions.sort((a, b) => a - b);
+  }
+
+  #add(subject: string, position: number): void {
+    let node = this.#root;
+    const tokens = subject.split(".", MAX_NODES + 1);
+    refuseIf(tokens.length > MAX_NODES, TOO_COMPLEX);
+    for (const token of tokens) {
+      let child = node.children.get(token);
+      if (child === undefined) {
+        refuseIf(++this.#nodes > MAX_NODES, TOO_COMPLEX);
+        node.children.set(token, (child = new Node()));
+      }
+      node = child;
+    }
+    node.ends.push(position);
+    effort.steps += 8 * tokens.length;
   }
 
   #descend(nodes: readonly Node[], token: string): Node[] {
@@ -64,6 +74,18 @@ export class SubjectSet {
 
   #count(visits: number): void {
     this.#visits += visits;
+    effort.steps += 8 + 2 * visits;
     refuseIf(this.#visits > MAX_VISITS, TOO_COMPLEX);
   }
+}
+
+/** Up to this many subjects are compared directly, which is cheaper than an index. */
+const MAX_COMPARED = 8;
+
+/** Makes a test for whether a subject collides with one of these. */
+export function* overlapTest(subjects: readonly string[]): Task<(other: string) => boolean> {
+  if (subjects.length <= MAX_COMPARED)
+    return (other) => subjects.some((own) => textsCollide(own, other));
+  const index = yield* OverlapIndex.of(subjects);
+  return (other) => index.collisions(other).length > 0;
 }
