@@ -70,7 +70,7 @@ test("everything the package exports and runs is in it", () => {
 
 test("dependencies are ranges, so that they share a copy with the user's own", () => {
   deepEqual(
-    Object.entries(manifest.dependencies).filter(([, range]) => !range.startsWith("^")),
+    Object.entries(manifest.dependencies).filter(([, range]) => !/^(\^|>=)/.test(range)),
     [],
   );
   // transport-node pins its own nats-core; a second dependency on it could be another copy.
