@@ -162,7 +162,10 @@ export class AccountBroker implements Waiter {
     const record = stored === null ? null : parseRecord(stored.payload);
     const continues = record !== null && !cleanStart && !this.#hasExpired(record);
     // A delayed will is due when its session ends, and is void if the session continues.
-    if (!continues) this.wills.publishNow(key);
+    if (!continues) {
+      this.wills.publishNow(key);
+      this.publisher.localQueues.take(key);
+    }
     this.#cancelTimers(key);
     if (record === null) return null;
     if (!continues) {
@@ -256,6 +259,7 @@ export class AccountBroker implements Waiter {
     const [identity, key = "", name] = text.split(" ");
     if (identity !== this.store.identity || name === this.#name) return 1;
     this.#cancelTimers(key);
+    this.publisher.localQueues.discard(key);
     const holder = this.holders.get(key);
     if (holder !== undefined) this.context.port.defer(() => holder.takenOver(true));
     return 1;

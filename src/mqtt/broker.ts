@@ -72,7 +72,10 @@ export class Broker implements ConnectionHost {
   stop(done: () => void): void {
     for (const link of this.engine.links.values())
       if (link.codec !== null) this.engine.close(link, "Server Shutdown");
-    for (const broker of this.#accounts.values()) broker.wills.flush();
+    for (const broker of this.#accounts.values()) {
+      broker.wills.flush();
+      broker.publisher.localQueues.discardAll();
+    }
     this.isStopping = true;
     this.port.beforeFlush(() => {
       if (this.engine.scheduler.work.length > 0) return;

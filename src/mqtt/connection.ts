@@ -189,6 +189,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (account === null || session === null) return;
     this.session = null;
     account.status.closed(this);
+    if (!this.#hasMoved) session.queueLocally(account.publisher.localQueues);
     const mayHaveConsumer = session.close();
     if (will !== null) account.wills.publishAfter(delay, session.key, this.link, will);
     if (this.#hasMoved && session.isStored) return;
@@ -291,7 +292,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     this.#connect = null;
     if (connect.keepAlive > 0) this.#watchKeepAlive(connect.keepAlive * KEEP_ALIVE_MILLIS);
     this.#sendConnack(session, connect);
-    yield* session.restore(account.retained);
+    yield* session.restore(account.retained, account.publisher.localQueues);
   }
 
   #sendConnack(session: Session, connect: Connect): void {

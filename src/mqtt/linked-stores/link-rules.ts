@@ -44,6 +44,9 @@ interface Sequences {
   readonly retained: number;
 }
 
+const overlaps = (filter: SubjectFilter | null, pattern: Latin1): boolean =>
+  filter?.rules.deny.some((rule) => collide(parseRule(rule).subject, pattern)) === true;
+
 export class LinkRules {
   /** Identifies this server in the messages that it stores. */
   readonly origin: string;
@@ -79,7 +82,7 @@ export class LinkRules {
     this.#refresh();
     if (this.#exports?.denies(frames.subjectText, "") !== true) return false;
     if (!this.#hasWarned) {
-      const text = `MQTT messages on ${goQuote(frames.subjectText)} and other denied subjects are not stored, because the store is behind this link: only connected clients get them`;
+      const text = `MQTT messages on ${goQuote(frames.subjectText)} and other denied subjects are not stored, because the store is behind this link: they are kept in memory only`;
       this.#engine.log("warn", this.#link, text);
     }
     return (this.#hasWarned = true);
@@ -124,8 +127,14 @@ export class LinkRules {
   /** Whether this server discards some of the stored messages that a pattern matches. */
   deniesPartOf(pattern: Latin1): boolean {
     this.#refresh();
-    const rules = this.#imports?.rules.deny ?? [];
-    return rules.some((rule) => collide(parseRule(rule).subject, pattern));
+    return overlaps(this.#imports, pattern);
+  }
+
+  /** How many of this server's messages that a pattern matches cannot be stored. */
+  unstoredPartOf(pattern: Latin1): "none" | "some" | "all" {
+    this.#refresh();
+    if (!overlaps(this.#exports, pattern)) return "none";
+    return this.#exports?.coversDenied(pattern) === true ? "all" : "some";
   }
 
   #proofOf(subject: Latin1, header: string, payload: Uint8Array): string {

@@ -1,10 +1,11 @@
 /**
  * HOT PATH (MQTT benchmarks). Encodes PUBLISH packets. The caller loads a message, and then writes
- * it to an outbox at QoS 0 or keeps it as a packet until it is acknowledged.
+ * it to an outbox at QoS 0 or keeps it until it is acknowledged.
  */
 import {
   copyBytes,
   countOut,
+  effort,
   type Engine,
   hashBytes,
   isText,
@@ -18,6 +19,7 @@ import {
 import { MAX_REMAINING_LENGTH, MAX_STRING, PUBLISH } from "../packets/codes.ts";
 import { PROPERTY } from "../packets/properties.ts";
 import { byte, putVarint, uint32, varint, varintSize } from "../packets/writer.ts";
+import { BYTES_PER_STEP, ITEM_BYTES } from "../store/store.ts";
 import { Range } from "./frames.ts";
 import { factsOf, type MessageFacts, noFacts, PLAIN_HEADERS } from "./headers.ts";
 import { isDeath, withTimestamp } from "./sparkplug.ts";
@@ -39,18 +41,25 @@ export interface Recipient {
   readonly maxPacketSize: number;
 }
 
-/** An encoded PUBLISH. Its identifier and remaining lifetime are set when it is sent. */
-export interface KeptPacket {
+/**
+ * The topic, the properties and the payload of a message, one after the other. What depends on the
+ * filter is added when it is sent, so the copies for overlapping filters share these bytes.
+ */
+export interface KeptMessage {
   readonly slab: Slab;
   readonly start: number;
+  readonly topicEnd: number;
+  readonly payloadStart: number;
   readonly end: number;
-  readonly idAt: number;
-  /** The position of the message expiry interval, or 0. */
-  readonly expiryAt: number;
   readonly expires: number;
-  readonly payloadSize: number;
   readonly topicHash: number;
 }
+
+/** The memory that a queued message takes. */
+export const keptSize = ({ start, end }: KeptMessage): number => ITEM_BYTES + end - start;
+
+const fits = ({ maxPacketSize }: Recipient, length: number): boolean =>
+  length <= MAX_REMAINING_LENGTH && 1 + varintSize(length) + length <= maxPacketSize;
 
 /** Compares `length` bytes, which must be at least 4, word by word. */
 function isSame(expected: DataView, view: DataView, start: number, length: number): boolean {
@@ -66,7 +75,6 @@ export class PublishEncoder {
   readonly #topic = new Slab(new Uint8Array(MAX_GROWTH * MAX_STRING));
   #topicLength = 0;
   readonly #payload = new Range();
-  #properties = "";
   /** The last header that was parsed, which all subscribers of a message share. */
   #parsed = { block: "", isStored: false, facts: NO_FACTS };
   #arena = new Slab(new Uint8Array(0));
@@ -101,31 +109,73 @@ export class PublishEncoder {
 
   /** Writes the loaded message at QoS 0, unless it is too large for the client. */
   send(to: Recipient, flags: number, subscriptionId: number, more = ""): void {
-    const length = this.#prepare(to, flags, subscriptionId, more);
-    if (length < 0) return;
+    const { facts } = this;
+    const { source, start, end, length: size } = this.#payload;
+    const properties = to.isV5
+      ? facts.properties + more + this.#lastProperties(subscriptionId, facts.expires)
+      : "";
+    const listSize = to.isV5 ? varintSize(properties.length) + properties.length : 0;
+    const length = 2 + this.#topicLength + listSize + size;
+    if (!fits(to, length)) return;
     const { out } = to.link;
     const slab = out.reserve(length + 5);
-    out.advance(this.#putBody(slab, this.#putHead(slab, out.position, flags, length), to));
-    countOut(this.#engine, to.link, this.#payload.length);
+    let at = putHead(slab, out.position, flags, length, this.#topicLength);
+    at = copyBytes(slab, at, this.#topic, 0, this.#topicLength);
+    if (to.isV5) at = putText(slab.bytes, putVarint(slab.bytes, at, properties.length), properties);
+    out.advance(copyBytes(slab, at, source, start, end));
+    countOut(this.#engine, to.link, size);
   }
 
-  /** Encodes the loaded message for later. Returns null if it is too large for the client. */
-  keep(to: Recipient, flags: number, subscriptionId: number, more = ""): KeptPacket | null {
-    const length = this.#prepare(to, flags, subscriptionId, more);
-    if (length < 0) return null;
-    if (this.#arenaUsed + length + 5 > this.#arena.bytes.length) {
-      const size = length > ARENA_SIZE / 2 ? length + 5 : ARENA_SIZE;
-      this.#arena = new Slab(this.#engine.world.allocate(size));
+  /** Copies the loaded message. `more` are further properties. */
+  keep(more = ""): KeptMessage {
+    const payload = this.#payload;
+    const properties = this.facts.properties + more;
+    const size = this.#topicLength + properties.length + payload.length;
+    if (this.#arenaUsed + size > this.#arena.bytes.length) {
+      this.#arena = new Slab(
+        this.#engine.world.allocate(size > ARENA_SIZE / 2 ? size : ARENA_SIZE),
+      );
       this.#arenaUsed = 0;
     }
     const slab = this.#arena;
     const start = this.#arenaUsed;
-    const idAt = this.#putHead(slab, start, flags, length);
-    const end = (this.#arenaUsed = this.#putBody(slab, idAt + (flags > 1 ? 2 : 0), to));
-    const payloadSize = this.#payload.length;
+    const topicEnd = copyBytes(slab, start, this.#topic, 0, this.#topicLength);
+    const payloadStart = putText(slab.bytes, topicEnd, properties);
+    const end = copyBytes(slab, payloadStart, payload.source, payload.start, payload.end);
+    this.#arenaUsed = end;
     const { expires } = this.facts;
-    const expiryAt = to.isV5 && expires > 0 ? end - payloadSize - 4 : 0;
-    return { slab, start, end, idAt, expiryAt, expires, payloadSize, topicHash: this.topicHash };
+    return { slab, start, topicEnd, payloadStart, end, expires, topicHash: this.topicHash };
+  }
+
+  /** Writes a kept message. `id` is 0 at QoS 0. Returns false if it is too large for the client. */
+  sendKept(
+    to: Recipient,
+    kept: KeptMessage,
+    flags: number,
+    subscriptionId: number,
+    id = 0,
+  ): boolean {
+    const { slab: from, start, topicEnd, payloadStart, end } = kept;
+    const last = to.isV5 ? this.#lastProperties(subscriptionId, kept.expires) : "";
+    const propertiesSize = payloadStart - topicEnd + last.length;
+    const listSize = to.isV5 ? varintSize(propertiesSize) + propertiesSize : 0;
+    const length = 2 + topicEnd - start + (id === 0 ? 0 : 2) + listSize + end - payloadStart;
+    if (!fits(to, length)) return false;
+    const { out } = to.link;
+    const slab = out.reserve(length + 5);
+    let at = putHead(slab, out.position, flags, length, topicEnd - start);
+    at = copyBytes(slab, at, from, start, topicEnd);
+    if (id !== 0) {
+      slab.view.setUint16(at, id);
+      at += 2;
+    }
+    if (to.isV5) {
+      at = copyBytes(slab, putVarint(slab.bytes, at, propertiesSize), from, topicEnd, payloadStart);
+      at = putText(slab.bytes, at, last);
+    }
+    out.advance(copyBytes(slab, at, from, payloadStart, end));
+    countOut(this.#engine, to.link, end - payloadStart);
+    return true;
   }
 
   /** The seconds until a message expires, rounded up. */
@@ -134,6 +184,9 @@ export class PublishEncoder {
   }
 
   #loadSubject(bytes: Uint8Array, start: number, end: number): boolean {
+    // Topics and properties are converted byte by byte, while payloads are only copied.
+    const converted = end - start + this.facts.properties.length;
+    effort.steps += (converted >> 4) + ((this.#payload.length / BYTES_PER_STEP) | 0);
     if (this.facts.expires > 0 && this.facts.expires <= this.#now) return false;
     if (isDeath(bytes, start, end)) {
       const stamped = withTimestamp(this.#payload.copy(), this.#now);
@@ -161,35 +214,17 @@ export class PublishEncoder {
     return this.#parsed.facts;
   }
 
-  /** Builds the properties. Returns the packet's remaining length, or -1 if it is too large. */
-  #prepare(to: Recipient, flags: number, subscriptionId: number, more: string): number {
-    let length = 2 + this.#topicLength + (flags > 1 ? 2 : 0) + this.#payload.length;
-    if (to.isV5) {
-      const { expires } = this.facts;
-      let properties = this.facts.properties + more;
-      if (subscriptionId > 0) properties += byte(PROPERTY.subscriptionId) + varint(subscriptionId);
-      // The expiry comes last, where `keep` finds it.
-      if (expires > 0)
-        properties += byte(PROPERTY.messageExpiry) + uint32(this.secondsLeft(expires));
-      this.#properties = properties;
-      length += varintSize(properties.length) + properties.length;
-    }
-    const fits =
-      length <= MAX_REMAINING_LENGTH && 1 + varintSize(length) + length <= to.maxPacketSize;
-    return fits ? length : -1;
+  /** The properties that differ between the transmissions of one message. */
+  #lastProperties(subscriptionId: number, expires: number): string {
+    const id = subscriptionId > 0 ? byte(PROPERTY.subscriptionId) + varint(subscriptionId) : "";
+    return expires > 0 ? id + byte(PROPERTY.messageExpiry) + uint32(this.secondsLeft(expires)) : id;
   }
+}
 
-  #putHead(slab: Slab, start: number, flags: number, length: number): number {
-    slab.bytes[start] = (PUBLISH << 4) | flags;
-    const at = putVarint(slab.bytes, start + 1, length);
-    slab.view.setUint16(at, this.#topicLength);
-    return copyBytes(slab, at + 2, this.#topic, 0, this.#topicLength);
-  }
-
-  #putBody(slab: Slab, at: number, { isV5 }: Recipient): number {
-    const { bytes } = slab;
-    if (isV5) at = putText(bytes, putVarint(bytes, at, this.#properties.length), this.#properties);
-    const { source, start, end } = this.#payload;
-    return copyBytes(slab, at, source, start, end);
-  }
+/** Writes the fixed header and the length of the topic. */
+function putHead(slab: Slab, start: number, flags: number, length: number, topic: number): number {
+  slab.bytes[start] = (PUBLISH << 4) | flags;
+  const at = putVarint(slab.bytes, start + 1, length);
+  slab.view.setUint16(at, topic);
+  return at + 2;
 }

@@ -15,6 +15,7 @@ import {
   utf8ToLatin1,
 } from "../../core/index.ts";
 import type { Context } from "../host.ts";
+import { LocalQueues } from "../linked-stores/local-queues.ts";
 import type { RetainedMessages } from "../store/retained.ts";
 import { ITEM_BYTES, MESSAGES, type Store, type Waiter } from "../store/store.ts";
 import { Range } from "./frames.ts";
@@ -62,6 +63,7 @@ export function authorOf({ user }: Link): string {
 
 /** The subject of each call is the one that was last set in `context.frames`. */
 export class Publisher {
+  readonly localQueues: LocalQueues;
   readonly #context: Context;
   readonly #account: Account;
   readonly #store: Store;
@@ -72,6 +74,7 @@ export class Publisher {
     this.#account = account;
     this.#store = store;
     this.#retained = retained;
+    this.localQueues = new LocalQueues(store);
   }
 
   /**
@@ -136,10 +139,11 @@ export class Publisher {
       this.#retained.save(origin, { ...message, lines }, payload, expires, waiter);
     const { frames } = this.#context;
     const { rules } = this.#store;
-    if (message.qos === 0 || rules.deniesExport(frames)) return;
+    if (message.qos === 0) return;
     const flag = message.retain ? "Nmqtt-Retain:1\r\n" : "";
     const header = messageHeader(message.qos, lines + flag + message.storeLines);
-    this.#store.saveShared(origin, MESSAGES, header, payload, expires, waiter);
+    if (rules.deniesExport(frames)) this.localQueues.add(message.qos, header, payload, waiter);
+    else this.#store.saveShared(origin, MESSAGES, header, payload, expires, waiter);
   }
 
   /**

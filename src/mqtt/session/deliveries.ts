@@ -5,6 +5,7 @@
 import {
   IMPORTED_NOT,
   latin1,
+  type Latin1,
   latin1Bytes,
   type Link,
   type Message,
@@ -13,9 +14,12 @@ import {
   trackReply,
 } from "../../core/index.ts";
 import type { Context } from "../host.ts";
+import type { LocalMessage } from "../linked-stores/local-queues.ts";
 import { replyProperty } from "../messages/headers.ts";
+import type { KeptMessage } from "../messages/publish-encoder.ts";
 import { isResponseSubject } from "../messages/responses.ts";
 import { isCertificate } from "../messages/sparkplug.ts";
+import { subjectOfTopic } from "../messages/topic.ts";
 import { RETAIN } from "../packets/codes.ts";
 import { deliveryInfo, type Receipt } from "../store/feed.ts";
 import type { RetainedEntry, RetainedMessage } from "../store/retained-index.ts";
@@ -58,14 +62,10 @@ export class Deliveries {
     return (this.#outgoing ??= new Outgoing(this.#context, this.#client, this.#save));
   }
 
-  /** Whether the waiting messages that are not stored exceed `max_pending`. */
-  get isOverfull(): boolean {
-    return (this.#outgoing?.unstoredBytes ?? 0) > this.#context.engine.options.maxPending;
-  }
-
-  /** Whether more than `limit` bytes wait for the client's window. */
+  /** Whether more than `limit` bytes of messages that are not stored wait for the client. */
   hasBacklog(limit: number): boolean {
-    return (this.#outgoing?.unstoredBytes ?? 0) > limit;
+    const memory = this.#outgoing?.unstored;
+    return memory !== undefined && (memory.used > limit || memory.exceeded !== null);
   }
 
   resume({ copies, released }: Progress): void {
@@ -121,9 +121,9 @@ export class Deliveries {
     sub.delivered++;
     if (facts.hasResponseTopic) this.#allowAnswer(m);
     if (qos === 0) this.#sendInOrder(retain, filter.id, more);
-    else if (this.isOverfull)
+    else if (this.hasBacklog(Infinity))
       this.#context.port.defer(() => engine.close(client.link, "Slow Consumer (Pending Bytes)"));
-    else this.#addUnstored(filter, qos, retain, more);
+    else this.outgoing.add(deliveryOf(encoder.keep(more), filter, qos, retain));
     return 1;
   }
 
@@ -131,13 +131,14 @@ export class Deliveries {
   takeStored(m: Message, receipt: Receipt): void {
     if (!this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, true)) return;
     let copy = 0;
+    let kept: KeptMessage | undefined;
     for (const filter of this.stored.candidates(m.bytes, deliveryInfo.subjectStart, m.replyEnd)) {
       if (receipt.seq <= filter.since || !this.#wants(filter, m)) continue;
       const key = this.#earlier === null ? "" : `${receipt.seq} ${copy}`;
       const id = this.#earlier?.get(key);
       if (this.#earlier?.delete(key) === true && this.#earlier.size === 0) this.#earlier = null;
       if (id === 0) this.outgoing.remember(receipt, copy);
-      else this.#addStored(filter, receipt, copy, id ?? 0, receipt.seq <= this.sentBefore);
+      else this.#addStored((kept ??= this.#context.encoder.keep()), filter, receipt, copy, id ?? 0);
       copy++;
     }
   }
@@ -145,11 +146,12 @@ export class Deliveries {
   /** Delivers a message of a shared subscription's consumer. */
   takeShared(filter: Filter, m: Message, receipt: Receipt): void {
     const isLoaded = this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, true);
-    if (isLoaded && this.#wants(filter, m)) this.#addStored(filter, receipt, SHARED_COPY, 0, false);
+    if (isLoaded && this.#wants(filter, m))
+      this.#addStored(this.#context.encoder.keep(), filter, receipt, SHARED_COPY, 0);
   }
 
-  /** Whether a filter matches a retained message, and the client may see it. */
-  mayRetain(filter: Filter, { subject }: RetainedEntry): boolean {
+  /** Whether a filter matches a subject, and the client may see it. */
+  mayReceive(filter: Filter, subject: Latin1): boolean {
     const isDenied = this.#client.link.permissions?.subscribe.denies(subject, "") === true;
     return !isDenied && filter.match(latin1Bytes(subject), 0, subject.length) !== null;
   }
@@ -162,10 +164,23 @@ export class Deliveries {
       return;
     const qos = Math.min(filter.qos, entry.qos);
     if (qos === 0) return encoder.send(this.#client, RETAIN, filter.id);
-    const packet = encoder.keep(this.#client, (qos << 1) | RETAIN, filter.id);
-    if (packet === null) return;
-    const details = { id, filter, isDuplicate: id !== 0, retained: entry.subject };
-    this.outgoing.add(Object.assign(new Delivery(packet, qos, null), details));
+    const details = { id, isDuplicate: id !== 0, retained: entry.subject };
+    this.outgoing.add(Object.assign(deliveryOf(encoder.keep(), filter, qos, RETAIN), details));
+  }
+
+  /** Sends a message that was queued in memory while the client was away. */
+  sendQueued({ message, qos, id }: LocalMessage): void {
+    const subject = subjectOfTopic(latin1(message.slab.bytes, message.start, message.topicEnd));
+    const filter = subject === null ? undefined : this.storedFilterFor(subject);
+    if (filter === undefined) return;
+    const delivery = deliveryOf(message, filter, id === 0 ? Math.min(qos, filter.qos) : qos, 0);
+    this.outgoing.add(Object.assign(delivery, { id, isDuplicate: id !== 0 }));
+  }
+
+  /** The first filter at QoS 1 or 2 through which the client may get a subject. */
+  storedFilterFor(subject: Latin1): Filter | undefined {
+    const filters = this.stored.candidates(latin1Bytes(subject), 0, subject.length);
+    return filters.find((filter) => this.mayReceive(filter, subject));
   }
 
   #sendInOrder(flags: number, subscriptionId: number, more: string): void {
@@ -173,8 +188,7 @@ export class Deliveries {
     const order = this.#outgoing?.order;
     if (order?.mustHold(encoder) !== true)
       return encoder.send(this.#client, flags, subscriptionId, more);
-    const packet = encoder.keep(this.#client, flags, subscriptionId, more);
-    if (packet !== null) order.hold(packet);
+    order.hold(encoder.keep(more), flags, subscriptionId);
   }
 
   #wants(filter: Filter, m: Message): boolean {
@@ -204,23 +218,21 @@ export class Deliveries {
       trackReply(engine, link, m, subject);
   }
 
-  #addStored(filter: Filter, receipt: Receipt, copy: number, id: number, isRepeat: boolean): void {
-    const { encoder } = this.#context;
-    const { facts } = encoder;
-    const qos = Math.min(filter.qos, facts.qos || 1);
+  #addStored(kept: KeptMessage, filter: Filter, receipt: Receipt, copy: number, id: number): void {
+    const { facts } = this.#context.encoder;
     const retain = (filter.options & RETAIN_AS_PUBLISHED) !== 0 && facts.retain ? RETAIN : 0;
-    const packet = encoder.keep(this.#client, (qos << 1) | retain, filter.id);
-    if (packet === null) return this.outgoing.order.sent(encoder.topicHash);
-    const delivery = new Delivery(packet, qos, receipt);
-    delivery.filter = filter;
+    const delivery = deliveryOf(kept, filter, Math.min(filter.qos, facts.qos || 1), retain);
+    delivery.receipt = receipt;
     delivery.copy = copy;
     delivery.id = id;
-    delivery.isDuplicate = isRepeat;
+    delivery.isDuplicate = copy !== SHARED_COPY && receipt.seq <= this.sentBefore;
     this.outgoing.add(delivery);
   }
+}
 
-  #addUnstored(filter: Filter, qos: number, retain: number, more: string): void {
-    const packet = this.#context.encoder.keep(this.#client, (qos << 1) | retain, filter.id, more);
-    if (packet !== null) this.outgoing.add(new Delivery(packet, qos, null));
-  }
+function deliveryOf(kept: KeptMessage, filter: Filter, qos: number, retain: number): Delivery {
+  const delivery = new Delivery(kept, qos);
+  delivery.filter = filter;
+  delivery.retain = retain;
+  return delivery;
 }

@@ -8,7 +8,6 @@ import {
   isBeyond,
   type Latin1,
   latin1ToUtf8,
-  type MemoryShare,
   type Procedure,
   waitFor,
 } from "../../core/index.ts";
@@ -31,8 +30,9 @@ import {
 import { tooLarge } from "../packets/oversized.ts";
 import { NO_PROPERTIES, type Properties, PROPERTY, readProperties } from "../packets/properties.ts";
 import { isMqttText, type PacketReader } from "../packets/reader.ts";
+import { QueueMemory } from "../queue-memory.ts";
 import { heldHeader, heldMessageOf } from "../store/held-message.ts";
-import { ITEM_BYTES, MIN_CLIENT_BYTES, SESSIONS, writeError } from "../store/store.ts";
+import { ITEM_BYTES, SESSIONS, writeError } from "../store/store.ts";
 import { type Ack, type AckClient, Acks } from "./acks.ts";
 import type { Session } from "./session.ts";
 
@@ -63,13 +63,13 @@ export class Incoming {
   /** By packet identifier. Null while a released message is being removed from the store. */
   readonly #held = new Map<number, HeldMessage | null>();
   /** Counts the held messages and the topic aliases. */
-  readonly #memory: MemoryShare;
+  readonly #memory: QueueMemory;
 
   constructor(account: AccountBroker, client: IncomingClient, session: Session) {
     this.#account = account;
     this.#client = client;
     this.#session = session;
-    this.#memory = account.store.memoryShare(MIN_CLIENT_BYTES);
+    this.#memory = new QueueMemory(account.context.engine, account.store.account, 1);
     this.#acks = new Acks(account.context, client);
   }
 
@@ -118,7 +118,7 @@ export class Incoming {
       return this.#client.exclusively(this.#releaseStored(id, ack));
     if (held === undefined) ack.reason = REASON.unknownPacketId;
     if (held === undefined || held === null) return ack.done();
-    this.#memory.release(heldSize(held, held.payload.length));
+    this.#memory.add(-heldSize(held, held.payload.length));
     this.#deliver(id, held, ack);
   }
 
@@ -145,10 +145,9 @@ export class Incoming {
   }
 
   #charge(bytes: number): void {
-    const memory = this.#memory;
-    const isAbove = memory.used + bytes > this.#account.context.engine.options.maxPending;
-    if (!isAbove && memory.admits(bytes)) return memory.charge(bytes);
-    const limit = isAbove ? "max_pending" : "max_feature_memory";
+    this.#memory.add(bytes);
+    const limit = this.#memory.exceeded;
+    if (limit === null) return;
     throw new PacketError(
       REASON.quota,
       `topic aliases and unreleased QoS 2 messages exceed ${limit}`,

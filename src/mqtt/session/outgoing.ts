@@ -5,12 +5,14 @@
  * The identifier of a stored message is derived from its sequence. It is therefore the same after a
  * crash or on another server, without a write for each message.
  */
-import { countOut, type Latin1, latin1ToUtf8, type Millis, type Timer } from "../../core/index.ts";
+import { type Latin1, latin1ToUtf8, type Millis, type Timer } from "../../core/index.ts";
 import { Fifo } from "../fifo.ts";
 import type { Context } from "../host.ts";
-import type { KeptPacket, Recipient } from "../messages/publish-encoder.ts";
+import type { LocalMessage } from "../linked-stores/local-queues.ts";
+import { type KeptMessage, keptSize, type Recipient } from "../messages/publish-encoder.ts";
 import { DUP, MAX_PACKET_ID, PUBACK, PUBCOMP, PUBREL, REASON } from "../packets/codes.ts";
 import { sendAck } from "../packets/writer.ts";
+import { QueueMemory } from "../queue-memory.ts";
 import type { Receipt } from "../store/feed.ts";
 import type { Progress } from "../store/session-record.ts";
 import { TopicOrder } from "./topic-order.ts";
@@ -22,10 +24,12 @@ const IN_FLIGHT_SHARE = 1 / 4;
 
 export class Delivery {
   /** Null once the client has sent PUBREC. */
-  packet: KeptPacket | null;
+  message: KeptMessage | null;
   readonly qos: number;
+  /** The retain bit of the fixed header. */
+  retain = 0;
   /** Null for a message that is not stored. */
-  receipt: Receipt | null;
+  receipt: Receipt | null = null;
   /** The number of this copy among those of one message. */
   copy = 0;
   /** The packet identifier, or 0 if none is chosen yet. */
@@ -36,12 +40,11 @@ export class Delivery {
   /** The subject, if it is a retained message. */
   retained: Latin1 = "";
   /** Its subscription. A delivery that has not been sent ends with it. */
-  filter: { readonly isRemoved: boolean } | null = null;
+  filter: { readonly isRemoved: boolean; readonly id: number } | null = null;
 
-  constructor(packet: KeptPacket | null, qos: number, receipt: Receipt | null) {
-    this.packet = packet;
+  constructor(message: KeptMessage | null, qos: number) {
+    this.message = message;
     this.qos = qos;
-    this.receipt = receipt;
   }
 }
 
@@ -54,8 +57,8 @@ export interface OutgoingClient extends Recipient {
 export class Outgoing {
   /** The highest sequence of the session's feed that was sent. */
   lastSent = 0;
-  /** The size of the waiting deliveries that no consumer's window limits. */
-  unstoredBytes = 0;
+  /** The deliveries that no consumer's window limits. A feed counts the others. */
+  readonly unstored: QueueMemory;
   readonly order: TopicOrder;
   readonly #context: Context;
   readonly #client: OutgoingClient;
@@ -75,23 +78,25 @@ export class Outgoing {
     this.#context = context;
     this.#client = client;
     this.#save = save;
-    this.order = new TopicOrder(context.engine, client.link, this.#waiting);
+    this.unstored = new QueueMemory(context.engine, client.link.account, 1);
+    this.order = new TopicOrder(context, client, this.#waiting);
     this.#timer = context.engine.scheduler.timers.create("MQTT repeat", (now) => this.#repeat(now));
   }
 
   add(delivery: Delivery): void {
     if (delivery.receipt !== null) delivery.receipt.open++;
-    else this.unstoredBytes += sizeOf(delivery);
-    // A stored message was announced by its live copy.
-    if (delivery.receipt === null && delivery.packet !== null)
-      this.order.expect(delivery.packet.topicHash);
+    else if (delivery.message !== null) {
+      this.unstored.add(keptSize(delivery.message));
+      // A stored message was announced by its live copy.
+      this.order.expect(delivery.message.topicHash);
+    }
     this.#waiting.push(delivery);
     this.#fill();
   }
 
   /** Continues an exchange of an earlier connection with its PUBREL. */
   resumeRelease(id: number): void {
-    const delivery = new Delivery(null, 2, null);
+    const delivery = new Delivery(null, 2);
     delivery.id = id;
     this.#transmit(delivery);
   }
@@ -100,7 +105,9 @@ export class Outgoing {
   accepts(type: number, id: number): boolean {
     const delivery = this.#inFlight.get(id);
     if (delivery === undefined) return true;
-    return type === PUBCOMP ? delivery.packet === null : (type === PUBACK) === (delivery.qos === 1);
+    return type === PUBCOMP
+      ? delivery.message === null
+      : (type === PUBACK) === (delivery.qos === 1);
   }
 
   /** Handles PUBACK, and a PUBREC that refuses the message. */
@@ -121,8 +128,11 @@ export class Outgoing {
       sendAck(this.#context.engine, link, PUBREL, id, isV5 ? REASON.unknownPacketId : 0);
       return;
     }
+    // A repeated PUBREC is answered by the PUBREL that already waits.
+    if (delivery.sentAt === Infinity) return;
     this.#inFlightBytes -= sizeOf(delivery);
-    delivery.packet = null;
+    this.#uncount(delivery);
+    delivery.message = null;
     delivery.sentAt = Infinity;
     this.#save(() => {
       this.#settle(delivery);
@@ -132,7 +142,7 @@ export class Outgoing {
 
   /** Handles PUBCOMP. Returns whether it ended an exchange. */
   completed(id: number): boolean {
-    if (this.#inFlight.get(id)?.packet !== null) return false;
+    if (this.#inFlight.get(id)?.message !== null) return false;
     this.acknowledged(id, 2);
     return true;
   }
@@ -149,13 +159,21 @@ export class Outgoing {
     };
     for (const delivery of this.#completed.values()) record(delivery, 0);
     for (const delivery of [...this.#inFlight.values(), ...this.#waiting.values()]) {
-      const { packet, id, qos } = delivery;
-      if (packet === null) released.push(id);
-      if (packet === null || id !== 0) record(delivery, packet === null ? 0 : id);
-      if (packet !== null && delivery.retained !== "")
+      const { message, id, qos } = delivery;
+      if (message === null) released.push(id);
+      if (message === null || id !== 0) record(delivery, message === null ? 0 : id);
+      if (message !== null && delivery.retained !== "")
         retained.push([latin1ToUtf8(delivery.retained), qos, id]);
     }
     return { floor, copies, released, retained };
+  }
+
+  /** The unacknowledged messages that neither the stream nor the session record has. */
+  unfinished(): LocalMessage[] {
+    return [...this.#inFlight.values(), ...this.#waiting.values()].flatMap(
+      ({ message, receipt, retained, qos, id }) =>
+        message === null || receipt !== null || retained !== "" ? [] : { message, qos, id },
+    );
   }
 
   /** Records that a copy is complete, for as long as the feed could deliver its message again. */
@@ -168,6 +186,7 @@ export class Outgoing {
   close(): void {
     this.#timer.cancel();
     this.order.close();
+    this.unstored.close();
   }
 
   #fill(): void {
@@ -179,29 +198,26 @@ export class Outgoing {
       if (delivery === undefined) return;
       if (this.#inFlightBytes > 0 && this.#inFlightBytes + sizeOf(delivery) > maxBytes) return;
       this.#waiting.shift();
-      const { receipt, packet } = delivery;
-      if (receipt === null) this.unstoredBytes -= sizeOf(delivery);
+      const { receipt, message } = delivery;
       const hasExpired =
-        packet !== null && packet.expires > 0 && encoder.secondsLeft(packet.expires) === 0;
-      if (delivery.filter?.isRemoved === true || hasExpired) {
-        this.#settle(delivery);
-        this.#dequeued(delivery);
-        continue;
-      }
+        message !== null && message.expires > 0 && encoder.secondsLeft(message.expires) === 0;
       let id =
         delivery.id ||
         (receipt === null ? this.#unstoredId() : usualId(receipt.seq, delivery.copy));
       while (this.#inFlight.has(id)) id = (id % MAX_PACKET_ID) + 1;
       delivery.id = id;
-      this.#inFlightBytes += sizeOf(delivery);
-      if (receipt !== null && delivery.copy >= 0) this.lastSent = receipt.seq;
-      this.#transmit(delivery);
+      if (delivery.filter?.isRemoved === true || hasExpired || !this.#transmit(delivery))
+        this.#settle(delivery);
+      else {
+        this.#inFlightBytes += sizeOf(delivery);
+        if (receipt !== null && delivery.copy >= 0) this.lastSent = receipt.seq;
+      }
       this.#dequeued(delivery);
     }
   }
 
-  #dequeued({ packet, copy }: Delivery): void {
-    if (packet !== null && copy !== SHARED_COPY) this.order.sent(packet.topicHash);
+  #dequeued({ message, copy }: Delivery): void {
+    if (message !== null && copy !== SHARED_COPY) this.order.sent(message.topicHash);
   }
 
   #unstoredId(): number {
@@ -210,26 +226,33 @@ export class Outgoing {
     return this.#lastUnstoredId;
   }
 
-  #transmit(delivery: Delivery): void {
+  /** Returns false if the message is too large for the client. */
+  #transmit(delivery: Delivery): boolean {
     const { engine, encoder, host } = this.#context;
     const { link, isV5 } = this.#client;
-    const { packet, id } = delivery;
-    if (link.state !== "active") return;
-    if (delivery.sentAt !== Infinity || packet === null) this.#inFlight.delete(id);
+    const { message, id } = delivery;
+    if (link.state !== "active") return true;
+    if (delivery.sentAt !== Infinity || message === null) this.#inFlight.delete(id);
     this.#inFlight.set(id, delivery);
     delivery.sentAt = engine.now;
     // MQTT 5 allows a repeat only after a reconnect.
     if (!isV5 && this.#timer.at === 0) this.#timer.set(engine.now + host.settings.ackWait);
-    if (packet === null) return sendAck(engine, link, PUBREL, id);
-    const { slab, start, expiryAt } = packet;
-    if (delivery.isDuplicate) slab.bytes[start] = (slab.bytes[start] as number) | DUP;
-    slab.view.setUint16(packet.idAt, id);
-    if (expiryAt > 0) slab.view.setUint32(expiryAt, encoder.secondsLeft(packet.expires));
-    link.out.append(slab, start, packet.end);
-    countOut(engine, link, packet.payloadSize);
+    if (message === null) {
+      sendAck(engine, link, PUBREL, id);
+      return true;
+    }
+    const flags = (delivery.isDuplicate ? DUP : 0) | (delivery.qos << 1) | delivery.retain;
+    const isSent = encoder.sendKept(this.#client, message, flags, delivery.filter?.id ?? 0, id);
+    if (!isSent) this.#inFlight.delete(id);
+    return isSent;
+  }
+
+  #uncount({ message, receipt }: Delivery): void {
+    if (receipt === null && message !== null) this.unstored.add(-keptSize(message));
   }
 
   #settle(delivery: Delivery): void {
+    this.#uncount(delivery);
     const { receipt } = delivery;
     if (receipt === null) return;
     delivery.receipt = null;
@@ -262,4 +285,5 @@ export const SHARED_COPY = -1;
 const usualId = (seq: number, copy: number): number =>
   ((seq - 1 + (copy < 0 ? MAX_PACKET_ID >> 1 : copy * COPY_STRIDE)) % MAX_PACKET_ID) + 1;
 
-const sizeOf = ({ packet }: Delivery): number => (packet === null ? 0 : packet.end - packet.start);
+const sizeOf = ({ message }: Delivery): number =>
+  message === null ? 0 : message.end - message.start;

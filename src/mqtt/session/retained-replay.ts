@@ -120,7 +120,8 @@ export class RetainedReplay {
         yield null;
         for (const entry of this.#retained.match(subject)) {
           if (filter.isRemoved) break;
-          const isWanted = entry?.isCleared === false && this.#deliveries.mayRetain(filter, entry);
+          const isWanted =
+            entry?.isCleared === false && this.#deliveries.mayReceive(filter, entry.subject);
           yield isWanted ? { filter, entry } : null;
         }
       }

@@ -9,8 +9,8 @@ import {
   each,
   effort,
   gather,
+  goQuote,
   type Latin1,
-  latin1Bytes,
   latin1ToUtf8,
   type Message,
   type Millis,
@@ -19,6 +19,7 @@ import {
   utf8Bytes,
   utf8ToLatin1,
 } from "../../core/index.ts";
+import type { LocalQueues } from "../linked-stores/local-queues.ts";
 import { Range } from "../messages/frames.ts";
 import { parseFilter } from "../messages/topic.ts";
 import { MAX_PACKET_ID, REASON } from "../packets/codes.ts";
@@ -31,7 +32,7 @@ import { Deliveries } from "./deliveries.ts";
 import { Filter, NO_LOCAL, RETAIN_AS_PUBLISHED, retainHandling } from "./filter.ts";
 import type { OutgoingClient } from "./outgoing.ts";
 import { RetainedReplay } from "./retained-replay.ts";
-import { Share } from "./share.ts";
+import { Share, ShareMemory } from "./share.ts";
 import { StoredFilters } from "./stored-filters.ts";
 
 /** How long the consumer of a session that is not persistent outlives a crash or a link failure. */
@@ -90,6 +91,7 @@ export class Session implements FeedReader {
   readonly #inMemory: boolean;
   readonly #filters = new Map<Latin1, Filter>();
   #shares: Map<Filter, Share> | null = null;
+  #shareMemory: ShareMemory | null = null;
   #storedFilterBytes = 0;
   /** Whether a filter at QoS 1 or 2 has changed since the consumers were updated. */
   #areConsumersStale = false;
@@ -147,7 +149,7 @@ export class Session implements FeedReader {
   }
 
   /** Continues the earlier session after CONNACK: its filters, then its unfinished deliveries. */
-  *restore(retained: RetainedMessages): Procedure {
+  *restore(retained: RetainedMessages, queues: LocalQueues): Procedure {
     const earlier = this.#earlier;
     if (earlier === null || !this.isReading) return;
     yield* this.#each(earlier.filters, ({ filter: text, options, id, since }) => {
@@ -158,20 +160,18 @@ export class Session implements FeedReader {
       this.#activate(filter, options, id);
     });
     yield* this.#listStored();
+    if (!this.isReading) return;
     const { deliveries } = this;
     deliveries.resume(earlier);
+    for (const queued of queues.take(this.key)) deliveries.sendQueued(queued);
     if (deliveries.stored.all.length > 0) deliveries.outgoing.order.awaitBacklog();
     deliveries.sentBefore = earlier.sent ?? 0;
     for (const [subject, qos, id] of earlier.retained) {
       const entry = retained.get(utf8ToLatin1(subject));
       const message = entry === undefined ? null : yield* retained.read(entry);
+      if (!this.isReading) return;
       if (entry === undefined || message === null) continue;
-      const filters = deliveries.stored.candidates(
-        latin1Bytes(entry.subject),
-        0,
-        entry.subject.length,
-      );
-      const filter = filters.find((one) => deliveries.mayRetain(one, entry));
+      const filter = deliveries.storedFilterFor(entry.subject);
       if (filter !== undefined) deliveries.sendRetained(filter, { ...entry, qos }, message, id);
     }
     if (!this.isReading) return;
@@ -301,6 +301,19 @@ export class Session implements FeedReader {
     return yield* this.#store.save(this.subject, "", payload, expires);
   }
 
+  /** The client disconnects. Starts a queue for its messages that cannot reach the store, if any. */
+  queueLocally(queues: LocalQueues): void {
+    const { rules, location, context } = this.#store;
+    if (location.isLocal || this.expiry === 0) return;
+    const patterns = this.deliveries.stored.all
+      .flatMap(({ subs }) => subs.map(({ subject }) => subject))
+      .filter((subject) => rules.unstoredPartOf(subject) !== "none");
+    if (patterns.length === 0) return;
+    const limit = context.host.settings.consumerInactiveThreshold || Infinity;
+    const messages = this.deliveries.outgoing.unfinished();
+    queues.open(this.key, patterns, messages, Math.min(this.#lifetime, limit));
+  }
+
   /** Stops all deliveries. Returns whether the session may have a consumer. */
   close(): boolean {
     this.#isClosed = true;
@@ -339,11 +352,10 @@ export class Session implements FeedReader {
     id: number,
     change: Change,
   ): { filter: Filter; qos: number } | number {
-    const { downgradeQos2Subscribe } = this.#store.context.host.settings;
     const known = this.#filters.get(text);
     const filter = this.#filterFor(text);
     if (typeof filter === "number") return filter;
-    const qos = Math.min(options & 3, downgradeQos2Subscribe || filter.queue !== "" ? 1 : 2);
+    const qos = this.#grantedQos(filter, options & 3);
     if ((this.isStored || qos > 0) && !this.#countStored(filter, MAX_STORED_FILTER_BYTES)) {
       if (known !== filter) this.#remove(filter);
       change.isOverLimit = true;
@@ -357,6 +369,16 @@ export class Session implements FeedReader {
     const handling = filter.queue === "" ? retainHandling(options) : 2;
     if (handling === 0 || (handling === 1 && known !== filter)) change.wantRetained.push(filter);
     return { filter, qos };
+  }
+
+  #grantedQos({ subject, queue }: Filter, wanted: number): number {
+    const { rules, context } = this.#store;
+    if (wanted > 0 && this.expiry > 0 && rules.unstoredPartOf(subject) === "all") {
+      const text = `MQTT filter ${goQuote(subject)} is granted QoS 0: the link to the store denies it, so a persistent session cannot keep its messages`;
+      context.engine.log("warn", this.#client.link, text);
+      return 0;
+    }
+    return Math.min(wanted, context.host.settings.downgradeQos2Subscribe || queue !== "" ? 1 : 2);
   }
 
   /** Returns false if the filter would take the stored filters above `limit`. */
@@ -465,7 +487,8 @@ export class Session implements FeedReader {
       if (this.#isClosed) return;
       if (filter.queue === "" || filter.qos === 0 || this.#shares?.has(filter) === true) continue;
       const isReading = (): boolean => this.isReading;
-      const share = new Share(this.#store, filter, {
+      const memory = (this.#shareMemory ??= new ShareMemory(this.#store));
+      const share = new Share(this.#store, filter, memory, {
         get isReading() {
           return isReading();
         },

@@ -16,7 +16,14 @@ import {
   utf8ToLatin1,
 } from "../../core/index.ts";
 import { textRange } from "../messages/publisher.ts";
-import { deliveryInfo, type FeedReader, READ_AHEAD_SHARE, type Receipt } from "../store/feed.ts";
+import { QueueMemory } from "../queue-memory.ts";
+import {
+  deliveredSize,
+  deliveryInfo,
+  type FeedReader,
+  READ_AHEAD_SHARE,
+  type Receipt,
+} from "../store/feed.ts";
 import { CONSUMER_NOT_SAVED, MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
 import type { Filter } from "./filter.ts";
 
@@ -27,6 +34,40 @@ const CONSUMER_EXISTS = 10148;
 const QUEUE = "members" as Latin1;
 const ACK = textRange("");
 const NAK = textRange("-NAK");
+/** Further skipped messages are not noted, and return to their group after `ack_wait`. */
+const MAX_SKIPPED = 4096;
+
+/** The memory that all shared subscriptions of one client have together. */
+export class ShareMemory extends QueueMemory {
+  readonly #store: Store;
+  /** The acknowledgement subjects of the messages that did not fit, by consumer and sequence. */
+  readonly #skipped = new Map<string, string>();
+
+  constructor(store: Store) {
+    super(store.context.engine, store.account, READ_AHEAD_SHARE);
+    this.#store = store;
+  }
+
+  /** Counts a message, or notes that it must be requested again. */
+  admits(size: number, consumer: string, seq: number, ackSubject: string): boolean {
+    const skipped = this.#skipped;
+    if (skipped.size > 0) skipped.delete(`${consumer} ${seq}`);
+    const fits = this.exceeded === null;
+    if (fits) this.add(size);
+    else if (skipped.size < MAX_SKIPPED) skipped.set(`${consumer} ${seq}`, ackSubject);
+    return fits;
+  }
+
+  /** Also returns one skipped message to its group, or all of them if no delivery is open. */
+  release(size: number): void {
+    this.add(-size);
+    for (const [key, subject] of this.#skipped) {
+      this.#skipped.delete(key);
+      this.#store.context.port.defer(() => this.#store.send(subject, NAK));
+      if (this.used > 0) return;
+    }
+  }
+}
 
 export class Share {
   readonly #store: Store;
@@ -35,11 +76,11 @@ export class Share {
   /** The acknowledgement subjects of the open deliveries, by sequence. */
   readonly #open = new Map<number, string>();
   #openBytes = 0;
-  /** Like `#open`, for the messages that did not fit into memory and must be requested again. */
-  readonly #skipped = new Map<number, string>();
+  readonly #memory: ShareMemory;
   #sub: Subscription | null = null;
 
-  constructor(store: Store, filter: Filter, reader: FeedReader) {
+  constructor(store: Store, filter: Filter, memory: ShareMemory, reader: FeedReader) {
+    this.#memory = memory;
     this.#store = store;
     this.#filter = filter;
     this.#reader = reader;
@@ -73,19 +114,20 @@ export class Share {
     const action = `CONSUMER.CREATE.${MESSAGES.name}.${name}`;
     yield* store.call(action, request, CONSUMER_EXISTS, CONSUMER_NOT_SAVED);
     if (this.#sub !== null || this.#filter.isRemoved || !this.#reader.isReading) return;
-    const receive = (source: Link | null, m: Message): number => this.#receive(source, m);
+    const receive = (source: Link | null, m: Message): number => this.#receive(source, m, name);
     this.#sub = port.subscribe(store.account, subject, { receive }, QUEUE);
   }
 
   leave(): void {
     const { port } = this.#store.context;
     if (this.#sub !== null) port.unsubscribe(this.#sub);
-    const open = [...this.#open.values(), ...this.#skipped.values()];
+    const open = [...this.#open.values()];
     this.#open.clear();
-    this.#skipped.clear();
     port.defer(() => {
       for (const subject of open) this.#store.send(subject, NAK);
     });
+    this.#memory.release(this.#openBytes);
+    this.#openBytes = 0;
   }
 
   /**
@@ -105,32 +147,19 @@ export class Share {
     return isLimited ? [...parts, `@${ofLink.origin}`] : parts;
   }
 
-  /** Returns one skipped message to the group, or all of them if no delivery is open. */
-  #requestSkipped(): void {
-    for (const [seq, subject] of this.#skipped) {
-      this.#skipped.delete(seq);
-      this.#store.context.port.defer(() => this.#store.send(subject, NAK));
-      if (this.#open.size > 0) return;
-    }
-  }
-
-  #receive(source: Link | null, m: Message): number {
+  #receive(source: Link | null, m: Message, consumer: string): number {
     if (!this.#reader.isReading || !deliveryInfo.read(source, m, MESSAGES)) return 0;
     const { seq, ackEnd } = deliveryInfo;
     if (this.#open.has(seq)) return 1;
     const subject = latin1(m.bytes, m.replyStart, ackEnd);
-    if (this.#openBytes > this.#store.context.engine.options.maxPending * READ_AHEAD_SHARE) {
-      this.#skipped.set(seq, subject);
-      return 1;
-    }
-    const { size } = m;
-    this.#skipped.delete(seq);
+    const size = deliveredSize(m, 1);
+    if (!this.#memory.admits(size, consumer, seq, subject)) return 1;
     this.#open.set(seq, subject);
     this.#openBytes += size;
     const settled = (): void => {
       if (receipt.open > 0 || !this.#open.delete(seq)) return;
       this.#openBytes -= size;
-      this.#requestSkipped();
+      this.#memory.release(size);
       this.#store.context.port.defer(() => this.#store.send(subject, ACK));
     };
     const receipt: Receipt = { seq, open: 1, size, isPassed: true, feed: { settled } };

@@ -6,9 +6,11 @@
  * deliveries, and a QoS 0 message waits until the deliveries have caught up. This also works for
  * publishers on other servers. A stored copy may never come, so each wait has a timeout.
  */
-import { countOut, type Engine, type Link, type Millis, type Timer } from "../../core/index.ts";
+import type { Engine, Millis, Timer } from "../../core/index.ts";
 import { Fifo } from "../fifo.ts";
-import type { KeptPacket } from "../messages/publish-encoder.ts";
+import type { Context } from "../host.ts";
+import { type KeptMessage, keptSize, type Recipient } from "../messages/publish-encoder.ts";
+import { QueueMemory } from "../queue-memory.ts";
 
 /** How long a topic waits for its next delivery. */
 const STORE_TIMEOUT: Millis = 2000;
@@ -20,34 +22,41 @@ const MAX_TOPICS = 4096;
 const REUSED_TOPICS = 64;
 /** The share of `max_pending` that may wait. Above it, the messages are sent out of order. */
 const HELD_SHARE = 1 / 8;
-const PACKET_OVERHEAD = 160;
+
+interface Held {
+  readonly message: KeptMessage;
+  readonly flags: number;
+  readonly subscriptionId: number;
+  /** It is due when its topic's `sent` reaches this. */
+  readonly after: number;
+}
 
 interface Topic {
   expected: number;
   sent: number;
   deadline: Millis;
-  /** Each packet is due when `sent` reaches `after`. */
-  held: Fifo<{ readonly packet: KeptPacket; readonly after: number }> | null;
+  held: Fifo<Held> | null;
 }
-
-const sizeOf = ({ start, end }: KeptPacket): number => end - start + PACKET_OVERHEAD;
 
 export class TopicOrder {
   readonly #engine: Engine;
-  readonly #link: Link;
+  readonly #encoder: Context["encoder"];
+  readonly #client: Recipient;
   /** The deliveries that wait for the client's window. */
   readonly #waiting: { readonly size: number };
   /** By hash. Topics that collide only wait for each other. */
   readonly #topics = new Map<number, Topic>();
   /** Stands for all topics while a resumed session reads its queue. */
   #backlog: Topic | null = null;
-  #heldBytes = 0;
+  readonly #memory: QueueMemory;
   #lastSent: Millis = 0;
   #timer: Timer | null = null;
 
-  constructor(engine: Engine, link: Link, waiting: { readonly size: number }) {
+  constructor({ engine, encoder }: Context, client: Recipient, waiting: { readonly size: number }) {
     this.#engine = engine;
-    this.#link = link;
+    this.#encoder = encoder;
+    this.#client = client;
+    this.#memory = new QueueMemory(engine, client.link.account, HELD_SHARE);
     this.#waiting = waiting;
   }
 
@@ -90,15 +99,16 @@ export class TopicOrder {
     return topic !== undefined && topic.sent < topic.expected;
   }
 
-  /** Takes a packet for which `mustHold` was true. */
-  hold(packet: KeptPacket): void {
-    const topic = this.#find(packet.topicHash) as Topic;
-    (topic.held ??= new Fifo()).push({ packet, after: topic.expected });
-    this.#heldBytes += sizeOf(packet);
-    if (this.#heldBytes > this.#engine.options.maxPending * HELD_SHARE) this.#expire(Infinity);
+  /** Takes a message for which `mustHold` was true. */
+  hold(message: KeptMessage, flags: number, subscriptionId: number): void {
+    const topic = this.#find(message.topicHash) as Topic;
+    (topic.held ??= new Fifo()).push({ message, flags, subscriptionId, after: topic.expected });
+    this.#memory.add(keptSize(message));
+    if (this.#memory.exceeded !== null) this.#expire(Infinity);
   }
 
   close(): void {
+    this.#memory.close();
     this.#timer?.cancel();
   }
 
@@ -121,12 +131,11 @@ export class TopicOrder {
     if (topic === this.#backlog && sent === topic.expected) this.#backlog = null;
     if (held === null) return;
     while (held.first !== undefined && held.first.after <= sent) {
-      const { packet } = held.first;
+      const { message, flags, subscriptionId } = held.first;
       held.shift();
-      this.#heldBytes -= sizeOf(packet);
-      if (this.#link.state !== "active") continue;
-      this.#link.out.append(packet.slab, packet.start, packet.end);
-      countOut(this.#engine, this.#link, packet.payloadSize);
+      this.#memory.add(-keptSize(message));
+      if (this.#client.link.state === "active")
+        this.#encoder.sendKept(this.#client, message, flags, subscriptionId);
     }
   }
 

@@ -16,7 +16,8 @@ import {
 } from "../../core/index.ts";
 import { Range } from "../messages/frames.ts";
 import { Fifo } from "../fifo.ts";
-import { CONSUMER_NOT_SAVED, type Store, type StreamName } from "./store.ts";
+import { QueueMemory } from "../queue-memory.ts";
+import { CONSUMER_NOT_SAVED, ITEM_BYTES, type Store, type StreamName } from "./store.ts";
 
 export const CONSUMER_NOT_FOUND = 10014;
 /** The share of `max_pending` that unsettled messages may take. A consumer only counts messages. */
@@ -69,6 +70,10 @@ export interface Receipt {
   readonly feed: { settled(): void };
 }
 
+/** The memory for the deliveries of a stored message, which share its bytes. */
+export const deliveredSize = (m: Message, deliveries: number): number =>
+  deliveries === 0 ? 0 : m.size + m.replyEnd - m.replyStart + deliveries * ITEM_BYTES;
+
 export interface FeedReader {
   /** False while the reader is about to close. Messages are then left for the next reader. */
   readonly isReading: boolean;
@@ -86,7 +91,7 @@ export class Feed {
   readonly #name: string;
   readonly #reader: FeedReader;
   readonly #receipts = new Fifo<Receipt>();
-  #receiptBytes = 0;
+  readonly #memory: QueueMemory;
   /** While messages are skipped, the number of messages that fitted into memory. Otherwise 0. */
   #fitted = 0;
   #settings: object = {};
@@ -105,6 +110,7 @@ export class Feed {
     this.#stream = stream;
     this.#name = name;
     this.#reader = reader;
+    this.#memory = new QueueMemory(store.context.engine, store.account, READ_AHEAD_SHARE);
     this.floor = this.#lastTaken = floor;
   }
 
@@ -150,7 +156,7 @@ export class Feed {
     while (receipts.first?.open === 0) {
       const receipt = receipts.shift() as Receipt;
       receipt.isPassed = true;
-      this.#receiptBytes -= receipt.size;
+      this.#memory.add(-receipt.size);
       this.floor = receipt.seq;
     }
     this.#ackSoon();
@@ -166,6 +172,7 @@ export class Feed {
   /** Stops reading. The consumer stays. */
   close(): void {
     this.#isClosed = true;
+    this.#memory.close();
     if (this.#sub !== null) this.#store.context.port.unsubscribe(this.#sub);
   }
 
@@ -200,15 +207,14 @@ export class Feed {
       if (seq <= this.floor) this.#ackSoon();
       return 1;
     }
-    if (this.#receiptBytes > this.#store.context.engine.options.maxPending * READ_AHEAD_SHARE)
-      this.#fitted ||= this.#receipts.size;
+    if (this.#memory.exceeded !== null) this.#fitted ||= this.#receipts.size;
     if (this.#fitted > 0) return 1;
     this.#lastTaken = seq;
     const receipt = { seq, open: 1, size: 0, isPassed: false, feed: this };
     this.#receipts.push(receipt);
     this.#reader.take(m, receipt);
     receipt.open--;
-    this.#receiptBytes += receipt.size = m.size * receipt.open;
+    this.#memory.add((receipt.size = deliveredSize(m, receipt.open)));
     this.settled();
     return 1;
   }

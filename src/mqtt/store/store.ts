@@ -63,8 +63,6 @@ const NO_ANSWER = "timeout waiting for JetStream";
 export const NO_MEMORY = "max_feature_memory is reached";
 /** The objects and table entries around the bytes of a message that is kept in memory. */
 export const ITEM_BYTES = 512;
-/** The memory that a queue of one client may use even while the budget is exceeded. */
-export const MIN_CLIENT_BYTES = 8 * 1024;
 /** Copying this many bytes counts as one step of `effort`. */
 export const BYTES_PER_STEP = 256;
 export const NANOS_PER_MILLI = 1e6;
