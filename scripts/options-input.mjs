@@ -89,6 +89,9 @@ const isJetStream = (block) => /^export interface \w*Jetstream/.test(block);
 /** @param {string} block */
 const isOfCluster = (block) => /^export interface \w*(Cluster|Gateway)/.test(block);
 
+/** @param {string} block */
+const isOfLeaves = (block) => /^export interface \w*(Leaf|Remote|Spool)/.test(block) && !isOfCluster(block);
+
 const OWN = {
   LinkFilter: "link-filter.ts",
   SecretFunction: "remote-login.ts",
@@ -112,10 +115,11 @@ export function optionsInput() {
   const bodies = {
     "options-input.ts": first,
     "options-blocks.ts": blocks
-      .filter((block) => !isJetStream(block) && !isOfCluster(block))
+      .filter((block) => !isJetStream(block) && !isOfCluster(block) && !isOfLeaves(block))
       .join("\n"),
     "options-blocks-jetstream.ts": blocks.filter(isJetStream).join("\n"),
     "options-blocks-cluster.ts": blocks.filter(isOfCluster).join("\n"),
+    "options-blocks-leaf.ts": blocks.filter(isOfLeaves).join("\n"),
     "options-parts.ts": parts.join("\n"),
   };
   /** @type {Record<string, string>} */
@@ -161,6 +165,7 @@ function importsOf(file, body, homes) {
       '\nexport type * from "./options-blocks.ts";\n',
       'export type * from "./options-blocks-jetstream.ts";\n',
       'export type * from "./options-blocks-cluster.ts";\n',
+      'export type * from "./options-blocks-leaf.ts";\n',
       'export type * from "./options-parts.ts";\n',
     );
   return lines.length === 0 ? "\n" : `${lines.join("")}\n`;

@@ -19,9 +19,10 @@ function findMosquitto() {
  * @param {number} port
  * @param {string} folder for its configuration and its database
  * @param {(pid: number) => Promise<T>} use
+ * @param {string[]} [more] further lines of its configuration
  * @returns {Promise<T>}
  */
-export async function withMosquitto(port, folder, use) {
+export async function withMosquitto(port, folder, use, more = []) {
   const config = [
     `user ${userInfo().username}`,
     `listener ${port} 127.0.0.1`,
@@ -32,6 +33,7 @@ export async function withMosquitto(port, folder, use) {
     // The default queue of 1,000 drops messages. The window is that of nats-server.
     "max_queued_messages 0",
     "max_inflight_messages 1024",
+    ...more,
   ];
   const file = join(folder, "mosquitto.conf");
   writeFileSync(file, `${config.join("\n")}\n`);

@@ -12,6 +12,7 @@ import { mqttRows } from "./mqtt.mjs";
 import { processRows } from "./process.mjs";
 import { routeRows } from "./routes.mjs";
 import { serviceRows } from "./service.mjs";
+import { slowLinkRows } from "./slow-links.mjs";
 import { spoolRows } from "./spool.mjs";
 
 /** @type {import("./row.mjs").Row[]} */
@@ -19,6 +20,7 @@ export const rows = [
   ...messageRows,
   ...leafRows,
   ...spoolRows,
+  ...slowLinkRows,
   ...routeRows,
   ...gatewayRows,
   ...latencyRows,

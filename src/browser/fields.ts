@@ -4,8 +4,7 @@
  */
 import { ConfigError, problemAt } from "../config/config-error.ts";
 import { nearestName } from "../config/nearest-name.ts";
-import { parseDuration } from "../core/bytes/duration.ts";
-import { isValidSubject, type Millis } from "../core/index.ts";
+import { isValidSubject, type Millis, parseBytes, parseRate, parseTime } from "../core/index.ts";
 
 /** `read` returns undefined for a value that is not what `expected` describes. */
 export interface Kind<T> {
@@ -28,10 +27,20 @@ export const COUNT: Kind<number> = {
   read: (value) => (Number.isSafeInteger(value) && Number(value) >= 0 ? Number(value) : undefined),
 };
 
+export const SIZE: Kind<number> = {
+  expected: 'a number of bytes or a size such as "10MB"',
+  read: (value) => COUNT.read(typeof value === "string" ? parseBytes(value) : value),
+};
+
+export const RATE: Kind<number> = {
+  expected: 'bytes per second, such as 20000 or "64kbit/s"',
+  read: (value) => COUNT.read(typeof value === "string" ? parseRate(value) : value),
+};
+
 export const DURATION: Kind<Millis> = {
   expected: 'milliseconds or a duration such as "2m"',
   read(value) {
-    const time = typeof value === "string" ? parseDuration(value) : value;
+    const time = typeof value === "string" ? parseTime(value) : value;
     return typeof time === "number" && time >= 0 && time < Infinity ? time : undefined;
   },
 };

@@ -40,6 +40,9 @@ export interface LeafRemoteInput extends Pick<
   | "maxPending"
   | "pendingPolicy"
   | "maxLag"
+  | "urgent"
+  | "linger"
+  | "maxBandwidth"
   | "filter"
   | "spool"
 > {

@@ -62,6 +62,7 @@ export function checkOptions(
         tls: null,
         authorization: null,
         spools: [],
+        urgent: [],
       },
     },
     engine: {

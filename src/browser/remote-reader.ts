@@ -22,6 +22,8 @@ import {
   type Kind,
   list,
   OBJECT,
+  RATE,
+  SIZE,
   SUBJECTS,
   TEXT,
   where,
@@ -89,9 +91,12 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
       dialTimeout: fields.get("dialTimeout", INTERVAL),
       reconnectMax: fields.get("reconnectMax", DURATION) ?? 30_000,
       disabled: fields.get("disabled", FLAG) ?? false,
-      maxPending: fields.get("maxPending", COUNT),
+      maxPending: fields.get("maxPending", SIZE),
       pendingPolicy: fields.get("pendingPolicy", word("drop", "pause", "close")),
       maxLag: fields.get("maxLag", DURATION),
+      urgent: fields.get("urgent", SUBJECTS) ?? [],
+      linger: fields.get("linger", DURATION) ?? 0,
+      maxBandwidth: fields.get("maxBandwidth", RATE) ?? 0,
       filter: fields.get("filter", callback<LinkFilter>()),
       spool: spool && readSpool(new Fields(spool, fields.pathOf("spool"))),
       account: "$G",
@@ -149,7 +154,7 @@ function readLogin(fields: Fields): Required<RemoteLogin> {
 
 function readSpool(fields: Fields): SpoolOptions {
   const size = where(
-    COUNT,
+    SIZE,
     `but not 1 to ${MIN_SPOOL_BYTES - 1}`,
     (n) => n === 0 || n >= MIN_SPOOL_BYTES,
   );

@@ -8,7 +8,6 @@ import type {
   AccountInput,
   AuthorizationInput,
   BoundsInput,
-  LeafNodesInput,
   MqttInput,
   ProxiesInput,
   TlsInput,
@@ -23,6 +22,9 @@ import type {
   JetstreamInput,
 } from "./options-blocks-jetstream.ts";
 import type {
+  LeafNodesInput,
+} from "./options-blocks-leaf.ts";
+import type {
   MappingInput,
   ResolverInput,
 } from "./options-parts.ts";
@@ -30,6 +32,7 @@ import type {
 export type * from "./options-blocks.ts";
 export type * from "./options-blocks-jetstream.ts";
 export type * from "./options-blocks-cluster.ts";
+export type * from "./options-blocks-leaf.ts";
 export type * from "./options-parts.ts";
 
 export interface OptionsInput {
@@ -173,21 +176,21 @@ export interface OptionsInput {
    * Memory for all caches, such as subject matches and closed connections. One account may use
    * half. 0 leaves no room for caches. Only Frond. Default: `67108864`.
    */
-  readonly maxCacheSize?: number | undefined;
+  readonly maxCacheSize?: number | string | undefined;
   /**
    * Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means
    * a third of the JavaScript heap. Only Frond. Default: `0`.
    */
-  readonly maxConnectionMemory?: number | undefined;
+  readonly maxConnectionMemory?: number | string | undefined;
   /**
    * Memory for all subscriptions. 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
    */
-  readonly maxSubscriptionMemory?: number | undefined;
+  readonly maxSubscriptionMemory?: number | string | undefined;
   /**
    * Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.
    * 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
    */
-  readonly maxFeatureMemory?: number | undefined;
+  readonly maxFeatureMemory?: number | string | undefined;
   /** Number of closed connections that monitoring keeps. Default: `10000`. */
   readonly maxClosedClients?: number | undefined;
   /**
@@ -199,7 +202,7 @@ export interface OptionsInput {
    * Input buffered for all clients while authentication is pending. One client may use 1/64. 0
    * allows no buffering. Only Frond. Default: `67108864`.
    */
-  readonly maxUnauthenticatedPending?: number | undefined;
+  readonly maxUnauthenticatedPending?: number | string | undefined;
   /**
    * Logins queued for a bcrypt check. One address may use a quarter. 0 allows no queue. Only Frond.
    * Default: `4096`.
@@ -209,26 +212,26 @@ export interface OptionsInput {
    * Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra. Only
    * Frond. Default: `1048576`.
    */
-  readonly maxWaitingRequests?: number | undefined;
+  readonly maxWaitingRequests?: number | string | undefined;
   /**
    * Maximum body size of a system request. The system account may send eight times as much. Only
    * Frond. Default: `8192`.
    */
-  readonly maxRequestOptions?: number | undefined;
+  readonly maxRequestOptions?: number | string | undefined;
   /**
    * Unprocessed input kept for all connections that were reset. Only Frond. Default: `67108864`.
    */
-  readonly maxClosingPending?: number | undefined;
+  readonly maxClosingPending?: number | string | undefined;
   /**
    * Memory for messages queued for thousands of receivers. Their receiver lists may use as much
    * again. 0 means a quarter of `max_subscription_memory`. Only Frond. Default: `0`.
    */
-  readonly maxWaitingMessages?: number | undefined;
+  readonly maxWaitingMessages?: number | string | undefined;
   /**
    * Size of the permissions that a scoped signing key's template gives one user. Only Frond.
    * Default: `4194304`.
    */
-  readonly maxTemplateSize?: number | undefined;
+  readonly maxTemplateSize?: number | string | undefined;
   /**
    * Service imports that one message may pass, summed over all its paths. Only Frond. Default:
    * `1024`.
@@ -240,7 +243,7 @@ export interface OptionsInput {
    * Maximum size of a message trace or a system response, before compression. Only Frond. Default:
    * `67108864`.
    */
-  readonly maxAnswer?: number | undefined;
+  readonly maxAnswer?: number | string | undefined;
   /** Advanced limits that rarely need changing. Only Frond. */
   readonly bounds?: BoundsInput | undefined;
   /**

@@ -10,7 +10,7 @@ import type {
   ExportDefinition,
   ImportDefinition,
   MappingDefinition,
-  Millis,
+  Millis, Shaping,
   Permissions,
 } from "../core/index.ts";
 import type { Limits } from "../core/contract/limits.ts";
@@ -245,7 +245,7 @@ export interface CompressionOptions {
   readonly rttThresholds: readonly Millis[];
 }
 
-export interface LeafNodesOptions {
+export interface LeafNodesOptions extends Shaping {
   readonly host: string;
   /** 0 disables the listener. */
   readonly port: number;
@@ -290,7 +290,7 @@ export interface LeafUserOptions {
   readonly proxyRequired: boolean;
 }
 
-export interface LeafRemoteOptions {
+export interface LeafRemoteOptions extends Shaping {
   readonly urls: readonly ServerUrl[];
   readonly account: string;
   readonly credentials: string | null;

@@ -1,5 +1,5 @@
 /** The checked values of a `spool` block. */
-import type { Millis } from "../core/index.ts";
+import type { Millis, Shaping } from "../core/index.ts";
 
 /** A limit or rate of 0 means none. */
 export interface SpoolOptions {
@@ -18,8 +18,11 @@ export interface SpoolOptions {
   readonly requests: boolean;
 }
 
-/** A hub's spool for a leaf node. At least one of `user` and `name` is set. */
-export interface LeafSpoolOptions extends SpoolOptions {
+/** Null uses the value in `leafnodes`. */
+export type ShapingOverrides = { readonly [K in keyof Shaping]: Shaping[K] | null };
+
+/** A hub's entry for a leaf node, with `user` or `name` or both. It has a spool if it has subjects. */
+export interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {
   readonly user: string | null;
   readonly name: string | null;
   /** Null: the account of `user`, or the default account of leaf nodes. */

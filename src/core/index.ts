@@ -49,6 +49,9 @@ export {
 export type { RouteState } from "./model/link/route-state.ts";
 export { GOSSIP, type GossipMode, type MemberInfo, type RouteSpec } from "./contract/route-spec.ts";
 export { LeafState, mayAnnounceTo } from "./model/link/leaf-state.ts";
+export { hasShaping, NO_SHAPING, type Shaping, UrgentSubjects } from "./model/flow/shaper.ts";
+export { withMqttCopies } from "./subject/mqtt-subjects.ts";
+export { isInbox } from "./runtime/output/shaping/awaited-replies.ts";
 export type { CrossingFilter, CrossingMessage, RemoteSpec } from "./contract/remote-spec.ts";
 export { isBeyond, NO_LIMIT } from "./model/account/limit.ts";
 export {
@@ -158,7 +161,7 @@ export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";
 export { roomFor } from "./links/input.ts";
 export { ByteWriter } from "./bytes/byte-writer.ts";
-export { S2Encoder } from "./bytes/s2-encode.ts";
+export { compressedSize, S2Encoder } from "./bytes/s2-encode.ts";
 export { S2Workspace } from "./bytes/s2-compress-block.ts";
 export {
   ACK_NUMBERS,
@@ -174,6 +177,7 @@ export { encodeBlock } from "./bytes/s2-compress-block.ts";
 export { decodeBlock } from "./bytes/s2-decode.ts";
 export { HASH_KEY_BYTES, hashBytes, hashKey, hashStep, type HashKey } from "./subject/hash.ts";
 export { decodeSignature, encodeBase64 } from "./bytes/base64.ts";
+export { parseBytes, parseRate, parseTime } from "./bytes/quantity.ts";
 export { parseDuration } from "./bytes/duration.ts";
 export { isJetStreamAction } from "./subject/jetstream-subjects.ts";
 export { TRACE_DEST, TRACE_DISABLED } from "./model/message-trace.ts";

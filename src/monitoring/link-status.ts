@@ -21,13 +21,20 @@ export interface LinkzReport {
   }[];
 }
 
+/** One direction of a connection. A subject's bytes are counted before compression. */
+export interface WireEntry {
+  readonly wire_bytes: number;
+  readonly compression_ratio: number;
+  readonly top_subjects: readonly { readonly subject: string; readonly bytes: number }[];
+}
+
 interface EntryBase {
   readonly account: string;
   readonly since: string;
   readonly rtt: { readonly last: string | null };
   /** Absent while a remote has no connection. The counters restart with each connection. */
-  readonly in?: { readonly msgs: number; readonly bytes: number; readonly refused: number };
-  readonly out: {
+  readonly in?: Partial<WireEntry> & { readonly msgs: number; readonly bytes: number; readonly refused: number };
+  readonly out: Partial<WireEntry> & {
     readonly msgs: number | null;
     readonly bytes: number | null;
     readonly refused: number | null;

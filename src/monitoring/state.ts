@@ -9,7 +9,7 @@ import type {
   Link,
   Millis,
   Reason,
-  RemoteLists,
+  RemoteLists, Shaping, WireTraffic,
   WallTime,
 } from "../core/index.ts";
 import type { ClosedConnections, Traffic } from "./connection-snapshot.ts";
@@ -224,8 +224,9 @@ export interface RemoteView {
   readonly dropped: number;
   readonly required: boolean;
   readonly credentials: CredentialsKind;
-  /** The remote's allow and deny lists, and its role. */
-  readonly rules: Omit<RemoteLists, "id"> & { readonly hub: boolean };
+  /** The remote's allow and deny lists, its shaping and its role. */
+  readonly rules: Omit<RemoteLists, "id"> & Shaping & { readonly hub: boolean };
+  readonly wireTraffic: WireTraffic;
 }
 
 export interface AccountFacts {

@@ -11,6 +11,8 @@ import {
   type Link,
   type LinkId,
   type Outlet,
+  type WireMeter,
+  type WireTraffic,
 } from "../core/index.ts";
 import {
   isTlsRecordsError,
@@ -28,7 +30,7 @@ const FLUSH_MS = 2000;
  */
 const LAST_INPUT_FRACTION = 1 / 8;
 
-export class Connection implements WireHandler {
+export class Connection implements WireHandler, WireMeter {
   /** Replaced by the WebSocket wire after an upgrade. */
   wire: Wire;
   link: Link | null = null;
@@ -40,13 +42,42 @@ export class Connection implements WireHandler {
   /** Set if the connection ended while its link was open, with the error if there was one. */
   loss: { readonly error: Error | null } | null = null;
   readonly #hub: ConnectionHub;
+  #plainIn = 0;
+  #plainOut = 0;
 
   constructor(wire: Wire, hub: ConnectionHub) {
     this.wire = wire;
     this.#hub = hub;
   }
 
+  get written(): number {
+    return this.wire.meter?.written ?? this.#plainOut;
+  }
+
+  compressedSize(frames: readonly Uint8Array[]): number {
+    return this.wire.meter?.compressedSize(frames) ?? lengthOf(frames);
+  }
+
+  traffic(): WireTraffic {
+    const { meter } = this.wire;
+    return {
+      in: { plain: this.#plainIn, wire: meter?.tcpBytes("in") ?? this.#plainIn },
+      out: { plain: this.#plainOut, wire: meter?.tcpBytes("out") ?? this.#plainOut },
+    };
+  }
+
+  write(frame: Uint8Array): number {
+    this.#plainOut += frame.length;
+    return this.wire.write(frame);
+  }
+
+  writev(frames: readonly Uint8Array[]): number {
+    this.#plainOut += lengthOf(frames);
+    return this.wire.writev(frames);
+  }
+
   data(chunk: Uint8Array): void {
+    this.#plainIn += chunk.length;
     const link = this.link;
     if (link !== null) this.#hub.received(link.id, chunk);
   }
@@ -108,6 +139,12 @@ export class Connection implements WireHandler {
   #lost(error: Error | null): void {
     if (this.link !== null) this.loss ??= { error };
   }
+}
+
+function lengthOf(frames: readonly Uint8Array[]): number {
+  let length = 0;
+  for (const frame of frames) length += frame.length;
+  return length;
 }
 
 function reasonOf(error: Error | null): ClosedState {
@@ -183,11 +220,15 @@ export class ConnectionHub implements Outlet {
   }
 
   write(id: LinkId, frame: Uint8Array): number {
-    return this.#find(id)?.wire.write(frame) ?? 0;
+    return this.#find(id)?.write(frame) ?? 0;
   }
 
   writev(id: LinkId, frames: readonly Uint8Array[]): number {
-    return this.#find(id)?.wire.writev(frames) ?? 0;
+    return this.#find(id)?.writev(frames) ?? 0;
+  }
+
+  meter(id: LinkId): WireMeter | null {
+    return this.#find(id);
   }
 
   progress(id: LinkId): number {

@@ -45,6 +45,8 @@ export interface ConnectorSettings {
   /** If not empty, this list replaces the `pinned_certs` of `tls`. */
   readonly pinnedCerts?: readonly string[];
   readonly proxy?: HttpProxyOptions | null;
+  /** Resume TLS sessions. They last as long as the connector. */
+  readonly resumesTls?: boolean;
   limits(): AdvancedLimits;
 }
 

@@ -23,6 +23,7 @@ import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import type { FrondServer } from "./server.ts";
 import { StartError } from "./start-error.ts";
+import { reshapeLinks } from "./remotes/shaping.ts";
 
 export async function applyReload(
   server: FrondServer,
@@ -52,6 +53,7 @@ export async function applyReload(
     recheckPinnedCerts(server.engine, before, options, (text) => server.log("notice", "", text));
     // `update` passes the same list, so that remotes which a program disabled or removed stay so.
     if (options.leafnodes.remotes !== before.leafnodes.remotes) reloadRemotes(server, options);
+    server.drive(() => reshapeLinks(server));
   });
   server.routes.reloaded(before.cluster);
   if (server.authentication.operator !== null) await waitForTokens(server);

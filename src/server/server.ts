@@ -63,6 +63,7 @@ import { logInternal } from "./background-errors.ts";
 import { Routes } from "./routes/routes.ts";
 import type { IncomingHttpHeaders } from "node:http";
 import { Gateways } from "./gateways/gateways.ts";
+import { shapeIncoming } from "./remotes/shaping.ts";
 
 export interface ServerDeps {
   /** The Node platform by default. */
@@ -523,6 +524,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     }
     if (link.kind === KIND_LEAF) {
       this.remotes.of(link)?.ready();
+      shapeIncoming(this, link);
       for (const { service } of this.features) service?.linkUp(link);
     }
     this.system.events.connected(link);

@@ -36,6 +36,7 @@ import {
   type Limits,
   type Plan,
 } from "./plans/plan.ts";
+import { bytesOf, timeOf } from "../config/tables/quantities.ts";
 
 export interface NewAccountsOptions {
   /** How many accounts one address may open per `every`. */
@@ -120,15 +121,13 @@ const smtpUrl: Kind<string | null> = {
   },
 };
 
-/** An unquoted `10m` is parsed as ten million, so multiples of a million are taken as minutes. */
+/** In a file, a number without a unit is seconds. */
 const period: Kind<Millis> = {
   label: "duration",
   read(node, reading, key) {
-    const { value } = node;
-    if (value.kind === "integer" && node.path === null) {
-      const count = Number(value.value);
-      return count % 1_000_000 === 0 ? (count / 1_000_000) * 60_000 : count * 1000;
-    }
+    const time = timeOf(node);
+    if (time !== null) return time;
+    if (node.value.kind === "integer") return Number(node.value.value) * 1000;
     return strictDuration((fault) => `error parsing ${key}: ${fault}`).read(node, reading, key);
   },
 };
@@ -136,7 +135,7 @@ const period: Kind<Millis> = {
 const atLeastOne: Kind<number> = {
   ...integer,
   read(node, reading, key) {
-    const value = integer.read(node, reading, key);
+    const value = bytesOf(node) ?? integer.read(node, reading, key);
     if (value === undefined || value >= 1) return value;
     return reading.error(node, `${key} must be 1 or more`);
   },
@@ -198,7 +197,7 @@ function readLimit(
     const names = [...Object.keys(LIMIT_ALIASES), ...NUMBERS, ...FLAGS];
     return reading.unknown(node, key, names, `unknown limit ${quote(key)}`);
   }
-  const value = integer.read(node, reading, key);
+  const value = bytesOf(node) ?? integer.read(node, reading, key);
   if (value === undefined || (value >= -1 && Number.isSafeInteger(value))) return value;
   return reading.error(node, `${key} must be -1 (unlimited) or more`);
 }

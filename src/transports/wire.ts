@@ -5,7 +5,7 @@
  * A new wire delivers nothing before the first `resume()`, so its owner can open the link, write
  * INFO and run a TLS or WebSocket handshake first. `closed` is always reported, exactly once.
  */
-import type { ClosedState, CompressionMode, TlsState } from "../core/index.ts";
+import type { ClosedState, CompressionMode, TlsState, WireMeter } from "../core/index.ts";
 
 export interface Wire {
   readonly remoteHost: string;
@@ -33,6 +33,13 @@ export interface Wire {
   /** A counter that changes whenever output makes progress, even within one write. */
   readonly progress: number;
   readonly tls: TlsState | null;
+  /** Absent if the wire neither compresses nor adds framing, or cannot tell. */
+  readonly meter?: TransportMeter;
+}
+
+export interface TransportMeter extends Omit<WireMeter, "traffic"> {
+  /** The TCP payload so far, including handshakes. */
+  tcpBytes(way: "in" | "out"): number;
 }
 
 /** The account and user that a connection's work is charged to, for fair queueing. */

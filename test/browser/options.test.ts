@@ -11,6 +11,7 @@ test("a remote means the same as in Node, apart from the documented defaults", (
   const spool = { subjects: "a.>" };
   const inputs = [
     { url, spool },
+    { url, spool, urgent: "a.b", linger: "2 min", maxBandwidth: "64kbit/s", maxPending: "1MB" },
     { urls: [url, "wss://[::1]:1"], allowExports: ["a.>"], denyImports: "b", maxLag: "2s", spool },
     {
       url,

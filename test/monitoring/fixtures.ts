@@ -24,6 +24,8 @@ import {
 } from "../../src/monitoring/index.ts";
 import { ClosedRing } from "../../src/server/monitor/closed-connections.ts";
 import { engineOptions as defaultEngineOptions } from "../../src/testing/fixtures.ts";
+import { NO_SHAPING } from "../../src/core/model/flow/shaper.ts";
+import { NO_WIRE_TRAFFIC } from "../../src/monitoring/link-bytes.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5);
 
@@ -257,7 +259,8 @@ export function remote(changes: Partial<RemoteView> = {}): RemoteView {
     dropped: 0,
     required: false,
     credentials: "none",
-    rules: { denyExports: [], denyImports: [], allowExports: null, allowImports: null, hub: false },
+    wireTraffic: NO_WIRE_TRAFFIC,
+    rules: { ...NO_SHAPING, denyExports: [], denyImports: [], allowExports: null, allowImports: null, hub: false },
     ...changes,
   };
 }

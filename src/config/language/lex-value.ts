@@ -204,6 +204,8 @@ function float(cursor: Cursor): boolean {
     return fail(cursor, `Floats must have a digit after the '.', but got '${shown(c)}' instead.`);
   }
   while (isDigit(c)) c = cursor.next();
+  // A syntax error in nats-server, but Frond's own options take `1.5GB` and `0.5s`.
+  if (/^[kmgtKMGTshdw]$/.test(glyph(c))) return bareString(cursor);
   if (c !== 0x2e) {
     cursor.backup();
     return done(cursor, "float");

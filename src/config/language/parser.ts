@@ -239,7 +239,7 @@ function integer(text: string): ConfigValue | null {
   const base = suffix.length === 1 ? 1000n : 1024n;
   const scale = base ** BigInt(EXPONENTS.indexOf(suffix.charAt(0)) + 1);
   // Overflow wraps around, as in nats-server.
-  return { kind: "integer", value: BigInt.asIntN(64, number * scale) };
+  return { kind: "integer", value: BigInt.asIntN(64, number * scale), written: text };
 }
 
 function float(text: string): ConfigValue {

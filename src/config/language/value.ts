@@ -9,7 +9,8 @@ import { redactedUrl } from "../../core/index.ts";
 
 export type ConfigValue =
   | { readonly kind: "string"; readonly text: string }
-  | { readonly kind: "integer"; readonly value: bigint }
+  /** `written` is the text of a number with a suffix, such as `2m`. */
+  | { readonly kind: "integer"; readonly value: bigint; readonly written?: string }
   | { readonly kind: "float"; readonly value: number }
   | { readonly kind: "boolean"; readonly value: boolean }
   | { readonly kind: "timestamp"; readonly text: string }

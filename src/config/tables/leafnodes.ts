@@ -7,7 +7,7 @@ import {
   oneOf,
   port,
   readListen,
-  size,
+ 
   text,
   timeout,
   unlessZero,
@@ -25,6 +25,8 @@ import { pendingPolicy, remotes } from "./remotes.ts";
 import { leafSpools } from "./spool.ts";
 import { tlsRow } from "./tls.ts";
 import { displayUser, quote, typeName } from "../language/value.ts";
+import { ownDuration, ownSize } from "./quantities.ts";
+import { shapingRows } from "./shaping.ts";
 
 export const ANY_HOST = "0.0.0.0";
 
@@ -312,9 +314,10 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
       reload: "restart",
       doc: "Whether to close a leaf link or retry when a write exceeds `write_deadline`.",
     },
+    ...shapingRows("an incoming leaf node"),
     max_pending: {
       aliases: [],
-      kind: size,
+      kind: ownSize,
       fallback: null,
       reload: "hot",
       doc: "Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond.",
@@ -328,7 +331,7 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
     },
     max_lag: {
       aliases: [],
-      kind: duration("max_lag"),
+      kind: ownDuration("max_lag"),
       fallback: 5000,
       reload: "hot",
       doc: "A link that needs longer than this to send its backlog counts as slow. Producers then stop waiting for it, and `pending_policy` applies. Only Frond.",

@@ -10,9 +10,13 @@ import { formatDuration } from "../../core/index.ts";
 import type { Options } from "../options.ts";
 import { duration, integer, size, unlessZero } from "./value-readers.ts";
 import { defineSchema, type Kind, type Row } from "./rows.ts";
+import { ownDuration, ownSize } from "./quantities.ts";
 
-const kindOf = (name: string, { unit }: LimitRow): Kind<number> =>
-  unit === "duration" ? duration(name) : unit === "size" ? size : integer;
+function kindOf(name: string, { unit, standard }: LimitRow): Kind<number> {
+  if (unit === "duration") return standard ? duration(name) : ownDuration(name);
+  if (unit === "size") return standard ? size : ownSize;
+  return integer;
+}
 
 /** A top-level limit. Values out of range get the error texts of nats-server. */
 function topLevelKind(name: string, limit: LimitRow): Kind<number> {
@@ -53,7 +57,7 @@ function upTo(kind: Kind<number>, max: number): Kind<number> {
 }
 
 /** A timeout of an HTTP server. */
-export const timeKind = (name: string): Kind<number> => upTo(duration(name), MAX_HTTP_TIMEOUT);
+export const timeKind = (name: string): Kind<number> => upTo(ownDuration(name), MAX_HTTP_TIMEOUT);
 
 function rowsOf<Name extends string, Block>(
   table: Readonly<Record<Name, LimitRow>>,

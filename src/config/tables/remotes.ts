@@ -3,7 +3,7 @@
  */
 import { redactedUrl, type Millis } from "../../core/index.ts";
 import { compression } from "./compression.ts";
-import { duration, flag, oneOf, size, text } from "./value-readers.ts";
+import { duration, flag, oneOf, text } from "./value-readers.ts";
 import type { LinkFilter } from "../link-filter.ts";
 import { isUserSeed } from "../checks/nkey-format.ts";
 import type { HttpProxyOptions, LeafRemoteOptions, PendingPolicy, ServerUrl } from "../options.ts";
@@ -26,6 +26,8 @@ import { remoteIdentity, remoteName, spoolExportFault } from "../remote-options.
 import { spool } from "./spool.ts";
 import { serverUrls } from "./url-list.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
+import { ownDuration, ownSize } from "./quantities.ts";
+import { shapingRows } from "./shaping.ts";
 
 const DEFAULT_LEAF_PORT = 7422;
 
@@ -396,14 +398,15 @@ export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
     },
     reconnect_max: {
       aliases: [],
-      kind: duration("reconnect_max"),
+      kind: ownDuration("reconnect_max"),
       fallback: 30_000,
       reload: "hot",
       doc: "The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.",
     },
+    ...shapingRows("the remote"),
     max_pending: {
       aliases: [],
-      kind: size,
+      kind: ownSize,
       fallback: null,
       reload: "hot",
       doc: "Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond.",
@@ -417,7 +420,7 @@ export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
     },
     max_lag: {
       aliases: [],
-      kind: duration("max_lag"),
+      kind: ownDuration("max_lag"),
       fallback: null,
       reload: "hot",
       doc: "The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`. Only Frond.",

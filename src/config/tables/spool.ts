@@ -2,9 +2,11 @@
 import type { Millis } from "../../core/index.ts";
 import { type ConfigNode, display } from "../language/value.ts";
 import type { LeafSpoolOptions, SpoolOptions } from "../spool-options.ts";
-import { flag, integer, size, strictDuration, text } from "./value-readers.ts";
+import { flag, integer, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
 import { block, defineSchema, type Kind, type Reading, type Row, type Rows } from "./rows.ts";
+import { bytesOf, ownSize, timeOf } from "./quantities.ts";
+import { SHAPING_OVERRIDES } from "./shaping.ts";
 
 /** A smaller spool could not hold a single message with its generated ID. */
 const MIN_BYTES = 128;
@@ -25,7 +27,7 @@ const amount = (kind: Kind<number>, min = 1): Kind<number> => ({
   ...kind,
   read(node, reading, key) {
     const wanted = `spool ${key} must be 0 for no limit, or a number of at least ${min}`;
-    const value = node.value.kind === "integer" ? Number(node.value.value) : -1;
+    const value = bytesOf(node) ?? -1;
     if (value === 0 || value >= min) return value;
     return reading.error(node, `${wanted}, got ${display(node)}`);
   },
@@ -50,14 +52,9 @@ const timeOr = <T extends string>(...words: readonly T[]): Kind<Millis | T> => (
     const word = wordOf(node, words);
     if (word !== undefined) return word;
     const wanted = `spool ${key} must be ${[...words, 'a duration such as "2m"'].join(" or ")}`;
-    const { value } = node;
-    if (value.kind === "integer" && Number(value.value) === 0 && words.length === 0) return 0;
-    // In a file, an unquoted 2m is the number 2,000,000.
-    if (value.kind !== "string" && node.path === null) {
-      return reading.error(node, `${wanted}, in quotes; got ${display(node)}`);
-    }
-    const time = strictDuration((fault) => `${wanted}: ${fault}`).read(node, reading, key);
-    if (time === undefined || time > 0 || (time === 0 && words.length === 0)) return time;
+    const time = timeOf(node);
+    if (time === null) return reading.error(node, `${wanted}, got ${display(node)}`);
+    if (time > 0 || (time === 0 && words.length === 0)) return time;
     return reading.error(node, `${wanted}, above 0; got ${display(node)}`);
   },
 });
@@ -78,7 +75,7 @@ const ROWS: Rows<SpoolOptions> = {
     null,
     "The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the working directory.",
   ),
-  max_bytes: row(amount(size, MIN_BYTES), 2 ** 30, "Maximum stored size. 0 means no limit."),
+  max_bytes: row(amount(ownSize, MIN_BYTES), 2 ** 30, "Maximum stored size. 0 means no limit."),
   max_msgs: row(amount(integer), 0, "Maximum number of stored messages. 0 means no limit."),
   max_age: row(timeOr<never>(), 24 * 3_600_000, "Older messages are discarded. 0 means no limit."),
   discard: row(choice("old", "new"), "old", "Which messages a full spool discards."),
@@ -121,9 +118,11 @@ const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
       "The account that the leaf node binds to. Defaults to that of `user`, or else to the default account of leaf nodes.",
     ),
     ...ROWS,
+    ...SHAPING_OVERRIDES,
   },
   finish(draft, node, reading) {
-    checkSubjects(draft, node, reading);
+    // An entry without subjects only shapes the link.
+    if ((draft.urgent ?? draft.linger ?? draft.maxBandwidth) === null) checkSubjects(draft, node, reading);
     if (draft.user !== null || draft.name !== null) return;
     reading.error(node, "a spool for a leaf node needs its user or its name");
   },

@@ -53,7 +53,7 @@ function fromText(
 }
 
 /** The value in milliseconds if a program passed a number, and otherwise undefined. */
-function programNumber(node: ConfigNode): number | undefined {
+export function programNumber(node: ConfigNode): number | undefined {
   if (node.path === null) return undefined;
   if (node.value.kind === "integer") return Number(node.value.value);
   return node.value.kind === "float" ? node.value.value : undefined;

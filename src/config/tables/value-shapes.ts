@@ -85,6 +85,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   "number up to 255": integer(1, 255),
   port: integer(-1, 65_535),
   size: integer(0),
+  "size or text": either(integer(0), text),
   duration,
   seconds: { is: "number" },
   "seconds or duration": duration,

@@ -154,6 +154,15 @@ export class S2Encoder {
   }
 }
 
+/** The size of the frames as one block of the fastest level, which other levels rarely exceed. */
+export function compressedSize(frames: readonly Uint8Array[], workspace: S2Workspace): number {
+  const length = frames.reduce((sum, frame) => sum + frame.length, 0);
+  const out = takeBuffer(spareOutput, length);
+  const size = encodeBlock("s2_fast", workspace, joined(frames, length), out, 0, length);
+  spareOutput.give(out);
+  return size < 0 ? length : size;
+}
+
 /** Copies the frames into scratch memory, which is valid until the next call. */
 function joined(block: readonly Uint8Array[], length: number): Uint8Array {
   const all = takeBuffer(spareInput, length);

@@ -60,6 +60,8 @@ export interface Outlet {
    * frame. Used only for slow writes. Without it, progress is taken from `write` and `drained`.
    */
   progress?(link: LinkId): number;
+  /** The byte counts of a link's transport. Without it, output counts as uncompressed. */
+  meter?(link: LinkId): WireMeter | null;
   /** Closes the transport; with `flush` what was written before goes out first. */
   close(link: LinkId, flush: boolean, reason: ClosedState): void;
   /** Stops and restarts reading from the peer. */
@@ -69,6 +71,24 @@ export interface Outlet {
   startTls(link: LinkId): void;
   /** From the next written (or received) byte on, this direction is S2-framed. */
   compress(link: LinkId, direction: "write" | "read", mode: CompressionMode): void;
+}
+
+/** The bytes of one direction of a connection. */
+export interface WireBytes {
+  /** The NATS protocol, before compression. */
+  readonly plain: number;
+  /** The TCP payload: compressed, with TLS and WebSocket framing. */
+  readonly wire: number;
+}
+
+export type WireTraffic = Readonly<Record<"in" | "out", WireBytes>>;
+
+export interface WireMeter {
+  /** The bytes for the wire in all writes so far, whether or not they have left. */
+  readonly written: number;
+  /** Estimates the size of one write after compression, without sending it. */
+  compressedSize(frames: readonly Uint8Array[]): number;
+  traffic(): WireTraffic;
 }
 
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */
@@ -108,6 +128,8 @@ export interface TlsState {
   readonly verifiedChain?: () => readonly string[];
   /** On an outgoing connection, when this side's certificate expires, in Unix milliseconds. */
   readonly ownNotAfter?: number;
+  /** An outgoing connection resumed an earlier session, whose certificates are shown. */
+  readonly isResumed?: boolean;
 }
 
 export interface PeerCertificate {

@@ -19,10 +19,12 @@ import { isExported } from "./forward/export-permissions.ts";
 import { canRepeatToLeaf } from "./forward/to-leaf.ts";
 import { hasReplyPrefix } from "../subject/gateway-reply.ts";
 import { mappedSubject } from "./replies/gateway-answers.ts";
+import { frameLengthOf, type SubjectCosts } from "../model/link/subject-costs.ts";
 
 const DOLLAR = 36;
 const UNDERSCORE = 95;
 const UPPER_I = 73;
+const NO_INPUT = new Uint8Array(0);
 const NOBODY: readonly Subscription[] = [];
 
 export class RepeatedPublish {
@@ -39,6 +41,11 @@ export class RepeatedPublish {
   #frameLength = 0;
   #size = 0;
   #count = 0;
+  /** The subject in the input chunk, and the size of one message on a leaf link. */
+  #input: Uint8Array = NO_INPUT;
+  #subjectStart = 0;
+  #subjectEnd = 0;
+  #cost = 0;
 
   constructor(engine: RoutingHost) {
     this.#engine = engine;
@@ -66,7 +73,12 @@ export class RepeatedPublish {
     this.#frameLength = this.#lineLength + m.size + 2;
     if (single !== null) this.#openSingle(single);
     else if (fan !== null) this.#openFan(fan);
-    if (this.isOpen) this.#source = source;
+    if (!this.isOpen) return;
+    this.#source = source;
+    this.#input = m.bytes;
+    this.#subjectStart = m.subjectStart;
+    this.#subjectEnd = m.subjectEnd;
+    this.#cost = frameLengthOf(m);
   }
 
   /** Appends the next message of the run, whose payload and CRLF stand at `[payload, end)`. */
@@ -97,15 +109,23 @@ export class RepeatedPublish {
       source.inMsgs += n;
       source.inBytes += bytes;
       source.lastActivity = this.#engine.now;
+      if (source.leaf !== null) this.#charge(source.leaf.costsIn, n);
       for (const sub of this.#subs) {
         sub.delivered += n;
         sub.link.outMsgs += n;
         sub.link.outBytes += bytes;
+        if (sub.link.leaf !== null) this.#charge(sub.link.leaf.costsOut, n);
       }
     }
     this.#source = null;
     this.#subs = NOBODY;
+    this.#input = NO_INPUT;
     this.#outbox = this.#batch = null;
+  }
+
+  #charge(costs: SubjectCosts, messages: number): void {
+    const bytes = messages * this.#cost;
+    costs.add(this.#input, this.#subjectStart, this.#subjectEnd, bytes, this.#engine.now);
   }
 
   /**

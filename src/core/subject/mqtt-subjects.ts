@@ -29,3 +29,10 @@ export function originalsOf(subject: Latin1): readonly Latin1[] {
 export function isBrokerState(subject: Latin1): boolean {
   return subject.startsWith("$MQTT.") && BROKER_STATE.test(subject);
 }
+
+/** Adds the subjects on which MQTT stores a message at QoS 1 or 2, and a retained message. */
+export function withMqttCopies(subjects: readonly string[]): string[] {
+  const topics = subjects.filter((subject) => !subject.startsWith("$MQTT."));
+  const copies = topics.flatMap((one) => [`$MQTT.msgs.${one}`, `$MQTT.rmsgs.${one}`]);
+  return [...new Set([...subjects, ...copies])];
+}

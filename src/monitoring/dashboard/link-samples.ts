@@ -1,5 +1,5 @@
 /** Turns a `/linkz` report, of this server or another, into one sample per link of any kind. */
-import { each, gather, parseDuration, type Task } from "../../core/index.ts";
+import { each, friendlyBytes, gather, parseDuration, type Task } from "../../core/index.ts";
 import {
   type AcceptedEntry,
   linkStatus,
@@ -8,9 +8,12 @@ import {
   roughDuration,
   shortCause,
   type SpoolEntry,
+  type WireEntry,
 } from "../link-status.ts";
 import { linkKey, remoteKey } from "./background-samples.ts";
 import type { Flow, LinkKind, LinkRow } from "./views.ts";
+
+const TOP_SUBJECTS = 5;
 
 export interface LinkSample extends Omit<LinkRow, "rates"> {
   /** The counters of the current connection, or null while there is none. */
@@ -106,8 +109,20 @@ function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample
       ["Pending bytes", String(link?.pending_bytes ?? 0)],
       ["Messages dropped", String(out.dropped)],
       ["Blocked by permissions", String((entry.in?.refused ?? 0) + (out.refused ?? 0))],
+      ...wireDetails("sent", out),
+      ...wireDetails("received", entry.in),
     ],
   };
+}
+
+function wireDetails(way: string, entry: Partial<WireEntry> = {}): LinkSample["details"] {
+  const { wire_bytes: bytes, compression_ratio: ratio = 1, top_subjects: top = [] } = entry;
+  if (bytes === undefined) return [];
+  const subjects = top.slice(0, TOP_SUBJECTS).map((one) => `${one.subject} (${friendlyBytes(one.bytes)})`);
+  return [
+    [`Wire bytes ${way}`, `${friendlyBytes(bytes)}, compression ratio ${ratio}`],
+    [`Costliest subjects ${way}`, subjects.join(", ") || "None"],
+  ];
 }
 
 function remoteSample(entry: RemoteEntry, now: string): LinkSample {

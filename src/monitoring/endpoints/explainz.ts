@@ -30,6 +30,7 @@ import { remoteAddress } from "./linkz.ts";
 import { MonitorError, type Query, queryText } from "../query.ts";
 import { spoolNote } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
+import { shapingNote } from "../link-bytes.ts";
 
 /** The part of a server's state that an explanation needs. */
 export interface ExplainState extends Pick<MonitorState, "remotes" | "spools" | "place"> {
@@ -146,12 +147,12 @@ export function* explainLeafLinks(state: ExplainState, options: ExplainOptions):
     links.push(
       live === undefined
         ? downEntry(state, remote, subject)
-        : { ...linkEntry(state, live.link, live), ...remoteFacts(state, remote) },
+        : { ...linkEntry(state, live.link, live, subject), ...remoteFacts(state, remote) },
     );
   }
   const ofRemotes = new Set(remotes.map(({ link }) => link));
   yield* each(up, (live) => {
-    if (!ofRemotes.has(live.link)) links.push(linkEntry(state, live.link, live));
+    if (!ofRemotes.has(live.link)) links.push(linkEntry(state, live.link, live, subject));
   });
   const spools = state.spools.filter((spool) => spool.account === name && spool.covers(subject));
   const advice = domainAdvice(state, name, options.subject);
@@ -264,8 +265,11 @@ function linkEntry(
   state: ExplainState,
   link: Link,
   verdicts: { readonly out: Verdict; readonly in: Verdict },
+  subject: Latin1,
 ): ExplainedLink {
   const { leaf } = link;
+  const shaping = link.paced?.shaper?.options;
+  const notes = [verdicts.out.note, shaping === undefined ? "" : shapingNote(shaping, subject)];
   return {
     remoteId: null,
     url: `${link.host}:${link.port}`,
@@ -276,7 +280,7 @@ function linkEntry(
     role: leaf?.isSpoke === true ? "spoke" : "hub",
     remoteServer: leaf?.remoteName ?? "",
     remoteAccount: leaf?.remoteAccount ?? "",
-    out: verdict(state, verdicts.out),
+    out: verdict(state, { ...verdicts.out, note: notes.filter((one) => one !== "").join("; ") }),
     in: verdict(state, verdicts.in),
   };
 }
@@ -309,7 +313,7 @@ function downEntry(state: ExplainState, remote: RemoteView, subject: Latin1): Ex
     return verdict(state, {
       crosses: false,
       reasons: rule === null ? [down] : [down, rule],
-      note: "",
+      note: direction === "out" ? shapingNote(remote.rules, subject) : "",
     });
   };
   return {

@@ -13,6 +13,7 @@ import { spoolJson } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 import { leafLinks } from "../traffic.ts";
 import { gatewaysView } from "./gatewayz.ts";
+import { shapingJson, wireEntry } from "../link-bytes.ts";
 
 const MINUTE: Millis = 60_000;
 
@@ -72,6 +73,7 @@ function acceptedEntry(state: MonitorState, link: Link): JsonObject {
       bytes: link.outBytes,
       refused: link.leaf?.refusedOut ?? 0,
       dropped: link.paced?.droppedMsgs ?? 0,
+      ...wireEntry(state.engine, link, "out"),
     },
     spool: spoolJson(state.spools.find((spool) => spool.link === link)),
   };
@@ -158,6 +160,7 @@ function remoteEntry(state: MonitorState, remote: RemoteView): JsonObject {
       bytes: link?.outBytes ?? null,
       refused: link?.leaf?.refusedOut ?? null,
       dropped: remote.dropped,
+      ...(link && wireEntry(state.engine, link, "out")),
     },
     spool: spoolJson(state.spools.find((spool) => spool.remoteId === remote.id)),
   };
@@ -181,18 +184,19 @@ function linkEntry(state: MonitorState, link: Link): JsonObject {
       authorized_user: omit(link.user?.authorizedUser),
       websocket: link.connectionType === "LEAFNODE_WS",
       compression: leaf?.compression ?? "not supported",
-      tls: tls === null ? null : { version: tls.version, cipher_suite: tls.cipher },
+      tls: tls === null ? null : { version: tls.version, cipher_suite: tls.cipher, resumed: tls.isResumed },
       last_error: omit(leaf?.lastError),
       // Pending bytes wait in this server or its socket. In-flight bytes are sent but not
       // confirmed.
       pending_bytes: pendingBytes(link),
       in_flight_bytes: link.paced?.window.inFlight ?? 0,
       window_bytes: Math.round(link.paced?.window.bytes ?? 0),
+      shaping: shapingJson(link),
       last_byte: dated(state, link.lastByte),
     },
     interest: { received: link.subs?.size ?? 0, announced: leaf?.announced ?? 0 },
     // `refused` counts the messages that permissions blocked.
-    in: { msgs: link.inMsgs, bytes: link.inBytes, refused: leaf?.refusedIn ?? 0 },
+    in: { msgs: link.inMsgs, bytes: link.inBytes, refused: leaf?.refusedIn ?? 0, ...wireEntry(state.engine, link, "in") },
   };
 }
 

@@ -7,6 +7,7 @@ import { seconds } from "../formats.ts";
 import type { SpoolView } from "../spools.ts";
 import type { RemoteView } from "../state.ts";
 import type { Labels, Scrape } from "./scrape.ts";
+import { compressionRatio, topSubjects, wireTraffic } from "../link-bytes.ts";
 
 /** Every metric's help text, by its name after `frond_`. Names that end in `_total` are counters. */
 const HELP = {
@@ -23,6 +24,11 @@ const HELP = {
   link_out_messages_total: "Messages sent, over all connections of the remote.",
   link_in_bytes_total: "Payload bytes received, over all connections of the remote.",
   link_out_bytes_total: "Payload bytes sent, over all connections of the remote.",
+  link_in_wire_bytes_total: "TCP payload received, over all connections of the remote.",
+  link_out_wire_bytes_total: "TCP payload sent, over all connections of the remote.",
+  link_in_compression_ratio: "Protocol bytes received for each byte on the wire.",
+  link_out_compression_ratio: "Protocol bytes sent for each byte on the wire.",
+  link_subject_bytes: "The uncompressed bytes of the connection's costliest subjects.",
   link_dropped_messages_total: "Messages dropped because the link's buffer was full.",
   link_pending_bytes: "Bytes that wait to be sent.",
   link_spool_messages: "Messages in the spool.",
@@ -36,6 +42,11 @@ const HELP = {
   link_spool_discarded_messages_total: "Messages that the spool discarded, by reason.",
   leaf_pending_bytes: "Bytes that wait to be sent on an incoming link.",
   leaf_dropped_messages_total: "Messages dropped because an incoming link's buffer was full.",
+  leaf_in_wire_bytes_total: "TCP payload received on an incoming link.",
+  leaf_out_wire_bytes_total: "TCP payload sent on an incoming link.",
+  leaf_in_compression_ratio: "Protocol bytes received for each byte on an incoming link's wire.",
+  leaf_out_compression_ratio: "Protocol bytes sent for each byte on an incoming link's wire.",
+  leaf_subject_bytes: "The uncompressed bytes of an incoming link's costliest subjects.",
   leaf_duplicate_names: "Incoming links whose server_name another running server also uses.",
   sourcing_lag_messages: "Messages that a mirror or source is behind. Absent before first contact.",
   sourcing_last_heard_age_seconds: "Time since a mirror or source last heard from its origin.",
@@ -51,6 +62,10 @@ const HELP = {
 } as const;
 
 type Name = keyof typeof HELP;
+
+/** Each subject is a time series, so links show few, and a hub with many links shows none. */
+const TOP_SUBJECTS = 5;
+const MAX_LINKS_WITH_SUBJECTS = 100;
 
 function labelsOf({ serverNameLabel }: Scrape, labels: Labels = {}): string {
   return labelSet(labels, serverNameLabel);
@@ -97,7 +112,14 @@ export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
     if (link.leaf === null || link.leaf.solicited) continue;
     if (link.leaf.namesake !== null) duplicates++;
     const labels = { account: link.account.name, name: link.name, ip: link.host, port: link.port };
-    add(scrape, distinct.of(labelsOf(scrape, labels)), {
+    const own = distinct.of(labelsOf(scrape, labels));
+    const wire = wireTraffic(scrape.state.engine, link);
+    if (leaves.length <= MAX_LINKS_WITH_SUBJECTS) addSubjects(scrape, own, link, "leaf_subject_bytes");
+    add(scrape, own, {
+      leaf_in_wire_bytes_total: wire.in.wire,
+      leaf_out_wire_bytes_total: wire.out.wire,
+      leaf_in_compression_ratio: compressionRatio(wire.in),
+      leaf_out_compression_ratio: compressionRatio(wire.out),
       leaf_pending_bytes: pendingBytes(link),
       leaf_dropped_messages_total: link.paced?.droppedMsgs ?? 0,
     });
@@ -112,7 +134,7 @@ function stableUrl({ configuredUrls: [first = ""] }: RemoteView): string {
 }
 
 function addRemote(scrape: Scrape, labels: string, remote: RemoteView): void {
-  const { link, state, traffic } = remote;
+  const { link, state, traffic, wireTraffic: wire } = remote;
   const isMeasured = state === "up" && link !== null && link.rtt > 0;
   add(scrape, labels, {
     link_up: state === "up",
@@ -127,11 +149,26 @@ function addRemote(scrape: Scrape, labels: string, remote: RemoteView): void {
     link_out_messages_total: traffic.outMsgs,
     link_in_bytes_total: traffic.inBytes,
     link_out_bytes_total: traffic.outBytes,
+    link_in_wire_bytes_total: wire.in.wire,
+    link_out_wire_bytes_total: wire.out.wire,
+    link_in_compression_ratio: compressionRatio(wire.in),
+    link_out_compression_ratio: compressionRatio(wire.out),
     link_dropped_messages_total: remote.dropped,
     link_pending_bytes: link === null ? 0 : pendingBytes(link),
   });
+  if (link !== null) addSubjects(scrape, labels, link, "link_subject_bytes");
   for (const one of Object.keys(DIALLER_STATES)) {
     add(scrape, labelSet({ state: one }, labels), { link_state: one === state });
+  }
+}
+
+function addSubjects(scrape: Scrape, labels: string, link: Link, name: Name): void {
+  // Subjects that are not valid UTF-8 may decode to the same text.
+  const distinct = new DistinctLabels();
+  for (const direction of ["in", "out"] as const) {
+    for (const { subject, bytes } of topSubjects(link, direction, TOP_SUBJECTS)) {
+      add(scrape, distinct.of(labelSet({ direction, subject }, labels)), { [name]: bytes });
+    }
   }
 }
 

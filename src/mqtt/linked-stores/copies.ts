@@ -1,6 +1,6 @@
 /** The subjects of a message's stored and retained copies, as links and spools must treat them. */
-import type { Latin1, Link } from "../../core/index.ts";
-import { MESSAGES, RETAINED } from "../store/store.ts";
+import { type Latin1, type Link, withMqttCopies } from "../../core/index.ts";
+import { MESSAGES } from "../store/store.ts";
 
 /**
  * The interest by which a server says that it has announced the filters of all its MQTT sessions.
@@ -10,12 +10,7 @@ export const filteredSubjectOf = (serverId: string): Latin1 =>
   `$MQTT.filtered.${serverId}` as Latin1;
 
 export const COPY_POLICY = {
-  /** Adds the subjects on which MQTT stores a message at QoS 1 or 2, and a retained message. */
-  withCopies(subjects: readonly string[]): string[] {
-    const topics = subjects.filter((subject) => !subject.startsWith("$MQTT."));
-    const copies = topics.flatMap((one) => [MESSAGES.prefix + one, RETAINED.prefix + one]);
-    return [...new Set([...subjects, ...copies])];
-  },
+  withCopies: withMqttCopies,
 
   /** Whether a message for which the peer has no interest is of no use to a later subscriber. */
   isUnneeded({ leaf, subs }: Link, subject: Latin1): boolean {

@@ -13,11 +13,12 @@ import {
   listenTcp,
   resolveHost,
   type SocketWire,
+  TlsSessions,
   upgradeClientTls,
   wireFromSocket,
 } from "../../transports/node/index.ts";
 import { NO_HANDLER } from "../../transports/wire.ts";
-import { systemClock } from "../clock.ts";
+import { date, systemClock } from "../clock.ts";
 import type { ConnectOptions, Connector, ConnectorSettings, Files, Platform } from "../platform.ts";
 import { NodeCrypto } from "./crypto.ts";
 import { nodeHost } from "./host.ts";
@@ -65,6 +66,7 @@ const FILES: Files = {
 
 function connector(settings: ConnectorSettings): Connector {
   const configured = configuredTls(settings);
+  const sessions = settings.resumesTls === true ? new TlsSessions(date) : null;
   return {
     async connect(url, options) {
       const wire = await dial(url, options, settings);
@@ -73,7 +75,7 @@ function connector(settings: ConnectorSettings): Connector {
         wire,
         upgrade: {
           tls: (to) =>
-            upgradeClientTls(wire, configured ?? buildClientTls(null, settings.limits()), to),
+            upgradeClientTls(wire, configured ?? buildClientTls(null, settings.limits()), to, sessions),
           webSocket: (to) => dialWebSocket(wire, to),
         },
       };

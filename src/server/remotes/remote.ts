@@ -19,6 +19,7 @@ import {
   type Millis,
   redactedUrl,
   type RemoteSpec,
+  type WireTraffic,
 } from "../../core/index.ts";
 import { addTraffic, NO_TRAFFIC, type Traffic } from "../../monitoring/connection-snapshot.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
@@ -29,6 +30,7 @@ import type { Connector, Outgoing, LeafPlatform } from "../platform.ts";
 import { crossingFilter } from "../program/link-filter.ts";
 import { fetchSecrets, remoteCredentials, type Secrets } from "./credentials.ts";
 import { Handshake, type HandshakeHost, isWebSocketUrl, wantsTls } from "./handshake.ts";
+import { addWireTraffic, NO_WIRE_TRAFFIC } from "../../monitoring/link-bytes.ts";
 
 /** The server's options that apply to all its remotes. */
 export interface DialOptions extends Pick<
@@ -70,6 +72,8 @@ export class Remote {
   /** Messages dropped on this remote's earlier links. */
   #droppedBefore = 0;
   #trafficBefore = NO_TRAFFIC;
+  #wireBefore = NO_WIRE_TRAFFIC;
+  #connection: Connection | null = null;
   /** Another remote's link into the same cluster. This remote redials when that link ends. */
   #standbyFor: Link | null = null;
   #rotation: ((options: LeafRemoteOptions) => LeafRemoteOptions) | null = null;
@@ -153,6 +157,11 @@ export class Remote {
     return addTraffic(this.#trafficBefore, this.link ?? NO_TRAFFIC);
   }
 
+  /** The bytes of all connections, including failed attempts. */
+  get wireTraffic(): WireTraffic {
+    return addWireTraffic(this.#wireBefore, this.#connection?.traffic() ?? NO_WIRE_TRAFFIC);
+  }
+
   get required(): boolean {
     return this.options.required;
   }
@@ -233,8 +242,14 @@ export class Remote {
   /** This remote's link has completed its handshake. */
   ready(): void {
     this.#loop.up();
+    this.shapeLink();
     const text = `Connected leafnode to "${this.currentUrl.host}"`;
     this.#host.log("notice", this.link?.label ?? "", text);
+  }
+
+  /** Applies `urgent`, `linger` and `max_bandwidth` to the link. Call it inside an engine call. */
+  shapeLink(): void {
+    if (this.link !== null) this.#host.engine.protocols.leaf.shape(this.link, this.options);
   }
 
   measured(rtt: Millis): void {
@@ -247,6 +262,8 @@ export class Remote {
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
     this.#trafficBefore = addTraffic(this.#trafficBefore, link);
+    this.#wireBefore = this.wireTraffic;
+    this.#connection = null;
     const stated = link.leaf?.lastError || this.#handshake?.error;
     const rejection = stated || this.state === "up" ? "" : this.#handshake?.rejection();
     if (rejection)
@@ -275,6 +292,7 @@ export class Remote {
       // As in nats-server, the listener's pinned certificates apply to outgoing links too.
       pinnedCerts: host.options.leafnodes.tls?.pinnedCerts ?? [],
       proxy: this.options.proxy,
+      resumesTls: true,
       limits: () => host.options.bounds,
     });
   }
@@ -343,6 +361,7 @@ export class Remote {
     const { hub, engine, platform } = this.#host;
     const connection = new Connection(wire, hub);
     wire.handler = connection;
+    this.#connection = connection;
     const handshake = upgrade && new Handshake(this.#host, this, connection, upgrade);
     this.#handshake = handshake;
     const run = (step: Promise<void>): void => this.#inBackground(step, () => wire.destroy());

@@ -17,7 +17,7 @@ import { ServerSpoolHost } from "./host.ts";
 import { withIdentity } from "./identity.ts";
 import { labelOf, LinkSpool } from "./link-spool.ts";
 import type { LockedDisk, OpenDisk, SpoolServer } from "./slot.ts";
-import type { WantedSpool } from "./wanted.ts";
+import { isEntryFor, type WantedSpool } from "./wanted.ts";
 
 /** An open spool. Without a disk, it is in memory. */
 interface Entry {
@@ -193,10 +193,7 @@ export class SpoolService {
   #belongs(link: Link, { wanted, account }: LinkSpool): boolean {
     const { remote, leaf } = wanted;
     if (leaf === null) return this.#server.remotes.of(link)?.identity === remote?.identity;
-    if (link.leaf?.solicited !== false || link.account.name !== account) return false;
-    // The identity is what the login proved, such as `user:alice` or `jwt:U…`.
-    const user = /^\w+:(.*)$/s.exec(link.user?.identity ?? "")?.[1];
-    return (leaf.user ?? user) === user && (leaf.name ?? link.name) === link.name;
+    return link.leaf?.solicited === false && link.account.name === account && isEntryFor(leaf, link);
   }
 
   #normal(directory: string): string {

@@ -26,6 +26,8 @@ const NO_COPIES: SubjectPolicy = { withCopies: (subjects) => subjects, isUnneede
 export interface WantedSpool {
   readonly policy: SubjectPolicy;
   readonly options: SpoolOptions;
+  /** The `urgent` subjects of its link. */
+  readonly urgent: readonly string[];
   /** `withIdentity` completes it. */
   readonly owner: SpoolOwner;
   /** "" for a spool in memory. */
@@ -48,7 +50,7 @@ export interface SpoolsOptions extends Pick<
   Options,
   "serverName" | "storeDir" | "authorization" | "accounts"
 > {
-  readonly leafnodes: Pick<Options["leafnodes"], "remotes" | "spools" | "authorization">;
+  readonly leafnodes: Pick<Options["leafnodes"], "remotes" | "spools" | "authorization" | "urgent">;
 }
 
 export function wantedSpools(
@@ -62,28 +64,38 @@ export function wantedSpools(
   const wanted = new Map<unknown, WantedSpool>();
   for (const one of remotes) {
     const remote = "identity" in one ? one : { identity: remoteIdentity(one), options: one };
-    const { spool: options, account, urls, credentials } = remote.options;
+    const { spool: options, account, urls, credentials, urgent } = remote.options;
     if (options === null || wanted.has(remote.identity)) continue;
     const peers = urls.map((url) => joinHostPort(url.host, url.port));
     // A user without a password is a token, which must not be written to the disk.
     const login = credentials ?? urls.find((url) => url.password !== null)?.user ?? "";
     const owner = { ...common, kind: "remote", account, peers, login } as const;
     const place = { directory: directoryOf(options), peer: peers[0] ?? "" };
-    wanted.set(remote.identity, { policy, options, owner, ...place, remote, leaf: null });
+    wanted.set(remote.identity, { policy, options, urgent, owner, ...place, remote, leaf: null });
   }
   for (const leaf of all.leafnodes.spools) {
+    if (leaf.subjects.length === 0) continue;
+    const urgent = leaf.urgent ?? all.leafnodes.urgent;
     const peers = [leaf.user && `user ${leaf.user}`, leaf.name && `leaf ${leaf.name}`].flatMap(
       (name) => name ?? [],
     );
     const account = accountOf(leaf, all);
     const owner = { ...common, kind: "leaf", account, peers, login: "" } as const;
     const place = { directory: directoryOf(leaf), peer: peers.join(", ") };
-    wanted.set(leaf, { policy, options: leaf, owner, ...place, remote: null, leaf });
+    wanted.set(leaf, { policy, options: leaf, urgent, owner, ...place, remote: null, leaf });
   }
   return [...wanted.values()].map((one) => ({
     ...one,
     options: { ...one.options, subjects: policy.withCopies(one.options.subjects) },
   }));
+}
+
+/** Whether an entry of `leafnodes.spools` names the leaf node behind an incoming link. */
+export function isEntryFor({ user, name, account }: LeafSpoolOptions, link: Link): boolean {
+  // The identity is proven, whereas the user in a CONNECT may be only a claim.
+  const proven = /^\w+:(.*)$/s.exec(link.user?.identity ?? "")?.[1];
+  const isInAccount = account === null || account === link.account.name;
+  return isInAccount && (user ?? proven) === proven && (name ?? link.name) === link.name;
 }
 
 function accountOf({ account, user }: LeafSpoolOptions, options: SpoolsOptions): string {

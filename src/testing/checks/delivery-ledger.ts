@@ -55,7 +55,9 @@ export class Ledger {
   readonly sim: Simulation;
   readonly topology: Topology;
   readonly #messages: Published[] = [];
-  readonly #last = new Map<SimSubscription, Map<SimClient, number>>();
+  readonly #last = new Map<SimSubscription, Map<string, number>>();
+  /** Urgent subjects overtake others, so order is checked only within each subject. */
+  hasUrgent = false;
   delivered = 0;
   /** The number of guaranteed deliveries that were checked. */
   certain = 0;
@@ -154,13 +156,14 @@ export class Ledger {
     if (published.reply !== "") this.onRequest?.(sub.client, published.reply, published.isExact);
   }
 
-  #checkOrder(sub: SimSubscription, { id, publisher }: Published, who: string): void {
+  #checkOrder(sub: SimSubscription, { id, publisher, subject }: Published, who: string): void {
     let last = this.#last.get(sub);
     if (last === undefined) this.#last.set(sub, (last = new Map()));
-    const before = last.get(publisher) ?? -1;
+    const key = this.hasUrgent ? `${publisher.name} ${subject}` : publisher.name;
+    const before = last.get(key) ?? -1;
     if (id < before)
       this.sim.fault(`${who}: message ${id} of ${publisher.name} came after ${before}`);
-    last.set(publisher, Math.max(before, id));
+    last.set(key, Math.max(before, id));
   }
 
   /**

@@ -28,6 +28,7 @@ export interface FaultProxyOptions {
 }
 
 const TICK_MS = 20;
+const SEGMENT_BYTES = 1448;
 /** The number of bytes that one direction buffers before it stops reading. */
 const MAX_READ_AHEAD = 16 * 1024;
 
@@ -114,6 +115,8 @@ export class FaultProxy {
   /** Bytes forwarded towards the target, and back. */
   bytesUp = 0;
   bytesDown = 0;
+  /** The TCP segments that the input of both directions would take on Ethernet. */
+  segments = 0;
   readonly #options: FaultProxyOptions;
   readonly #server: Server;
   readonly #pairs = new Set<Pair>();
@@ -229,6 +232,7 @@ export class FaultProxy {
       far.destroy();
     };
     for (const socket of [near, far]) {
+      socket.on("data", ({ length }: Buffer) => (this.segments += Math.ceil(length / SEGMENT_BYTES)));
       // An error or close on either socket ends both.
       socket.on("error", end);
       socket.on("close", end);

@@ -15,6 +15,9 @@ import {
   type LinkPlace,
   type Outlet,
   type RouteSpec,
+  NO_SHAPING,
+  type Shaping,
+  type WireMeter,
   wallTime,
   type WallTime,
 } from "../../core/index.ts";
@@ -47,6 +50,7 @@ export class SimServer implements Outlet {
   readonly accounts: readonly AccountSpec[];
   engine: Engine;
   isRunning = true;
+  #shaping = NO_SHAPING;
   /** The number of starts, used to ignore callbacks from before a restart. */
   life = 0;
   readonly remotes: SimRemote[] = [];
@@ -105,7 +109,10 @@ export class SimServer implements Outlet {
       outlet,
       authenticator,
       {
-        ready: (link) => this.#remoteOf(link)?.ready(),
+        ready: (link) => {
+          this.#remoteOf(link)?.ready();
+          engine.protocols.leaf.shape(link, this.#shaping);
+        },
         closed: (link) => {
           this.#remoteOf(link)?.linkClosed(link);
           for (const route of this.routes) route.closed(link);
@@ -280,6 +287,17 @@ export class SimServer implements Outlet {
     this.rearm();
   }
 
+  /** Sets `urgent`, `linger` and `maxBandwidth` for all leaf links, as a reload would. */
+  shape(options: Partial<Shaping>): void {
+    const { engine } = this;
+    this.#shaping = { ...NO_SHAPING, ...options };
+    if (!this.isRunning) return;
+    engine.at(this.sim.clock.now, () => {
+      for (const link of engine.links.values()) engine.protocols.leaf.shape(link, this.#shaping);
+    });
+    this.rearm();
+  }
+
   /** Closes a link of ours. */
   end(link: Link): void {
     this.engine.at(this.sim.clock.now, () => this.engine.close(link, "Client Closed"));
@@ -311,6 +329,10 @@ export class SimServer implements Outlet {
     const wire = this.#wire(id);
     this.#wires.delete(id);
     wire?.socket.end(flush);
+  }
+
+  meter(id: LinkId): WireMeter | null {
+    return this.#wire(id);
   }
 
   pause(id: LinkId): void {

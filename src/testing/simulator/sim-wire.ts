@@ -3,7 +3,7 @@
  * is the real codec. TLS is a greeting from each side followed by XOR scrambling, which exposes any
  * byte sent on the wrong side of the switch.
  */
-import { type CompressionMode, S2Decoder, S2Encoder, S2Workspace } from "../../core/index.ts";
+import { compressedSize, type CompressionMode, type WireMeter, type WireTraffic, S2Decoder, S2Encoder, S2Workspace } from "../../core/index.ts";
 import type { SimSocket } from "./network.ts";
 
 const GREETING = Uint8Array.of(0x16, 3, 1, 0, 42);
@@ -19,11 +19,12 @@ export interface WireHost {
   fault(text: string): void;
 }
 
-export class SimWire {
+export class SimWire implements WireMeter {
   readonly socket: SimSocket;
   readonly #host: WireHost;
   #tls: "off" | "accepts" | "dials" | "on" = "off";
   #greeted = 0;
+  readonly #traffic = { in: { plain: 0, wire: 0 }, out: { plain: 0, wire: 0 } };
   #encoder: S2Encoder | null = null;
   #decoder: S2Decoder | null = null;
 
@@ -37,8 +38,23 @@ export class SimWire {
     };
   }
 
+  get written(): number {
+    return this.#traffic.out.wire;
+  }
+
+  traffic(): WireTraffic {
+    return { in: { ...this.#traffic.in }, out: { ...this.#traffic.out } };
+  }
+
+  compressedSize(frames: readonly Uint8Array[]): number {
+    const isPlain = this.#encoder === null || this.#encoder.mode === "s2_uncompressed";
+    if (isPlain) return frames.reduce((sum, frame) => sum + frame.length, 0);
+    return compressedSize(frames, workspace);
+  }
+
   /** Writes a frame, and returns the number of bytes still queued in the socket. */
   write(frame: Uint8Array): number {
+    this.#traffic.out.plain += frame.length;
     if (this.#encoder === null) return this.#seal(frame);
     const pieces: Uint8Array[] = [];
     this.#encoder.encode([frame], pieces);
@@ -61,10 +77,12 @@ export class SimWire {
   }
 
   #seal(bytes: Uint8Array): number {
+    this.#traffic.out.wire += bytes.length;
     return this.socket.write(this.#tls === "off" ? bytes : bytes.map((byte) => byte ^ KEY));
   }
 
   #opened(chunk: Uint8Array, owned: boolean): void {
+    this.#traffic.in.wire += chunk.length;
     if (this.#tls === "off") {
       this.#unpacked(chunk, owned);
       return;
@@ -95,13 +113,18 @@ export class SimWire {
     return chunk.subarray(at);
   }
 
+  #received(chunk: Uint8Array, owned: boolean): void {
+    this.#traffic.in.plain += chunk.length;
+    this.#host.received(chunk, owned);
+  }
+
   #unpacked(chunk: Uint8Array, owned: boolean): void {
     if (this.#decoder === null) {
-      this.#host.received(chunk, owned);
+      this.#received(chunk, owned);
       return;
     }
     const error = this.#decoder.read(chunk, {
-      data: (bytes) => this.#host.received(bytes, false),
+      data: (bytes) => this.#received(bytes, false),
       room: () => Infinity,
     });
     if (error !== null) this.#host.fault(error);

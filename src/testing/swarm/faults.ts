@@ -2,6 +2,7 @@
 import type { Random } from "../simulator/random.ts";
 import type { SimRemote } from "../simulator/sim-remote.ts";
 import type { Simulation } from "../simulator/simulation.ts";
+import { drawShaping } from "./system.ts";
 
 type Fault = (sim: Simulation, random: Random) => string;
 
@@ -45,6 +46,12 @@ export const FAULTS = {
     const server = random.pick([...sim.servers.values()]);
     if (server.isRunning) server.reload();
     return `reloads ${server.name}`;
+  },
+  reshape: (sim, random) => {
+    const server = random.pick([...sim.servers.values()]);
+    const shaping = drawShaping(random);
+    server.shape(shaping);
+    return `reloads ${server.name} with ${JSON.stringify(shaping)}`;
   },
   rotation: (sim, random) => {
     // Rotate only the leaf users, because clients share the other users.

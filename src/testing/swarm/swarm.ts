@@ -92,8 +92,9 @@ class Swarm {
       all.filter((one) => random.chance(chance(one)) && !without.has(one));
     const throws = input.defects ?? random.chance(0.15);
     const kinds = Object.keys(FAULTS) as FaultKind[];
-    this.#kinds = chosen(kinds, (kind) => (kind === "defect" ? Number(throws) : 0.5));
+    const faults = chosen(kinds, (kind) => (kind === "defect" ? Number(throws) : 0.5));
     const features = new Set(chosen(Object.keys(FEATURES) as Feature[], (one) => FEATURES[one]));
+    this.#kinds = faults.filter((kind) => kind !== "reshape" || features.has("shaping"));
     if (throws) {
       // An exception can close a link with unknown interest, which these features' checks need.
       features.delete("sharing");
@@ -103,6 +104,7 @@ class Swarm {
     const { shape = "tree", servers = null } = input;
     this.#system = new System(this.#sim, random.part(0), { features, shape, servers });
     this.#ledger = new Ledger(this.#sim);
+    this.#ledger.hasUrgent = features.has("shaping");
     this.#ledger.onRequest = (to, reply, exact) => this.#answer(to, reply, exact);
     const { onDelivery } = this.#sim;
     this.#sim.onDelivery = (sub, message) => {

@@ -1,5 +1,5 @@
 /** Generates the system for a random run: servers, links, accounts, users, rules and clients. */
-import type { AccountSpec, LeafOptions, Permissions, SubjectRules } from "../../core/index.ts";
+import type { AccountSpec, LeafOptions, Permissions, Shaping, SubjectRules } from "../../core/index.ts";
 import { Crossings, CROSSING_USERS, drawSharing } from "../checks/shared-accounts.ts";
 import type { TestUser } from "../fixtures.ts";
 import type { LineOptions } from "../simulator/network.ts";
@@ -24,6 +24,8 @@ export const FEATURES = {
   tls: 0.3,
   compression: 0.4,
   "slow logins": 0.4,
+  /** `urgent`, `linger` and `max_bandwidth` on leaf links. */
+  shaping: 0.4,
 } as const;
 export type Feature = keyof typeof FEATURES;
 
@@ -130,6 +132,7 @@ export class System {
       const { clock, random: any } = this.#sim;
       server.authenticator.delay = (decide) => void clock.after(any.below(50), decide);
     }
+    if (this.features.has("shaping")) server.shape(drawShaping(random));
     return server;
   }
 
@@ -198,6 +201,14 @@ function permissions(random: Random): Permissions {
     deny: random.chance(0.5) ? [random.pick(DENIES)] : [],
   });
   return { publish: rules(), subscribe: rules(), responses: null };
+}
+
+export function drawShaping(random: Random): Shaping {
+  return {
+    urgent: random.chance(0.6) ? [random.pick(PATTERNS)] : [],
+    linger: random.pick([0, 5, 200]),
+    maxBandwidth: random.pick([0, 0, 200_000, 2_000_000]),
+  };
 }
 
 function drawLine(random: Random): LineOptions {

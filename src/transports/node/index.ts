@@ -42,3 +42,4 @@ export { dialThroughProxy } from "./tcp/proxy.ts";
 export type { ProxyDialOptions } from "./tcp/proxy.ts";
 export { parseProxyHeader, PROXY_PROTOCOL_ERRORS } from "./tcp/proxy-protocol.ts";
 export type { ProxyHeader } from "./tcp/proxy-protocol.ts";
+export { TlsSessions } from "./tls/sessions.ts";

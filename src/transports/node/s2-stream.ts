@@ -4,7 +4,7 @@
  */
 import { S2Workspace } from "../../core/bytes/s2-compress-block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
-import { S2Encoder, type S2Platform } from "../../core/bytes/s2-encode.ts";
+import { compressedSize, S2Encoder, type S2Platform } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
 import { DecompressionGuard, type Decompressor } from "./decompression-guard.ts";
 import type { WireHandler } from "../wire.ts";
@@ -13,6 +13,12 @@ import { fastCrc32c } from "./crc32c-simd.ts";
 
 const workspace = new S2Workspace();
 const NODE: S2Platform = { crc32c: fastCrc32c, allocate: (length) => Buffer.allocUnsafe(length) };
+
+/** Estimates the size of frames on a wire. S2 also gives an upper estimate for deflate. */
+export function sizeOnWire(frames: readonly Uint8Array[], isCompressed: boolean): number {
+  if (isCompressed) return compressedSize(frames, workspace);
+  return frames.reduce((sum, frame) => sum + frame.length, 0);
+}
 
 export class S2Writer {
   /** The level may change with the round-trip time. The reader does not need to know it. */

@@ -64,7 +64,9 @@ import { send, fail, refuse } from "../../runtime/output/send.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { readFields } from "../peer-fields.ts";
 import { INFO } from "../../protocol/connect.ts";
-import { flushNow } from "../../runtime/output/flush.ts";
+import { flushControlLines } from "../../runtime/output/flush.ts";
+import { hasShaping, type Shaping } from "../../model/flow/shaper.ts";
+import { LinkShaper } from "../../runtime/output/shaping/link-shaper.ts";
 
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;
@@ -103,6 +105,20 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   announceUrls(): void {
     for (const link of this.#engine.links.values())
       if (link.isRegistered && link.leaf?.solicited === false) this.#acceptor?.announceUrls(link);
+  }
+
+  /** Sets `urgent`, `linger` and `max_bandwidth` of a registered link. Its backlog is kept. */
+  shape(link: Link, options: Shaping): void {
+    const { paced } = link;
+    if (paced === null || link.phase !== "registered") return;
+    if (paced.shaper === null) {
+      if (!hasShaping(options)) return;
+      // The outbox of a shaped link holds only messages.
+      flushControlLines(this.#engine, link);
+      paced.shaper = new LinkShaper(this.#engine, link, paced);
+    }
+    paced.shaper.configure(options);
+    this.#adaptCompression(link);
   }
 
   mayComeFirst(link: Link, firstByte: number): boolean {
@@ -176,6 +192,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (leaf === null) return;
     link.inMsgs++;
     link.inBytes += m.size;
+    leaf.costsIn.count(m, engine.now);
+    if (m.replyEnd !== 0) link.paced?.shaper?.requested(m);
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, m.headerEnd === 0 ? "LMSG" : "HMSG");
     const account = link.account;
@@ -268,7 +286,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     else this.#acceptor?.info(link, fields);
   }
 
-  /** With `s2_auto`, a new round-trip time may call for another compression level. */
+  /** With `s2_auto`, the level follows the round-trip time, unless `linger` asks for few bytes. */
   #adaptCompression(link: Link): void {
     const engine = this.#engine;
     const leaf = link.leaf;
@@ -276,10 +294,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const own = leaf.remote?.compression ?? engine.options.leaf.compression;
     if (own !== "s2_auto") return;
     const thresholds = leaf.remote?.rttThresholds ?? engine.options.leaf.rttThresholds;
-    const mode = levelForRtt(link.rtt, thresholds);
+    const shaper = link.paced?.shaper ?? null;
+    const mode = shaper !== null && shaper.linger > 0 ? "s2_best" : levelForRtt(link.rtt, thresholds);
     if (mode === leaf.compression) return;
     leaf.agreedCompression = mode;
-    flushNow(engine, link);
     engine.outlet.compress(link.id, "write", mode);
   }
 
@@ -288,7 +306,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const engine = this.#engine;
     const output = link.paced;
     const room = output?.window.room(engine.now, link.inBytes) ?? 0;
-    if (output === null || (!output.isHeld && room >= output.waiting(link) + PONG_BYTES)) {
+    const isFree = output?.shaper === null && !output.isHeld;
+    if (output === null || (isFree && room >= output.waiting(link) + PONG_BYTES)) {
       send(engine, link, "PONG\r\n");
       return;
     }

@@ -52,8 +52,7 @@ export class LeafSolicitor {
     link.enter("dial");
     setDomainBorder(engine, link);
     leaf.isolated = remote.isolated || engine.options.leaf.isolated;
-    link.deadlines.handshake = engine.now + remote.firstInfoTimeout;
-    link.deadlines.schedule();
+    this.#awaitInfo(link, remote);
     const target = `${link.account.label} (${remote.address})`;
     engine.log("notice", link, `Leafnode connection created for account: ${target} `);
   }
@@ -76,6 +75,12 @@ export class LeafSolicitor {
     this.#checkInfo(link, fields);
   }
 
+  /** Each step gets the whole timeout, since TLS and compression add round trips. */
+  #awaitInfo(link: Link, remote: RemoteSpec): void {
+    link.deadlines.handshake = this.#engine.now + remote.firstInfoTimeout;
+    link.deadlines.schedule();
+  }
+
   #firstInfo(link: Link, fields: Fields): void {
     const engine = this.#engine;
     const leaf = link.leaf;
@@ -89,6 +94,7 @@ export class LeafSolicitor {
       }
       if (demanded) engine.observer.remoteNeedsTls?.(link);
       leaf.pendingInfo = fields;
+      this.#awaitInfo(link, remote);
       engine.log("debug", link, "Starting TLS leafnode client handshake");
       flushNow(engine, link);
       engine.outlet.startTls(link.id);
@@ -122,6 +128,7 @@ export class LeafSolicitor {
       }
       leaf.agreedCompression = mode;
       if (S2_MODES.includes(mode)) {
+        this.#awaitInfo(link, remote);
         this.#startCompression(link, remote.compression === "s2_auto" ? "s2_auto" : mode, mode);
         return;
       }

@@ -21,6 +21,9 @@ export const ANYWHERE: Cuts = {
 };
 
 export class FrameWalk implements Cuts {
+  /** The messages that were scanned, and their payload size. */
+  messages = 0;
+  payloadBytes = 0;
   /** Bytes of the last payload that lie beyond the bytes walked so far. */
   #rest = 0;
 
@@ -43,7 +46,12 @@ export class FrameWalk implements Cuts {
       if (lf === end) return end;
       const first = bytes[at];
       const isMessage = first === UPPER_H || (first === UPPER_L && bytes[at + 1] === UPPER_M);
-      at = isMessage ? this.#payload(lf + 1, end, sizeBefore(bytes, lf) + 2) : lf + 1;
+      at = lf + 1;
+      if (!isMessage) continue;
+      const size = sizeBefore(bytes, lf);
+      this.messages++;
+      this.payloadBytes += size;
+      at = this.#payload(at, end, size + 2);
     }
     return at;
   }

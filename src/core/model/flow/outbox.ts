@@ -226,7 +226,7 @@ export class Outbox {
    * Writes about `budget` bytes, ending where `walk` allows a split, and keeps the rest. Returns
    * the bytes that the transport still buffers.
    */
-  flushSome(outlet: Outlet, link: LinkId, budget: number, walk: Cuts): number {
+  flushSome(outlet: Pick<Outlet, "write" | "writev">, link: LinkId, budget: number, walk: Cuts): number {
     this.settle();
     const pieces = this.#pieces ?? [];
     const frames: Uint8Array[] = [];
@@ -271,6 +271,37 @@ export class Outbox {
     }
     if (this.bytes === 0) this.#release(queued);
     return queued;
+  }
+
+  /** Like `flushSome`, but appends to `target` or discards the bytes. Returns their number. */
+  moveTo(target: Outbox | null, budget: number, walk: Cuts): number {
+    const before = this.bytes;
+    const writev = (_: LinkId, frames: readonly Uint8Array[]): number => {
+      if (target === null) return 0;
+      const { bytes } = target.reserve(frames.reduce((sum, { length }) => sum + length, 0));
+      for (const frame of frames) {
+        bytes.set(frame, target.#length);
+        target.#length += frame.length;
+      }
+      return 0;
+    };
+    this.flushSome({ writev, write: (id, frame) => writev(id, [frame]) }, 0, budget, walk);
+    return before - this.bytes;
+  }
+
+  /** Views of the first `length` bytes, which are valid until the outbox changes. */
+  peek(length: number): Uint8Array[] {
+    this.detach();
+    const views: Uint8Array[] = [];
+    let left = length;
+    for (const piece of this.#pieces ?? []) {
+      views.push(piece.subarray(0, left));
+      left -= piece.length;
+      if (left <= 0) return views;
+    }
+    const end = Math.min(this.#length, this.#start + left);
+    if (this.#buffer !== null) views.push(this.#buffer.bytes.subarray(this.#start, end));
+    return views;
   }
 
   /** Call when the transport has drained. Releases the slabs that it was reading from. */

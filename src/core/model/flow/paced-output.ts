@@ -7,11 +7,16 @@ import type { Millis } from "../../contract/contract.ts";
 import { SendWindow } from "./send-window.ts";
 import type { Link } from "../link/link.ts";
 import { Outbox } from "./outbox.ts";
+import type { Shaper } from "./shaper.ts";
 
 export class PacedOutput {
   /** Bytes of control lines that were handed to the transport while it still held others. */
   forcedControl = 0;
   readonly window = new SendWindow();
+  /** Set while the link has `urgent`, `linger` or `max_bandwidth`. It then writes all output. */
+  shaper: Shaper | null = null;
+  /** The total bytes that have left the shaper's urgent queue. */
+  urgentHandedOver = 0;
   /** Whether output is waiting for the send window or the transport. */
   isHeld = false;
   /** Control lines that overtake the held data in the link's outbox. */
@@ -56,7 +61,8 @@ export class PacedOutput {
 
   /** The outbox for the next control line: the link's own, or the lane that overtakes it. */
   controlBox(link: Link, pool: BufferPool): Outbox {
-    if (!this.isHeld || this.lastControl > this.handedOver) return link.out;
+    const isInOrder = !this.isHeld || this.lastControl > this.handedOver;
+    if (isInOrder && this.shaper === null) return link.out;
     return (this.lane ??= new Outbox(pool));
   }
 
@@ -77,6 +83,30 @@ export class PacedOutput {
 
   /** The bytes that have not been passed to the transport yet. */
   waiting(link: Link): number {
-    return link.out.bytes + (this.lane?.bytes ?? 0);
+    return link.out.bytes + (this.lane?.bytes ?? 0) + (this.shaper?.bytes ?? 0);
+  }
+
+  /** The position after the last message in the urgent or the ordinary queue. */
+  position(link: Link, isUrgent: boolean): number {
+    if (isUrgent) return this.urgentHandedOver + (this.shaper?.urgentBytes ?? 0);
+    return this.handedOver + link.out.bytes;
+  }
+
+  /** The peer has processed a queue up to this position. -1 before its first PONG. */
+  confirmed(isUrgent: boolean): number {
+    return isUrgent ? this.window.confirmedUrgent : this.window.confirmed;
+  }
+
+  /** Makes sure that a PONG will come, without ending a batch early. Flush the link afterwards. */
+  askToConfirm(link: Link): void {
+    if (link.state !== "active") return;
+    if (this.shaper !== null) this.shaper.askToConfirm();
+    else if (this.window.unanswered === 0) this.pingWanted = true;
+  }
+
+  /** Records a PING that follows all output so far. `size` is charged to the window. */
+  pinged(now: Millis, link: Link, size: number): void {
+    this.pingWanted = false;
+    this.window.pinged(now, link.inBytes, size, this.handedOver, this.urgentHandedOver);
   }
 }

@@ -43,6 +43,14 @@ const DELAY_GUESS: Millis = 700;
 /** A measured rate decays to zero over this time. */
 const RATE_MEMORY: Millis = 10_000;
 const MIN_TIME: Millis = 0.001;
+/**
+ * Urgent messages wait for all that is in flight, so their link keeps a short window: it starts
+ * smaller, queues `SHORT_TIME` at most, and forgets a large size that it has not needed recently.
+ */
+const SHORT_START_BYTES = 4 * 1024;
+const SHORT_MIN_BYTES = 2 * 1024;
+const SHORT_IDLE_BYTES = 8 * 1024;
+const SHORT_TIME: Millis = 500;
 /** The most unanswered PINGs. */
 const MAX_PROBES = 256;
 
@@ -56,6 +64,7 @@ interface Probe {
   readonly received: number;
   /** The position in the link's outbox up to which output went before this PING. */
   readonly position: number;
+  readonly urgentPosition: number;
 }
 
 export class SendWindow {
@@ -68,6 +77,8 @@ export class SendWindow {
   trusted = true;
   /** The peer has processed the link's outbox up to this position. -1 before its first PONG. */
   confirmed = -1;
+  /** The same for the urgent queue. */
+  confirmedUrgent = -1;
   /** The number of PINGs that the peer has answered. */
   answered = 0;
   #sent = 0;
@@ -77,6 +88,8 @@ export class SendWindow {
   readonly #probes: Probe[] = [];
   /** The window held output back since the last PONG. */
   #limited = false;
+  #limitedAt: Millis = Number.NEGATIVE_INFINITY;
+  #isShort = false;
   /** The highest recent rate, in bytes per millisecond. */
   rate = 0;
   #ratedAt: Millis = 0;
@@ -90,6 +103,16 @@ export class SendWindow {
 
   get unanswered(): number {
     return this.#probes.length;
+  }
+
+  /** The bytes per millisecond at which to send while no PONG can be relied on. */
+  get pace(): number {
+    return Math.max(this.rate, this.bytes / (this.#delay + SHORT_TIME));
+  }
+
+  keepShort(isShort: boolean): void {
+    this.#isShort = isShort;
+    if (isShort) this.bytes = Math.min(this.bytes, SHORT_START_BYTES);
   }
 
   /** Records bytes passed to the transport. */
@@ -106,13 +129,18 @@ export class SendWindow {
       this.#limited = true;
       return 0;
     }
+    if (this.#isShort && oldest === undefined && now - this.#limitedAt > SLOW_TIME)
+      this.bytes = Math.min(this.bytes, SHORT_IDLE_BYTES);
     return this.bytes - this.inFlight;
   }
 
-  /** Whether a PING is due. `held` means that more output is waiting. */
-  wantsProbe(now: Millis, held: boolean): boolean {
-    if (held) this.#limited = true;
-    const unprobed = this.#sent - this.#probed;
+  /** Whether a PING is due after `adding` more bytes. `held` means that more output is waiting. */
+  wantsProbe(now: Millis, held: boolean, adding = 0): boolean {
+    if (held) {
+      this.#limited = true;
+      this.#limitedAt = now;
+    }
+    const unprobed = this.#sent + adding - this.#probed;
     if (this.#probes.length >= MAX_PROBES) return false;
     if (unprobed >= this.bytes / PARTS) return true;
     if (held && this.#probes.length === 0) return true;
@@ -129,11 +157,11 @@ export class SendWindow {
   }
 
   /** Records that a PING of `size` bytes was sent. */
-  pinged(now: Millis, received: number, size: number, position = 0): void {
+  pinged(now: Millis, received: number, size: number, position = 0, urgentPosition = 0): void {
     this.#sent += size;
     this.#probed = this.#sent;
     this.#probedAt = now;
-    this.#probes.push({ at: now, offset: this.#sent, flight: this.inFlight, received, position });
+    this.#probes.push({ at: now, offset: this.#sent, flight: this.inFlight, received, position, urgentPosition });
   }
 
   /** Records a PONG. Returns the round-trip time, or -1 if no PING was outstanding. */
@@ -142,6 +170,7 @@ export class SendWindow {
     if (probe === undefined) return -1;
     const time = Math.max(now - probe.at, MIN_TIME);
     this.confirmed = probe.position;
+    this.confirmedUrgent = probe.urgentPosition;
     this.answered++;
     this.#acknowledged = Math.max(this.#acknowledged, probe.offset);
     this.#leastGuess = Math.min(this.#leastGuess, time);
@@ -194,7 +223,8 @@ export class SendWindow {
     const sample = probe.flight / time;
     const isBusy = received - probe.received >= MIN_BYTES;
     const memory = this.rate * Math.max(0, 1 - (now - this.#ratedAt) / RATE_MEMORY);
-    let rate = Math.max(sample, memory);
+    // A short window must not grow on a rate that only a burst allowance of the network reached.
+    let rate = this.#isShort && this.#limited ? sample : Math.max(sample, memory);
     if (time > 2 * Math.max(this.#allowed(rate, isBusy), NOISE)) rate = sample;
     const allowed = this.#allowed(rate, isBusy);
     this.rate = rate;
@@ -203,7 +233,8 @@ export class SendWindow {
       if (this.#isBlind(probe, received)) return;
       // A PING with little in flight measures delay, not rate, so at most halve the window.
       const half = probe.flight * PARTS < this.bytes ? this.bytes / 2 : 0;
-      this.bytes = Math.max(MIN_BYTES, half, Math.min(this.bytes, rate * allowed));
+      const least = this.#isShort && !isBusy ? SHORT_MIN_BYTES : MIN_BYTES;
+      this.bytes = Math.max(least, half, Math.min(this.bytes, rate * allowed));
     } else if (this.#limited) {
       this.bytes = Math.max(this.bytes, Math.min(2 * this.bytes, rate * allowed));
     }
@@ -215,7 +246,8 @@ export class SendWindow {
    */
   #allowed(rate: number, isBusy: boolean): Millis {
     const least = Math.max(FAST_TIME, LONG_PART * this.#delay);
-    return this.#delay + (isBusy ? SLOW_TIME : clamp(SLOW_BYTES / rate, least, SLOW_TIME));
+    const most = this.#isShort ? SHORT_TIME : SLOW_TIME;
+    return this.#delay + (isBusy ? SLOW_TIME : clamp(SLOW_BYTES / rate, least, most));
   }
 
   /** The base round-trip time, with nothing in flight. */

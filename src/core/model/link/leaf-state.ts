@@ -8,6 +8,7 @@ import type { Relay } from "./relay.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { CrossingFilter, RemoteSpec } from "../../contract/remote-spec.ts";
+import { SubjectCosts } from "./subject-costs.ts";
 
 const MAX_ERROR = 1024;
 
@@ -50,6 +51,8 @@ export class LeafState extends PeerState {
   /** The number of outgoing and incoming messages that permissions denied. */
   refusedOut = 0;
   refusedIn = 0;
+  readonly costsIn = new SubjectCosts();
+  readonly costsOut = new SubjectCosts();
   #lastError = "";
   /** The INFO or CONNECT kept while the handshake waits for TLS or authentication. */
   pendingInfo: Fields | null = null;

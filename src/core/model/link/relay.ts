@@ -5,6 +5,8 @@ import type { Message } from "../message.ts";
 export interface Relay {
   /** The message being sent is the relay's own. It paces those itself, so none is dropped. */
   readonly isSending: boolean;
+  /** The message being sent takes the urgent queue, if the link has a shaper. */
+  readonly sendsUrgent?: boolean;
   /** HOT PATH. Whether the relay sends this message later, so that routing must not send it now. */
   claims(m: Message): boolean;
   /** The peer subscribed to a subject. */

@@ -68,12 +68,13 @@ function forwardSharedFrame(
     if (link === source || link.state !== "active") continue;
     const isScattered = link.out.tail !== batch && link.out.chunks >= MAX_RANGES;
     // Output that has to wait gets its own copy, so that it does not pin the shared buffer.
-    if (isScattered || link.paced?.isHeld === true) {
+    if (isScattered || link.paced?.isHeld === true || link.paced?.shaper !== null) {
       alone += forwardUnlessEcho(engine, source, m, match, link, null);
       continue;
     }
     shared++;
     if (link.out.tail !== batch) link.out.follow(batch);
+    link.leaf?.costsOut.count(m, engine.now);
     countOut(engine, link, m.size);
   }
   if (shared > 0) {

@@ -12,7 +12,7 @@ import type { LeafState } from "../../model/link/leaf-state.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import { IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
-import { admits, admitsAll } from "../../runtime/output/leaf-backpressure.ts";
+import { admitsAll, countDropped, hasRoomFor } from "../../runtime/output/leaf-backpressure.ts";
 import { writeWithoutHeaders } from "../deliver/deliver-checked.ts";
 import {
   appendPayload,
@@ -28,6 +28,9 @@ import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 import { permits, permitsQueue } from "./export-permissions.ts";
 import { filtered } from "./link-filter.ts";
 import { hasLongLine, writeArguments } from "./server-frame.ts";
+import type { Outbox } from "../../model/flow/outbox.ts";
+import type { PacedOutput } from "../../model/flow/paced-output.ts";
+import { frameLengthOf } from "../../model/link/subject-costs.ts";
 
 const UPPER_L = 76;
 /** The length of `LMSG `. */
@@ -104,7 +107,7 @@ export function canShareLeafFrame(
 export function canRepeatToLeaf(engine: RoutingHost, m: Message, link: Link): boolean {
   const leaf = link.leaf as LeafState;
   if (link.state !== "active" || leaf.relay !== null || leaf.filter !== null) return false;
-  if (leaf.unannounced !== null || hasLongLine(m)) return false;
+  if (leaf.unannounced !== null || link.paced?.shaper !== null || hasLongLine(m)) return false;
   // `LMSG` is one byte longer than `PUB`, so the frames take less than twice the chunk.
   return admitsAll(engine, link, 2 * m.bytes.length);
 }
@@ -186,19 +189,28 @@ function writeIfPermitted(
     if (kept === null) return 0;
     named = kept.length === 0 ? null : kept;
   }
+  const out = outboxFor(engine, m, link);
   // A dropped message counts as delivered: the receiver exists, and a 503 would deny that.
-  const frameLength = m.frameEnd - m.subjectStart + VERB_LENGTH;
-  const mayDrop = link.paced?.isHeld === true && leaf.relay?.isSending !== true;
-  if (mayDrop && !admits(engine, link, frameLength, m.size)) return 1;
-  writeLeafFrame(engine, m, link, named);
+  if (out === null) return 1;
+  writeLeafFrame(engine, m, link, out, named);
+  leaf.costsOut.count(m, engine.now);
   countOut(engine, link, m.size);
   if (engine.options.trace) traceDelivery(engine, link, m, null, named);
   return 1;
 }
 
-/** Appends the frame to the link's outbox. A large payload is referenced, not copied. */
-function writeLeafFrame(engine: RoutingHost, m: Message, link: Link, groups: ChosenGroups): void {
-  const { out } = link;
+/** The queue that takes the message, or null if the link is full and the message is dropped. */
+function outboxFor(engine: RoutingHost, m: Message, link: Link): Outbox | null {
+  const { shaper, isHeld } = link.paced as PacedOutput;
+  if (shaper !== null) return shaper.queueFor(m, frameLengthOf(m));
+  const mayDrop = isHeld && link.leaf?.relay?.isSending !== true;
+  if (!mayDrop || hasRoomFor(engine, link, frameLengthOf(m))) return link.out;
+  countDropped(engine, link, 1, m.size);
+  return null;
+}
+
+/** Appends the frame to `out`. A large payload is referenced, not copied. */
+function writeLeafFrame(engine: RoutingHost, m: Message, link: Link, out: Outbox, groups: ChosenGroups): void {
   if (m.headerEnd !== 0 && !link.headers) {
     writeWithoutHeaders(out, m, null, groups);
     return;

@@ -226,7 +226,12 @@ export class Stalls {
 
   /** The backlog at which the receiver's producers are paused. */
   #mark(link: Link, isShared: boolean): number {
-    if (link.paced !== null) return pacedMark(link.paced, pendingLimit(this.#engine, link));
+    if (link.paced !== null) {
+      const limit = pendingLimit(this.#engine, link);
+      const mark = pacedMark(link.paced, limit);
+      // A paused producer's urgent messages are not read, so it is paused as late as possible.
+      return link.paced.shaper?.urgent.isEmpty === false ? Math.max(mark, limit * SHARED_PART) : mark;
+    }
     const { maxPending } = this.#engine.options;
     const highMark = Math.max(
       maxPending / 4,
@@ -255,6 +260,8 @@ export class Stalls {
     const isShared = isOthers || source.kind.isServer;
     const highMark = this.#mark(receiver, isShared);
     if (waitingFor(receiver) <= highMark || !mayWaitFor(engine, receiver)) return 0;
+    const shaper = receiver.paced?.shaper;
+    if (shaper?.gotOnlyUrgent === true && shaper.urgentBytes <= highMark / 4) return 0;
     // Do not wait for a stuck receiver, which soon reaches its limit, or for a busy one with room
     // left.
     if ((isOthers || this.#hasRoom(receiver)) && !this.#isWorthWaitingFor(receiver, isOthers))

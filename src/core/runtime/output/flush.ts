@@ -13,7 +13,7 @@
  *   does.
  *
  * Messages keep their order. Output is split only between frames, so a frame larger than the window
- * goes out whole.
+ * goes out whole. A link with `urgent`, `linger` or `max_bandwidth` is written by `shaping/`.
  */
 import { Slab } from "../../bytes/buffer-pool.ts";
 import type { Task } from "../../contract/task.ts";
@@ -119,7 +119,8 @@ export function flushInSteps(engine: OutputHost, source: Link, links: readonly L
 /** Writes one link's output now, ignoring its window. Needed before TLS or compression starts. */
 export function flushNow(engine: OutputHost, link: Link): void {
   if (link.shutdown.isDisconnected) return;
-  if (link.paced !== null) handOverAll(engine, link, link.paced, false);
+  if (link.paced?.shaper) link.paced.shaper.flushNow(true);
+  else if (link.paced !== null) handOverAll(engine, link, link.paced, false);
   else if (link.out.bytes > 0) link.queued = link.out.flush(engine.outlet, link.id);
   if (link.queued > 0 && link.deadlines.write === 0) writeBegan(engine, link);
 }
@@ -128,6 +129,7 @@ export function flushNow(engine: OutputHost, link: Link): void {
 export function flushControlLines(engine: OutputHost, link: Link): void {
   const { paced, out } = link;
   if (paced === null || link.state !== "active" || link.shutdown.isDisconnected) return;
+  if (paced.shaper !== null) return paced.shaper.flushNow(false);
   const { outlet } = engine;
   const [waiting, inOutbox] = [paced.waiting(link), out.bytes];
   const control = paced.lastControl - paced.handedOver;
@@ -147,6 +149,7 @@ export function drained(engine: OutputHost, link: Link, queued: number): void {
   if (queued === 0) {
     link.out.returned();
     link.paced?.lane?.returned();
+    link.paced?.shaper?.returned();
     if (link.paced !== null) link.paced.forcedControl = 0;
     if (link.deadlines.write > 0 && link.paced === null) writeEnded(engine, link);
   } else if (link.deadlines.write === 0) writeBegan(engine, link);
@@ -166,6 +169,7 @@ export function endIfSent(engine: OutputHost, link: Link): void {
 export function discardOutput(engine: OutputHost, link: Link): void {
   link.out.clear();
   link.paced?.lane?.clear();
+  link.paced?.shaper?.clear();
   engine.output.stalls.releaseAll(link);
 }
 
@@ -182,7 +186,11 @@ function flushLink(engine: OutputHost, link: Link): void {
   const { stalls } = engine.output;
   const paced = link.paced;
   if (paced !== null) {
-    flushPaced(engine, link, paced);
+    if (paced.shaper === null) flushPaced(engine, link, paced);
+    else paced.shaper.flush();
+    if (!paced.isHeld && link.queued === 0) paced.largeFrame = 0;
+    if (paced.isDropping) easePressure(engine, link, paced);
+    stalls.relieved(link);
     if (paced.isHeld || link.queued > 0) stalls.behind(link);
     return;
   }
@@ -220,11 +228,8 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   }
   const left = output.waiting(link);
   output.isHeld = left > 0;
-  if (left === 0 && link.queued === 0) output.largeFrame = 0;
   ping(engine, link, output, left > 0 && link.queued === 0);
   watchWrite(engine, link, output.isHeld);
-  if (output.isDropping) easePressure(engine, link, output);
-  engine.output.stalls.relieved(link);
 }
 
 /** Writes everything, ignoring the window. With `mayPing`, a due PING joins the same write. */
@@ -294,8 +299,7 @@ function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: bo
   const { window } = output;
   if (!link.isRegistered) return false;
   if (!window.wantsProbe(engine.now, held) && !output.pingWanted) return false;
-  output.pingWanted = false;
-  window.pinged(engine.now, link.inBytes, PING.bytes.length, output.handedOver);
+  output.pinged(engine.now, link, PING.bytes.length);
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
   return true;
 }

@@ -80,29 +80,31 @@ export function readAlready({ options }: OutputHost, { backlog }: Link): number 
   return (1 + (backlog?.holds.size ?? 0)) * (CHUNK_BYTES + Math.max(0, options.maxPayload));
 }
 
-/** Whether `bytes` more can be appended without asking `admits` for each message. */
+/** Whether `bytes` more can be appended without asking `hasRoomFor` for each message. */
 export function admitsAll(engine: OutputHost, link: Link, bytes: number): boolean {
   const output = link.paced;
   if (output === null || !output.isHeld) return true;
   return messageBytes(link, output) + bytes <= ruleFor(engine, link).limit;
 }
 
-/** Whether a frame of this size fits the link's backlog. If not, it is counted as dropped. */
-export function admits(engine: OutputHost, link: Link, frame: number, payload: number): boolean {
-  const output = link.paced;
-  if (output === null) return true;
+/** Whether a frame of this size fits the link's backlog. */
+export function hasRoomFor(engine: OutputHost, link: Link, frame: number): boolean {
   const { limit, policy } = ruleFor(engine, link);
-  const after = messageBytes(link, output) + frame;
+  const after = messageBytes(link, link.paced as PacedOutput) + frame;
   if (policy === "close" || after <= limit) return true;
   const isHeld = engine.scheduler.current !== null && mayWaitFor(engine, link);
-  if (isHeld && after <= limit + readAlready(engine, link)) return true;
-  output.droppedMsgs++;
+  return isHeld && after <= limit + readAlready(engine, link);
+}
+
+/** Counts and reports messages that did not fit the link's backlog. */
+export function countDropped(engine: OutputHost, link: Link, msgs: number, payload: number): void {
+  const output = link.paced as PacedOutput;
+  output.droppedMsgs += msgs;
   output.droppedBytes += payload;
-  engine.output.counters.dropped.msgs++;
+  engine.output.counters.dropped.msgs += msgs;
   engine.output.counters.dropped.bytes += payload;
   engine.limits.report("max_pending of a leaf link", link.account.name);
-  reportDrop(engine, link, output, limit);
-  return false;
+  reportDrop(engine, link, output, pendingLimit(engine, link));
 }
 
 /** Updates whether a paced link is too slow, and closes it if its backlog exceeds the limit. */
@@ -139,7 +141,7 @@ function isTooSlow(now: Millis, link: Link, output: PacedOutput, maxLag: Millis)
   // A peer that has paused reading still sends keepalives, so silence means a slow link.
   if (Math.min(window.silence(now), now - link.lastByte) > allowed) return true;
   const waiting = Math.min(messageBytes(link, output), pacedMark(output) + MIN_BACKLOG);
-  if (window.timeFor(waiting) <= allowed) {
+  if ((output.shaper ?? window).timeFor(waiting) <= allowed) {
     output.slowSince = Number.POSITIVE_INFINITY;
     return false;
   }

@@ -21,10 +21,10 @@ import {
 import { type SendQueue, watchSendQueue } from "./send-queues.ts";
 import { stayAwake } from "./busy-poll.ts";
 import { isTcpHandle, kernelTook, type TcpHandle, unread } from "./tcp-handle.ts";
-import { S2Reader, S2Writer } from "../s2-stream.ts";
+import { S2Reader, S2Writer, sizeOnWire } from "../s2-stream.ts";
 import { addRecord, deliverRecords } from "../tls/record-batch.ts";
 import { readInto } from "../tls/tls-read.ts";
-import type { Wire, WireHandler } from "../../wire.ts";
+import type { TransportMeter, Wire, WireHandler } from "../../wire.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../../timers.ts";
 import { detachHandle, handleOf, memberOf, tcpHandleOf } from "../handle.ts";
 
@@ -39,6 +39,8 @@ const FLUSH_AFTER_EOF_MS = 2000;
 const yielding: OwnedSocket[] = [];
 const readBuffer = new Uint8Array(READ_BUFFER_BYTES);
 const NOTHING = new Uint8Array(0);
+/** The header and authentication tag of a TLS 1.3 record. */
+const TLS_RECORD_BYTES = 22;
 const SMALL_WRITE = 16 * 1024;
 /** Deno cannot start TLS on a socket that reads into the shared buffer, as leaf links need to. */
 const CAN_UPGRADE_SHARED = !("deno" in process.versions);
@@ -62,12 +64,15 @@ export const SOCKET_LIFE: StateTable<SocketState, SocketEvent> = {
   closed: {},
 };
 
-export class SocketWire implements Wire, SendQueue {
+export class SocketWire implements Wire, SendQueue, TransportMeter {
   handler: WireHandler;
   tls: TlsState | null = null;
   remoteHost: string;
   remotePort: number;
+  written = 0;
   #socket: OwnedSocket;
+  /** The socket below TLS, whose counters include the handshake and the records. */
+  #tcp: Socket;
   #state: SocketState = "idle";
   #queued = 0;
   #paused = true;
@@ -100,7 +105,7 @@ export class SocketWire implements Wire, SendQueue {
   constructor(socket: Socket, handler: WireHandler, isForeign = false) {
     this.handler = handler;
     this.#isForeign = isForeign;
-    this.#socket = socket;
+    this.#socket = this.#tcp = socket;
     this.remoteHost = plainAddress(socket.remoteAddress);
     this.remotePort = socket.remotePort ?? 0;
     this.#written = (): void => this.#afterWrite();
@@ -130,6 +135,22 @@ export class SocketWire implements Wire, SendQueue {
 
   get descriptor(): number {
     return Number(memberOf(this.#handle, "fd") ?? -1);
+  }
+
+  get meter(): TransportMeter {
+    return this;
+  }
+
+  get compresses(): boolean {
+    return this.#writer !== null && this.#writer.mode !== "s2_uncompressed";
+  }
+
+  tcpBytes(way: "in" | "out"): number {
+    return way === "in" ? this.#tcp.bytesRead : this.#tcp.bytesWritten;
+  }
+
+  compressedSize(frames: readonly Uint8Array[]): number {
+    return sizeOnWire(frames, this.compresses);
   }
 
   acknowledged(): void {
@@ -251,6 +272,7 @@ export class SocketWire implements Wire, SendQueue {
 
   #own(socket: OwnedSocket): void {
     this.#hasTls = "encrypted" in socket;
+    if (!this.#hasTls) this.#tcp = socket;
     socket[WIRE] = this;
     socket.on("error", onError);
     socket.on("end", onEnd);
@@ -317,6 +339,7 @@ export class SocketWire implements Wire, SendQueue {
    * reach the kernel at once. If one does not, `#sent` adds an empty write with a callback.
    */
   #send(frame: Uint8Array): void {
+    this.written += frame.length + (this.#hasTls ? TLS_RECORD_BYTES : 0);
     if (this.#hasTls || frame.length > SMALL_WRITE) {
       this.#callbacks++;
       this.#socket.write(frame, this.#written);

@@ -17,6 +17,7 @@ import type { ClientTls, ServerTls } from "./tls-options.ts";
 import { isPinned } from "../../certificate-pins.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
 import { handleOf, memberOf } from "../handle.ts";
+import type { TlsSessions } from "./sessions.ts";
 
 /** The first byte of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16;
@@ -119,20 +120,34 @@ export interface ClientUpgradeOptions {
   readonly timeoutMs: number;
 }
 
-/** Runs the client's side of a handshake. */
+/** Runs the client's side of a handshake. With `sessions`, it resumes an earlier one if it can. */
 export function upgradeClientTls(
   wire: SocketWire,
   tls: ClientTls,
   options: ClientUpgradeOptions,
+  sessions: TlsSessions | null = null,
 ): Promise<TlsState> {
   const isAddress = isIP(options.serverName) !== 0;
+  const peer = `${options.serverName} ${wire.remoteHost} ${wire.remotePort}`;
+  const earlier = sessions?.get(peer);
   const socket = clientSocket(tls, {
     socket: wire.lend(),
     host: options.serverName,
     ...(isAddress ? {} : { servername: options.serverName }),
+    ...(earlier && { session: earlier.ticket }),
   });
+  // A server that fails on a ticket gets a full handshake next time.
+  sessions?.forget(peer);
+  let verified: TlsState | null = null;
+  if (sessions !== null) {
+    socket.on("session", (ticket) => verified && sessions.set(peer, { ticket, state: verified }));
+  }
   return handshake(wire, socket, options.timeoutMs, "secureConnect", () => {
-    const state = checkPinned(socket, tls.pinnedCerts);
+    const isResumed = earlier !== undefined && socket.isSessionReused();
+    // TLS 1.2 issues no new ticket for a resumed session.
+    if (isResumed) sessions?.set(peer, earlier);
+    const state = isResumed ? { ...earlier.state, isResumed } : checkPinned(socket, tls.pinnedCerts);
+    verified = state;
     const { valid_to: end }: { valid_to?: string } = socket.getCertificate() ?? {};
     return end === undefined ? state : { ...state, ownNotAfter: Date.parse(end) };
   });

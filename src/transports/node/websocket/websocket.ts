@@ -25,9 +25,10 @@ import {
 } from "./websocket-frames.ts";
 import { type Inflated, inflateInPool } from "./inflate.ts";
 import { DecompressionGuard, type Decompressor } from "../decompression-guard.ts";
-import type { Wire, WireHandler } from "../../wire.ts";
+import type { TransportMeter, Wire, WireHandler } from "../../wire.ts";
 import { nextTick } from "../../timers.ts";
 import { mayCompress } from "../compression-budget.ts";
+import { sizeOnWire } from "../s2-stream.ts";
 
 /** Smaller payloads are copied behind the header. For larger ones, a vectored write is cheaper. */
 const COPY_MAX_BYTES = 4096;
@@ -64,7 +65,7 @@ export interface WebSocketWireOptions {
   readonly maxPayload: number;
 }
 
-export class WebSocketWire implements Wire, FrameSink, Decompressor {
+export class WebSocketWire implements Wire, TransportMeter, FrameSink, Decompressor {
   handler: WireHandler;
   readonly inner: SocketWire;
   readonly compression: boolean;
@@ -135,6 +136,22 @@ export class WebSocketWire implements Wire, FrameSink, Decompressor {
 
   get tls(): TlsState | null {
     return this.inner.tls;
+  }
+
+  get meter(): TransportMeter {
+    return this;
+  }
+
+  get written(): number {
+    return this.inner.written;
+  }
+
+  tcpBytes(way: "in" | "out"): number {
+    return this.inner.tcpBytes(way);
+  }
+
+  compressedSize(frames: readonly Uint8Array[]): number {
+    return sizeOnWire(frames, this.compression || this.inner.compresses);
   }
 
   /** Sets the size limit of inflated messages; a negative value removes it. */
@@ -332,7 +349,9 @@ export class WebSocketWire implements Wire, FrameSink, Decompressor {
 
   /** Builds a frame in one buffer. Masking always needs this copy, because links share payloads. */
   #copied(firstByte: number, payload: readonly Uint8Array[], length: number): Uint8Array {
-    const mask = this.masks ? randomMask() : null;
+    // S2 compresses whole frames, and a random mask would hide their repetitions. No proxy can
+    // read such a stream as WebSocket, so it is like any leaf link over TCP.
+    const mask = !this.masks ? null : this.inner.compresses ? 0 : randomMask();
     const frame = Buffer.allocUnsafe(MAX_FRAME_HEADER_BYTES + length);
     const start = writeFrameHeader(frame, firstByte, length, mask);
     let at = start;

@@ -42,9 +42,9 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
   for (const remote of options.leafnodes.remotes) server.remotes.create(remote);
   const json = encodeJson(finish(explainz(server.monitorState(), question)), 0);
   const answer = JSON.parse(json) as Answer;
-  const byRules = ({ reasons = [] }: Verdict): Verdict => {
+  const byRules = ({ reasons = [], ...rest }: Verdict): Verdict => {
     const rules = reasons.filter(({ rule }) => rule !== "link-state");
-    return { crosses: rules.length === 0, reasons: rules };
+    return { ...rest, crosses: rules.length === 0, reasons: rules };
   };
   return {
     ...answer,

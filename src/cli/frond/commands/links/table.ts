@@ -6,12 +6,15 @@ import {
   type LinkzReport,
   type RemoteEntry,
   type SpoolEntry,
+  type WireEntry,
 } from "../../../../monitoring/link-status.ts";
 import { bytes, colour, commas } from "../../text/output.ts";
 
 const HEADINGS = ["LINK", "PEER", "ACCOUNT", "RTT", "MSGS IN", "MSGS OUT", "SPOOL", "STATE"];
 const COLOURS = { up: "green", warning: "yellow", down: "red", off: "cyan" } as const;
 const MAX_CELL = 60;
+const BYTES_HEADINGS = ["PEER", "DIRECTION", "WIRE BYTES", "COMPRESSION", "COSTLIEST SUBJECTS"];
+const SUBJECTS_SHOWN = 3;
 
 interface Row {
   readonly cells: readonly string[];
@@ -43,7 +46,21 @@ function renderServer(report: LinkzReport): string {
   ];
   if (rows.length === 0) return `${name}: no leaf links`;
   const counts = `remotes: ${report.up} up, ${report.down} down; incoming: ${accepted.length}`;
-  return [`${name} (${counts})`, ...aligned(rows)].join("\n");
+  const costs = [...remotes, ...accepted].flatMap((entry) => [
+    ...bytesRow(entry, "out", entry.out),
+    ...bytesRow(entry, "in", entry.in),
+  ]);
+  const second = costs.length === 0 ? [] : ["", ...aligned(BYTES_HEADINGS, costs)];
+  return [`${name} (${counts})`, ...aligned(HEADINGS, rows), ...second].join("\n");
+}
+
+/** No row for a link that is down, or for an older server that does not count these bytes. */
+function bytesRow({ link }: RemoteEntry | AcceptedEntry, way: string, entry: Partial<WireEntry> = {}): Row[] {
+  const { wire_bytes: wire, compression_ratio: ratio = 1, top_subjects: top = [] } = entry;
+  if (link === null || wire === undefined) return [];
+  const subjects = top.slice(0, SUBJECTS_SHOWN).map((one) => `${cellText(one.subject)} (${bytes(one.bytes)})`);
+  const cells = [link.remote_server || link.ip, way, bytes(wire), `${ratio}x`];
+  return [{ cells, state: subjects.join(", ") || "-" }];
 }
 
 function linkRow(entry: RemoteEntry | AcceptedEntry, now: string): Row {
@@ -68,9 +85,9 @@ function spoolText(spool: SpoolEntry | undefined): string {
 }
 
 /** The state comes last and has no border, so that a long one wraps without breaking the table. */
-function aligned(rows: readonly Row[]): string[] {
-  const lines = [HEADINGS, ...rows.map(({ cells, state }) => [...cells.map(cellText), state])];
-  const widths = HEADINGS.map((_, column) =>
+function aligned(headings: readonly string[], rows: readonly Row[]): string[] {
+  const lines = [headings, ...rows.map(({ cells, state }) => [...cells.map(cellText), state])];
+  const widths = headings.map((_, column) =>
     lines.reduce((width, line) => Math.max(width, line[column]?.length ?? 0), 0),
   );
   return lines.map((line) =>

@@ -1,0 +1,124 @@
+/**
+ * HOT PATH. Finds the subjects that take the most bytes in one direction of a leaf link, before
+ * compression, in bounded memory and time.
+ *
+ * The first messages of each second are counted exactly. Further ones are sampled by size, at
+ * growing distances, so that a busy link pays one subtraction for most messages. A new subject in a
+ * full table replaces the cheapest one and inherits its rank (the space-saving algorithm), so the
+ * table keeps every subject with more than `1 / MAX_SUBJECTS` of the bytes.
+ */
+import { isText, latin1, type Latin1 } from "../../bytes/ascii.ts";
+import type { Millis } from "../../contract/contract.ts";
+import type { Message } from "../message.ts";
+
+const MAX_SUBJECTS = 32;
+const MAX_SUBJECT_LENGTH = 256;
+const PERIOD: Millis = 1000;
+const EXACT_MESSAGES = 256;
+/** The distance between samples is the period's bytes so far, divided by this. */
+const SAMPLES_PER_STEP = 128;
+const MAX_STRIDE = 2 ** 28;
+/** The length of `LMSG `. */
+const VERB_LENGTH = 5;
+/** Reply subjects are used once and may be secret, so each kind is counted under its prefix. */
+const REPLY_PREFIX = /^(?:_INBOX|_R_|_GR_|\$JS\.ACK)\./;
+
+interface Entry {
+  bytes: number;
+  /** `bytes`, plus the rank of the entry that this one replaced. */
+  rank: number;
+}
+
+/** The last subject and its name in the table, which all receivers of a message share. */
+let lastSubject: Latin1 = "";
+let lastName: Latin1 = "";
+
+export const frameLengthOf = (m: Message): number => m.frameEnd - m.subjectStart + VERB_LENGTH;
+
+export class SubjectCosts {
+  #entries: Map<Latin1, Entry> | null = null;
+  /** The bytes until the next sample. */
+  #skip = 0;
+  /** The bytes that the next sample stands for; 0 while counting is exact. */
+  #stride = 0;
+  #periodEnd: Millis = -Infinity;
+  #periodBytes = 0;
+  #samples = 0;
+  #random = 1;
+
+  count(m: Message, now: Millis): void {
+    this.add(m.bytes, m.subjectStart, m.subjectEnd, frameLengthOf(m), now);
+  }
+
+  /** Charges `size` bytes to the subject in `bytes[start, end)`. */
+  add(bytes: Uint8Array, start: number, end: number, size: number, now: Millis): void {
+    if ((this.#skip -= size) > 0 && now < this.#periodEnd) return;
+    this.#charge(nameOf(bytes, start, end), this.#weigh(size, now));
+  }
+
+  /** The costliest subjects, in descending order. */
+  top(count: number): { readonly subject: Latin1; readonly bytes: number }[] {
+    return Array.from(this.#entries ?? [], ([subject, { bytes }]) => ({ subject, bytes }))
+      .sort((a, b) => b.bytes - a.bytes)
+      .slice(0, count);
+  }
+
+  /** Returns the bytes that this sample stands for, and chooses the next one. */
+  #weigh(size: number, now: Millis): number {
+    if (now >= this.#periodEnd) {
+      this.#periodEnd = now + PERIOD;
+      this.#periodBytes = this.#samples = this.#stride = 0;
+    }
+    if (this.#stride === 0) {
+      this.#periodBytes += size;
+      this.#skip = ++this.#samples < EXACT_MESSAGES ? 0 : this.#nextStride();
+      return size;
+    }
+    let weight = 0;
+    while (this.#skip <= 0) {
+      weight += this.#stride;
+      this.#periodBytes += this.#stride;
+      this.#skip += this.#nextStride();
+    }
+    return weight;
+  }
+
+  /** The distances vary, because traffic in a fixed pattern would always show the same subject. */
+  #nextStride(): number {
+    this.#random = (Math.imul(this.#random, 1_664_525) + 1_013_904_223) | 0;
+    const stride = (this.#periodBytes / SAMPLES_PER_STEP) * (1 + this.#random / 2 ** 32);
+    return (this.#stride = Math.min(Math.ceil(stride), MAX_STRIDE) | 0);
+  }
+
+  #charge(name: Latin1, bytes: number): void {
+    const entries = (this.#entries ??= new Map<Latin1, Entry>());
+    let entry = entries.get(name);
+    if (entry === undefined) {
+      entry = { bytes: 0, rank: entries.size < MAX_SUBJECTS ? 0 : evictCheapest(entries) };
+      entries.set(name, entry);
+    }
+    entry.bytes += bytes;
+    entry.rank += bytes;
+  }
+}
+
+function nameOf(bytes: Uint8Array, start: number, fullEnd: number): Latin1 {
+  const end = Math.min(fullEnd, start + MAX_SUBJECT_LENGTH);
+  if (isText(lastSubject, bytes, start, end)) return lastName;
+  lastSubject = latin1(bytes, start, end);
+  const prefix = REPLY_PREFIX.exec(lastSubject)?.[0];
+  return (lastName = prefix === undefined ? lastSubject : (`${prefix}>` as Latin1));
+}
+
+/** Returns the rank of the evicted entry. */
+function evictCheapest(entries: Map<Latin1, Entry>): number {
+  let cheapest: Latin1 = "";
+  let least = Infinity;
+  for (const [name, { rank }] of entries) {
+    if (rank >= least) continue;
+    cheapest = name;
+    least = rank;
+  }
+  entries.delete(cheapest);
+  return least;
+}

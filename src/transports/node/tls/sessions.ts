@@ -1,0 +1,43 @@
+/**
+ * The TLS sessions of one dialler, which spare a reconnect the certificates. A resumed handshake
+ * verifies nothing, so a session is offered only to the name and address that it was verified for,
+ * and only until that certificate expires.
+ */
+import { X509Certificate } from "node:crypto";
+import type { TlsState } from "../../../core/index.ts";
+
+/** Enough for the members of a hub cluster. */
+const MAX_SESSIONS = 16;
+
+interface Session {
+  readonly ticket: Buffer;
+  /** The result of the full handshake. */
+  readonly state: TlsState;
+}
+
+export class TlsSessions {
+  readonly #sessions = new Map<string, Session>();
+  readonly #date: () => number;
+
+  constructor(date: () => number) {
+    this.#date = date;
+  }
+
+  get(peer: string): Session | undefined {
+    const session = this.#sessions.get(peer);
+    const pem = session?.state.peerCertificates[0]?.pem;
+    if (pem === undefined) return undefined;
+    return Date.parse(new X509Certificate(pem).validTo) > this.#date() ? session : undefined;
+  }
+
+  set(peer: string, session: Session): void {
+    this.forget(peer);
+    this.#sessions.set(peer, session);
+    const [oldest = ""] = this.#sessions.keys();
+    if (this.#sessions.size > MAX_SESSIONS) this.forget(oldest);
+  }
+
+  forget(peer: string): void {
+    this.#sessions.delete(peer);
+  }
+}
