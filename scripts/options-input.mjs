@@ -90,7 +90,8 @@ const isJetStream = (block) => /^export interface \w*Jetstream/.test(block);
 const isOfCluster = (block) => /^export interface \w*(Cluster|Gateway)/.test(block);
 
 /** @param {string} block */
-const isOfLeaves = (block) => /^export interface \w*(Leaf|Remote|Spool)/.test(block) && !isOfCluster(block);
+const isOfLeaves = (block) =>
+  /^export interface \w*(Leaf|Remote|Spool)/.test(block) && !isOfCluster(block);
 
 const OWN = {
   LinkFilter: "link-filter.ts",

@@ -93,7 +93,8 @@ export function overLeafLink(leafSide, hubSide, { hasSpool = false, config = "" 
     ends.push(() => Promise.all([near.close(), far.close()]));
     /** @type {string[]} */
     const arrivals = [];
-    for (const token of TOKENS) far.subscribe(`${token}.>`, { callback: () => void arrivals.push(token) });
+    for (const token of TOKENS)
+      far.subscribe(`${token}.>`, { callback: () => void arrivals.push(token) });
     return play({ proxy, publish: near.publish.bind(near) }, arrivals, scenario);
   });
 }
@@ -108,7 +109,11 @@ export function overBridge({ hasSpool = false }, scenario) {
     const [port, hubPort, edgePort] = [await freePort(), await freePort(), await freePort()];
     const proxy = await FaultProxy.start({ port, passGossip: true });
     ends.push(() => proxy.close());
-    const listener = [`listener ${port} 127.0.0.1`, `certfile ${serverCert}`, `keyfile ${serverKey}`];
+    const listener = [
+      `listener ${port} 127.0.0.1`,
+      `certfile ${serverCert}`,
+      `keyfile ${serverKey}`,
+    ];
     const bridge = [
       "connection hub",
       `address 127.0.0.1:${proxy.port}`,
@@ -125,7 +130,9 @@ export function overBridge({ hasSpool = false }, scenario) {
       let count = 0;
       /** @type {Line["publish"]} */
       const publish = (subject, payload) =>
-        void near.socket.write(publishPacket(subject.replaceAll(".", "/"), payload, hasSpool ? ++count : 0));
+        void near.socket.write(
+          publishPacket(subject.replaceAll(".", "/"), payload, hasSpool ? ++count : 0),
+        );
       return play({ proxy, publish }, topicsOf(far), scenario).finally(() => {
         for (const { socket } of [near, far]) socket.removeAllListeners("close").destroy();
       });

@@ -127,7 +127,8 @@ function row(title, scenario, target, { against = ["nats-server", "mosquitto"], 
     natsHub: { label: `${name}: nats-server hub${note}`, better, ...target },
     ownHub: { label: `${name}: Frond hub${note}`, better, ...target },
   };
-  if (against.length > 1) metrics["bridge"] = { label: `${name}: against mosquitto`, better, unit: target.unit };
+  if (against.length > 1)
+    metrics["bridge"] = { label: `${name}: against mosquitto`, better, unit: target.unit };
   return {
     name,
     metrics,
@@ -158,6 +159,11 @@ export const slowLinkRows = [
   row("alarm behind a burst", alarmBehindBurst, ALARM),
   row("alarm behind a backlog", alarmBehindBacklog, ALARM, OUTAGE),
   row("5,000 changes of 10 values", changesSent, { unit: "msgs", below: 11 }, OUTAGE),
-  row("idle day", idleKilobytes, { unit: "KB" }, { ...NATS, config: `ping_interval: "${PING_MS}ms"` }),
+  row(
+    "idle day",
+    idleKilobytes,
+    { unit: "KB" },
+    { ...NATS, config: `ping_interval: "${PING_MS}ms"` },
+  ),
   row("reconnect", reconnectBytes, { unit: "B" }, NATS),
 ];

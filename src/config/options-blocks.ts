@@ -259,12 +259,12 @@ export interface BoundsInput {
    */
   readonly waitingPulls?: number | undefined;
   /** Maximum length of a `Nats-Schedule` header. Default: `1024`. */
-  readonly schedulePattern?: number | undefined;
+  readonly schedulePattern?: number | string | undefined;
   /**
    * Size of the stream's state or of one consumer in a backup. An unacknowledged message takes
    * about 60 bytes. Default: `8388608`.
    */
-  readonly backupEntry?: number | undefined;
+  readonly backupEntry?: number | string | undefined;
   /**
    * Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`.
    */

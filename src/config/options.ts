@@ -10,7 +10,8 @@ import type {
   ExportDefinition,
   ImportDefinition,
   MappingDefinition,
-  Millis, Shaping,
+  Millis,
+  Shaping,
   Permissions,
 } from "../core/index.ts";
 import type { Limits } from "../core/contract/limits.ts";

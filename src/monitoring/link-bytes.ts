@@ -17,7 +17,10 @@ import type { WireEntry } from "./link-status.ts";
 
 const TOP_SUBJECTS = 10;
 
-export const NO_WIRE_TRAFFIC: WireTraffic = { in: { plain: 0, wire: 0 }, out: { plain: 0, wire: 0 } };
+export const NO_WIRE_TRAFFIC: WireTraffic = {
+  in: { plain: 0, wire: 0 },
+  out: { plain: 0, wire: 0 },
+};
 
 export function addWireTraffic(a: WireTraffic, b: WireTraffic): WireTraffic {
   const sum = (way: keyof WireTraffic): WireBytes => ({

@@ -33,7 +33,11 @@ interface EntryBase {
   readonly since: string;
   readonly rtt: { readonly last: string | null };
   /** Absent while a remote has no connection. The counters restart with each connection. */
-  readonly in?: Partial<WireEntry> & { readonly msgs: number; readonly bytes: number; readonly refused: number };
+  readonly in?: Partial<WireEntry> & {
+    readonly msgs: number;
+    readonly bytes: number;
+    readonly refused: number;
+  };
   readonly out: Partial<WireEntry> & {
     readonly msgs: number | null;
     readonly bytes: number | null;

@@ -9,7 +9,9 @@ import type {
   Link,
   Millis,
   Reason,
-  RemoteLists, Shaping, WireTraffic,
+  RemoteLists,
+  Shaping,
+  WireTraffic,
   WallTime,
 } from "../core/index.ts";
 import type { ClosedConnections, Traffic } from "./connection-snapshot.ts";

@@ -9,7 +9,14 @@ const spool = (line: string) => remote(`spool { subjects: a, ${line} }`)?.spool;
 
 test("durations are read with and without quotes", () => {
   const day = 86_400_000;
-  const cases = { "7d": 7 * day, '"2w"': 14 * day, "2m": 120_000, "0.5s": 500, "250ms": 250, '"1 day 12 hours"': 1.5 * day };
+  const cases = {
+    "7d": 7 * day,
+    '"2w"': 14 * day,
+    "2m": 120_000,
+    "0.5s": 500,
+    "250ms": 250,
+    '"1 day 12 hours"': 1.5 * day,
+  };
   for (const [text, time] of Object.entries(cases)) {
     assert.equal(spool(`max_age: ${text}`)?.maxAge, time);
     assert.equal(remote(`linger: ${text}`)?.linger, time);
@@ -19,7 +26,11 @@ test("durations are read with and without quotes", () => {
 });
 
 test("a size in quotes means the same as without them", () => {
-  for (const [size, bytes] of Object.entries({ "100MB": 100 * 2 ** 20, "2M": 2e6, "1.5GiB": 1.5 * 2 ** 30 })) {
+  for (const [size, bytes] of Object.entries({
+    "100MB": 100 * 2 ** 20,
+    "2M": 2e6,
+    "1.5GiB": 1.5 * 2 ** 30,
+  })) {
     for (const text of [size, `"${size}"`]) {
       assert.equal(spool(`max_bytes: ${text}`)?.maxBytes, bytes);
       assert.equal(remote(`max_pending: ${text}`)?.maxPending, bytes);
@@ -29,8 +40,15 @@ test("a size in quotes means the same as without them", () => {
 });
 
 test("a bandwidth is given in bytes or in bits", () => {
-  const cases = { "20000": 20_000, "20KB": 20_480, '"20 KB/s"': 20_480, "64kbit": 8000, "2Mbps": 250_000 };
-  for (const [text, rate] of Object.entries(cases)) assert.equal(remote(`max_bandwidth: ${text}`)?.maxBandwidth, rate);
+  const cases = {
+    "20000": 20_000,
+    "20KB": 20_480,
+    '"20 KB/s"': 20_480,
+    "64kbit": 8000,
+    "2Mbps": 250_000,
+  };
+  for (const [text, rate] of Object.entries(cases))
+    assert.equal(remote(`max_bandwidth: ${text}`)?.maxBandwidth, rate);
 });
 
 test("a bad value is reported with its file and line", () => {

@@ -260,7 +260,14 @@ export function remote(changes: Partial<RemoteView> = {}): RemoteView {
     required: false,
     credentials: "none",
     wireTraffic: NO_WIRE_TRAFFIC,
-    rules: { ...NO_SHAPING, denyExports: [], denyImports: [], allowExports: null, allowImports: null, hub: false },
+    rules: {
+      ...NO_SHAPING,
+      denyExports: [],
+      denyImports: [],
+      allowExports: null,
+      allowImports: null,
+      hub: false,
+    },
     ...changes,
   };
 }

@@ -22,7 +22,11 @@ function shaped(options: Partial<Shaping>, input: Input = {}) {
   const s2 = { compression: "s2_auto", rttThresholds: [10, 50, 100] };
   const server = { pingInterval, leaf: { ...s2, ...input.limits } };
   const line = { latency, bytesPerSecond: rate, bufferBytes: 4 << 20, splitChance: 0.1 };
-  const { sim, hub, leaf, remote } = linkPair({ hub: server, leaf: server, remote: { ...s2, line } });
+  const { sim, hub, leaf, remote } = linkPair({
+    hub: server,
+    leaf: server,
+    remote: { ...s2, line },
+  });
   const [from, to] = input.fromHub === true ? [hub, leaf] : [leaf, hub];
   from.shape(options);
   const [near, far] = [sim.client(from), sim.client(to)];
@@ -35,7 +39,15 @@ function shaped(options: Partial<Shaping>, input: Input = {}) {
     Array.from({ length: size }, () => String.fromCharCode(33 + sim.random.below(90))).join("");
   let count = 0;
   return {
-    ...{ sim, from, to, near, far, data, alarms, link, paced, noise },
+    sim,
+    from,
+    near,
+    far,
+    data,
+    alarms,
+    link,
+    paced,
+    noise,
     written: () => from.meter(link.id)?.written ?? Number.NaN,
     /** Publishes numbered messages that do not compress. */
     burst(subject: string, messages: number, size = 1000): void {
@@ -59,7 +71,10 @@ function within(value: number, least: number, most: number): void {
 
 function assertOrdered(messages: readonly { readonly body: string }[]): void {
   const numbers = messages.map(({ body }) => Number.parseInt(body, 10));
-  assert.deepEqual(numbers, [...new Set(numbers)].sort((a, b) => a - b));
+  assert.deepEqual(
+    numbers,
+    [...new Set(numbers)].sort((a, b) => a - b),
+  );
 }
 
 const reading = (n: number): string =>
@@ -95,7 +110,11 @@ test("an alarm is on time while the hub fills the other direction", () => {
   s.burst("data.bulk", 200);
   s.sim.run(8000);
   s.burst("alarm.fire", 1, 50);
-  within(s.timeUntil(() => s.alarms.length === 1), 0, 1500);
+  within(
+    s.timeUntil(() => s.alarms.length === 1),
+    0,
+    1500,
+  );
 });
 
 for (const [name, options, rate] of [
@@ -115,7 +134,10 @@ for (const [name, options, rate] of [
 
 test("a full outbox evicts other messages for urgent ones, and counts them", () => {
   const maxPending = 128 * 1024;
-  const s = shaped(ALARMS, { rate: SLOW, limits: { maxPending, maxLag: 500, pendingPolicy: "drop" } });
+  const s = shaped(ALARMS, {
+    rate: SLOW,
+    limits: { maxPending, maxLag: 500, pendingPolicy: "drop" },
+  });
   s.burst("data.bulk", 1000);
   s.timeUntil(() => s.paced.droppedMsgs > 0);
   s.sim.run(100);
@@ -130,13 +152,20 @@ test("a full outbox evicts other messages for urgent ones, and counts them", () 
 });
 
 test("a publisher of alarms is not paused for the backlog of others", () => {
-  const s = shaped(ALARMS, { rate: SLOW, limits: { maxPending: 128 * 1024, pendingPolicy: "pause" } });
+  const s = shaped(ALARMS, {
+    rate: SLOW,
+    limits: { maxPending: 128 * 1024, pendingPolicy: "pause" },
+  });
   const sensor = s.sim.client(s.from);
   s.burst("data.bulk", 400);
   s.sim.run(1000);
   for (let i = 1; i <= 3; i++) {
     sensor.publish("alarm.fire", "1");
-    within(s.timeUntil(() => s.alarms.length === i), 0, 1500);
+    within(
+      s.timeUntil(() => s.alarms.length === i),
+      0,
+      1500,
+    );
   }
   s.timeUntil(() => s.data.length === 400);
 });
@@ -150,7 +179,11 @@ test("a batch goes out in one compressed write when its first message has linger
     s.sim.run(50);
   }
   assert.equal(s.written(), before);
-  within(s.timeUntil(() => s.data.length === 99), 40, 80);
+  within(
+    s.timeUntil(() => s.data.length === 99),
+    40,
+    80,
+  );
   s.sim.run(10_000);
   assert.equal(write.mock.calls.filter((call) => call.arguments[0] === s.link.id).length, 1);
   within((s.written() - before) / 99, 1, 15);
@@ -159,7 +192,11 @@ test("a batch goes out in one compressed write when its first message has linger
 test("a large batch does not wait", () => {
   const s = shaped({ linger: 60_000 });
   s.burst("data.bulk", 70);
-  within(s.timeUntil(() => s.data.length >= 64), 0, 100);
+  within(
+    s.timeUntil(() => s.data.length >= 64),
+    0,
+    100,
+  );
 });
 
 test("alarms, interest and pings pass a batch without ending it", () => {
@@ -169,8 +206,16 @@ test("alarms, interest and pings pass a batch without ending it", () => {
   const { received } = s.near.subscribe("command");
   s.sim.run(20);
   s.far.publish("command", "stop");
-  within(s.timeUntil(() => received.length + s.alarms.length === 2), 0, 20);
-  within(s.timeUntil(() => s.data.length === 1), 59_900, 60_000);
+  within(
+    s.timeUntil(() => received.length + s.alarms.length === 2),
+    0,
+    20,
+  );
+  within(
+    s.timeUntil(() => s.data.length === 1),
+    59_900,
+    60_000,
+  );
   assert.equal(s.from.logged("Slow Consumer"), false);
 });
 
@@ -179,7 +224,11 @@ test("a request does not linger, and follows the messages before it", () => {
   s.near.publish("data.a", "1");
   s.sim.run(100);
   s.near.publish("data.a", "2", "_INBOX.x");
-  within(s.timeUntil(() => s.data.length === 2), 0, 20);
+  within(
+    s.timeUntil(() => s.data.length === 2),
+    0,
+    20,
+  );
   assertOrdered(s.data);
 });
 
@@ -191,7 +240,11 @@ for (const inbox of ["_INBOX.abc.1", "own.prefix.1"]) {
     s.far.publish("service", "?", inbox);
     s.timeUntil(() => requests.received.length === 1);
     s.near.publish(inbox, "!");
-    within(s.timeUntil(() => replies.received.length === 1), 0, 20);
+    within(
+      s.timeUntil(() => replies.received.length === 1),
+      0,
+      20,
+    );
   });
 }
 
@@ -211,13 +264,18 @@ test("only the PING at the end of a batch confirms it", () => {
   s.sim.run(10);
   const { paced, link } = s;
   paced.askToConfirm(link);
-  const isConfirmed = (isUrgent: boolean) => () => paced.confirmed(isUrgent) >= paced.position(link, isUrgent);
+  const isConfirmed = (isUrgent: boolean) => () =>
+    paced.confirmed(isUrgent) >= paced.position(link, isUrgent);
   const first = s.timeUntil(isConfirmed(true));
   within(first, 0, 2010);
   within(first + s.timeUntil(isConfirmed(false)), 4980, 5020);
 });
 
-for (const [size, messages] of [[20, 8000], [1000, 300], [150_000, 2]] as const) {
+for (const [size, messages] of [
+  [20, 8000],
+  [1000, 300],
+  [150_000, 2],
+] as const) {
   test(`max_bandwidth holds for messages of ${size} bytes`, () => {
     const s = shaped({ maxBandwidth: 20_000 }, { latency: 100 });
     s.burst("data.bulk", messages, size);
@@ -245,13 +303,24 @@ test("pings and alarms pass a message that takes a minute of max_bandwidth", () 
   s.burst("data.image", 2, 120_000);
   s.sim.run(500);
   s.burst("alarm.fire", 1, 50);
-  within(s.timeUntil(() => s.alarms.length === 1), 0, 100);
-  within(s.timeUntil(() => s.data.length === 2), 59_000, 65_000);
+  within(
+    s.timeUntil(() => s.alarms.length === 1),
+    0,
+    100,
+  );
+  within(
+    s.timeUntil(() => s.data.length === 2),
+    59_000,
+    65_000,
+  );
 });
 
 for (const pendingPolicy of ["drop", "pause"] as const) {
   test(`pending_policy ${pendingPolicy} applies to a backlog behind max_bandwidth`, () => {
-    const s = shaped({ maxBandwidth: 10_000 }, { limits: { maxPending: 128 * 1024, pendingPolicy } });
+    const s = shaped(
+      { maxBandwidth: 10_000 },
+      { limits: { maxPending: 128 * 1024, pendingPolicy } },
+    );
     s.burst("data.bulk", 800);
     s.timeUntil(() => s.data.length + s.paced.droppedMsgs === 800);
     assert.equal(s.paced.droppedMsgs > 0, pendingPolicy === "drop");
@@ -273,7 +342,10 @@ test("a subject keeps its order and its messages while reloads change its queue"
 
 test("both ends find the costliest subjects among thousands, without any option", () => {
   const s = shaped({});
-  const frames = Array.from({ length: 5000 }, (_, i) => `PUB data.${i} 1\r\nx\r\nPUB data.b 80\r\n${"b".repeat(80)}\r\n`);
+  const frames = Array.from(
+    { length: 5000 },
+    (_, i) => `PUB data.${i} 1\r\nx\r\nPUB data.b 80\r\n${"b".repeat(80)}\r\n`,
+  );
   s.near.send(frames.join("") + `PUB data.a 182\r\n${"a".repeat(182)}\r\n`.repeat(5000));
   s.timeUntil(() => s.data.length === 15_000);
   for (const costs of [s.link.leaf?.costsOut, s.sim.remotes[0]?.hubLink?.leaf?.costsIn]) {

@@ -13,9 +13,9 @@ import {
   type Wording,
 } from "./block.ts";
 import { authorizationDifference } from "./format.ts";
-import { LEAFNODES } from "../tables/leafnodes.ts";
+import { LEAFNODES } from "../tables/leaf/leafnodes.ts";
 import { remoteIdentity, remoteName } from "../remote-options.ts";
-import { REMOTE } from "../tables/remotes.ts";
+import { REMOTE } from "../tables/leaf/remotes.ts";
 
 const WORDING: Wording<LeafNodesOptions> = {
   // nats-server shows no host if there is no listener.

@@ -6,7 +6,7 @@ import type { AuthorizationOptions, ClusterOptions } from "../options.ts";
 import { permissions } from "./permissions.ts";
 import { type Kind, type Row, block, defineSchema, readBlock } from "./rows.ts";
 import { AUTHORIZATION } from "./authorization.ts";
-import { ANY_HOST, listenDirective, writeTimeout } from "./leafnodes.ts";
+import { ANY_HOST, listenDirective, writeTimeout } from "./leaf/leafnodes.ts";
 import { TLS_BETWEEN_SERVERS, tlsBlockOf } from "./tls.ts";
 import { serverUrls } from "./url-list.ts";
 import { type ConfigNode, typeName } from "../language/value.ts";

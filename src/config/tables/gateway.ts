@@ -3,7 +3,7 @@ import { display, typeName } from "../language/value.ts";
 import type { GatewayOptions, RemoteGatewayOptions } from "../options.ts";
 import { serverAuthorization } from "./cluster.ts";
 import { duration, flag, integer, port, text } from "./value-readers.ts";
-import { ANY_HOST, listenDirective, writeTimeout } from "./leafnodes.ts";
+import { ANY_HOST, listenDirective, writeTimeout } from "./leaf/leafnodes.ts";
 import { block, defineSchema, type Kind, readBlock, type Row } from "./rows.ts";
 import { TLS_BETWEEN_SERVERS, tlsBlockOf } from "./tls.ts";
 import { serverUrls } from "./url-list.ts";

@@ -1,7 +1,7 @@
 /** The table of the `mqtt` block. */
 import { typeName } from "../language/value.ts";
 import type { MqttOptions } from "../options.ts";
-import { ANY_HOST, listenDirective } from "./leafnodes.ts";
+import { ANY_HOST, listenDirective } from "./leaf/leafnodes.ts";
 import { block, defineSchema, type Kind, type ReloadClass } from "./rows.ts";
 import { tlsRow } from "./tls.ts";
 import { duration, flag, integer, port, text } from "./value-readers.ts";

@@ -13,7 +13,9 @@ export function timeOf(node: ConfigNode): Millis | null {
   if (value.kind === "string") return parseTime(value.text);
   if (node.path !== null) return programNumber(node) ?? null;
   // The language reads an unquoted 2m as two million.
-  return value.kind === "integer" ? parseTime(value.written?.toLowerCase() ?? String(value.value)) : null;
+  return value.kind === "integer"
+    ? parseTime(value.written?.toLowerCase() ?? String(value.value))
+    : null;
 }
 
 /** The size in a node, or null. */
@@ -25,7 +27,8 @@ export function bytesOf({ value }: ConfigNode, parse = parseBytes): number | nul
 export const ownSize: Kind<number> = {
   label: "size or text",
   read: (node, reading, key) =>
-    bytesOf(node) ?? reading.error(node, `${key} must be a size such as 100MB, got ${display(node)}`),
+    bytesOf(node) ??
+    reading.error(node, `${key} must be a size such as 100MB, got ${display(node)}`),
 };
 
 /** As in the options of nats-server, a number without a unit in a file is seconds, with a warning. */
@@ -43,7 +46,9 @@ const notNegative = (
   keepsZero: true,
   read(node, reading, key) {
     const value = valueOf(node) ?? -1;
-    return value >= 0 ? value : reading.error(node, `${key} must be ${wanted}, got ${display(node)}`);
+    return value >= 0
+      ? value
+      : reading.error(node, `${key} must be ${wanted}, got ${display(node)}`);
   },
 });
 

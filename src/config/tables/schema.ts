@@ -19,7 +19,7 @@ import { PROXIES } from "./proxies.ts";
 import { type Directive, type Kind, type Row, block, defaultsOf, defineSchema } from "./rows.ts";
 import { accounts } from "./accounts/accounts.ts";
 import { AUTHORIZATION } from "./authorization.ts";
-import { ANY_HOST, LEAFNODES, listenDirective, writeTimeout } from "./leafnodes.ts";
+import { ANY_HOST, LEAFNODES, listenDirective, writeTimeout } from "./leaf/leafnodes.ts";
 import { BOUNDS, LIMIT_ROWS } from "./limits.ts";
 import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";

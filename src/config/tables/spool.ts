@@ -6,7 +6,7 @@ import { flag, integer, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
 import { block, defineSchema, type Kind, type Reading, type Row, type Rows } from "./rows.ts";
 import { bytesOf, ownSize, timeOf } from "./quantities.ts";
-import { SHAPING_OVERRIDES } from "./shaping.ts";
+import { SHAPING_OVERRIDES } from "./leaf/shaping.ts";
 
 /** A smaller spool could not hold a single message with its generated ID. */
 const MIN_BYTES = 128;
@@ -122,7 +122,8 @@ const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
   },
   finish(draft, node, reading) {
     // An entry without subjects only shapes the link.
-    if ((draft.urgent ?? draft.linger ?? draft.maxBandwidth) === null) checkSubjects(draft, node, reading);
+    if ((draft.urgent ?? draft.linger ?? draft.maxBandwidth) === null)
+      checkSubjects(draft, node, reading);
     if (draft.user !== null || draft.name !== null) return;
     reading.error(node, "a spool for a leaf node needs its user or its name");
   },

@@ -4,7 +4,7 @@ import { parseDuration } from "../../core/bytes/duration.ts";
 import { duration, flag, port, record, text, textList } from "./value-readers.ts";
 import type { SimpleAuthorizationOptions, WebSocketOptions } from "../options.ts";
 import { type Kind, block, defineSchema, type Schema } from "./rows.ts";
-import { ANY_HOST, listenDirective } from "./leafnodes.ts";
+import { ANY_HOST, listenDirective } from "./leaf/leafnodes.ts";
 import { tlsRow } from "./tls.ts";
 import { typeName } from "../language/value.ts";
 

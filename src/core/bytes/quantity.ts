@@ -3,7 +3,15 @@ import type { Millis } from "../contract/contract.ts";
 import { GO_UNITS, parseDuration } from "./duration.ts";
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
-const WORDS = { sec: SECOND, second: SECOND, min: MINUTE, minute: MINUTE, hour: HOUR, day: DAY, week: 7 * DAY };
+const WORDS = {
+  sec: SECOND,
+  second: SECOND,
+  min: MINUTE,
+  minute: MINUTE,
+  hour: HOUR,
+  day: DAY,
+  week: 7 * DAY,
+};
 const PLURALS = Object.fromEntries(Object.entries(WORDS).map(([word, time]) => [`${word}s`, time]));
 const TIME_UNITS = { ...GO_UNITS, ...WORDS, ...PLURALS, d: DAY, w: 7 * DAY };
 

@@ -118,7 +118,9 @@ function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample
 function wireDetails(way: string, entry: Partial<WireEntry> = {}): LinkSample["details"] {
   const { wire_bytes: bytes, compression_ratio: ratio = 1, top_subjects: top = [] } = entry;
   if (bytes === undefined) return [];
-  const subjects = top.slice(0, TOP_SUBJECTS).map((one) => `${one.subject} (${friendlyBytes(one.bytes)})`);
+  const subjects = top
+    .slice(0, TOP_SUBJECTS)
+    .map((one) => `${one.subject} (${friendlyBytes(one.bytes)})`);
   return [
     [`Wire bytes ${way}`, `${friendlyBytes(bytes)}, compression ratio ${ratio}`],
     [`Costliest subjects ${way}`, subjects.join(", ") || "None"],

@@ -184,7 +184,10 @@ function linkEntry(state: MonitorState, link: Link): JsonObject {
       authorized_user: omit(link.user?.authorizedUser),
       websocket: link.connectionType === "LEAFNODE_WS",
       compression: leaf?.compression ?? "not supported",
-      tls: tls === null ? null : { version: tls.version, cipher_suite: tls.cipher, resumed: tls.isResumed },
+      tls:
+        tls === null
+          ? null
+          : { version: tls.version, cipher_suite: tls.cipher, resumed: tls.isResumed },
       last_error: omit(leaf?.lastError),
       // Pending bytes wait in this server or its socket. In-flight bytes are sent but not
       // confirmed.
@@ -196,7 +199,12 @@ function linkEntry(state: MonitorState, link: Link): JsonObject {
     },
     interest: { received: link.subs?.size ?? 0, announced: leaf?.announced ?? 0 },
     // `refused` counts the messages that permissions blocked.
-    in: { msgs: link.inMsgs, bytes: link.inBytes, refused: leaf?.refusedIn ?? 0, ...wireEntry(state.engine, link, "in") },
+    in: {
+      msgs: link.inMsgs,
+      bytes: link.inBytes,
+      refused: leaf?.refusedIn ?? 0,
+      ...wireEntry(state.engine, link, "in"),
+    },
   };
 }
 

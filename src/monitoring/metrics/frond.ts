@@ -114,7 +114,8 @@ export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
     const labels = { account: link.account.name, name: link.name, ip: link.host, port: link.port };
     const own = distinct.of(labelsOf(scrape, labels));
     const wire = wireTraffic(scrape.state.engine, link);
-    if (leaves.length <= MAX_LINKS_WITH_SUBJECTS) addSubjects(scrape, own, link, "leaf_subject_bytes");
+    if (leaves.length <= MAX_LINKS_WITH_SUBJECTS)
+      addSubjects(scrape, own, link, "leaf_subject_bytes");
     add(scrape, own, {
       leaf_in_wire_bytes_total: wire.in.wire,
       leaf_out_wire_bytes_total: wire.out.wire,

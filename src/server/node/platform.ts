@@ -75,7 +75,12 @@ function connector(settings: ConnectorSettings): Connector {
         wire,
         upgrade: {
           tls: (to) =>
-            upgradeClientTls(wire, configured ?? buildClientTls(null, settings.limits()), to, sessions),
+            upgradeClientTls(
+              wire,
+              configured ?? buildClientTls(null, settings.limits()),
+              to,
+              sessions,
+            ),
           webSocket: (to) => dialWebSocket(wire, to),
         },
       };

@@ -193,7 +193,9 @@ export class SpoolService {
   #belongs(link: Link, { wanted, account }: LinkSpool): boolean {
     const { remote, leaf } = wanted;
     if (leaf === null) return this.#server.remotes.of(link)?.identity === remote?.identity;
-    return link.leaf?.solicited === false && link.account.name === account && isEntryFor(leaf, link);
+    return (
+      link.leaf?.solicited === false && link.account.name === account && isEntryFor(leaf, link)
+    );
   }
 
   #normal(directory: string): string {

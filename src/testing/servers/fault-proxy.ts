@@ -232,7 +232,10 @@ export class FaultProxy {
       far.destroy();
     };
     for (const socket of [near, far]) {
-      socket.on("data", ({ length }: Buffer) => (this.segments += Math.ceil(length / SEGMENT_BYTES)));
+      socket.on(
+        "data",
+        ({ length }: Buffer) => (this.segments += Math.ceil(length / SEGMENT_BYTES)),
+      );
       // An error or close on either socket ends both.
       socket.on("error", end);
       socket.on("close", end);

@@ -3,7 +3,15 @@
  * is the real codec. TLS is a greeting from each side followed by XOR scrambling, which exposes any
  * byte sent on the wrong side of the switch.
  */
-import { compressedSize, type CompressionMode, type WireMeter, type WireTraffic, S2Decoder, S2Encoder, S2Workspace } from "../../core/index.ts";
+import {
+  compressedSize,
+  type CompressionMode,
+  type WireMeter,
+  type WireTraffic,
+  S2Decoder,
+  S2Encoder,
+  S2Workspace,
+} from "../../core/index.ts";
 import type { SimSocket } from "./network.ts";
 
 const GREETING = Uint8Array.of(0x16, 3, 1, 0, 42);

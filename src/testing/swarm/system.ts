@@ -1,5 +1,11 @@
 /** Generates the system for a random run: servers, links, accounts, users, rules and clients. */
-import type { AccountSpec, LeafOptions, Permissions, Shaping, SubjectRules } from "../../core/index.ts";
+import type {
+  AccountSpec,
+  LeafOptions,
+  Permissions,
+  Shaping,
+  SubjectRules,
+} from "../../core/index.ts";
 import { Crossings, CROSSING_USERS, drawSharing } from "../checks/shared-accounts.ts";
 import type { TestUser } from "../fixtures.ts";
 import type { LineOptions } from "../simulator/network.ts";

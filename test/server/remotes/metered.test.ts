@@ -14,14 +14,19 @@ const LEAF_TLS = { caFile: files.ca, timeout: "1m" };
 const LISTENER = { host: "127.0.0.1", port: -1, noAdvertise: true };
 const SHAPING = { urgent: "alarm", linger: "1h" };
 
-const get = async (server: Server, path: string) => (await fetch(server.monitoringUrl + path)).text();
+const get = async (server: Server, path: string) =>
+  (await fetch(server.monitoringUrl + path)).text();
 const linkz = async (server: Server) => JSON.parse(await get(server, "/linkz")) as LinkzReport;
 
 async function leafOf(t: TestContext, url: string, options: object) {
   const target = new URL(url);
   const proxy = await FaultProxy.start({ port: Number(target.port), passGossip: true });
   t.after(() => proxy.close());
-  const remote = { url: `${target.protocol}//127.0.0.1:${proxy.port}`, firstInfoTimeout: "1m", ...options };
+  const remote = {
+    url: `${target.protocol}//127.0.0.1:${proxy.port}`,
+    firstInfoTimeout: "1m",
+    ...options,
+  };
   const leafnodes = { reconnect: 20, remotes: [remote] };
   const { server: leaf } = await start(t, { serverName: "edge", httpPort: -1, leafnodes });
   await until("link", () => leaf.remotes.get(1)?.state === "up");
@@ -50,7 +55,10 @@ for (const transport of ["TLS", "WebSocket"]) {
       websocket: { host: "127.0.0.1", port: -1, noTls: true },
     });
     const url = hasTls ? hub.leafUrl : hub.websocketUrl;
-    const { leaf, proxy, remote } = await leafOf(t, url, { ...SHAPING, tls: hasTls ? LEAF_TLS : undefined });
+    const { leaf, proxy, remote } = await leafOf(t, url, {
+      ...SHAPING,
+      tls: hasTls ? LEAF_TLS : undefined,
+    });
     const arrivals = await exchange(t, leaf, hub);
     assert.deepEqual(arrivals, ["alarm"]);
     assert.match(leaf.explain("alarm").links[0]?.out.note ?? "", /urgent/);
@@ -64,12 +72,18 @@ for (const transport of ["TLS", "WebSocket"]) {
     const least = proxy.bytesUp;
     for (const entry of [(await linkz(leaf)).remotes[0]?.out, (await linkz(hub)).accepted[0]?.in]) {
       // A few pings may pass meanwhile.
-      assert.ok(Math.abs((entry?.wire_bytes ?? 0) - least) < 200, `${entry?.wire_bytes} of ${least}`);
+      assert.ok(
+        Math.abs((entry?.wire_bytes ?? 0) - least) < 200,
+        `${entry?.wire_bytes} of ${least}`,
+      );
       assert.ok((entry?.compression_ratio ?? 0) > 3);
       assert.deepEqual(entry?.top_subjects?.[0], { subject: "data", bytes: 200 * 106 });
     }
     const labels = { direction: "in", subject: "data" };
-    assert.equal(samplesOf(await get(hub, "/metrics")).value("frond_leaf_subject_bytes", labels), 200 * 106);
+    assert.equal(
+      samplesOf(await get(hub, "/metrics")).value("frond_leaf_subject_bytes", labels),
+      200 * 106,
+    );
     await proxy.close();
     await until("loss", () => leaf.remotes.get(1)?.state !== "up");
     const total = samplesOf(await get(leaf, "/metrics")).value("frond_link_out_wire_bytes_total");
@@ -97,7 +111,10 @@ test("a remote resumes its TLS session, until a reload changes what it trusts", 
   assert.doesNotMatch(await get(leaf, "/linkz"), /"resumed"/);
   for (const flaps of [1, 2]) {
     proxy.cut();
-    await until("link", () => leaf.remotes.get(1)?.flaps === flaps && leaf.remotes.get(1)?.state === "up");
+    await until(
+      "link",
+      () => leaf.remotes.get(1)?.flaps === flaps && leaf.remotes.get(1)?.state === "up",
+    );
     assert.match(await get(leaf, "/linkz"), /"resumed": true/);
   }
   const tls = { ...LEAF_TLS, caFile: makeCertificates().ca };

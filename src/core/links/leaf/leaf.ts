@@ -295,7 +295,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (own !== "s2_auto") return;
     const thresholds = leaf.remote?.rttThresholds ?? engine.options.leaf.rttThresholds;
     const shaper = link.paced?.shaper ?? null;
-    const mode = shaper !== null && shaper.linger > 0 ? "s2_best" : levelForRtt(link.rtt, thresholds);
+    const mode =
+      shaper !== null && shaper.linger > 0 ? "s2_best" : levelForRtt(link.rtt, thresholds);
     if (mode === leaf.compression) return;
     leaf.agreedCompression = mode;
     engine.outlet.compress(link.id, "write", mode);

@@ -226,7 +226,12 @@ export class Outbox {
    * Writes about `budget` bytes, ending where `walk` allows a split, and keeps the rest. Returns
    * the bytes that the transport still buffers.
    */
-  flushSome(outlet: Pick<Outlet, "write" | "writev">, link: LinkId, budget: number, walk: Cuts): number {
+  flushSome(
+    outlet: Pick<Outlet, "write" | "writev">,
+    link: LinkId,
+    budget: number,
+    walk: Cuts,
+  ): number {
     this.settle();
     const pieces = this.#pieces ?? [];
     const frames: Uint8Array[] = [];

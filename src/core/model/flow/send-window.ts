@@ -161,7 +161,14 @@ export class SendWindow {
     this.#sent += size;
     this.#probed = this.#sent;
     this.#probedAt = now;
-    this.#probes.push({ at: now, offset: this.#sent, flight: this.inFlight, received, position, urgentPosition });
+    this.#probes.push({
+      at: now,
+      offset: this.#sent,
+      flight: this.inFlight,
+      received,
+      position,
+      urgentPosition,
+    });
   }
 
   /** Records a PONG. Returns the round-trip time, or -1 if no PING was outstanding. */

@@ -210,7 +210,13 @@ function outboxFor(engine: RoutingHost, m: Message, link: Link): Outbox | null {
 }
 
 /** Appends the frame to `out`. A large payload is referenced, not copied. */
-function writeLeafFrame(engine: RoutingHost, m: Message, link: Link, out: Outbox, groups: ChosenGroups): void {
+function writeLeafFrame(
+  engine: RoutingHost,
+  m: Message,
+  link: Link,
+  out: Outbox,
+  groups: ChosenGroups,
+): void {
   if (m.headerEnd !== 0 && !link.headers) {
     writeWithoutHeaders(out, m, null, groups);
     return;

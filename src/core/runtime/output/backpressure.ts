@@ -230,7 +230,9 @@ export class Stalls {
       const limit = pendingLimit(this.#engine, link);
       const mark = pacedMark(link.paced, limit);
       // A paused producer's urgent messages are not read, so it is paused as late as possible.
-      return link.paced.shaper?.urgent.isEmpty === false ? Math.max(mark, limit * SHARED_PART) : mark;
+      return link.paced.shaper?.urgent.isEmpty === false
+        ? Math.max(mark, limit * SHARED_PART)
+        : mark;
     }
     const { maxPending } = this.#engine.options;
     const highMark = Math.max(

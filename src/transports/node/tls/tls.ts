@@ -146,7 +146,9 @@ export function upgradeClientTls(
     const isResumed = earlier !== undefined && socket.isSessionReused();
     // TLS 1.2 issues no new ticket for a resumed session.
     if (isResumed) sessions?.set(peer, earlier);
-    const state = isResumed ? { ...earlier.state, isResumed } : checkPinned(socket, tls.pinnedCerts);
+    const state = isResumed
+      ? { ...earlier.state, isResumed }
+      : checkPinned(socket, tls.pinnedCerts);
     verified = state;
     const { valid_to: end }: { valid_to?: string } = socket.getCertificate() ?? {};
     return end === undefined ? state : { ...state, ownNotAfter: Date.parse(end) };

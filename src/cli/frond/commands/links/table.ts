@@ -55,10 +55,16 @@ function renderServer(report: LinkzReport): string {
 }
 
 /** No row for a link that is down, or for an older server that does not count these bytes. */
-function bytesRow({ link }: RemoteEntry | AcceptedEntry, way: string, entry: Partial<WireEntry> = {}): Row[] {
+function bytesRow(
+  { link }: RemoteEntry | AcceptedEntry,
+  way: string,
+  entry: Partial<WireEntry> = {},
+): Row[] {
   const { wire_bytes: wire, compression_ratio: ratio = 1, top_subjects: top = [] } = entry;
   if (link === null || wire === undefined) return [];
-  const subjects = top.slice(0, SUBJECTS_SHOWN).map((one) => `${cellText(one.subject)} (${bytes(one.bytes)})`);
+  const subjects = top
+    .slice(0, SUBJECTS_SHOWN)
+    .map((one) => `${cellText(one.subject)} (${bytes(one.bytes)})`);
   const cells = [link.remote_server || link.ip, way, bytes(wire), `${ratio}x`];
   return [{ cells, state: subjects.join(", ") || "-" }];
 }

@@ -8,7 +8,9 @@ import { matchesBytes } from "../../../subject/subject.ts";
 import type { Message } from "../../../model/message.ts";
 
 const SLOTS = 1024;
-const INBOXES = ["_INBOX.>", "_R_.>", "_GR_.>", "$JS.ACK.>", "$JS.FC.>"].map((one) => utf8Bytes(one));
+const INBOXES = ["_INBOX.>", "_R_.>", "_GR_.>", "$JS.ACK.>", "$JS.FC.>"].map((one) =>
+  utf8Bytes(one),
+);
 
 /** Whether the subject is a reply subject of NATS clients or servers. */
 export function isInbox(bytes: Uint8Array, start: number, end: number): boolean {

@@ -16,7 +16,13 @@ import type { Timer } from "../../../contract/timer-queue.ts";
 import { ANYWHERE, FrameWalk } from "../../../model/flow/frame-walk.ts";
 import { Outbox } from "../../../model/flow/outbox.ts";
 import type { PacedOutput } from "../../../model/flow/paced-output.ts";
-import { hasShaping, NO_SHAPING, type Shaper, type Shaping, type UrgentSubjects } from "../../../model/flow/shaper.ts";
+import {
+  hasShaping,
+  NO_SHAPING,
+  type Shaper,
+  type Shaping,
+  type UrgentSubjects,
+} from "../../../model/flow/shaper.ts";
 import type { Link } from "../../../model/link/link.ts";
 import type { Message } from "../../../model/message.ts";
 import type { OutputHost } from "../../host.ts";
@@ -211,7 +217,8 @@ export class LinkShaper implements Shaper {
     const block = this.#block;
     const output = this.#output;
     if (block.bytes > 0) {
-      const isInTheWay = output.pingWanted || output.pongs + this.#controlBytes + this.urgentBytes > 0;
+      const isInTheWay =
+        output.pingWanted || output.pongs + this.#controlBytes + this.urgentBytes > 0;
       if (!isInTheWay) return this.#freeAt <= this.#engine.now && this.#writePiece();
     }
     const hasRest = block.bytes > 0;

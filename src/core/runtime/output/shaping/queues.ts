@@ -69,7 +69,10 @@ export class Queues {
     const [link, output] = [this.#link, this.#output];
     this.subjects = new UrgentSubjects(subjects);
     if (this.isEmpty) return;
-    this.#fences.push({ urgent: output.position(link, true), ordinary: output.position(link, false) });
+    this.#fences.push({
+      urgent: output.position(link, true),
+      ordinary: output.position(link, false),
+    });
   }
 
   /** HOT PATH. Returns null if the message is dropped. */

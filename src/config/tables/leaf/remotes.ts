@@ -1,14 +1,19 @@
 /**
  * The option table of `leafnodes.remotes`, the servers to which this one connects as a leaf node.
  */
-import { redactedUrl, type Millis } from "../../core/index.ts";
-import { compression } from "./compression.ts";
-import { duration, flag, oneOf, text } from "./value-readers.ts";
-import type { LinkFilter } from "../link-filter.ts";
-import { isUserSeed } from "../checks/nkey-format.ts";
-import type { HttpProxyOptions, LeafRemoteOptions, PendingPolicy, ServerUrl } from "../options.ts";
-import { subjectList } from "./permissions.ts";
-import { loginFault, type RemoteLogin, secretFunctions, withLogin } from "../remote-login.ts";
+import { redactedUrl, type Millis } from "../../../core/index.ts";
+import { compression } from "../compression.ts";
+import { duration, flag, oneOf, text } from "../value-readers.ts";
+import type { LinkFilter } from "../../link-filter.ts";
+import { isUserSeed } from "../../checks/nkey-format.ts";
+import type {
+  HttpProxyOptions,
+  LeafRemoteOptions,
+  PendingPolicy,
+  ServerUrl,
+} from "../../options.ts";
+import { subjectList } from "../permissions.ts";
+import { loginFault, type RemoteLogin, secretFunctions, withLogin } from "../../remote-login.ts";
 import {
   type Directive,
   type Draft,
@@ -18,15 +23,15 @@ import {
   defineSchema,
   readBlock,
   snakeCase,
-} from "./rows.ts";
-import { GLOBAL_ACCOUNT } from "./authorization.ts";
-import { TLS, tlsBlock, tlsRow } from "./tls.ts";
-import { parseServerUrl } from "./server-url.ts";
-import { remoteIdentity, remoteName, spoolExportFault } from "../remote-options.ts";
-import { spool } from "./spool.ts";
-import { serverUrls } from "./url-list.ts";
-import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
-import { ownDuration, ownSize } from "./quantities.ts";
+} from "../rows.ts";
+import { GLOBAL_ACCOUNT } from "../authorization.ts";
+import { TLS, tlsBlock, tlsRow } from "../tls.ts";
+import { parseServerUrl } from "../server-url.ts";
+import { remoteIdentity, remoteName, spoolExportFault } from "../../remote-options.ts";
+import { spool } from "../spool.ts";
+import { serverUrls } from "../url-list.ts";
+import { type ConfigNode, display, quote, typeName } from "../../language/value.ts";
+import { ownDuration, ownSize } from "../quantities.ts";
 import { shapingRows } from "./shaping.ts";
 
 const DEFAULT_LEAF_PORT = 7422;

@@ -1,5 +1,5 @@
 /** The option tables of `leafnodes` and its `authorization`. `remotes.ts` has the remotes. */
-import { compression } from "./compression.ts";
+import { compression } from "../compression.ts";
 import {
   duration,
   flag,
@@ -7,25 +7,24 @@ import {
   oneOf,
   port,
   readListen,
- 
   text,
   timeout,
   unlessZero,
-} from "./value-readers.ts";
-import { isPublicNkey } from "../checks/nkey-format.ts";
+} from "../value-readers.ts";
+import { isPublicNkey } from "../../checks/nkey-format.ts";
 import type {
   LeafAuthorizationOptions,
   LeafNodesOptions,
   LeafUserOptions,
   WriteTimeoutPolicy,
-} from "../options.ts";
-import { type Directive, type Kind, block, defineSchema, readBlock } from "./rows.ts";
-import { GLOBAL_ACCOUNT, singleUser } from "./authorization.ts";
+} from "../../options.ts";
+import { type Directive, type Kind, block, defineSchema, readBlock } from "../rows.ts";
+import { GLOBAL_ACCOUNT, singleUser } from "../authorization.ts";
 import { pendingPolicy, remotes } from "./remotes.ts";
-import { leafSpools } from "./spool.ts";
-import { tlsRow } from "./tls.ts";
-import { displayUser, quote, typeName } from "../language/value.ts";
-import { ownDuration, ownSize } from "./quantities.ts";
+import { leafSpools } from "../spool.ts";
+import { tlsRow } from "../tls.ts";
+import { displayUser, quote, typeName } from "../../language/value.ts";
+import { ownDuration, ownSize } from "../quantities.ts";
 import { shapingRows } from "./shaping.ts";
 
 export const ANY_HOST = "0.0.0.0";
