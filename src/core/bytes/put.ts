@@ -57,10 +57,14 @@ export function putBytes(
   return at + length;
 }
 
-/** Writes one byte per character. */
+/**
+ * Writes one byte per character. V8 has many kinds of string, and all reach this function, so a
+ * property lookup on `text` inside the loop would be megamorphic.
+ */
 export function putText(bytes: Uint8Array, at: number, text: string): number {
-  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
-  return at + text.length;
+  const { length } = text;
+  for (let i = 0; i < length; i++) bytes[at + i] = String.prototype.charCodeAt.call(text, i);
+  return at + length;
 }
 
 /** Writes an integer from 0 to 2^31 - 1 in decimal, padded with zeros to `width`. */
