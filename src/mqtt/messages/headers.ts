@@ -2,14 +2,13 @@
  * Converts between the properties of an MQTT message and NATS headers. User properties are headers
  * of the same name. Everything else is in headers that begin with `Nmqtt-`.
  */
-import { type Latin1, latin1Bytes } from "../../core/index.ts";
+import { getHeader, type Latin1, latin1Bytes, VERSION_LINE } from "../../core/index.ts";
 import { MAX_STRING } from "../packets/codes.ts";
 import { type Properties, PROPERTY } from "../packets/properties.ts";
 import { isMqttText } from "../packets/reader.ts";
 import { byte, field } from "../packets/writer.ts";
 import { subjectOfTopic, topicOfSubject } from "./topic.ts";
 
-const FIRST_LINE = "NATS/1.0\r\n";
 /**
  * A name that a header can hold, and that servers do not set or obey. Another server would publish
  * a trace on `Nats-Trace-Dest` without the client's permissions.
@@ -19,7 +18,7 @@ const PLAIN_NAME = /^(?!nmqtt-|nats-(trace-|request-info$|last-sequence$))[!-9;-
 const UNSAFE_VALUE = /[\r\n]|^[ \t]|[ \t]$/;
 const INTERNAL_LINE = /^nmqtt-(origin|proof|rorigin|rsource|from)[ \t]*:|[\r\n]/i;
 
-export const headerBlock = (lines: string): string => `${FIRST_LINE}${lines}\r\n`;
+export const headerBlock = (lines: string): string => `${VERSION_LINE}${lines}\r\n`;
 
 /** The header of a message without properties, by QoS. It is the same as nats-server's. */
 export const PLAIN_HEADERS = [0, 1, 2].map((qos) => headerBlock(`Nmqtt-Pub:${qos}\r\n`));
@@ -81,8 +80,7 @@ export const linesOf = (block: string): string => block.slice(block.indexOf("\n"
 
 /** The value of the first header of this name, or "". */
 export function headerValue(block: string, name: string): string {
-  const at = block.indexOf(`\n${name}:`);
-  return at < 0 ? "" : block.slice(at + name.length + 2, block.indexOf("\r", at)).trim();
+  return getHeader(block, name)?.trim() ?? "";
 }
 
 /** What a header block says about a message. */

@@ -19,7 +19,7 @@ import { LocalQueues } from "../linked-stores/local-queues.ts";
 import type { RetainedMessages } from "../store/retained.ts";
 import { ITEM_BYTES, MESSAGES, type Store, type Waiter } from "../store/store.ts";
 import { Range } from "./frames.ts";
-import { headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./headers.ts";
+import { headerBlock, headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./headers.ts";
 import { CERTIFICATES, isBirth } from "./sparkplug.ts";
 
 const DOLLAR = 36;
@@ -134,7 +134,7 @@ export class Publisher {
   /** Writes the stored and the retained copy of a message that was published live. */
   store(origin: Origin, message: Publication, payload: Range, waiter: Waiter): void {
     const lines = storedLines(message.lines);
-    const expires = lines === "" ? 0 : Number(headerValue(`\n${lines}`, "Nmqtt-Expires"));
+    const expires = lines === "" ? 0 : Number(headerValue(headerBlock(lines), "Nmqtt-Expires"));
     if (message.retain)
       this.#retained.save(origin, { ...message, lines }, payload, expires, waiter);
     const { frames } = this.#context;

@@ -2,6 +2,7 @@
  * An account's retained messages. They are stored in `$MQTT_rmsgs` in nats-server's format. Each
  * server follows that stream, and keeps an index and a limited cache of the messages in memory.
  */
+import { answerOf } from "./answers.ts";
 import { StoreError } from "../errors.ts";
 import {
   copyOf,
@@ -27,9 +28,7 @@ import { headerBlock, headerValue } from "../messages/headers.ts";
 import type { Publication } from "../messages/publisher.ts";
 import { topicOfSubject } from "../messages/topic.ts";
 import { deliveryInfo, Feed, type FeedReader } from "./feed.ts";
-import { objectOf } from "./json.ts";
 import {
-  answerOf,
   DISK_CHECK_INTERVAL,
   NANOS_PER_MILLI,
   NO_MEMORY,
@@ -299,9 +298,9 @@ export class RetainedMessages implements FeedReader {
   #deletedElsewhere(source: Link | null, m: Message): number {
     const text = latin1(m.bytes, m.payloadStart + m.headerLength, m.payloadStart + m.size);
     if (source?.kind.isServer !== true) return 1;
-    const notice = objectOf(text);
-    const entry = this.#entries.get(utf8ToLatin1(String(Reflect.get(notice, "subject"))));
-    if (entry !== undefined && entry.seq === Reflect.get(notice, "seq")) this.#remove(entry);
+    const { subject = "", seq } = answerOf(text);
+    const entry = this.#entries.get(utf8ToLatin1(subject));
+    if (entry !== undefined && entry.seq === seq) this.#remove(entry);
     return 1;
   }
 }

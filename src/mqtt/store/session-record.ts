@@ -1,7 +1,6 @@
 /** The stored form of a persistent session. `docs/mqtt-stores.md` describes the format. */
 import { StoreError } from "../errors.ts";
-import { latin1 } from "../../core/index.ts";
-import { objectOf } from "./json.ts";
+import { latin1, latin1ToUtf8, parseJson } from "../../core/index.ts";
 
 export const RECORD_VERSION = 1;
 
@@ -54,7 +53,8 @@ export const NO_PROGRESS: Progress = {
 
 /** Throws a `StoreError` for a record that this version cannot read, so that it is not replaced. */
 export function parseRecord(payload: Uint8Array): SessionRecord {
-  const record: Partial<SessionRecord> = objectOf(latin1(payload, 0, payload.length));
+  const parsed = parseJson(latin1ToUtf8(latin1(payload, 0, payload.length)));
+  const record: Partial<SessionRecord> = (parsed.ok ? parsed.value : null) ?? {};
   if (record.version !== RECORD_VERSION)
     throw new StoreError(`the session record has the unknown version ${record.version}`);
   const { filters, copies, released, retained, consumer } = record;

@@ -2,6 +2,7 @@
  * An account's connection to the JetStream that holds its MQTT state. It uses the ordinary API, so
  * that JetStream may be this server's, or a Frond's or nats-server's behind a link.
  */
+import { type Answer, answerOf } from "./answers.ts";
 import { StoreError, StoreFull } from "../errors.ts";
 import {
   type Account,
@@ -24,11 +25,11 @@ import {
   type Timer,
   utf8Bytes,
   utf8ToLatin1,
+  VERSION_LINE,
   waitFor,
 } from "../../core/index.ts";
 import type { Context, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
-import { objectOf } from "./json.ts";
 import { LinkRules } from "../linked-stores/link-rules.ts";
 
 export interface StreamName {
@@ -67,24 +68,6 @@ export const ITEM_BYTES = 512;
 export const BYTES_PER_STEP = 256;
 export const NANOS_PER_MILLI = 1e6;
 
-/** The members of JetStream's answers that MQTT reads. */
-export interface Answer {
-  readonly error?: { readonly err_code?: number; readonly description?: string };
-  readonly seq?: number;
-  readonly created?: string;
-  readonly config?: { readonly allow_msg_ttl?: boolean; readonly subjects?: readonly string[] };
-  readonly state?: { readonly last_seq?: number; readonly messages?: number };
-  readonly message?: {
-    readonly subject?: string;
-    readonly seq?: number;
-    readonly hdrs?: string;
-    readonly data?: string;
-  };
-  readonly delivered?: { readonly consumer_seq?: number; readonly stream_seq?: number };
-  readonly num_ack_pending?: number;
-  readonly num_pending?: number;
-}
-
 export interface StoredMessage {
   readonly subject: Latin1;
   readonly seq: number;
@@ -122,8 +105,6 @@ export function refuse(waiter: Waiter, cause: string): void {
   waiter.expect();
   waiter.answered(cause, "");
 }
-
-export const answerOf = (text: string): Answer => objectOf(text);
 
 const isRelay = ({ receiver }: Subscription): boolean => receiver?.isRelay === true;
 
@@ -355,7 +336,7 @@ export class Store {
   #withTtl(stream: StreamName, header: string, expires: number): string {
     if (!(expires > 0) || !this.#allowsTtl.has(stream)) return header;
     const seconds = Math.max(1, this.context.encoder.secondsLeft(expires));
-    return `${header === "" ? "NATS/1.0\r\n" : header.slice(0, -2)}Nats-TTL:${seconds}\r\n\r\n`;
+    return `${header === "" ? VERSION_LINE : header.slice(0, -2)}Nats-TTL:${seconds}\r\n\r\n`;
   }
 
   /** Separates the receivers in this server from other servers and their spools. */
