@@ -20,7 +20,7 @@ import {
 import { Fifo } from "./fifo.ts";
 import type { Context } from "./host.ts";
 import { Publisher, textRange } from "./messages/publisher.ts";
-import { Responses } from "./messages/responses.ts";
+import { ResponseTopics } from "./messages/responses.ts";
 import { Wills } from "./messages/wills.ts";
 import { NEVER } from "./packets/connect.ts";
 import type { Session } from "./session/session.ts";
@@ -62,7 +62,7 @@ export class AccountBroker implements Waiter {
   readonly #expiries = new Map<string, Timer>();
   /** Marks this server's takeover notices. */
   readonly #name: string;
-  #responses: Responses | null = null;
+  #responses: ResponseTopics | null = null;
   #opening: ((error: unknown) => void)[] | null = null;
   #resyncs = 0;
   #writes = 0;
@@ -82,8 +82,8 @@ export class AccountBroker implements Waiter {
     this.store.listen("$MQTT.takeover", (source, m) => this.#noticed(source, m));
   }
 
-  get responses(): Responses {
-    return (this.#responses ??= new Responses(this.context, this.store.account));
+  get responses(): ResponseTopics {
+    return (this.#responses ??= new ResponseTopics(this.context, this.store.account));
   }
 
   /** Whether no request is open, and no connect or disconnect is in progress. */

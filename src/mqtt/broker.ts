@@ -10,7 +10,7 @@ import {
   nuidOf,
 } from "../core/index.ts";
 import { AccountBroker } from "./account-broker.ts";
-import { Connection, type ConnectionHost } from "./connection.ts";
+import { MqttConnection, type ConnectionHost } from "./connection.ts";
 import type { MqttHost } from "./host.ts";
 import { Frames } from "./messages/frames.ts";
 import { PublishEncoder } from "./messages/publish-encoder.ts";
@@ -40,7 +40,7 @@ export class Broker implements ConnectionHost {
   }
 
   /** The codec for a new link. Pass this function to `Engine.open` in the link's place. */
-  readonly codec = (link: Link): LinkCodec => new Connection(this, link);
+  readonly codec = (link: Link): LinkCodec => new MqttConnection(this, link);
 
   randomName(): string {
     return nuidOf(this.engine.world.randomBytes(NAME_LENGTH));

@@ -75,7 +75,7 @@ export interface ConnectionHost extends Context {
   accountOf(link: Link): AccountBroker;
 }
 
-export class Connection implements LinkCodec, PacketHandler, Holder {
+export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   readonly link: Link;
   clientId: Latin1 = "";
   isV5 = false;

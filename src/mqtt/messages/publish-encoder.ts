@@ -1,6 +1,6 @@
 /**
- * HOT PATH (MQTT benchmarks). Encodes PUBLISH packets. The caller loads a message, and then writes
- * it to an outbox at QoS 0 or keeps it until it is acknowledged.
+ * Encodes PUBLISH packets. The caller loads a message, and then writes it to an outbox at QoS 0 or
+ * keeps it until it is acknowledged. HOT PATH for QoS 0 without properties or the retain flag.
  */
 import {
   copyBytes,

@@ -1,6 +1,6 @@
 /**
- * HOT PATH (MQTT benchmarks). Publishes an MQTT message in an account: live on its subject, to
- * `$MQTT.msgs` at QoS 1 and 2, and to `$MQTT.rmsgs` if it is retained.
+ * Publishes an MQTT message in an account: live on its subject, to `$MQTT.msgs` at QoS 1 and 2, and
+ * to `$MQTT.rmsgs` if it is retained. HOT PATH for QoS 0 without properties or the retain flag.
  */
 import {
   type Account,

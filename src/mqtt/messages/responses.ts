@@ -45,7 +45,7 @@ function mayAnswerOn({ leaf, publishFilter, permissions }: Link, subject: Latin1
   return filter?.allows(subject) !== false || (permissions?.source.responses ?? null) !== null;
 }
 
-export class Responses {
+export class ResponseTopics {
   readonly #context: Context;
   readonly #account: Account;
   readonly #prefix: string;

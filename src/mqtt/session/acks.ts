@@ -1,6 +1,6 @@
 /**
- * HOT PATH (MQTT QoS 1 benchmark). The acknowledgements that a client is owed. They are sent in
- * the order of its packets, each when the store and the spools have written the message.
+ * The acknowledgements that a client is owed. They are sent in the order of its packets, each when
+ * the store and the spools have written the message.
  */
 import type { Link } from "../../core/index.ts";
 import { Fifo } from "../fifo.ts";
@@ -24,9 +24,9 @@ export class Ack implements Waiter {
   reason = 0;
   /** The writes that it waits for, plus 1 until `done` is called. */
   waiting = 1;
-  readonly #acks: Acks;
+  readonly #acks: PublishAcks;
 
-  constructor(acks: Acks, type: number, id: number) {
+  constructor(acks: PublishAcks, type: number, id: number) {
     this.#acks = acks;
     this.type = type;
     this.id = id;
@@ -47,7 +47,7 @@ export class Ack implements Waiter {
   }
 }
 
-export class Acks {
+export class PublishAcks {
   readonly client: AckClient;
   readonly #context: Context;
   readonly #owed = new Fifo<Ack>();

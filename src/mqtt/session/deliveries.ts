@@ -1,6 +1,7 @@
 /**
- * HOT PATH (MQTT benchmarks). Turns messages into PUBLISH packets for one client. A message comes
- * live from the engine, from a consumer of `$MQTT_msgs`, or from the retained messages.
+ * Turns messages into PUBLISH packets for one client. A message comes live from the engine, from a
+ * consumer of `$MQTT_msgs`, or from the retained messages. HOT PATH for QoS 0 without properties or
+ * the retain flag.
  */
 import {
   IMPORTED_NOT,
@@ -25,7 +26,7 @@ import { deliveryInfo, type Receipt } from "../store/feed.ts";
 import type { RetainedEntry, RetainedMessage } from "../store/retained-index.ts";
 import { NO_PROGRESS, type Progress } from "../store/session-record.ts";
 import { type Filter, NO_LOCAL, RETAIN_AS_PUBLISHED } from "./filter.ts";
-import { Delivery, Outgoing, type OutgoingClient, SHARED_COPY } from "./outgoing.ts";
+import { OutgoingPublish, Outgoing, type OutgoingClient, SHARED_COPY } from "./outgoing.ts";
 import { StoredFilters } from "./stored-filters.ts";
 
 const DOLLAR = 36;
@@ -230,8 +231,8 @@ export class Deliveries {
   }
 }
 
-function deliveryOf(kept: KeptMessage, filter: Filter, qos: number, retain: number): Delivery {
-  const delivery = new Delivery(kept, qos);
+function deliveryOf(kept: KeptMessage, filter: Filter, qos: number, retain: number): OutgoingPublish {
+  const delivery = new OutgoingPublish(kept, qos);
   delivery.filter = filter;
   delivery.retain = retain;
   return delivery;

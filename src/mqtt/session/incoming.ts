@@ -1,6 +1,7 @@
 /**
- * HOT PATH (MQTT benchmarks). Handles a client's PUBLISH and PUBREL packets. A message at QoS 2 is
- * held until its PUBREL: in memory, and for a persistent session also in the store.
+ * Handles a client's PUBLISH and PUBREL packets. A message at QoS 2 is held until its PUBREL: in
+ * memory, and for a persistent session also in the store. HOT PATH for QoS 0 without properties or
+ * the retain flag.
  */
 import {
   copyOf,
@@ -33,7 +34,7 @@ import { isMqttText, type PacketReader } from "../packets/reader.ts";
 import { QueueMemory } from "../queue-memory.ts";
 import { heldHeader, heldMessageOf } from "../store/held-message.ts";
 import { ITEM_BYTES, SESSIONS, writeError } from "../store/store.ts";
-import { type Ack, type AckClient, Acks } from "./acks.ts";
+import { type Ack, type AckClient, PublishAcks } from "./acks.ts";
 import type { Session } from "./session.ts";
 
 export const MAX_TOPIC_ALIAS = 128;
@@ -58,7 +59,7 @@ export class Incoming {
   readonly #account: AccountBroker;
   readonly #client: IncomingClient;
   readonly #session: Session;
-  readonly #acks: Acks;
+  readonly #acks: PublishAcks;
   #aliases: Map<number, Uint8Array> | null = null;
   /** By packet identifier. Null while a released message is being removed from the store. */
   readonly #held = new Map<number, HeldMessage | null>();
@@ -70,7 +71,7 @@ export class Incoming {
     this.#client = client;
     this.#session = session;
     this.#memory = new QueueMemory(account.context.engine, account.store.account, 1);
-    this.#acks = new Acks(account.context, client);
+    this.#acks = new PublishAcks(account.context, client);
   }
 
   publish(flags: number, reader: PacketReader): void {

@@ -1,6 +1,6 @@
 /**
- * HOT PATH (MQTT QoS 1 benchmark). The deliveries to one client at QoS 1 and 2: their window,
- * packet identifiers, repeats and acknowledgements.
+ * The deliveries to one client at QoS 1 and 2: their window, packet identifiers, repeats and
+ * acknowledgements.
  *
  * The identifier of a stored message is derived from its sequence. It is therefore the same after a
  * crash or on another server, without a write for each message.
@@ -22,7 +22,7 @@ const COPY_STRIDE = 8191;
 /** The share of `max_pending` that may be in flight, so that a backlog makes no slow consumer. */
 const IN_FLIGHT_SHARE = 1 / 4;
 
-export class Delivery {
+export class OutgoingPublish {
   /** Null once the client has sent PUBREC. */
   message: KeptMessage | null;
   readonly qos: number;
@@ -48,7 +48,7 @@ export class Delivery {
   }
 }
 
-type Copy = Pick<Delivery, "receipt" | "copy">;
+type Copy = Pick<OutgoingPublish, "receipt" | "copy">;
 
 export interface OutgoingClient extends Recipient {
   readonly receiveMaximum: number;
@@ -64,9 +64,9 @@ export class Outgoing {
   readonly #client: OutgoingClient;
   /** Stores the session, and then calls back. */
   readonly #save: (saved: () => void) => void;
-  readonly #waiting = new Fifo<Delivery>();
+  readonly #waiting = new Fifo<OutgoingPublish>();
   /** By packet identifier, in the order of their last transmission. */
-  readonly #inFlight = new Map<number, Delivery>();
+  readonly #inFlight = new Map<number, OutgoingPublish>();
   #inFlightBytes = 0;
   /** Completed copies that the feed's floor has not passed yet. */
   readonly #completed = new Fifo<Copy>();
@@ -83,7 +83,7 @@ export class Outgoing {
     this.#timer = context.engine.scheduler.timers.create("MQTT repeat", (now) => this.#repeat(now));
   }
 
-  add(delivery: Delivery): void {
+  add(delivery: OutgoingPublish): void {
     if (delivery.receipt !== null) delivery.receipt.open++;
     else if (delivery.message !== null) {
       this.unstored.add(keptSize(delivery.message));
@@ -96,7 +96,7 @@ export class Outgoing {
 
   /** Continues an exchange of an earlier connection with its PUBREL. */
   resumeRelease(id: number): void {
-    const delivery = new Delivery(null, 2);
+    const delivery = new OutgoingPublish(null, 2);
     delivery.id = id;
     this.#transmit(delivery);
   }
@@ -216,7 +216,7 @@ export class Outgoing {
     }
   }
 
-  #dequeued({ message, copy }: Delivery): void {
+  #dequeued({ message, copy }: OutgoingPublish): void {
     if (message !== null && copy !== SHARED_COPY) this.order.sent(message.topicHash);
   }
 
@@ -227,7 +227,7 @@ export class Outgoing {
   }
 
   /** Returns false if the message is too large for the client. */
-  #transmit(delivery: Delivery): boolean {
+  #transmit(delivery: OutgoingPublish): boolean {
     const { engine, encoder, host } = this.#context;
     const { link, isV5 } = this.#client;
     const { message, id } = delivery;
@@ -247,11 +247,11 @@ export class Outgoing {
     return isSent;
   }
 
-  #uncount({ message, receipt }: Delivery): void {
+  #uncount({ message, receipt }: OutgoingPublish): void {
     if (receipt === null && message !== null) this.unstored.add(-keptSize(message));
   }
 
-  #settle(delivery: Delivery): void {
+  #settle(delivery: OutgoingPublish): void {
     this.#uncount(delivery);
     const { receipt } = delivery;
     if (receipt === null) return;
@@ -266,7 +266,7 @@ export class Outgoing {
     // A client that has not read the first transmission gains nothing from a second.
     const isBacklogged = this.#client.link.queued > 0;
     let next = now + ackWait;
-    const due: Delivery[] = [];
+    const due: OutgoingPublish[] = [];
     for (const delivery of this.#inFlight.values()) {
       if (delivery.sentAt + ackWait > now) next = Math.min(next, delivery.sentAt + ackWait);
       else if (!isBacklogged) due.push(delivery);
@@ -285,5 +285,5 @@ export const SHARED_COPY = -1;
 const usualId = (seq: number, copy: number): number =>
   ((seq - 1 + (copy < 0 ? MAX_PACKET_ID >> 1 : copy * COPY_STRIDE)) % MAX_PACKET_ID) + 1;
 
-const sizeOf = ({ message }: Delivery): number =>
+const sizeOf = ({ message }: OutgoingPublish): number =>
   message === null ? 0 : message.end - message.start;

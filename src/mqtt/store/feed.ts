@@ -1,5 +1,5 @@
 /**
- * HOT PATH (MQTT QoS 1 benchmark). Reads a stream in order through a push consumer.
+ * Reads a stream in order through a push consumer.
  *
  * The feed acknowledges only its floor, the sequence up to which everything is settled, once per
  * flush. It passes each sequence on once. If a delivery is missing, as after a link failure, it

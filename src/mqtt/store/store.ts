@@ -250,7 +250,7 @@ export class Store {
   }
 
   /**
-   * HOT PATH. Writes the message whose subject is in `context.frames` to a stream that other
+   * Writes the message whose subject is in `context.frames` to a stream that other
    * servers' stores listen to as well. If the store is local, those servers get a copy without a
    * reply subject, which a spool can take.
    */
