@@ -54,7 +54,7 @@ import {
 import type { PacketHandler, Splitter } from "./packets/splitter.ts";
 import { byte, field, sendPacket, uint16, uint32, varint, varintSize } from "./packets/writer.ts";
 import type { Filter } from "./session/filter.ts";
-import { Incoming, MAX_TOPIC_ALIAS } from "./session/incoming.ts";
+import { Incoming, MAX_TOPIC_ALIAS, RECEIVE_MAXIMUM } from "./session/incoming.ts";
 import { Session } from "./session/session.ts";
 import { NO_MEMORY } from "./store/store.ts";
 
@@ -300,6 +300,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     const maxPacket = maxPacketOf(this.link);
     let properties = byte(PROPERTY.topicAliasMaximum) + uint16(MAX_TOPIC_ALIAS);
     if (maxPacket < Infinity) properties += byte(PROPERTY.maximumPacketSize) + uint32(maxPacket);
+    properties += byte(PROPERTY.receiveMaximum) + uint16(RECEIVE_MAXIMUM);
     if (host.settings.rejectQos2Publish) properties += byte(PROPERTY.maximumQos) + byte(1);
     if (connect.clientId === "")
       properties += byte(PROPERTY.assignedClientId) + field(this.clientId);

@@ -44,6 +44,7 @@ export const REASON = {
   badFilter: 0x8f,
   badTopic: 0x90,
   unknownPacketId: 0x92,
+  receiveMaximum: 0x93,
   badAlias: 0x94,
   tooLarge: 0x95,
   quota: 0x97,

@@ -231,7 +231,12 @@ export class Deliveries {
   }
 }
 
-function deliveryOf(kept: KeptMessage, filter: Filter, qos: number, retain: number): OutgoingPublish {
+function deliveryOf(
+  kept: KeptMessage,
+  filter: Filter,
+  qos: number,
+  retain: number,
+): OutgoingPublish {
   const delivery = new OutgoingPublish(kept, qos);
   delivery.filter = filter;
   delivery.retain = retain;

@@ -38,6 +38,8 @@ import { type Ack, type AckClient, PublishAcks } from "./acks.ts";
 import type { Session } from "./session.ts";
 
 export const MAX_TOPIC_ALIAS = 128;
+/** It is high because some clients ignore it. At QoS 1, backpressure applies long before. */
+export const RECEIVE_MAXIMUM = 32_768;
 
 export interface IncomingClient extends AckClient {
   /** Runs a procedure, and reads no further packet until it ends. */
@@ -183,6 +185,11 @@ export class Incoming {
     const { link } = this.#client;
     const ack = this.#acks.add(PUBREC, id);
     if (this.#held.get(id)) return ack.done();
+    if (this.#client.isV5 && this.#held.size >= RECEIVE_MAXIMUM)
+      throw new PacketError(
+        REASON.receiveMaximum,
+        `more than ${RECEIVE_MAXIMUM} QoS 2 messages wait for PUBREL`,
+      );
     const subject = context.frames.subjectText;
     // Only MQTT 5 can be told of a refusal. Permissions are checked again at the release.
     // The check would use up an answer that `allow_responses` permits.

@@ -154,6 +154,15 @@ test("an acknowledgement of the wrong type closes the connection", async (t) => 
   }
 });
 
+test("a client that exceeds the announced receive maximum is closed", async (t) => {
+  const client = await Client.connect(await start(t, MQTT), { v5: true });
+  const publish = (id: number): string => packet(0x34, field("t") + u16(id) + sized(""));
+  assert.ok(client.received.includes(bytes(0x21) + u16(32_768)));
+  client.send(Array.from({ length: 32_769 }, (_, i) => publish(i + 1)).join(""));
+  await until("the close", () => client.isClosed);
+  assert.ok(client.received.endsWith(packet(0x50, u16(32_768)) + packet(0xe0, bytes(0x93))));
+});
+
 test("the log names the client, the topic and the option of an oversized message", async (t) => {
   const lines: string[] = [];
   const log = (level: string, text: string): void => void (level === "error" && lines.push(text));
