@@ -10,9 +10,11 @@ import {
   type Task,
 } from "../core/index.ts";
 import { advise } from "./advisories.ts";
+import { type Decode, decode } from "./api/codec.ts";
 import { apiError } from "./errors.ts";
 import type { Bus, Closable, Host } from "./host.ts";
 import type { JetStream } from "./jetstream.ts";
+import { jsonSizeFault } from "./json-size.ts";
 import { type AccountMemory, accountMemory } from "./memory.ts";
 import type { AccountLimits, TieredLimits } from "./options.ts";
 import type { MessageStore, StorageKind } from "./store/index.ts";
@@ -43,6 +45,8 @@ export class JetStreamAccount {
   readonly worker: Worker;
   readonly openBatches = { atomic: 0, fast: 0 };
   readonly apiStats: ApiStats = { total: 0, errors: 0 };
+  /** Changes whenever a stream is added, updated or removed. */
+  configVersion = 0;
   #tiers: TieredLimits = new Map();
   #limits: AccountLimits | null = null;
 
@@ -87,6 +91,13 @@ export class JetStreamAccount {
     if (offline !== undefined) throw apiError("streamOfflineReason", offline.reason);
   }
 
+  /** Decodes JSON from a client leniently, within `bounds.request_values`. */
+  readonly decode: Decode = (source, codec) => {
+    const fault = jsonSizeFault(source, this.js.options.bounds.requestValues, this.bus);
+    if (fault !== null) throw apiError("invalidJSON", fault);
+    return decode(source, codec);
+  };
+
   /** Publishes an advisory in this account, with the domain as its last member. */
   advise(subject: string, type: string, members: () => JsonObject): void {
     advise(this.host, this.bus, subject, type, () => ({
@@ -124,16 +135,11 @@ export class JetStreamAccount {
   /** Whether a subject of the config collides with one of another stream, when the task ends. */
   *overlapsOtherStream({ name, subjects }: StreamConfig): Task<boolean> {
     const overlaps = yield* overlapTest(subjects);
-    const checked = new Set<StreamConfig>();
+    let version;
     // A stream may be updated or restored meanwhile.
-    for (let before = -1; checked.size > before;) {
-      before = checked.size;
-      for (const { config } of this.streams.values()) {
-        if (config.name === name || checked.has(config)) continue;
-        if (yield* some(config.subjects, overlaps)) return true;
-        checked.add(config);
-        yield;
-      }
+    while (version !== this.configVersion) {
+      version = this.configVersion;
+      if (yield* some(this.#subjectsExcept(name), overlaps)) return true;
     }
     return false;
   }
@@ -180,6 +186,11 @@ export class JetStreamAccount {
     for (const transfer of this.transfers) transfer.close();
     for (const stream of this.streams.values()) stream.stop();
     this.offline.clear();
+  }
+
+  *#subjectsExcept(name: string): Generator<string> {
+    for (const { config } of this.streams.values())
+      if (config.name !== name) yield* config.subjects;
   }
 
   #recoverStream(name: string, store: MessageStore): void {

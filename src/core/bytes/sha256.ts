@@ -1,9 +1,9 @@
-/** SHA-256 for short names that must hash as on other servers. Not for secrets or bulk data. */
+/** SHA-256 for names that must hash as on other servers, and for long keys. Not for secrets. */
 const BLOCK = 64;
 
 /** The SHA-256 constants: the first 32 fractional bits of a root of each of the first primes. */
-function roots(count: number, exponent: number): Uint32Array {
-  const words = new Uint32Array(count);
+function roots(count: number, exponent: number): Int32Array {
+  const words = new Int32Array(count);
   let found = 0;
   for (let n = 2; found < count; n++) {
     if (!isPrime(n)) continue;
@@ -37,27 +37,34 @@ export function sha256(bytes: Uint8Array): Uint8Array {
 
 const rotateRight = (x: number, by: number): number => (x >>> by) | (x << (32 - by));
 
-function compress(hash: Uint32Array, view: DataView, at: number): void {
-  const w = new Uint32Array(64);
-  const word = (i: number): number => w[i] as number;
-  for (let i = 0; i < 16; i++) w[i] = view.getUint32(at + i * 4);
+/** The message schedule of the current block. */
+const w = new Int32Array(64);
+const word = (words: Int32Array, i: number): number => words[i] as number;
+
+function compress(hash: Int32Array, view: DataView, at: number): void {
+  for (let i = 0; i < 16; i++) w[i] = view.getInt32(at + i * 4);
   for (let i = 16; i < 64; i++) {
-    const [x, y] = [word(i - 15), word(i - 2)];
+    const x = word(w, i - 15);
+    const y = word(w, i - 2);
     const low = rotateRight(x, 7) ^ rotateRight(x, 18) ^ (x >>> 3);
     const high = rotateRight(y, 17) ^ rotateRight(y, 19) ^ (y >>> 10);
-    w[i] = word(i - 16) + low + word(i - 7) + high;
+    w[i] = word(w, i - 16) + low + word(w, i - 7) + high;
   }
-  const s = hash.slice();
-  const state = (i: number): number => s[i] as number;
+  let { 0: a = 0, 1: b = 0, 2: c = 0, 3: d = 0, 4: e = 0, 5: f = 0, 6: g = 0, 7: h = 0 } = hash;
   for (let i = 0; i < 64; i++) {
-    const [a, b, c, e, f, g] = [state(0), state(1), state(2), state(4), state(5), state(6)];
     const ofE = rotateRight(e, 6) ^ rotateRight(e, 11) ^ rotateRight(e, 25);
     const ofA = rotateRight(a, 2) ^ rotateRight(a, 13) ^ rotateRight(a, 22);
-    const first = state(7) + ofE + ((e & f) ^ (~e & g)) + (K[i] as number) + word(i);
-    const second = ofA + ((a & b) ^ (a & c) ^ (b & c));
-    s.copyWithin(1, 0, 7);
-    s[4] = state(4) + first;
-    s[0] = first + second;
+    const first = (h + ofE + ((e & f) ^ (~e & g)) + word(K, i) + word(w, i)) | 0;
+    const second = (ofA + ((a & b) ^ (a & c) ^ (b & c))) | 0;
+    h = g;
+    g = f;
+    f = e;
+    e = (d + first) | 0;
+    d = c;
+    c = b;
+    b = a;
+    a = (first + second) | 0;
   }
-  for (let i = 0; i < 8; i++) hash[i] = (hash[i] as number) + state(i);
+  const sums = [a, b, c, d, e, f, g, h];
+  for (let i = 0; i < 8; i++) hash[i] = word(hash, i) + (sums[i] as number);
 }

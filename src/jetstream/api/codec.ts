@@ -8,6 +8,7 @@ import { normalizeTime } from "../time.ts";
 
 export type Codec<T> = json.JsonType<T>;
 export type Decoded<C> = json.ValueOf<C>;
+export type Decode = <T>(source: string, codec: Codec<T>) => T;
 type UnknownMember = JsonCursor["unknownMember"];
 
 export const { bool, int32, int64, omit, optional, record, uint64 } = json;
@@ -18,7 +19,8 @@ export const duration = json.integer("time.Duration", -(2n ** 63n), 2n ** 63n - 
 
 /** RFC 3339 text in its normal form; see `parseTime`. Mostly used as `optional(time)`. */
 export const time = json.scalar("time.Time", "0001-01-01T00:00:00Z", (cursor): string => {
-  if (cursor.kind() !== "string") throw new JsonFault("Time.UnmarshalJSON: input is not a JSON string");
+  if (cursor.kind() !== "string")
+    throw new JsonFault("Time.UnmarshalJSON: input is not a JSON string");
   const given = cursor.string();
   const normal = normalizeTime(given);
   if (normal !== null) return normal;

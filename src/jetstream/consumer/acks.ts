@@ -9,7 +9,7 @@ import {
   writeJson,
 } from "../../core/index.ts";
 import { newNuid } from "../advisories.ts";
-import { decode, duration, record } from "../api/codec.ts";
+import { type Decode, duration, record } from "../api/codec.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
 import { ApiError } from "../errors.ts";
 import type { Closable, Inbound } from "../host.ts";
@@ -188,7 +188,7 @@ export class Acks {
       stream_seq: sequence,
       deliveries,
     }));
-    const delay = argument === "" ? null : parseNakDelay(argument);
+    const delay = argument === "" ? null : parseNakDelay(argument, consumer.stream.account.decode);
     if (delay !== null) {
       // As in nats-server, the delay is counted from `ack_wait` even if a backoff applies.
       const ackWait = consumer.config.ack_wait / NANOS_PER_MILLI;
@@ -259,7 +259,7 @@ function isPlainAck({ bytes, payloadStart, headerLength, size }: Inbound): boole
 }
 
 /** A Go duration or `{"delay": nanoseconds}`; null if it is neither. */
-function parseNakDelay(argument: string): Millis | null {
+function parseNakDelay(argument: string, decode: Decode): Millis | null {
   if (!argument.startsWith("{")) {
     const delay = parseDuration(argument);
     return typeof delay === "number" ? delay : null;

@@ -236,7 +236,8 @@ export class Consumer implements StreamConsumer {
       return;
     }
     this.journal.cancel();
-    this.#store?.destroy();
+    // A deleted stream removes the files of all its consumers in one operation.
+    if (!this.stream.isStopped) this.#store?.destroy();
     this.adviseAction("delete");
   }
 

@@ -104,7 +104,7 @@ export function recoverConsumers(stream: Stream): void {
 }
 
 /** The consumers of a backup: the name and the JSON of each entry `consumers/<name>`. */
-export function exportConsumers(stream: Stream): { name: string; json(): string }[] {
+export function exportConsumers(stream: Stream): { name: string; json(): Task<string> }[] {
   return consumersOf(stream)
     .filter((consumer) => !consumer.isHidden)
     .map(({ name, config, journal }) => ({

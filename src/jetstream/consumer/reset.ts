@@ -6,7 +6,7 @@ import {
   type Task,
   writeJson,
 } from "../../core/index.ts";
-import { decode, record, uint64 } from "../api/codec.ts";
+import { record, uint64 } from "../api/codec.ts";
 import { ApiError, apiError } from "../errors.ts";
 import { headerOf, needsHigherLevel } from "../headers.ts";
 import type { Inbound } from "../host.ts";
@@ -30,7 +30,10 @@ export function serveReset(consumer: Consumer, message: Inbound): void {
   const body = bodyTextOf(message);
   try {
     if (needsHigherLevel(header)) throw apiError("requiredApiLevel");
-    const start = resetStart(consumer, body === "" ? 0 : decode(body, RESET_REQUEST).seq);
+    const start = resetStart(
+      consumer,
+      body === "" ? 0 : consumer.stream.account.decode(body, RESET_REQUEST).seq,
+    );
     const { memory, worker } = consumer.stream;
     const size = waitingSize(message);
     requireMemory(memory.requests, size);

@@ -12,7 +12,7 @@ import {
 import type { Completion } from "../../storage/index.ts";
 import { newNuid } from "../advisories.ts";
 import { type ApiCall, type ApiRoute } from "../api/call.ts";
-import { bool, decode, int64, oneOf, record, text, time } from "../api/codec.ts";
+import { bool, int64, oneOf, record, text, time } from "../api/codec.ts";
 import { EMPTY_PAGE, page, writeItems } from "../api/paging.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE, NANOS_PER_MILLI } from "../constants.ts";
 import { apiError } from "../errors.ts";
@@ -253,7 +253,7 @@ function pause(call: ApiCall): null {
 
 function unpin(call: ApiCall): JsonObject {
   call.checkLevel();
-  const { group } = decode(call.text, UNPIN_REQUEST);
+  const { group } = call.account().decode(call.text, UNPIN_REQUEST);
   if (group === "") throw apiError("invalidJSON", "consumer group not specified");
   if (!isValidGroupName(group)) throw apiError("consumerInvalidGroupName");
   const { config, outlet } = requireConsumer(call);

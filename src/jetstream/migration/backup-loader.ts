@@ -2,18 +2,8 @@
 import { effort, isValidSubject, latin1ToUtf8, messageOf } from "../../core/index.ts";
 import { MalformedError, textOf } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
-import {
-  type Codec,
-  decode,
-  type Decoded,
-  int64,
-  optional,
-  record,
-  time,
-  uint64,
-} from "../api/codec.ts";
+import { type Decoded, int64, optional, record, time, uint64 } from "../api/codec.ts";
 import { apiError } from "../errors.ts";
-import { jsonSizeFault } from "../json-size.ts";
 import { requireMemory } from "../memory.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";
 import type { StreamConfig } from "../stream/config.ts";
@@ -113,14 +103,6 @@ export class BackupLoader implements ArchiveSink {
     this.#heldBytes += bytes;
   }
 
-  /** Decodes metadata of the backup under the limit for requests. */
-  readonly decode = <T>(json: string, codec: Codec<T>): T => {
-    const { js, bus } = this.#account;
-    const fault = jsonSizeFault(json, js.options.bounds.requestValues, bus);
-    if (fault !== null) throw apiError("invalidJSON", fault);
-    return decode(json, codec);
-  };
-
   /** Returns what is charged for the messages, before the stream counts them itself. */
   releaseMessages(): void {
     this.#addUsage(-this.#charged);
@@ -136,7 +118,7 @@ export class BackupLoader implements ArchiveSink {
   #readState(json: string): void {
     let state;
     try {
-      state = this.decode(withoutDeleted(json), STATE);
+      state = this.#account.decode(withoutDeleted(json), STATE);
     } catch (cause) {
       throw new MalformedError(`error in state.json: ${messageOf(cause)}`);
     }

@@ -241,14 +241,14 @@ class Restore implements Closable {
 
   /** Deletes the stream unless it gets all its consumers. */
   *#addConsumers(stream: Stream): Task {
-    const { consumers, decode } = this.#loader;
+    const { consumers } = this.#loader;
     // Interest retention keeps the messages of offline consumers.
     const waiting = { reason: "restore in progress", destroy: () => {} };
     for (const { name } of consumers) stream.offlineConsumers.set(name, waiting);
     let added = 0;
     try {
       for (const { name, json } of consumers) {
-        yield* restoreConsumer(stream, name, yield* readBackupEntry(json, decode));
+        yield* restoreConsumer(stream, name, yield* readBackupEntry(json, this.#account.decode));
         stream.offlineConsumers.delete(name);
         added++;
         yield;

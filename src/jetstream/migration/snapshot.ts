@@ -22,10 +22,11 @@ import type { Closable, Timer } from "../host.ts";
 import { requireMemory } from "../memory.ts";
 import { send, subjectOf } from "../messaging.ts";
 import { isReservedDestination } from "../names.ts";
-import { MessageView } from "../store/index.ts";
+import { loadMessage, MessageView } from "../store/index.ts";
 import { STREAM_CONFIG } from "../stream/config.ts";
 import { streamState } from "../stream/state.ts";
 import type { Stream } from "../stream/stream.ts";
+import type { Work } from "../worker.ts";
 import * as archive from "./archive.ts";
 
 export const MAX_TRANSFERS = 64;
@@ -95,6 +96,7 @@ class Snapshot implements Closable {
   #chunks = 0;
   #nextSeq = 0;
   #isRead = false;
+  #reading: Work | null = null;
 
   constructor(call: ApiCall, stream: Stream, request: Decoded<typeof REQUEST>) {
     const { host, bus, store } = stream;
@@ -126,6 +128,7 @@ class Snapshot implements Closable {
   }
 
   close(): void {
+    this.#reading?.return();
     this.#stream.account.transfers.delete(this);
     this.#stream.memory.transfers.release(TRANSFER_BYTES);
     this.#turn.clear();
@@ -148,8 +151,9 @@ class Snapshot implements Closable {
     if (!this.#hasStarted)
       return this.#turn.set(Math.min(1 + waited / 4, INTEREST_TIMEOUT - waited));
     if (!bus.hasInterest(this.#subject)) return this.#fail("408 No Interest");
-    if (!this.#isRead && this.#compressed.length < this.#chunkSize && !this.#readBlock()) {
-      return this.#fail(`500 cannot read message ${this.#nextSeq}`);
+    if (this.#reading !== null) return;
+    if (!this.#isRead && this.#compressed.length < this.#chunkSize) {
+      return this.#stream.worker.start((this.#reading = this.#readBlock()));
     }
     const output = this.#compressed;
     let sent = 0;
@@ -172,34 +176,43 @@ class Snapshot implements Closable {
     return waiting === 0 || (waiting + 1) * this.#chunkSize <= this.#windowSize;
   }
 
-  /** Compresses the next part of the archive. False if the disk cannot be read. */
-  #readBlock(): boolean {
+  /** Reads and compresses the next part of the archive. */
+  *#readBlock(): Work {
     const { store, host } = this.#stream;
-    effort.steps += BLOCK_BYTES >> 2;
+    const plain = this.#plain;
     const message = new MessageView();
-    while (!this.#isRead && this.#plain.length < BLOCK_BYTES) {
+    while (!this.#isRead && plain.length < BLOCK_BYTES) {
       const consumer = this.#consumers.pop();
       if (consumer !== undefined) {
         archive.writeTextEntry(
-          this.#plain,
+          plain,
           archive.CONSUMER_PREFIX + consumer.name,
-          consumer.json(),
+          yield* consumer.json(),
           host.date(),
         );
+        yield;
         continue;
       }
-      const seq = (this.#nextSeq = store.nextSeq(null, this.#nextSeq));
+      const seq = store.nextSeq(null, this.#nextSeq);
+      this.#nextSeq = seq + 1;
       this.#isRead = seq === 0 || seq > this.#lastSeq;
-      if (this.#isRead) archive.writeEnd(this.#plain);
-      else if (store.load(seq, message)) archive.writeEntry(this.#plain, message);
-      else if (store.has(seq)) return false;
-      this.#nextSeq++;
+      if (this.#isRead) archive.writeEnd(plain);
+      else if (yield* loadMessage(store, seq, message)) archive.writeEntry(plain, message);
+      else if (store.has(seq)) {
+        this.#reading = null;
+        return this.#fail(`500 cannot read message ${seq}`);
+      }
     }
-    const pieces: Uint8Array[] = [];
-    this.#encoder.encode([this.#plain.written()], pieces);
-    for (const piece of pieces) this.#compressed.put(piece);
-    this.#plain.length = 0;
-    return true;
+    for (let at = 0; at < plain.length; at += 2 * BLOCK_BYTES) {
+      const pieces: Uint8Array[] = [];
+      this.#encoder.encode([plain.written().subarray(at, at + 2 * BLOCK_BYTES)], pieces);
+      for (const piece of pieces) this.#compressed.put(piece);
+      effort.steps += BLOCK_BYTES >> 3;
+      yield;
+    }
+    plain.length = 0;
+    this.#reading = null;
+    this.#resume();
   }
 
   #fail(status: string): void {

@@ -20,7 +20,10 @@ const cachedVerdicts = new Float64Array(MAX_CACHED);
 let lastSerial = 0;
 
 function matchesPattern(pattern: string, subject: string): boolean {
-  effort.steps += 1 + (subject.length >> 4);
+  effort.steps++;
+  // Only a wildcard that matches an empty token takes fewer characters than it has.
+  if (pattern.length > 2 * subject.length) return false;
+  effort.steps += subject.length >> 4;
   let at = 0;
   for (let i = 0; i < pattern.length; i++) {
     const code = pattern.charCodeAt(i);

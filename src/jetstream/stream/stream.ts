@@ -361,6 +361,7 @@ export class Stream {
 
   #reserve(config: StreamConfig, sign: 1 | -1): void {
     const { max_bytes } = config;
+    this.account.configVersion++;
     this.memory.assets.charge(sign * streamMemory(config));
     if (max_bytes <= 0) return;
     this.accountUsage.reserved += sign * max_bytes;

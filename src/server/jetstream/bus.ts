@@ -8,7 +8,6 @@ import {
   hasPermission,
   hasWildcard,
   isOpen,
-  isSubset,
   KIND_CLIENT,
   KIND_LEAF,
   type Latin1,
@@ -24,6 +23,7 @@ import {
   type Receiver,
   type Route,
   type Sender,
+  SubjectTree,
   type Subscription,
   type Task,
 } from "../../core/index.ts";
@@ -85,11 +85,6 @@ class Watcher implements Closable {
   }
 }
 
-function firstToken(subject: string): string {
-  const dot = subject.indexOf(".");
-  return dot < 0 ? subject : subject.slice(0, dot);
-}
-
 export class AccountBus implements Bus {
   readonly account: Account;
   /** Streams and consumers belong to the account, not to the user who created them. */
@@ -97,8 +92,8 @@ export class AccountBus implements Bus {
   readonly context: BusContext;
   /** The leaf links that have published to a stream without asking for an acknowledgement. */
   feeders: WeakSet<Link> | null = null;
-  /** By first token and subject, so that a wildcard subscription is compared with few subjects. */
-  readonly #watchers = new Map<string, Map<Latin1, Set<Watcher>>>();
+  readonly #watched = new SubjectTree<{ subject: Latin1; watchers: Set<Watcher> }>();
+  #watcherCount = 0;
   /** Watched subjects whose subscriptions have changed. */
   readonly #changed = new Set<Latin1>();
 
@@ -211,49 +206,35 @@ export class AccountBus implements Bus {
   watch(target: Target, changed: (hasInterest: boolean) => void): Closable {
     const { subject } = target;
     const watcher = new Watcher(this, target, changed);
-    const first = firstToken(subject);
-    const group = this.#watchers.get(first) ?? new Map<Latin1, Set<Watcher>>();
-    const watchers = group.get(subject) ?? new Set();
-    this.#watchers.set(first, group.set(subject, watchers.add(watcher)));
+    const watchers = this.#watched.get(subject)?.watchers ?? new Set();
+    this.#watched.set({ subject, watchers: watchers.add(watcher) });
+    this.#watcherCount++;
     this.account.onInterestChange = this.#interestChanged;
     return watcher;
   }
 
   unwatch(watcher: Watcher): void {
     const { subject } = watcher.target;
-    const first = firstToken(subject);
-    const group = this.#watchers.get(first);
-    const watchers = group?.get(subject);
-    if (group === undefined || watchers?.delete(watcher) !== true) return;
-    if (watchers.size === 0) group.delete(subject);
-    if (group.size === 0) this.#watchers.delete(first);
-    if (this.#watchers.size === 0) this.account.onInterestChange = null;
+    const watchers = this.#watched.get(subject)?.watchers;
+    if (watchers?.delete(watcher) !== true) return;
+    if (watchers.size === 0) this.#watched.delete(subject);
+    if (--this.#watcherCount === 0) this.account.onInterestChange = null;
   }
 
   readonly #interestChanged = (pattern: Latin1): void => {
     const wasIdle = this.#changed.size === 0;
-    const first = firstToken(pattern);
-    if (first === "*" || first === ">") {
-      for (const group of this.#watchers.values()) this.#markChanged(group, pattern);
-    } else {
-      const group = this.#watchers.get(first);
-      if (group !== undefined) this.#markChanged(group, pattern);
-    }
+    if (hasWildcard(pattern)) {
+      for (const found of this.#watched.match(pattern))
+        if (found !== null) this.#changed.add(found.subject);
+    } else if (this.#watched.get(pattern) !== undefined) this.#changed.add(pattern);
     if (wasIdle && this.#changed.size > 0) this.context.port.defer(this.#notify);
   };
-
-  #markChanged(group: ReadonlyMap<Latin1, unknown>, pattern: Latin1): void {
-    if (hasWildcard(pattern)) {
-      for (const subject of group.keys())
-        if (isSubset(subject, pattern)) this.#changed.add(subject);
-    } else if (group.has(pattern)) this.#changed.add(pattern);
-  }
 
   readonly #notify = (): void => {
     const subjects = [...this.#changed];
     this.#changed.clear();
     for (const subject of subjects) {
-      for (const watcher of this.#watchers.get(firstToken(subject))?.get(subject) ?? []) {
+      for (const watcher of this.#watched.get(subject)?.watchers ?? []) {
         if (watcher.target.hasInterest() === watcher.hadInterest) continue;
         watcher.hadInterest = !watcher.hadInterest;
         watcher.changed(watcher.hadInterest);

@@ -114,14 +114,18 @@ test("a backup entry has the JSON of nats-server and restores the state", () => 
   f.ack(second, "-NAK");
   f.fetch(1);
   const [entry] = exportConsumers(streamOf(f));
-  const { state } = JSON.parse(entry?.json() ?? "");
+  const { state } = JSON.parse(entry ? finish(entry.json()) : "");
   deepEqual(
     [state.pending["3"], state.redelivered],
     [{ Sequence: 3, Timestamp: f.date * 1e6 }, { 2: 1 }],
   );
   const other = new Fixture().fill(4);
   finish(
-    restoreConsumer(streamOf(other), "C", finish(readBackupEntry(entry?.json() ?? "", decode))),
+    restoreConsumer(
+      streamOf(other),
+      "C",
+      finish(readBackupEntry(entry ? finish(entry.json()) : "", decode)),
+    ),
   );
   other.restart();
   deepEqual(other.counts(), f.counts());

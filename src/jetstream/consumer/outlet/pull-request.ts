@@ -1,6 +1,6 @@
 /** Reads the body of a `CONSUMER.MSG.NEXT` request and checks it against the consumer's config. */
 import { formatDuration } from "../../../core/index.ts";
-import { bool, decode, type Decoded, duration, int64, record, text } from "../../api/codec.ts";
+import { bool, type Decode, type Decoded, duration, int64, record, text } from "../../api/codec.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import { ApiError } from "../../errors.ts";
 import type { ConsumerConfig } from "../config.ts";
@@ -24,7 +24,11 @@ const PULL_REQUEST = record("JSApiConsumerGetNextRequest", {
 export type PullRequest = Readonly<Decoded<typeof PULL_REQUEST>>;
 
 /** The request, or the status that refuses it. */
-export function readPullRequest(body: string, config: ConsumerConfig): PullRequest | string {
+export function readPullRequest(
+  body: string,
+  config: ConsumerConfig,
+  decode: Decode,
+): PullRequest | string {
   const source = body.trim();
   if (!source.startsWith("{")) {
     const batch = /^[+-]?\d{1,18}$/.test(source) ? Number(source) : 1;

@@ -102,7 +102,7 @@ export class PullOutlet implements Outlet {
     const target = last !== null && last.subject === reply ? last : stream.bus.target(reply);
     this.#lastTarget = target;
     if (body !== this.#lastBody) {
-      this.#lastRequest = readPullRequest(body, config);
+      this.#lastRequest = readPullRequest(body, config, stream.account.decode);
       this.#lastBody = body.length <= MAX_CACHED_BODY ? body : null;
     }
     const request = this.#lastRequest;

@@ -1,6 +1,6 @@
 /** A consumer as the entry `consumers/<name>` of a backup, in the JSON of nats-server. */
-import { each, type JsonObject, type Task, writeJson } from "../../../core/index.ts";
-import { type Codec, type Decoded, int64, mapOf, record, uint64 } from "../../api/codec.ts";
+import { each, RawJson, type Task, writeJson } from "../../../core/index.ts";
+import { type Decode, type Decoded, int64, mapOf, record, uint64 } from "../../api/codec.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import { CONSUMER_CONFIG, type ConsumerConfig } from "../config.ts";
 import type { SavedEntry, SavedState } from "./format.ts";
@@ -20,26 +20,27 @@ const BACKUP_ENTRY = record("Consumer", { config: CONSUMER_CONFIG, state: PORTAB
 
 export type PortableState = Decoded<typeof PORTABLE_STATE>;
 
-export function writeBackupEntry(config: ConsumerConfig, state: SavedState): string {
-  const pending = new Map<string, JsonObject>();
-  const redelivered = new Map<string, number>();
-  for (const [sequence, { deliveries, consumerSequence, time }] of state.entries) {
-    const key = String(sequence);
+export function* writeBackupEntry(config: ConsumerConfig, state: SavedState): Task<string> {
+  const pending: string[] = [];
+  const redelivered: string[] = [];
+  yield* each(state.entries, ([sequence, { deliveries, consumerSequence, time }]) => {
     // nats-server also counts the attempt that found the limit of deliveries reached.
-    if (consumerSequence === 0) redelivered.set(key, deliveries);
+    if (consumerSequence === 0) redelivered.push(`"${sequence}":${deliveries}`);
     else {
       const nanos = BigInt(Math.round(time)) * BigInt(NANOS_PER_MILLI);
-      pending.set(key, { Sequence: consumerSequence, Timestamp: nanos });
-      if (deliveries > 1) redelivered.set(key, deliveries - 1);
+      pending.push(`"${sequence}":${writeJson({ Sequence: consumerSequence, Timestamp: nanos })}`);
+      if (deliveries > 1) redelivered.push(`"${sequence}":${deliveries - 1}`);
     }
-  }
+  });
+  const objectOf = (members: string[]) =>
+    members.length === 0 ? undefined : new RawJson(`{${members.join(",")}}`);
   return writeJson({
     config: CONSUMER_CONFIG.write(config),
     state: {
       delivered: { consumer_seq: state.deliveredConsumer, stream_seq: state.deliveredStream },
       ack_floor: { consumer_seq: state.floorConsumer, stream_seq: state.floorStream },
-      pending: pending.size > 0 ? pending : undefined,
-      redelivered: redelivered.size > 0 ? redelivered : undefined,
+      pending: objectOf(pending),
+      redelivered: objectOf(redelivered),
     },
   });
 }
@@ -48,9 +49,6 @@ export interface BackupEntry {
   readonly config: ConsumerConfig;
   readonly state: SavedState;
 }
-
-/** Decodes JSON that is small enough for one step, or throws. */
-type Decode = <T>(source: string, codec: Codec<T>) => T;
 
 /** The compact JSON that servers write for up to 256 members of `pending` or `redelivered`. */
 const MEMBERS = /(?:"\d+":(?:\d+|\{[^{}]{0,100}\}),){1,256}/y;

@@ -3,7 +3,7 @@ import { effort, hashText, latin1, type Latin1, latin1Bytes, sha256 } from "../.
 
 /** A longer id is kept as its SHA-256 digest. */
 const MAX_PLAIN_LENGTH = 256;
-/** The memory of an id besides its text, measured on 64-bit V8. */
+/** An estimate for an id besides its text: the string's header, a map entry and three list slots. */
 const ID_OVERHEAD = 96;
 /** Growing one table or list of millions of ids would block the thread, so both are split. */
 const TABLES = 64;
