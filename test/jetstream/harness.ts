@@ -1,6 +1,7 @@
 /** JetStream on an in-memory host with a simulated disk and virtual time, and a client for it. */
 import { equal } from "node:assert/strict";
 import {
+  effort,
   FeatureMemory,
   type Latin1,
   latin1,
@@ -66,6 +67,25 @@ export class Received {
   }
 }
 
+/** Records the most counted work that one call into JetStream has done without yielding. */
+class MeteredHost extends VirtualHost {
+  peakEffort = 0;
+
+  override defer(task: () => void): void {
+    super.defer(() => this.#measure(task));
+  }
+
+  override after(delay: number, task: () => void): () => void {
+    return super.after(delay, () => this.#measure(task));
+  }
+
+  #measure(task: () => void): void {
+    const before = effort.steps;
+    task();
+    this.peakEffort = Math.max(this.peakEffort, effort.steps - before);
+  }
+}
+
 export class Harness {
   readonly disk: SimulatedDisk;
   /** `max_feature_memory`. */
@@ -76,7 +96,7 @@ export class Harness {
   );
   readonly #options: HarnessOptions;
   /** Replaced by a restart, like `js` and the buses. */
-  clock = new VirtualHost();
+  clock = new MeteredHost();
   js: JetStream;
   #buses = new Map<string, MemoryBus>();
   #startedAt = START;
@@ -115,7 +135,7 @@ export class Harness {
   restart({ downFor = 0, kill = false } = {}): void {
     if (!kill) this.clock.wait((done) => this.js.stop(done));
     this.#startedAt = this.date + downFor;
-    this.clock = new VirtualHost();
+    this.clock = new MeteredHost();
     this.disk.kill(this.clock);
     this.#buses = new Map();
     this.js = this.#start();

@@ -231,3 +231,10 @@ slowTest("consumers for sourcing do not use up an account's limit, but cannot ev
   equal(f.put({ sourcing: true }, "MORE").error.err_code, 10026);
   equal(f.put().error, undefined);
 });
+
+test("a deliver subject that acts on a server is refused", () => {
+  const f = new Fixture();
+  for (const deliver_subject of ["$GR.a.b", "_GR_.a.b", "_R_.a", "$JS.ACK.a", "$JS.hub.API.INFO"]) {
+    equal(f.put({ deliver_subject }).error?.err_code, 10112, deliver_subject);
+  }
+});

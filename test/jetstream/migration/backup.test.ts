@@ -1,61 +1,10 @@
 /** `STREAM.SNAPSHOT` and `STREAM.RESTORE`. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { S2Decoder, S2Encoder, S2Workspace } from "../../../src/core/index.ts";
 import { Random, seedsOf } from "../../storage/virtual-host.ts";
-import { Harness, type Loose } from "../harness.ts";
-import type { Routed } from "../memory-bus.ts";
-import { checkStream, RECORDED } from "./recorded.ts";
-
-const BACKUP = Buffer.from(RECORDED.backup, "base64");
-const CONFIG = RECORDED.streams.LOG.config;
-
-function unpack(backup: Uint8Array): Buffer {
-  const pieces: Buffer[] = [];
-  new S2Decoder().read(backup, {
-    room: () => Infinity,
-    data: (piece) => pieces.push(Buffer.from(piece)),
-  });
-  return Buffer.concat(pieces);
-}
-
-function pack(archive: Uint8Array): Buffer {
-  const pieces: Uint8Array[] = [];
-  new S2Encoder("s2_fast", new S2Workspace()).encode([archive], pieces);
-  return Buffer.concat(pieces);
-}
-
-/** Sends one chunk and returns the answer. */
-function sendChunk(h: Harness, subject: string, chunk: Buffer): string {
-  const answers = h.subscribe("answer");
-  h.bus().route({ subject, reply: "answer", header: "", body: chunk.toString("latin1") });
-  for (let waited = 0; answers.length === 0 && waited < 100; waited++) h.advance(1);
-  answers.close();
-  ok(answers[0], "the chunk is answered");
-  return answers[0].body;
-}
-
-/** Returns the response that ends the restore. */
-function restore(h: Harness, backup: Buffer, config = CONFIG, chunkSize = 1000): Loose {
-  const response = h.api(`STREAM.RESTORE.${config.name}`, {
-    config,
-    state: RECORDED.streams.LOG.state,
-  });
-  if (response.error !== undefined) return response;
-  for (let at = 0; ; at += chunkSize) {
-    const answer = sendChunk(h, response.deliver_subject, backup.subarray(at, at + chunkSize));
-    if (answer !== "") return JSON.parse(answer);
-  }
-}
-
-function receive(h: Harness, subject = "backup"): Routed[] {
-  const chunks: Routed[] = [];
-  h.bus().listen(subject, (chunk) => chunks.push(chunk));
-  return chunks;
-}
-
-const joined = (chunks: Routed[]): Buffer =>
-  Buffer.from(chunks.map(({ body }) => body).join(""), "latin1");
+import { Harness } from "../harness.ts";
+import { checkStream } from "./recorded.ts";
+import { BACKUP, CONFIG, joined, pack, receive, restore, sendChunk, unpack } from "./transfers.ts";
 
 test("a backup of nats-server is restored with its holes, times, consumers and message ids", () => {
   const h = new Harness();
