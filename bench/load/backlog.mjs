@@ -1,8 +1,10 @@
 /**
- * Fills a leaf node's spool while nobody at the hub subscribes, then subscribes there and waits for
- * the whole backlog. A message of 128 B takes 247 B in the spool.
+ * Fills a leaf node's spool while nobody at the hub subscribes, then subscribes or creates a stream
+ * there, and waits for the whole backlog. A message of 128 B takes 247 B in the spool.
  */
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "@nats-io/transport-node";
 import { cpuSeconds, memory } from "../lib/processes.mjs";
 import { openClient } from "./raw-client.mjs";
 
@@ -14,10 +16,10 @@ const SIZES = `${HEADER.length} ${HEADER.length + PAYLOAD.length}`;
 const DELIVERED_BYTES = `HMSG ${SUBJECT} 1 ${SIZES}\r\n${HEADER}${PAYLOAD}\r\n`.length;
 
 /**
- * @param {{ publishPort: number, subscribePort: number, pid: number, messages: number }} job
+ * @param {{ publishPort: number, subscribePort: number, pid: number, messages: number, toStream?: boolean }} job
  * @returns {Promise<Record<string, number>>}
  */
-export async function run({ publishPort, subscribePort, pid, messages }) {
+export async function run({ publishPort, subscribePort, pid, messages, toStream }) {
   const mark = () => ({ at: performance.now() / 1000, cpu: cpuSeconds(pid) });
   const frame = `PUB ${SUBJECT} ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`;
   const block = Buffer.from(frame.repeat(BLOCK_MESSAGES));
@@ -30,14 +32,8 @@ export async function run({ publishPort, subscribePort, pid, messages }) {
   const stored = mark();
   publisher.close();
 
-  const subscriber = await openClient(subscribePort);
-  subscriber.reset();
-  await new Promise((resolve) => {
-    subscriber.onChunk = () => subscriber.received >= messages * DELIVERED_BYTES && resolve(null);
-    subscriber.socket.write(`SUB ${SUBJECT} 1\r\n`);
-  });
+  await (toStream ? fillStream : receiveAll)(subscribePort, messages);
   const replayed = mark();
-  subscriber.close();
   return {
     storeRate: messages / (stored.at - began.at),
     replayRate: messages / (replayed.at - stored.at),
@@ -45,4 +41,27 @@ export async function run({ publishPort, subscribePort, pid, messages }) {
     replayCpuMicros: (1e6 * (replayed.cpu - stored.cpu)) / messages,
     peakMegabytes: memory(pid).peakBytes / 1024 / 1024,
   };
+}
+
+/** @param {number} port @param {number} messages */
+async function receiveAll(port, messages) {
+  const subscriber = await openClient(port);
+  subscriber.reset();
+  await new Promise((resolve) => {
+    subscriber.onChunk = () => subscriber.received >= messages * DELIVERED_BYTES && resolve(null);
+    subscriber.socket.write(`SUB ${SUBJECT} 1\r\n`);
+  });
+  subscriber.close();
+}
+
+/** @param {number} port @param {number} messages */
+async function fillStream(port, messages) {
+  const nc = await connect({ port });
+  const stored = async (/** @type {string} */ verb, body = "") => {
+    const answer = await nc.request(`$JS.API.STREAM.${verb}.ORDERS`, body, { timeout: 60_000 });
+    return JSON.parse(answer.string()).state.messages;
+  };
+  await stored("CREATE", JSON.stringify({ name: "ORDERS", subjects: [SUBJECT] }));
+  while ((await stored("INFO")) < messages) await sleep(20);
+  await nc.close();
 }

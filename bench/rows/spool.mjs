@@ -14,22 +14,24 @@ import { freePort } from "../lib/servers.mjs";
  * @param {import("./row.mjs").Context} context
  * @param {(hub: Server, leaf: Server) => Promise<Record<string, number>>} use
  */
-async function withSpool({ start }, use) {
+async function withSpool({ start }, use, hubConfig = (/** @type {string} */ _dir) => "") {
   const dir = mkdtempSync(join(tmpdir(), "frond-bench-spool-"));
   const port = await freePort();
   const spool = `spool { subjects: "orders.>", dir: ${JSON.stringify(dir)}, max_bytes: 2GB }`;
   const remote = `url: "nats-leaf://127.0.0.1:${port}", compression: off, ${spool}`;
-  const hub = await start(`leafnodes { host: 127.0.0.1, port: ${port} }`);
+  const hub = await start(`leafnodes { host: 127.0.0.1, port: ${port} }\n${hubConfig(dir)}`);
   const leaf = await start(`leafnodes { remotes: [ { ${remote} } ] }`);
   try {
     return await use(hub, leaf);
   } finally {
     await leaf.stop();
+    await hub.stop();
     rmSync(dir, { recursive: true, force: true });
   }
 }
 
 const HEALTHY = "spool, leaf to hub, 128 B";
+const ACKNOWLEDGED = "spool, backlog to a stream with acknowledgements, 128 B";
 const BACKLOG = "spool, backlog of 1 GB";
 
 /** @type {Row[]} */
@@ -46,6 +48,26 @@ export const spoolRows = [
           pids: [hub.pid, leaf.pid],
           headersAdded: true,
         }),
+      ),
+  },
+  {
+    name: ACKNOWLEDGED,
+    frondOnly: true,
+    metrics: {
+      replayRate: { label: ACKNOWLEDGED, unit: "msgs/s", better: "higher", above: 250_000 },
+    },
+    run: (context) =>
+      withSpool(
+        context,
+        (hub, leaf) =>
+          context.load("backlog", {
+            publishPort: leaf.port,
+            subscribePort: hub.port,
+            pid: leaf.pid,
+            messages: context.quick ? 10_000 : 1_000_000,
+            toStream: true,
+          }),
+        (dir) => `jetstream { store_dir: ${JSON.stringify(join(dir, "hub"))} }`,
       ),
   },
   {

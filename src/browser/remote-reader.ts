@@ -1,4 +1,5 @@
 /** Converts a page's input for a remote into the options that the server layer uses. */
+import { spoolSubjectsFault } from "../config/spool-options.ts";
 import { parseCredentials } from "../auth/keys/creds.ts";
 import { isUserSeed } from "../config/checks/nkey-format.ts";
 import type { LeafRemoteOptions, LinkFilter, ServerUrl, SpoolOptions } from "../config/index.ts";
@@ -172,8 +173,10 @@ function readSpool(fields: Fields): SpoolOptions {
     rate: fields.get("rate", COUNT) ?? 0,
     noInterest: fields.get("noInterest", either(word("keep", "drop"), INTERVAL)) ?? "keep",
     requests: fields.get("requests", FLAG) ?? false,
+    confirm: fields.get("confirm", word("auto", "stream", "hub")) ?? "auto",
+    latest: fields.get("latest", SUBJECTS) ?? [],
   };
   fields.end();
-  if (spool.subjects.length > 0) return spool;
-  return fields.fail("subjects", 'a spool needs subjects, such as subjects: ["telemetry.>"]');
+  const fault = spoolSubjectsFault(spool);
+  return fault === null ? spool : fields.fail(fault.option, fault.text);
 }

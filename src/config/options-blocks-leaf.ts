@@ -266,6 +266,13 @@ export interface LeafnodesSpoolsInput {
   readonly noInterest?: number | string | undefined;
   /** Also spool messages that have a reply subject. Default: `false`. */
   readonly requests?: boolean | undefined;
+  /**
+   * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
+   * acknowledgement where a stream is known to store the subject. Default: `auto`.
+   */
+  readonly confirm?: "auto" | "stream" | "hub" | undefined;
+  /** Spooled subjects of which only the newest message waits. */
+  readonly latest?: string | readonly string[] | undefined;
   /** Replaces the value in `leafnodes` for this leaf node. */
   readonly urgent?: string | readonly string[] | null | undefined;
   /** Replaces the value in `leafnodes` for this leaf node. */
@@ -317,4 +324,11 @@ export interface LeafnodesSpoolInput {
   readonly noInterest?: number | string | undefined;
   /** Also spool messages that have a reply subject. Default: `false`. */
   readonly requests?: boolean | undefined;
+  /**
+   * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
+   * acknowledgement where a stream is known to store the subject. Default: `auto`.
+   */
+  readonly confirm?: "auto" | "stream" | "hub" | undefined;
+  /** Spooled subjects of which only the newest message waits. */
+  readonly latest?: string | readonly string[] | undefined;
 }

@@ -1,5 +1,5 @@
 /** The checked values of a `spool` block. */
-import type { Millis, Shaping } from "../core/index.ts";
+import { type Millis, type Shaping, textsCollide } from "../core/index.ts";
 
 /** A limit or rate of 0 means none. */
 export interface SpoolOptions {
@@ -16,6 +16,8 @@ export interface SpoolOptions {
   readonly rate: number;
   readonly noInterest: Millis | "keep" | "drop";
   readonly requests: boolean;
+  readonly confirm: "auto" | "stream" | "hub";
+  readonly latest: readonly string[];
 }
 
 /** Null uses the value in `leafnodes`. */
@@ -32,4 +34,25 @@ export interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {
 /** The directory of a spool's files. */
 export function spoolDirectory({ dir }: SpoolOptions, storeDir: string | null): string {
   return dir ?? (storeDir === null ? "spool" : `${storeDir}/spool`);
+}
+
+/** What is wrong with a spool's lists of subjects, or null. */
+export function spoolSubjectsFault({
+  subjects,
+  latest,
+}: SpoolOptions): { option: "subjects" | "latest"; text: string } | null {
+  if (subjects.length === 0)
+    return {
+      option: "subjects",
+      text: 'a spool needs subjects, such as subjects: ["telemetry.>"]',
+    };
+  const unused = latest.find(
+    (one) => !one.startsWith("$MQTT.") && !subjects.some((own) => textsCollide(own, one)),
+  );
+  return unused === undefined
+    ? null
+    : {
+        option: "latest",
+        text: `spool latest has "${unused}", which is not in the spool's subjects`,
+      };
 }

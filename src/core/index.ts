@@ -139,6 +139,7 @@ export {
   collide,
   hasEmptyToken,
   hasWildcard,
+  intersect,
   isSubset,
   isTextSubset,
   isValidInterest,

@@ -1,6 +1,6 @@
 /** What monitoring shows of spools. */
 import type { Latin1, Link, Millis } from "../core/index.ts";
-import { formatDuration } from "../core/index.ts";
+import { formatDuration, latin1ToUtf8 } from "../core/index.ts";
 import { type JsonObject, omit } from "./json.ts";
 
 export interface SpoolView {
@@ -19,14 +19,22 @@ export interface SpoolView {
     readonly inFlight: number;
     readonly resent: number;
     readonly discarded: Readonly<Record<"maxBytes" | "maxMsgs" | "maxAge" | "noInterest", number>>;
+    readonly replaced: number;
+    readonly refused: number;
+    readonly refusal: string;
     readonly damaged: number;
     readonly isFull: boolean;
     readonly error: string;
   };
+  readonly confirm: string;
+  /** The subjects that a stream at the other end is known to store. */
+  readonly streamSubjects: readonly Latin1[];
   /** 0 means no limit. */
   readonly limits: { readonly maxBytes: number; readonly maxMsgs: number };
   /** Whether the spool takes messages on this subject. */
   covers(subject: Latin1): boolean;
+  /** Whether `latest` covers this subject. */
+  replaces(subject: Latin1): boolean;
 }
 
 export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
@@ -40,6 +48,11 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     in_flight: state.inFlight,
     resent: state.resent,
     discarded: { max_bytes: maxBytes, max_msgs: maxMsgs, max_age: maxAge, no_interest: noInterest },
+    replaced: state.replaced,
+    confirm: view.confirm,
+    stream_subjects: omit(view.streamSubjects.map(latin1ToUtf8)),
+    refused: state.refused,
+    refusal: omit(state.refusal),
     damaged: state.damaged,
     full: state.isFull,
     limits: { max_bytes: limits.maxBytes, max_msgs: limits.maxMsgs },
@@ -55,8 +68,15 @@ export function spoolFault({ peer, account, state }: SpoolView): string | null {
   return state.isFull ? `${spool} is full: ${state.msgs} messages, ${state.bytes} bytes` : null;
 }
 
-/** The line that `explain` shows for a subject that the spool takes. */
-export function spoolNote({ peer, state }: SpoolView): string {
+export const LATEST_NOTE = "a waiting message on this subject is replaced by a newer one (latest)";
+
+/** The lines that `explain` shows for a subject that the spool takes. */
+export function spoolNotes(spool: SpoolView, subject: Latin1): string[] {
+  const { peer, state } = spool;
   const waiting = `${state.msgs} waiting${state.isFull ? ", full" : ""}`;
-  return `the spool for ${peer} keeps messages on this subject until they can cross (${waiting})`;
+  return [
+    `the spool for ${peer} keeps messages on this subject until they can cross (${waiting})`,
+    ...(spool.replaces(subject) ? [LATEST_NOTE] : []),
+    ...(state.refusal === "" ? [] : [`the spool keeps ${state.refusal}`]),
+  ];
 }

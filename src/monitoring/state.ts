@@ -42,6 +42,7 @@ export interface MonitorState {
   /** Every configured remote, up or down, in the configuration's order. */
   readonly remotes: readonly RemoteView[];
   readonly spools: readonly SpoolView[];
+  readonly isOpeningSpools?: boolean;
   /** The outgoing routes that are still connecting. */
   readonly routeDials: readonly RouteDialView[];
   /** The other clusters that this server dials. */

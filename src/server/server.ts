@@ -239,6 +239,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.listeners.loadTls(this.options);
       this.gateways.loadTls(this.options.gateway);
       this.system.serve();
+      for (const remote of this.options.leafnodes.remotes) this.remotes.create(remote).awaitStart();
       await this.#monitoring.start();
       // MQTT comes first: spools take its copies, and it watches the streams that are recovered.
       await this.mqtt.start();
@@ -258,7 +259,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.gateways.start();
     this.listeners.announce();
     this.system.start();
-    for (const remote of this.options.leafnodes.remotes) this.remotes.add(remote);
+    for (const remote of this.remotes.all) remote.start();
     this.log("notice", "", "Server is ready");
     this.routes.start();
   }

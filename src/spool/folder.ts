@@ -4,7 +4,7 @@ import {
   type Disk,
   folderName,
   isFolderName,
-  readFile,
+  readHint,
   replaceFile,
   type Steps,
   StorageError,
@@ -46,7 +46,7 @@ export function readFolders(disk: Disk): FolderEntry[] {
 }
 
 function readOwner(disk: Disk, path: string): SpoolOwner | null {
-  const parsed = parseJson(textOf(readFile(disk, path) ?? new Uint8Array(0)));
+  const parsed = parseJson(textOf(readHint(disk, path) ?? new Uint8Array(0)));
   if (!parsed.ok || typeof parsed.value !== "object" || parsed.value === null) return null;
   const fields = parsed.value as Record<string, unknown>;
   const { version, server, account, kind, peers, login, removed } = fields;

@@ -9,9 +9,11 @@ export {
   type SpoolOwner,
   writeOwner,
 } from "./folder.ts";
-export { IngestWindow, type ProbeLink } from "./ingest-window.ts";
+export { Hub } from "./hub/hub.ts";
+export { hasAt } from "./hub/publish-ack.ts";
+export type { HubLink } from "./hub/requests.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
 export { SpoolRecord } from "./record.ts";
-export type { Peer, Verdict } from "./sender.ts";
+export { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./sending/peer.ts";
 export type * from "./types.ts";
 export { Spool } from "./spool.ts";

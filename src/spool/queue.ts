@@ -27,6 +27,8 @@ const CLOCK_CHECK_INTERVAL: Millis = 1;
 /** The spool syncs by its own setting, which a reload can change. This is only the log's backstop. */
 const LOG_SYNC_INTERVAL: Millis = 24 * 3_600_000;
 
+const WAKE = (): void => {};
+
 /** The host must call `Spool.run` after each of its tasks and timers. */
 export interface SpoolHost extends StorageHost {
   /** A clock that never jumps. */
@@ -47,14 +49,15 @@ export class SpoolQueue {
   readonly log: Log;
   /** The size of the newest record that was found on the disk, or 0. */
   readonly recoveredSize: number;
-  /** The size of all records, with their framing. */
-  bytes = 0;
   /** The record just appended, in the log's write buffer. It is valid until the log changes. */
   readonly newest = new SpoolRecord();
   readonly #host: SpoolHost;
   readonly #label: string;
   readonly #writer: RecordWriter;
   readonly #record = new SpoolRecord();
+  #bytes = 0;
+  /** The log's number of lost records when `#bytes` was counted. */
+  #lost = 0;
   readonly #clock: LogClock;
   /** The date for new records, and when it was read. */
   #date = 0;
@@ -79,6 +82,13 @@ export class SpoolQueue {
     if (this.#clock.jumpAtStart !== 0) this.#clockJumped(this.#clock.jumpAtStart);
     // The clock's note must precede the records that depend on it.
     this.log.flush();
+  }
+
+  /** The size of all records, with their framing. */
+  get bytes(): number {
+    // The log removes damaged records by itself, when it reads or compacts them.
+    if (this.log.lost.count !== this.#lost) this.#recount();
+    return this.#bytes;
   }
 
   get count(): number {
@@ -126,15 +136,11 @@ export class SpoolQueue {
     newest.start = at;
     newest.end = at + size - FRAME_HEADER_BYTES;
     newest.seq = log.end();
-    this.bytes += size;
+    this.#bytes += size;
   }
 
-  read(seq: number, into: SpoolRecord): boolean {
-    if (!this.log.read(seq, into)) {
-      // The log removes a record that turns out to be damaged.
-      this.#recount();
-      return false;
-    }
+  read(seq: number, into: SpoolRecord, wake: (() => void) | null = null): boolean {
+    if (!this.log.read(seq, into, wake)) return false;
     into.seq = seq;
     into.parse();
     return true;
@@ -144,26 +150,42 @@ export class SpoolQueue {
    * Reads the first message at or after `from`. False if there is none, or if the disk cannot be
    * read now: skipping such a message would change the order.
    */
-  next(from: number, into: SpoolRecord): boolean {
+  next(from: number, into: SpoolRecord, wake: (() => void) | null = null): boolean {
     const { index } = this.log;
     for (let seq = index.next(from); seq !== 0; seq = index.next(seq + 1)) {
-      if (this.read(seq, into)) return true;
+      if (this.read(seq, into, wake)) return true;
       if (index.seek(seq)) return false;
     }
     return false;
   }
 
+  /** Like `next`, but does not wait for a slow disk. After "later", a host task runs the spool again. */
+  poll(from: number, into: SpoolRecord): "read" | "later" | "end" {
+    if (this.next(from, into, WAKE)) return "read";
+    return this.log.index.next(from) === 0 ? "end" : "later";
+  }
+
+  has(seq: number): boolean {
+    return this.log.index.has(seq);
+  }
+
+  /** What a message adds to `bytes`, or 0 if it is not stored. */
+  sizeOf(seq: number): number {
+    const { index } = this.log;
+    return index.seek(seq) ? FRAME_HEADER_BYTES + index.length : 0;
+  }
+
   remove(seq: number): boolean {
     const { index } = this.log;
     if (!index.seek(seq)) return false;
-    this.bytes -= FRAME_HEADER_BYTES + index.length;
+    this.#bytes -= FRAME_HEADER_BYTES + index.length;
     return this.log.remove(seq);
   }
 
   /** Removes the messages in `[from, to]`. */
   removeRange(from: number, to: number): void {
     const { index } = this.log;
-    if (index.next(0) >= from) {
+    if (from < to && index.next(0) >= from) {
       this.log.removeBelow(to + 1);
       this.#recount();
       return;
@@ -218,6 +240,7 @@ export class SpoolQueue {
   #recount(): void {
     let bytes = 0;
     for (const segment of this.log.index.segments) bytes += segment.liveBytes;
-    this.bytes = bytes;
+    this.#bytes = bytes;
+    this.#lost = this.log.lost.count;
   }
 }

@@ -3,7 +3,7 @@
  * queue groups that already have it, and the message as it follows the verb on a leaf link.
  * docs/spool.md describes the format.
  */
-import { type Latin1, latin1, latin1Bytes, type Millis } from "../core/index.ts";
+import { type Latin1, latin1, latin1Bytes, type Millis, putNumber } from "../core/index.ts";
 import { type ByteWriter, Copier, copyBytes, RecordView } from "../storage/index.ts";
 
 const TIME = 0;
@@ -225,12 +225,4 @@ function digitsOf(value: number): number {
   let digits = 1;
   for (let power = 10; value >= power; power *= 10) digits++;
   return digits;
-}
-
-function putNumber(to: Uint8Array, at: number, value: number): number {
-  const end = at + digitsOf(value);
-  for (let i = end - 1, rest = value; i >= at; i--, rest = (rest / 10) | 0) {
-    to[i] = ZERO + (rest % 10);
-  }
-  return end;
 }

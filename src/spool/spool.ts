@@ -1,4 +1,4 @@
-/** HOT PATH. A spool: applies the limits to its queue, makes it durable, and drives its sender. */
+/** HOT PATH. A spool: applies the limits to its queue, makes it durable, and drives its senders. */
 import {
   formatDuration,
   friendlyBytes,
@@ -9,35 +9,47 @@ import {
 } from "../core/index.ts";
 import { type Completion, readFile, StorageError, textOf } from "../storage/index.ts";
 import { PURGE_FILE } from "./folder.ts";
+import { StoredSubjects } from "./hub/stored-subjects.ts";
 import { type QueuePlace, type SpoolHost, SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
-import { type Peer, Sender, type SenderOwner } from "./sender.ts";
-import type { DiscardReason, SpoolEvent, SpoolSettings, SpoolState } from "./types.ts";
+import type { Peer, Refusal } from "./sending/peer.ts";
+import { Lane, Sender, type SenderOwner } from "./sending/sender.ts";
+import { SubjectIndex } from "./subject-index.ts";
+import type { DiscardReason, Removal, SpoolEvent, SpoolSettings, SpoolState } from "./types.ts";
 
 /** While the disk cannot be written, messages are kept in memory up to this size. */
 const MAX_UNWRITTEN_BYTES = 64 * 1024 * 1024;
+const URGENT_RESERVE_BYTES = 8 * 1024 * 1024;
 /** Publishers wait while more than this is queued for a slow disk. */
 const MAX_PENDING_BYTES = 8 * 1024 * 1024;
 /** How often a spool with messages checks their age, the clock and requests to purge. */
 const UPKEEP_INTERVAL: Millis = 500;
 const MAX_EXPIRED_AT_ONCE = 16_384;
-/** Discards are logged again after this time without one. */
+const MAX_LOGGED_CAUSES = 64;
+/** Discards and refusals are logged again after this time without one. */
 const QUIET_TIME: Millis = 60_000;
+/** The indexes of the lanes. */
+const [URGENT, ORDINARY] = [0, 1];
 
 export class Spool implements SenderOwner {
   readonly queue: SpoolQueue;
+  readonly stored: StoredSubjects;
   settings: SpoolSettings;
+  index: SubjectIndex;
   readonly #host: SpoolHost;
   readonly #place: QueuePlace;
   readonly #notify: (event: SpoolEvent) => void;
   readonly #record = new SpoolRecord();
   readonly #discarded = { maxBytes: 0, maxMsgs: 0, maxAge: 0, noInterest: 0 };
-  readonly #discardedAt = new Map<DiscardReason, Millis>();
-  #sender: Sender | null = null;
-  #resent = 0;
-  /** The number of messages that lost links left unconfirmed, and the highest sequence of them. */
-  #unconfirmed = 0;
-  #lastUnconfirmed = 0;
+  /** When each cause of a discard or refusal occurred last. */
+  readonly #occurredAt = new Map<string, Millis>();
+  readonly #lanes = [new Lane(true), new Lane(false)];
+  /** One for each lane while the link is up. */
+  #senders: readonly Sender[] = [];
+  /** Subjects may have changed lanes, so nothing is sent until nothing is in flight. */
+  #isChangingLanes = false;
+  #replaced = 0;
+  #refused = 0;
   #hasBacklog = false;
   /** A limit caused a discard, and no message has left since. */
   #hasOverflowed = false;
@@ -50,6 +62,8 @@ export class Spool implements SenderOwner {
   #upkeepAt: Millis = 0;
   #wakeAt: Millis = Infinity;
   #cancelWake: (() => void) | null = null;
+  /** The request file has been handled, or is from an earlier run, and still awaits its removal. */
+  #isPurgeStale = true;
   #isClosed = false;
 
   /** Opens or creates a spool. Throws a `StorageError` if its files cannot be read. */
@@ -64,10 +78,11 @@ export class Spool implements SenderOwner {
     this.#notify = notify;
     this.settings = settings;
     this.queue = new SpoolQueue(host, place);
+    this.stored = new StoredSubjects(this.queue.log);
+    this.index = this.#newIndex();
     this.#lastSize = this.queue.recoveredSize;
-    // A request that an earlier run left behind must not remove newer messages.
-    place.disk.remove(`${place.folder}/${PURGE_FILE}`, () => {});
-    this.#evict(0, 0);
+    this.#removePurgeRequest();
+    this.#applyLimits();
   }
 
   get state(): SpoolState {
@@ -76,8 +91,14 @@ export class Spool implements SenderOwner {
       oldestAge: queue.oldestAge,
       msgs: queue.count,
       bytes: queue.bytes,
-      inFlight: Math.min(queue.count, this.#sender?.inFlight ?? 0),
-      resent: this.#resent,
+      inFlight: Math.min(
+        queue.count,
+        this.#senders.reduce((sum, one) => sum + one.inFlight, 0),
+      ),
+      resent: this.#lanes.reduce((sum, lane) => sum + lane.resent, 0),
+      replaced: this.#replaced,
+      refused: this.#refused,
+      refusal: this.#senders.map((sender) => sender.refusal).find((text) => text !== "") ?? "",
       discarded: { ...this.#discarded },
       damaged: queue.log.lost.count,
       isFull: this.#isFull,
@@ -96,8 +117,15 @@ export class Spool implements SenderOwner {
     this.settings = settings;
     this.#hasOverflowed = false;
     if (settings.sync !== before.sync) this.#syncAt = Infinity;
-    if (settings.noInterest !== before.noInterest) this.#sender?.restartWaiting();
-    this.#evict(0, 0);
+    if (settings.confirm === "hub") this.stored.clear();
+    const hasChanged = (name: keyof SpoolSettings): boolean =>
+      JSON.stringify(settings[name]) !== JSON.stringify(before[name]);
+    if (hasChanged("urgent") || hasChanged("latest")) this.index = this.#newIndex();
+    this.#isChangingLanes ||= hasChanged("urgent");
+    if (hasChanged("noInterest") || hasChanged("confirm")) {
+      for (const sender of this.#senders) sender.restart();
+    }
+    this.#applyLimits();
   }
 
   /** Stores a message. `served` lists the queue groups that have it, separated by blanks. */
@@ -106,38 +134,57 @@ export class Spool implements SenderOwner {
     const size = queue.measure(m, served);
     const { log } = queue;
     if (size === Infinity || (settings.maxBytes > 0 && size > settings.maxBytes)) {
-      this.discarded("maxBytes", 1, `a message on "${subjectOf(m)}" is too large for it`);
+      this.#countDiscard("maxBytes", `a message on "${subjectOf(m)}" is too large for it`);
       return false;
     }
-    if (log.failure !== null && log.pendingBytes > MAX_UNWRITTEN_BYTES) {
-      this.discarded("maxBytes", 1, `its disk cannot be written: ${log.failure.message}`);
+    if (log.failure !== null && !this.#makeRoomInMemory(m)) {
+      this.#countDiscard("maxBytes");
       return false;
     }
     this.#lastSize = size;
-    if (this.#exceeded(1, size) !== null && !this.#makeRoom(size)) return false;
+    if (this.#exceeded(1, size) !== null && !this.#makeRoom(m, size)) return false;
     queue.append(m, served, size);
-    this.#sender?.sendNewest();
+    if (this.#maySend) {
+      if (!this.index.urgent.isEmpty) this.#senders[URGENT]?.sendNewest();
+      this.#senders[ORDINARY]?.sendNewest();
+    }
+    if (this.index.isUsed) this.index.appended(m, log.lastSeq);
     return true;
   }
 
-  connect(peer: Peer): void {
+  connect(peerOf: (isUrgent: boolean) => Peer): void {
     this.disconnect();
-    this.#sender = new Sender(this, peer, this.#host.now());
+    const now = this.#host.now();
+    this.#senders = this.#lanes.map((lane) => new Sender(this, lane, peerOf(lane.isUrgent), now));
     this.#hasBacklog = this.queue.count > 0;
   }
 
   disconnect(): void {
-    const sender = this.#sender;
-    if (sender === null) return;
-    sender.end();
-    this.#sender = null;
-    this.#unconfirmed += sender.inFlight;
-    this.#lastUnconfirmed = Math.max(this.#lastUnconfirmed, sender.lastInFlight);
+    for (const sender of this.#senders) sender.end();
+    this.#senders = [];
   }
 
-  /** The peer subscribed to `pattern`, or the rules for its subjects changed. */
+  /** The peer subscribed to `pattern`. */
   reconsider(pattern: Latin1): void {
-    this.#sender?.reconsider(pattern);
+    for (const sender of this.#senders) sender.reconsider(pattern, this.#host.now());
+  }
+
+  /** The link's permissions have changed, or what is known about the peer's streams. */
+  reconsiderAll(): void {
+    for (const sender of this.#senders) sender.reconsiderAll();
+  }
+
+  /** A stream has acknowledged or refused a message that was sent on the current link. */
+  answer(seq: number, refusal: Refusal | null, now: Millis): void {
+    const senders = this.#senders;
+    for (let i = senders.length - 1; i >= 0; i--) {
+      if ((senders[i] as Sender).answer(seq, refusal, now)) return;
+    }
+  }
+
+  /** Makes the host call `run` at this time or earlier. */
+  wakeAt(at: Millis): void {
+    if (!this.#isClosed) this.#wake(at, this.#host.now());
   }
 
   /** Does all work that is due. Call it after each batch of input, and after each host task. */
@@ -146,8 +193,7 @@ export class Spool implements SenderOwner {
     const now = this.#host.now();
     const { queue } = this;
     if (queue.count > 0 && now >= this.#upkeepAt) this.#upkeep(now);
-    // An expired message must not be sent, so the sender waits until all of them are gone.
-    const nextSend = this.#expire() ? (this.#sender?.run(now) ?? Infinity) : now;
+    const nextSend = Math.min(this.index.scan() ? now : Infinity, this.#send(now));
     this.#sync(now);
     this.#report();
     this.#wake(Math.min(nextSend, this.#syncAt, queue.count > 0 ? this.#upkeepAt : Infinity), now);
@@ -182,27 +228,69 @@ export class Spool implements SenderOwner {
     this.queue.log.close(done);
   }
 
-  sending(seq: number): void {
-    if (this.#unconfirmed === 0) return;
-    if (seq > this.#lastUnconfirmed) this.#unconfirmed = 0;
-    else {
-      this.#unconfirmed--;
-      this.#resent++;
-    }
-  }
-
   delivered(): void {
     this.#hasOverflowed = false;
   }
 
-  discarded(reason: DiscardReason, count: number, cause?: string): void {
-    this.#discarded[reason] += count;
+  countRemoval(removal: Removal): void {
+    if (removal === "replaced") this.#replaced++;
+    else this.#countDiscard(removal);
+  }
+
+  refused(key: string, report: string): void {
+    this.#refused++;
+    if (!this.#isNews(`refusal ${key}`)) return;
+    this.#host.log("warn", `${this.#place.label.replace(/^t/, "T")} keeps ${report}`);
+  }
+
+  #newIndex(): SubjectIndex {
+    return new SubjectIndex(this.queue, this.settings, (seq) => this.#remove(seq, "replaced"));
+  }
+
+  get #maySend(): boolean {
+    return this.index.isComplete && !this.#isChangingLanes;
+  }
+
+  /** Runs the senders. Returns when to run them again. */
+  #send(now: Millis): Millis {
+    const senders = this.#senders;
+    let next = Infinity;
+    for (const sender of senders) next = Math.min(next, sender.settle(now));
+    if (this.#isChangingLanes && senders.every((sender) => sender.isIdle)) {
+      this.#isChangingLanes = false;
+      for (const sender of senders) sender.restart();
+    }
+    // An expired message must not be sent, so the senders wait until all of them are gone.
+    const expiry = this.#expire();
+    if (expiry !== "done") return expiry === "more" ? now : next;
+    for (const sender of senders) {
+      if (this.#maySend) next = Math.min(next, sender.run(now));
+      sender.askToConfirm();
+    }
+    return next;
+  }
+
+  /** Records that a cause occurred. Returns true if it should be logged. */
+  #isNews(cause: string): boolean {
     const now = this.#host.now();
-    const last = this.#discardedAt.get(reason) ?? -Infinity;
-    if (now === last) return;
-    this.#discardedAt.set(reason, now);
-    if (now - last < QUIET_TIME) return;
-    const why = cause ?? causeOf(reason, this.settings);
+    const last = this.#occurredAt.get(cause) ?? -Infinity;
+    if (now === last) return false;
+    if (this.#occurredAt.size > MAX_LOGGED_CAUSES) this.#occurredAt.clear();
+    this.#occurredAt.set(cause, now);
+    return now - last >= QUIET_TIME;
+  }
+
+  #countDiscard(reason: DiscardReason, cause?: string): void {
+    this.#discarded[reason]++;
+    if (!this.#isNews(reason)) return;
+    const { failure, pendingBytes } = this.queue.log;
+    const isOfDisk =
+      reason === "maxBytes" && failure !== null && pendingBytes > MAX_UNWRITTEN_BYTES;
+    const why =
+      cause ??
+      (isOfDisk
+        ? `its disk cannot be written: ${failure.message}`
+        : causeOf(reason, this.settings));
     this.#host.log("warn", `Discarding messages from ${this.#place.label}: ${why}`);
     this.#notify({ type: "spool.discarding", reason });
   }
@@ -218,47 +306,77 @@ export class Spool implements SenderOwner {
     return settings.maxBytes > 0 && queue.bytes + bytes > settings.maxBytes ? "maxBytes" : null;
   }
 
-  #makeRoom(size: number): boolean {
-    // A burst may exceed a small limit before the sender has had its turn.
-    if (this.#expire()) this.#sender?.run(this.#host.now());
-    const reason = this.#exceeded(1, size);
-    if (reason === null) return true;
-    this.#hasOverflowed = true;
-    if (this.settings.discard === "old") {
-      this.#evict(1, size);
-      return true;
-    }
-    this.discarded(reason, 1);
-    return false;
+  /**
+   * While the disk fails, one message keeps its whole segment in memory. Messages that the peer does
+   * not take are therefore evicted first, or a few of them would stop all forwarding.
+   */
+  #makeRoomInMemory(m: Incoming): boolean {
+    const { pendingBytes, index } = this.queue.log;
+    const limit = MAX_UNWRITTEN_BYTES + (this.index.urgent.match(m) ? URGENT_RESERVE_BYTES : 0);
+    if (pendingBytes <= limit) return true;
+    // The log frees unused segments in a later task.
+    if (pendingBytes > 2 * limit) return false;
+    const used = index.segments.filter(({ live, written, size }) => live > 0 && written < size);
+    if (used.reduce((sum, { written, size }) => sum + size - written, 0) <= limit) return true;
+    const oldest = used.find(({ written }) => written === 0);
+    if (oldest === undefined || oldest.last >= (this.#senders[ORDINARY]?.cursor ?? 0)) return false;
+    while (oldest.live > 0) this.#remove(index.next(oldest.base), "maxBytes");
+    return true;
   }
 
-  /** With `discard: old`, removes the oldest messages until so many more fit. */
-  #evict(msgs: number, bytes: number): void {
+  /** Evicts messages until `m` fits. Returns false if `m` is discarded instead. */
+  #makeRoom(m: Incoming, size: number): boolean {
+    // A burst may exceed a small limit before the senders have had their turn.
+    this.#send(this.#host.now());
+    const { index } = this;
+    const isUrgent = index.urgent.match(m);
+    const evictsOld = this.settings.discard === "old";
+    for (;;) {
+      const freed = index.replacedSize(m);
+      const reason = this.#exceeded(freed > 0 ? 0 : 1, size - freed);
+      if (reason === null) return true;
+      this.#hasOverflowed = true;
+      let seq = evictsOld || isUrgent ? index.oldestOrdinary() : 0;
+      if (seq === 0 && evictsOld && isUrgent) seq = this.queue.log.index.next(0);
+      if (seq === 0) {
+        this.#countDiscard(reason);
+        return false;
+      }
+      this.#remove(seq, reason);
+    }
+  }
+
+  /** With `discard: old`, evicts the messages that exceed new limits. */
+  #applyLimits(): void {
     while (this.settings.discard === "old" && this.queue.count > 0) {
-      const reason = this.#exceeded(msgs, bytes);
+      const reason = this.#exceeded(0, 0);
       if (reason === null) return;
-      this.#discard(this.queue.log.index.next(0), reason);
+      this.#remove(this.index.oldestOrdinary() || this.queue.log.index.next(0), reason);
     }
   }
 
-  #discard(seq: number, reason: DiscardReason): void {
+  /** A message in flight may still arrive, so it is counted only if it is never confirmed. */
+  #remove(seq: number, removal: Removal): void {
     if (!this.queue.remove(seq)) return;
-    if (this.#sender?.evicting(seq, reason) !== true) this.discarded(reason, 1);
+    for (const sender of this.#senders) if (sender.removed(seq, removal)) return;
+    this.countRemoval(removal);
   }
 
-  /** Discards messages above `max_age`. Returns false if some are left for the next turn. */
-  #expire(): boolean {
+  /** Discards messages above `max_age`, until the turn is over or the disk has to be read. */
+  #expire(): "done" | "more" | "later" {
     const { queue, settings } = this;
-    if (settings.maxAge === 0 || queue.count === 0) return true;
+    if (settings.maxAge === 0 || queue.count === 0) return "done";
     const record = this.#record;
     // The record that was read last is at least as old as all that are left.
-    if (record.seq > 0 && queue.ageOf(record) < settings.maxAge) return true;
+    if (record.seq > 0 && queue.ageOf(record) < settings.maxAge) return "done";
     for (let left = MAX_EXPIRED_AT_ONCE; left > 0; left--) {
-      if (!queue.next(0, record) || queue.ageOf(record) < settings.maxAge) return true;
-      this.#discard(record.seq, "maxAge");
+      const found = queue.poll(0, record);
+      if (found === "later") return found;
+      if (found === "end" || queue.ageOf(record) < settings.maxAge) return "done";
+      this.#remove(record.seq, "maxAge");
       this.#hasOverflowed = false;
     }
-    return false;
+    return "more";
   }
 
   #sync(now: Millis): void {
@@ -282,15 +400,23 @@ export class Spool implements SenderOwner {
     const path = `${folder}/${PURGE_FILE}`;
     try {
       const request = readFile(disk, path);
+      if (request === null) this.#isPurgeStale = false;
       if (request === null) return;
+      if (this.#isPurgeStale) return this.#removePurgeRequest();
       const subject = textOf(request);
       if (isValidSubject(utf8ToLatin1(subject))) this.purge(subject);
-      this.queue.log.flush();
-      disk.remove(path, () => {});
+      this.#isPurgeStale = true;
+      this.queue.log.whenRemoved(() => this.#removePurgeRequest());
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       this.#host.log("debug", `Cannot look for a request to purge ${label}: ${error.message}`);
     }
+  }
+
+  /** A request that cannot be removed, as on a read-only disk, must not purge newer messages. */
+  #removePurgeRequest(): void {
+    const { disk, folder } = this.#place;
+    disk.remove(`${folder}/${PURGE_FILE}`, (error) => (this.#isPurgeStale = error !== null));
   }
 
   #report(): void {

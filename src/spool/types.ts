@@ -11,9 +11,19 @@ export interface SpoolSettings {
   /** Messages per second. */
   readonly rate: number;
   readonly noInterest: Millis | "keep" | "drop";
+  readonly confirm: "auto" | "stream" | "hub";
+  /** Subjects whose messages overtake the others, and are discarded last. */
+  readonly urgent: readonly string[];
+  /** Subjects of which only the newest message waits. */
+  readonly latest: readonly string[];
 }
 
 export type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
+
+/** @internal */
+export const REMOVALS = ["maxBytes", "maxMsgs", "maxAge", "noInterest", "replaced"] as const;
+/** @internal Why a message left the spool before it was confirmed. */
+export type Removal = (typeof REMOVALS)[number];
 
 /** A spool at one moment. Counters start at 0 when the spool is opened. */
 export interface SpoolState {
@@ -27,6 +37,12 @@ export interface SpoolState {
   /** Messages that were sent again after a link was lost. */
   readonly resent: number;
   readonly discarded: Readonly<Record<DiscardReason, number>>;
+  /** Messages on `latest` subjects that a newer one replaced. They are not in `discarded`. */
+  readonly replaced: number;
+  /** How often a stream refused a message or did not answer. The message is kept. */
+  readonly refused: number;
+  /** Why the other end does not take a stored message now, or "". */
+  readonly refusal: string;
   /** Messages that were lost to damaged files. */
   readonly damaged: number;
   /** A limit is reached, so new messages cause discards. */

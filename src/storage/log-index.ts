@@ -35,6 +35,14 @@ export class LogIndex {
     this.at = row * segment.stride;
   }
 
+  /** Whether a record exists. It loads no table, because an unloaded segment has no gaps. */
+  has(seq: number): boolean {
+    const segment = this.segments[this.#position(seq)];
+    if (segment === undefined || segment.live === 0) return false;
+    if (segment.isLoaded) return this.seek(seq);
+    return seq >= segment.base && seq < segment.base + segment.count;
+  }
+
   /** Moves the cursor to a record. False if it does not exist. */
   seek(seq: number): boolean {
     const segment = this.segments[this.#position(seq)];

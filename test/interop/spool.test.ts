@@ -1,15 +1,16 @@
 /** A spool below a real nats-server. FROND_SPOOL_SOAK_SECONDS sets the length of the soak. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { createConnection } from "node:net";
+import { join, resolve } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { FaultProxy } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { CASES, type Hub, HUB_CONFIG } from "../server/spool/against-hub.ts";
-import { logged } from "../server/peers.ts";
-import { drained, Inbox, numbers, Site } from "../server/spool/site.ts";
+import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../server/spool/against-hub.ts";
+import { STREAM_CASES } from "../server/spool/against-streams.ts";
+import { drained, Inbox, numbers, Site, spoolOf } from "../server/spool/site.ts";
 import { Device } from "./mqtt/clients.ts";
 import { frondServer, natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
 
@@ -21,17 +22,32 @@ async function startHub(t: TestContext, more = "", base = HUB_CONFIG): Promise<H
   const hub = await ServerUnderTest.start(t, natsServer, config);
   const nc = await connect({ port: await hub.clientPort(), user: "app", pass: "p" });
   t.after(() => nc.close());
-  return { leafPort: await hub.leafPort(), nc };
+  const reload: Hub["reload"] = async (edit) => {
+    writeFileSync(resolve(hub.dir, hub.child.spawnargs.at(-1) ?? ""), edit(config));
+    hub.child.kill("SIGHUP");
+    await hub.said(/Reloaded server configuration/);
+  };
+  return { leafPort: await hub.leafPort(), nc, reload };
 }
 
 for (const [name, run] of Object.entries(CASES)) {
   test(`below nats-server: ${name}`, { skip }, async (t) => run(t, await startHub(t)));
 }
 
+for (const [name, run] of Object.entries(STREAM_CASES)) {
+  test(`below nats-server: ${name}`, { skip }, (t) => run(t, (config) => startHub(t, "", config)));
+}
+
+test(
+  "below nats-server, denied messages are sent after the denial is lifted",
+  { skip },
+  async (t) => liftedDenial(t, await startHub(t)),
+);
+
 test("below nats-server, a replay waits for the stream's queue", { skip }, async (t) => {
-  const count = 100_000;
-  // The queue holds a little more than the spool may send after an unanswered probe.
-  const hub = await startHub(t, 'jetstream { store_dir: "js", max_buffered_msgs: 35000 }');
+  const count = 30_000;
+  // The queue holds a little more than the spool may send without acknowledgements.
+  const hub = await startHub(t, 'jetstream { store_dir: "js", max_buffered_msgs: 10000 }');
   const api = async (subject: string, body = "") =>
     JSON.parse((await hub.nc.request(`$JS.API.${subject}`, body, { timeout: 60_000 })).string());
   await api("STREAM.CREATE.T", JSON.stringify({ name: "T", subjects: ["t.>"] }));
@@ -46,35 +62,50 @@ test("below nats-server, a replay waits for the stream's queue", { skip }, async
     JSON.parse((await hub.nc.request("t.end", "", { timeout: 60_000 })).string()).seq,
     count + 1,
   );
-  deepEqual(await inbox.bodies(5000), numbers(1, 5000), "a subscriber sees no probe");
-  ok(!site.log.some((line) => line.includes("Cannot see")));
+  deepEqual(await inbox.bodies(5000), numbers(1, 5000), "a subscriber sees no repeat");
+  equal(spoolOf(site.server).refused, 0);
 });
 
-test("below nats-server, a replay is paced if the link may not probe", { skip }, async (t) => {
-  const limited = HUB_CONFIG.replace('"t.secret"', '"_INBOX.>"');
-  const hub = await startHub(t, 'jetstream { store_dir: "js" }', limited);
-  const inbox = await Inbox.open(hub.nc, "t.>");
-  const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
-  await site.publish("t.a", numbers(1, 2000));
-  await site.up();
-  deepEqual(await inbox.bodies(2000), numbers(1, 2000));
-  await logged(
-    site.log,
-    /may not publish and subscribe to "_INBOX.>"; .* 10000 messages per second/,
-  );
-  equal(site.server.remotes.list()[0]?.flaps, 0);
-});
+test(
+  "below nats-server, a replay waits for a subscriber that does not read",
+  { skip },
+  async (t) => {
+    const config = HUB_CONFIG.replace(
+      "max_payload: 1000",
+      'max_pending: 6MB, write_deadline: "2m"',
+    );
+    const hub = await startHub(t, "", config);
+    const reader = createConnection(hub.nc.info?.port ?? 0, "127.0.0.1");
+    t.after(() => reader.destroy());
+    reader.write('CONNECT {"user":"app","pass":"p","verbose":false}\r\nSUB t.a 1\r\n');
+    const requests = await Inbox.open(hub.nc, "$SYS.REQ.ACCOUNT.PING.CONNZ");
+    const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
+    await site.publish(
+      "t.a",
+      Array.from({ length: 300 }, () => "x".repeat(100_000)),
+    );
+    await site.up();
+    await requests.bodies(30);
+    let bytes = 0;
+    reader.on("data", (chunk) => (bytes += chunk.length));
+    await until(
+      () => `all messages, not ${bytes} bytes`,
+      () => bytes > 30_000_000,
+    );
+  },
+);
 
-test("a nats-server without JetStream gets no probes", { skip }, async (t) => {
+test("a nats-server without JetStream gets no requests", { skip }, async (t) => {
   const hub = await startHub(t);
   const inbox = await Inbox.open(hub.nc, ">");
   const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
   await site.publish("t.a", numbers(1, 5000));
   await site.up();
-  deepEqual(await inbox.bodies(5000), numbers(1, 5000), "a subscriber to all sees no trace event");
+  deepEqual(await inbox.bodies(5000), numbers(1, 5000), "a subscriber to all sees nothing else");
+  ok(inbox.messages.every(({ reply }) => !reply));
 });
 
-test("an MQTT subscriber of a nats-server hub gets no probes", { skip }, async (t) => {
+test("an MQTT subscriber of a nats-server hub gets each message once", { skip }, async (t) => {
   const config = `listen: "127.0.0.1:-1", server_name: hub, jetstream { store_dir: "js" }
     mqtt { listen: "127.0.0.1:-1" }, leafnodes { listen: "127.0.0.1:-1" }`;
   const hub = await ServerUnderTest.start(t, natsServer, config);
@@ -85,31 +116,6 @@ test("an MQTT subscriber of a nats-server hub gets no probes", { skip }, async (
   await site.up();
   const bodies = (await device.messages.take(3000)).map(({ payload }) => String(payload));
   deepEqual(bodies, numbers(1, 3000));
-  await logged(site.log, /its MQTT clients would receive the probes; .* 10000 messages per second/);
-});
-
-test("a trace event above max_payload closes only one link", { skip }, async (t) => {
-  const hub = await startHub(t, 'jetstream { store_dir: "js" }');
-  // An event names each subscription's connection, so a long name makes it large.
-  const name = "n".repeat(3000);
-  const nc = await connect({ servers: hub.nc.getServer(), user: "app", pass: "p", name });
-  t.after(() => nc.close());
-  for (let i = 0; i < 30; i++) await Inbox.open(nc, "t.a");
-  const inbox = await Inbox.open(hub.nc, "t.>");
-  const site = await Site.start(t, hub.leafPort);
-  await site.server.stop();
-  await site.run({ ...site.options({}, "edge:p@"), maxPayload: 65_536 });
-  await site.up();
-  await site.publish("t.a", numbers(1, 300));
-  await drained(site.server);
-  await site.publish("t.a", ["301"]);
-  await logged(site.log, /Leafnode connection closed: Maximum Message Payload Exceeded/);
-  await site.publish("t.a", numbers(302, 1000));
-  await logged(site.log, /a trace event may have exceeded this server's max_payload/);
-  await drained(site.server);
-  await hub.nc.flush();
-  deepEqual([...new Set(await inbox.bodies(1000))], numbers(1, 1000));
-  equal(site.log.filter((line) => line.includes("closed: Maximum Message Payload")).length, 1);
 });
 
 /** Publishes rising numbers until the connection ends, and lists those that a flush confirmed. */

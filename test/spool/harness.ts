@@ -1,6 +1,8 @@
 /** A spool on virtual time and a simulated disk, with a scripted peer. */
 import { latin1, latin1Bytes, type Latin1 } from "../../src/core/index.ts";
 import {
+  BY_PONG,
+  type Confirmation,
   type Peer,
   Spool,
   type SpoolEvent,
@@ -19,7 +21,13 @@ const DEFAULTS: SpoolSettings = {
   sync: 120_000,
   rate: 0,
   noInterest: "keep",
+  confirm: "auto",
+  urgent: [],
+  latest: [],
 };
+
+export const numbers = (from: number, to: number): string[] =>
+  Array.from({ length: to - from + 1 }, (_, i) => String(from + i));
 
 export interface Sent {
   subject: string;
@@ -27,9 +35,15 @@ export interface Sent {
   body: string;
 }
 
-/** Positions count messages. `process` plays the hub, and `confirm` its PONG. */
+export function sentOf({ subject, bytes, payloadStart, headerLength, size }: SpoolRecord): Sent {
+  const header = latin1(bytes, payloadStart, payloadStart + headerLength);
+  return { subject, header, body: latin1(bytes, payloadStart + headerLength, payloadStart + size) };
+}
+
+/** A hub without streams. Positions count messages, and `Harness.confirm` plays its PONG. */
 export class ScriptedPeer implements Peer {
   readonly isReady = true;
+  readonly obstacle = "";
   readonly sent: Sent[] = [];
   readonly wanted = new Set<string>();
   confirmed = -1;
@@ -55,11 +69,16 @@ export class ScriptedPeer implements Peer {
     return this.wanted.has(record.subject) ? "wanted" : "unwanted";
   }
 
-  send({ subject, bytes, payloadStart, headerLength, size }: SpoolRecord): void {
-    const header = latin1(bytes, payloadStart, payloadStart + headerLength);
-    const body = latin1(bytes, payloadStart + headerLength, payloadStart + size);
-    this.sent.push({ subject, header, body });
+  send(record: SpoolRecord): Confirmation {
+    this.sent.push(sentOf(record));
+    return BY_PONG;
   }
+
+  decide(): Confirmation {
+    return BY_PONG;
+  }
+
+  missedAck(): void {}
 
   askToConfirm(): void {
     this.isAsked = true;
@@ -74,10 +93,14 @@ export class Harness {
   host: VirtualHost;
   spool: Spool;
   peer = new ScriptedPeer();
+  /** Runs the spool after each task. A `SimulatedHub` replaces it. */
+  run = (): void => this.spool.run();
+  readonly #segmentBytes: number;
   /** The date at the host's time 0. */
   epoch = 1_800_000_000_000;
 
-  constructor(settings: Partial<SpoolSettings> = {}, seed = 1) {
+  constructor(settings: Partial<SpoolSettings> = {}, seed = 1, segmentBytes = 2048) {
+    this.#segmentBytes = segmentBytes;
     this.random = new Random(seed);
     this.settings = { ...DEFAULTS, ...settings };
     this.host = new VirtualHost(this.random);
@@ -96,7 +119,7 @@ export class Harness {
   connect(...wanted: string[]): ScriptedPeer {
     this.peer = new ScriptedPeer();
     for (const subject of wanted) this.peer.wanted.add(subject);
-    this.spool.connect(this.peer);
+    this.spool.connect(() => this.peer);
     this.advance();
     return this.peer;
   }
@@ -115,8 +138,13 @@ export class Harness {
     this.advance();
   }
 
+  reload(settings: Partial<SpoolSettings>): void {
+    this.spool.configure((this.settings = { ...this.settings, ...settings }));
+    this.advance();
+  }
+
   advance(time = 0): void {
-    this.spool.run();
+    this.run();
     this.host.run(time);
   }
 
@@ -135,7 +163,7 @@ export class Harness {
     const { host, disk } = this;
     const andRun = (task: () => void) => (): void => {
       task();
-      this.spool.run();
+      this.run();
     };
     return new Spool(
       {
@@ -146,7 +174,7 @@ export class Harness {
         now: () => host.now,
         date: () => this.epoch + host.now,
       },
-      { disk, folder: "s", label: "the spool", segmentBytes: 2048 },
+      { disk, folder: "s", label: "the spool", segmentBytes: this.#segmentBytes },
       this.settings,
       (event) => this.events.push(event),
     );

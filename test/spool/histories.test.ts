@@ -1,36 +1,61 @@
 /**
- * Random histories of publishes, cuts, late subscribers, crashes, power failures, full disks and
- * clock jumps. FROND_SPOOL_HISTORIES sets their number, and FROND_STORAGE_SEED the first seed.
+ * Random histories of publishes, cuts, crashes, reloads, and faults of the hub, the disk and the
+ * clock. FROND_SPOOL_HISTORIES sets their number, and FROND_STORAGE_SEED the first seed.
  */
 import { equal, ok } from "node:assert/strict";
 import { seedsOf } from "../storage/virtual-host.ts";
-import { Harness, type Sent } from "./harness.ts";
 import { slowTest } from "../support/slow.ts";
+import { Harness } from "./harness.ts";
+import { type Arrival, FULL, idOf, SimulatedHub } from "./simulated-hub.ts";
 
-const SUBJECTS = ["t.a", "t.b", "t.c"];
-const STEPS = 80;
+const SUBJECTS = ["t.s.a", "t.s.b", "t.c"];
+const STEPS = 150;
+const MESSAGES_PER_SECTOR = 24;
+const DAY = 86_400_000;
+
+const numberOf = (body: string): number => Number.parseInt(body, 10);
 
 class History {
   readonly h: Harness;
+  readonly hub: SimulatedHub;
   readonly isAlways: boolean;
-  /** Otherwise the hub wants everything all the time, and the order holds across subjects. */
-  readonly hasLateInterest: boolean;
+  /** The hub wants everything all the time and has no stream, so the order holds across subjects. */
+  readonly isSimple: boolean;
+  /** Otherwise no message may be lost at all. */
+  readonly hasBadSectors: boolean;
+  /** The subject of each message, by number. */
+  readonly subjects = [""];
   /** The messages that must arrive, and the flushes that are not answered yet. */
   readonly promised = new Set<number>();
   unflushed: { number: number; seq: number }[] = [];
+  /** The promised messages that a power failure may still take. */
+  unsynced: { number: number; seq: number }[] = [];
   readonly ids = new Map<number, string>();
   readonly newest = new Map<string, number>();
-  published = 0;
-  processed = 0;
-  isUp = false;
+  counted = 0;
+  /** How far the date is behind. */
+  lag = 0;
 
   constructor(seed: number) {
     this.isAlways = seed % 2 === 0;
-    this.hasLateInterest = seed % 3 > 0;
-    const rate = seed % 5 === 0 ? 200 : 0;
-    this.h = new Harness({ sync: this.isAlways ? "always" : 50, rate, maxAge: 3_600_000 }, seed);
+    this.isSimple = seed % 9 === 0;
+    this.hasBadSectors = seed % 11 < 3;
+    const confirm = seed % 9 === 1 ? "stream" : "auto";
+    const limits = {
+      rate: seed % 5 === 0 ? 200 : 0,
+      maxAge: DAY / 2,
+      maxMsgs: seed % 13 === 0 ? 20 : 0,
+    };
+    const latest = seed % 17 < 5 ? ["t.s.b"] : [];
+    this.h = new Harness({ sync: this.isAlways ? "always" : 50, confirm, latest, ...limits }, seed);
     this.h.disk.writeDelay = seed % 7 < 3 ? 3 : 0;
+    this.h.disk.readDelay = seed % 7 > 4 ? 2 : 0;
     this.h.disk.syncDelay = 4;
+    this.hub = new SimulatedHub(this.h);
+    this.hub.streamSubject = seed % 3 === 0 ? "" : confirm === "stream" ? "t.>" : "t.s.*";
+    this.hub.hasJetStream = !this.isSimple;
+    this.hub.onArrival = (message) => this.receive(message);
+    if (this.isSimple) this.hub.subscribe("t.>");
   }
 
   below(limit: number): number {
@@ -38,118 +63,165 @@ class History {
   }
 
   step(): void {
-    const { h } = this;
+    const { h, hub } = this;
     const dice = this.below(100);
     const subject = SUBJECTS[this.below(3)] as string;
-    if (dice < 35) this.publish();
-    else if (dice < 50) this.process(this.below(8));
-    else if (dice < 68) h.confirm(this.processed);
-    else if (dice < 76) this.connect();
-    else if (dice < 80) this.cut();
-    else if (dice < 86) h.subscribe(subject);
-    else if (dice < 89 && this.hasLateInterest) h.peer.wanted.delete(subject);
-    else if (dice < 92) this.crash("kill");
-    else if (dice < 95) this.crash("powerOff");
-    else if (dice < 96) h.disk.capacity = h.disk.usedBytes + this.below(300);
-    else if (dice < 98) h.disk.capacity = Infinity;
-    else if (dice < 99) h.advance(1500);
-    else this.jumpClock();
+    if (dice < 22) this.publish();
+    else if (dice < 52) hub.step(this.below(12), this.below(8), this.below(12));
+    else if (dice < 58) hub.run(100);
+    else if (dice < 68) this.connect();
+    else if (dice < 70) hub.cut();
+    else if (dice < 74) hub.subscribe(subject);
+    else if (dice < 76 && hub.subscribed.delete(subject)) hub.announce();
+    else if (dice < 84) this.hubFault();
+    else if (dice < 88) this.crash(dice < 86 ? "kill" : "powerOff");
+    else if (dice < 94) this.diskFault();
+    else if (dice < 97) h.advance(3100);
+    else if (dice < 99) h.reload({ urgent: this.isSimple ? [] : [subject] });
+    else this.changeDate();
     h.advance(this.below(6));
     const { log } = h.spool.queue;
     const durable = this.isAlways ? log.syncedSeq : log.committedSeq;
-    for (const { number, seq } of this.unflushed) if (seq <= durable) this.promised.add(number);
+    const flushed = this.unflushed.filter(({ seq }) => seq <= durable);
+    for (const { number } of flushed) this.promised.add(number);
     this.unflushed = this.unflushed.filter(({ seq }) => seq > durable);
+    this.unsynced = [...this.unsynced, ...flushed].filter(({ seq }) => seq > log.syncedSeq);
   }
 
   publish(): void {
     for (let left = 1 + this.below(4); left > 0; left--) {
-      const number = ++this.published;
-      const body = `${number} ${"x".repeat(this.below(60))}`;
+      const subject = SUBJECTS[this.below(3)] as string;
+      const number = this.subjects.push(subject) - 1;
       const header = this.below(4) === 0 ? "NATS/1.0\r\nA: b\r\n\r\n" : "";
-      ok(this.h.publish(SUBJECTS[this.below(3)] as string, body, header));
+      if (!this.h.publish(subject, `${number} ${"x".repeat(this.below(60))}`, header)) continue;
       this.unflushed.push({ number, seq: this.h.spool.queue.log.lastSeq });
     }
   }
 
-  /** The hub takes messages from the line, and drops those whose ID it knows. */
-  process(count: number): void {
-    if (!this.isUp) return;
-    for (const sent of this.h.peer.sent.slice(this.processed, this.processed + count)) {
-      this.processed++;
-      this.receive(sent);
-    }
-  }
-
-  receive({ subject, header, body }: Sent): void {
-    const number = Number.parseInt(body, 10);
-    const id = /Nats-Msg-Id: (\w+)\r\n\r\n$/.exec(header)?.[1] ?? "";
+  receive(message: Arrival): void {
+    const [number, id] = [numberOf(message.body), idOf(message)];
     if (this.ids.has(number)) return equal(id, this.ids.get(number), "a resent message's ID");
     ok(id !== "" && ![...this.ids.values()].includes(id), `message ${number} has a new ID`);
     this.ids.set(number, id);
-    const order = this.hasLateInterest ? subject : "all";
+    // A crash can bring back a message that was evicted or replaced.
+    const { maxMsgs, latest } = this.h.settings;
+    if (maxMsgs > 0 || latest.includes(message.subject)) return;
+    const order = this.isSimple ? "all" : message.subject;
     ok(number > (this.newest.get(order) ?? 0), `message ${number} arrives in order`);
     this.newest.set(order, number);
   }
 
   connect(): void {
-    if (this.isUp) return;
-    const wanted = SUBJECTS.filter(() => !this.hasLateInterest || this.below(2) === 0);
-    this.h.connect(...wanted).window = 1 + this.below(20);
-    this.processed = 0;
-    this.isUp = true;
+    if (this.hub.line === null) this.hub.connect(1 + this.below(20));
   }
 
-  cut(): void {
-    this.process(this.below(8));
-    this.h.spool.disconnect();
-    this.isUp = false;
+  hubFault(): void {
+    const { hub } = this;
+    const dice = this.below(8);
+    hub.refuse = () => (dice === 0 ? FULL : null);
+    if (dice === 1)
+      hub.refuse = ({ body }) => (numberOf(body) % 5 === 0 ? { ...FULL, code: 400 } : null);
+    hub.setLeader(dice < 5);
+    if (dice !== 7) return;
+    // An orderly restart: the hub answers PINGs after its stream has stopped.
+    hub.step();
+    hub.cut();
+    hub.setLeader(true);
   }
 
-  crash(how: "kill" | "powerOff"): void {
-    this.process(this.below(8));
-    this.isUp = false;
-    this.unflushed = [];
-    if (how === "powerOff" && !this.isAlways) {
-      // Only what was synced is promised.
-      const { queue } = this.h.spool;
-      for (const { seq, payload } of queue.peek(Infinity)) {
-        const number = Number.parseInt(String.fromCharCode(...payload), 10);
-        if (seq > queue.log.syncedSeq) this.promised.delete(number);
-      }
+  diskFault(): void {
+    const { disk } = this.h;
+    const dice = this.below(9);
+    this.repairDisk();
+    if (dice === 0) disk.capacity = disk.usedBytes + this.below(300);
+    else if (dice === 1) disk.isReadOnly = true;
+    else if (dice === 2) disk.maxFiles = disk.paths().length;
+    else if (dice === 3) disk.failsSyncs = true;
+    else if (dice === 4 && this.hasBadSectors) {
+      // If the mark failed too, the log would take it for a failure of the whole device.
+      const paths = disk.paths().filter((one) => !one.endsWith("/mark"));
+      const path = paths[this.below(paths.length)];
+      if (path !== undefined) disk.breakSector(path, 0);
     }
-    this.h.restart(how, this.below(5000));
   }
 
-  /** The jump is recorded before the next fault: between two runs, it would look like downtime. */
-  jumpClock(): void {
+  repairDisk(): void {
+    Object.assign(this.h.disk, {
+      capacity: Infinity,
+      maxFiles: Infinity,
+      isReadOnly: false,
+      failsSyncs: false,
+    });
+  }
+
+  count(): void {
+    const { damaged, discarded } = this.h.spool.state;
+    equal(discarded.maxAge, 0, "no fresh message expires");
+    this.counted += discarded.maxMsgs + (this.hasBadSectors ? damaged : 0);
+    // After a crash, the log cannot count the records of an unreadable first or last sector. It logs it.
+    const logged = this.h.host.lines.filter((line) => /^warn: .*unreadable sector/.test(line));
+    this.counted += logged.length * MESSAGES_PER_SECTOR;
+  }
+
+  crash(how: "stop" | "kill" | "powerOff", downFor = this.below(5000)): void {
+    this.hub.cut();
+    this.count();
+    this.unflushed = [];
+    if (how === "powerOff") for (const { number } of this.unsynced) this.promised.delete(number);
+    this.h.restart(how, downFor);
+  }
+
+  /** Boots in 1970 and later with the right date again, or sets the date while running. */
+  changeDate(): void {
     const { h } = this;
-    h.disk.capacity = Infinity;
-    h.advance(600);
-    h.epoch += (this.below(2) === 0 ? -1 : 1) * 86_400_000;
+    // The record of a jump must reach the disk, or the jump looks like downtime.
+    if (this.hasBadSectors) return;
+    this.repairDisk();
+    h.advance(3000);
+    const jump = this.lag === 0 ? -h.epoch : this.lag;
+    this.lag -= jump;
+    if (this.below(2) === 0) this.crash("stop", jump);
+    else h.epoch += jump;
     h.spool.queue.checkClock();
     h.host.wait((done) => h.spool.queue.log.sync(done));
   }
 
   finish(): void {
-    const { h } = this;
-    h.disk.capacity = Infinity;
+    const { h, hub } = this;
+    this.repairDisk();
+    hub.refuse = () => null;
+    hub.setLeader(true);
     this.connect();
-    for (const subject of SUBJECTS) h.subscribe(subject);
-    for (let round = 0; round < 2000 && h.spool.queue.count > 0; round++) {
-      this.process(Infinity);
-      h.confirm(this.processed);
-      h.advance(10);
-    }
-    const { msgs, bytes, inFlight, discarded } = h.spool.state;
-    equal(msgs + bytes + inFlight + discarded.maxAge, 0, "the spool is empty, without discards");
-    for (const { number } of this.unflushed) this.promised.add(number);
-    for (const number of this.promised) ok(this.ids.has(number), `message ${number} arrives`);
+    for (const subject of SUBJECTS) hub.subscribe(subject);
+    for (let round = 0; round < 600 && h.spool.queue.count > 0; round++) hub.run(100);
+    hub.run(100);
+    const { msgs, bytes, inFlight } = h.spool.state;
+    equal(msgs + bytes + inFlight, 0, "the spool is empty");
+    hub.cut();
+    this.count();
+    const stored = new Set(hub.stored.map(numberOf));
+    const hasArrived = (number: number): boolean =>
+      (hub.isStored(this.subjects[number] ?? "") ? stored : this.ids).has(number);
+    const isReplaced = (number: number): boolean =>
+      h.settings.latest.includes(this.subjects[number] ?? "") &&
+      this.subjects.some(
+        (one, later) =>
+          later > number &&
+          one === this.subjects[number] &&
+          (hasArrived(later) || this.counted > 0),
+      );
+    const expected = [...this.promised, ...this.unflushed.map(({ number }) => number)];
+    const missing = expected.filter((number) => !hasArrived(number) && !isReplaced(number));
+    ok(
+      missing.length <= this.counted,
+      `messages ${missing.join()} are lost, and ${this.counted} counted`,
+    );
   }
 }
 
-slowTest("every flushed message arrives, in order and under one ID", (t) => {
+slowTest("every flushed message arrives in order and under one ID, or is counted as lost", (t) => {
   let delivered = 0;
-  const seeds = seedsOf("FROND_SPOOL_HISTORIES", 40);
+  const seeds = seedsOf("FROND_SPOOL_HISTORIES", 100);
   for (const seed of seeds) {
     const history = new History(seed);
     try {

@@ -3,14 +3,18 @@ import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { utf8Bytes } from "../../src/core/index.ts";
-import { assign, readFolders, type SpoolOwner, SpoolQueue } from "../../src/spool/index.ts";
+import {
+  assign,
+  BY_PONG,
+  readFolders,
+  type SpoolOwner,
+  SpoolQueue,
+} from "../../src/spool/index.ts";
 import { folderName, MemoryDisk, SimulatedDisk } from "../../src/storage/index.ts";
 import { VirtualHost } from "../storage/virtual-host.ts";
-import { Harness } from "./harness.ts";
+import { Harness, numbers } from "./harness.ts";
 
 const HOUR = 3_600_000;
-const numbers = (from: number, to: number): string[] =>
-  Array.from({ length: to - from + 1 }, (_, i) => String(from + i));
 
 function filled(settings: ConstructorParameters<typeof Harness>[0], count: number): Harness {
   const h = new Harness(settings);
@@ -192,6 +196,50 @@ test("delivered messages leave the memory while the disk stays full", () => {
   h.advance(2000);
   h.restart("kill");
   deepEqual([drain(h), h.spool.state.damaged], [["501"], 0]);
+});
+
+test("a read-only disk stops no forwarding, even while unwanted messages occupy the memory", () => {
+  const h = new Harness({}, 1, 1 << 20);
+  const peer = h.connect("a");
+  h.confirm();
+  h.disk.isReadOnly = true;
+  peer.send = () => {
+    peer.sent.push({ subject: "a", header: "", body: "" });
+    return BY_PONG;
+  };
+  const bytes = new Uint8Array(1 << 20).fill(97);
+  const ranges = { subjectStart: 0, subjectEnd: 1, replyStart: 0, replyEnd: 0, headerLength: 0 };
+  for (let i = 0; i < 80; i++) {
+    h.publish("b", "unwanted");
+    h.spool.add({ bytes, ...ranges, payloadStart: 0, size: bytes.length }, "");
+    h.confirm();
+    h.advance(100);
+  }
+  h.confirm();
+  const { msgs, discarded } = h.spool.state;
+  deepEqual([peer.sent.length, msgs + discarded.maxBytes], [80, 80]);
+  ok(h.spool.queue.log.pendingBytes < 70 << 20);
+});
+
+test("an unreadable sector costs only its messages, also at a start", () => {
+  for (const how of ["kill", "stop"] as const) {
+    const h = filled({}, 200);
+    h.disk.breakSector(h.disk.paths().filter((one) => one.endsWith(".log"))[2] ?? "", 0);
+    h.restart(how);
+    const arrived = drain(h).length;
+    ok(arrived > 150 && arrived < 200);
+    deepEqual([arrived + h.spool.state.damaged, h.spool.state.msgs], [200, 0]);
+  }
+});
+
+test("a replay does not block on a slow disk", () => {
+  const h = filled({ maxAge: HOUR, latest: ["b"] }, 200);
+  h.restart("stop");
+  h.advance(5000);
+  h.disk.readDelay = 5;
+  drain(h);
+  h.advance(1000);
+  deepEqual([h.peer.bodies, h.disk.counts.blockingReads], [numbers(1, 200), 0]);
 });
 
 test("a full spool is still full after a restart", () => {

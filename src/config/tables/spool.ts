@@ -1,7 +1,7 @@
 /** The option tables of a remote's `spool` and of a hub's `leafnodes.spools`. */
 import type { Millis } from "../../core/index.ts";
 import { type ConfigNode, display } from "../language/value.ts";
-import type { LeafSpoolOptions, SpoolOptions } from "../spool-options.ts";
+import { type LeafSpoolOptions, type SpoolOptions, spoolSubjectsFault } from "../spool-options.ts";
 import { flag, integer, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
 import { block, defineSchema, type Kind, type Reading, type Row, type Rows } from "./rows.ts";
@@ -95,11 +95,17 @@ const ROWS: Rows<SpoolOptions> = {
     "How long a message waits for a subscriber at the other end while the link is up.",
   ),
   requests: row(flag, false, "Also spool messages that have a reply subject."),
+  confirm: row(
+    choice("auto", "stream", "hub"),
+    "auto",
+    "What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the acknowledgement where a stream is known to store the subject.",
+  ),
+  latest: row(subjectList, [], "Spooled subjects of which only the newest message waits."),
 };
 
-function checkSubjects({ subjects }: SpoolOptions, node: ConfigNode, reading: Reading): void {
-  if (subjects.length > 0) return;
-  reading.error(node, 'a spool needs subjects, such as subjects: ["telemetry.>"]');
+function checkSubjects(options: SpoolOptions, node: ConfigNode, reading: Reading): void {
+  const fault = spoolSubjectsFault(options);
+  if (fault !== null) reading.error(node, fault.text);
 }
 
 export const spool: Kind<SpoolOptions> = plainly(
@@ -122,7 +128,7 @@ const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
   },
   finish(draft, node, reading) {
     // An entry without subjects only shapes the link.
-    if ((draft.urgent ?? draft.linger ?? draft.maxBandwidth) === null)
+    if (draft.latest.length > 0 || (draft.urgent ?? draft.linger ?? draft.maxBandwidth) === null)
       checkSubjects(draft, node, reading);
     if (draft.user !== null || draft.name !== null) return;
     reading.error(node, "a spool for a leaf node needs its user or its name");

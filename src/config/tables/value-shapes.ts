@@ -79,6 +79,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   "`file` or `memory`": words("file", "memory"),
   "`nats` or `json`": words("nats", "json"),
   "`old` or `new`": words("old", "new"),
+  "`auto` or `stream` or `hub`": words("auto", "stream", "hub"),
   "list of spools": list(block),
   "`chacha` or `aes`": words("chacha", "aes"),
   number: integer(),

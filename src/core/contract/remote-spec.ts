@@ -46,6 +46,11 @@ export interface RemoteSpec {
   readonly maxLag: Millis | null;
   /** A callback for every message that crosses the link, or null. */
   readonly filter: CrossingFilter | null;
+  /**
+   * If set, the link only reads the hub's permissions: it calls this function and closes. It logs in
+   * under another name, so that the hub does not take it for a duplicate of the remote's real link.
+   */
+  readonly permissionsRead?: (() => void) | undefined;
   /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
   readonly tls: boolean;
   /** Whether the transport is a WebSocket, already past its upgrade. */

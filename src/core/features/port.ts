@@ -3,7 +3,7 @@
  * feature has one port. The port announces interest before a message can overtake it, gives each
  * message an origin, and makes sure that a flush follows.
  */
-import type { Latin1 } from "../bytes/ascii.ts";
+import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
 import type { Match, QueueGroup } from "../model/account/match.ts";
 import type { FeatureIdentity, Identity } from "../model/link/identity.ts";
@@ -126,6 +126,28 @@ export class FeaturePort extends FeatureRunner {
     if (paced === null || paced.window.unanswered > 0 || link.state !== "active") return;
     paced.pingWanted = true;
     if (!link.dirty) this.engine.output.markDirty(link);
+    this.requestFlush();
+  }
+
+  /** Makes sure that a PING follows a leaf link's messages. With `atOnce`, they stop lingering. */
+  confirmMessages(link: Link, atOnce: boolean): void {
+    if (atOnce) link.paced?.shaper?.release();
+    link.paced?.askToConfirm(link);
+    if (!link.dirty) this.engine.output.markDirty(link);
+    this.requestFlush();
+  }
+
+  /**
+   * Sends a small request to a service of the server behind a leaf link. It overtakes waiting
+   * messages and ignores the JetStream domain border. The caller checks the link's permissions.
+   */
+  askPeer(link: Link, subject: string, reply: string, body: string): void {
+    const payload = utf8ToLatin1(body);
+    send(
+      this.engine,
+      link,
+      `LMSG ${utf8ToLatin1(subject)} ${reply} ${payload.length}\r\n${payload}\r\n`,
+    );
     this.requestFlush();
   }
 

@@ -28,7 +28,7 @@ import { dated } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { remoteAddress } from "./linkz.ts";
 import { MonitorError, type Query, queryText } from "../query.ts";
-import { spoolNote } from "../spools.ts";
+import { spoolNotes } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 import { shapingNote } from "../link-bytes.ts";
 
@@ -165,7 +165,7 @@ export function* explainLeafLinks(state: ExplainState, options: ExplainOptions):
     members: [],
     gateways: [],
     notes: [
-      ...spools.map(spoolNote),
+      ...spools.flatMap((spool) => spoolNotes(spool, subject)),
       ...notes(account, subject, links),
       ...(advice === null ? [] : [advice]),
     ],

@@ -16,7 +16,7 @@ export interface HealthzOptions extends JetStreamHealthOptions {
   readonly details?: boolean;
   /** Fail if any remote that is not disabled is disconnected. */
   readonly leafRemotesConnected?: boolean;
-  /** Fail if a `required` remote is down, or a spool is full or cannot be written. Frond only. */
+  /** Fail if a `required` remote is down, or a spool is opening, full or unwritable. Frond only. */
   readonly links?: boolean;
   /** Fail if the cluster has fewer servers than this. Frond only. */
   readonly members?: number;
@@ -74,6 +74,11 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
       details,
       badRequest('"stream" must not be empty when checking consumer health'),
     );
+  }
+  if (options.links === true && state.isOpeningSpools === true) {
+    return failed(503, details, [
+      { type: "LINK", account: "", error: "the spools are being opened" },
+    ]);
   }
   const down = state.listeners.filter((listener) => !listener.up);
   if (down.length > 0) {

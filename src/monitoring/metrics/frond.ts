@@ -39,6 +39,9 @@ const HELP = {
   link_spool_full: "1 if the spool is full.",
   link_spool_failing: "1 if the spool cannot be written.",
   link_spool_resent_messages_total: "Messages that the spool sent again.",
+  link_spool_replaced_messages_total: "Messages that a newer one replaced in the spool.",
+  link_spool_refused_messages_total:
+    "Times that a stream refused a spooled message or did not answer.",
   link_spool_discarded_messages_total: "Messages that the spool discarded, by reason.",
   leaf_pending_bytes: "Bytes that wait to be sent on an incoming link.",
   leaf_dropped_messages_total: "Messages dropped because an incoming link's buffer was full.",
@@ -183,6 +186,8 @@ function addSpool(scrape: Scrape, labels: string, { state, limits }: SpoolView):
     link_spool_full: state.isFull,
     link_spool_failing: state.error !== "",
     link_spool_resent_messages_total: state.resent,
+    link_spool_replaced_messages_total: state.replaced,
+    link_spool_refused_messages_total: state.refused,
   });
   const { maxBytes, maxMsgs, maxAge, noInterest } = state.discarded;
   const counts = {

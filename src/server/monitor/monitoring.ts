@@ -111,6 +111,7 @@ export class Monitoring {
       listeners: listeners.views,
       remotes: remotes.all,
       spools: this.#server.spools.service?.views() ?? [],
+      isOpeningSpools: !this.#server.spools.hasStarted,
       routeDials: this.#server.routes.dials,
       gateways: this.#server.gateways.views,
       systemPeers: this.#server.system.peers.count,

@@ -63,6 +63,8 @@ export class Remote {
   readonly rtts: number[] = [];
   /** Added through the library, so a reload keeps it. */
   addedByProgram = false;
+  /** Set if this remote only reads the hub's permissions. See `RemoteSpec.permissionsRead`. */
+  permissionsRead: (() => void) | undefined;
   readonly #host: RemoteHost;
   readonly #loop: DialLoop<ServerUrl>;
   readonly #linkOpened: (link: Link) => void;
@@ -184,12 +186,20 @@ export class Remote {
     return url.password === null ? "token" : "user";
   }
 
+  /** Makes monitoring show the remote as waiting while the server opens its stores. */
+  awaitStart(): void {
+    if (this.options.disabled || this.options.urls.length === 0) return;
+    this.#loop.start();
+    this.#loop.pause();
+  }
+
   start(): void {
     if (this.options.disabled || this.state === "stopped") return;
     if (this.options.urls.length === 0) {
       this.#host.log("debug", "", "Empty remote leafnode definition, nothing to connect");
       return;
     }
+    if (this.state === "waiting") this.#loop.stop();
     this.#loop.start();
     this.#loop.dial();
   }
@@ -282,7 +292,13 @@ export class Remote {
   #policy(): DialPolicy {
     const delay = this.#host.options.leafnodes.reconnect;
     const jitterMax = Math.max(this.options.reconnectMax, delay);
-    return { delay, jitterMax, lossDelay: delay, lossJitter: 0, retries: Infinity };
+    return {
+      delay,
+      jitterMax,
+      lossDelay: delay,
+      lossJitter: 0,
+      retries: this.permissionsRead === undefined ? Infinity : 0,
+    };
   }
 
   #newConnector(): Connector {
@@ -405,6 +421,7 @@ export class Remote {
       pendingPolicy: options.pendingPolicy,
       maxLag: options.maxLag,
       filter: options.filter && crossingFilter(options.filter),
+      permissionsRead: this.permissionsRead,
       tls: wantsTls(this),
       websocket: isWebSocketUrl(url),
       // Read when CONNECT is sent, because the credentials may have been rotated by then.

@@ -14,7 +14,9 @@ interface ShapingServer {
 export function shapeIncoming({ engine, options }: ShapingServer, link: Link): void {
   if (link.leaf?.solicited !== false) return;
   const all = options.leafnodes;
-  const own = all.spools.find((entry) => isEntryFor(entry, link));
+  const entries = all.spools.filter((entry) => isEntryFor(entry, link));
+  // A spool and its link must agree on what is urgent.
+  const own = entries.find(({ subjects }) => subjects.length > 0) ?? entries[0];
   engine.protocols.leaf.shape(link, {
     urgent: own?.urgent ?? all.urgent,
     linger: own?.linger ?? all.linger,

@@ -1,90 +1,75 @@
-/** HOT PATH (bench rows with a spool). One leaf link, as the sender of a spool sees it. */
+/** HOT PATH (bench rows with a spool). One leaf link, as the sender of one lane of a spool sees it. */
 import {
   type BaseEngine,
   goQuote,
   hashBytes,
   type LeafState,
   type Link,
+  type Match,
+  Message,
+  type PacedOutput,
+  pendingLimit,
+  type QueueGroup,
+  subjectOf,
+  waitingFor,
 } from "../../core/index.ts";
-import type { Match, QueueGroup } from "../../core/model/account/match.ts";
-import type { PacedOutput } from "../../core/model/flow/paced-output.ts";
-import type { SubjectFilter } from "../../core/model/link/permissions.ts";
-import { Message, subjectOf } from "../../core/model/message.ts";
-import { forwardIfLineFits } from "../../core/routing/forward/forward.ts";
-import { pendingLimit, waitingFor } from "../../core/runtime/output/leaf-backpressure.ts";
-import type { Peer, SpoolRecord, Verdict } from "../../spool/index.ts";
+import {
+  BY_ACK,
+  BY_PONG,
+  type Confirmation,
+  type Hub,
+  type Peer,
+  type Spool,
+  type SpoolRecord,
+  type Verdict,
+} from "../../spool/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
-import { StreamProbes } from "./stream-probes.ts";
+import type { SpoolLink } from "./spool-link.ts";
 import type { SubjectPolicy } from "./wanted.ts";
 
 /** The most that waits behind a full window, and so in front of live traffic. */
 const MAX_WAITING_BYTES = 32 * 1024;
 const MAX_BATCH_BYTES = 1024 * 1024;
 
-/** What the closing of earlier links has revealed about the peer. A reload resets it. */
-interface LearnedLimits {
-  /** A `max_payload` that the peer did not announce, but closed a link for. */
-  readonly maxPayload: number;
-  /** A trace event may have exceeded this server's `max_payload`. */
-  readonly hasLargeTraces: boolean;
-}
-
-export const NO_LIMITS: LearnedLimits = { maxPayload: Infinity, hasLargeTraces: false };
+const NO_INBOX = 'no acknowledgement could return, because the link may not receive "_INBOX.>"';
+const NO_STREAM = "no stream at the other end takes it now (no responders)";
 
 export class LinkPeer implements Peer {
   readonly link: Link;
-  isSending = false;
-  /** The size of the largest message sent. */
-  largest = 0;
-  /** Only for a nats-server hub that may have streams. Frond stores before it reads on. */
-  readonly probes: StreamProbes | null;
-  readonly hasLargeTraces: boolean;
+  obstacle = "";
+  readonly #shared: SpoolLink;
+  readonly #spool: Spool;
+  readonly #hub: Hub;
   readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
-  readonly #label: string;
   readonly #policy: SubjectPolicy;
-  readonly #maxPayload: number;
+  readonly #isUrgent: boolean;
   readonly #message = new Message();
   readonly #lastSubject = new ByteWriter();
-  readonly #logged = new Set<string>();
   #match: Match | null = null;
   #groups: QueueGroup[] | null = null;
-  #sendFilter: SubjectFilter | null;
+  #needsAck = false;
 
-  constructor(
-    engine: BaseEngine,
-    link: Link,
-    label: string,
-    learned: LearnedLimits,
-    random: () => number,
-    policy: SubjectPolicy,
-  ) {
-    this.link = link;
-    this.#engine = engine;
-    this.#leaf = link.leaf as LeafState;
-    this.#output = link.paced as PacedOutput;
-    this.#label = label;
+  constructor(shared: SpoolLink, spool: Spool, policy: SubjectPolicy, isUrgent: boolean) {
+    this.#shared = shared;
+    this.#spool = spool;
     this.#policy = policy;
-    this.#maxPayload = learned.maxPayload;
-    this.hasLargeTraces = learned.hasLargeTraces;
-    this.#sendFilter = this.#leaf.sendFilter;
+    this.#isUrgent = isUrgent;
+    this.link = shared.link;
+    this.#hub = shared.hub;
+    this.#engine = shared.engine;
+    this.#leaf = shared.leaf;
+    this.#output = shared.output;
     this.#message.owned = true;
-    const mayHaveStreams = this.#leaf.peerHasJetStream || this.#leaf.remoteCluster !== "";
-    const isProbed = mayHaveStreams && !this.#output.window.trusted;
-    this.probes = isProbed ? new StreamProbes(engine, this, label, random) : null;
-  }
-
-  get maxPayload(): number {
-    return Math.min(this.#leaf.peerMaxPayload || this.#engine.options.maxPayload, this.#maxPayload);
   }
 
   get safeRate(): number {
-    return this.probes?.safeRate ?? 0;
+    return this.#hub.safeRate;
   }
 
   get position(): number {
-    return this.#output.handedOver + this.link.out.bytes;
+    return this.#output.position(this.link, this.#isUrgent);
   }
 
   get asked(): number {
@@ -96,7 +81,7 @@ export class LinkPeer implements Peer {
   }
 
   get confirmed(): number {
-    return this.#output.window.confirmed;
+    return this.#output.confirmed(this.#isUrgent);
   }
 
   /**
@@ -104,21 +89,17 @@ export class LinkPeer implements Peer {
    * the link could not rewrite a message for its filter, and would drop it.
    */
   get isReady(): boolean {
-    if (this.probes?.isWaiting === true) return false;
+    // Without a shaper, the link has no urgent queue whose positions a PONG could confirm.
+    if (this.#isUrgent && this.#output.shaper === null) return false;
     return this.link.state === "active" && !this.#engine.router.rewriter.isFull;
-  }
-
-  /** Whether the link's permissions have changed since the last call. */
-  hasNewRules(): boolean {
-    const before = this.#sendFilter;
-    this.#sendFilter = this.#leaf.sendFilter;
-    return before !== this.#sendFilter;
   }
 
   room(): number {
     const { link } = this;
     if (!this.isReady) return 0;
-    const { bytes, inFlight } = this.#output.window;
+    const { shaper, window } = this.#output;
+    if (shaper !== null) return shaper.room(this.#isUrgent);
+    const { bytes, inFlight } = window;
     // A little more than the window takes makes it grow.
     const extra = Math.min(bytes / 4, MAX_WAITING_BYTES, pendingLimit(this.#engine, link) / 2);
     const room = Math.ceil(Math.max(0, bytes - inFlight) + extra);
@@ -126,6 +107,65 @@ export class LinkPeer implements Peer {
   }
 
   judge(record: SpoolRecord): Verdict {
+    const hub = this.#hub;
+    const verdict = this.#judgeByLink(record);
+    if (verdict === "blocked" || verdict === "unneeded") return verdict;
+    hub.now = this.#engine.now;
+    this.#needsAck = hub.needsAck(record);
+    if (this.#needsAck) return this.#judgeForStream(record, verdict);
+    if (verdict === "wanted") return hub.mustWait(this.#isUrgent) ? "wait" : verdict;
+    const isKept = verdict === "unwanted" && this.#spool.settings.noInterest === "keep";
+    this.obstacle = "";
+    return isKept || !hub.mayBeStored() ? verdict : "blocked";
+  }
+
+  send(record: SpoolRecord): Confirmation {
+    const shared = this.#shared;
+    const isTrial = !this.#needsAck && this.#hub.isTrial(record);
+    const asksForAck = this.#needsAck || isTrial;
+    const m = asksForAck
+      ? shared.useInbox().withReply(shared.port, this.#message, record.seq)
+      : this.#message;
+    if (m.size > shared.largest) shared.largest = m.size;
+    shared.isSending = true;
+    shared.sendsUrgent = this.#isUrgent;
+    try {
+      // No stream will see a message that the remote's filter drops.
+      if (shared.port.forward(this.link, m, this.#match as Match, this.#groups) === 0)
+        return BY_PONG;
+    } finally {
+      shared.isSending = shared.sendsUrgent = false;
+      if (asksForAck) m.release();
+    }
+    if (isTrial || record.replyEnd !== 0) this.askToConfirm(true);
+    return this.#needsAck ? BY_ACK : this.#hub.sent(record, isTrial);
+  }
+
+  decide(record: SpoolRecord | null): Confirmation {
+    return this.#hub.decide(record);
+  }
+
+  askToConfirm(atOnce: boolean): void {
+    this.#shared.askToConfirm(atOnce && !this.#isUrgent);
+  }
+
+  missedAck(): void {
+    this.#hub.missedAck();
+  }
+
+  /** A stream has no interest while it has no leader, so `no_interest` does not apply. */
+  #judgeForStream(record: SpoolRecord, verdict: Verdict): Verdict {
+    if (!this.#shared.hasInbox) {
+      this.#shared.denials.add(record, "inbox", this.#engine.now);
+      return this.#blocked("error", NO_INBOX);
+    }
+    if (verdict === "wanted") return verdict;
+    this.#hub.missedAck();
+    return this.#blocked("warn", NO_STREAM);
+  }
+
+  /** Judges by the link's permissions, limits and interest. */
+  #judgeByLink(record: SpoolRecord): Verdict {
     const { link } = this;
     const { sendFilter, quietSend } = this.#leaf;
     const m = this.#point(record);
@@ -134,14 +174,17 @@ export class LinkPeer implements Peer {
     const isPermitted =
       (sendFilter === null || match.allows(sendFilter, this.#subject)) &&
       (quietSend === null || !record.isReserved || quietSend.allows(record.subject));
-    if (!isPermitted) return this.#blocked("the link's permissions do not allow it");
-    const limit = this.maxPayload;
+    if (!isPermitted) {
+      this.#shared.denials.add(record, "subject", this.#engine.now);
+      return this.#blocked("error", "the link's permissions do not allow it");
+    }
+    const limit = this.#shared.maxPayload;
     if (link.headers && record.size > limit && record.addedBytes > 0) {
       this.#point(record.withoutId());
       if (m.size <= limit) this.#log("warn", "sends", "without Nats-Msg-Id, to fit max_payload");
     }
     if (m.size - (link.headers ? 0 : m.headerLength) > limit) {
-      return this.#blocked(`it is above the other end's max_payload of ${limit}`);
+      return this.#blocked("error", `it is above the other end's max_payload of ${limit}`);
     }
     this.#match = match;
     this.#groups = null;
@@ -150,27 +193,6 @@ export class LinkPeer implements Peer {
     for (const sub of servers) if (sub.link === link) return "wanted";
     if (verdict !== "unwanted" || !record.isReserved) return verdict;
     return this.#policy.isUnneeded(link, record.subject) ? "unneeded" : verdict;
-  }
-
-  send(record: SpoolRecord): void {
-    const m = this.#message;
-    if (m.size > this.largest) this.largest = m.size;
-    // Interest in a reply subject must reach the peer before the request does.
-    if (m.replyEnd !== 0) this.#engine.output.announcer.announceNow();
-    this.isSending = true;
-    try {
-      forwardIfLineFits(this.#engine, null, m, this.#match as Match, this.link, this.#groups);
-    } finally {
-      this.isSending = false;
-    }
-    this.probes?.sent(record);
-  }
-
-  askToConfirm(): void {
-    const { link } = this;
-    if (this.#output.window.unanswered > 0 || link.state !== "active") return;
-    this.#output.pingWanted = true;
-    if (!link.dirty) this.#engine.output.markDirty(link);
   }
 
   /** Names each queue group behind the link that has not had the message. */
@@ -190,18 +212,16 @@ export class LinkPeer implements Peer {
   readonly #isBehindLink = (sub: { readonly link: Link }): boolean => sub.link === this.link;
   readonly #subject = (): ReturnType<typeof subjectOf> => subjectOf(this.#message);
 
-  #blocked(why: string): Verdict {
-    this.#log("error", "keeps", `but cannot send it: ${why}`);
+  #blocked(level: "warn" | "error", why: string): Verdict {
+    this.obstacle = why;
+    this.#log(level, "keeps", `but cannot send it: ${why}`);
     return "blocked";
   }
 
   /** Each kind of problem is logged once per link. */
   #log(level: "warn" | "error", verb: string, problem: string): void {
-    if (this.#logged.has(problem)) return;
-    this.#logged.add(problem);
-    const label = this.#label.replace(/^t/, "T");
-    const text = `${label} ${verb} a message on ${goQuote(this.#subject())} ${problem}`;
-    this.#engine.world.log(level, this.link.label, text);
+    if (!this.#shared.isNews(problem)) return;
+    this.#shared.log(level, `${verb} a message on ${goQuote(this.#subject())} ${problem}`);
   }
 
   /** A record holds a whole frame, so the message is routed in place. */

@@ -4,35 +4,45 @@
  */
 import {
   type Account,
-  type BaseEngine,
   type ClosedState,
-  isOpen,
+  isLeafEcho,
+  isSubset,
   KIND_LEAF,
   type Latin1,
   latin1Bytes,
+  LeafState,
   Link,
+  type Message,
+  originOf,
+  type QueueGroup,
+  type Relay,
   Subscription,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import type { QueueGroup } from "../../core/model/account/match.ts";
-import { LeafState } from "../../core/model/link/leaf-state.ts";
-import type { Relay } from "../../core/model/link/relay.ts";
-import type { Message } from "../../core/model/message.ts";
-import { originOf } from "../../core/registry/link-origin.ts";
-import { removeSubscription } from "../../core/registry/subscriptions.ts";
-import { isLeafEcho } from "../../core/routing/forward/to-leaf.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
-import type { Spool, SpoolState } from "../../spool/index.ts";
-import { LinkPeer, NO_LIMITS } from "./link-peer.ts";
+import type { Spool, SpoolSettings, SpoolState } from "../../spool/index.ts";
+import type { ServerSpoolHost } from "./host.ts";
+import { LinkPeer } from "./link-peer.ts";
 import { Selection } from "./selection.ts";
 import type { SpoolServer } from "./slot.ts";
+import { type LearnedLimits, type LinkOwner, SpoolLink } from "./spool-link.ts";
 import type { WantedSpool } from "./wanted.ts";
 
-const EVERYTHING = ">" as Latin1;
+const noLimits = (): LearnedLimits => ({ maxPayload: Infinity, refusesRequests: false });
 
 export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
 
-export class LinkSpool implements Relay, SpoolView {
+export function settingsOf({ options, urgent, policy }: WantedSpool): SpoolSettings {
+  return {
+    ...options,
+    urgent: policy.withCopies(urgent),
+    latest: policy.withCopies(options.latest),
+  };
+}
+
+export class LinkSpool implements Relay, SpoolView, LinkOwner {
+  readonly server: SpoolServer;
+  readonly host: ServerSpoolHost;
   readonly spool: Spool;
   /** The spool's folder, or "" in memory. */
   readonly path: string;
@@ -41,8 +51,7 @@ export class LinkSpool implements Relay, SpoolView {
   remoteId: number | null = null;
   /** The spool has been configured, and so was part of a running configuration. */
   wasUsed = false;
-  readonly #engine: BaseEngine;
-  readonly #random: () => number;
+  learned = noLimits();
   readonly #account: Account;
   #selection: Selection;
   #subscriptions: Subscription[] = [];
@@ -50,15 +59,21 @@ export class LinkSpool implements Relay, SpoolView {
   #interest: Subscription[] = [];
   /** Stands for the link while it is down, in the rules for interest and echoes. */
   readonly #absentLink: Link;
-  #peer: LinkPeer | null = null;
-  #learned = NO_LIMITS;
+  #peer: SpoolLink | null = null;
   /** The last sequence that each link has stored. `#writer` has stored the newest. */
   readonly #written = new WeakMap<Link, number>();
   #writer: Link | null = null;
 
-  constructor({ engine, platform }: SpoolServer, spool: Spool, path: string, wanted: WantedSpool) {
-    this.#engine = engine;
-    this.#random = () => platform.random();
+  constructor(
+    server: SpoolServer,
+    host: ServerSpoolHost,
+    spool: Spool,
+    path: string,
+    wanted: WantedSpool,
+  ) {
+    const { engine } = server;
+    this.server = server;
+    this.host = host;
     this.spool = spool;
     this.path = path;
     this.wanted = wanted;
@@ -83,7 +98,20 @@ export class LinkSpool implements Relay, SpoolView {
   }
 
   get state(): SpoolState {
-    return this.spool.state;
+    const { state } = this.spool;
+    return { ...state, refusal: state.refusal || (this.#peer?.hub.refusal ?? "") };
+  }
+
+  get label(): string {
+    return labelOf(this.wanted);
+  }
+
+  get confirm(): string {
+    return this.spool.settings.confirm;
+  }
+
+  get streamSubjects(): readonly Latin1[] {
+    return this.spool.stored.all.list;
   }
 
   get limits(): SpoolView["limits"] {
@@ -94,20 +122,26 @@ export class LinkSpool implements Relay, SpoolView {
     return this.#peer?.isSending === true;
   }
 
+  get sendsUrgent(): boolean {
+    return this.#peer?.sendsUrgent === true;
+  }
+
+  replaces(subject: Latin1): boolean {
+    return this.spool.index.latest.list.some((one) => isSubset(subject, one));
+  }
+
   covers(subject: Latin1): boolean {
     return this.#selection.indexOfSubject(latin1Bytes(subject), 0, subject.length) >= 0;
   }
 
   /** Starts to take messages, or applies new options. */
   configure(wanted: WantedSpool): void {
-    const engine = this.#engine;
-    const account = this.#account;
     this.#unsubscribe();
     this.wanted = wanted;
     this.wasUsed = true;
     this.#selection = new Selection(wanted);
-    this.#learned = NO_LIMITS;
-    this.spool.configure(wanted.options);
+    this.learned = noLimits();
+    this.spool.configure(settingsOf(wanted));
     const { remote, leaf, options } = wanted;
     const before = this.#absentLink.leaf;
     const absent = new LeafState(remote !== null, null, remote?.options.hub === false);
@@ -116,15 +150,13 @@ export class LinkSpool implements Relay, SpoolView {
     this.#subscriptions = options.subjects.map((text, index) => {
       const subject = utf8ToLatin1(text);
       const receive = (source: Link | null, m: Message): number => this.#take(source, m, index);
-      const sub = engine.internal.prepare(account, subject, "", {
+      return this.host.port.subscribe(this.#account, subject, {
         takesImports: true,
         isRelay: true,
         receive,
       });
-      account.insert(sub);
-      account.observer?.added(sub);
-      return sub;
     });
+    this.#peer?.hub.configure(options.subjects.map(utf8ToLatin1));
     this.#announce();
   }
 
@@ -135,18 +167,12 @@ export class LinkSpool implements Relay, SpoolView {
     const absent = this.#absentLink.leaf;
     if (leaf === null || absent === null) return;
     leaf.relay = this;
-    const label = labelOf(this.wanted);
-    this.#peer = new LinkPeer(
-      this.#engine,
-      link,
-      label,
-      this.#learned,
-      this.#random,
-      this.wanted.policy,
-    );
+    const { options, policy } = this.wanted;
+    const shared = (this.#peer = new SpoolLink(this, link));
+    shared.hub.configure(options.subjects.map(utf8ToLatin1));
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
-    this.spool.connect(this.#peer);
+    this.spool.connect((isUrgent) => new LinkPeer(shared, this.spool, policy, isUrgent));
   }
 
   /** `reason` is given if the link has closed. */
@@ -155,16 +181,8 @@ export class LinkSpool implements Relay, SpoolView {
     if (peer === null) return;
     this.spool.disconnect();
     this.#peer = null;
-    if (reason === "Maximum Message Payload Exceeded" && peer.probes?.isActive === true) {
-      this.#learned = { ...this.#learned, hasLargeTraces: true };
-    }
-    peer.probes?.close();
-    const { leaf } = peer.link;
-    if (leaf !== null) leaf.relay = null;
-    // An account's limit is not in INFO. Without this, one message would close every new link.
-    if (/maximum payload/i.test(leaf?.lastError ?? "") && peer.largest > 0) {
-      this.#learned = { ...this.#learned, maxPayload: peer.largest - 1 };
-    }
+    peer.close(reason);
+    peer.leaf.relay = null;
     this.#announce();
   }
 
@@ -175,9 +193,7 @@ export class LinkSpool implements Relay, SpoolView {
   }
 
   run(): void {
-    if (this.#peer?.hasNewRules() === true) this.spool.reconsider(EVERYTHING);
-    this.#peer?.probes?.run();
-    this.spool.run();
+    (this.#peer ?? this.spool).run();
   }
 
   /** The last sequence that came from this link, or 0. */
@@ -189,9 +205,15 @@ export class LinkSpool implements Relay, SpoolView {
     return !this.isSending && this.#selection.indexOf(m) >= 0;
   }
 
-  subscribed(subject: Latin1): void {
+  incoming(m: Message): Message | null {
+    return this.#peer === null ? m : this.#peer.incoming(m);
+  }
+
+  subscribed(subject: Latin1, queue: Latin1): void {
     // Inboxes come and go all the time, and each could start a rescan.
-    if (!subject.startsWith("_INBOX.") || this.covers(subject)) this.spool.reconsider(subject);
+    if (subject.startsWith("_INBOX.") && !this.covers(subject)) return;
+    if (queue === "") this.#peer?.hub.subscribed(subject);
+    this.spool.reconsider(subject);
   }
 
   #take(source: Link | null, m: Message, index: number): number {
@@ -210,11 +232,8 @@ export class LinkSpool implements Relay, SpoolView {
 
   /** Stops reading from the link whose input is being parsed, until the disk has caught up. */
   #pausePublisher(): void {
-    const { current, deferredInput } = this.#engine.scheduler;
-    if (current === null || !isOpen(current)) return;
-    const holder = {};
-    deferredInput.hold(current, holder);
-    this.spool.commit(() => deferredInput.release(current, holder));
+    const { current } = this.server.engine.scheduler;
+    if (current !== null) this.spool.commit(this.host.port.pause(current));
   }
 
   /** Other leaf nodes and cluster members send the spool's subjects here while the peer is away. */
@@ -227,11 +246,11 @@ export class LinkSpool implements Relay, SpoolView {
     );
     for (const sub of this.#interest) interest.count(sub, 1);
     for (const sub of before) interest.count(sub, 0);
-    this.#engine.output.announcer.changed(this.#account);
+    this.host.port.interestChanged(this.#account);
   }
 
   #unsubscribe(): void {
-    for (const sub of this.#subscriptions.splice(0)) removeSubscription(this.#engine, sub);
+    for (const sub of this.#subscriptions.splice(0)) this.host.port.unsubscribe(sub);
     this.#announce();
   }
 }

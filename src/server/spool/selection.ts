@@ -1,6 +1,6 @@
 /** HOT PATH (bench rows with a spool). Decides which messages a spool takes. */
-import { matchesBytes, utf8Bytes } from "../../core/index.ts";
-import type { Message } from "../../core/model/message.ts";
+import { matchesBytes, type Message, utf8Bytes } from "../../core/index.ts";
+import { hasSpoolReply } from "./inbox.ts";
 import type { WantedSpool } from "./wanted.ts";
 
 const [DOLLAR, UNDERSCORE] = [36, 95];
@@ -22,7 +22,8 @@ export class Selection {
 
   /** The index of the first of the spool's subjects that takes the message, or -1. */
   indexOf(m: Message): number {
-    if (m.replyEnd !== 0 && !this.#takesRequests) return -1;
+    // A message from another spool is no request. It keeps its reply, so that a stream can answer.
+    if (m.replyEnd !== 0 && !this.#takesRequests && !hasSpoolReply(m)) return -1;
     if (m.isOfService || m.trace?.request.only === true) return -1;
     return this.indexOfSubject(m.bytes, m.subjectStart, m.subjectEnd);
   }

@@ -15,7 +15,7 @@ import { type Completion, MemoryDisk, runSteps } from "../../storage/index.ts";
 import { CommitPongs } from "./held-pongs.ts";
 import { ServerSpoolHost } from "./host.ts";
 import { withIdentity } from "./identity.ts";
-import { labelOf, LinkSpool } from "./link-spool.ts";
+import { labelOf, LinkSpool, settingsOf } from "./link-spool.ts";
 import type { LockedDisk, OpenDisk, SpoolServer } from "./slot.ts";
 import { isEntryFor, type WantedSpool } from "./wanted.ts";
 
@@ -269,10 +269,10 @@ export class SpoolService {
       this.#server.events.spool(event, { remoteId, account, peer });
     };
     // Limits apply from `commit` on, so that a refused reload discards nothing.
-    const unlimited = { ...wanted.options, maxBytes: 0, maxMsgs: 0 };
+    const unlimited = { ...settingsOf(wanted), maxBytes: 0, maxMsgs: 0, latest: [] };
     const spool = new Spool(this.#host, place, unlimited, notify);
     const path = disk?.describe(folder) ?? "";
-    const linked: LinkSpool = new LinkSpool(this.#server, spool, path, wanted);
+    const linked: LinkSpool = new LinkSpool(this.#server, this.#host, spool, path, wanted);
     const entry = { linked, disk, folder, savedOwner };
     this.#entries.add(entry);
     return entry;

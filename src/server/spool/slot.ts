@@ -33,6 +33,8 @@ export interface LockedDisk extends Disk {
 export type OpenDisk = (directory: string) => Promise<LockedDisk>;
 
 export class SpoolSlot extends FeatureSlot<SpoolService> {
+  /** False until the spools of the first configuration take messages. */
+  hasStarted = false;
   readonly #server: SpoolServer;
   readonly #openDisk: OpenDisk;
   readonly #configFile: () => string;
@@ -49,7 +51,7 @@ export class SpoolSlot extends FeatureSlot<SpoolService> {
     const { options } = this.#server;
     return this.#change(
       () => wantedSpools(options, options.leafnodes.remotes, this.#server.mqtt?.spoolPolicy),
-      () => {},
+      () => (this.hasStarted = true),
     );
   }
 

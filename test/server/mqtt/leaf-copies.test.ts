@@ -276,3 +276,18 @@ test("a member behind deny_imports does not take the messages of its shared grou
   for (const payload of payloads) await atHub.publish("t/a", payload, 1);
   for (const payload of payloads) assert.equal((await allowed.message()).payload, payload);
 });
+
+test("latest leaves one retained value of a topic in the spool", async (t) => {
+  const spool = { ...SPOOL, latest: ["site.>"], noInterest: "drop" };
+  const { leaf, line, atHub, atLeaf } = await twoStores(t, { spool });
+  line.refuse(true);
+  line.cut();
+  await learns(leaf, []);
+  for (let i = 1; i <= 20; i++) await atLeaf.publish("site/level", String(i), 1, true);
+  // The message, its QoS 1 copy and its retained copy.
+  assert.deepEqual([leaf.spools[0]?.msgs, leaf.spools[0]?.replaced], [3, 57]);
+  line.refuse(false);
+  await until("an empty spool", () => leaf.spools[0]?.msgs === 0);
+  await atHub.subscribe("site/level", 1);
+  assert.equal((await atHub.message()).payload, "20");
+});

@@ -1,5 +1,5 @@
 /** What a spool must do below a hub of either kind. The tests of each kind supply the hub. */
-import { deepEqual, equal, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { logged, until } from "../peers.ts";
@@ -8,6 +8,8 @@ import { drained, Inbox, numbers, Site, spoolOf } from "./site.ts";
 export interface Hub {
   readonly leafPort: number;
   readonly nc: NatsConnection;
+  /** Edits the configuration file and reloads it. */
+  reload(edit: (config: string) => string): Promise<void>;
 }
 
 /** Every hub has these settings. The leaf node's user may not publish to `t.secret`. */
@@ -111,6 +113,22 @@ export const CASES: Record<string, (t: TestContext, hub: Hub) => Promise<void>> 
     equal(site.server.remotes.list()[0]?.flaps, 0);
   },
 
+  async "an urgent message overtakes a replay, and only the latest state follows"(t, hub) {
+    const site = await siteOf(t, hub);
+    await site.server.reload(
+      site.options({ latest: ["t.state"] }, "edge:p@", { urgent: ["t.alarm"] }),
+    );
+    const there = await Inbox.open(hub.nc, "t.>");
+    await site.publish("t.a", numbers(1, 500));
+    await site.publish("t.state", numbers(1, 50));
+    await site.publish("t.alarm", ["fire"]);
+    match(site.server.explain("t.state").notes.join(), /replaced by a newer one/);
+    await site.up();
+    deepEqual(await there.bodies(502), ["fire", ...numbers(1, 500), "50"]);
+    await drained(site.server);
+    equal(spoolOf(site.server).replaced, 49);
+  },
+
   async "requests get a 503 unless they are spooled"(t, hub) {
     const site = await siteOf(t, hub);
     hub.nc.subscribe("t.q", { callback: (_, message) => void message.respond("42") });
@@ -139,3 +157,19 @@ export const CASES: Record<string, (t: TestContext, hub: Hub) => Promise<void>> 
     equal(site.server.remotes.list()[0]?.link?.in.msgs, 1);
   },
 };
+
+/** It takes seconds, because the spool checks the permissions at intervals. */
+export async function liftedDenial(t: TestContext, hub: Hub): Promise<void> {
+  const site = await siteOf(t, hub);
+  const there = await Inbox.open(hub.nc, "t.secret");
+  await site.publish("t.secret", ["kept"]);
+  await site.up();
+  await logged(site.log, /Leafnode connection closed: Client Closed/);
+  deepEqual(
+    [site.server.remotes.list()[0]?.flaps, there.messages],
+    [0, []],
+    "a check leaves the link up",
+  );
+  await hub.reload((config) => config.replace("t.secret", "t.other"));
+  deepEqual(await there.bodies(1), ["kept"]);
+}

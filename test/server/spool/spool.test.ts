@@ -5,23 +5,30 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { loadConfigText } from "../../../src/config/index.ts";
 import { type Server, startServer } from "../../../src/server/index.ts";
+import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { nodeHost } from "../../../src/server/node/host.ts";
+import { SpoolService } from "../../../src/server/spool/service.ts";
 import { NodeDisk } from "../../../src/storage/node/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { logged, start, until } from "../peers.ts";
-import { CASES, type Hub, HUB_CONFIG } from "./against-hub.ts";
+import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "./against-hub.ts";
+import { STREAM_CASES } from "./against-streams.ts";
 import { drained, Inbox, numbers, Site, spoolOf } from "./site.ts";
 import { slowTest } from "../../support/slow.ts";
 
 const portOf = (server: Server): number => Number(new URL(server.leafUrl).port);
 
-async function startHub(t: TestContext): Promise<Hub> {
+async function startHub(t: TestContext, config = HUB_CONFIG): Promise<Hub> {
   const configFile = join(directory(), "hub.conf");
-  writeFileSync(configFile, `listen: "127.0.0.1:-1"\n${HUB_CONFIG}`);
+  writeFileSync(configFile, `listen: "127.0.0.1:-1"\n${config}`);
   const { server } = await start(t, { configFile });
   const nc = await server.connect({ user: "app", pass: "p" });
   t.after(() => nc.close());
-  return { leafPort: portOf(server), nc };
+  const reload: Hub["reload"] = async (edit) => {
+    writeFileSync(configFile, edit(readFileSync(configFile, "utf8")));
+    await server.reload({ configFile });
+  };
+  return { leafPort: portOf(server), nc, reload };
 }
 
 async function inboxAt(t: TestContext, server: Server, subject: string): Promise<Inbox> {
@@ -33,6 +40,14 @@ async function inboxAt(t: TestContext, server: Server, subject: string): Promise
 for (const [name, run] of Object.entries(CASES)) {
   test(name, async (t) => run(t, await startHub(t)));
 }
+
+for (const [name, run] of Object.entries(STREAM_CASES)) {
+  test(name, (t) => run(t, (config) => startHub(t, config)));
+}
+
+slowTest("denied messages are sent after the hub lifts the denial", async (t) =>
+  liftedDenial(t, await startHub(t)),
+);
 
 test("a filter can rename a message that was mapped at the limit of import_depth", async (t) => {
   const hub = await startHub(t);
@@ -268,6 +283,27 @@ test("monitoring, explain and events show a full spool", async (t) => {
   equal((await health()).status, 200);
 });
 
+test("while a spool is being opened, /linkz lists its remote and /healthz fails", async (t) => {
+  let [address, answers] = ["", [] as string[]];
+  const prepare = t.mock.method(
+    SpoolService.prototype,
+    "prepare",
+    async function (this: SpoolService, ...given: Parameters<SpoolService["prepare"]>) {
+      const get = async (path: string): Promise<string> =>
+        (await fetch(`http://${address}/${path}`)).text();
+      answers = [await get("linkz"), await get("healthz?links=1")];
+      prepare.mock.restore();
+      return this.prepare(...given);
+    },
+  );
+  const [httpPort = 0] = await freePorts(1);
+  address = `127.0.0.1:${httpPort}`;
+  const remotes = [{ url: "nats://127.0.0.1:1", spool: { subjects: ["t.>"], dir: directory() } }];
+  await start(t, { port: null, httpPort, leafnodes: { remotes } });
+  equal(JSON.parse(answers[0] ?? "").remotes[0].state, "waiting");
+  match(answers[1] ?? "", /the spools are being opened/);
+});
+
 test("bad options are refused with their cause", () => {
   const cases = {
     "spool {}": /needs subjects/,
@@ -276,11 +312,12 @@ test("bad options are refused with their cause", () => {
     "spool { subjects: a, max_bytes: 10 }": /max_bytes must be 0 .* at least 128/,
     "spool { subjects: a, max_msgs: -1 }": /max_msgs must be/,
     "spool { subjects: a, rate: fast }": /rate must be/,
-    "spool { subjects: a, max_age: 5m }": /max_age must be .* in quotes/,
     'spool { subjects: a, max_age: "-1h" }': /max_age must be/,
     'spool { subjects: a, sync: "0s" }': /sync must be always or/,
     "spool { subjects: a, no_interest: never }": /no_interest must be keep or drop or/,
     "spool { subjects: a, store: tape }": /store must be file or memory/,
+    "spool { subjects: a, confirm: yes_please }": /confirm must be auto or stream or hub/,
+    "spool { subjects: a, latest: b }": /latest has "b", which is not in/,
     'spool { subjects: "a.b" }, deny_exports: "a.>"': /cannot be exported: deny_exports/,
     'spool { subjects: "a.>" }, allow_exports: b': /cannot be exported: .* allow_exports/,
   };

@@ -216,6 +216,7 @@ export class LeafAcceptor {
     leaf.announcesReplies = isBeforeBlocks(fields.string("version"));
     leaf.remoteCluster = fields.string("cluster");
     leaf.remoteDomain = fields.string("domain");
+    leaf.peerHasJetStream = fields.bool("jetstream") === true;
     leaf.remoteAccount = fields.string("remote_account");
     leaf.proto = fields.int("protocol");
     leaf.isolated = fields.bool("isolate") === true || this.#engine.options.leaf.isolated;

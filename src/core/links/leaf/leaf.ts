@@ -196,6 +196,11 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (m.replyEnd !== 0) link.paced?.shaper?.requested(m);
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, m.headerEnd === 0 ? "LMSG" : "HMSG");
+    if (leaf.relay !== null) {
+      const rest = leaf.relay.incoming(m);
+      if (rest === null) return;
+      m = rest;
+    }
     const account = link.account;
     const isFiltered =
       leaf.receiveFilter !== null || (leaf.quietReceive !== null && mayBeReserved(m));
@@ -424,7 +429,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       return;
     }
     this.addPeerInterest(link, { subject, queue, sid: key }, weight);
-    leaf.relay?.subscribed(subject);
+    leaf.relay?.subscribed(subject, queue);
     engine.hooks.leafInterest?.(link, subject);
   }
 

@@ -59,6 +59,8 @@ export class LeafSolicitor {
 
   info(link: Link, fields: Fields): void {
     if (link.phase === "awaitingInfo") this.#firstInfo(link, fields);
+    else if (link.leaf?.remote?.permissionsRead !== undefined)
+      this.#endCheck(link, fields, link.leaf.remote);
     else if (link.phase === "accepted" && fields.bool("connect_info") === true)
       this.#secondInfo(link, fields);
     else {
@@ -155,6 +157,7 @@ export class LeafSolicitor {
     gossip(engine, link, fields);
     this.#spokePermissions(link, fields, remote);
     this.#sendConnect(link, remote);
+    if (remote.permissionsRead !== undefined) return;
     if (link.phase === "accepted" && fields.bool("info_on_connect") !== true)
       this.#secondInfo(link, fields);
   }
@@ -201,6 +204,7 @@ export class LeafSolicitor {
       return;
     }
     const { options } = engine;
+    const isCheck = remote.permissionsRead !== undefined;
     const members = {
       version: options.version,
       nkey: credentials.nkey,
@@ -209,11 +213,11 @@ export class LeafSolicitor {
       user: credentials.user,
       pass: credentials.pass,
       auth_token: credentials.authToken,
-      server_id: options.serverId,
+      server_id: isCheck ? `${options.serverId}-check` : options.serverId,
       domain: options.domain,
-      name: options.serverName,
+      name: isCheck ? `${options.serverName}-check` : options.serverName,
       is_hub: remote.hub,
-      cluster: options.clusterName,
+      cluster: isCheck ? "" : options.clusterName,
       headers: link.headers,
       jetstream: options.jetstream,
       deny_pub: remote.denyImports,
@@ -232,6 +236,15 @@ export class LeafSolicitor {
     engine.log("debug", link, "Remote leafnode connect msg sent");
     link.enter("accept");
     engine.limits.preAuth.releaseLogin(link);
+  }
+
+  /** Every version of nats-server names the account in the INFO that holds the permissions. */
+  #endCheck(link: Link, fields: Fields, remote: RemoteSpec): void {
+    if (link.leaf === null || fields.string("remote_account") === "") return;
+    link.leaf.remoteAccount = fields.string("remote_account");
+    this.#spokePermissions(link, fields, remote);
+    remote.permissionsRead?.();
+    this.#engine.close(link, "Client Closed");
   }
 
   #secondInfo(link: Link, fields: Fields): void {

@@ -30,7 +30,7 @@ export class LeafState extends PeerState {
   peerMaxPayload = 0;
   remoteCluster = "";
   remoteDomain = "";
-  /** Whether a hub announced that it runs JetStream. */
+  /** Whether the peer announced that it runs JetStream. */
   peerHasJetStream = false;
   /** The account's name on the other side. */
   remoteAccount = "";

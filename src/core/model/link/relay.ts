@@ -9,6 +9,8 @@ export interface Relay {
   readonly sendsUrgent?: boolean;
   /** HOT PATH. Whether the relay sends this message later, so that routing must not send it now. */
   claims(m: Message): boolean;
+  /** HOT PATH. Sees each message from the peer first. Returns what is left to route, if anything. */
+  incoming(m: Message): Message | null;
   /** The peer subscribed to a subject. */
-  subscribed(subject: Latin1): void;
+  subscribed(subject: Latin1, queue: Latin1): void;
 }

@@ -3,8 +3,9 @@
  * asked, the file's own rules give the part of the answer that needs no running link.
  */
 import { type LoadedOptions, loadConfig, type Options } from "../../../../config/index.ts";
-import { finish, utf8Bytes } from "../../../../core/index.ts";
+import { finish, isTextSubset, utf8Bytes } from "../../../../core/index.ts";
 import { encodeJson, explainz } from "../../../../monitoring/index.ts";
+import { LATEST_NOTE } from "../../../../monitoring/spools.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { COPY_POLICY } from "../../../../server/mqtt/service.ts";
@@ -70,5 +71,8 @@ function spoolNotes(options: Options, { account, subject }: Question): string[] 
   return wantedSpools(options, options.leafnodes.remotes, policy)
     .filter((one) => one.owner.account === account)
     .filter((one) => new Selection(one).indexOfSubject(bytes, 0, bytes.length) >= 0)
-    .map(({ peer }) => `the spool for ${peer} keeps messages on this subject until they can cross`);
+    .flatMap(({ peer, options: { latest } }) => [
+      `the spool for ${peer} keeps messages on this subject until they can cross`,
+      ...(latest.some((one) => isTextSubset(subject, one)) ? [LATEST_NOTE] : []),
+    ]);
 }

@@ -1,6 +1,6 @@
 /** Remembers which messages a sender has skipped, so that new interest rescans only what it must. */
-import { hasWildcard, isSubset, type Latin1, type Millis } from "../core/index.ts";
-import type { SpoolRecord } from "./record.ts";
+import { hasWildcard, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import type { SpoolRecord } from "../record.ts";
 
 const MAX_SUBJECTS = 10_000;
 const MAX_SUBJECT_LENGTH = 256;

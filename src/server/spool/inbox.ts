@@ -1,0 +1,79 @@
+/**
+ * HOT PATH. The reply subjects of a spool on one link. Only that link learns of them, and their
+ * messages are not routed here. After the prefix `_INBOX.~<random>.` follows one of:
+ *
+ *     <seq>            the answer to a spooled message
+ *     <seq>.<reply>    the same for a request, whose publisher also gets the answer
+ *     q<id>            the answer to one of the spool's own requests
+ */
+import {
+  copyBytes,
+  type FeaturePort,
+  type Latin1,
+  latin1Bytes,
+  type LeafState,
+  type Message,
+  putNumber,
+  Slab,
+} from "../../core/index.ts";
+
+const [DOT, TILDE] = [46, 126];
+const RANDOM_LETTERS = 10;
+/** A sequence and a dot. */
+const SEQ_ROOM = 17;
+
+/** Whether the reply subject of a message is a spool's, on any server, and not a publisher's. */
+export function hasSpoolReply({ bytes, replyStart, replyEnd }: Message): boolean {
+  let last = replyEnd - 1;
+  while (last > replyStart && bytes[last] !== DOT) last--;
+  const mark = last - RANDOM_LETTERS - 1;
+  return mark > replyStart && bytes[mark] === TILDE && bytes[mark - 1] === DOT;
+}
+
+export class Inbox {
+  readonly prefix: Latin1;
+  readonly bytes: Uint8Array;
+  readonly #source: Slab;
+
+  private constructor(prefix: Latin1) {
+    this.prefix = prefix;
+    this.bytes = latin1Bytes(prefix);
+    this.#source = new Slab(this.bytes);
+  }
+
+  /** Null if the link may receive no inbox. Permissions often allow one prefix for each user. */
+  static of({ receiveFilter }: LeafState, random: () => number): Inbox | null {
+    const letters = Array.from({ length: RANDOM_LETTERS }, () =>
+      Math.floor(36 * random()).toString(36),
+    );
+    const allowed = (receiveFilter?.rules.allow ?? []).filter((rule) =>
+      /^_INBOX[\w.-]*\.>$/.test(rule),
+    );
+    for (const rule of ["_INBOX.>", ...allowed]) {
+      const prefix = `${rule.slice(0, -1)}~${letters.join("")}.` as Latin1;
+      if (receiveFilter?.allows(`${prefix}1` as Latin1) !== false) return new Inbox(prefix);
+    }
+    return null;
+  }
+
+  /** Builds a copy of `m` whose answers come to this inbox. */
+  withReply({ builder }: FeaturePort, m: Message, seq: number): Message {
+    const names =
+      m.subjectEnd - m.subjectStart + this.bytes.length + SEQ_ROOM + m.replyEnd - m.replyStart;
+    const slab = builder.begin(names, m.headerLength, m.size);
+    let at = builder.endSubject(copyBytes(slab, 0, m, m.subjectStart, m.subjectEnd), m.hash);
+    at = copyBytes(slab, at, this.#source, 0, this.bytes.length);
+    // `putNumber` takes 31 bits.
+    at =
+      seq < 1e9
+        ? putNumber(slab.bytes, at, seq)
+        : putNumber(slab.bytes, putNumber(slab.bytes, at, Math.floor(seq / 1e9)), seq % 1e9, 9);
+    if (m.replyEnd !== 0) {
+      slab.bytes[at] = DOT;
+      at = copyBytes(slab, at + 1, m, m.replyStart, m.replyEnd);
+    }
+    return builder.end(
+      copyBytes(slab, builder.endLine(at), m, m.payloadStart, m.payloadStart + m.size),
+    );
+  }
+}

@@ -1,0 +1,233 @@
+/** HOT PATH (bench rows with a spool). A spool's use of one leaf link, which its two lanes share. */
+import {
+  type BaseEngine,
+  type ClosedState,
+  type FeaturePort,
+  hashBytes,
+  type Latin1,
+  latin1,
+  type LeafState,
+  type Link,
+  Message,
+  type PacedOutput,
+  type SubjectFilter,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import { hasAt, Hub, type HubLink, type Spool } from "../../spool/index.ts";
+import { textOf } from "../../storage/index.ts";
+import { Denials } from "./denials.ts";
+import type { ServerSpoolHost } from "./host.ts";
+import { Inbox } from "./inbox.ts";
+import type { SpoolServer } from "./slot.ts";
+
+/** An answer above this server's `max_payload` would close the link. */
+const MIN_PAYLOAD_FOR_ACKS = 512;
+const MIN_PAYLOAD_FOR_REQUESTS = 16 * 1024;
+const MAX_REQUEST_BYTES = 256;
+const [ZERO, NINE, LOWER_Q] = [48, 57, 113];
+
+/** What the closing of earlier links has revealed about the peer. A reload resets it. */
+export interface LearnedLimits {
+  /** A `max_payload` that the peer did not announce, but closed a link for. */
+  maxPayload: number;
+  /** One of the spool's own requests, or its answer, may have closed a link. */
+  refusesRequests: boolean;
+}
+
+export interface LinkOwner {
+  readonly server: SpoolServer;
+  readonly host: ServerSpoolHost;
+  readonly spool: Spool;
+  readonly label: string;
+  readonly learned: LearnedLimits;
+}
+
+export class SpoolLink implements HubLink {
+  readonly engine: BaseEngine;
+  readonly port: FeaturePort;
+  readonly link: Link;
+  readonly leaf: LeafState;
+  readonly output: PacedOutput;
+  readonly hub: Hub;
+  readonly denials: Denials;
+  isSending = false;
+  sendsUrgent = false;
+  /** The size of the largest message sent. */
+  largest = 0;
+  readonly #owner: LinkOwner;
+  readonly #logged = new Set<string>();
+  #inbox: Inbox | null = null;
+  #isInboxAnnounced = false;
+  /** The ID of the last request, until an answer to it arrives. */
+  #unanswered = 0;
+  #sendFilter: SubjectFilter | null = null;
+  #receiveFilter: SubjectFilter | null = null;
+
+  constructor(owner: LinkOwner, link: Link) {
+    this.#owner = owner;
+    this.engine = owner.server.engine;
+    this.port = owner.host.port;
+    this.link = link;
+    this.leaf = link.leaf as LeafState;
+    this.output = link.paced as PacedOutput;
+    this.hub = new Hub(owner.spool, this, this.engine.now);
+    this.denials = new Denials(owner, link);
+    this.#readRules();
+  }
+
+  get isNatsServer(): boolean {
+    return !this.output.window.trusted;
+  }
+
+  get hasJetStream(): boolean {
+    return this.leaf.peerHasJetStream;
+  }
+
+  get isClustered(): boolean {
+    return this.leaf.solicited && this.leaf.remoteCluster !== "";
+  }
+
+  get hasInbox(): boolean {
+    return this.#inbox !== null;
+  }
+
+  /** A hub answers `$JS.API` from a leaf link, although it sends no such requests over one. */
+  get apiPrefix(): string {
+    const { remoteDomain, isSpoke, filter } = this.leaf;
+    // A filter may rename subjects, so the subjects of a stream would say nothing.
+    if (filter !== null || !(this.hasJetStream || this.isClustered)) return "";
+    const ofDomain = `$JS.${remoteDomain}.API.`;
+    if (remoteDomain !== "" && this.mayRequest(`${ofDomain}STREAM.NAMES`)) return ofDomain;
+    return isSpoke ? "$JS.API." : "";
+  }
+
+  get maxPayload(): number {
+    const announced = this.leaf.peerMaxPayload || this.engine.options.maxPayload;
+    return Math.min(announced, this.#owner.learned.maxPayload);
+  }
+
+  /** Call it only if `hasInbox`. The first use announces it, so that other links pay nothing. */
+  useInbox(): Inbox {
+    const inbox = this.#inbox as Inbox;
+    if (!this.#isInboxAnnounced) this.#announceInbox(true);
+    return inbox;
+  }
+
+  *interest(): Iterable<Latin1> {
+    for (const sub of this.link.subs?.values() ?? []) if (sub.queue === "") yield sub.subject;
+  }
+
+  mayRequest(subject: string): boolean {
+    if (!this.hasInbox || this.#owner.learned.refusesRequests || /\s/.test(subject)) return false;
+    if (this.engine.options.maxPayload < MIN_PAYLOAD_FOR_REQUESTS) return false;
+    return (
+      this.maxPayload >= MAX_REQUEST_BYTES &&
+      this.leaf.sendFilter?.allows(utf8ToLatin1(subject)) !== false
+    );
+  }
+
+  request(subject: string, body: string, id: number): void {
+    this.#unanswered = id;
+    this.port.askPeer(this.link, subject, `${this.useInbox().prefix}q${id}`, body);
+  }
+
+  mark(): () => boolean {
+    const { output, link } = this;
+    const { window } = output;
+    const [pings, position] = [window.answered + window.unanswered, output.position(link, false)];
+    return () => {
+      const isPonged = window.answered > pings && output.confirmed(false) >= position;
+      if (!isPonged) this.askToConfirm(false);
+      return isPonged;
+    };
+  }
+
+  askToConfirm(atOnce: boolean): void {
+    this.port.confirmMessages(this.link, atOnce);
+  }
+
+  log(level: "notice" | "warn" | "error", text: string): void {
+    this.engine.world.log(
+      level,
+      this.link.label,
+      `${this.#owner.label.replace(/^t/, "T")} ${text}`,
+    );
+  }
+
+  /** Whether this problem occurs for the first time on the link. */
+  isNews(problem: string): boolean {
+    if (this.#logged.has(problem)) return false;
+    this.#logged.add(problem);
+    return true;
+  }
+
+  /** Takes the answers to the inbox. Returns the message that remains to be routed, if any. */
+  incoming(m: Message): Message | null {
+    const inbox = this.#inbox;
+    const { bytes, subjectEnd } = m;
+    if (inbox === null || !hasAt(bytes, m.subjectStart, subjectEnd, inbox.bytes)) return m;
+    let at = m.subjectStart + inbox.bytes.length;
+    const isOfRequest = bytes[at] === LOWER_Q;
+    let id = 0;
+    for (
+      at += Number(isOfRequest);
+      (bytes[at] as number) >= ZERO && (bytes[at] as number) <= NINE;
+      at++
+    ) {
+      id = 10 * id + (bytes[at] as number) - ZERO;
+    }
+    const start = m.payloadStart + m.headerLength;
+    const end = m.payloadStart + m.size;
+    this.hub.now = this.engine.now;
+    if (isOfRequest) {
+      if (id === this.#unanswered) this.#unanswered = 0;
+      this.hub.requests.answer(id, textOf(bytes.subarray(start, end)));
+    } else this.hub.answer(id, bytes, start, end);
+    return at + 1 < subjectEnd ? this.#forPublisher(m, at + 1) : null;
+  }
+
+  run(): void {
+    const { leaf, engine } = this;
+    if (leaf.sendFilter !== this.#sendFilter || leaf.receiveFilter !== this.#receiveFilter) {
+      this.#readRules();
+      this.#owner.spool.reconsiderAll();
+    }
+    this.hub.run(engine.now);
+    this.denials.run(engine.now);
+  }
+
+  /** `reason` is given if the link has closed. */
+  close(reason?: ClosedState): void {
+    const { learned } = this.#owner;
+    const { lastError } = this.leaf;
+    if (this.#isInboxAnnounced) this.#announceInbox(false);
+    const isViolation =
+      reason === "Maximum Message Payload Exceeded" || /violation/i.test(lastError);
+    if (isViolation && this.#unanswered > 0) learned.refusesRequests = true;
+    // An account's limit is not in INFO. Without this, one message would close every new link.
+    if (/maximum payload/i.test(lastError) && this.largest > 0)
+      learned.maxPayload = this.largest - 1;
+  }
+
+  #readRules(): void {
+    const { leaf } = this;
+    this.#sendFilter = leaf.sendFilter;
+    this.#receiveFilter = leaf.receiveFilter;
+    if (this.#isInboxAnnounced || this.engine.options.maxPayload < MIN_PAYLOAD_FOR_ACKS) return;
+    this.#inbox = Inbox.of(leaf, () => this.#owner.host.random());
+  }
+
+  #announceInbox(isOn: boolean): void {
+    this.#isInboxAnnounced = isOn;
+    this.port.announceMarker(this.link, `${this.#inbox?.prefix}>` as Latin1, isOn);
+  }
+
+  /** The same answer on the reply subject of a spooled request, which starts at `subjectStart`. */
+  #forPublisher(m: Message, subjectStart: number): Message | null {
+    // The peer did not send on that subject, so a denial is no violation.
+    if (this.leaf.receiveFilter?.allows(latin1(m.bytes, subjectStart, m.subjectEnd)) === false)
+      return null;
+    const hash = hashBytes(this.engine.accounts.hashKey, m.bytes, subjectStart, m.subjectEnd);
+    return Object.assign(new Message(), m, { subjectStart, hash, matchedIn: null });
+  }
+}

@@ -1,0 +1,61 @@
+/** HOT PATH. Tells a stream's acknowledgement or refusal from the answer of a plain subscriber. */
+import { latin1Bytes, parseJson, printable, quoteText } from "../../core/index.ts";
+import { textOf } from "../../storage/index.ts";
+import type { Refusal } from "../sending/peer.ts";
+import { memberOf } from "./requests.ts";
+
+const STREAM = latin1Bytes('{"stream":"');
+const DOMAIN = latin1Bytes('","domain":"');
+const SEQ = latin1Bytes('","seq":');
+const [QUOTE, ZERO, NINE, CLOSE] = [34, 48, 57, 125];
+const MAX_ANSWER_BYTES = 4096;
+const MAX_TEXT = 256;
+/** Errors with status 400 that hold for all messages: the account's limit, and a sealed stream. */
+const OF_STREAM = new Set([10002, 10109]);
+
+/** Returns null for an acknowledgement, and undefined if no stream sent this answer. */
+export function readPublishAck(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): Refusal | null | undefined {
+  if (end - start > MAX_ANSWER_BYTES) return undefined;
+  if (isUsualAck(bytes, start, end)) return null;
+  const parsed = parseJson(textOf(bytes.subarray(start, end)));
+  if (!parsed.ok) return undefined;
+  const [stream, seq, error] = ["stream", "seq", "error"].map((key) => memberOf(parsed.value, key));
+  if (typeof stream !== "string" || stream === "") return undefined;
+  if (error === undefined) return typeof seq === "number" && seq > 0 ? null : undefined;
+  const [code, description] = [memberOf(error, "err_code"), memberOf(error, "description")];
+  if (typeof code !== "number" || typeof description !== "string") return undefined;
+  const name = quoteText(stream.slice(0, MAX_TEXT));
+  return {
+    key: `${name} ${code}`,
+    text: `stream ${name} refuses it: ${printable(description.slice(0, MAX_TEXT))} (${code})`,
+    isOfMessage: memberOf(error, "code") === 400 && !OF_STREAM.has(code),
+  };
+}
+
+/** Matches `{"stream":"S","seq":1}`, with or without a domain, and creates no string. */
+function isUsualAck(bytes: Uint8Array, start: number, end: number): boolean {
+  if (!hasAt(bytes, start, end, STREAM)) return false;
+  let at = quoteAfter(bytes, start + STREAM.length + 1, end);
+  if (hasAt(bytes, at, end, DOMAIN)) at = quoteAfter(bytes, at + DOMAIN.length, end);
+  if (!hasAt(bytes, at, end, SEQ)) return false;
+  const digits = (at += SEQ.length);
+  while (at < end && (bytes[at] as number) >= ZERO && (bytes[at] as number) <= NINE) at++;
+  return at > digits && bytes[digits] !== ZERO && at === end - 1 && bytes[at] === CLOSE;
+}
+
+function quoteAfter(bytes: Uint8Array, from: number, end: number): number {
+  let at = from;
+  while (at < end && bytes[at] !== QUOTE) at++;
+  return at;
+}
+
+/** Whether `bytes[at, end)` starts with `text`. */
+export function hasAt(bytes: Uint8Array, at: number, end: number, text: Uint8Array): boolean {
+  if (end - at < text.length) return false;
+  for (let i = 0; i < text.length; i++) if (bytes[at + i] !== text[i]) return false;
+  return true;
+}

@@ -1,0 +1,101 @@
+/**
+ * A spool's requests to the server at the other end of its link. A leaf link carries no "no
+ * responders", so a request ends with a timeout. The timeout starts at the PONG that follows the
+ * request, which makes it independent of the link's speed.
+ */
+import { type Latin1, type Millis, parseJson } from "../../core/index.ts";
+
+/** The other end of a link. It is called the hub, although a hub may also spool towards a leaf. */
+export interface HubLink {
+  /** A nats-server, which does not slow down a leaf link for its subscribers or streams. */
+  readonly isNatsServer: boolean;
+  readonly hasJetStream: boolean;
+  readonly isClustered: boolean;
+  /** Whether replies can reach the spool's inbox. */
+  readonly hasInbox: boolean;
+  /** The prefix of the hub's JetStream API with its dot, or "" if the API cannot be used. */
+  readonly apiPrefix: string;
+  /** The subjects that the hub subscribes to. */
+  interest(): Iterable<Latin1>;
+  mayRequest(subject: string): boolean;
+  /** The answers are passed to `Requests.answer` with this ID. */
+  request(subject: string, body: string, id: number): void;
+  /** Returns a function that tells whether a PONG has covered the output so far, and asks for one. */
+  mark(): () => boolean;
+  log(level: "notice" | "warn", text: string): void;
+}
+
+interface Timeout {
+  readonly isPonged: () => boolean;
+  readonly wait: Millis;
+  readonly expired: () => void;
+  deadline: Millis;
+}
+
+/** Late answers, and those of further cluster members, are accepted for this many requests. */
+const MAX_LISTENERS = 256;
+
+export class Requests {
+  readonly #link: HubLink;
+  readonly #timeouts = new Set<Timeout>();
+  readonly #listeners = new Map<number, (answer: unknown) => void>();
+  #lastId = 0;
+
+  constructor(link: HubLink) {
+    this.#link = link;
+  }
+
+  /** `answered` gets each answer that is JSON. */
+  send(subject: string, body: object | null, answered: (answer: unknown) => void): void {
+    this.#listeners.set(++this.#lastId, answered);
+    this.#listeners.delete(this.#lastId - MAX_LISTENERS);
+    this.#link.request(subject, body === null ? "" : JSON.stringify(body), this.#lastId);
+  }
+
+  answer(id: number, text: string): void {
+    const parsed = parseJson(text);
+    if (parsed.ok) this.#listeners.get(id)?.(parsed.value);
+  }
+
+  /** Starts a timeout for what was sent so far. Returns the function that cancels it. */
+  timeout(wait: Millis, expired: () => void): () => void {
+    const timeout = { isPonged: this.#link.mark(), wait, expired, deadline: Infinity };
+    this.#timeouts.add(timeout);
+    return () => this.#timeouts.delete(timeout);
+  }
+
+  /** Ends the timeouts that are due. */
+  expire(now: Millis): void {
+    if (this.#timeouts.size === 0) return;
+    for (const timeout of this.#timeouts) {
+      if (now < timeout.deadline) continue;
+      this.#timeouts.delete(timeout);
+      timeout.expired();
+    }
+  }
+
+  /** Starts the timeouts whose PONG has come. Returns the next deadline. */
+  schedule(now: Millis): Millis {
+    let next = Infinity;
+    if (this.#timeouts.size === 0) return next;
+    for (const timeout of this.#timeouts) {
+      if (timeout.deadline === Infinity && timeout.isPonged())
+        timeout.deadline = now + timeout.wait;
+      next = Math.min(next, timeout.deadline);
+    }
+    return next;
+  }
+}
+
+/** The value at a path in parsed JSON, or undefined. */
+export function memberOf(json: unknown, ...path: readonly (string | number)[]): unknown {
+  let value = json;
+  for (const key of path) {
+    if (typeof value !== "object" || value === null) return undefined;
+    value = (value as Record<string | number, unknown>)[key];
+  }
+  return value;
+}
+
+export const stringsOf = (json: unknown): string[] =>
+  Array.isArray(json) ? json.filter((one) => typeof one === "string") : [];

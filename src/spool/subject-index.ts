@@ -1,0 +1,134 @@
+/**
+ * Finds the `urgent` messages of a queue, and the waiting message of each `latest` subject. The
+ * index is not stored. A scan builds it after a start or a reload, so it also covers messages that
+ * were stored under other settings. Entries of removed messages are pruned from time to time.
+ */
+import { type Latin1, latin1, utf8ToLatin1 } from "../core/index.ts";
+import { Patterns } from "./patterns.ts";
+import type { SpoolQueue } from "./queue.ts";
+import { type Incoming, SpoolRecord } from "./record.ts";
+import type { SpoolSettings } from "./types.ts";
+
+const SCAN_STEPS = 8192;
+const MIN_PRUNED_ENTRIES = 1024;
+/** The memory for `latest` subjects. Messages on further subjects wait without being replaced. */
+const MAX_LATEST_BYTES = 32 * 1024 * 1024;
+const ENTRY_BYTES = 64;
+
+const subjectOf = (m: Incoming): Latin1 => latin1(m.bytes, m.subjectStart, m.subjectEnd);
+
+export class SubjectIndex {
+  readonly urgent: Patterns;
+  readonly latest: Patterns;
+  readonly isUsed: boolean;
+  readonly #queue: SpoolQueue;
+  readonly #replace: (seq: number) => void;
+  readonly #record = new SpoolRecord();
+  #urgentSeqs: number[] = [];
+  /** In order of sequence, so that pruning visits each segment once. */
+  readonly #newest = new Map<Latin1, number>();
+  #latestBytes = 0;
+  #addsUntilPruning = MIN_PRUNED_ENTRIES;
+  /** The next sequence to scan, or Infinity once the index is complete. */
+  #scanFrom: number;
+  /** All messages below this sequence are urgent. */
+  #firstOrdinary = 0;
+
+  /** `replace` removes a message that a newer one replaces, if it is still stored. */
+  constructor(queue: SpoolQueue, settings: SpoolSettings, replace: (seq: number) => void) {
+    this.#queue = queue;
+    this.#replace = replace;
+    this.urgent = new Patterns(settings.urgent.map(utf8ToLatin1));
+    this.latest = new Patterns(settings.latest.map(utf8ToLatin1));
+    this.isUsed = !this.urgent.isEmpty || !this.latest.isEmpty;
+    this.#scanFrom = this.isUsed && queue.count > 0 ? 0 : Infinity;
+  }
+
+  get isComplete(): boolean {
+    return this.#scanFrom === Infinity;
+  }
+
+  /** Continues the scan. Returns true if it could go on at once. */
+  scan(): boolean {
+    const record = this.#record;
+    for (let steps = 0; steps < SCAN_STEPS && !this.isComplete; steps++) {
+      const found = this.#queue.poll(this.#scanFrom, record);
+      if (found === "end") this.#scanFrom = Infinity;
+      if (found !== "read") return false;
+      this.#scanFrom = record.seq + 1;
+      this.#add(record, record.seq);
+      steps += record.size >> 10;
+    }
+    return !this.isComplete;
+  }
+
+  /** Call it after the append, so that a crash cannot lose both the old and the new value. */
+  appended(m: Incoming, seq: number): void {
+    if (this.isComplete) this.#add(m, seq);
+  }
+
+  /** The stored size of the message that `m` would replace, or 0. */
+  replacedSize(m: Incoming): number {
+    const seq = this.latest.match(m) ? this.#newest.get(subjectOf(m)) : undefined;
+    return seq === undefined ? 0 : this.#queue.sizeOf(seq);
+  }
+
+  /** The first urgent sequence at or after `from`, or the sequence after the queue's last. */
+  nextUrgent(from: number): number {
+    const seqs = this.#urgentSeqs;
+    let low = 0;
+    for (let high = seqs.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if ((seqs[middle] as number) < from) low = middle + 1;
+      else high = middle;
+    }
+    return seqs[low] ?? this.#queue.log.lastSeq + 1;
+  }
+
+  /** The oldest message that is not urgent, or 0. */
+  oldestOrdinary(): number {
+    const queue = this.#queue;
+    if (this.urgent.isEmpty) return queue.log.index.next(0);
+    for (;;) {
+      const seq = queue.log.index.next(this.#firstOrdinary);
+      if (seq === 0) return 0;
+      const isUrgent =
+        seq < this.#scanFrom
+          ? this.nextUrgent(seq) === seq
+          : queue.read(seq, this.#record) && this.urgent.match(this.#record);
+      this.#firstOrdinary = isUrgent ? seq + 1 : seq;
+      if (!isUrgent) return seq;
+    }
+  }
+
+  #add(m: Incoming, seq: number): void {
+    const isUrgent = this.urgent.match(m);
+    if (isUrgent) this.#urgentSeqs.push(seq);
+    if (this.latest.match(m)) this.#addLatest(subjectOf(m), seq);
+    else if (!isUrgent) return;
+    if (--this.#addsUntilPruning === 0) this.#prune();
+  }
+
+  #addLatest(subject: Latin1, seq: number): void {
+    const older = this.#newest.get(subject);
+    if (older !== undefined) {
+      this.#newest.delete(subject);
+      // A value on the disk stays if its successor is only in memory, or a crash would lose both.
+      const { failure, committedSeq } = this.#queue.log;
+      if (failure === null || older > committedSeq || seq <= committedSeq) this.#replace(older);
+    } else if (this.#latestBytes > MAX_LATEST_BYTES) return;
+    else this.#latestBytes += ENTRY_BYTES + subject.length;
+    this.#newest.set(subject, seq);
+  }
+
+  #prune(): void {
+    const queue = this.#queue;
+    this.#urgentSeqs = this.#urgentSeqs.filter((seq) => queue.has(seq));
+    for (const [subject, seq] of this.#newest) {
+      if (queue.has(seq)) continue;
+      this.#newest.delete(subject);
+      this.#latestBytes -= ENTRY_BYTES + subject.length;
+    }
+    this.#addsUntilPruning = MIN_PRUNED_ENTRIES + this.#urgentSeqs.length + this.#newest.size;
+  }
+}

@@ -1,0 +1,76 @@
+/** `urgent` and `latest` in a spool. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { Harness, numbers } from "./harness.ts";
+import { FULL, SimulatedHub } from "./simulated-hub.ts";
+
+function drain(h: Harness): string[] {
+  const hub = new SimulatedHub(h);
+  hub.connect(10);
+  hub.run(1000);
+  return hub.stored;
+}
+
+test("urgent messages overtake the backlog, also after a restart or a reload", () => {
+  for (const change of ["none", "restart", "reload"]) {
+    const h = new Harness({ urgent: change === "reload" ? [] : ["t.alarm"] });
+    for (const body of numbers(1, 100)) h.publish("t.a", body);
+    h.publish("t.alarm", "first");
+    if (change === "restart") h.restart("stop");
+    h.reload({ urgent: ["t.alarm"] });
+    h.publish("t.alarm", "second");
+    deepEqual(drain(h), ["first", "second", ...numbers(1, 100)]);
+  }
+});
+
+test("a full spool discards urgent messages last", () => {
+  for (const [discard, kept] of [
+    ["old", numbers(2, 4)],
+    ["new", numbers(1, 3)],
+  ] as const) {
+    const h = new Harness({ urgent: ["t.alarm"], maxMsgs: 3, discard });
+    for (const body of numbers(1, 4)) {
+      h.publish("t.alarm", body);
+      for (let i = 0; i < 5; i++) h.publish("t.a", "other");
+    }
+    deepEqual([drain(h), h.spool.state.discarded.maxMsgs], [kept, 21]);
+  }
+});
+
+test("only the newest message of a latest subject waits, and disk use follows the subjects", () => {
+  const h = new Harness({ latest: ["t.s.*"], maxMsgs: 11, discard: "new" });
+  h.publish("t.a", "other");
+  for (const body of numbers(1, 5000)) {
+    ok(h.publish(`t.s.${Number(body) % 10}`, body));
+    h.advance(1);
+    if (body === "4000") h.restart("kill");
+  }
+  h.advance(3000);
+  const { msgs, replaced, discarded } = h.spool.state;
+  deepEqual([msgs, replaced, discarded.maxMsgs], [11, 1000, 0]);
+  ok(h.disk.usedBytes < 10_000, `${h.disk.usedBytes} bytes`);
+  deepEqual(drain(h), ["other", ...numbers(4991, 5000)]);
+});
+
+test("latest applies to the backlog when a reload sets it, and stops when one removes it", () => {
+  const h = new Harness();
+  for (const body of numbers(1, 5)) h.publish("t.a", body);
+  h.reload({ latest: ["t.a"] });
+  h.reload({ latest: [] });
+  h.publish("t.a", "6");
+  deepEqual([drain(h), h.spool.state.replaced], [["5", "6"], 4]);
+});
+
+test("a healthy link sends every latest message, and a refused one is replaced", () => {
+  const h = new Harness({ latest: ["t.a"], confirm: "stream" });
+  const hub = new SimulatedHub(h);
+  hub.connect();
+  hub.step();
+  hub.refuse = ({ body }) => (body === "3" ? FULL : null);
+  for (const body of numbers(1, 3)) h.publish("t.a", body);
+  hub.run(1000);
+  h.publish("t.a", "4");
+  hub.run(1000);
+  deepEqual(hub.stored, ["1", "2", "4"]);
+  equal(h.spool.state.replaced, 1);
+});
