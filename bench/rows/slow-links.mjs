@@ -60,10 +60,10 @@ async function outage({ proxy }, meanwhile) {
   proxy.refuse(false);
 }
 
-/** Seconds until an alarm arrives that is published while the burst crosses. @param {Line} line */
+/** Seconds until an alarm arrives that is published 2 s into the burst. @param {Line} line */
 async function alarmDelay(line) {
-  await until(() => line.arrived("telemetry") > 0);
-  await sleep(1000);
+  const before = line.proxy.bytesUp;
+  await until(() => line.proxy.bytesUp - before > 2 * SLOW);
   const start = performance.now();
   line.publish("alarm.fire", reading());
   await until(() => line.arrived("alarm") === 1);

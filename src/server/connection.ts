@@ -25,6 +25,8 @@ import { now } from "./clock.ts";
 
 /** How long a closing connection may take to send what is queued. */
 const FLUSH_MS = 2000;
+/** A shaped link is probably slow, and hands over its last batch as it closes. */
+const SLOW_FLUSH_MS = 5000;
 /**
  * The fraction of `max_closing_pending` that may be read at once from sockets closed by the peer.
  */
@@ -239,9 +241,10 @@ export class ConnectionHub implements Outlet {
     const connection = this.#find(id);
     this.#connections.delete(id);
     if (connection === null) return;
+    const isShaped = (connection.link?.paced?.shaper ?? null) !== null;
     connection.link = null;
     this.#closingCount++;
-    if (flush) connection.wire.end(FLUSH_MS, reason);
+    if (flush) connection.wire.end(isShaped ? SLOW_FLUSH_MS : FLUSH_MS, reason, isShaped);
     else connection.wire.destroy();
     connection.wire.whenClosed(() => {
       if (--this.#closingCount === 0) this.#onAllClosed?.();

@@ -19,9 +19,10 @@ export interface Wire {
   resume(): void;
   /**
    * Flushes the queued output and closes, or destroys the wire after `timeoutMs`. A WebSocket sends
-   * `reason` in its Close frame.
+   * `reason` in its Close frame. With `awaitsPeer`, the socket stays open until the peer closes it,
+   * because input to a closed socket would make the kernel discard what it has not sent yet.
    */
-  end(timeoutMs: number, reason?: ClosedState): void;
+  end(timeoutMs: number, reason?: ClosedState, awaitsPeer?: boolean): void;
   /** Closes at once and drops the queued output. */
   destroy(): void;
   /** Calls `then` when the stream has closed after `end` or `destroy`, whatever its handler is. */

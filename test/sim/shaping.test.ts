@@ -191,9 +191,9 @@ test("a batch goes out in one compressed write when its first message has linger
 
 test("a large batch does not wait", () => {
   const s = shaped({ linger: 60_000 });
-  s.burst("data.bulk", 70);
+  s.burst("data.bulk", 50);
   within(
-    s.timeUntil(() => s.data.length >= 64),
+    s.timeUntil(() => s.data.length >= 48),
     0,
     100,
   );

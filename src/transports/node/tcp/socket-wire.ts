@@ -188,7 +188,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
     else if (this.#early === null) this.#socket.resume();
   }
 
-  end(timeoutMs: number, _reason?: ClosedState): void {
+  end(timeoutMs: number, _reason?: ClosedState, awaitsPeer = false): void {
     if (this.#state === "ending" || this.#state === "closed") return;
     this.#enter("end");
     const socket = this.#socket;
@@ -198,7 +198,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
       return;
     }
     this.#destroyIn(timeoutMs);
-    socket.once("finish", () => this.#destroyIn(LINGER_MS));
+    if (!awaitsPeer) socket.once("finish", () => this.#destroyIn(LINGER_MS));
     socket.end();
     // Keep reading and discarding: closing with unread input sends a reset, which loses the output.
     socket.resume();

@@ -230,13 +230,13 @@ export class WebSocketWire implements Wire, TransportMeter, FrameSink, Decompres
     deliverInflated(inflated, this);
   }
 
-  end(timeoutMs: number, reason: ClosedState = "Client Closed"): void {
+  end(timeoutMs: number, reason: ClosedState = "Client Closed", awaitsPeer = false): void {
     if (this.#peerClose !== null)
       this.#frame(OP_CLOSE | FRAME_FINAL, [this.#peerClose], this.#peerClose.length);
     else if (!this.#closing) this.#sendClose(closeStatus(reason), reason);
     this.#peerClose = null;
     this.#closing = true;
-    this.inner.end(timeoutMs);
+    this.inner.end(timeoutMs, reason, awaitsPeer);
     this.#dropRest();
   }
 

@@ -157,9 +157,7 @@ export class LinkShaper implements Shaper {
     link.out.settle();
     queues.urgent.settle();
     output.isHeld = queues.next() !== null || this.#block.bytes + this.#controlBytes > 0;
-    const freeAt = output.isHeld && this.#freeAt > now ? this.#freeAt : Infinity;
-    const wakeAt = Math.min(freeAt, queues.dueAt > now ? queues.dueAt : Infinity);
-    if (wakeAt !== this.#timer.at) this.#timer.set(wakeAt < Infinity ? wakeAt : 0);
+    this.#setTimer();
     // Output that waits for the clock does not show that the peer is slow.
     watchWrite(this.#engine, link, this.#isWindowFull);
     if (!hasShaping(this.options) && !output.isHeld && link.queued === 0) output.shaper = null;
@@ -206,6 +204,17 @@ export class LinkShaper implements Shaper {
   get #windowRoom(): number {
     const link = this.#link;
     return link.stalled ? Infinity : this.#output.window.room(this.#engine.now, link.inBytes);
+  }
+
+  /** Wakes the link at the next time that its output waits for. */
+  #setTimer(): void {
+    const ahead = (at: Millis): Millis => (at > this.#engine.now ? at : Infinity);
+    const wakeAt = Math.min(
+      ahead(this.#queues.dueAt),
+      ahead(this.#output.isHeld ? this.#freeAt : 0),
+      ahead(this.urgentBytes > 0 ? this.#expressFreeAt : 0),
+    );
+    if (wakeAt !== this.#timer.at) this.#timer.set(wakeAt < Infinity ? wakeAt : 0);
   }
 
   #flushSoon(): void {

@@ -13,8 +13,11 @@ import type { OutputHost } from "../../host.ts";
 import { countDropped, hasRoomFor, pendingLimit } from "../leaf-backpressure.ts";
 import { AwaitedReplies } from "./awaited-replies.ts";
 
-/** A batch of this size is sent without waiting. S2 finds no matches further back. */
-export const BATCH_BYTES = 64 * 1024;
+/**
+ * A batch of this size is sent without waiting. A larger one would hardly compress better, and
+ * JetStream would take it for a backlog and stop its deliveries.
+ */
+export const BATCH_BYTES = 48 * 1024;
 /** While both queues wait, the ordinary one sends this much for each urgent byte. */
 const ORDINARY_SHARE = 1 / 4;
 /** The ordinary queue takes its turn once it has earned this much. */
