@@ -55,6 +55,7 @@ test("the table says which link is down and why, and escapes names", async (t) =
     second,
     /Down for \d+ s: the hub rejected the credentials\. Next attempt in \d+ min$/,
   );
+  assert.match(renderLinks([report]), /^hub\\x1b\S+ +out +[\d.]+ (Ki)?B +[\d.]+x +\S/m);
   assert.equal(hasProblem(report), true);
   assert.equal(hasProblem({ ...report, remotes: report.remotes.slice(0, 1) }), false);
 });

@@ -64,7 +64,7 @@ function bytesRow(
   if (link === null || wire === undefined) return [];
   const subjects = top
     .slice(0, SUBJECTS_SHOWN)
-    .map((one) => `${cellText(one.subject)} (${bytes(one.bytes)})`);
+    .map((one) => `${printable(one.subject)} (${bytes(one.bytes)})`);
   const cells = [link.remote_server || link.ip, way, bytes(wire), `${ratio}x`];
   return [{ cells, state: subjects.join(", ") || "-" }];
 }
