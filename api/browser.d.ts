@@ -1,0 +1,764 @@
+/// <reference lib="esnext.disposable" />
+import { ConnectionOptions, NatsConnection } from '@nats-io/nats-core';
+
+/**
+ * Milliseconds, possibly fractional: a duration, or a reading of the driver's monotonic clock,
+ * whose zero is arbitrary. The engine never reads a clock itself.
+ */
+type Millis = number;
+type LogLevel = "fatal" | "error" | "warn" | "notice" | "debug" | "trace";
+
+type RuleName = "link-state" | "no-interest" | "not-announced" | "queue-group" | "echo" | "isolation" | "hub-interest" | "same-cluster" | "one-hop" | "jetstream-domain" | "deny_exports" | "deny_imports" | "allow_exports" | "allow_imports"
+/** The permissions of an accepted link's user. */
+ | "publish" | "subscribe"
+/** The permissions that the hub announced for our user. */
+ | "export" | "import";
+/** Where a rule is defined: in a remote's options, on a local user, or on the peer. */
+type RuleSource = {
+    readonly kind: "remote";
+    readonly id: string;
+} | {
+    readonly kind: "user";
+    readonly label: string;
+} | {
+    readonly kind: "peer";
+};
+interface Reason {
+    readonly rule: RuleName;
+    /** The list entry that blocks the subject; "" if the cause is a missing allow entry. */
+    readonly entry: string;
+    readonly list: "allow" | "deny" | null;
+    readonly source: RuleSource | null;
+    /** One sentence without a full stop. */
+    readonly text: string;
+}
+
+type DialState = "disabled" | "waiting" | "connecting" | "handshake" | "up" | "stopped";
+
+/** The kind of credentials that a remote presents to its hub. */
+type CredentialsKind = "creds" | "nkey" | "user" | "token" | "none";
+
+/** Whether a message would cross one leaf link, which may be down. */
+interface ExplainedLink {
+    /** The ID of the configured remote, or null for an incoming link. */
+    readonly remoteId: number | null;
+    /** `nats://hub:7422` of a remote, the peer's address of an accepted link. */
+    readonly url: string;
+    readonly state: DialState;
+    readonly since: string;
+    readonly lastError: string;
+    /** The link's ID, or null while it is down. */
+    readonly linkId: number | null;
+    readonly role: "hub" | "spoke";
+    readonly remoteServer: string;
+    readonly remoteAccount: string;
+    /** Whether a message published on this server reaches the other end. */
+    readonly out: ExplainedVerdict;
+    /** Whether a message published at the other end reaches this server. */
+    readonly in: ExplainedVerdict;
+}
+/** Whether a message would cross the route to another cluster member. */
+interface ExplainedMember {
+    readonly name: string;
+    readonly serverId: string;
+    /** The ID of the route that the account uses, or null while there is none. */
+    readonly linkId: number | null;
+    /** Whether a message published on this server reaches a subscriber on the member. */
+    readonly out: ExplainedVerdict;
+    /** Whether a message published on the member reaches a subscriber on this server. */
+    readonly in: ExplainedVerdict;
+}
+/** Whether a message would cross the gateway to another cluster. */
+interface ExplainedGateway {
+    /** The name of the other cluster. */
+    readonly name: string;
+    readonly out: ExplainedVerdict;
+    readonly in: ExplainedVerdict;
+}
+interface ExplainedVerdict {
+    readonly crosses: boolean;
+    readonly reasons: readonly ExplainedReason[];
+    readonly note: string;
+}
+interface ExplainedReason {
+    /** The blocking option, permission (such as `export`) or cause (such as `no-interest`). */
+    readonly rule: Reason["rule"];
+    readonly entry: string;
+    readonly list: "allow" | "deny" | null;
+    readonly text: string;
+    /** `file:line:column` or an option path, or "" if the rule is not configured on this server. */
+    readonly where: string;
+}
+interface Explanation {
+    readonly account: string;
+    readonly subject: string;
+    readonly serverName: string;
+    /** False if the account neither exists on this server nor is configured for a remote. */
+    readonly accountKnown: boolean;
+    readonly links: readonly ExplainedLink[];
+    readonly members: readonly ExplainedMember[];
+    readonly gateways: readonly ExplainedGateway[];
+    readonly notes: readonly string[];
+}
+
+/** Returns a current token, password or `.creds` text. It is called before each connection attempt. */
+type SecretFunction = () => string | Promise<string>;
+
+/** Message headers. Names are case-sensitive, and a list gives a header several values. */
+type HeadersInput = Readonly<Record<string, string | readonly string[]>>;
+type Headers = ReadonlyMap<string, readonly string[]>;
+/** A message that is about to cross a leaf link. */
+interface LinkMessage {
+    /** `out` is towards the remote server, and `in` is from it. */
+    readonly direction: "out" | "in";
+    readonly subject: string;
+    /** The reply subject, or "" if there is none. */
+    readonly reply: string;
+    readonly headers: Headers;
+    readonly data: Uint8Array;
+}
+/** A replacement subject or headers for a message. Omitted members stay unchanged. */
+interface LinkChange {
+    readonly subject?: string | undefined;
+    readonly headers?: HeadersInput | undefined;
+}
+/**
+ * Called synchronously for each message in both directions, so it must be fast. If it throws, the
+ * message is dropped.
+ */
+type LinkFilter = (message: LinkMessage) => "keep" | "drop" | LinkChange;
+
+interface Place {
+    readonly file: string;
+    /** The line number, or 0 if it is unknown. */
+    readonly line: number;
+    readonly column: number;
+    /** The option path, for options given by a program. */
+    readonly path: string | null;
+}
+interface ConfigProblem extends Place {
+    readonly message: string;
+    /** For an unknown option: the option that was probably meant. */
+    readonly suggestion?: string;
+}
+/** An invalid configuration. `message` lists all warnings and then all errors, one per line. */
+declare class ConfigError extends Error {
+    readonly code = "CONFIG";
+    readonly errors: readonly ConfigProblem[];
+    readonly warnings: readonly ConfigProblem[];
+    constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
+}
+
+interface CertificateInput {
+    readonly certFile?: string | undefined;
+    readonly keyFile?: string | undefined;
+}
+interface CompressionInput {
+    readonly mode?: string | undefined;
+    readonly rttThresholds?: readonly (number | string)[] | undefined;
+}
+interface MigrateInput {
+    readonly leaderMigrateDelay?: number | string | undefined;
+}
+
+/** A server in the same process, which a program may pass in place of its URL. */
+interface ServerAddress {
+    /** Where other members of the cluster connect. */
+    readonly routeUrl: string;
+    /** Where leaf nodes connect. */
+    readonly leafUrl: string;
+}
+
+interface TlsInput {
+    /** The certificate file, in PEM format. */
+    readonly certFile?: string | null | undefined;
+    /** The certificate's private key file, in PEM format. */
+    readonly keyFile?: string | null | undefined;
+    /** A PEM file with the certificate authorities that verify peers' certificates. */
+    readonly caFile?: string | null | undefined;
+    /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
+    readonly certs?: readonly CertificateInput[] | undefined;
+    /**
+     * Require a valid client certificate. With `optional`, a client may also send none. Default:
+     * `false`.
+     */
+    readonly verify?: boolean | "optional" | undefined;
+    /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
+    readonly verifyAndMap?: boolean | undefined;
+    /**
+     * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
+     * Default: `false`.
+     */
+    readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
+    /** Skip certificate verification on outgoing connections. Default: `false`. */
+    readonly insecure?: boolean | undefined;
+    /** Timeout for the TLS handshake. Defaults to 2 s. */
+    readonly timeout?: number | string | null | undefined;
+    /** IANA names of the cipher suites to offer. */
+    readonly cipherSuites?: readonly string[] | undefined;
+    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
+    readonly allowInsecureCipherSuites?: boolean | undefined;
+    /** Curves for the key exchange, in order of preference. */
+    readonly curvePreferences?: readonly string[] | undefined;
+    /** Minimum TLS version. Defaults to 1.2. */
+    readonly minVersion?: "1.2" | "1.3" | null | undefined;
+    /** Maximum new TLS handshakes per second. 0 means no limit. Default: `0`. */
+    readonly connectionRateLimit?: number | undefined;
+    /** Accept only peers whose public key has one of these SHA-256 hashes. */
+    readonly pinnedCerts?: readonly string[] | undefined;
+    /**
+     * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
+     * to a client that has not started it by then.
+     */
+    readonly handshakeFirst?: boolean | string | undefined;
+}
+interface RemoteOptionsInput {
+    /**
+     * The token, or a function that returns it before each connection attempt. Not available in
+     * configuration files.
+     */
+    readonly token?: string | SecretFunction | undefined;
+    /** The user name. Requires `password`. Not available in configuration files. */
+    readonly user?: string | undefined;
+    /**
+     * The password, or a function that returns it before each connection attempt. Not available in
+     * configuration files.
+     */
+    readonly password?: string | SecretFunction | undefined;
+    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
+    readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
+    readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** The local account that the link binds to. Default: `$G`. */
+    readonly account?: string | undefined;
+    /**
+     * The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that
+     * returns the file's text or path.
+     */
+    readonly credentials?: string | SecretFunction | null | undefined;
+    /** The seed of a user nkey. Excludes `credentials`. */
+    readonly nkey?: string | null | undefined;
+    /** TLS settings for the connection to the remote. */
+    readonly tls?: TlsInput | null | undefined;
+    /** Act as the hub of this link, although this server opens the connection. Default: `false`. */
+    readonly hub?: boolean | undefined;
+    /** Subjects that this server does not receive over the link. */
+    readonly denyImports?: string | readonly string[] | undefined;
+    /** Subjects that this server does not receive over the link. */
+    readonly denyImport?: string | readonly string[] | undefined;
+    /** Subjects that this server does not send over the link. */
+    readonly denyExports?: string | readonly string[] | undefined;
+    /** Subjects that this server does not send over the link. */
+    readonly denyExport?: string | readonly string[] | undefined;
+    /** If set, this server receives only these subjects over the link. Only Frond. */
+    readonly allowImports?: string | readonly string[] | null | undefined;
+    /** If set, this server receives only these subjects over the link. Only Frond. */
+    readonly allowImport?: string | readonly string[] | null | undefined;
+    /** If set, this server sends only these subjects over the link. Only Frond. */
+    readonly allowExports?: string | readonly string[] | null | undefined;
+    /** If set, this server sends only these subjects over the link. Only Frond. */
+    readonly allowExport?: string | readonly string[] | null | undefined;
+    /** Try the URLs in the order listed. Default: `false`. */
+    readonly noRandomize?: boolean | undefined;
+    /** Offer per-message compression on WebSocket links. Default: `false`. */
+    readonly wsCompression?: boolean | undefined;
+    /** Ask the remote to accept unmasked WebSocket frames. Default: `false`. */
+    readonly wsNoMasking?: boolean | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
+    /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
+    readonly isolateLeafnodeInterest?: boolean | undefined;
+    /**
+     * Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`.
+     */
+    readonly requestIsolation?: boolean | undefined;
+    /** Compression of this link. Default: `s2_auto`. */
+    readonly compression?: boolean | string | CompressionInput | undefined;
+    /** Timeout for the remote's first INFO. Default: `1s`. */
+    readonly firstInfoTimeout?: number | string | undefined;
+    /** Timeout for connecting. Defaults to the value in `leafnodes`. */
+    readonly dialTimeout?: number | string | null | undefined;
+    /** Do not connect to this remote. Default: `false`. */
+    readonly disabled?: boolean | undefined;
+    /** An HTTP proxy for connecting to a WebSocket remote. */
+    readonly proxy?: ProxyInput | null | undefined;
+    /**
+     * Use only the configured URLs, and ignore those that the remote advertises. Default: `false`.
+     */
+    readonly ignoreDiscoveredServers?: boolean | undefined;
+    /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
+    readonly required?: boolean | undefined;
+    /**
+     * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
+     * Default: `30s`.
+     */
+    readonly reconnectMax?: number | string | undefined;
+    /** Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond. */
+    readonly maxPending?: number | null | undefined;
+    /**
+     * What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.
+     */
+    readonly pendingPolicy?: "drop" | "pause" | "close" | null | undefined;
+    /**
+     * The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`.
+     * Only Frond.
+     */
+    readonly maxLag?: number | string | null | undefined;
+    /**
+     * Stores messages on some subjects until the remote has them, also while the link is down. Only
+     * Frond.
+     */
+    readonly spool?: LeafnodesSpoolInput | null | undefined;
+    /**
+     * A function that keeps, drops or changes each message on the link. Not available in
+     * configuration files.
+     */
+    readonly filter?: LinkFilter | null | undefined;
+}
+interface ProxyInput {
+    /** The proxy's `http://` or `https://` URL. */
+    readonly url?: string | undefined;
+    /** The user name for the proxy. Requires `password`. */
+    readonly username?: string | undefined;
+    /** The password for the proxy. Requires `username`. */
+    readonly password?: string | undefined;
+    /** Timeout for connecting through the proxy. Default: `0s`. */
+    readonly timeout?: number | string | undefined;
+    /** TLS settings for the connection to an `https` proxy. */
+    readonly tls?: TlsInput | null | undefined;
+}
+interface LeafnodesSpoolInput {
+    /** The subjects to store and forward. Required. */
+    readonly subjects?: string | readonly string[] | undefined;
+    /** Where the messages are kept. Default: `file`. */
+    readonly store?: "file" | "memory" | undefined;
+    /**
+     * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
+     * working directory.
+     */
+    readonly dir?: string | null | undefined;
+    /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
+    readonly maxBytes?: number | undefined;
+    /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+    readonly maxAge?: number | string | undefined;
+    /** Which messages a full spool discards. Default: `old`. */
+    readonly discard?: "old" | "new" | undefined;
+    /**
+     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
+     * `2m0s`.
+     */
+    readonly sync?: number | string | undefined;
+    /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
+    readonly rate?: number | undefined;
+    /**
+     * How long a message waits for a subscriber at the other end while the link is up. Default:
+     * `keep`.
+     */
+    readonly noInterest?: number | string | undefined;
+    /** Also spool messages that have a reply subject. Default: `false`. */
+    readonly requests?: boolean | undefined;
+}
+
+/** A message payload. A string is sent as UTF-8. */
+type Data = string | Uint8Array;
+/** A message received by a subscription, or the reply to a request. */
+declare class Message {
+    #private;
+    readonly subject: string;
+    /** The reply subject; "" if there is none. */
+    readonly reply: string;
+    private constructor();
+    get data(): Uint8Array;
+    get headers(): Headers;
+    /** The status code in the header block, such as 503 for no responders; 0 if there is none. */
+    get status(): number;
+    /** The payload decoded as UTF-8. */
+    string(): string;
+    /** The payload parsed as JSON. Throws a `SyntaxError` if it is not valid JSON. */
+    json<T = unknown>(): T;
+    /**
+     * Replies to a request. Returns false if nothing was sent: the reply subject is missing or
+     * invalid, the reply exceeds `maxPayload`, or too much output is pending. A requester can cause
+     * these cases, so they do not throw.
+     */
+    respond(data?: Data, options?: {
+        readonly headers?: HeadersInput;
+    }): boolean;
+}
+
+/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/errors.md. */
+type MessageErrorCode = "BAD_SUBJECT" | "BAD_ARGUMENT" | "NO_ACCOUNT" | "MAX_PAYLOAD" | "MAX_PENDING" | "NO_RESPONDERS" | "TIMEOUT" | "REFUSED" | "STOPPED";
+declare class MessageError extends Error {
+    readonly code: MessageErrorCode;
+    constructor(code: MessageErrorCode, message: string);
+}
+
+interface RequestOptions extends Omit<PublishOptions, "reply"> {
+    /** Milliseconds until it rejects with `TIMEOUT`; 1,000 by default. */
+    readonly timeout?: number | undefined;
+}
+
+interface PublishOptions {
+    readonly reply?: string | undefined;
+    readonly headers?: HeadersInput | undefined;
+}
+type MessageHandler = (message: Message) => void;
+/** A program's subscription. Ends with `unsubscribe()`, or with its server. */
+interface ProgramSubscription extends Disposable {
+    readonly subject: string;
+    readonly queue: string;
+    unsubscribe(): void;
+}
+
+interface InAccount {
+    /** The account to use; `$G` by default. */
+    readonly account?: string | undefined;
+}
+
+type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
+/** A spool at one moment. Counters start at 0 when the spool is opened. */
+interface SpoolState {
+    /** Stored messages, including those in flight. */
+    readonly msgs: number;
+    readonly bytes: number;
+    /** In milliseconds; 0 if the spool is empty. */
+    readonly oldestAge: number;
+    /** Messages that were sent and are not acknowledged yet. */
+    readonly inFlight: number;
+    /** Messages that were sent again after a link was lost. */
+    readonly resent: number;
+    readonly discarded: Readonly<Record<DiscardReason, number>>;
+    /** Messages that were lost to damaged files. */
+    readonly damaged: number;
+    /** A limit is reached, so new messages cause discards. */
+    readonly isFull: boolean;
+    /** Why the disk cannot be written, or "". */
+    readonly error: string;
+}
+type SpoolEvent = 
+/** A limit was reached. */
+{
+    readonly type: "spool.full";
+}
+/** Sent for the first discard of a kind, and again after a minute without one. */
+ | {
+    readonly type: "spool.discarding";
+    readonly reason: DiscardReason;
+}
+/** The backlog that waited for the link is gone. */
+ | {
+    readonly type: "spool.drained";
+};
+/** A copy of a stored message. */
+interface SpooledMessage {
+    readonly seq: number;
+    readonly subject: string;
+    readonly reply: string;
+    /** In milliseconds. */
+    readonly age: number;
+    /** The header block as it is sent. */
+    readonly header: string;
+    readonly payload: Uint8Array;
+}
+
+/** The client or leaf link that an event is about. */
+interface EventConnection {
+    readonly kind: "client" | "leaf";
+    /** The `cid` or `lid` in logs and monitoring. */
+    readonly id: number;
+    readonly account: string;
+    /** The user name as monitoring shows it; "" if there is none. */
+    readonly user: string;
+    /** The name of the client, or of the server at the other end of the link. */
+    readonly name: string;
+    readonly address: string;
+}
+/** A spool, as events and `server.spools` name it. */
+interface EventSpool {
+    /** The ID of the spool's remote, or null for a hub's spool. */
+    readonly remoteId: number | null;
+    readonly account: string;
+    /** The remote's address, or the user or name of a leaf node. */
+    readonly peer: string;
+}
+interface At {
+    /** Milliseconds since the epoch. */
+    readonly at: number;
+}
+type ServerEvent = At & ({
+    readonly type: "client.connected";
+    readonly connection: EventConnection;
+} | {
+    readonly type: "client.closed";
+    readonly connection: EventConnection;
+    readonly reason: string;
+} | {
+    readonly type: "link.up";
+    readonly connection: EventConnection;
+} | {
+    readonly type: "link.down";
+    readonly connection: EventConnection;
+    readonly reason: string;
+} | {
+    /** Permissions blocked a publish, a delivery or a subscription. */
+    readonly type: "denied";
+    readonly connection: EventConnection;
+    readonly operation: "publish" | "deliver" | "subscribe";
+    readonly subject: string;
+}
+/** The connection is a slow consumer. */
+ | {
+    readonly type: "slow";
+    readonly connection: EventConnection;
+} | (SpoolEvent & {
+    readonly spool: EventSpool;
+}) | {
+    readonly type: "reloaded";
+}
+/** `count` events were dropped here, because you read them too slowly. */
+ | {
+    readonly type: "missed";
+    readonly count: number;
+});
+
+/** A spool, with its state at the moment when it was listed. */
+interface ProgramSpool extends EventSpool, SpoolState {
+    /** The spool's folder, or "" in memory. */
+    readonly path: string;
+    /** Copies of the oldest messages, 10 by default. `subject` may have wildcards. */
+    peek(options?: {
+        readonly count?: number;
+        readonly subject?: string;
+    }): SpooledMessage[];
+    /** Removes all messages, or those on `subject`, and returns their number. */
+    purge(options?: {
+        readonly subject?: string;
+    }): number;
+}
+
+/** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
+type RemoteCredentials = {
+    readonly credentials: string | SecretFunction;
+} | {
+    readonly nkey: string;
+} | {
+    readonly user: string;
+    readonly password: string | SecretFunction;
+} | {
+    readonly token: string | SecretFunction;
+};
+/** The state of a remote at one moment. `link` is null while it is not connected. */
+interface RemoteSnapshot {
+    readonly id: number;
+    readonly account: string;
+    readonly state: DialState;
+    /** When `state` was entered, in milliseconds since the epoch. */
+    readonly since: Millis;
+    readonly required: boolean;
+    /** The URL that is in use, or was last tried, without credentials. */
+    readonly url: string;
+    readonly urls: readonly string[];
+    readonly credentials: CredentialsKind;
+    /** Why the last attempt failed or the last link closed; "" if neither has happened. */
+    readonly lastError: string;
+    readonly lastErrorAt: Millis | null;
+    /** Failed attempts since the link was last up. */
+    readonly attempts: number;
+    readonly nextRetry: Millis | null;
+    /** How often the link went down after it had been up. */
+    readonly flaps: number;
+    readonly rtt: {
+        readonly last: Millis | null;
+        readonly p50: Millis | null;
+        readonly p99: Millis | null;
+    };
+    readonly link: RemoteLink | null;
+    /** Null if the remote has no spool. */
+    readonly spool: SpoolState | null;
+}
+interface RemoteLink {
+    readonly id: number;
+    readonly remoteServer: string;
+    readonly remoteAccount: string;
+    readonly isSpoke: boolean;
+    readonly compression: string;
+    readonly tls: {
+        readonly version: string;
+        readonly cipher: string;
+    } | null;
+    readonly interest: {
+        readonly received: number;
+        readonly announced: number;
+    };
+    readonly in: {
+        readonly msgs: number;
+        readonly bytes: number;
+        readonly refused: number;
+    };
+    readonly out: {
+        readonly msgs: number;
+        readonly bytes: number;
+        readonly refused: number;
+        readonly dropped: number;
+    };
+}
+declare class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnapshot> {
+    #private;
+    private constructor();
+    [Symbol.iterator](): Iterator<RemoteSnapshot>;
+    list(): RemoteSnapshot[];
+    get(id: number): RemoteSnapshot | null;
+    /**
+     * Adds a remote and starts dialling it. Throws a `ConfigError` for invalid options, or a
+     * `StartError` if they conflict with the server's.
+     */
+    add(input: Input): RemoteSnapshot;
+    /** Closes a remote's link and removes it. A reload restores a remote that is still configured. */
+    remove(id: number): void;
+    /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */
+    rotate(id: number, credentials: RemoteCredentials): void;
+    /** Closes a remote's link and stops dialling until `enable` is called. */
+    disable(id: number): void;
+    enable(id: number): void;
+}
+
+interface LeafOptions {
+    /** The hubs to connect to. */
+    readonly remotes?: readonly LeafRemoteInput[] | undefined;
+    /**
+     * The name that hubs show; random by default. A hub keeps only one link for each name, so two
+     * tabs must not share one.
+     */
+    readonly serverName?: string | undefined;
+    /** The first delay between connection attempts; one second by default. */
+    readonly reconnect?: number | string | undefined;
+    /** How often an idle link is checked; every 20 seconds by default. */
+    readonly pingInterval?: number | string | undefined;
+    /** The maximum size of a message; 1 MiB by default. */
+    readonly maxPayload?: number | undefined;
+    /** Receives the log lines. Without it nothing is logged. */
+    readonly log?: ((level: LogLevel, text: string) => void) | undefined;
+    /** Also log debug lines. */
+    readonly debug?: boolean | undefined;
+}
+interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "denyImports" | "denyExports" | "allowImports" | "allowExports" | "noRandomize" | "requestIsolation" | "ignoreDiscoveredServers" | "firstInfoTimeout" | "dialTimeout" | "reconnectMax" | "disabled" | "maxPending" | "pendingPolicy" | "maxLag" | "filter" | "spool"> {
+    /** The `ws://` or `wss://` URL of a hub's WebSocket listener, or several of one cluster. */
+    readonly url?: string | readonly string[] | undefined;
+    /** The same as `url`. */
+    readonly urls?: string | readonly string[] | undefined;
+    /** The token, or a function that returns it before each connection attempt. */
+    readonly token?: string | SecretFunction | undefined;
+    readonly user?: string | undefined;
+    readonly password?: string | SecretFunction | undefined;
+    /** The text of a `.creds` file (not its path), or a function that returns it. */
+    readonly credentials?: string | SecretFunction | null | undefined;
+}
+
+/**
+ * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
+ */
+type StartErrorCode = "PORT_IN_USE" | "LISTEN_FAILED" | "BAD_TLS" | "BAD_OPTIONS" | "STORE_FAILED" | "LINKS_DOWN" | "MEMBERS_MISSING" | "NO_INTEREST" | "NEEDS_RESTART" | "STOPPED";
+declare class StartError extends Error {
+    readonly code: StartErrorCode;
+    constructor(code: StartErrorCode, message: string, cause?: unknown);
+}
+
+declare const FROND_VERSION = "0.1.0";
+
+interface LeafReadyOptions {
+    /** Wait until every leaf link that is not disabled is up. */
+    readonly links?: boolean | undefined;
+    /** Wait until this subject has a subscriber behind a leaf link. */
+    readonly interest?: string | undefined;
+    /** The timeout in milliseconds; 10,000 by default. */
+    readonly timeout?: number | undefined;
+}
+/** A running leaf node. Its methods work like those of `Server` in Node. Its only account is `$G`. */
+declare class Leaf {
+    #private;
+    /** The links to hubs: read their state, or add, remove and change them. */
+    readonly remotes: Remotes<LeafRemoteInput>;
+    private constructor();
+    get serverId(): string;
+    /** The spools of the remotes. */
+    get spools(): ProgramSpool[];
+    /** Resolves when the spools are open and all conditions in `options` are met. */
+    ready({ links, interest, timeout }?: LeafReadyOptions): Promise<void>;
+    /**
+     * Publishes a message. A string is sent as UTF-8. Returns false under backpressure; `await
+     * flush()` then waits until the receivers have caught up.
+     */
+    publish(subject: string, data?: Data, options?: PublishOptions & InAccount): boolean;
+    /** Calls `handler` for each message on `subject`. With `queue`, it joins that queue group. */
+    subscribe(subject: string, handler: MessageHandler, options?: {
+        readonly queue?: string | undefined;
+    } & InAccount): ProgramSubscription;
+    /**
+     * Sends a request and resolves with the first reply. Rejects with `NO_RESPONDERS`, or with
+     * `TIMEOUT` (after one second by default).
+     */
+    request(subject: string, data?: Data, options?: RequestOptions & InAccount): Promise<Message>;
+    /**
+     * Resolves when everything published so far has been routed or stored in its spool, and the
+     * connected hubs have received the subscriptions. Rejects with `STORE_FAILED` if the browser's
+     * storage refuses a spool's messages. They then wait in memory, so do not publish them again.
+     */
+    flush(options?: InAccount): Promise<void>;
+    /** Yields the leaf node's events from now until it stops. */
+    events(): AsyncIterableIterator<ServerEvent>;
+    /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */
+    explain(subject: string, options?: {
+        readonly account?: string;
+    }): Explanation;
+    /** Connects an official client (`@nats-io/nats-core`) to this leaf node without a socket. */
+    connect(options?: ConnectionOptions): Promise<NatsConnection>;
+    /** Stores what was published, and closes the links and the spools for another tab to open. */
+    stop(): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+}
+/**
+ * Starts a leaf node in this page or worker. It does not wait for the hubs, so it also starts
+ * offline. Rejects with a `ConfigError` for invalid options, and with a `StartError`
+ * (`STORE_FAILED`) if a spool cannot be opened.
+ */
+declare function startLeaf(options?: LeafOptions): Promise<Leaf>;
+
+export { ConfigError, FROND_VERSION, Leaf, MessageError, StartError, startLeaf };
+export type {
+  ConfigProblem,
+  Data,
+  DiscardReason,
+  EventConnection,
+  EventSpool,
+  ExplainedLink,
+  ExplainedReason,
+  ExplainedVerdict,
+  Explanation,
+  Headers,
+  HeadersInput,
+  LeafOptions,
+  LeafReadyOptions,
+  LeafRemoteInput,
+  LinkChange,
+  LinkFilter,
+  LinkMessage,
+  Message,
+  MessageErrorCode,
+  MessageHandler,
+  ProgramSpool,
+  ProgramSubscription,
+  PublishOptions,
+  RemoteCredentials,
+  RemoteLink,
+  RemoteSnapshot,
+  Remotes,
+  RequestOptions,
+  SecretFunction,
+  ServerEvent,
+  SpoolEvent,
+  SpoolState,
+  SpooledMessage,
+  StartErrorCode,
+};
