@@ -6,7 +6,7 @@ export { API_LEVEL } from "./constants.ts";
 export { ApiError } from "./errors.ts";
 export { Outbound } from "./host.ts";
 export type { Bus, Closable, Handler, Host, Inbound, Target, Timer } from "./host.ts";
-export { memoryStorage, openStorage } from "./open-storage.ts";
+export { memoryStorage, occupiedBytes, openStorage } from "./open-storage.ts";
 export { JetStream } from "./jetstream.ts";
 export { DEFAULT_OPTIONS, NO_ACCOUNT_LIMITS } from "./options.ts";
 export type { AccountLimits, JetStreamOptions, TieredLimits } from "./options.ts";

@@ -70,6 +70,13 @@ export class JetStream {
     this.storage.close(done);
   }
 
+  /** The system clock was set, or the machine has slept for this long. */
+  clockSet(slept: Millis): void {
+    for (const { streams } of this.#accounts.values()) {
+      for (const stream of streams.values()) stream.clockSet(slept);
+    }
+  }
+
   /** Gives a stream its consumers, mirror and sources. */
   *attachFeatures(stream: Stream): Task {
     for (const { attach } of FEATURES)

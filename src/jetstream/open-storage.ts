@@ -1,7 +1,7 @@
 /** Opens a server's stream storage. */
 import type { Millis } from "../core/index.ts";
-import { openDataKey, runSteps } from "../storage/index.ts";
-import type { Disk, Encryption, Steps, StorageError, StorageHost } from "../storage/index.ts";
+import { openDataKey, runSteps, StorageError } from "../storage/index.ts";
+import type { Disk, Encryption, Steps, StorageHost } from "../storage/index.ts";
 import { importForeignStreams } from "./migration/import.ts";
 import { ROOT, StreamCatalog, type StreamStorage } from "./store/index.ts";
 
@@ -16,6 +16,20 @@ export interface StorageOptions {
 /** Storage that keeps all streams in memory, including those with `storage: file`. */
 export function memoryStorage(host: StorageHost): StreamStorage {
   return new StreamCatalog({ host });
+}
+
+/** The size of the files of all streams, without their consumers. Unreadable folders count as 0. */
+export function occupiedBytes(disk: Disk): number {
+  const sizeOf = (path: string, depth: number): number => {
+    try {
+      if (depth === 0) return Math.max(0, disk.size(path));
+      return disk.list(path).reduce((sum, name) => sum + sizeOf(`${path}/${name}`, depth - 1), 0);
+    } catch (error) {
+      if (error instanceof StorageError) return 0;
+      throw error;
+    }
+  };
+  return sizeOf(`${ROOT}/streams`, 3);
 }
 
 /**

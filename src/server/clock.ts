@@ -96,7 +96,7 @@ function noteSleep(after: Millis, until: Millis, length: Millis): void {
 }
 
 /** Calls `changed` after the system clock was set or the machine slept. Returns a stop function. */
-export function watchClock(changed: () => void, uptime: () => Millis): () => void {
+export function watchClock(changed: (slept: Millis) => void, uptime: () => Millis): () => void {
   let known = aheadOfNow();
   let checkedAt = now();
   // The uptime keeps counting while the machine sleeps.
@@ -110,7 +110,7 @@ export function watchClock(changed: () => void, uptime: () => Millis): () => voi
       const length = uptime() - checkedAt - asleep;
       asleep += length;
       noteSleep(before, checkedAt, length);
-      changed();
+      changed(length < MIN_SLEEP ? 0 : length);
     }, WATCH_EVERY),
   );
   return () => clearInterval(timer);

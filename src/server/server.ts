@@ -254,7 +254,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.#monitoring.close();
       throw error;
     }
-    this.#unwatchClock = watchClock(() => this.#clockSet(), machineUptime);
+    this.#unwatchClock = watchClock((slept) => this.#clockSet(slept), machineUptime);
     this.#applyOptions();
     this.gateways.start();
     this.listeners.announce();
@@ -549,12 +549,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   /** Re-evaluates everything that expires at a date, after the system clock has changed. */
-  #clockSet(): void {
+  #clockSet(slept: number): void {
     this.engine.clockSet(now());
     for (const link of this.engine.links.values())
       if (link.user !== null && exceedsTimeWindow(link.user, date()))
         this.engine.refuse(link, "userExpired");
     this.authentication.operator?.clockSet();
+    this.jetstream.service?.clockSet(slept);
     this.#timer.update();
   }
 

@@ -45,21 +45,13 @@ export interface LogClockOptions {
   readonly newest: { readonly seq: number; readonly time: number } | null;
   /** The shift of the existing records of a log that has no epochs yet. */
   readonly shift?: Millis;
-  /** The clock has jumped while running. `moved` tells by how much a record's `dateOf` changed. */
-  readonly changed?: (jump: Millis, moved: (seq: number) => Millis) => void;
+  /** The clock has jumped while running, so results of `dateOf` are out of date. */
+  readonly changed?: (jump: Millis) => void;
 }
 
 type Epoch = readonly [lastSeq: number, shift: Millis];
 
 const NO_EPOCHS: readonly Epoch[] = [];
-
-function shiftIn(epochs: readonly Epoch[], seq: number): Millis {
-  let shift = 0;
-  for (let i = epochs.length - 1; i >= 0 && seq <= (epochs[i] as Epoch)[0]; i--) {
-    shift = (epochs[i] as Epoch)[1];
-  }
-  return shift;
-}
 
 export class LogClock {
   /** The jump that was found at the start, or 0. */
@@ -75,6 +67,7 @@ export class LogClock {
   /** The date minus the monotonic clock. */
   #offset: Millis;
   #savedDate = -Infinity;
+  #lastJump: Millis = -Infinity;
 
   constructor(records: DatedRecords, clocks: Clocks, options: LogClockOptions) {
     const { newest, shift = 0 } = options;
@@ -116,13 +109,16 @@ export class LogClock {
 
   /** What must be added to the dates in a record to express them by the present clock. */
   shiftOf(seq: number): Millis {
-    return shiftIn(this.#epochs, seq);
+    const epochs = this.#epochs;
+    let at = epochs.length;
+    while (at > 0 && seq <= (epochs[at - 1] as Epoch)[0]) at--;
+    return at === epochs.length ? 0 : (epochs[at] as Epoch)[1];
   }
 
   /** When a record was stored, by the present clock. */
   dateOf(seq: number, stamp: number): number {
-    const shift = shiftIn(this.#epochs, seq);
-    // An imported log may have stamps of several clocks in one epoch.
+    const shift = this.shiftOf(seq);
+    // A mirror or an imported log may have stamps of several clocks in one epoch.
     return shift > 0 && stamp + shift > this.#savedDate + MIN_JUMP ? stamp : stamp + shift;
   }
 
@@ -138,13 +134,15 @@ export class LogClock {
     return date;
   }
 
-  /** The last jump was a sleep of the machine, so the records before it have aged. */
-  slept(length: Millis): void {
+  /** The date has just jumped. `slept` is the part of the jump for which the machine was asleep. */
+  clockSet(slept: Millis): void {
     const date = this.date();
-    const end = this.#epochs.at(-1)?.[0] ?? 0;
-    this.#epochs = this.#epochs.map(([lastSeq, shift]) => [lastSeq, shift - length]);
+    // A clock that has not measured the jump was made after it, and counted it as downtime.
+    if (slept === 0 || this.#lastJump < slept - MIN_JUMP) return;
+    this.#epochs = this.#epochs.map(([lastSeq, shift]) => [lastSeq, shift - slept]);
+    this.#lastJump = -Infinity;
     this.#save(date);
-    this.#changed?.(0, (seq) => (seq <= end ? -length : 0));
+    this.#changed?.(0);
   }
 
   /** Call it before the log is closed. */
@@ -166,10 +164,10 @@ export class LogClock {
   }
 
   #jumped(jump: Millis, date: number): void {
-    const before = this.#epochs;
+    this.#lastJump = jump;
     this.#applyJump(jump);
     this.#save(date);
-    this.#changed?.(jump, (seq) => this.shiftOf(seq) - shiftIn(before, seq));
+    this.#changed?.(jump);
   }
 
   #applyJump(jump: Millis): void {

@@ -1,5 +1,5 @@
 /** A log's options, and the state that its recovery, appends and compaction share. */
-import type { Millis, S2Workspace } from "../core/index.ts";
+import { effort, type Millis, type S2Workspace } from "../core/index.ts";
 import type { Disk, StorageHost } from "./disk.ts";
 import { LogIndex } from "./log-index.ts";
 import type { Cipher, Codec } from "./pack.ts";
@@ -44,8 +44,8 @@ export interface LogOwner {
   recovered(record: ScannedFrame, table: Int32Array, at: number): boolean;
   /** A record turned out to be damaged. The owner must remove it. */
   damaged(seq: number): void;
-  /** The current segment is about to be closed, so its records may later be deleted. */
-  beforeRoll(): void;
+  /** The last sequence was skipped, or its segment is about to be closed and may be deleted. */
+  noteLastRecord(): void;
   /** The owner's state for the checkpoint. */
   saveState(): Uint8Array;
   /** Called instead of `recovered` if the log is opened from its checkpoint. */
@@ -70,6 +70,11 @@ export class LogState {
     this.host = options.host;
     this.codec = { compression: options.compression ?? null, cipher: options.cipher ?? null };
     this.segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
+  }
+
+  get firstSeq(): number {
+    const segment = this.index.segments.find(({ live }) => live > 0);
+    return segment?.seqOf(segment.firstLive) ?? this.lastSeq + 1;
   }
 
   pathOf(name: string): string {
@@ -132,6 +137,7 @@ export class LogState {
 
   #reload(segment: Segment): void {
     this.unloadOthers(segment);
+    effort.steps += segment.count;
     segment.table = unpackTable(segment.packedTable as Uint8Array, segment.count, segment.stride);
     segment.packedTable = null;
     if (segment.live === 0) segment.removeAll();

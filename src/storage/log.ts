@@ -97,8 +97,7 @@ export class Log {
 
   /** The first record, or `lastSeq + 1`. */
   get firstSeq(): number {
-    const segment = this.index.segments.find(({ live }) => live > 0);
-    return segment?.seqOf(segment.firstLive) ?? this.lastSeq + 1;
+    return this.#state.firstSeq;
   }
 
   get lastSeq(): number {
@@ -119,6 +118,11 @@ export class Log {
   /** The error that blocks writes. Changes are still queued, and count in `pendingBytes`. */
   get failure(): StorageError | null {
     return this.#queue.failure;
+  }
+
+  /** Whether the device has failed the last read in the background. */
+  get isReadFailing(): boolean {
+    return this.#reader.isFailing;
   }
 
   get pendingBytes(): number {
@@ -376,6 +380,7 @@ export class Log {
     if (this.#isClosed || this.#groupStart > 0) return;
     const { segment } = this.#encoder;
     const { lastSeq, notes } = this.#state;
+    if (this.#isSkipUnwritten) this.#state.options.owner?.noteLastRecord();
     let removals: Uint8Array | null = null;
     if (this.#removals.lowest < Infinity) {
       segment.lowestRemoved = Math.min(segment.lowestRemoved, this.#removals.lowest);
@@ -442,7 +447,7 @@ export class Log {
   }
 
   #roll(): void {
-    this.#state.options.owner?.beforeRoll();
+    this.#state.options.owner?.noteLastRecord();
     this.#endBatch();
     const sealed = this.#encoder.segment;
     sealed.last = this.lastSeq;

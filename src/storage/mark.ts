@@ -3,6 +3,7 @@
  * layout. A log also opens without it.
  *
  * - The last written sequence, so that the sequences of a lost tail are not assigned again.
+ * - The first sequence and the end of the log, to count the records of an unreadable start or end.
  * - A copy of the vital notes, because one sector may hold all their other copies.
  * - On a full disk, the removals and notes that no segment has room for. The file is padded, and
  *   overwriting it needs no free space.
@@ -19,8 +20,10 @@ import { readHint, type Steps } from "./steps.ts";
 
 const VERSION = 1;
 const SEQ_BYTES = 12;
-/** The sequence, then the checksum and length of the backup, its version and its encryption flag. */
-const HEADER_BYTES = SEQ_BYTES + 10;
+/** The end of the `Extent` and its checksum. Most writes change nothing beyond it. */
+const EXTENT_END = 32;
+/** The checksum and length of the backup, its version and its encryption flag end here. */
+const HEADER_BYTES = 42;
 const MIN_PADDING = 1024;
 
 export interface Backup {
@@ -30,11 +33,15 @@ export interface Backup {
   readonly removed: readonly Range[];
 }
 
+/** The first live sequence, and the last written segment with its size. */
+type Extent = readonly [firstSeq: number, segmentId: number, size: number];
+
 const NO_BACKUP: Backup = { usedSeq: 0, notes: new Map(), removed: [] };
 
 export class Mark {
   /** What the file holds. A part that is missing or damaged is empty. */
   seq = 0;
+  extent: Extent = [0, 0, 0];
   backup = NO_BACKUP;
   isWriting = false;
   readonly #state: LogState;
@@ -48,11 +55,14 @@ export class Mark {
     this.#size = bytes.length;
     if (bytes.length < SEQ_BYTES || view.getInt32(8, true) !== xxh32(view, 0, 8, 0)) return;
     this.seq = view.getFloat64(0, true);
-    if (bytes.length < HEADER_BYTES || bytes[20] !== VERSION) return;
-    const end = HEADER_BYTES + view.getUint32(16, true);
-    if (end > bytes.length || view.getInt32(12, true) !== xxh32(view, 16, end, 0)) return;
+    if (bytes.length < HEADER_BYTES || bytes[40] !== VERSION) return;
+    if (view.getInt32(28, true) === xxh32(view, 0, 28, 0)) {
+      this.extent = [view.getFloat64(12, true), view.getUint32(20, true), view.getUint32(24, true)];
+    }
+    const end = HEADER_BYTES + view.getUint32(36, true);
+    if (end > bytes.length || view.getInt32(32, true) !== xxh32(view, 36, end, 0)) return;
     const stored = bytes.subarray(HEADER_BYTES, end);
-    this.#isEncrypted = bytes[21] === 1;
+    this.#isEncrypted = bytes[41] === 1;
     const body = this.#isEncrypted ? state.codec.cipher?.open(MARK_FILE, stored) : stored;
     if (body) this.backup = decodeBackup(new ByteReader(body));
   }
@@ -66,7 +76,7 @@ export class Mark {
       this.backup !== NO_BACKUP &&
       this.#isEncrypted === (codec.cipher !== null) &&
       vital.every((key) => notes.get(key) === this.backup.notes.get(key));
-    if (isCurrent && seq <= this.seq) return;
+    if (isCurrent && seq <= this.seq && this.#presentExtent().join() === this.extent.join()) return;
     const kept = (): Backup["notes"] => new Map([...notes].filter(([key]) => vital.includes(key)));
     this.#write(seq, isCurrent ? this.backup : { ...this.backup, notes: kept() }, () => {});
   }
@@ -91,15 +101,21 @@ export class Mark {
     const state = this.#state;
     const seq = Math.max(newest, this.seq);
     const bytes =
-      backup === this.backup ? new Uint8Array(SEQ_BYTES) : this.#layOut(backup, padding);
+      backup === this.backup ? new Uint8Array(EXTENT_END) : this.#layOut(backup, padding);
     const view = viewOf(bytes);
     view.setFloat64(0, seq, true);
     view.setInt32(8, xxh32(view, 0, 8, 0), true);
+    const extent = this.#presentExtent();
+    view.setFloat64(12, extent[0], true);
+    view.setUint32(20, extent[1], true);
+    view.setUint32(24, extent[2], true);
+    view.setInt32(28, xxh32(view, 0, 28, 0), true);
     this.isWriting = true;
     state.disk.write(state.pathOf(MARK_FILE), 0, bytes, (error) => {
       this.isWriting = false;
       if (error !== null) return done(error);
       this.seq = seq;
+      this.extent = extent;
       this.backup = backup;
       this.#isEncrypted = state.codec.cipher !== null;
       this.#size = Math.max(this.#size, bytes.length);
@@ -107,17 +123,22 @@ export class Mark {
     });
   }
 
-  /** The whole file, without the sequence. */
+  #presentExtent(): Extent {
+    const last = this.#state.index.segments.findLast(({ written }) => written > 0);
+    return [this.#state.firstSeq, last?.id ?? 0, last?.written ?? 0];
+  }
+
+  /** The whole file, without the sequence and the extent. */
   #layOut(backup: Backup, padding: number): Uint8Array {
     const body = this.#encode(backup);
     const end = HEADER_BYTES + body.length;
     const size = Math.ceil((end + padding) / SECTOR_BYTES) * SECTOR_BYTES;
     const bytes = new Uint8Array(Math.max(size, this.#size));
     const view = viewOf(bytes);
-    view.setUint32(16, body.length, true);
-    bytes.set([VERSION, this.#state.codec.cipher === null ? 0 : 1], 20);
+    view.setUint32(36, body.length, true);
+    bytes.set([VERSION, this.#state.codec.cipher === null ? 0 : 1], 40);
     bytes.set(body, HEADER_BYTES);
-    view.setInt32(12, xxh32(view, 16, end, 0), true);
+    view.setInt32(32, xxh32(view, 36, end, 0), true);
     return bytes;
   }
 

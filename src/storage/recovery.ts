@@ -160,11 +160,11 @@ class Replay implements ScanVisitor {
   }
 
   /** The last sequence in an unreadable tail. If the mark is out of date, the highest that fits. */
-  #lastIn({ offset, seq }: Damage): number {
-    const known = Math.max(this.#state.lastSeq, seq, 1);
-    const marked = this.#mark.seq;
-    if (marked >= known) return marked;
-    return known + Math.floor((this.#segment.size - offset) / frame.HEADER_BYTES);
+  #lastIn({ offset }: Damage): number {
+    const { seq, extent } = this.#mark;
+    const [, id, size] = extent;
+    const unknown = this.#segment.size - Math.max(offset, id === this.#segment.id ? size : 0);
+    return Math.max(this.#state.lastSeq, seq) + Math.floor(Math.max(0, unknown) / frame.HEADER_BYTES);
   }
 
   /** False if the disk refuses, as a read-only one does. */
@@ -185,9 +185,10 @@ class Replay implements ScanVisitor {
   #checkGap(seq: number): void {
     const state = this.#state;
     const previous = state.index.segments.at(-2);
-    if (previous?.id !== this.#segment.id - 1 || seq <= state.lastSeq) return;
-    const cause = `the end of ${state.disk.describe(previous.path)} did not reach the disk`;
-    state.reportLoss(state.lastSeq + 1, seq, 0, cause);
+    if (previous === undefined || seq <= state.lastSeq) return;
+    if (previous.id !== this.#segment.id - 1 && !previous.hasBadSector) return;
+    const cause = `the end of ${state.disk.describe(previous.path)} ${previous.hasBadSector ? "is unreadable" : "did not reach the disk"}`;
+    state.reportLoss(this.#firstUnseen, seq, 0, cause);
     this.missingUpTo = seq;
   }
 
@@ -256,15 +257,22 @@ class Replay implements ScanVisitor {
     for (const { offset, length, kind, seq } of this.#damage) {
       const to = kind === 0 ? upTo : seq;
       const isSingle = kind === frame.RECORD || kind === frame.MEMBER;
-      const from = Math.max(state.lastSeq + 1, isSingle ? seq : 0);
+      const from = Math.max(this.#firstUnseen, isSingle ? seq : 0);
       const hasRecords = isSingle || kind === 0 || kind === frame.PACK;
       const text = `${this.#place()} ${cause} (${length} bytes at offset ${offset})`;
       state.reportLoss(from, hasRecords ? to : 0, length, text);
-      if (hasRecords && to >= from) this.missingUpTo = to;
+      if (hasRecords && to > state.lastSeq) this.missingUpTo = to;
       state.lastSeq = Math.max(state.lastSeq, to);
       this.#segment.garbageBytes += length;
     }
     this.#damage = [];
+  }
+
+  /** The lowest sequence that damage may hide. The segments before the oldest one were deleted. */
+  get #firstUnseen(): number {
+    const { lastSeq, index } = this.#state;
+    const isStartUnknown = lastSeq === 0 && index.segments[0]?.id !== 1;
+    return Math.max(lastSeq + 1, isStartUnknown ? this.#mark.extent[0] : 0);
   }
 
   #place(): string {

@@ -131,6 +131,13 @@ export class Harness {
     this.clock.run(duration);
   }
 
+  /** Moves the wall clock by this many milliseconds while the server runs. */
+  setClock(jump: number, { isSleep = false } = {}): void {
+    this.#startedAt += jump;
+    this.js.clockSet(isSleep ? jump : 0);
+    this.advance();
+  }
+
   /** Starts again on the same disk, after an orderly stop or a `kill -9`. Subscriptions end. */
   restart({ downFor = 0, kill = false } = {}): void {
     if (!kill) this.clock.wait((done) => this.js.stop(done));

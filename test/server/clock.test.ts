@@ -25,7 +25,7 @@ slowTest(
     const [before, started] = [now(), crypto.elapsed()];
     let stop = (): void => {};
     try {
-      const changed = new Promise<void>((resolve) => {
+      const changed = new Promise<unknown>((resolve) => {
         stop = watchClock(resolve, machineUptime);
       });
       Date.now = () => real() + WEEK;

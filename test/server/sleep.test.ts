@@ -25,7 +25,7 @@ slowTest("what happened before the machine slept keeps its date", async (t) => {
   };
   const stops: (() => void)[] = [];
   const noticed = [1, 2].map(
-    () => new Promise<void>((done) => stops.push(watchClock(done, uptime))),
+    () => new Promise<unknown>((done) => stops.push(watchClock(done, uptime))),
   );
   sleep();
   await Promise.all(noticed);
@@ -47,7 +47,7 @@ slowTest("so it does after two sleeps, one right behind the other", async (t) =>
   const then = date(before);
   let slept = 0;
   Date.now = () => real() + slept;
-  await new Promise<void>((done) => {
+  await new Promise<unknown>((done) => {
     const woke = (): void => (slept < 2 * NIGHT ? void (slept += NIGHT) : done());
     t.after(watchClock(woke, () => now() + slept));
     slept += NIGHT;

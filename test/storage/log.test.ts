@@ -3,48 +3,9 @@ import { deepEqual, equal, fail, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { S2Workspace } from "../../src/core/index.ts";
 import { xxh32 } from "../../src/storage/checksum.ts";
-import { Log, readFile, RecordView, SimulatedDisk, viewOf } from "../../src/storage/index.ts";
-import type { LogOptions } from "../../src/storage/index.ts";
+import { Log, readFile, RecordView, viewOf } from "../../src/storage/index.ts";
+import { numbered, setUp } from "./log-fixture.ts";
 import { Random, seedsOf, VirtualHost } from "./virtual-host.ts";
-
-function setUp(options: Partial<LogOptions> = {}) {
-  const first = new VirtualHost();
-  const disk = new SimulatedDisk(first);
-  const open = (host: VirtualHost) =>
-    new Log({ disk, host, folder: "log", label: "test", syncInterval: 60_000, ...options });
-  const it = {
-    disk,
-    host: first,
-    log: open(first),
-    append: (...texts: string[]) => texts.map((text) => it.log.append(Buffer.from(text))),
-    /** Kills the process, lets `between` change the files, and starts again. */
-    crash(between = () => {}) {
-      disk.kill((it.host = new VirtualHost()));
-      between();
-      it.log = open(it.host);
-    },
-    texts() {
-      const texts: string[] = [];
-      const record = new RecordView();
-      for (let seq = it.log.index.next(0); seq !== 0; seq = it.log.index.next(seq + 1)) {
-        if (!it.log.read(seq, record)) continue;
-        texts.push(Buffer.from(record.bytes.subarray(record.start, record.end)).toString());
-      }
-      return texts;
-    },
-    segments: () => disk.paths().filter((path) => path.endsWith(".log")),
-    find(text: string): [string, number] | null {
-      const places = disk.paths().map((path): [string, number] => {
-        return [path, Buffer.from(readFile(disk, path) ?? []).indexOf(text)];
-      });
-      return places.find(([, at]) => at >= 0) ?? null;
-    },
-  };
-  return it;
-}
-
-const numbered = (count: number, size = 0): string[] =>
-  Array.from({ length: count }, (_, i) => `<record ${i + 1}>`.padEnd(size, "."));
 
 test("the checksum is XXH32", () => {
   const hash = (text: string) => xxh32(viewOf(Buffer.from(text)), 0, text.length, 0) >>> 0;

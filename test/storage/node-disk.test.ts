@@ -1,14 +1,17 @@
 /** The log on real files, and the lock on their folder. */
 import { deepEqual, equal, ok, rejects, throws } from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs, { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
+import { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { promisify } from "node:util";
 import { Log, RecordView, type Disk } from "../../src/storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../src/storage/node/index.ts";
+import { ReadLatency } from "../../src/storage/node/read-latency.ts";
 import { slowTest } from "../support/slow.ts";
 
 function folder(t: TestContext): string {
@@ -27,7 +30,7 @@ const open = (disk: Disk, segmentBytes: number): Log =>
     segmentBytes,
   });
 
-slowTest("records survive in more private files than the disk keeps open", async (t) => {
+slowTest("records survive in many private files", async (t) => {
   const root = folder(t);
   const disk = await openNodeDisk(root);
   t.after(() => disk.close());
@@ -117,4 +120,102 @@ test("a sync waits for a free file descriptor instead of failing", async (t) => 
   });
   equal(await new Promise((resolve) => disk.syncFolder("", resolve)), null);
   equal(opening.mock.callCount(), process.platform === "win32" ? 0 : 2);
+});
+
+const failure = (code: string): Error => Object.assign(new Error(code), { code });
+
+/** Makes a function of `node:fs` throw until the test ends. */
+function failing(t: TestContext, name: "accessSync" | "open" | "readSync" | "writeSync", code: string): void {
+  const { mock } = t.mock.method(fs, name, () => {
+    throw failure(code);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+}
+
+const onUnix = { skip: process.platform === "win32" };
+
+for (const unable of ["first", "second"]) {
+  test(`the lock holds if the ${unable} server cannot create a file`, onUnix, async (t) => {
+    const root = folder(t);
+    const failNextSocket = (): void => {
+      t.mock.method(Server.prototype, "listen").mock.mockImplementationOnce(() => {
+        throw failure("ENOSPC");
+      });
+    };
+    if (unable === "first") failNextSocket();
+    const first = await openNodeDisk(root);
+    t.after(() => first.close());
+    equal(readdirSync(root).length, unable === "first" ? 0 : 1);
+    if (unable === "second") failNextSocket();
+    await rejects(openNodeDisk(root), { code: "locked" });
+  });
+}
+
+test("a folder on a read-only card opens, and writes report the cause", async (t) => {
+  failing(t, "accessSync", "EROFS");
+  const disk = await openNodeDisk(folder(t));
+  t.after(() => disk.close());
+  failing(t, "writeSync", "EROFS");
+  await rejects(promisify(disk.write.bind(disk))("file", 0, Buffer.from("x")), /EROFS/);
+});
+
+slowTest("a sync fails as busy if no file descriptor becomes free", async (t) => {
+  if (onUnix.skip) return;
+  const disk = await openNodeDisk(folder(t));
+  t.after(() => disk.close());
+  failing(t, "open", "EMFILE");
+  await rejects(promisify(disk.syncFolder.bind(disk))(""), { code: "busy" });
+});
+
+slowTest("a disk stays within its share of a low limit on open files", async (t) => {
+  if (onUnix.skip) return;
+  const module = JSON.stringify(new URL("../../src/storage/node/index.js", import.meta.url));
+  const program = `import(${module}).then(async (m) => {
+    const disk = await m.openNodeDisk(process.argv[1]);
+    const write = (i) => new Promise((done) => disk.write("f" + i, 0, Buffer.from("x"), done));
+    const errors = await Promise.all(Array.from({ length: 300 }, (_, i) => write(i)));
+    for (let i = 0; i < 40; i++) fs.openSync(process.execPath);
+    console.log(errors.filter(Boolean).length);
+  })`;
+  const command = ["-c", 'ulimit -n 128; exec "$@"', "sh", process.execPath, "-e", program, folder(t)];
+  equal((await promisify(execFile)("sh", command)).stdout, "0\n");
+});
+
+test("a read in the background stops at the end of the file, and EIO means a bad sector", async (t) => {
+  const root = folder(t);
+  const disk = await openNodeDisk(root);
+  t.after(() => disk.close());
+  fs.writeFileSync(join(root, "file"), "abcdef");
+  const read = promisify(disk.readInBackground.bind(disk));
+  const into = Buffer.alloc(10);
+  equal(into.toString("latin1", 0, await read("file", 2, into)), "cdef");
+  await rejects(read("missing", 0, into), { code: "io" });
+  failing(t, "readSync", "EIO");
+  throws(() => disk.read("file", 0, into), { code: "unreadable" });
+});
+
+test("a queued write does not create its file again after the folder was removed", async (t) => {
+  const root = folder(t);
+  const disk = await openNodeDisk(root);
+  t.after(() => disk.close());
+  const large = Buffer.alloc(2_100_000);
+  const write = promisify(disk.write.bind(disk));
+  const writes = Array.from({ length: 17 }, () => write("old/file", 0, large));
+  disk.rename("old", "trash");
+  equal((await Promise.allSettled(writes)).at(-1)?.status, "rejected");
+  deepEqual(disk.list("old"), []);
+});
+
+test("reads leave the thread after a slow one, a series of misses, or an idle time", () => {
+  const after = (count: number, wait: number, idle = 0): boolean => {
+    const latency = new ReadLatency(0);
+    for (let i = 1; i <= count; i++) latency.record(i * wait, wait, 4096);
+    return latency.mayBlock(count * wait + idle);
+  };
+  deepEqual([after(10_000, 0.01), after(2, 1), after(1, 20, 1000)], [false, false, false]);
+  deepEqual([after(1, 20), after(12, 0.5), after(1, 0.01, 60_000)], [true, true, true]);
 });

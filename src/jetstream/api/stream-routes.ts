@@ -19,7 +19,7 @@ import type { Completion } from "../../storage/index.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../constants.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
 import { compareNames, hasPathSeparator } from "../names.ts";
-import { type MessageStore, MessageView } from "../store/index.ts";
+import { type MessageStore, MessageView, loadFirstTime } from "../store/index.ts";
 import { checkStreamConfig } from "../stream/config-check.ts";
 import { originFilterFault } from "../stream/config-origins.ts";
 import { checkStreamUpdate } from "../stream/config-update.ts";
@@ -154,7 +154,7 @@ function* deleteStream(call: ApiCall): Task<JsonObject> {
   return { success: true };
 }
 
-function* info(call: ApiCall): Task<JsonObject> {
+function* info(call: ApiCall): Work<JsonObject> {
   const request = call.decodeOptional(INFO_REQUEST);
   const { store } = call.stream();
   const { clusterName, serverName } = call.js.options;
@@ -164,6 +164,7 @@ function* info(call: ApiCall): Task<JsonObject> {
   const subjects = yield* writeItems(items, (subject) => countMember(store, subject), ["{", "}"]);
   const gaps = request.deleted_details ? yield* store.deleted(MAX_DELETED_DETAILS) : [];
   const deleted = yield* writeItems(gaps, String);
+  yield* loadFirstTime(store);
   return {
     ...(all.length === 0 ? EMPTY_PAGE : { ...paging, offset: Math.max(request.offset, 0) }),
     ...call.stream().info({
@@ -205,12 +206,13 @@ function* names(call: ApiCall): Task<JsonObject> {
   return { ...paging, streams: items.length === 0 ? null : items };
 }
 
-function* list(call: ApiCall): Task<JsonObject> {
+function* list(call: ApiCall): Work<JsonObject> {
   const { offset, subject } = call.decodeOptional(LIST_REQUEST);
   const all = yield* sorted(yield* matchingStreams(call, subject), (a, b) =>
     compareNames(a.name, b.name),
   );
   const { items, ...paging } = page(all, offset, LIST_PAGE_SIZE);
+  for (const { store } of items) yield* loadFirstTime(store);
   const offline = new Map([...call.account().offline].map(([name, { reason }]) => [name, reason]));
   return {
     ...paging,
@@ -235,19 +237,9 @@ function* purge(call: ApiCall): Work<null> {
   if (stream.config.sealed) throw apiError("streamSealed");
   if (stream.config.deny_purge) throw apiError("streamPurgeFailed", "stream purge not permitted");
   yield* keepMessageIds(stream);
-  const purged = stream.purge({ filter: utf8ToLatin1(filter), below: seq, keep });
-  return respondWhenRemoved(call, stream, "streamGeneral", { success: true, purged });
-}
-
-/** Removing messages is how a user makes room on a full disk, so the response cannot wait then. */
-function respondWhenRemoved(
-  call: ApiCall,
-  { store }: Stream,
-  failure: ApiErrorName,
-  members: JsonObject,
-): null {
-  if (store.failure === null) store.whenCommitted(respondAfter(call, failure, () => members));
-  else call.succeed(members);
+  stream.removals.purge({ filter: utf8ToLatin1(filter), below: seq, keep }, (purged) => {
+    stream.store.whenRemoved(respondAfter(call, "streamGeneral", () => ({ success: true, purged })));
+  });
   return null;
 }
 
@@ -257,7 +249,7 @@ function* getMessage(call: ApiCall): Work<JsonObject> {
   if (request.batch > 0 || request.max_bytes > 0) throw apiError("badRequest");
   if (!hasPosition(request) || isContradictory(request)) throw apiError("badRequest");
   const view = new MessageView();
-  if (!(yield* loadRequested(call.stream().store, request, view))) throw apiError("noMessageFound");
+  if (!(yield* loadRequested(call.stream(), request, view))) throw apiError("noMessageFound");
   const header = request.no_hdr ? null : view.header();
   return {
     message: {
@@ -279,7 +271,8 @@ function* deleteMessage(call: ApiCall): Work<null> {
   if (config.deny_delete) throw apiError("streamMsgDeleteFailed", "message delete not permitted");
   yield* keepMessageIds(stream);
   if (stream.remove(seq, "delete", !no_erase)) {
-    return respondWhenRemoved(call, stream, "streamMsgDeleteFailed", { success: true });
+    store.whenRemoved(respondAfter(call, "streamMsgDeleteFailed", () => ({ success: true })));
+    return null;
   }
   // The file store of nats-server has other errors for sequences outside the stream.
   if (config.storage === "file" && (seq === 0 || seq < store.firstSeq || seq > store.lastSeq)) {

@@ -164,6 +164,11 @@ export class Consumer implements StreamConsumer {
     this.journal.touch();
   }
 
+  clockSet(): void {
+    if (this.state.pending.size > 0) this.journal.touch();
+    this.pause.clockSet();
+  }
+
   /** Applies a config that has passed the checks. `saved` runs when it is stored. */
   update(config: ConsumerConfig, saved: Completion): void {
     const { outlet, state, stream } = this;
@@ -337,7 +342,7 @@ export class Consumer implements StreamConsumer {
   #resume(saved: SavedState): void {
     const { state } = this;
     const { lastSeq } = this.stream.store;
-    this.journal.load(saved);
+    this.journal.load(saved, this.stream.clock.jumpAtStart < 0);
     if (state.deliveredStream > lastSeq && state.deliveredConsumer > 0) {
       this.warn(
         `delivered sequence ${state.deliveredStream} past last stream sequence of ${lastSeq}`,

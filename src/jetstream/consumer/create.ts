@@ -1,14 +1,15 @@
 /** Creates, updates, recovers and restores the consumers of a stream. */
-import { finish, messageOf, rfc3339, some, type Task } from "../../core/index.ts";
+import { messageOf, rfc3339, some, type Task } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { newNuid } from "../advisories.ts";
 import { API_LEVEL, MAX_NAME_LENGTH } from "../constants.ts";
 import { apiError } from "../errors.ts";
 import { requireMemory } from "../memory.ts";
 import { byteLength, requiredLevelOf } from "../names.ts";
-import type { ConsumerStore } from "../store/index.ts";
+import { type ConsumerStore, finishBlocking } from "../store/index.ts";
 import { overlapTest } from "../stream/overlap-index.ts";
 import type { Stream } from "../stream/stream.ts";
+import type { Work } from "../worker.ts";
 import { checkConfig, checkUpdate } from "./checks.ts";
 import {
   type ConsumerConfig,
@@ -22,7 +23,8 @@ import { Consumer } from "./consumer.ts";
 import { findStart } from "./cursor.ts";
 import { DEFAULT_INACTIVE_THRESHOLD, withDefaults } from "./defaults.ts";
 import { type BackupEntry, writeBackupEntry } from "./state/portable.ts";
-import { decodeMeta, decodeState, encodeMeta, type SavedState } from "./state/format.ts";
+import { decodeMeta, encodeMeta, type SavedState } from "./state/format.ts";
+import { recoverState } from "./state/recovery.ts";
 
 export const GENERATED_NAME_LENGTH = 8;
 /**
@@ -55,14 +57,14 @@ export function* putConsumer(
   stream: Stream,
   request: CreateRequest,
   saved: Completion,
-): Task<Consumer> {
+): Work<Consumer> {
   const existing = findConsumer(stream, request.config.durable_name || request.config.name);
   const given = existing === undefined ? request.config : withKept(request.config, existing.config);
   const config = yield* complete(stream, given, request.pedantic, existing?.config);
   if (existing === undefined) {
     if (request.action === "update") throw apiError("consumerDoesNotExist");
     yield* checkRoom(stream, config);
-    return start(stream, config, yield* findStart(stream.store, config), saved);
+    return start(stream, config, yield* findStart(stream, config), saved);
   }
   if (request.action === "create" && !isSameConfig(config, existing.config)) {
     throw apiError("consumerAlreadyExists");
@@ -241,7 +243,7 @@ function recover(stream: Stream, store: ConsumerStore): Consumer {
     stream,
     meta,
     store,
-    decodeState(store.read()) ?? finish(findStart(stream.store, meta.config)),
+    finishBlocking(recoverState(stream, store, meta)) ?? finishBlocking(findStart(stream, meta.config)),
   );
 }
 

@@ -1,20 +1,17 @@
 /** A consumer's position in its stream: the next new message, and how many follow. */
 import { finish, type Latin1, type Task } from "../../core/index.ts";
+import type { Wake } from "../../storage/index.ts";
 import {
+  type DatedStore,
+  findByTime,
   findMessage,
   type MatchCount,
   type MessageStore,
   type MessageView,
   type StoreFilter,
 } from "../store/index.ts";
-import { parseTime } from "../time.ts";
+import type { Work } from "../worker.ts";
 import { type ConsumerConfig, filtersOf } from "./config.ts";
-
-/** The first sequence stored at or after an RFC 3339 time. */
-export function sequenceAtTime(store: MessageStore, time: string | undefined): number {
-  const start = parseTime(time ?? "");
-  return start === null ? store.firstSeq : store.seqAtTime(start.time, start.nanos);
-}
 
 export class Cursor {
   /** The lowest stream sequence that may still be delivered for the first time. */
@@ -22,6 +19,8 @@ export class Cursor {
   filter: StoreFilter | null;
   /** The last `peek` has failed only because counting or searching needs more steps. */
   isBehind = false;
+  /** The last `peek` has failed only because its message is still being read. */
+  isWaiting = false;
   readonly #store: MessageStore;
   /**
    * The messages to deliver. New ones are counted on demand, so a publish costs nothing for a
@@ -100,12 +99,14 @@ export class Cursor {
   }
 
   /** HOT PATH. Loads the next new message without moving past it. */
-  peek(into: MessageView): boolean {
+  peek(into: MessageView, wake: Wake): boolean {
+    this.isWaiting = false;
     for (;;) {
       const seq = this.#findNext();
       this.isBehind = seq < 0;
       if (seq <= 0) return false;
-      if (this.#store.load(seq, into)) return true;
+      if (this.#store.load(seq, into, wake)) return true;
+      this.isWaiting = this.#store.isWaiting;
       // A damaged message is gone now. One that remains must not be skipped.
       if (this.#store.has(seq)) return false;
     }
@@ -163,7 +164,8 @@ export class Cursor {
 }
 
 /** The sequence at which the deliver policy starts. */
-export function* findStart(store: MessageStore, config: ConsumerConfig): Task<number> {
+export function* findStart(stream: DatedStore, config: ConsumerConfig): Work<number> {
+  const { store } = stream;
   switch (config.deliver_policy) {
     case "last":
       return yield* findMessage(store, store.filter(filtersOf(config)), store.lastSeq, -1);
@@ -172,7 +174,7 @@ export function* findStart(store: MessageStore, config: ConsumerConfig): Task<nu
     case "by_start_sequence":
       return Math.min(config.opt_start_seq, Number.MAX_SAFE_INTEGER);
     case "by_start_time":
-      return sequenceAtTime(store, config.opt_start_time);
+      return yield* findByTime(stream, config.opt_start_time);
     default:
       return store.firstSeq;
   }

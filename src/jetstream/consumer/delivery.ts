@@ -22,6 +22,7 @@ const MAX_BYTES_PER_RUN = 512 * 1024;
 /** The wait before asking a store again whose write or sync has failed. */
 const STORE_RETRY_DELAY: Millis = 1000;
 const MEMORY_RETRY_DELAY: Millis = 1000;
+const PURGE_POLL_DELAY: Millis = 20;
 const NO_BYTES = new Uint8Array(0);
 
 /** The views of the message that is being delivered. Runs never nest, so consumers share them. */
@@ -64,14 +65,14 @@ export class Delivery {
     const { config, stream } = consumer;
     this.#consumer = consumer;
     this.#ackPrefix = ackPrefix;
-    this.#pacer = config.replay_policy === "original" ? new Pacer(stream.store.lastSeq) : null;
+    this.#pacer = config.replay_policy === "original" ? new Pacer(stream.clock, stream.store.lastSeq) : null;
     ({ stored: this.#stored, message: this.#message } = scratchOf(stream));
   }
 
   configure(): void {
     const { config, stream } = this.#consumer;
     const { max_msg_size: maxSize } = stream.config;
-    if (config.rate_limit_bps > 0) this.#pacer ??= new Pacer(0);
+    if (config.rate_limit_bps > 0) this.#pacer ??= new Pacer(stream.clock, 0);
     this.#pacer?.setRate(
       config.rate_limit_bps,
       maxSize > 0 ? maxSize : stream.js.options.maxPayload,
@@ -143,6 +144,7 @@ export class Delivery {
     const needsAck = config.ack_policy !== "none";
     const maxPending = this.#maxPending(now);
     const until = effort.steps + SLICE_EFFORT;
+    if (stream.removals.isPurging) return this.#resumeAt(now + PURGE_POLL_DELAY);
     let safeThrough = this.#safeThrough();
     for (let bytes = 0; outlet.isReady();) {
       if (bytes >= MAX_BYTES_PER_RUN || effort.steps >= until) return this.#resumeAt(now);
@@ -151,13 +153,15 @@ export class Delivery {
       const isNew = slot === NO_SLOT;
       if (isNew) {
         if (pending.size >= maxPending) return "acks";
-        if (!cursor.peek(stored)) return cursor.isBehind ? this.#catchUp() : "end";
+        if (!cursor.peek(stored, this.wake)) {
+if (cursor.isBehind) return this.#catchUp();
+return cursor.isWaiting ? null : "end";
+}
         if (stored.seq > safeThrough) safeThrough = this.#awaitStore(stored.seq);
         if (stored.seq > safeThrough) return null;
-      } else if (!stream.store.load(pending.sequence(slot), stored)) {
-        const sequence = pending.sequence(slot);
-        if (stream.store.has(sequence)) return this.#resumeAt(now + STORE_RETRY_DELAY);
-        acks.removed(sequence, true);
+      } else if (!stream.store.load(pending.sequence(slot), stored, this.wake)) {
+        if (stream.store.isWaiting) return null;
+        acks.removed(pending.sequence(slot), true);
         continue;
       }
       const deliveries = isNew ? 1 : pending.deliveries(slot) + 1;

@@ -1,5 +1,6 @@
 /** Spaces deliveries for `replay_policy: original` and `rate_limit_bps`. */
 import type { Millis } from "../../core/index.ts";
+import type { LogClock } from "../../storage/index.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
 import type { MessageView } from "../store/index.ts";
 
@@ -7,8 +8,10 @@ import type { MessageView } from "../store/index.ts";
 const MIN_REPLAY_GAP: Millis = 1;
 
 export class Pacer {
+  readonly #clock: LogClock;
   /** Gaps are replayed up to this stream sequence. */
   #replayEnd: number;
+  #lastSeq = 0;
   #lastStoredAt = Number.POSITIVE_INFINITY;
   #lastSentAt: Millis = Number.NEGATIVE_INFINITY;
   /** Bytes per millisecond; 0 without a limit. */
@@ -18,7 +21,8 @@ export class Pacer {
   #tokens = 0;
 
   /** `replayEnd` is 0 for instant replay. */
-  constructor(replayEnd: number) {
+  constructor(clock: LogClock, replayEnd: number) {
+    this.#clock = clock;
     this.#replayEnd = replayEnd;
   }
 
@@ -34,7 +38,7 @@ export class Pacer {
   /** The earliest time at which the message may be sent. */
   dueAt(message: MessageView, size: number): Millis {
     if (message.seq > this.#replayEnd) this.#replayEnd = 0;
-    const gap = this.#replayEnd === 0 ? 0 : storedAt(message) - this.#lastStoredAt;
+    const gap = this.#replayEnd === 0 ? 0 : this.#gapBefore(message);
     // A message larger than the burst waits for a full bucket and leaves a debt.
     const missing = this.#rate === 0 ? 0 : Math.min(size, this.#burst) - this.#tokens;
     const refill = missing > 0 ? missing / this.#rate : 0;
@@ -47,7 +51,13 @@ export class Pacer {
       this.#tokens = Math.min(this.#burst, refilled) - size;
     }
     this.#lastStoredAt = storedAt(message);
+    this.#lastSeq = message.seq;
     this.#lastSentAt = now;
+  }
+
+  #gapBefore(message: MessageView): Millis {
+    const clock = this.#clock;
+    return clock.dateOf(message.seq, storedAt(message)) - clock.dateOf(this.#lastSeq, this.#lastStoredAt);
   }
 }
 

@@ -26,6 +26,12 @@ export class Pause {
     return remaining > 0;
   }
 
+  /** The pause may now end at another time, or apply again. */
+  clockSet(): void {
+    if (this.#timer?.isSet === true) this.#ended();
+    else this.configure();
+  }
+
   isPaused(): boolean {
     return this.remaining() > 0;
   }

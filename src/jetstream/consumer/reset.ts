@@ -12,8 +12,8 @@ import { headerOf, needsHigherLevel } from "../headers.ts";
 import type { Inbound } from "../host.ts";
 import { requireMemory } from "../memory.ts";
 import { bodyTextOf, replyOf, send, waitingSize } from "../messaging.ts";
+import { findByTime, finishBlocking } from "../store/index.ts";
 import type { Consumer } from "./consumer.ts";
-import { sequenceAtTime } from "./cursor.ts";
 
 export const STREAM_IDENTITY = "Nats-Stream-Identity";
 
@@ -68,7 +68,7 @@ function resetStart({ config, state, stream }: Consumer, sequence: number): numb
         throw apiError("consumerInvalidReset", "below start seq");
       break;
     case "by_start_time":
-      if (sequence < sequenceAtTime(stream.store, config.opt_start_time)) {
+      if (sequence < finishBlocking(findByTime(stream, config.opt_start_time))) {
         throw apiError("consumerInvalidReset", "below start time");
       }
       break;

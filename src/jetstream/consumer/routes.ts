@@ -19,6 +19,7 @@ import { apiError } from "../errors.ts";
 import { compareNames, hasPathSeparator } from "../names.ts";
 import type { Stream } from "../stream/stream.ts";
 import { formatTimestamp, parseTime, ZERO_TIME } from "../time.ts";
+import type { Work } from "../worker.ts";
 import { isValidGroupName } from "./checks.ts";
 import { CONSUMER_CONFIG, type ConsumerConfig, isInternal, withRequiredLevel } from "./config.ts";
 import { type Consumer, MAX_DURATION } from "./consumer.ts";
@@ -40,7 +41,7 @@ const UNPIN_REQUEST = record("JSApiConsumerUnpinRequest", { group: text });
 type CreateForm = "ephemeral" | "named" | "durable";
 
 function createRoute(subject: string, form: CreateForm): ApiRoute {
-  const handle = (call: ApiCall): Task<null> => create(call, form);
+  const handle = (call: ApiCall): Work<null> => create(call, form);
   return { subject, type: "consumer_create_response", ownChecks: true, handle };
 }
 
@@ -86,7 +87,7 @@ export const CONSUMER_ROUTES: readonly ApiRoute[] = [
   },
 ];
 
-function* create(call: ApiCall, form: CreateForm): Task<null> {
+function* create(call: ApiCall, form: CreateForm): Work<null> {
   const request = call.text === "" ? CREATE_REQUEST.zero() : call.decode(CREATE_REQUEST);
   call.checkLevel();
   call.account();

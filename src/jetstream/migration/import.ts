@@ -1,6 +1,6 @@
 /** Imports, once, the streams that a nats-server left in the store directory. It only reads them. */
 import { friendlyBytes, utf8Bytes } from "../../core/index.ts";
-import { folderName, MalformedError, readFile, replaceFile } from "../../storage/index.ts";
+import { folderName, MalformedError, readHint, replaceFile } from "../../storage/index.ts";
 import {
   StorageError,
   textOf,
@@ -57,10 +57,10 @@ function* importOnce(
   const path = `${ROOT}/imported/${folderName(`${stream.label} ${meta.created}`)}`;
   const last = stream.blocks.at(-1);
   const fingerprint = `${last?.number ?? 0} ${last?.size ?? 0}\n`;
-  const receipt = readFile(disk, path);
+  const receipt = readHint(disk, path);
   const place = disk.describe(stream.folder);
-  if (receipt !== null) {
-    if (textOf(receipt) === fingerprint) return;
+  if (disk.size(path) >= 0) {
+    if (receipt === null || textOf(receipt) === fingerprint) return;
     return host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
   }
   const existing = storage.recover(stream.account).find(({ name }) => name === stream.name);

@@ -1,5 +1,5 @@
 /** A consumer's stored state: a snapshot and the changes since, as the records of a log. */
-import { copyBytes, Log, RecordView, type Completion } from "../../storage/index.ts";
+import { copyBytes, Log, RecordView, StorageError, type Completion } from "../../storage/index.ts";
 import type { ConsumerStore } from "./message-store.ts";
 import { StoredAsset, type Place, type StoreContext, VITAL_NOTES } from "./stored-asset.ts";
 
@@ -11,6 +11,7 @@ const SEGMENT_BYTES = 1024 * 1024;
 export class ConsumerJournal extends StoredAsset implements ConsumerStore {
   readonly isPersistent = true;
   journalBytes = 0;
+  hasGap = false;
   protected readonly log: Log;
 
   constructor(context: StoreContext, place: Place) {
@@ -25,15 +26,37 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
     });
   }
 
+  get firstSeq(): number {
+    return this.log.firstSeq;
+  }
+
+  get lastSeq(): number {
+    return this.log.lastSeq;
+  }
+
+  getNote(key: string): string | null {
+    return this.log.getNote(key);
+  }
+
+  setNote(key: string, value: string): void {
+    this.log.setNote(key, value);
+  }
+
   read(): Uint8Array[] {
     const record = new RecordView();
     const { index } = this.log;
     let entries: Uint8Array[] = [];
+    let snapshotSeq = 0;
     for (let seq = index.next(0); seq !== 0; seq = index.next(seq + 1)) {
-      if (!this.log.read(seq, record)) continue;
-      if (record.bytes[record.start] === SNAPSHOT) entries = [];
+      if (!this.log.read(seq, record)) {
+        if (index.seek(seq)) throw new StorageError("io", "its state cannot be read");
+        continue;
+      }
+      if (record.bytes[record.start] === SNAPSHOT) [entries, snapshotSeq] = [[], seq];
       entries.push(record.bytes.subarray(record.start + 1, record.end));
     }
+    const end = index.previous(this.lastSeq) || Infinity;
+    this.hasGap = this.log.lost.seqs.some((seq) => seq > snapshotSeq && seq < end);
     this.journalBytes = entries.reduce((sum, entry) => sum + entry.length, 0);
     return entries;
   }
@@ -64,6 +87,11 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
     isPersistent: false,
     failure: null,
     journalBytes: 0,
+    hasGap: false,
+    firstSeq: 0,
+    lastSeq: 0,
+    getNote: () => null,
+    setNote() {},
     get meta() {
       return meta;
     },

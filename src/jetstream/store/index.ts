@@ -2,5 +2,6 @@
 export type * from "./message-store.ts";
 export { MessageView } from "./message-view.ts";
 export { MAX_SUBJECT_BYTES } from "./message-record.ts";
+export { StepMeter } from "./step-meter.ts";
 export { ROOT, StreamCatalog } from "./stream-catalog.ts";
-export { findMessage, loadMessage, loadNearest } from "./reading.ts";
+export * from "./reading.ts";

@@ -1,5 +1,5 @@
 /** HOT PATH. The message store: one log per stream, on a disk or in memory. */
-import { effort, type Latin1, type Task, wallTime, type WallTime } from "../../core/index.ts";
+import { effort, type Latin1, type Task, wallTime } from "../../core/index.ts";
 import {
   ByteReader,
   ByteWriter,
@@ -32,6 +32,7 @@ import {
 } from "./stored-asset.ts";
 import type { Place, StoreContext } from "./stored-asset.ts";
 import { PatternSet } from "./pattern-set.ts";
+import { StepMeter } from "./step-meter.ts";
 import { SubjectTable } from "./subject-table.ts";
 
 /** Smaller than on a disk, because removed messages stay in memory until their segment goes. */
@@ -65,6 +66,8 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #lastNanos = 0;
   #settings: api.StoreSettings = { compress: false, isAsync: false };
   #isRestored = false;
+  /** The last record that recovery found, removed or not. */
+  #lastScanned = 0;
   #metaSyncs = 0;
   /** An atomic group began without a failure, so all of it is queued even if a write fails. */
   #isGroupAccepted = false;
@@ -130,8 +133,16 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return this.log.pendingBytes;
   }
 
+  get isReadFailing(): boolean {
+    return this.log.isReadFailing;
+  }
+
+  get knowsFirstTime(): boolean {
+    return this.#first === 0 || this.#firstTime?.seq === this.#first;
+  }
+
   firstTime(): api.Timestamp | null {
-    while (this.#first !== 0 && this.#firstTime?.seq !== this.#first) {
+    while (!this.knowsFirstTime) {
       const seq = this.#first;
       const stamp = this.timeAt(seq);
       if (stamp !== null) this.#firstTime = { time: stamp.time, nanos: stamp.nanos, seq };
@@ -222,7 +233,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   rewind(seq: number): void {
     const notes = this.log.rewind(seq);
     if (notes === null) return;
-    this.bytes = 0;
+    this.bytes = this.#lastScanned = 0;
     this.#firstTime = null;
     this.#lastTime = Number.NaN;
     this.#isRestored = false;
@@ -269,65 +280,38 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return true;
   }
 
-  purge({ filter, below = 0, keep = 0, each }: api.PurgeRequest = {}): number {
+  *purge({ filter, below = 0, keep = 0 }: api.PurgeRequest = {}): Task<number> {
     const set = setOf(filter);
+    const meter = new StepMeter();
     let end = below > 0 ? below : this.lastSeq + 1;
-    for (let kept = 0; kept < keep && end > 0; kept++) end = this.#index.previous(set, end - 1);
-    const isPrefix = set === null && each === undefined;
-    // The oldest message goes first, so the search can always start where the filter's matches do.
-    const restarts = set?.isLiteral === true && set.patterns.length === 1;
-    let count = 0;
-    for (let seq = this.#index.next(set, 0); seq !== 0 && seq < end; count++) {
-      this.#rows.seek(seq);
-      const subject = this.#forget(seq);
-      if (!isPrefix) {
-        this.log.remove(seq);
-        if (seq === this.#first) this.#first = this.#rows.next(seq + 1);
-        each?.(seq, subject);
-      }
-      seq = this.#index.next(set, restarts ? 0 : seq + 1);
+    for (let kept = 0; kept < keep && end > 0 && !this.#isClosed;) {
+      const seq = this.#index.search(set, end - 1, -1);
+      if (seq > 0) kept++;
+      end = seq < 0 ? 1 - seq : seq;
+      if (meter.isSpent()) yield;
     }
-    if (isPrefix) this.log.removeBelow(end);
-    this.#first = this.#rows.next(this.#first);
+    let count = 0;
+    for (let from = 1; from < end && !this.#isClosed;) {
+      if (from > 1) yield;
+      const before = this.messages;
+      if (!this.#isClosed) from = this.#purgeStep(set, from, end, meter);
+      count += before - this.messages;
+    }
     return count;
   }
 
   load(seq: number, into: MessageView, wake?: Wake): boolean {
     this.#record.isTransient = into.isTransient;
     const isRead = this.log.read(seq, this.#record, wake);
-    this.isWaiting = !isRead && this.has(seq) && this.failure?.code !== "closed";
+    this.isWaiting = !isRead && this.has(seq) && !this.#isClosed;
     if (!isRead || !record.readRecord(this.#record, into)) return false;
     into.seq = seq;
     return true;
   }
 
-  loadNext(filter: api.StoreFilter | null, from: number, into: MessageView, wake?: Wake): boolean {
-    this.isWaiting = false;
-    for (let seq = this.nextSeq(filter, from); seq !== 0; seq = this.nextSeq(filter, seq + 1)) {
-      if (this.load(seq, into, wake)) return true;
-      // A damaged message is gone now. One that remains must not be skipped.
-      if (this.has(seq)) return false;
-    }
-    return false;
-  }
-
   timeAt(seq: number): api.Timestamp | null {
     const m = this.#scratch;
     return this.load(seq, m) ? { time: m.time, nanos: m.nanos } : null;
-  }
-
-  seqAtTime(time: WallTime, nanos: number): number {
-    const m = this.#scratch;
-    let low = this.#first;
-    let high = this.lastSeq + 1;
-    while (low !== 0 && low < high) {
-      const middle = low + Math.floor((high - low) / 2);
-      const isOlder =
-        this.loadNext(null, middle, m) && (m.time < time || (m.time === time && m.nanos < nanos));
-      if (isOlder) low = m.seq + 1;
-      else high = middle;
-    }
-    return this.#rows.next(low) || this.lastSeq + 1;
   }
 
   filter(patterns: readonly Latin1[]): api.StoreFilter | null {
@@ -474,6 +458,26 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return consumer;
   }
 
+  get #isClosed(): boolean {
+    return this.failure?.code === "closed";
+  }
+
+  /** Removes matches in `[start, end)` until the step is spent. Returns where to continue. */
+  #purgeStep(set: PatternSet | null, start: number, end: number, meter: StepMeter): number {
+    let from = start;
+    do {
+      const seq = this.#index.search(set, from, 1) || end;
+      from = Math.min(seq < 0 ? -seq : seq + 1, end);
+      if (seq < 0 || seq >= end) continue;
+      this.#rows.seek(seq);
+      this.#forget(seq);
+      if (set !== null) this.log.remove(seq);
+    } while (from < end && !meter.isSpent());
+    if (set === null) this.log.removeBelow(from);
+    this.#first = this.#rows.next(this.#first);
+    return from;
+  }
+
   #currentSize(): number {
     const { table, at, length } = this.#rows;
     return record.countedSize(this.kind, length, ((table[at + SUBJECT] as number) & 1) === 1);
@@ -500,13 +504,15 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   #saveLastTime(): void {
     if (Number.isNaN(this.#lastTime)) return;
-    this.log.setNote(LAST_TIME_NOTE, `${this.#lastTime} ${this.#lastNanos}`);
+    this.log.setNote(LAST_TIME_NOTE, `${this.#lastTime} ${this.#lastNanos} ${this.lastSeq}`);
   }
 
   #recoverLastTime(): void {
-    const [time, nanos] = this.log.getNote(LAST_TIME_NOTE)?.split(" ").map(Number) ?? [];
-    if (time === undefined || nanos === undefined) return;
-    if (time < this.#lastTime || (time === this.#lastTime && nanos < this.#lastNanos)) return;
+    const [time, nanos, seq] = this.log.getNote(LAST_TIME_NOTE)?.split(" ").map(Number) ?? [];
+    if (time === undefined || nanos === undefined || this.#isRestored) return;
+    // Times can go back, so they decide only for the note of an earlier release.
+    const isOlder = time < this.#lastTime || (time === this.#lastTime && nanos < this.#lastNanos);
+    if (seq === undefined ? isOlder : seq < this.#lastScanned) return;
     this.#lastTime = time;
     this.#lastNanos = nanos;
   }
@@ -521,10 +527,11 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
         table[at + SUBJECT] = 2 * id + (m.headerStart > m.subjectEnd ? 1 : 0);
         this.#lastTime = m.time;
         this.#lastNanos = m.nanos;
+        this.#lastScanned = frame.seq;
         return true;
       },
       damaged: (seq) => void this.remove(seq),
-      beforeRoll: () => this.#saveLastTime(),
+      noteLastRecord: () => this.#saveLastTime(),
       saveState: () => {
         const out = new ByteWriter().varint(this.bytes).varint(this.#lastNanos);
         const at = out.extend(8);

@@ -6,7 +6,7 @@
  * inside `flush()` or in a task of the `StorageHost`, never inside a call that changes the store.
  */
 import type { Latin1, Task, WallTime } from "../../core/index.ts";
-import type { Completion, StorageError, Wake } from "../../storage/index.ts";
+import type { Completion, DatedRecords, StorageError, Wake } from "../../storage/index.ts";
 import type { MessageView } from "./message-view.ts";
 
 export type StorageKind = "file" | "memory";
@@ -66,8 +66,6 @@ export interface PurgeRequest {
   readonly below?: number;
   /** Keeps this many of the newest matching messages. */
   readonly keep?: number;
-  /** Called for each removed message, after its removal. */
-  readonly each?: (seq: number, subject: Latin1) => void;
 }
 
 export interface MessageStore extends Durable {
@@ -89,6 +87,8 @@ export interface MessageStore extends Durable {
   readonly lost: { readonly msgs: readonly number[]; readonly bytes: number } | null;
   /** Null if the store is empty. */
   firstTime(): Timestamp | null;
+  /** Whether `firstTime` needs no read. */
+  readonly knowsFirstTime: boolean;
   /** The time of the last message ever stored, or null. */
   lastTime(): Timestamp | null;
   /** The gaps between `firstSeq` and `lastSeq` in order, at most `limit` of them. */
@@ -132,21 +132,19 @@ export interface MessageStore extends Durable {
   /** Removes one message. `erase` also overwrites it on the disk. False if it does not exist. */
   remove(seq: number, erase?: boolean): boolean;
   /** Removes many messages without calling the listener, and returns their number. */
-  purge(request?: PurgeRequest): number;
+  purge(request?: PurgeRequest): Task<number>;
 
   /**
    * Fills the view. False if the message does not exist, or with `isWaiting` set if it cannot be read
    * now. `wake` is then called once it is worth trying again. Without `wake`, a slow disk blocks.
    */
   load(seq: number, into: MessageView, wake?: Wake): boolean;
-  /** Loads the first matching message at or after `from`. */
-  loadNext(filter: StoreFilter | null, from: number, into: MessageView, wake?: Wake): boolean;
   /** The last load failed only because the disk is slow or does not respond. */
   readonly isWaiting: boolean;
+  /** The last read in the background has failed. */
+  readonly isReadFailing: boolean;
   /** Reads the time of a message from the disk or its cache. */
   timeAt(seq: number): Timestamp | null;
-  /** The first message stored at or after the time, or `lastSeq + 1`. */
-  seqAtTime(time: WallTime, nanos: number): number;
 
   // The following queries use only the index in memory. A null filter matches every message, and
   // a result of 0 means that there is no such message.
@@ -195,11 +193,13 @@ export interface MessageStore extends Durable {
 }
 
 /** A consumer's metadata, and its state as a snapshot followed by a journal of changes. */
-export interface ConsumerStore extends Durable {
+export interface ConsumerStore extends Durable, DatedRecords {
   /** False if the state is not kept, so that the consumer can skip encoding it. */
   readonly isPersistent: boolean;
   /** The last snapshot, if any, and then the changes appended since. */
   read(): Uint8Array[];
+  /** The last `read` lacked an entry that was lost to damage, other than at the end. */
+  readonly hasGap: boolean;
   /** Copies one change into the journal. A full disk delays the write but does not refuse it. */
   append(bytes: Uint8Array, start: number, end: number): void;
   /** Replaces the journal with one snapshot. */

@@ -34,6 +34,8 @@ export interface StreamConsumer {
   removed(seq: number, subject: Latin1, reason: RemovalReason): void;
   /** Many messages were removed at once. `filter` is empty unless the purge had one. */
   purged(filter: Latin1): void;
+  /** The date has jumped. */
+  clockSet(): void;
   /** The stream stops, or is deleted together with the consumer's data. */
   stop(isDeleted: boolean): void;
 }

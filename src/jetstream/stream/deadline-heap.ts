@@ -1,4 +1,9 @@
 /** Sequences ordered by a deadline, for per-message TTLs and schedules. */
+import type { Task } from "../../core/index.ts";
+import { StepMeter } from "../store/index.ts";
+
+/** Two numbers, with the spare capacity of their arrays. */
+const BYTES_PER_ENTRY = 24;
 
 export class DeadlineHeap {
   #deadlines: number[] = [];
@@ -6,6 +11,10 @@ export class DeadlineHeap {
 
   get size(): number {
     return this.#seqs.length;
+  }
+
+  get bytes(): number {
+    return this.size * BYTES_PER_ENTRY;
   }
 
   /** The earliest deadline; `Infinity` if the heap is empty. */
@@ -44,12 +53,16 @@ export class DeadlineHeap {
     return first;
   }
 
-  /** Drops the entries whose sequence fails the test. */
-  retain(test: (seq: number) => boolean): void {
+  /** Drops the entries whose sequence fails the test. The others return to the heap step by step. */
+  *retain(test: (seq: number) => boolean): Task {
     const [deadlines, seqs] = [this.#deadlines, this.#seqs];
     this.#deadlines = [];
     this.#seqs = [];
-    for (const [at, seq] of seqs.entries()) if (test(seq)) this.push(deadlines[at] ?? 0, seq);
+    const meter = new StepMeter();
+    for (const [at, seq] of seqs.entries()) {
+      if (test(seq)) this.push(deadlines[at] ?? 0, seq);
+      if (meter.isSpent()) yield;
+    }
   }
 
   /** Equal deadlines are ordered by sequence. */

@@ -17,7 +17,7 @@ import { headerOf, needsHigherLevel } from "../headers.ts";
 import { type Closable, type Inbound, Outbound } from "../host.ts";
 import { jsonSizeFault } from "../json-size.ts";
 import { bodyTextOf, waitingSize } from "../messaging.ts";
-import { loadMessage, loadNearest, MessageView } from "../store/index.ts";
+import { findByTime, loadMessage, loadNearest, MessageView } from "../store/index.ts";
 import type { Work } from "../worker.ts";
 import {
   filterOf,
@@ -26,7 +26,6 @@ import {
   hasPosition,
   isContradictory,
   loadRequested,
-  seqAtTime,
   startSeqOf,
 } from "./get-request.ts";
 import { OriginHeaders } from "./location-headers.ts";
@@ -169,7 +168,7 @@ export class DirectGet {
       if (request.batch !== 0) return this.#sendBatch(to, request);
       return this.#sendOne(
         to,
-        loadRequested(this.#stream.store, request, this.#view),
+        loadRequested(this.#stream, request, this.#view),
         request.no_hdr,
       );
     });
@@ -239,7 +238,7 @@ export class DirectGet {
     const { store } = this.#stream;
     const view = this.#view;
     const filter = filterOf(store, request);
-    const start = startSeqOf(store, request);
+    const start = yield* startSeqOf(this.#stream, request);
     const matches = store.countFrom(filter, start);
     while (!matches.advance(store.lastSeq)) yield;
     let pending = matches.count;
@@ -268,7 +267,7 @@ export class DirectGet {
     const { store } = this.#stream;
     let upTo = request.up_to_seq === 0 ? store.lastSeq : request.up_to_seq;
     if (request.up_to_time !== undefined) {
-      upTo = seqAtTime(store, request.up_to_time) - 1;
+      upTo = (yield* findByTime(this.#stream, request.up_to_time)) - 1;
       if (upTo < store.firstSeq) return NO_RESULTS;
     }
     const filter = store.filter(request.multi_last.map((subject) => utf8ToLatin1(subject)));

@@ -3,119 +3,173 @@ import {
   formatDuration,
   getHeader,
   latin1Bytes,
-  type Millis,
+  type Millis, type Task,
   VERSION_LINE,
-  wallTime,
 } from "../../core/index.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
 import type { Timer } from "../host.ts";
-import { MessageView } from "../store/index.ts";
+import { loadMessage, MessageView, StepMeter, withBlockingReads } from "../store/index.ts";
+import type { Work } from "../worker.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
 import { headerText, parseTtl, readHeaders, TTL_NEVER } from "./publish/publication.ts";
 import type { Stream } from "./stream.ts";
 
 /** Messages that expire within this time of each other are removed together. */
 const MIN_DELAY: Millis = 50;
-/** The timer also fires this often, because the wall clock may have been set. */
+/** The timer also fires this often, because the date and the monotonic clock drift apart. */
 const MAX_DELAY: Millis = 60_000;
-/** A message that the disk failed to read is tried again after this delay. */
+/** After the device has failed a read, the run is repeated with this delay. */
 const RETRY_DELAY: Millis = 1000;
-const MAX_REMOVALS_PER_TURN = 4096;
-const MAX_REMOVALS_PER_UPDATE = 65_536;
 
 export class Expiry {
   readonly #stream: Stream;
   readonly #timer: Timer;
-  readonly #ttls = new DeadlineHeap();
-  readonly #view = new MessageView();
+  /** Replaced when the date jumps or the stream stops, which also ends the run in progress. */
+  #ttls = new DeadlineHeap();
+  /** The TTLs of the messages up to this sequence are not in the heap yet. */
+  #unreadUpTo = 0;
   /** All messages below this sequence have `Nats-TTL: never`. */
   #ageCursor = 0;
-  /** The wall time that the timer is set for. */
+  /** The date that the timer is set for. Minus infinity while a run is due or in progress. */
   #dueAt = Infinity;
   #maxAge: Millis = 0;
+  #isRunning = false;
+  /** Called after the next run. */
+  readonly #waiters: (() => void)[] = [];
 
   constructor(stream: Stream) {
     this.#stream = stream;
-    this.#timer = stream.host.timer(() => this.#expire(MAX_REMOVALS_PER_TURN));
+    this.#timer = stream.host.timer(() => stream.worker.start(this.#run()));
+  }
+
+  get memory(): number {
+    return this.#ttls.bytes;
   }
 
   /** Reads the TTLs of stored messages, and removes what expired while the server was down. */
-  start(): void {
-    const { store, config } = this.#stream;
-    const view = this.#view;
-    if (config.allow_msg_ttl) {
-      for (let seq = 0; store.loadNext(null, seq, view); seq = view.seq + 1) {
-        const ttl = parseTtl(readHeaders(view).ttl);
-        if (ttl > 0) this.#ttls.push(view.time + ttl * 1000, view.seq);
-      }
-    }
-    this.configure(Infinity);
+  start(): Task {
+    this.#forgetTtls();
+    this.#maxAge = this.#stream.config.max_age / NANOS_PER_MILLI;
+    return withBlockingReads(this.#run());
   }
 
-  /** Applies a changed `max_age`. Removals beyond the budget follow in later turns. */
-  configure(budget = MAX_REMOVALS_PER_UPDATE): void {
+  /** Applies a changed `max_age`, and calls back when the messages beyond it are removed. */
+  configure(done: () => void): void {
     this.#maxAge = this.#stream.config.max_age / NANOS_PER_MILLI;
-    this.#expire(budget);
+    if (this.#maxAge <= 0) return done();
+    this.#waiters.push(done);
+    this.#stream.worker.start(this.#run());
+  }
+
+  dateJumped(): void {
+    this.#forgetTtls();
+    this.#wakeAt(-Infinity);
   }
 
   stop(): void {
+    this.#forgetTtls();
     this.#timer.clear();
+    for (const done of this.#waiters.splice(0)) done();
   }
 
   /** HOT PATH. A message was stored at `time`; `ttl` is in seconds, or not positive for none. */
   stored(seq: number, time: number, ttl: number): void {
     if (this.#maxAge > 0 && time + this.#maxAge < this.#dueAt) this.#wakeAt(time + this.#maxAge);
     if (ttl <= 0 || !this.#stream.config.allow_msg_ttl) return;
-    const { store } = this.#stream;
-    // Entries of replaced messages would otherwise stay for as long as their TTL.
-    if (this.#ttls.size > 2 * store.messages + 1024) this.#ttls.retain((held) => store.has(held));
     const deadline = time + ttl * 1000;
     this.#ttls.push(deadline, seq);
-    if (deadline < this.#dueAt) this.#wakeAt(deadline);
+    const dueAt = this.#hasStaleTtls ? -Infinity : deadline;
+    if (dueAt < this.#dueAt) this.#wakeAt(dueAt);
+  }
+
+  /** Entries of replaced messages would otherwise stay for as long as their TTL. */
+  get #hasStaleTtls(): boolean {
+    return this.#ttls.size > 2 * this.#stream.store.messages + 1024;
+  }
+
+  #forgetTtls(): void {
+    const { config, store } = this.#stream;
+    this.#ttls = new DeadlineHeap();
+    this.#unreadUpTo = config.allow_msg_ttl ? store.lastSeq : 0;
   }
 
   #wakeAt(dueAt: number): void {
     this.#dueAt = dueAt;
     const delay = dueAt - this.#stream.host.date();
-    if (dueAt === Infinity) this.#timer.clear();
+    if (dueAt === Infinity || this.#stream.isStopped) this.#timer.clear();
     else this.#timer.set(Math.min(Math.max(delay, MIN_DELAY), MAX_DELAY));
   }
 
-  #expire(budget: number): void {
-    const { store, host } = this.#stream;
-    const now = host.date();
-    let left = budget;
-    for (; left > 0 && this.#ttls.next <= now; left--) {
-      const seq = this.#ttls.pop();
-      if (store.load(seq, this.#view)) this.#removeExpired();
-      else if (store.has(seq)) this.#ttls.push(now + RETRY_DELAY, seq);
-    }
-    let nextByAge = Infinity;
-    for (; left > 0 && this.#maxAge > 0; left--) {
-      if (!store.loadNext(null, this.#ageCursor, this.#view)) {
-        if (store.nextSeq(null, this.#ageCursor) !== 0) nextByAge = now + RETRY_DELAY;
-        break;
-      }
-      const { seq, time } = this.#view;
-      if (time > wallTime(now - this.#maxAge)) {
-        nextByAge = time + this.#maxAge;
-        break;
-      }
-      this.#ageCursor = seq + 1;
-      if (parseTtl(readHeaders(this.#view).ttl) !== TTL_NEVER) this.#removeExpired();
-    }
-    if (left > 0) {
-      this.#wakeAt(Math.min(nextByAge, this.#ttls.next));
-    } else {
-      this.#dueAt = -Infinity;
-      this.#timer.set(0);
+  *#run(): Work {
+    const { clock, store, isStopped } = this.#stream;
+    if (this.#isRunning || isStopped) return;
+    this.#isRunning = true;
+    this.#dueAt = -Infinity;
+    const waiters = this.#waiters.splice(0);
+    const now = clock.date();
+    const ttls = this.#ttls;
+    const view = new MessageView();
+    try {
+      yield* this.#readTtls(ttls, view);
+      if (this.#hasStaleTtls) yield* ttls.retain((seq) => store.has(seq));
+      yield* this.#expireByTtl(ttls, now, view);
+      const nextByAge = yield* this.#expireByAge(ttls, now, view);
+      const isOutdated = ttls !== this.#ttls || this.#waiters.length > 0;
+      this.#wakeAt(isOutdated ? -Infinity : Math.min(nextByAge, ttls.next, this.#unreadUpTo > 0 ? now + RETRY_DELAY : Infinity));
+      this.#stream.countUsage();
+    } finally {
+      this.#isRunning = false;
+      for (const done of waiters) done();
     }
   }
 
-  /** Removes the loaded message. The last one of its subject leaves a marker if so configured. */
-  #removeExpired(): void {
+  *#readTtls(ttls: DeadlineHeap, view: MessageView): Work {
     const stream = this.#stream;
-    const view = this.#view;
+    const { store, clock } = stream;
+    const last = this.#unreadUpTo;
+    const meter = new StepMeter();
+    this.#unreadUpTo = 0;
+    for (let seq = store.nextSeq(null, 0); seq !== 0 && seq <= last; seq = store.nextSeq(null, seq + 1)) {
+      const ttl = (yield* loadMessage(stream.store, seq, view)) ? parseTtl(readHeaders(view).ttl) : 0;
+      if (ttls !== this.#ttls) return;
+      if (store.isWaiting) return void (this.#unreadUpTo = last);
+      if (ttl > 0) ttls.push(clock.dateOf(seq, view.time) + ttl * 1000, seq);
+      if (meter.isSpent()) yield;
+    }
+  }
+
+  *#expireByTtl(ttls: DeadlineHeap, now: number, view: MessageView): Work {
+    const stream = this.#stream;
+    const meter = new StepMeter();
+    while (ttls === this.#ttls && ttls.next <= now) {
+      const seq = ttls.pop();
+      if (stream.config.subject_delete_marker_ttl <= 0) stream.remove(seq, "limits");
+      else if (yield* loadMessage(stream.store, seq, view)) this.#removeExpired(view);
+      else if (stream.store.isWaiting) ttls.push(now + RETRY_DELAY, seq);
+      if (meter.isSpent()) yield;
+    }
+  }
+
+  /** Returns when the next message reaches `max_age`. */
+  *#expireByAge(ttls: DeadlineHeap, now: number, view: MessageView): Work<number> {
+    const stream = this.#stream;
+    const meter = new StepMeter();
+    for (let seq; this.#maxAge > 0 && (seq = stream.store.nextSeq(null, this.#ageCursor)) !== 0;) {
+      if (yield* loadMessage(stream.store, seq, view)) {
+      const dueAt = stream.clock.dateOf(seq, view.time) + (this.#maxAge || Infinity);
+      if (dueAt > now || ttls !== this.#ttls) return dueAt;
+      if (parseTtl(readHeaders(view).ttl) !== TTL_NEVER) this.#removeExpired(view);
+      } else if (stream.store.has(seq)) return now + RETRY_DELAY;
+      this.#ageCursor = seq + 1;
+      if (meter.isSpent()) yield;
+    }
+    return Infinity;
+  }
+
+  /** Removes a loaded message. The last one of its subject leaves a marker if so configured. */
+  #removeExpired(view: MessageView): void {
+    const stream = this.#stream;
+    if (stream.isStopped) return;
     stream.remove(view.seq, "limits");
     const markerTtl = stream.config.subject_delete_marker_ttl;
     if (markerTtl <= 0 || isMarker(headerText(view))) return;

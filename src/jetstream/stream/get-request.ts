@@ -12,13 +12,12 @@ import {
   uint64,
 } from "../api/codec.ts";
 import {
-  loadMessage,
+  type DatedStore, findByTime, loadMessage,
   loadNearest,
   type MessageStore,
   type MessageView,
   type StoreFilter,
 } from "../store/index.ts";
-import { parseTime } from "../time.ts";
 import type { Work } from "../worker.ts";
 
 export const GET_REQUEST = record("JSApiMsgGetRequest", {
@@ -49,14 +48,8 @@ export function isContradictory(request: GetRequest): boolean {
   return last_by_subj !== "" && (seq > 0 || start_time !== undefined || next_by_subj !== "");
 }
 
-/** The first sequence at or after an RFC 3339 time. */
-export function seqAtTime(store: MessageStore, rfc3339: string): number {
-  const at = parseTime(rfc3339);
-  return at === null ? 0 : store.seqAtTime(at.time, at.nanos);
-}
-
-export function startSeqOf(store: MessageStore, { seq, start_time }: GetRequest): number {
-  return start_time === undefined ? seq : seqAtTime(store, start_time);
+export function* startSeqOf(stream: DatedStore, { seq, start_time }: GetRequest): Work<number> {
+  return start_time === undefined ? seq : yield* findByTime(stream, start_time);
 }
 
 export function filterOf(store: MessageStore, { next_by_subj }: GetRequest): StoreFilter | null {
@@ -64,13 +57,14 @@ export function filterOf(store: MessageStore, { next_by_subj }: GetRequest): Sto
 }
 
 /** Loads the one message that the request names. */
-export function loadRequested(
-  store: MessageStore,
+export function* loadRequested(
+  stream: DatedStore,
   request: GetRequest,
   into: MessageView,
 ): Work<boolean> {
+  const { store } = stream;
   if (request.last_by_subj !== "") {
-    return loadNearest(
+    return yield* loadNearest(
       store,
       store.filter([utf8ToLatin1(request.last_by_subj)]),
       Infinity,
@@ -78,6 +72,6 @@ export function loadRequested(
       into,
     );
   }
-  if (request.seq > 0 && request.next_by_subj === "") return loadMessage(store, request.seq, into);
-  return loadNearest(store, filterOf(store, request), startSeqOf(store, request), 1, into);
+  if (request.seq > 0 && request.next_by_subj === "") return yield* loadMessage(store, request.seq, into);
+  return yield* loadNearest(store, filterOf(store, request), yield* startSeqOf(stream, request), 1, into);
 }

@@ -1,48 +1,75 @@
 /** The limits on a stream's message count, size and history per subject. */
-import { finish, type Latin1, latin1Bytes } from "../../core/index.ts";
+import { type Latin1, latin1Bytes, type Task } from "../../core/index.ts";
+import { StepMeter } from "../store/index.ts";
 import type { RemovalReason } from "./attachments.ts";
 import type { Stream } from "./stream.ts";
+
+/** A publish removes this many messages itself, and leaves the others to a task. */
+const MAX_DIRECT_REMOVALS = 16;
 
 function exceeds(value: number, limit: number): boolean {
   return limit > 0 && value > limit;
 }
 
-/** HOT PATH. Removes the oldest messages until `max_msgs` and `max_bytes` hold. */
-export function enforceTotals(stream: Stream): void {
+/** HOT PATH. Removes the oldest message if the stream exceeds `max_msgs` or `max_bytes`. */
+function removeExcess(stream: Stream): boolean {
   const { store, config } = stream;
   // Such a stream refuses new messages instead, also after its limits were lowered.
-  if (config.discard === "new") return;
-  while (exceeds(store.messages, config.max_msgs) || exceeds(store.bytes, config.max_bytes)) {
-    if (!stream.remove(store.firstSeq, "limits")) return;
-  }
+  if (config.discard === "new") return false;
+  const isOver = exceeds(store.messages, config.max_msgs) || exceeds(store.bytes, config.max_bytes);
+  return isOver && stream.remove(store.firstSeq, "limits");
 }
 
-/** Removes the oldest messages of one subject until `keep` are left. */
-export function trimSubject(
-  stream: Stream,
-  subject: Uint8Array,
-  keep: number,
-  reason: RemovalReason,
-): void {
+/** HOT PATH. Removes the oldest messages until `max_msgs` and `max_bytes` hold. */
+export function enforceTotals(stream: Stream): void {
+  for (let i = 0; i < MAX_DIRECT_REMOVALS; i++) if (!removeExcess(stream)) return;
+  const { removals } = stream;
+  if (removals.isTrimming) return;
+  removals.isTrimming = true;
+  removals.add(trimTotals(stream));
+}
+
+function* trimTotals(stream: Stream): Task {
+  const meter = new StepMeter();
+  while (!stream.isStopped && removeExcess(stream)) if (meter.isSpent()) yield;
+  stream.removals.isTrimming = false;
+}
+
+/** Removes the oldest message of a subject if it is below `end` and more than `keep` exist. */
+function removeOldest(stream: Stream, subject: Uint8Array, keep: number, end: number, reason: RemovalReason): boolean {
   const { store } = stream;
-  for (;;) {
-    const handle = store.findSubject(subject, 0, subject.length);
-    if (handle === 0 || store.subjectCount(handle) <= keep) return;
-    if (!stream.remove(store.subjectFirstSeq(handle), reason)) return;
+  const handle = store.findSubject(subject, 0, subject.length);
+  if (stream.isStopped || handle === 0 || store.subjectCount(handle) <= keep) return false;
+  const seq = store.subjectFirstSeq(handle);
+  return seq < end && stream.remove(seq, reason);
+}
+
+/** Removes the messages of one subject that are below a sequence. */
+export function rollUpSubject(stream: Stream, subject: Uint8Array, end: number): void {
+  for (let i = 0; i < MAX_DIRECT_REMOVALS; i++) {
+    if (!removeOldest(stream, subject, 0, end, "rollup")) return;
   }
+  stream.removals.add(rollUpRest(stream, new Uint8Array(subject), end));
+}
+
+function* rollUpRest(stream: Stream, subject: Uint8Array, end: number): Task {
+  const meter = new StepMeter();
+  while (removeOldest(stream, subject, 0, end, "rollup")) if (meter.isSpent()) yield;
 }
 
 /** Applies every limit to what is stored, after a start or an update. */
-export function enforceAllLimits(stream: Stream): void {
+export function* enforceAllLimits(stream: Stream): Task {
   const history = stream.config.max_msgs_per_subject;
   if (history > 0 && stream.store.messages > stream.store.numSubjects) {
     const overfull: Latin1[] = [];
-    finish(
-      stream.store.eachSubject(null, (subject, count) => {
-        if (count > history) overfull.push(subject);
-      }),
-    );
-    for (const subject of overfull) trimSubject(stream, latin1Bytes(subject), history, "limits");
+    yield* stream.store.eachSubject(null, (subject, count) => {
+      if (count > history) overfull.push(subject);
+    });
+    const meter = new StepMeter();
+    for (const subject of overfull) {
+      const bytes = latin1Bytes(subject);
+      while (removeOldest(stream, bytes, history, Infinity, "limits")) if (meter.isSpent()) yield;
+    }
   }
-  enforceTotals(stream);
+  yield* trimTotals(stream);
 }

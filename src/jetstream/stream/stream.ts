@@ -5,13 +5,14 @@ import {
   type JsonObject,
   type Latin1,
   latin1Bytes,
+  type Millis,
   omitEmpty,
   rfc3339,
   type Task,
 } from "../../core/index.ts";
-import type { Completion } from "../../storage/index.ts";
+import type { Completion, LogClock } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
-import { ASSET_EFFORT, MAX_FIRST_SEQ } from "../constants.ts";
+import { ASSET_EFFORT } from "../constants.ts";
 import { apiError } from "../errors.ts";
 import type { Bus, Host } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";
@@ -21,6 +22,7 @@ import { MAX_SUBJECT_BYTES, type MessageStore } from "../store/index.ts";
 import type { Usage } from "../usage.ts";
 import type { Worker } from "../worker.ts";
 import type { RemovalReason, StreamConsumer, StreamSourcing } from "./attachments.ts";
+import { BulkRemovals, PURGED_NOTE } from "./bulk-removals.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig, streamMemory } from "./config.ts";
 import { ConsumerSet } from "./consumer-set.ts";
 import { DirectGet } from "./direct-get.ts";
@@ -30,12 +32,7 @@ import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
 import { Ingest } from "./publish/ingest.ts";
 import { Writer } from "./publish/writer.ts";
 import { type StateDetails, streamState } from "./state.ts";
-
-interface PurgeOptions {
-  readonly filter?: Latin1;
-  readonly below?: number;
-  readonly keep?: number;
-}
+import { openClock } from "./stream-clock.ts";
 
 interface InfoOptions extends StateDetails {
   /** Lists show neither the domain's cluster nor the server's version in the metadata. */
@@ -56,6 +53,8 @@ export class Stream {
   readonly worker: Worker;
   readonly memory: AccountMemory;
   readonly store: MessageStore;
+  /** Every comparison of a stored time with the date goes through this clock. */
+  readonly clock: LogClock;
   readonly name: string;
   /** `account > stream`, for log lines. */
   readonly label: string;
@@ -64,6 +63,7 @@ export class Stream {
   /** Stores messages. Mirrors and sources use it directly. */
   readonly writer: Writer;
   readonly expiry: Expiry;
+  readonly removals = new BulkRemovals(this);
   readonly direct: DirectGet;
   readonly accountUsage: Usage;
   readonly serverUsage: Usage;
@@ -79,7 +79,6 @@ export class Stream {
   #removalReason: RemovalReason = "limits";
   #countedBytes = 0;
   #countedSubjectBytes = 0;
-  #wasPurged = false;
   #isStopped = false;
 
   constructor(account: JetStreamAccount, store: MessageStore, { config, created }: StreamMeta) {
@@ -96,6 +95,7 @@ export class Stream {
     this.#config = config;
     this.accountUsage = account.usage[config.storage];
     this.serverUsage = account.js.usage[config.storage];
+    this.clock = openClock(store, this.host, { config, created }, () => this.#dateJumped());
     this.expiry = new Expiry(this);
     this.writer = new Writer(this);
     this.direct = new DirectGet(this);
@@ -144,16 +144,18 @@ export class Stream {
     effort.steps += ASSET_EFFORT;
     yield* this.writer.start();
     if (this.#isStopped) return;
-    enforceAllLimits(this);
-    this.expiry.start();
+    this.removals.add(enforceAllLimits(this));
+    yield* this.expiry.start();
     if (this.#config.retention === "interest") this.#removeAcknowledged();
+    yield* this.removals.run();
+    if (this.isStopped) return;
     this.direct.configure();
     yield* this.#ingest.configure();
     this.isStarted = true;
     if (!this.isStopped) this.js.watcher?.changed(this);
   }
 
-  /** Applies a config that has passed `checkStreamUpdate`. `saved` runs when it is stored. */
+  /** Applies a config that has passed `checkStreamUpdate`. `saved` runs when it is in force. */
   *update(config: StreamConfig, saved: Completion): Task {
     const previous = this.#config;
     this.#reserve(previous, -1);
@@ -161,8 +163,7 @@ export class Stream {
     this.#config = config;
     this.store.configure(settingsOf(config));
     this.writer.configure();
-    enforceAllLimits(this);
-    this.expiry.configure();
+    this.removals.add(enforceAllLimits(this));
     if (config.retention === "interest" && previous.retention !== "interest") this.removeUnneeded();
     this.direct.configure();
     yield* this.#ingest.configure();
@@ -170,13 +171,16 @@ export class Stream {
     if (this.#isStopped) throw apiError("streamNotFound");
     this.js.watcher?.changed(this);
     this.advise("modify");
-    this.store.saveMeta(encodeStreamMeta({ config, created: this.created }), saved);
+    this.store.saveMeta(encodeStreamMeta({ config, created: this.created }));
+    this.expiry.configure(() => this.removals.whenDone(() => this.store.whenCommitted(saved)));
   }
 
   /** Stops serving. A file stream stays on the disk. */
   stop(): void {
     this.#ingest.drain();
+    if (this.store.kind === "file") finish(this.removals.run());
     finish(this.#shutDown(false));
+    this.clock.stop();
     if (this.store.kind === "memory") this.store.destroy();
     else this.store.flush();
   }
@@ -186,6 +190,12 @@ export class Stream {
     yield* this.#shutDown(true);
     this.store.destroy();
     this.advise("delete");
+  }
+
+  /** The system clock was set, or the machine has slept for this long. */
+  clockSet(slept: Millis): void {
+    this.clock.clockSet(slept);
+    for (const consumer of this.#consumers.all) consumer.clockSet();
   }
 
   addConsumer(consumer: StreamConsumer): void {
@@ -223,13 +233,10 @@ export class Stream {
     const { store } = this;
     if (this.offlineConsumers.size > 0) return;
     if (this.#consumers.size === 0) {
-      if (store.messages > 0) this.purge();
+      if (store.messages > 0) this.removals.purge();
       return;
     }
-    const filter = store.filter(patterns);
-    for (let seq = store.nextSeq(filter, 0); seq !== 0; seq = store.nextSeq(filter, seq + 1)) {
-      if (!this.#isNeeded(seq)) this.remove(seq, "ack");
-    }
+    this.removals.removeWhere(store.filter(patterns), "ack", (seq) => !this.#isNeeded(seq));
   }
 
   /** HOT PATH. The writer has stored this message. */
@@ -249,27 +256,6 @@ export class Stream {
     return isRemoved;
   }
 
-  /** Returns the number of removed messages. */
-  purge({ filter = "", below = 0, keep = 0 }: PurgeOptions = {}): number {
-    const purged = this.store.purge({
-      filter: filter === "" ? null : this.store.filter([filter]),
-      ...(below > 0 && { below }),
-      ...(keep > 0 && { keep }),
-    });
-    // As in nats-server, a purge up to a future sequence makes that the next one.
-    if (
-      (filter === "" || filter === ">") &&
-      below > this.store.lastSeq + 1 &&
-      below <= MAX_FIRST_SEQ
-    ) {
-      this.store.skipTo(below - 1);
-    }
-    this.#wasPurged ||= filter === "" && below === 0 && keep === 0;
-    this.countUsage();
-    for (const consumer of this.#consumers.all) consumer.purged(filter);
-    return purged;
-  }
-
   /** The last sequence that matches the subject, which may have wildcards; 0 if there is none. */
   lastSeqOf(subject: Latin1): number {
     const { store } = this;
@@ -286,7 +272,8 @@ export class Stream {
     this.#countedBytes += change;
     this.accountUsage.used += change;
     this.serverUsage.used += change;
-    const subjectBytes = this.#isStopped ? 0 : this.store.subjectBytes;
+    const deadlineBytes = this.expiry.memory + this.writer.scheduler.memory;
+    const subjectBytes = this.#isStopped ? 0 : this.store.subjectBytes + deadlineBytes;
     const growth = subjectBytes - this.#countedSubjectBytes;
     if (Math.abs(growth) < SUBJECT_UNIT && !this.#isStopped) return;
     this.#countedSubjectBytes = subjectBytes;
@@ -298,7 +285,7 @@ export class Stream {
     const state = streamState(this.store, this.consumerCount, details);
     // An unused store says 0, but nats-server says 1 after a purge or with `first_seq: 1`.
     const startsAtOne =
-      this.store.lastSeq === 0 && (this.#wasPurged || this.#config.first_seq === 1);
+      this.store.lastSeq === 0 && (this.store.getNote(PURGED_NOTE) !== null || this.#config.first_seq === 1);
     return startsAtOne ? { ...state, first_seq: 1 } : state;
   }
 
@@ -330,10 +317,15 @@ export class Stream {
   #removeAcknowledged(): void {
     const { store } = this;
     if (this.#consumers.size === 0 || this.offlineConsumers.size > 0) return;
-    for (let seq = store.nextSeq(null, 0); seq !== 0; seq = store.nextSeq(null, seq + 1)) {
-      if (this.#isNeeded(seq) || !this.hasConsumerFor(store.subjectAt(seq) ?? "")) continue;
-      this.remove(seq, "ack");
-    }
+    this.removals.removeWhere(null, "ack", (seq) => {
+      return !this.#isNeeded(seq) && this.hasConsumerFor(store.subjectAt(seq) ?? "");
+    });
+  }
+
+  #dateJumped(): void {
+    if (this.#isStopped) return;
+    this.expiry.dateJumped();
+    this.writer.scheduler.start();
   }
 
   /** Returns the consumer's earlier patterns. */
@@ -355,8 +347,9 @@ export class Stream {
   #removed(seq: number, subject: Latin1): void {
     const reason = this.#removalReason;
     this.countUsage();
-    for (const consumer of this.#consumers.concerned(subject))
-      consumer.removed(seq, subject, reason);
+    const concerned = this.#consumers.concerned(subject);
+    effort.steps += concerned.length;
+    for (const consumer of concerned) consumer.removed(seq, subject, reason);
   }
 
   #reserve(config: StreamConfig, sign: 1 | -1): void {

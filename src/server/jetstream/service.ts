@@ -6,12 +6,13 @@ import {
   JETSTREAM_API,
   type Latin1,
   type Link,
+  type Millis,
 } from "../../core/index.ts";
 import { API_LEVEL, type Closable, JetStream, type TieredLimits } from "../../jetstream/index.ts";
 import type { JetStreamView } from "../../monitoring/index.ts";
 import { ApiListener } from "./api-listener.ts";
 import { EngineHost } from "./engine-host.ts";
-import { type Capacity, configuredLimits, jetStreamOptions } from "./settings.ts";
+import { configuredLimits, jetStreamOptions } from "./settings.ts";
 import type { DefaultStore, JetStreamServer } from "./slot.ts";
 import { type StoreFolder, storeFolder } from "../node/store-folder.ts";
 import { jetStreamView } from "./view.ts";
@@ -21,7 +22,6 @@ const CIPHER_NAMES = { chacha: "ChaCha20-Poly1305", aes: "AES-GCM" };
 interface Running {
   readonly js: JetStream;
   readonly folder: StoreFolder;
-  capacity: Capacity;
 }
 
 export class JetStreamService {
@@ -52,11 +52,10 @@ export class JetStreamService {
     host.log("notice", "Starting JetStream");
     const folder = await storeFolder(options, usual);
     try {
-      const capacity = folder.capacity(0);
-      const settings = jetStreamOptions(options, engine.options, capacity);
+      const settings = jetStreamOptions(options, engine.options, folder.capacity);
       this.#logSettings(folder, settings);
       const storage = await folder.open(host);
-      this.#running = { js: new JetStream(host, storage, settings), folder, capacity };
+      this.#running = { js: new JetStream(host, storage, settings), folder };
       this.#running.js.watcher = this.#server.streamWatcher;
     } catch (error) {
       host.port.stop();
@@ -68,8 +67,6 @@ export class JetStreamService {
     const { operator } = this.#server.authentication;
     for (const name of running.js.storage.accounts()) void operator?.lookup(name);
     this.reloaded();
-    running.capacity = folder.capacity(running.js.usage.file.used);
-    this.#applySettings(running);
     host.log("notice", `Took ${formatDuration(host.now() - began)} to start JetStream`);
   }
 
@@ -103,6 +100,11 @@ export class JetStreamService {
     return found?.store.failure?.message ?? null;
   }
 
+  /** The system clock was set, or the machine has slept for this long. */
+  clockSet(slept: Millis): void {
+    this.host.defer(() => this.#running?.js.clockSet(slept));
+  }
+
   /** Mirrors and sources of the link's account do not wait for their next retry. */
   linkUp({ account }: Link): void {
     const streams = this.#running?.js.accounts.get(account.name)?.streams;
@@ -134,8 +136,8 @@ export class JetStreamService {
     this.#server.drive(() => this.host.port.run(task));
   }
 
-  #applySettings({ js, capacity }: Running): void {
-    js.options = jetStreamOptions(this.#server.options, this.#server.engine.options, capacity);
+  #applySettings({ js, folder }: Running): void {
+    js.options = jetStreamOptions(this.#server.options, this.#server.engine.options, folder.capacity);
   }
 
   #claimed(name: string): TieredLimits | null {

@@ -3,7 +3,7 @@ import { statfsSync } from "node:fs";
 import { tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import type { Options } from "../../config/index.ts";
-import { memoryStorage, openStorage, type StreamStorage } from "../../jetstream/index.ts";
+import { memoryStorage, occupiedBytes, openStorage, type StreamStorage } from "../../jetstream/index.ts";
 import type { StorageHost } from "../../storage/index.ts";
 import { nodeEncryption, openNodeDisk } from "../../storage/node/index.ts";
 import type { Capacity } from "../jetstream/settings.ts";
@@ -17,8 +17,7 @@ export interface StoreFolder {
   /** "" if nothing is written to disk. */
   readonly path: string;
   readonly isTemporary: boolean;
-  /** `stored`: the size of the file streams that exist already. */
-  capacity(stored: number): Capacity;
+  readonly capacity: Capacity;
   /** Rejects if the folder cannot be used or holds data that cannot be read. */
   open(host: StorageHost): Promise<StreamStorage>;
   /** Releases the lock, after the storage is closed. */
@@ -33,20 +32,21 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
     return {
       path: "",
       isTemporary: false,
-      capacity: () => ({ memory, storage: memory }),
+      capacity: { memory, storage: memory },
       open: (host) => Promise.resolve(memoryStorage(host)),
       close() {},
     };
   }
   const path = join(storeDir ?? join(tmpdir(), "nats"), "jetstream");
   const disk = await openNodeDisk(path);
-  const available = availableBytes(path);
+  // Removed messages that still occupy files count too, so that a restart keeps the limit.
+  const room = availableBytes(path) + occupiedBytes(disk);
   const { key, prevKey, cipher, syncInterval } = jetstream;
   const encryption = key === "" ? null : nodeEncryption({ key, prevKey, cipher });
   return {
     path,
     isTemporary: storeDir === null,
-    capacity: (stored) => ({ memory, storage: share(available + stored) }),
+    capacity: { memory, storage: share(room) },
     open: (host) =>
       new Promise((resolve, reject) => {
         openStorage({ host, disk, syncInterval, encryption }, (result) =>

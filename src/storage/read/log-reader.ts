@@ -27,6 +27,10 @@ export class LogReader implements ReadSource {
     this.#cache = new SegmentReader(this, state.codec, !state.disk.isVolatile);
   }
 
+  get isFailing(): boolean {
+    return this.#queue?.isFailing === true;
+  }
+
   /** Reads the record at the index's cursor. "later": it is being read, or the device has failed. */
   readCurrent(seq: number, into: RecordView, wake: Wake | null): "read" | "later" | "damaged" {
     const { segment, table, at, length } = this.#state.index;
@@ -58,7 +62,7 @@ export class LogReader implements ReadSource {
 
   stop(): void {
     this.trim();
-    this.#queue?.stop();
+    this.#queue?.wakeAll();
   }
 
   wouldBlock(segment: Segment, position: number): boolean {

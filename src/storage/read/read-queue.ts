@@ -24,6 +24,10 @@ export class ReadQueue {
     this.#cache = cache;
   }
 
+  get isFailing(): boolean {
+    return this.#lastError !== "";
+  }
+
   /** Calls `wake` when the range is in the cache, or some time after the read has failed. */
   add(range: FileRange, wake: Wake): void {
     this.#waiting.set(wake, range);
@@ -40,8 +44,7 @@ export class ReadQueue {
     host.log("error", `Storage of ${options.label} cannot be read: ${message}`);
   }
 
-  /** Wakes all readers, which then find the log closed. */
-  stop(): void {
+  wakeAll(): void {
     for (const wake of this.#waiting.keys()) this.#state.host.defer(wake);
     this.#waiting.clear();
   }
@@ -54,9 +57,15 @@ export class ReadQueue {
     runSteps(host, this.#read(range), (error) => {
       // Compaction may have deleted the file meanwhile.
       const isNeeded = this.#waiting.size > 0 && index.segments.includes(range.segment);
-      if (error === null || !isNeeded) return this.#wakeReaders(range);
+      if (error === null || !isNeeded) {
+this.#lastError = "";
+return this.#wakeReaders(range);
+}
       this.report(error);
-      host.after(RETRY_DELAY, () => this.#wakeReaders(range));
+      host.after(RETRY_DELAY, () => {
+this.wakeAll();
+host.after(0, this.#readNext);
+});
     });
   };
 
@@ -66,7 +75,6 @@ export class ReadQueue {
     // If the file was truncated, the zeros that remain are found as damage.
     yield* new SectorReader(this.#state.disk, false).read(segment, offset, bytes);
     this.#cache.insert(range, bytes);
-    this.#lastError = "";
   }
 
   #wakeReaders(read: FileRange): void {

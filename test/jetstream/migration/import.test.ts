@@ -93,8 +93,9 @@ test("the server does not start over data that it cannot import", () => {
 test("an import that runs out of space leaves no partial stream, and succeeds with more room", () => {
   const { h, start, isUntouched } = withFolder();
   h.disk.capacity = h.disk.usedBytes + 7000;
-  match(start(), /^refused: .*LOG: no space left on device/);
-  equal(h.api("STREAM.INFO.LOG").error.err_code, 10059);
+  const name = /^refused: .*\/(\w+): no space left on device/.exec(start())?.[1];
+  ok(name !== undefined);
+  equal(h.api(`STREAM.INFO.${name}`).error.err_code, 10059);
   h.disk.capacity = Infinity;
   start();
   checkStream(h, "LOG");

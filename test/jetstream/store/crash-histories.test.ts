@@ -1,9 +1,10 @@
 /**
- * Random histories of a stream on a disk that is slow, fills up and loses power.
+ * Random histories of a stream on a disk that is slow, runs out of space or inodes, turns read-only,
+ * gets unreadable sectors and loses power.
  * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_STORAGE_SEED=n` the first seed.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { messageOf, type Latin1 } from "../../../src/core/index.ts";
+import { finish, messageOf, type Latin1 } from "../../../src/core/index.ts";
 import { StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { ConsumerStore, MessageStore } from "../../../src/jetstream/store/index.ts";
 import { SimulatedDisk, type Cipher } from "../../../src/storage/index.ts";
@@ -14,11 +15,6 @@ import { slowTest } from "../../support/slow.ts";
 
 const encryption = nodeEncryption({ key: "secret" });
 const CIPHER = encryption.openKey(encryption.createKey())?.cipher ?? null;
-
-/** This seed kills the server during the merge of a damaged segment. */
-const INTERRUPTED_MERGE = 2763;
-/** This seed cuts off a torn removal, and loses power before the next periodic sync. */
-const POWER_FAILURE_AFTER_CUT = 7347;
 
 /** `stored` and `removed` are the numbers of the operations that did so. */
 interface Entry {
@@ -46,6 +42,12 @@ class History {
   /** The consumer's journal counts up. These are the last values appended and acknowledged. */
   journal = { appended: 0, committed: 0, synced: 0 };
   hasErased = false;
+  /** The last operation that purged all subjects. */
+  lastPurge = 0;
+  readonly mayBreakSectors: boolean;
+  hasBadSector = false;
+  /** The sequences that the store has reported as lost, in any run. */
+  readonly reported = new Set<number>();
 
   constructor(seed: number) {
     const random = (this.random = new Random(seed));
@@ -54,6 +56,7 @@ class History {
     this.always = random.chance(0.5);
     this.compress = random.chance(0.25);
     this.cipher = random.chance(0.1) ? CIPHER : null;
+    this.mayBreakSectors = random.chance(0.3);
     this.catalog = this.openCatalog();
     this.store = this.catalog.create("A", "S", "file", "meta");
     this.store.configure({ compress: this.compress, isAsync: false });
@@ -84,11 +87,33 @@ class History {
     else if (kind < 65) store.skipTo(store.lastSeq + random.between(1, 5));
     else if (kind < 70) this.appendToJournal();
     else if (kind < 82) this.acknowledge();
-    else if (kind < 94) this.host.run(random.pick([0, 1, 5, 1500]), random.between(1, 40));
-    else if (kind < 96) disk.writeDelay = random.pick([0, 0, 3]);
-    else if (kind < 98)
-      disk.capacity = random.chance(0.4) ? disk.usedBytes + random.below(500) : Infinity;
+    else if (kind < 93) this.host.run(random.pick([0, 1, 5, 1500]), random.between(1, 40));
+    else if (kind < 95) disk.writeDelay = random.pick([0, 0, 3]);
+    else if (kind < 98) this.changeFault();
     else this.restart(random.pick(["kill", "power", "power", "close"]));
+  }
+
+  changeFault(): void {
+    const { random, disk } = this;
+    const kind = random.below(10);
+    this.repair();
+    if (kind < 3) disk.capacity = disk.usedBytes + random.below(500);
+    else if (kind < 4) disk.maxFiles = disk.paths().length;
+    else if (kind < 5) disk.isReadOnly = true;
+    else if (kind < 7 && this.mayBreakSectors && !this.hasBadSector) {
+      const path = random.pick(disk.paths().filter((one) => !one.includes("/consumers/")));
+      disk.breakSector(path, random.below(disk.size(path)));
+      this.hasBadSector = true;
+    }
+  }
+
+  repair(): void {
+    this.disk.capacity = this.disk.maxFiles = Infinity;
+    this.disk.isReadOnly = false;
+  }
+
+  noteLosses(): void {
+    for (const seq of this.store.lost?.msgs ?? []) this.reported.add(seq);
   }
 
   publish(subject: string, group: number): number {
@@ -116,8 +141,11 @@ class History {
   }
 
   purge(): void {
-    const filter = this.store.filter([this.random.pick(["log.1", "log.*"]) as Latin1]);
-    this.store.purge({ filter, keep: this.random.below(3), each: (seq) => this.noteRemoved(seq) });
+    const filter = this.store.filter([this.random.pick(["log.1", "log.*", ">"]) as Latin1]);
+    const before = [...this.entries.keys()].filter((seq) => this.store.has(seq));
+    finish(this.store.purge({ filter, keep: this.random.below(3) }));
+    for (const seq of before) if (!this.store.has(seq)) this.noteRemoved(seq);
+    if (filter === null) this.lastPurge = this.operations;
   }
 
   noteRemoved(seq: number): void {
@@ -153,12 +181,13 @@ class History {
     const { disk, journal } = this;
     const promisedSeq = how === "power" ? this.store.syncedSeq : this.store.committedSeq;
     if (how === "close") {
-      disk.capacity = Infinity;
+      this.repair();
       this.host.run(1000);
       this.host.wait((done) => this.catalog.close(done));
       this.committed = this.synced = this.operations;
       journal.committed = journal.synced = journal.appended;
     }
+    this.noteLosses();
     this.host = new VirtualHost(this.random);
     if (how === "kill") disk.kill(this.host);
     else disk.powerOff(this.host);
@@ -178,6 +207,7 @@ class History {
 
   checkMessages(acknowledged: number): void {
     const found = contents(this.store);
+    this.noteLosses();
     equal(found.size, this.store.messages);
     for (const [seq, message] of found)
       deepEqual(message, this.entries.get(seq)?.message, `${seq}`);
@@ -185,14 +215,15 @@ class History {
     for (const [seq, entry] of this.entries) {
       const { stored, removed, group, message } = entry;
       const exists = found.has(seq);
-      if (stored <= acknowledged && removed === Infinity) ok(exists, `${seq} is lost`);
+      const isCounted = this.hasBadSector && this.reported.has(seq);
+      if (stored <= acknowledged && removed === Infinity) ok(exists || isCounted, `${seq} is lost`);
       // A torn erasure looks like damage, which cancels the removals of that record's batch.
-      if (removed <= acknowledged && !this.hasErased) ok(!exists, `${seq} is back`);
-      if (stored <= acknowledged && message.subject.startsWith("kv.")) {
+      if (removed <= acknowledged && !this.hasErased && !this.hasBadSector) ok(!exists, `${seq} is back`);
+      if (stored <= acknowledged && message.subject.startsWith("kv.") && stored > this.lastPurge && !this.hasBadSector) {
         const isCurrent = [...found].some(([at, m]) => at >= seq && m.subject === message.subject);
         ok(isCurrent, `${message.subject} has lost both ${seq} and its replacement`);
       }
-      if (group > 0 && removed === Infinity) {
+      if (group > 0 && !isCounted && removed === Infinity) {
         equal(exists, groups.get(group) ?? exists, `the batch with ${seq} is incomplete`);
         groups.set(group, exists);
       }
@@ -212,9 +243,8 @@ class History {
   }
 }
 
-slowTest("crashes, power failures and a full disk lose nothing that was acknowledged", () => {
-  const regressions = [INTERRUPTED_MERGE, POWER_FAILURE_AFTER_CUT];
-  for (const seed of [...regressions, ...seedsOf("FROND_STORAGE_HISTORIES", 4)]) {
+slowTest("an acknowledged message survives crashes and disk faults, or is counted as lost", () => {
+  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 12)) {
     try {
       const history = new History(seed);
       for (let i = 0; i < 400; i++) history.step();

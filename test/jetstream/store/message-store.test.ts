@@ -1,9 +1,9 @@
 /** The message store's queries against a plain model, and its behaviour across restarts. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { finish, isSubset, type Latin1, latin1Bytes, wallTime } from "../../../src/core/index.ts";
+import { finish, isSubset, type Latin1, latin1Bytes, } from "../../../src/core/index.ts";
 import { openStorage } from "../../../src/jetstream/open-storage.ts";
-import { MessageView, StreamCatalog } from "../../../src/jetstream/store/index.ts";
+import { MessageView, findFirst, finishBlocking, StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { MessageStore, StreamStorage } from "../../../src/jetstream/store/index.ts";
 import { readFile, SimulatedDisk, StorageError } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
@@ -65,7 +65,7 @@ function compare(store: MessageStore, model: Map<number, Plain>, random: Random)
   );
   const time = model.get(at)?.time ?? random.below(600);
   const timely = all.find((seq) => (model.get(seq)?.time ?? 0) >= time);
-  equal(store.seqAtTime(wallTime(time), 0), timely ?? store.lastSeq + 1);
+  equal(finishBlocking(findFirst(store, 0, store.lastSeq, (m) => m.time < time)), timely ?? store.lastSeq + 1);
   const subject = latin1Bytes(random.pick(SUBJECTS));
   const handle = store.findSubject(subject, 0, subject.length);
   const own = all.filter((seq) => subjectOf(seq) === Buffer.from(subject).toString());
@@ -93,11 +93,11 @@ for (const kind of ["memory", "file"] as const) {
         } else if (action < 88) equal(store.remove(some, random.chance(0.1)), model.delete(some));
         else if (action < 89) {
           const doomed = [...model.keys()].filter((seq) => seq < some);
-          equal(store.purge({ below: some }), doomed.length);
+          equal(finish(store.purge({ below: some })), doomed.length);
           for (const seq of doomed) model.delete(seq);
         } else if (action < 91) {
           const doomed = [...model].filter(([, m]) => m.subject === "a.b").slice(0, -1);
-          equal(store.purge({ filter: store.filter(["a.b" as Latin1]), keep: 1 }), doomed.length);
+          equal(finish(store.purge({ filter: store.filter(["a.b" as Latin1]), keep: 1 })), doomed.length);
           for (const [seq] of doomed) model.delete(seq);
         } else if (action < 93) store.skipTo(store.lastSeq + random.pick([1, 3, 2 ** 33]));
         else if (action < 97) it.host.run(random.pick([0, 1001]), random.between(1, 30));
@@ -130,7 +130,7 @@ test("an emptied stream keeps its last sequence, its last time and its notes", (
   const store = it.catalog.create("A", "S", "file", "{}");
   store.setNote("source", "17");
   for (let i = 1; i <= 100; i++) put(store, "s", "gone".repeat(30), { time: i, nanos: 5 });
-  store.purge();
+  finish(store.purge());
   it.host.run(5000);
   deepEqual(it.holds("gonegone"), []);
   const again = it.restart()[0]?.store;

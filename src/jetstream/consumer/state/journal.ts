@@ -3,6 +3,7 @@
  * that is delivered and acknowledged within it is never written.
  */
 import type { Millis } from "../../../core/index.ts";
+import { LogClock } from "../../../storage/index.ts";
 import type { Host, Timer } from "../../host.ts";
 import type { ConsumerStore } from "../../store/index.ts";
 import { NO_SLOT } from "./pending-table.ts";
@@ -21,6 +22,8 @@ export class Journal {
   /** Null if the state is not kept. */
   readonly #store: ConsumerStore | null;
   readonly #timer: Timer;
+  /** Made when the first pending message is written or read. */
+  #clock: LogClock | null = null;
 
   constructor(host: Host, state: ConsumerState, store: ConsumerStore | null) {
     this.#host = host;
@@ -51,6 +54,7 @@ export class Journal {
   /** Replaces the journal with the whole state. */
   writeSnapshot(): void {
     if (this.#store === null) return;
+    this.#saveDate(this.#store);
     this.#store.replace(this.#snapshot());
     this.#markSaved();
   }
@@ -64,16 +68,37 @@ export class Journal {
     return decodeState([this.#snapshot()]) as SavedState;
   }
 
-  /** Puts a saved state in force. */
-  load({ entries, ...positions }: SavedState): void {
+  /** Puts a saved state in force. `isDateBehind` says that the stream has seen a later date. */
+  load({ entries, ...positions }: SavedState, isDateBehind: boolean): void {
     const state = Object.assign(this.#state, positions);
-    const offset = this.#clockOffset();
+    const offset = this.#clockOffset() - this.#shiftOf(entries, isDateBehind);
     for (const [sequence, entry] of [...entries].sort(([a], [b]) => a - b)) {
       const { deliveries, consumerSequence, time } = entry;
       if (consumerSequence === 0) state.addExhausted(sequence, deliveries);
       else state.pending.add(sequence, consumerSequence, time - offset, deliveries);
     }
-    if (this.#store !== null) this.#markSaved();
+    if (this.#store?.hasGap === true) this.writeSnapshot();
+    else if (this.#store !== null) this.#markSaved();
+  }
+
+  /** What converts the saved times to the present clock. */
+  #shiftOf(entries: SavedState["entries"], isDateBehind: boolean): Millis {
+    const store = this.#store;
+    if (store === null || entries.size === 0) return 0;
+    let shift = 0;
+    // A backup or an earlier release does not tell when it was written.
+    if (isDateBehind && !LogClock.isSavedIn(store)) {
+      const date = this.#host.date();
+      for (const { time } of entries.values()) shift = Math.min(shift, date - time);
+    }
+    this.#clock = new LogClock(store, this.#host, { newest: null, shift });
+    return this.#clock.shiftOf(store.lastSeq);
+  }
+
+  /** A delayed NAK stores a future time, so the entries do not show when they were written. */
+  #saveDate(store: ConsumerStore): void {
+    if (this.#state.pending.size === 0) return;
+    (this.#clock ??= new LogClock(store, this.#host, { newest: null })).saveDate();
   }
 
   #append(): void {
@@ -81,7 +106,10 @@ export class Journal {
     if (store === null) return;
     const state = this.#state;
     const entries = state.pending.size + state.exhausted.size;
-    if (store.journalBytes > Math.max(MIN_COMPACTED_SIZE, entries * COMPACTED_SIZE_PER_ENTRY)) {
+    this.#saveDate(store);
+    // All times since a snapshot must be by the same clock.
+    const hasJumped = (this.#clock?.shiftOf(store.lastSeq) ?? 0) !== 0;
+    if (hasJumped || store.journalBytes > Math.max(MIN_COMPACTED_SIZE, entries * COMPACTED_SIZE_PER_ENTRY)) {
       this.writeSnapshot();
       return;
     }

@@ -1,8 +1,8 @@
 /** The message ids of a stream's duplicate window. */
-import { effort, type Latin1, type Millis, type Task, wallTime } from "../../../core/index.ts";
+import { effort, type Latin1, type Millis, type Task } from "../../../core/index.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import type { Timer } from "../../host.ts";
-import { loadMessage, MessageView } from "../../store/index.ts";
+import { findFirst, loadMessage, MessageView, withBlockingReads } from "../../store/index.ts";
 import { SLICE_EFFORT, type Work } from "../../worker.ts";
 import type { Stream } from "../stream.ts";
 import { IdWindow } from "./id-window.ts";
@@ -57,18 +57,14 @@ export class Dedupe {
   }
 
   /** Reads the ids with blocking reads, for a stream that has not started yet or is stopping. */
-  *load(): Task {
-    const view = new MessageView({ isTransient: true });
-    for (let seq = this.#nextUnread(); seq !== Infinity; seq = this.#nextUnread()) {
-      if (seq === 0) yield;
-      else this.#pass(seq, this.#stream.store.load(seq, view), view);
-    }
+  load(): Task {
+    return withBlockingReads(this.#read());
   }
 
   /** The sequence of the message with this id in the window, or 0. */
   find(id: Latin1): number {
     const window = this.#window;
-    return window.find(id) && window.time > this.#windowStart() ? window.seq : 0;
+    return window.find(id) && this.#timeLeft(window) > 0 ? window.seq : 0;
   }
 
   /** HOT PATH. Called for every message that gets a sequence; `id` is empty if it has none. */
@@ -80,13 +76,13 @@ export class Dedupe {
   /** Evicts the ids that have left the window. */
   sweep(): void {
     const window = this.#window;
-    const start = this.#windowStart();
     const until = effort.steps + SLICE_EFFORT;
-    while (window.findOldest() && window.time <= start && effort.steps < until)
+    while (window.findOldest() && this.#timeLeft(window) <= 0 && effort.steps < until)
       window.evictOldest();
     this.#setCharge(window.bytes);
     if (!window.findOldest()) return;
-    this.#timer.set(window.time <= start ? 0 : Math.max(window.time - start, SWEEP_INTERVAL));
+    const left = this.#timeLeft(window);
+    this.#timer.set(left <= 0 ? 0 : Math.max(left, SWEEP_INTERVAL));
   }
 
   stop(): void {
@@ -115,13 +111,24 @@ export class Dedupe {
     this.#chargedBytes = bytes;
   }
 
-  *#readInBackground(): Work {
+  *#read(): Work {
+    const { store } = this.#stream;
     const view = new MessageView({ isTransient: true });
+    if (this.#unread === 0) {
+      const hasLast = yield* loadMessage(store, store.lastSeq, view);
+      this.#lastId ??= hasLast ? readHeaders(view).msgId : "";
+      const first = yield* findFirst(store, 0, store.lastSeq, (message) => this.#timeLeft(message) < 0);
+      this.#unread ||= first;
+    }
+    for (let seq = this.#nextUnread(); seq !== Infinity; seq = this.#nextUnread()) {
+      if (seq === 0) yield;
+      else this.#pass(seq, yield* loadMessage(store, seq, view), view);
+    }
+  }
+
+  *#readInBackground(): Work {
     try {
-      for (let seq = this.#nextUnread(); seq !== Infinity; seq = this.#nextUnread()) {
-        if (seq === 0) yield;
-        else this.#pass(seq, yield* loadMessage(this.#stream.store, seq, view), view);
-      }
+      yield* this.#read();
     } finally {
       this.#unread = Infinity;
       for (const resume of this.#waiting?.splice(0) ?? []) resume();
@@ -131,10 +138,6 @@ export class Dedupe {
   /** The next message with headers; 0 when it is time to yield, and Infinity at the end. */
   #nextUnread(): number {
     const { store } = this.#stream;
-    if (this.#unread === 0) {
-      this.#lastId = this.lastId;
-      this.#unread = store.seqAtTime(wallTime(this.#windowStart()), 0);
-    }
     while (this.#unread !== Infinity) {
       if (this.#bytesInStep > BYTES_PER_STEP) {
         effort.steps += this.#bytesInStep >> 4;
@@ -157,8 +160,10 @@ export class Dedupe {
     if (msgId !== "") this.#remember(msgId, view.seq, view.time);
   }
 
-  #windowStart(): number {
-    const { host, config } = this.#stream;
-    return Math.floor(host.date() - config.duplicate_window / NANOS_PER_MILLI);
+  /** How long the id of a message stays in the window. */
+  #timeLeft({ seq, time }: { readonly seq: number; readonly time: number }): Millis {
+    const { clock, config } = this.#stream;
+    const start = Math.floor(clock.date() - config.duplicate_window / NANOS_PER_MILLI);
+    return clock.dateOf(seq, time) - start;
   }
 }

@@ -10,7 +10,7 @@ import {
 import { NANOS_PER_SECOND } from "../../constants.ts";
 import { type ApiError, apiError } from "../../errors.ts";
 import type { MessageView } from "../../store/index.ts";
-import { enforceTotals, trimSubject } from "../limits.ts";
+import { enforceTotals, rollUpSubject } from "../limits.ts";
 import { Scheduler } from "../schedule/scheduler.ts";
 import type { Stream } from "../stream.ts";
 import { Transform } from "../transform.ts";
@@ -32,8 +32,8 @@ const MAX_CLOCK_JITTER = 1000;
 
 export class Writer {
   readonly dedupe: Dedupe;
+  readonly scheduler: Scheduler;
   readonly #stream: Stream;
-  readonly #scheduler: Scheduler;
   readonly #pub = new Publication();
   #transform: Transform | null = null;
   #republisher: Republisher | null = null;
@@ -43,14 +43,14 @@ export class Writer {
   constructor(stream: Stream) {
     this.#stream = stream;
     this.dedupe = new Dedupe(stream);
-    this.#scheduler = new Scheduler(stream);
+    this.scheduler = new Scheduler(stream);
     this.configure();
   }
 
   *start(): Task {
     // Acknowledged messages leave at once, and their ids could not be read later.
     if (this.#stream.config.retention !== "limits") yield* this.dedupe.load();
-    this.#scheduler.start();
+    this.scheduler.start();
   }
 
   configure(): void {
@@ -64,7 +64,7 @@ export class Writer {
 
   stop(): void {
     this.dedupe.stop();
-    this.#scheduler.stop();
+    this.scheduler.stop();
   }
 
   /** Stores a message of a source at the end of the stream. A duplicate is dropped silently. */
@@ -159,7 +159,7 @@ export class Writer {
     enforceTotals(stream);
     if (pub.headers !== NO_HEADERS) {
       this.#rollUp(pub, 1);
-      if (pub.headers.schedule !== "" && config.allow_msg_schedules) this.#scheduler.add(view);
+      if (pub.headers.schedule !== "" && config.allow_msg_schedules) this.scheduler.add(view);
     }
     this.#republisher?.publish(view, previousSeq);
     return null;
@@ -204,7 +204,7 @@ export class Writer {
 
   /** Times increase strictly, so that a message's time identifies it. */
   #stamp(view: MessageView): void {
-    view.setTime(this.#stream.host.date());
+    view.setTime(this.#stream.clock.date());
     const behind = this.#lastTime - view.time;
     if (behind === 0 ? view.nanos <= this.#lastNanos : behind > 0 && behind < MAX_CLOCK_JITTER) {
       const carries = this.#lastNanos === 999_999;
@@ -220,16 +220,16 @@ export class Writer {
     const stream = this.#stream;
     if (!stream.config.allow_rollup_hdrs || stream.config.deny_purge) return;
     const rollup = headers.rollup.toLowerCase();
-    if (rollup === "all") stream.purge({ keep });
+    if (rollup === "all") stream.removals.purge({ keep });
     if (rollup === "sub" && hasWildcard(view.subject())) {
       // Clients purge several keys at once by publishing to a subject with wildcards.
-      stream.purge({ filter: view.subject(), keep });
+      stream.removals.purge({ filter: view.subject(), keep });
     } else if (rollup === "sub") {
       const subject = view.subjectBytes.subarray(view.subjectStart, view.subjectEnd);
-      trimSubject(stream, subject, keep, "rollup");
+      rollUpSubject(stream, subject, view.seq);
     }
     if (headers.scheduleNext === "purge" && headers.scheduler !== "") {
-      trimSubject(stream, latin1Bytes(headers.scheduler), 0, "rollup");
+      rollUpSubject(stream, latin1Bytes(headers.scheduler), view.seq + 1);
     }
   }
 }

@@ -6,6 +6,8 @@ import { findZone, nextMatch, parseCron, type Zone } from "./cron.ts";
 
 export interface Schedule {
   readonly repeats: boolean;
+  /** It counts elapsed time, so a jump of the date does not affect it. */
+  readonly isInterval?: true;
   /** The next due time after the one before, or after the schedule was stored; null for none. */
   after(previous: number): number | null;
   /** The first due time of a schedule that was stored at `storedAt` and has fired until then. */
@@ -59,6 +61,7 @@ function every(interval: number): Schedule {
   const after = (previous: number): number => Math.round(previous / 1000) * 1000 + interval;
   return {
     repeats: true,
+    isInterval: true,
     after,
     firstAfter(storedAt, firedUntil) {
       const first = after(storedAt);

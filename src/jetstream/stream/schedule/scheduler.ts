@@ -1,7 +1,6 @@
 /** Fires the schedules of a stream. The last message on a subject is that subject's schedule. */
 import {
   appendHeader,
-  finish,
   getHeader,
   latin1Bytes,
   type Millis,
@@ -11,18 +10,22 @@ import {
 } from "../../../core/index.ts";
 import { ApiError } from "../../errors.ts";
 import type { Timer } from "../../host.ts";
-import { MessageView } from "../../store/index.ts";
+import { loadMessage, MessageView, StepMeter } from "../../store/index.ts";
+import type { Work } from "../../worker.ts";
 import { DeadlineHeap } from "../deadline-heap.ts";
 import { lastSeqOn } from "../publish/checks.ts";
 import { headerText, readHeaders } from "../publish/publication.ts";
 import type { Stream } from "../stream.ts";
-import { readSchedule } from "./pattern.ts";
+import { readSchedule, type Schedule } from "./pattern.ts";
 
 const RETRY_DELAY: Millis = 1000;
-/** The timer also fires this often, because the wall clock may have been set. */
+/** The timer also fires this often, because the date and the monotonic clock drift apart. */
 const MAX_DELAY: Millis = 60_000;
-const MAX_FIRINGS_PER_TURN = 1024;
-/** The store's note with the time up to which all schedules have fired. */
+/** If the date goes back by less than this, a cron schedule does not fire for the same time again. */
+const MAX_CORRECTION: Millis = 60_000;
+/** A firing costs about as much as reading this many messages. */
+const FIRING_COST = 16;
+/** The store's note that says up to when all schedules have fired. See `Fired`. */
 const FIRED_NOTE = "schedules-fired";
 const DROPPED_HEADERS = [
   "Nats-Schedule",
@@ -32,70 +35,151 @@ const DROPPED_HEADERS = [
   "Nats-Rollup:",
 ];
 
+/** The latest date of any firing; then the date and the stream's sequence at the last firing. */
+type Fired = readonly [latest: number, date: number, seq: number];
+
 export class Scheduler {
   readonly #stream: Stream;
   readonly #timer: Timer;
-  readonly #due = new DeadlineHeap();
+  /** Replaced when the date jumps or the stream stops, which also ends the run in progress. */
+  #due = new DeadlineHeap();
+  /** The schedules up to this sequence are not in the heap yet. */
+  #unreadUpTo = 0;
+  #isRunning = false;
 
   constructor(stream: Stream) {
     this.#stream = stream;
-    this.#timer = stream.host.timer(() => this.#fireDue());
+    this.#timer = stream.host.timer(() => stream.worker.start(this.#run()));
   }
 
-  /** Finds the stored schedules. One that came due while the server was down fires once. */
+  get memory(): number {
+    return this.#due.bytes;
+  }
+
+  /**
+   * Finds the stored schedules, at the start and after the date has jumped. One that came due
+   * meanwhile fires once.
+   */
   start(): void {
     const { store, config } = this.#stream;
     if (!config.allow_msg_schedules) return;
-    const firedUntil = Number(store.getNote(FIRED_NOTE) ?? 0);
-    const view = new MessageView();
-    for (const seq of finish(store.lastPerSubject(null))) {
-      if (store.load(seq, view) && readHeaders(view).schedule !== "") this.add(view, firedUntil);
-    }
+    this.#due = new DeadlineHeap();
+    this.#unreadUpTo = store.lastSeq;
+    this.#setTimer();
   }
 
   stop(): void {
+    this.#due = new DeadlineHeap();
+    this.#unreadUpTo = 0;
     this.#timer.clear();
   }
 
-  /** Takes a stored schedule, without its due times up to `firedUntil`. */
-  add(view: MessageView, firedUntil = 0): void {
+  /** Takes a schedule that was just stored. */
+  add(view: MessageView): void {
     const schedule = readSchedule(headerText(view));
-    const dueAt = schedule instanceof ApiError ? null : schedule.firstAfter(view.time, firedUntil);
+    const dueAt = schedule instanceof ApiError ? null : schedule.firstAfter(view.time, 0);
     if (dueAt === null) return;
-    const { store } = this.#stream;
-    if (this.#due.size > 2 * store.numSubjects + 1024) this.#due.retain((seq) => store.has(seq));
     this.#due.push(dueAt, view.seq);
     this.#setTimer();
   }
 
-  #setTimer(): void {
-    if (this.#due.size === 0) return;
-    this.#timer.set(Math.min(Math.max(this.#due.next - this.#stream.host.date(), 0), MAX_DELAY));
+  get #hasStaleEntries(): boolean {
+    return this.#due.size > 2 * this.#stream.store.messages + 1024;
   }
 
-  #fireDue(): void {
-    const { store, host } = this.#stream;
-    const now = host.date();
-    const view = new MessageView();
-    let firedUntil = 0;
-    for (let count = 0; count < MAX_FIRINGS_PER_TURN && this.#due.next <= now; count++) {
-      const dueAt = this.#due.next;
-      const seq = this.#due.pop();
-      if (!store.load(seq, view)) {
-        if (store.has(seq)) this.#due.push(now + RETRY_DELAY, seq);
-        continue;
-      }
-      if (lastSeqOn(this.#stream, view) !== seq) continue;
-      const next = this.#fire(view, dueAt, now);
-      if (next !== null) this.#due.push(next, view.seq);
-      firedUntil = this.#due.next <= now ? this.#due.next - 1 : Math.floor(now);
+  #setTimer(): void {
+    const next = this.#unreadUpTo > 0 || this.#hasStaleEntries ? -Infinity : this.#due.next;
+    if (this.#isRunning || next === Infinity) return;
+    this.#timer.set(Math.min(Math.max(next - this.#stream.host.date(), 0), MAX_DELAY));
+  }
+
+  *#run(): Work {
+    const { store, clock } = this.#stream;
+    if (this.#isRunning || this.#stream.isStopped) return;
+    this.#isRunning = true;
+    const now = clock.date();
+    const due = this.#due;
+    try {
+      if (this.#unreadUpTo > 0) yield* this.#readStored(due, now);
+      if (this.#hasStaleEntries) yield* due.retain((seq) => store.has(seq));
+      yield* this.#fireDue(due, now);
+    } finally {
+      this.#isRunning = false;
     }
-    if (firedUntil > 0) store.setNote(FIRED_NOTE, String(firedUntil));
     this.#setTimer();
   }
 
+  *#readStored(due: DeadlineHeap, now: number): Work {
+    const stream = this.#stream;
+    const last = this.#unreadUpTo;
+    const view = new MessageView();
+    const meter = new StepMeter();
+    this.#unreadUpTo = 0;
+    for (const seq of yield* stream.store.lastPerSubject(null, last)) {
+      if (meter.isSpent()) yield;
+      const isLoaded = yield* loadMessage(stream.store, seq, view);
+      if (due !== this.#due) return;
+      if (stream.store.isWaiting) return this.start();
+      if (!isLoaded || readHeaders(view).schedule === "") continue;
+      const schedule = readSchedule(headerText(view));
+      const dueAt = schedule instanceof ApiError ? null : this.#resume(schedule, view, now);
+      if (dueAt !== null) due.push(dueAt, seq);
+    }
+  }
+
+  /** The next due time of a stored schedule. */
+  #resume(schedule: Schedule, view: MessageView, now: number): number | null {
+    const { clock } = this.#stream;
+    const [latest, date, seq] = this.#fired;
+    const storedAt = clock.dateOf(view.seq, view.time);
+    if (schedule.isInterval === true) {
+      const firedAt = seq < view.seq ? -Infinity : clock.dateOf(seq, date);
+      return schedule.firstAfter(Math.min(storedAt, now), Math.min(firedAt, now));
+    }
+    const doneUntil = Math.max(latest, storedAt, view.time);
+    return schedule.after(doneUntil > now + MAX_CORRECTION ? now : doneUntil);
+  }
+
+  get #fired(): Fired {
+    const { store } = this.#stream;
+    const numbers = store.getNote(FIRED_NOTE)?.split(" ").map(Number) ?? [0, 0, 0];
+    // An earlier release wrote only the first number.
+    const [latest = 0, date = latest, seq = store.lastSeq] = numbers;
+    return [latest, date, seq];
+  }
+
+  *#fireDue(due: DeadlineHeap, now: number): Work {
+    const stream = this.#stream;
+    const view = new MessageView();
+    const meter = new StepMeter();
+    while (due === this.#due && due.next <= now) {
+      const dueAt = due.next;
+      const seq = due.pop();
+      if (meter.isSpent(FIRING_COST)) yield;
+      const content = (yield* loadMessage(stream.store, seq, view)) ? yield* this.#contentOf(view) : null;
+      if (stream.store.isWaiting) {
+        due.push(now + RETRY_DELAY, seq);
+        continue;
+      }
+      if (content === null || due !== this.#due || lastSeqOn(stream, view) !== seq) continue;
+      const next = this.#fire(view, content, dueAt, now);
+      if (next !== null) due.push(next, seq);
+      const until = due.next <= now ? due.next - 1 : Math.floor(now);
+      const fired: Fired = [Math.max(this.#fired[0], until), until, stream.store.lastSeq];
+      stream.store.setNote(FIRED_NOTE, fired.join(" "));
+    }
+  }
+
+  /** The last message of the schedule's source, or else the schedule itself. */
+  *#contentOf(schedule: MessageView): Work<MessageView> {
+    const stream = this.#stream;
+    const source = getHeader(headerText(schedule), "Nats-Schedule-Source") ?? "";
+    const sampled = new MessageView();
+    return source !== "" && (yield* loadMessage(stream.store, stream.lastSeqOf(source), sampled)) ? sampled : schedule;
+  }
+
   /** Stores the scheduled message, and returns the next due time. */
-  #fire(view: MessageView, dueAt: number, now: number): number | null {
+  #fire(view: MessageView, content: MessageView, dueAt: number, now: number): number | null {
     const stream = this.#stream;
     const own = headerText(view);
     const schedule = readSchedule(own);
@@ -104,10 +188,6 @@ export class Scheduler {
     let next = schedule.repeats ? schedule.after(dueAt) : null;
     if (next !== null && next <= now) next = schedule.after(now);
 
-    const source = getHeader(own, "Nats-Schedule-Source") ?? "";
-    const sampled = new MessageView();
-    const content =
-      source !== "" && stream.store.load(stream.lastSeqOf(source), sampled) ? sampled : view;
     let header = DROPPED_HEADERS.reduce(removeHeadersWithPrefix, headerText(content));
     header = appendHeader(header, "Nats-Scheduler", view.subject());
     header = appendHeader(

@@ -1,0 +1,105 @@
+/**
+ * Runs the removals of a stream that may affect many messages: purges, rollups, lowered limits and
+ * changes of interest. They run in order, and a small one is complete when its call returns.
+ */
+import { atOnce, type Latin1, LinkedQueue, type Task } from "../../core/index.ts";
+import { MAX_FIRST_SEQ } from "../constants.ts";
+import { StepMeter, type StoreFilter } from "../store/index.ts";
+import type { RemovalReason } from "./attachments.ts";
+import type { Stream } from "./stream.ts";
+
+/** Set if the stream was purged before it had a message. */
+export const PURGED_NOTE = "purged";
+
+interface PurgeOptions {
+  readonly filter?: Latin1;
+  readonly below?: number;
+  readonly keep?: number;
+}
+
+export class BulkRemovals {
+  /** Consumers learn of a purge at its end, and must not deliver until then. */
+  isPurging = false;
+  /** A task that applies `max_msgs` and `max_bytes` is unfinished. */
+  isTrimming = false;
+  readonly #stream: Stream;
+  readonly #waiting = new LinkedQueue<Task>();
+  #current: Task | undefined;
+
+  constructor(stream: Stream) {
+    this.#stream = stream;
+  }
+
+  add(task: Task): void {
+    if (this.#current !== undefined) return void this.#waiting.add(task);
+    this.#current = task;
+    if (this.#step()) this.#stream.bus.job(this.run());
+  }
+
+  /** Calls back after the removals that were added so far, or when the stream is deleted. */
+  whenDone(done: () => void): void {
+    this.add(atOnce(done));
+  }
+
+  /** Messages that are stored after this call stay. `done` receives the number of removed ones. */
+  purge({ filter = "", below = 0, keep = 0 }: PurgeOptions = {}, done?: (count: number) => void): void {
+    const { store } = this.#stream;
+    const end = Math.min(below || Infinity, store.lastSeq + 1);
+    // As in nats-server, a purge up to a future sequence makes that the next one.
+    if ((filter === "" || filter === ">") && below > end && below <= MAX_FIRST_SEQ) store.skipTo(below - 1);
+    if (filter === "" && below === 0 && keep === 0 && end === 1) store.setNote(PURGED_NOTE, "1");
+    this.add(this.#purge({ filter, below: end, keep }, done));
+  }
+
+  /** Removes the present messages that match the filter and pass the test. */
+  removeWhere(filter: StoreFilter | null, reason: RemovalReason, test: (seq: number) => boolean): void {
+    this.add(this.#removeWhere(filter, this.#stream.store.lastSeq, reason, test));
+  }
+
+  /** Works until no removal is left. */
+  *run(): Task {
+    const meter = new StepMeter();
+    for (let task = this.#current; this.#step(); task = this.#current) {
+      if (meter.isSpent() || task === this.#current) yield;
+    }
+  }
+
+  /** Returns whether work is left. */
+  #step(): boolean {
+    let isDone = true;
+    try {
+      isDone = this.#current?.next().done !== false;
+    } finally {
+      if (isDone) this.#current = this.#waiting.shift();
+    }
+    return this.#current !== undefined;
+  }
+
+  *#purge({ filter, ...bounds }: Required<PurgeOptions>, done?: (count: number) => void): Task {
+    const stream = this.#stream;
+    const { store } = stream;
+    this.isPurging = true;
+    const count = yield* store.purge({ filter: filter === "" ? null : store.filter([filter]), ...bounds });
+    stream.countUsage();
+    const meter = new StepMeter();
+    for (const consumer of stream.consumers.values()) {
+      if (stream.isStopped) break;
+      consumer.purged(filter);
+      if (meter.isSpent()) yield;
+    }
+    this.isPurging = false;
+    done?.(count);
+  }
+
+  *#removeWhere(filter: StoreFilter | null, last: number, reason: RemovalReason, test: (seq: number) => boolean): Task {
+    const stream = this.#stream;
+    const meter = new StepMeter();
+    for (let from = 1; !stream.isStopped;) {
+      const seq = stream.store.search(filter, from, 1);
+      if (seq === 0 || Math.abs(seq) > last) return;
+      if (seq > 0 && test(seq)) stream.remove(seq, reason);
+      from = seq > 0 ? seq + 1 : -seq;
+      if (meter.isSpent()) yield;
+    }
+  }
+}
