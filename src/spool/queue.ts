@@ -8,6 +8,7 @@ import {
   utf8Bytes,
 } from "../core/index.ts";
 import {
+  DATES_NOTE,
   type Disk,
   FRAME_HEADER_BYTES,
   Log,
@@ -68,7 +69,13 @@ export class SpoolQueue {
     this.#host = host;
     this.#label = place.label;
     this.#writer = new RecordWriter(() => host.random());
-    this.log = new Log({ ...place, host, syncInterval: LOG_SYNC_INTERVAL, isQueue: true });
+    this.log = new Log({
+      ...place,
+      host,
+      syncInterval: LOG_SYNC_INTERVAL,
+      isQueue: true,
+      vitalNotes: [DATES_NOTE],
+    });
     this.#recount();
     const newest = this.log.index.previous(this.log.lastSeq);
     const record = this.#record;

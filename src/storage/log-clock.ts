@@ -13,7 +13,7 @@
 import { type Millis, wallTime, type WallTime } from "../core/index.ts";
 
 /** `docs/storage.md` describes the value. */
-const NOTE = "dates";
+export const DATES_NOTE = "dates";
 const VERSION = 1;
 /** A smaller difference between the two clocks is drift. */
 const MIN_JUMP: Millis = 2000;
@@ -45,6 +45,8 @@ export interface LogClockOptions {
   readonly newest: { readonly seq: number; readonly time: number } | null;
   /** The shift of the existing records of a log that has no epochs yet. */
   readonly shift?: Millis;
+  /** The `jumpAtStart` of a log with a longer memory, which may know that the clock was wrong. */
+  readonly knownJump?: Millis;
   /** The clock has jumped while running, so results of `dateOf` are out of date. */
   readonly changed?: (jump: Millis) => void;
 }
@@ -70,7 +72,7 @@ export class LogClock {
   #lastJump: Millis = -Infinity;
 
   constructor(records: DatedRecords, clocks: Clocks, options: LogClockOptions) {
-    const { newest, shift = 0 } = options;
+    const { newest, shift = 0, knownJump = 0 } = options;
     const date = clocks.date();
     this.#records = records;
     this.#clocks = clocks;
@@ -81,7 +83,9 @@ export class LogClock {
     const isAfterJumps = newest !== null && (isAdopted || this.shiftOf(newest.seq) === 0);
     const stamped = isAfterJumps ? newest.time + this.shiftOf(newest.seq) : -Infinity;
     const known = Math.max(this.#savedDate, stamped);
-    const jump = (this.jumpAtStart = known === -Infinity ? 0 : this.#jumpBetween(known, date));
+    const forward = Math.max(0, Math.min(knownJump, date - known));
+    const jump = known === -Infinity ? 0 : this.#jumpBetween(known, date) || forward;
+    this.jumpAtStart = jump;
     if (jump < 0 && this.#trustedSeq === NONE && known >= EARLIEST_DATE) {
       this.#trustedSeq = records.lastSeq;
     }
@@ -91,7 +95,7 @@ export class LogClock {
 
   /** Whether a clock has been saved with these records. */
   static isSavedIn(records: DatedRecords): boolean {
-    return records.getNote(NOTE) !== null;
+    return records.getNote(DATES_NOTE) !== null;
   }
 
   /** HOT PATH. The present date. Call it before a record is appended, and before `dateOf`. */
@@ -186,7 +190,7 @@ export class LogClock {
   }
 
   #load(): boolean {
-    const numbers = this.#records.getNote(NOTE)?.split(" ").map(Number) ?? [];
+    const numbers = this.#records.getNote(DATES_NOTE)?.split(" ").map(Number) ?? [];
     const [version, date = 0, behind = 0, trustedSeq = NONE, ...pairs] = numbers;
     if (version !== VERSION) return false;
     const { lastSeq } = this.#records;
@@ -202,7 +206,7 @@ export class LogClock {
   #save(date: number): void {
     this.#savedDate = date;
     const numbers = [VERSION, date, this.#behind, this.#trustedSeq, ...this.#epochs.flat()];
-    this.#records.setNote(NOTE, numbers.map(Math.round).join(" "));
+    this.#records.setNote(DATES_NOTE, numbers.map(Math.round).join(" "));
   }
 }
 

@@ -7,7 +7,7 @@
 import type { Millis, S2Workspace } from "../core/index.ts";
 import { ByteWriter, copyBytes, NO_BYTES } from "./bytes.ts";
 import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
-import { Compactor, REWRITE_FILE } from "./compactor.ts";
+import { Compactor, REWRITE_FILE } from "./space/compactor.ts";
 import type { Completion, StorageError } from "./disk.ts";
 import { Encoder } from "./encoder.ts";
 import * as frame from "./frame.ts";
@@ -18,10 +18,11 @@ import { LogReader } from "./read/log-reader.ts";
 import type { Wake } from "./read/read-queue.ts";
 import type { RecordView } from "./read/segment-reader.ts";
 import { cutAfter, recover } from "./recovery.ts";
+import { isPinned, putRecords, takeRecords } from "./space/relocation.ts";
 import { Removals } from "./removals.ts";
 import { isSegmentName, OFFSET, segmentName, type Segment } from "./segment.ts";
 import { runSteps, type Steps } from "./steps.ts";
-import { UnwrittenRemovals } from "./unwritten-removals.ts";
+import { UnwrittenRemovals } from "./space/unwritten-removals.ts";
 import { WriteQueue } from "./write-queue.ts";
 
 /** A batch is written early once it has this size. */
@@ -74,7 +75,7 @@ export class Log {
       if (files.includes(name)) disk.remove(state.pathOf(name), ignore);
     }
     this.#batchAfter = state.lastSeq;
-    this.#queue = new WriteQueue(options, () => this.#writeMark());
+    this.#queue = new WriteQueue(options, () => this.#mark.sync(this.#queue.writtenSeq));
     // The last sequence may be known only from the mark or a torn frame until it is written again.
     const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
     this.#queue.adopt(this.index.segments, writtenSeq);
@@ -92,6 +93,8 @@ export class Log {
     });
     if (isIncomplete || active.size === 0) this.#writePreamble();
     for (const [from, to] of this.#mark.backup.removed) this.#removeRange(from, to);
+    // In a batch with new records, they would count as replacements.
+    if (this.#removals.lowest < Infinity) this.#endBatch();
     this.#touch();
   }
 
@@ -200,10 +203,10 @@ export class Log {
     return result === "read";
   }
 
-  /** Removes a record. False if it does not exist. */
-  remove(seq: number): boolean {
+  /** Removes a record. False if it does not exist. `isFinal`: no new record replaces it. */
+  remove(seq: number, isFinal = false): boolean {
     if (!this.index.seek(seq)) return false;
-    this.#removedFrom(this.index.segment);
+    if (!isFinal) this.#removedFrom(this.index.segment);
     this.index.removeCurrent();
     this.#recordRemoval(seq, seq);
     return true;
@@ -428,11 +431,11 @@ export class Log {
   }
 
   /** Makes the current segment independent of older ones. */
-  #writePreamble(): void {
+  #writePreamble(lastSeq = this.lastSeq): void {
     if (this.#encoder.segment.size === 0) this.#encoder.writeSignature();
-    this.#encoder.control(frame.LAST, this.lastSeq, NO_BYTES);
+    this.#encoder.control(frame.LAST, lastSeq, NO_BYTES);
     const notes = this.#state.disk.isVolatile ? [] : this.#state.notes;
-    for (const [key, value] of notes) this.#encoder.note(this.lastSeq, key, value);
+    for (const [key, value] of notes) this.#encoder.note(lastSeq, key, value);
     this.#changed();
   }
 
@@ -462,6 +465,20 @@ export class Log {
     this.#state.unloadOthers(this.index.segment === sealed ? null : this.index.segment);
   }
 
+  #relocateIfPinned(): void {
+    const state = this.#state;
+    this.#endBatch();
+    if (!isPinned(state, this.#queue, this.#unwritten.savedFloor)) return;
+    const floor = this.firstSeq - 1;
+    state.options.owner?.noteLastRecord();
+    const records = takeRecords(state, this.#queue, this.#reader);
+    this.#encoder.segment = this.#addSegment(this.#encoder.segment.id + 1);
+    this.#writePreamble(floor);
+    putRecords(this.#encoder, records, this.lastSeq);
+    this.#recordRemoval(1, (this.#floor = floor));
+    this.#endBatch();
+  }
+
   #touch(): void {
     this.#wasUsed = true;
     if (this.#cancelUpkeep === null && !this.#isClosed) {
@@ -476,7 +493,8 @@ export class Log {
     // Only a closed segment is compacted. While writes fail, it can be deleted but not rewritten.
     const isUnused = live === 0 && count > 0;
     if (this.failure === null ? isStale || isWasteful || hasBadSector : isUnused) this.#roll();
-    this.#writeMark();
+    else if (this.failure?.code === "full") this.#relocateIfPinned();
+    this.#mark.update(this.#queue.writtenSeq);
     this.#compactor.start();
     const isIdle = !this.#wasUsed && this.failure === null;
     if (isIdle) {
@@ -486,8 +504,4 @@ export class Log {
     } else this.#touch();
     this.#wasUsed = false;
   };
-
-  #writeMark(): void {
-    this.#mark.update(this.#queue.writtenSeq);
-  }
 }

@@ -38,6 +38,8 @@ type Extent = readonly [firstSeq: number, segmentId: number, size: number];
 
 const NO_BACKUP: Backup = { usedSeq: 0, notes: new Map(), removed: [] };
 
+const ignore = (): void => {};
+
 export class Mark {
   /** What the file holds. A part that is missing or damaged is empty. */
   seq = 0;
@@ -47,6 +49,7 @@ export class Mark {
   readonly #state: LogState;
   #size: number;
   #isEncrypted = false;
+  #isBackupSynced = true;
 
   constructor(state: LogState) {
     this.#state = state;
@@ -68,17 +71,29 @@ export class Mark {
   }
 
   /** Starts writing the sequence and the vital notes if they have changed. Errors are ignored. */
-  update(seq: number): void {
+  update(seq: number, done = ignore): void {
     const { disk, notes, options, codec } = this.#state;
-    if (disk.isVolatile || this.isWriting) return;
+    if (disk.isVolatile || this.isWriting) return done();
     const vital = options.vitalNotes ?? [];
     const isCurrent =
       this.backup !== NO_BACKUP &&
       this.#isEncrypted === (codec.cipher !== null) &&
       vital.every((key) => notes.get(key) === this.backup.notes.get(key));
-    if (isCurrent && seq <= this.seq && this.#presentExtent().join() === this.extent.join()) return;
-    const kept = (): Backup["notes"] => new Map([...notes].filter(([key]) => vital.includes(key)));
-    this.#write(seq, isCurrent ? this.backup : { ...this.backup, notes: kept() }, () => {});
+    if (isCurrent && seq <= this.seq && this.#presentExtent().join() === this.extent.join())
+      return done();
+    // No segment may have the notes of the last `save` yet.
+    const isKept = (key: string): boolean => vital.includes(key) || this.backup.notes.has(key);
+    const kept = (): Backup["notes"] => new Map([...notes].filter(([key]) => isKept(key)));
+    this.#write(seq, isCurrent ? this.backup : { ...this.backup, notes: kept() }, done);
+  }
+
+  /** Like `update`, and syncs the file if its notes have changed. The sequence is not worth that. */
+  sync(seq: number): void {
+    this.update(seq, () => {
+      if (this.#isBackupSynced) return;
+      this.#isBackupSynced = true;
+      this.#state.disk.sync(this.#state.pathOf(MARK_FILE), ignore);
+    });
   }
 
   /**
@@ -116,6 +131,7 @@ export class Mark {
       if (error !== null) return done(error);
       this.seq = seq;
       this.extent = extent;
+      this.#isBackupSynced &&= backup === this.backup;
       this.backup = backup;
       this.#isEncrypted = state.codec.cipher !== null;
       this.#size = Math.max(this.#size, bytes.length);

@@ -164,7 +164,9 @@ class Replay implements ScanVisitor {
     const { seq, extent } = this.#mark;
     const [, id, size] = extent;
     const unknown = this.#segment.size - Math.max(offset, id === this.#segment.id ? size : 0);
-    return Math.max(this.#state.lastSeq, seq) + Math.floor(Math.max(0, unknown) / frame.HEADER_BYTES);
+    return (
+      Math.max(this.#state.lastSeq, seq) + Math.floor(Math.max(0, unknown) / frame.HEADER_BYTES)
+    );
   }
 
   /** False if the disk refuses, as a read-only one does. */

@@ -47,7 +47,7 @@ slowTest("so it does after two sleeps, one right behind the other", async (t) =>
   const then = date(before);
   let slept = 0;
   Date.now = () => real() + slept;
-  await new Promise<unknown>((done) => {
+  await new Promise<void>((done) => {
     const woke = (): void => (slept < 2 * NIGHT ? void (slept += NIGHT) : done());
     t.after(watchClock(woke, () => now() + slept));
     slept += NIGHT;

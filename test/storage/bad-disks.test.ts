@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { S2Workspace } from "../../src/core/index.ts";
 import { type LogOptions, RecordView, StorageError } from "../../src/storage/index.ts";
-import { numbered, setUp } from "./log-fixture.ts";
+import { type Fixture, numbered, setUp } from "./log-fixture.ts";
 
 const RECORDS = numbered(200, 100);
 /** The records that can touch one sector. */
@@ -18,8 +18,6 @@ function filled(options: Partial<LogOptions> = {}, records = RECORDS) {
   it.host.run(5000);
   return it;
 }
-
-type Fixture = ReturnType<typeof filled>;
 
 function fillDisk(it: Fixture): void {
   it.disk.capacity = it.disk.usedBytes;
@@ -133,7 +131,10 @@ for (const isQueue of [false, true]) {
         fillDisk(it);
         if (how === "at once") it.log.removeBelow(Infinity);
         else for (let seq = 1; seq <= 201; seq++) it.log.remove(seq);
-        equal(it.host.wait((done) => it.log.whenRemoved(done)), null);
+        equal(
+          it.host.wait((done) => it.log.whenRemoved(done)),
+          null,
+        );
         it.host.run(5000, steps);
         it.crash(() => it.disk.powerOff());
         it.host.run(5000);

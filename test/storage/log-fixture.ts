@@ -1,8 +1,25 @@
 /** A log of texts on a simulated disk. */
-import { Log, type LogOptions, readFile, RecordView, SimulatedDisk } from "../../src/storage/index.ts";
+import {
+  Log,
+  type LogOptions,
+  readFile,
+  RecordView,
+  SimulatedDisk,
+} from "../../src/storage/index.ts";
 import { VirtualHost } from "./virtual-host.ts";
 
-export function setUp(options: Partial<LogOptions> = {}) {
+export interface Fixture {
+  readonly disk: SimulatedDisk;
+  host: VirtualHost;
+  log: Log;
+  append(...texts: string[]): number[];
+  crash(between?: () => void): void;
+  texts(): string[];
+  segments(): string[];
+  find(text: string): [path: string, position: number] | null;
+}
+
+export function setUp(options: Partial<LogOptions> = {}): Fixture {
   const first = new VirtualHost();
   const disk = new SimulatedDisk(first);
   const open = (host: VirtualHost) =>
@@ -40,4 +57,3 @@ export function setUp(options: Partial<LogOptions> = {}) {
 
 export const numbered = (count: number, size = 0): string[] =>
   Array.from({ length: count }, (_, i) => `<record ${i + 1}>`.padEnd(size, "."));
-

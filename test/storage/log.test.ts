@@ -34,7 +34,8 @@ test("with sync always, one slow fsync covers the batches that arrived during th
   }
   equal(acknowledged, 0);
   it.host.run(2000);
-  deepEqual([acknowledged, it.disk.counts.syncs], [100, 2]);
+  // The third is that of the new mark.
+  deepEqual([acknowledged, it.disk.counts.syncs], [100, 3]);
 });
 
 test("batches that wait behind a slow write are joined, and can be read meanwhile", () => {

@@ -125,7 +125,11 @@ test("a sync waits for a free file descriptor instead of failing", async (t) => 
 const failure = (code: string): Error => Object.assign(new Error(code), { code });
 
 /** Makes a function of `node:fs` throw until the test ends. */
-function failing(t: TestContext, name: "accessSync" | "open" | "readSync" | "writeSync", code: string): void {
+function failing(
+  t: TestContext,
+  name: "accessSync" | "open" | "readSync" | "writeSync",
+  code: string,
+): void {
   const { mock } = t.mock.method(fs, name, () => {
     throw failure(code);
   });
@@ -181,7 +185,15 @@ slowTest("a disk stays within its share of a low limit on open files", async (t)
     for (let i = 0; i < 40; i++) fs.openSync(process.execPath);
     console.log(errors.filter(Boolean).length);
   })`;
-  const command = ["-c", 'ulimit -n 128; exec "$@"', "sh", process.execPath, "-e", program, folder(t)];
+  const command = [
+    "-c",
+    'ulimit -n 128; exec "$@"',
+    "sh",
+    process.execPath,
+    "-e",
+    program,
+    folder(t),
+  ];
   equal((await promisify(execFile)("sh", command)).stdout, "0\n");
 });
 

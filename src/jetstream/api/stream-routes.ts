@@ -225,8 +225,10 @@ function* list(call: ApiCall): Work<JsonObject> {
 }
 
 /** The id of a removed message still counts as a duplicate, so it must be read first. */
-function* keepMessageIds(stream: Stream): Work {
+function* prepareRemoval(stream: Stream): Work {
   yield* stream.writer.dedupe.loaded();
+  // In one write with new messages, the removal could not be saved if that write fills the disk.
+  stream.store.flush();
   if (stream.isStopped) throw apiError("streamNotFound");
 }
 
@@ -236,9 +238,11 @@ function* purge(call: ApiCall): Work<null> {
   const stream = call.stream();
   if (stream.config.sealed) throw apiError("streamSealed");
   if (stream.config.deny_purge) throw apiError("streamPurgeFailed", "stream purge not permitted");
-  yield* keepMessageIds(stream);
+  yield* prepareRemoval(stream);
   stream.removals.purge({ filter: utf8ToLatin1(filter), below: seq, keep }, (purged) => {
-    stream.store.whenRemoved(respondAfter(call, "streamGeneral", () => ({ success: true, purged })));
+    stream.store.whenRemoved(
+      respondAfter(call, "streamGeneral", () => ({ success: true, purged })),
+    );
   });
   return null;
 }
@@ -269,7 +273,7 @@ function* deleteMessage(call: ApiCall): Work<null> {
   const { config, store } = stream;
   if (config.sealed) throw apiError("streamSealed");
   if (config.deny_delete) throw apiError("streamMsgDeleteFailed", "message delete not permitted");
-  yield* keepMessageIds(stream);
+  yield* prepareRemoval(stream);
   if (stream.remove(seq, "delete", !no_erase)) {
     store.whenRemoved(respondAfter(call, "streamMsgDeleteFailed", () => ({ success: true })));
     return null;

@@ -342,7 +342,7 @@ export class Consumer implements StreamConsumer {
   #resume(saved: SavedState): void {
     const { state } = this;
     const { lastSeq } = this.stream.store;
-    this.journal.load(saved, this.stream.clock.jumpAtStart < 0);
+    this.journal.load(saved, this.stream.clock.jumpAtStart);
     if (state.deliveredStream > lastSeq && state.deliveredConsumer > 0) {
       this.warn(
         `delivered sequence ${state.deliveredStream} past last stream sequence of ${lastSeq}`,

@@ -243,7 +243,8 @@ function recover(stream: Stream, store: ConsumerStore): Consumer {
     stream,
     meta,
     store,
-    finishBlocking(recoverState(stream, store, meta)) ?? finishBlocking(findStart(stream, meta.config)),
+    finishBlocking(recoverState(stream, store, meta)) ??
+      finishBlocking(findStart(stream, meta.config)),
   );
 }
 

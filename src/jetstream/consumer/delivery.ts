@@ -65,7 +65,8 @@ export class Delivery {
     const { config, stream } = consumer;
     this.#consumer = consumer;
     this.#ackPrefix = ackPrefix;
-    this.#pacer = config.replay_policy === "original" ? new Pacer(stream.clock, stream.store.lastSeq) : null;
+    this.#pacer =
+      config.replay_policy === "original" ? new Pacer(stream.clock, stream.store.lastSeq) : null;
     ({ stored: this.#stored, message: this.#message } = scratchOf(stream));
   }
 
@@ -154,9 +155,9 @@ export class Delivery {
       if (isNew) {
         if (pending.size >= maxPending) return "acks";
         if (!cursor.peek(stored, this.wake)) {
-if (cursor.isBehind) return this.#catchUp();
-return cursor.isWaiting ? null : "end";
-}
+          if (cursor.isBehind) return this.#catchUp();
+          return cursor.isWaiting ? null : "end";
+        }
         if (stored.seq > safeThrough) safeThrough = this.#awaitStore(stored.seq);
         if (stored.seq > safeThrough) return null;
       } else if (!stream.store.load(pending.sequence(slot), stored, this.wake)) {

@@ -57,7 +57,9 @@ export class Pacer {
 
   #gapBefore(message: MessageView): Millis {
     const clock = this.#clock;
-    return clock.dateOf(message.seq, storedAt(message)) - clock.dateOf(this.#lastSeq, this.#lastStoredAt);
+    return (
+      clock.dateOf(message.seq, storedAt(message)) - clock.dateOf(this.#lastSeq, this.#lastStoredAt)
+    );
   }
 }
 

@@ -3,6 +3,7 @@ import { effort, type Latin1, type Task, wallTime } from "../../core/index.ts";
 import {
   ByteReader,
   ByteWriter,
+  DATES_NOTE,
   folderName,
   Log,
   RecordView,
@@ -83,7 +84,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
       host: context.host,
       syncInterval: context.syncInterval,
       owner: this.#owner(),
-      vitalNotes: VITAL_NOTES,
+      vitalNotes: [...VITAL_NOTES, USER_NOTE_PREFIX + DATES_NOTE],
     };
     this.log = new Log(this.#logOptions);
     this.#rows = this.log.index;
@@ -267,14 +268,14 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     });
   }
 
-  remove(seq: number, erase = false): boolean {
+  remove(seq: number, erase = false, isFinal = false): boolean {
     if (!this.#rows.seek(seq)) return false;
     const size = this.#currentSize();
     const subject = this.#forget(seq);
     if (erase) {
       this.#saveLastTime();
       this.log.erase(seq);
-    } else this.log.remove(seq);
+    } else this.log.remove(seq, isFinal);
     if (seq === this.#first) this.#first = this.#rows.next(seq + 1);
     this.listener?.removed(seq, subject, size);
     return true;

@@ -129,8 +129,11 @@ export interface MessageStore extends Durable {
   /** Bytes that wait for the disk. A stream applies backpressure when this grows. */
   readonly pendingBytes: number;
 
-  /** Removes one message. `erase` also overwrites it on the disk. False if it does not exist. */
-  remove(seq: number, erase?: boolean): boolean;
+  /**
+   * Removes one message. False if it does not exist. `erase` also overwrites it on the disk, and
+   * `isFinal` says that no new message replaces it.
+   */
+  remove(seq: number, erase?: boolean, isFinal?: boolean): boolean;
   /** Removes many messages without calling the listener, and returns their number. */
   purge(request?: PurgeRequest): Task<number>;
 

@@ -62,7 +62,12 @@ export function* loadFirstTime(store: MessageStore): Work {
 }
 
 /** Bisects `[from, to]` for the first message that is not older. Otherwise the result is above `to`. */
-export function* findFirst(store: MessageStore, from: number, to: number, isOlder: (message: MessageView) => boolean): Work<number> {
+export function* findFirst(
+  store: MessageStore,
+  from: number,
+  to: number,
+  isOlder: (message: MessageView) => boolean,
+): Work<number> {
   const view = new MessageView();
   let [low, high] = [Math.max(from, store.firstSeq), to + 1];
   // The end comes first, because a range is often older as a whole.
@@ -78,7 +83,8 @@ export function* findFirst(store: MessageStore, from: number, to: number, isOlde
 export function* findByTime({ store, clock }: DatedStore, rfc3339 = ""): Work<number> {
   const at = parseTime(rfc3339);
   if (at === null) return store.firstSeq;
-  const isOlder = ({ time, nanos }: MessageView): boolean => time < at.time || (time === at.time && nanos < at.nanos);
+  const isOlder = ({ time, nanos }: MessageView): boolean =>
+    time < at.time || (time === at.time && nanos < at.nanos);
   let seq = 0;
   // Stamps ascend only between two jumps of the date.
   for (const last of [...clock.jumps, store.lastSeq]) {

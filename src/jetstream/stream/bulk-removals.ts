@@ -42,17 +42,25 @@ export class BulkRemovals {
   }
 
   /** Messages that are stored after this call stay. `done` receives the number of removed ones. */
-  purge({ filter = "", below = 0, keep = 0 }: PurgeOptions = {}, done?: (count: number) => void): void {
+  purge(
+    { filter = "", below = 0, keep = 0 }: PurgeOptions = {},
+    done?: (count: number) => void,
+  ): void {
     const { store } = this.#stream;
     const end = Math.min(below || Infinity, store.lastSeq + 1);
     // As in nats-server, a purge up to a future sequence makes that the next one.
-    if ((filter === "" || filter === ">") && below > end && below <= MAX_FIRST_SEQ) store.skipTo(below - 1);
+    if ((filter === "" || filter === ">") && below > end && below <= MAX_FIRST_SEQ)
+      store.skipTo(below - 1);
     if (filter === "" && below === 0 && keep === 0 && end === 1) store.setNote(PURGED_NOTE, "1");
     this.add(this.#purge({ filter, below: end, keep }, done));
   }
 
   /** Removes the present messages that match the filter and pass the test. */
-  removeWhere(filter: StoreFilter | null, reason: RemovalReason, test: (seq: number) => boolean): void {
+  removeWhere(
+    filter: StoreFilter | null,
+    reason: RemovalReason,
+    test: (seq: number) => boolean,
+  ): void {
     this.add(this.#removeWhere(filter, this.#stream.store.lastSeq, reason, test));
   }
 
@@ -79,7 +87,10 @@ export class BulkRemovals {
     const stream = this.#stream;
     const { store } = stream;
     this.isPurging = true;
-    const count = yield* store.purge({ filter: filter === "" ? null : store.filter([filter]), ...bounds });
+    const count = yield* store.purge({
+      filter: filter === "" ? null : store.filter([filter]),
+      ...bounds,
+    });
     stream.countUsage();
     const meter = new StepMeter();
     for (const consumer of stream.consumers.values()) {
@@ -91,7 +102,12 @@ export class BulkRemovals {
     done?.(count);
   }
 
-  *#removeWhere(filter: StoreFilter | null, last: number, reason: RemovalReason, test: (seq: number) => boolean): Task {
+  *#removeWhere(
+    filter: StoreFilter | null,
+    last: number,
+    reason: RemovalReason,
+    test: (seq: number) => boolean,
+  ): Task {
     const stream = this.#stream;
     const meter = new StepMeter();
     for (let from = 1; !stream.isStopped;) {

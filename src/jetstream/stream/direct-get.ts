@@ -166,11 +166,7 @@ export class DirectGet {
     this.#start(message, (to) => {
       if (isMulti) return this.#sendMultiLast(to, request);
       if (request.batch !== 0) return this.#sendBatch(to, request);
-      return this.#sendOne(
-        to,
-        loadRequested(this.#stream, request, this.#view),
-        request.no_hdr,
-      );
+      return this.#sendOne(to, loadRequested(this.#stream, request, this.#view), request.no_hdr);
     });
   }
 

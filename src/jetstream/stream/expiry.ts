@@ -3,7 +3,8 @@ import {
   formatDuration,
   getHeader,
   latin1Bytes,
-  type Millis, type Task,
+  type Millis,
+  type Task,
   VERSION_LINE,
 } from "../../core/index.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
@@ -115,7 +116,11 @@ export class Expiry {
       yield* this.#expireByTtl(ttls, now, view);
       const nextByAge = yield* this.#expireByAge(ttls, now, view);
       const isOutdated = ttls !== this.#ttls || this.#waiters.length > 0;
-      this.#wakeAt(isOutdated ? -Infinity : Math.min(nextByAge, ttls.next, this.#unreadUpTo > 0 ? now + RETRY_DELAY : Infinity));
+      this.#wakeAt(
+        isOutdated
+          ? -Infinity
+          : Math.min(nextByAge, ttls.next, this.#unreadUpTo > 0 ? now + RETRY_DELAY : Infinity),
+      );
       this.#stream.countUsage();
     } finally {
       this.#isRunning = false;
@@ -129,8 +134,14 @@ export class Expiry {
     const last = this.#unreadUpTo;
     const meter = new StepMeter();
     this.#unreadUpTo = 0;
-    for (let seq = store.nextSeq(null, 0); seq !== 0 && seq <= last; seq = store.nextSeq(null, seq + 1)) {
-      const ttl = (yield* loadMessage(stream.store, seq, view)) ? parseTtl(readHeaders(view).ttl) : 0;
+    for (
+      let seq = store.nextSeq(null, 0);
+      seq !== 0 && seq <= last;
+      seq = store.nextSeq(null, seq + 1)
+    ) {
+      const ttl = (yield* loadMessage(stream.store, seq, view))
+        ? parseTtl(readHeaders(view).ttl)
+        : 0;
       if (ttls !== this.#ttls) return;
       if (store.isWaiting) return void (this.#unreadUpTo = last);
       if (ttl > 0) ttls.push(clock.dateOf(seq, view.time) + ttl * 1000, seq);
@@ -156,9 +167,9 @@ export class Expiry {
     const meter = new StepMeter();
     for (let seq; this.#maxAge > 0 && (seq = stream.store.nextSeq(null, this.#ageCursor)) !== 0;) {
       if (yield* loadMessage(stream.store, seq, view)) {
-      const dueAt = stream.clock.dateOf(seq, view.time) + (this.#maxAge || Infinity);
-      if (dueAt > now || ttls !== this.#ttls) return dueAt;
-      if (parseTtl(readHeaders(view).ttl) !== TTL_NEVER) this.#removeExpired(view);
+        const dueAt = stream.clock.dateOf(seq, view.time) + (this.#maxAge || Infinity);
+        if (dueAt > now || ttls !== this.#ttls) return dueAt;
+        if (parseTtl(readHeaders(view).ttl) !== TTL_NEVER) this.#removeExpired(view);
       } else if (stream.store.has(seq)) return now + RETRY_DELAY;
       this.#ageCursor = seq + 1;
       if (meter.isSpent()) yield;

@@ -12,7 +12,9 @@ import {
   uint64,
 } from "../api/codec.ts";
 import {
-  type DatedStore, findByTime, loadMessage,
+  type DatedStore,
+  findByTime,
+  loadMessage,
   loadNearest,
   type MessageStore,
   type MessageView,
@@ -72,6 +74,13 @@ export function* loadRequested(
       into,
     );
   }
-  if (request.seq > 0 && request.next_by_subj === "") return yield* loadMessage(store, request.seq, into);
-  return yield* loadNearest(store, filterOf(store, request), yield* startSeqOf(stream, request), 1, into);
+  if (request.seq > 0 && request.next_by_subj === "")
+    return yield* loadMessage(store, request.seq, into);
+  return yield* loadNearest(
+    store,
+    filterOf(store, request),
+    yield* startSeqOf(stream, request),
+    1,
+    into,
+  );
 }

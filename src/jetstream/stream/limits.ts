@@ -36,7 +36,13 @@ function* trimTotals(stream: Stream): Task {
 }
 
 /** Removes the oldest message of a subject if it is below `end` and more than `keep` exist. */
-function removeOldest(stream: Stream, subject: Uint8Array, keep: number, end: number, reason: RemovalReason): boolean {
+function removeOldest(
+  stream: Stream,
+  subject: Uint8Array,
+  keep: number,
+  end: number,
+  reason: RemovalReason,
+): boolean {
   const { store } = stream;
   const handle = store.findSubject(subject, 0, subject.length);
   if (stream.isStopped || handle === 0 || store.subjectCount(handle) <= keep) return false;

@@ -6,7 +6,12 @@ import { parseTime } from "../time.ts";
 import type { StreamMeta } from "./meta.ts";
 
 /** `changed` is called in the middle of other work, when the date has jumped. */
-export function openClock(store: MessageStore, host: Host, meta: StreamMeta, changed: () => void): LogClock {
+export function openClock(
+  store: MessageStore,
+  host: Host,
+  meta: StreamMeta,
+  changed: () => void,
+): LogClock {
   const hasJumps = LogClock.isSavedIn(store);
   // After a jump, a time means nothing without its sequence, which `lastTime` does not have.
   const seq = hasJumps ? store.previousSeq(null, store.lastSeq) : store.lastSeq;

@@ -251,7 +251,7 @@ export class Stream {
   /** False if there is no such message. */
   remove(seq: number, reason: RemovalReason, erase = false): boolean {
     this.#removalReason = reason;
-    const isRemoved = this.store.remove(seq, erase);
+    const isRemoved = this.store.remove(seq, erase, reason === "ack");
     this.#removalReason = "limits";
     return isRemoved;
   }
@@ -285,7 +285,8 @@ export class Stream {
     const state = streamState(this.store, this.consumerCount, details);
     // An unused store says 0, but nats-server says 1 after a purge or with `first_seq: 1`.
     const startsAtOne =
-      this.store.lastSeq === 0 && (this.store.getNote(PURGED_NOTE) !== null || this.#config.first_seq === 1);
+      this.store.lastSeq === 0 &&
+      (this.store.getNote(PURGED_NOTE) !== null || this.#config.first_seq === 1);
     return startsAtOne ? { ...state, first_seq: 1 } : state;
   }
 

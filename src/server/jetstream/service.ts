@@ -137,7 +137,11 @@ export class JetStreamService {
   }
 
   #applySettings({ js, folder }: Running): void {
-    js.options = jetStreamOptions(this.#server.options, this.#server.engine.options, folder.capacity);
+    js.options = jetStreamOptions(
+      this.#server.options,
+      this.#server.engine.options,
+      folder.capacity,
+    );
   }
 
   #claimed(name: string): TieredLimits | null {

@@ -3,7 +3,12 @@ import { statfsSync } from "node:fs";
 import { tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import type { Options } from "../../config/index.ts";
-import { memoryStorage, occupiedBytes, openStorage, type StreamStorage } from "../../jetstream/index.ts";
+import {
+  memoryStorage,
+  occupiedBytes,
+  openStorage,
+  type StreamStorage,
+} from "../../jetstream/index.ts";
 import type { StorageHost } from "../../storage/index.ts";
 import { nodeEncryption, openNodeDisk } from "../../storage/node/index.ts";
 import type { Capacity } from "../jetstream/settings.ts";

@@ -58,14 +58,14 @@ export class ReadQueue {
       // Compaction may have deleted the file meanwhile.
       const isNeeded = this.#waiting.size > 0 && index.segments.includes(range.segment);
       if (error === null || !isNeeded) {
-this.#lastError = "";
-return this.#wakeReaders(range);
-}
+        this.#lastError = "";
+        return this.#wakeReaders(range);
+      }
       this.report(error);
       host.after(RETRY_DELAY, () => {
-this.wakeAll();
-host.after(0, this.#readNext);
-});
+        this.wakeAll();
+        host.after(0, this.#readNext);
+      });
     });
   };
 

@@ -142,7 +142,12 @@ test("a search by time and an original replay pass over a boot in 1970", () => {
   h.publish("s.a");
   const opt_start_time = new Date(START).toISOString();
   const pushed = h.subscribe("push");
-  addConsumer(h, { deliver_policy: "by_start_time", opt_start_time, replay_policy: "original", deliver_subject: "push" });
+  addConsumer(h, {
+    deliver_policy: "by_start_time",
+    opt_start_time,
+    replay_policy: "original",
+    deliver_subject: "push",
+  });
   h.advance(1000);
   equal(pushed.length, 13);
 });

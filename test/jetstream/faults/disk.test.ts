@@ -5,7 +5,8 @@ import { occupiedBytes } from "../../../src/jetstream/index.ts";
 import { type Harness, SECOND, START } from "../harness.ts";
 import { addConsumer, fetch, filled, seqOf } from "./steps.ts";
 
-const pathOf = (h: Harness, pattern: RegExp): string => h.disk.paths().find((path) => pattern.test(path)) ?? "";
+const pathOf = (h: Harness, pattern: RegExp): string =>
+  h.disk.paths().find((path) => pattern.test(path)) ?? "";
 
 for (const restarts of [false, true]) {
   test(`a consumer passes an unreadable sector ${restarts ? "after a restart" : "while running"}`, () => {
@@ -17,7 +18,10 @@ for (const restarts of [false, true]) {
       if (restarts) h.restart();
       const delivered = fetch(h).length;
       ok(delivered > 165);
-      deepEqual([h.state().lost.msgs.length, h.api("CONSUMER.INFO.S.C").num_pending], [200 - delivered, 0]);
+      deepEqual(
+        [h.state().lost.msgs.length, h.api("CONSUMER.INFO.S.C").num_pending],
+        [200 - delivered, 0],
+      );
     }
   });
 }
@@ -39,7 +43,11 @@ test("a work queue redelivers the messages whose pending state is unreadable", (
   equal(fetch(h).length, 300);
 });
 
-for (const [deliver_policy, first] of [["all", 1], ["last", 3], ["new", 4]] as const) {
+for (const [deliver_policy, first] of [
+  ["all", 1],
+  ["last", 3],
+  ["new", 4],
+] as const) {
   test(`a consumer of "${deliver_policy}" whose whole state is unreadable starts again where it began`, () => {
     const h = filled({}, 3);
     h.advance(10);
@@ -68,7 +76,11 @@ test("while the device fails, a get is answered and a consumer waits", () => {
 
 for (const how of ["a purge", "max_age", "a work queue's consumer"]) {
   test(`${how} frees a full disk, and the messages do not return`, () => {
-    const h = filled({ retention: "workqueue", max_age: how === "max_age" ? 5 * SECOND : 0 }, 100, 1000);
+    const h = filled(
+      { retention: "workqueue", max_age: how === "max_age" ? 5 * SECOND : 0 },
+      100,
+      1000,
+    );
     addConsumer(h);
     h.advance(2000);
     h.disk.capacity = h.disk.usedBytes;
@@ -79,7 +91,7 @@ for (const how of ["a purge", "max_age", "a work queue's consumer"]) {
     h.advance(9000);
     equal(h.publish("s.a").seq, 102);
     h.restart({ kill: true });
-    deepEqual(h.seqs().filter((seq) => seq !== 101), [102]);
+    deepEqual(h.seqs(), how.includes("consumer") ? [101, 102] : [102]);
   });
 }
 
@@ -95,7 +107,8 @@ test("consumers, gets, mirrors, backups and expiry do not wait for a slow disk",
   const time = new Date(START).toISOString();
   const steps = [
     () => equal(h.state().messages, 500),
-    () => addConsumer(h, { deliver_policy: "by_start_time", opt_start_time: time, ack_wait: SECOND }),
+    () =>
+      addConsumer(h, { deliver_policy: "by_start_time", opt_start_time: time, ack_wait: SECOND }),
     () => equal(fetch(h).length, 500),
     () => equal(fetch(h).length, 500),
     () => equal(h.api("STREAM.MSG.GET.S", { start_time: time }).message.seq, 1),
@@ -107,7 +120,10 @@ test("consumers, gets, mirrors, backups and expiry do not wait for a slow disk",
       const chunks = h.subscribe("backup");
       h.api("STREAM.SNAPSHOT.S", { deliver_subject: "backup" });
       h.advance(1000);
-      deepEqual(chunks.map(({ body }) => body !== ""), [true, false]);
+      deepEqual(
+        chunks.map(({ body }) => body !== ""),
+        [true, false],
+      );
     },
     () => h.advance(100_000),
     () => equal(h.state().messages, 0),

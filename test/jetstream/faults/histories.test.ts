@@ -70,6 +70,8 @@ class History {
     disk.readDelay = kind === 3 ? 5 : 0;
     if (kind !== 4 || this.hasBadSector) return;
     const path = this.random.pick(disk.paths());
+    // On a full disk, the mark may be the only file of an empty stream.
+    if (path.endsWith("mark")) return;
     disk.breakSector(path, this.random.below(disk.size(path)));
     this.hasBadSector = true;
   }
@@ -85,7 +87,10 @@ class History {
     this.h.advance(15_000);
     this.consume(1000, 1);
     this.noteLosses();
-    deepEqual([...this.owed.values()].filter((seq) => !this.lost.has(seq)), []);
+    deepEqual(
+      [...this.owed.values()].filter((seq) => !this.lost.has(seq)),
+      [],
+    );
   }
 }
 

@@ -101,7 +101,10 @@ class History {
     else if (kind < 4) disk.maxFiles = disk.paths().length;
     else if (kind < 5) disk.isReadOnly = true;
     else if (kind < 7 && this.mayBreakSectors && !this.hasBadSector) {
-      const path = random.pick(disk.paths().filter((one) => !one.includes("/consumers/")));
+      // The mark is spared, because on a full disk it may be the only file of an empty stream.
+      const paths = disk.paths().filter((one) => !/consumers|mark/.test(one));
+      if (paths.length === 0) return;
+      const path = random.pick(paths);
       disk.breakSector(path, random.below(disk.size(path)));
       this.hasBadSector = true;
     }
@@ -218,8 +221,14 @@ class History {
       const isCounted = this.hasBadSector && this.reported.has(seq);
       if (stored <= acknowledged && removed === Infinity) ok(exists || isCounted, `${seq} is lost`);
       // A torn erasure looks like damage, which cancels the removals of that record's batch.
-      if (removed <= acknowledged && !this.hasErased && !this.hasBadSector) ok(!exists, `${seq} is back`);
-      if (stored <= acknowledged && message.subject.startsWith("kv.") && stored > this.lastPurge && !this.hasBadSector) {
+      if (removed <= acknowledged && !this.hasErased && !this.hasBadSector)
+        ok(!exists, `${seq} is back`);
+      if (
+        stored <= acknowledged &&
+        message.subject.startsWith("kv.") &&
+        stored > this.lastPurge &&
+        !this.hasBadSector
+      ) {
         const isCurrent = [...found].some(([at, m]) => at >= seq && m.subject === message.subject);
         ok(isCurrent, `${message.subject} has lost both ${seq} and its replacement`);
       }

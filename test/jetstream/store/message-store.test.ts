@@ -1,9 +1,14 @@
 /** The message store's queries against a plain model, and its behaviour across restarts. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { finish, isSubset, type Latin1, latin1Bytes, } from "../../../src/core/index.ts";
+import { finish, isSubset, type Latin1, latin1Bytes } from "../../../src/core/index.ts";
 import { openStorage } from "../../../src/jetstream/open-storage.ts";
-import { MessageView, findFirst, finishBlocking, StreamCatalog } from "../../../src/jetstream/store/index.ts";
+import {
+  MessageView,
+  findFirst,
+  finishBlocking,
+  StreamCatalog,
+} from "../../../src/jetstream/store/index.ts";
 import type { MessageStore, StreamStorage } from "../../../src/jetstream/store/index.ts";
 import { readFile, SimulatedDisk, StorageError } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
@@ -65,7 +70,10 @@ function compare(store: MessageStore, model: Map<number, Plain>, random: Random)
   );
   const time = model.get(at)?.time ?? random.below(600);
   const timely = all.find((seq) => (model.get(seq)?.time ?? 0) >= time);
-  equal(finishBlocking(findFirst(store, 0, store.lastSeq, (m) => m.time < time)), timely ?? store.lastSeq + 1);
+  equal(
+    finishBlocking(findFirst(store, 0, store.lastSeq, (m) => m.time < time)),
+    timely ?? store.lastSeq + 1,
+  );
   const subject = latin1Bytes(random.pick(SUBJECTS));
   const handle = store.findSubject(subject, 0, subject.length);
   const own = all.filter((seq) => subjectOf(seq) === Buffer.from(subject).toString());
@@ -97,7 +105,10 @@ for (const kind of ["memory", "file"] as const) {
           for (const seq of doomed) model.delete(seq);
         } else if (action < 91) {
           const doomed = [...model].filter(([, m]) => m.subject === "a.b").slice(0, -1);
-          equal(finish(store.purge({ filter: store.filter(["a.b" as Latin1]), keep: 1 })), doomed.length);
+          equal(
+            finish(store.purge({ filter: store.filter(["a.b" as Latin1]), keep: 1 })),
+            doomed.length,
+          );
           for (const [seq] of doomed) model.delete(seq);
         } else if (action < 93) store.skipTo(store.lastSeq + random.pick([1, 3, 2 ** 33]));
         else if (action < 97) it.host.run(random.pick([0, 1001]), random.between(1, 30));

@@ -25,16 +25,27 @@ for (const [name, remove, left, config = {}] of [
   ["a change to interest retention", update({ retention: "interest" }), COUNT / 10],
   ["expiry by TTL", after((h) => h.advance(60_000)), 0],
   ["a rollup of the stream", after((h) => h.publish("s.1", "", { "Nats-Rollup": "all" })), 1],
-  ["a rollup of a subject", after((h) => h.publish("s.1", "", { "Nats-Rollup": "sub" })), 1, ONE_SUBJECT],
+  [
+    "a rollup of a subject",
+    after((h) => h.publish("s.1", "", { "Nats-Rollup": "sub" })),
+    1,
+    ONE_SUBJECT,
+  ],
 ] as [string, (h: Harness) => number, number, object?][]) {
   test(`${name} removes messages in bounded steps`, () => {
-    const h = filled({ ...CONFIG, ...config }, COUNT, 0, name.includes("TTL") ? { "Nats-TTL": 30 } : {});
+    const h = filled(
+      { ...CONFIG, ...config },
+      COUNT,
+      0,
+      name.includes("TTL") ? { "Nats-TTL": 30 } : {},
+    );
     addConsumer(h, { filter_subject: "s.1" });
     h.advance(2000);
     const store = h.js.accounts.get("A")?.streams.get("S")?.store;
     ok(store);
     let [seen, largest] = [COUNT, 0];
-    const look = (): void => void ([seen, largest] = [store.messages, Math.max(largest, seen - store.messages)]);
+    const look = (): void =>
+      void ([seen, largest] = [store.messages, Math.max(largest, seen - store.messages)]);
     const defer = h.clock.defer.bind(h.clock);
     h.clock.defer = (task) => {
       defer(look);
@@ -62,7 +73,10 @@ test("an orderly stop completes a purge, and a deletion ends it", () => {
   for (const isDeleted of [false, true]) {
     const h = filled(CONFIG, COUNT);
     const counts: number[] = [];
-    h.js.accounts.get("A")?.streams.get("S")?.removals.purge({}, (count) => counts.push(count));
+    h.js.accounts
+      .get("A")
+      ?.streams.get("S")
+      ?.removals.purge({}, (count) => counts.push(count));
     equal(counts.length, 0);
     if (isDeleted) h.api("STREAM.DELETE.S");
     h.restart();

@@ -68,10 +68,10 @@ export class Journal {
     return decodeState([this.#snapshot()]) as SavedState;
   }
 
-  /** Puts a saved state in force. `isDateBehind` says that the stream has seen a later date. */
-  load({ entries, ...positions }: SavedState, isDateBehind: boolean): void {
+  /** Puts a saved state in force. `knownJump` is the `jumpAtStart` of the stream's clock. */
+  load({ entries, ...positions }: SavedState, knownJump: Millis): void {
     const state = Object.assign(this.#state, positions);
-    const offset = this.#clockOffset() - this.#shiftOf(entries, isDateBehind);
+    const offset = this.#clockOffset() - this.#shiftOf(entries, knownJump);
     for (const [sequence, entry] of [...entries].sort(([a], [b]) => a - b)) {
       const { deliveries, consumerSequence, time } = entry;
       if (consumerSequence === 0) state.addExhausted(sequence, deliveries);
@@ -82,16 +82,16 @@ export class Journal {
   }
 
   /** What converts the saved times to the present clock. */
-  #shiftOf(entries: SavedState["entries"], isDateBehind: boolean): Millis {
+  #shiftOf(entries: SavedState["entries"], knownJump: Millis): Millis {
     const store = this.#store;
     if (store === null || entries.size === 0) return 0;
     let shift = 0;
     // A backup or an earlier release does not tell when it was written.
-    if (isDateBehind && !LogClock.isSavedIn(store)) {
+    if (knownJump < 0 && !LogClock.isSavedIn(store)) {
       const date = this.#host.date();
       for (const { time } of entries.values()) shift = Math.min(shift, date - time);
     }
-    this.#clock = new LogClock(store, this.#host, { newest: null, shift });
+    this.#clock = new LogClock(store, this.#host, { newest: null, shift, knownJump });
     return this.#clock.shiftOf(store.lastSeq);
   }
 
@@ -109,7 +109,10 @@ export class Journal {
     this.#saveDate(store);
     // All times since a snapshot must be by the same clock.
     const hasJumped = (this.#clock?.shiftOf(store.lastSeq) ?? 0) !== 0;
-    if (hasJumped || store.journalBytes > Math.max(MIN_COMPACTED_SIZE, entries * COMPACTED_SIZE_PER_ENTRY)) {
+    if (
+      hasJumped ||
+      store.journalBytes > Math.max(MIN_COMPACTED_SIZE, entries * COMPACTED_SIZE_PER_ENTRY)
+    ) {
       this.writeSnapshot();
       return;
     }

@@ -5,7 +5,11 @@ import { filtersOf } from "../config.ts";
 import { type ConsumerMeta, decodeState, type SavedState } from "./format.ts";
 
 /** Null if the consumer is to begin where its deliver policy says. */
-export function* recoverState(stream: DatedStore, store: ConsumerStore, meta: ConsumerMeta): Work<SavedState | null> {
+export function* recoverState(
+  stream: DatedStore,
+  store: ConsumerStore,
+  meta: ConsumerMeta,
+): Work<SavedState | null> {
   const saved = decodeState(store.read());
   if (!store.hasGap) return saved;
   // A lost entry may have named any message above the ack floor as pending.
@@ -24,7 +28,10 @@ export function* recoverState(stream: DatedStore, store: ConsumerStore, meta: Co
 }
 
 /** Null if the deliver policy starts at the same message today as it did then. */
-function* floorAtCreation(stream: DatedStore, { config, created }: ConsumerMeta): Work<number | null> {
+function* floorAtCreation(
+  stream: DatedStore,
+  { config, created }: ConsumerMeta,
+): Work<number | null> {
   const policy = config.deliver_policy;
   if (policy === "last_per_subject") return 0;
   if (policy !== "new" && policy !== "last") return null;

@@ -117,7 +117,12 @@ export class Dedupe {
     if (this.#unread === 0) {
       const hasLast = yield* loadMessage(store, store.lastSeq, view);
       this.#lastId ??= hasLast ? readHeaders(view).msgId : "";
-      const first = yield* findFirst(store, 0, store.lastSeq, (message) => this.#timeLeft(message) < 0);
+      const first = yield* findFirst(
+        store,
+        0,
+        store.lastSeq,
+        (message) => this.#timeLeft(message) < 0,
+      );
       this.#unread ||= first;
     }
     for (let seq = this.#nextUnread(); seq !== Infinity; seq = this.#nextUnread()) {

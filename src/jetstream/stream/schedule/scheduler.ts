@@ -156,7 +156,9 @@ export class Scheduler {
       const dueAt = due.next;
       const seq = due.pop();
       if (meter.isSpent(FIRING_COST)) yield;
-      const content = (yield* loadMessage(stream.store, seq, view)) ? yield* this.#contentOf(view) : null;
+      const content = (yield* loadMessage(stream.store, seq, view))
+        ? yield* this.#contentOf(view)
+        : null;
       if (stream.store.isWaiting) {
         due.push(now + RETRY_DELAY, seq);
         continue;
@@ -175,7 +177,9 @@ export class Scheduler {
     const stream = this.#stream;
     const source = getHeader(headerText(schedule), "Nats-Schedule-Source") ?? "";
     const sampled = new MessageView();
-    return source !== "" && (yield* loadMessage(stream.store, stream.lastSeqOf(source), sampled)) ? sampled : schedule;
+    return source !== "" && (yield* loadMessage(stream.store, stream.lastSeqOf(source), sampled))
+      ? sampled
+      : schedule;
   }
 
   /** Stores the scheduled message, and returns the next due time. */

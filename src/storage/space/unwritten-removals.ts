@@ -2,13 +2,13 @@
  * The removals that wait in a log's write queue. If the disk is full they are saved in the mark,
  * so that removed records do not return after a restart.
  */
-import { ByteReader } from "./bytes.ts";
-import { StorageError } from "./disk.ts";
-import type { LogState } from "./log-state.ts";
-import type { Mark } from "./mark.ts";
-import { eachRange, type Range } from "./removals.ts";
-import type { Steps } from "./steps.ts";
-import type { WriteQueue } from "./write-queue.ts";
+import { ByteReader } from "../bytes.ts";
+import { StorageError } from "../disk.ts";
+import type { LogState } from "../log-state.ts";
+import type { Mark } from "../mark.ts";
+import { eachRange, type Range } from "../removals.ts";
+import type { Steps } from "../steps.ts";
+import type { WriteQueue } from "../write-queue.ts";
 
 /** About as many as a mark has room for. */
 const MAX_RANGES = 1024;

@@ -5,17 +5,17 @@
  * A file is deleted or replaced only after the rest of the log is synced. Otherwise a power failure
  * could lose both a record and the newer one that replaced it.
  */
-import { ByteReader, copyBytes, MalformedError, NO_BYTES } from "./bytes.ts";
-import { StorageError, type Completion } from "./disk.ts";
-import { Encoder } from "./encoder.ts";
-import * as frame from "./frame.ts";
-import type { LogState } from "./log-state.ts";
-import { eachRange, Removals } from "./removals.ts";
-import { Scanner, type ScannedFrame } from "./read/segment-scan.ts";
-import { OWNER_COLUMN, REMOVED, type Segment } from "./segment.ts";
-import { runSteps, type Steps } from "./steps.ts";
+import { ByteReader, copyBytes, MalformedError, NO_BYTES } from "../bytes.ts";
+import { StorageError, type Completion } from "../disk.ts";
+import { Encoder } from "../encoder.ts";
+import * as frame from "../frame.ts";
+import type { LogState } from "../log-state.ts";
+import { eachRange, Removals } from "../removals.ts";
+import { Scanner, type ScannedFrame } from "../read/segment-scan.ts";
+import { OWNER_COLUMN, REMOVED, type Segment } from "../segment.ts";
+import { runSteps, type Steps } from "../steps.ts";
 import type { UnwrittenRemovals } from "./unwritten-removals.ts";
-import type { WriteQueue } from "./write-queue.ts";
+import type { WriteQueue } from "../write-queue.ts";
 
 export const REWRITE_FILE = "rewrite.tmp";
 
