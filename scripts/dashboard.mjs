@@ -30,5 +30,6 @@ export async function buildDashboard() {
     `${root}/dist/src/server/node/dashboard/assets.js`,
     `export const ASSETS = ${JSON.stringify(assets)};\n`,
   );
-  return script.moduleIds;
+  // The bundler's own modules start with a zero byte.
+  return script.moduleIds.filter((id) => !id.startsWith("\0"));
 }

@@ -95,7 +95,7 @@ const isOfLeaves = (block) =>
 
 const OWN = {
   LinkFilter: "link-filter.ts",
-  SecretFunction: "remote-login.ts",
+  SecretFunction: "secret-function.ts",
   ServerAddress: "server-address.ts",
 };
 

@@ -27,7 +27,7 @@ export { StartError, type StartErrorCode } from "../server/start-error.ts";
 export { FROND_VERSION } from "../server/version.ts";
 export type { LeafOptions, LeafRemoteInput } from "./input.ts";
 export type * from "../config/link-filter.ts";
-export type { SecretFunction } from "../config/remote-login.ts";
+export type { SecretFunction } from "../config/secret-function.ts";
 export type {
   ExplainedLink,
   ExplainedReason,

@@ -1,6 +1,6 @@
 /** The types of the options of `startLeaf`. Names and units are those of `startServer`. */
 import type { RemoteOptionsInput } from "../config/index.ts";
-import type { SecretFunction } from "../config/remote-login.ts";
+import type { SecretFunction } from "../config/secret-function.ts";
 import type { LogLevel } from "../core/index.ts";
 
 export interface LeafOptions {

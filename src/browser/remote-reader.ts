@@ -8,10 +8,10 @@ import { parseServerUrl } from "../config/tables/server-url.ts";
 import {
   loginFault,
   type RemoteLogin,
-  type SecretFunction,
   secretFunctions,
   withLogin,
 } from "../config/remote-login.ts";
+import type { SecretFunction } from "../config/secret-function.ts";
 import type { RemoteCredentials, RemoteReader } from "../server/remotes/remotes.ts";
 import {
   callback,

@@ -12,7 +12,7 @@ import type {
 } from "./options-blocks.ts";
 import type {
   SecretFunction,
-} from "./remote-login.ts";
+} from "./secret-function.ts";
 import type {
   ServerAddress,
 } from "./server-address.ts";

@@ -16,7 +16,7 @@ import type {
 } from "../core/index.ts";
 import type { Limits } from "../core/contract/limits.ts";
 import type { AccountJetStreamOptions, JetStreamOptions } from "./jetstream-options.ts";
-import type { SecretFunctions } from "./remote-login.ts";
+import type { SecretFunctions } from "./secret-function.ts";
 import type { LinkFilter } from "./link-filter.ts";
 import type { LeafSpoolOptions, SpoolOptions } from "./spool-options.ts";
 
@@ -460,5 +460,7 @@ export interface UiOptions {
   readonly token: string | null;
   readonly maxPages: number;
   readonly keepHistory: boolean;
+  /** Whether NATS users may log in to see messages. */
+  readonly messages: boolean;
   readonly hosts: readonly string[];
 }

@@ -1,12 +1,6 @@
 /** The login that a program gives a leaf remote: fixed secrets, or functions that return them. */
 import type { ServerUrl } from "./options.ts";
-
-/** Returns a current token, password or `.creds` text. It is called before each connection attempt. */
-export type SecretFunction = () => string | Promise<string>;
-
-export type SecretName = "token" | "password" | "credentials";
-
-export type SecretFunctions = { readonly [Name in SecretName]?: SecretFunction };
+import type { SecretFunction, SecretFunctions, SecretName } from "./secret-function.ts";
 
 export type RemoteLogin = { readonly user?: string | null } & {
   readonly [Name in SecretName]?: string | SecretFunction | null;

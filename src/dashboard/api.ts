@@ -22,14 +22,14 @@ export interface Live<T> {
 }
 
 type Parameters = Readonly<Record<string, string | number | boolean>>;
-type Result<T> = { readonly data: T } | { readonly failure: Failure };
+export type Result<T> = { readonly data: T } | { readonly failure: Failure };
 
-async function request<T>(path: string, init: RequestInit = {}): Promise<Result<T | null>> {
+export async function request<T>(path: string, init: RequestInit = {}): Promise<Result<T>> {
   try {
     const signal = AbortSignal.timeout(REQUEST_TIMEOUT);
     const response = await fetch(`api/${path}`, { ...init, signal });
     const { status } = response;
-    if (response.ok) return { data: status === 204 ? null : ((await response.json()) as T) };
+    if (response.ok) return { data: (status === 204 ? null : await response.json()) as T };
     // A proxy's error page is HTML, and too long to show.
     const isOurs = response.headers.get("Content-Type")?.startsWith("text/plain") === true;
     return {

@@ -6,6 +6,7 @@ import { type Live, useView } from "./api.ts";
 import { Icon } from "./components/status.tsx";
 import { ThemeButton } from "./components/theme.tsx";
 import { clockTime, duration, sentence, size } from "./format.ts";
+import { Messages } from "./messages/messages.tsx";
 import { Accounts } from "./views/accounts.tsx";
 import { Clients } from "./views/clients.tsx";
 import { Events } from "./views/events.tsx";
@@ -15,30 +16,38 @@ import { Overview } from "./views/overview.tsx";
 import { Servers } from "./views/servers.tsx";
 import { Streams } from "./views/streams.tsx";
 
-const TABS: Readonly<Record<string, readonly [string, (props: { status: Status }) => VNode]>> = {
+const TABS: Readonly<
+  Record<string, readonly [string, (props: { status: Status; path: readonly string[] }) => VNode]>
+> = {
   "": ["Overview", Overview],
   servers: ["Servers", Servers],
   clients: ["Clients", Clients],
   accounts: ["Accounts", Accounts],
   streams: ["Streams", Streams],
+  messages: ["Messages", Messages],
   events: ["Events", Events],
   explain: ["Check a subject", Explain],
 };
 
-/** The tab and the key of a link, from `#/clients` or `#/link/KEY`. */
-function useRoute(): { readonly tab: string; readonly link: string | null } {
+/** The tab, the path below it and the key of a link, from `#/messages/live` or `#/link/KEY`. */
+function useRoute(): {
+  readonly tab: string;
+  readonly path: string[];
+  readonly link: string | null;
+} {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => addEventListener("hashchange", () => setHash(location.hash)), []);
-  const [, tab = "", key = ""] = hash.split("/");
+  const [, tab = "", ...parts] = hash.split("/");
   // Unlike `decodeURIComponent`, this accepts a mistyped address.
-  const link = tab === "link" ? new URLSearchParams(`key=${key}`).get("key") : null;
-  return { tab: Object.hasOwn(TABS, tab) ? tab : "", link };
+  const path = parts.map((part) => new URLSearchParams(`key=${part}`).get("key") ?? "");
+  const link = tab === "link" ? (path[0] ?? "") : null;
+  return { tab: Object.hasOwn(TABS, tab) ? tab : "", path, link };
 }
 
 export function App(): VNode {
   const live = useView("status");
   const { data: status, failure } = live;
-  const { tab, link } = useRoute();
+  const { tab, path: below, link } = useRoute();
   const main = useRef<HTMLElement>(null);
   const View = TABS[tab]?.[1] ?? Overview;
   useEffect(() => {
@@ -71,7 +80,7 @@ export function App(): VNode {
         {status && (
           <div class={failure ? "stack stale" : "stack"}>
             {link === null ? (
-              <View status={status} />
+              <View status={status} path={below} />
             ) : (
               <LinkPage key={link} id={link} status={status} />
             )}

@@ -52,3 +52,6 @@ export const sentence = (text: string): string =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 
 export const linkHref = (key: string): string => `#/link/${encodeURIComponent(key)}`;
+
+export const messagesHref = (source: string, name = ""): string =>
+  `#/messages/${source}/${encodeURIComponent(name)}`;

@@ -38,7 +38,7 @@ export type { InAccount } from "./program/clients.ts";
 export type { ProgramSpool } from "./program/spools.ts";
 export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
 export type * from "../config/link-filter.ts";
-export type { SecretFunction } from "../config/remote-login.ts";
+export type { SecretFunction } from "../config/secret-function.ts";
 export type * from "../config/server-address.ts";
 export type { Data, Message } from "./program/message.ts";
 export type { MessageHandler, ProgramSubscription, PublishOptions } from "./program/client.ts";

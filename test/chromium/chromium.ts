@@ -1,8 +1,10 @@
 /** Starts the machine's Chromium for a test. `CHROMIUM` names another browser than the one on PATH. */
+import { deepEqual } from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { TestContext } from "node:test";
-import { type Browser, chromium } from "playwright-core";
+import axe from "axe-core";
+import { type Browser, chromium, type Page } from "playwright-core";
 
 const executablePath =
   process.env["CHROMIUM"] ??
@@ -25,8 +27,25 @@ export const HANG_TIMEOUT = 300_000;
 export async function startChromium(t: TestContext): Promise<Browser> {
   const browser = await chromium.launch({
     executablePath: executablePath ?? "chromium",
-    args: ["--disable-gpu", "--disable-quic", "--disable-sync"],
+    args: [
+      "--disable-gpu",
+      "--disable-quic",
+      "--disable-sync",
+      "--disable-background-networking",
+      "--disable-component-update",
+    ],
   });
   t.after(() => browser.close());
   return browser;
+}
+
+export async function checkAccessibility(page: Page): Promise<void> {
+  await page.evaluate(axe.source);
+  const { violations } = await page.evaluate<axe.AxeResults>(
+    "axe.run({ resultTypes: ['violations'] })",
+  );
+  deepEqual(
+    violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
+    [],
+  );
 }

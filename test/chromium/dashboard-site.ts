@@ -42,12 +42,13 @@ export async function startSite(): Promise<Site> {
       remotes: hubs.map((hub, i) => ({
         url: hub.leafUrl,
         tls: { caFile },
+        firstInfoTimeout: 60_000,
         denyExports: ["secret.>"],
         spool: { subjects: [`${HUBS[i]}.>`], store: "memory" },
       })),
     },
   });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 180_000 });
   const url = `${leaf.monitoringUrl}/ui/`;
   const expire = async (name: string): Promise<void> => {
     // The dashboard must have seen the link up, to know the hub's name.

@@ -4,24 +4,11 @@ import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import axe from "axe-core";
-import type { Page } from "playwright-core";
 import { startServer } from "../../src/server/index.ts";
-import { HANG_TIMEOUT, noChromium, startChromium } from "./chromium.ts";
+import { checkAccessibility, HANG_TIMEOUT, noChromium, startChromium } from "./chromium.ts";
 import { startSite, TOKEN } from "./dashboard-site.ts";
 
 const HOSTILE = "<img/src=x/onerror=alert(1)>";
-
-async function checkAccessibility(page: Page): Promise<void> {
-  await page.evaluate(axe.source);
-  const { violations } = await page.evaluate<axe.AxeResults>(
-    "axe.run({ resultTypes: ['violations'] })",
-  );
-  deepEqual(
-    violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
-    [],
-  );
-}
 
 test("the dashboard in Chromium", { skip: noChromium, timeout: HANG_TIMEOUT }, async (t) => {
   const [browser, site] = await Promise.all([startChromium(t), startSite()]);
@@ -51,6 +38,19 @@ test("the dashboard in Chromium", { skip: noChromium, timeout: HANG_TIMEOUT }, a
     await page.getByRole("heading", { name: "1 of 5 links is down" }).waitFor();
     await page.locator(".node.down").getByText("billing").waitFor();
     await checkAccessibility(page);
+  });
+
+  await t.test("the banner and the table show the same times for a link", async () => {
+    // A late answer for the page's header must not reach the banner.
+    const stale = await (await fetch(`${site.url}api/status`)).text();
+    await page.route("**/api/status?*", (route) => route.fulfill({ body: stale }));
+    for (let round = 0; round < 3; round++) {
+      await page.waitForResponse(/api\/overview/);
+      const texts = await page.locator(".banner p, tr.down .state").allTextContents();
+      const [banner, table = "no row"] = texts.map((text) => text.replaceAll("\u00a0", " "));
+      ok(banner?.includes(table), texts.join(" / "));
+    }
+    await page.unrouteAll({ behavior: "wait" });
   });
 
   await t.test("the overview fits a phone, and is accessible in the dark", async () => {

@@ -31,11 +31,19 @@ export interface Program {
   readonly missing: string;
 }
 
-function program(name: string, path: string | null): Program {
+function program(
+  name: string,
+  path: string | null,
+  advice = "run node scripts/reference.mjs",
+): Program {
   if (path !== null) return { name, command: [path], missing: "" };
-  if (required) throw new Error(`${name} is missing: run node scripts/reference.mjs`);
+  if (required) throw new Error(`${name} is missing: ${advice}`);
   return { name, command: [], missing: `${name} is not installed here` };
 }
+
+/** A program of the system, found on PATH. */
+export const installed = (name: string): Program =>
+  program(name, spawnSync(name, ["--version"]).status === 0 ? name : null, "install it");
 
 export const frondServer: Program = {
   name: "frond",

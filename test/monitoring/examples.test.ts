@@ -1,28 +1,21 @@
 /** The alert rules and the Grafana dashboard use only metrics and labels that `/metrics` has. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Server, startServer } from "../../src/server/index.ts";
+import type { Server } from "../../src/server/index.ts";
+import { example, grafanaDashboard, startServers } from "../server/monitored-site.ts";
 import { samplesOf } from "../support/prometheus.ts";
 
 /** Prometheus adds these labels to every series. */
 const TARGET_LABELS = ["job", "instance"];
 const SELECTOR = /\b((?:frond|gnatsd|jetstream)_\w+|up)\b(?:\{(.*?)\})?/g;
 
-interface Dashboard {
-  readonly templating: { readonly list: readonly { type: string; query: string }[] };
-  readonly panels: readonly { targets: readonly { expr: string; legendFormat: string }[] }[];
-}
-
-const example = (name: string) =>
-  readFileSync(new URL(`../../../examples/monitoring/${name}`, import.meta.url), "utf8");
 const captures = (text: string, pattern: RegExp) =>
   [...text.matchAll(pattern)].map(([, one]) => one ?? "");
 
 /** Each query, and the labels that the texts beside it show. */
 function queries(): { expr: string; shown: string[] }[] {
-  const { templating, panels } = JSON.parse(example("grafana-dashboard.json")) as Dashboard;
+  const { templating, panels } = grafanaDashboard();
   const rules = example("alerts.yml").split("- alert:").slice(1);
   return [
     ...rules.map((rule) => ({
@@ -36,29 +29,6 @@ function queries(): { expr: string; shown: string[] }[] {
       .filter(({ type }) => type === "query")
       .map(({ query }) => ({ expr: query, shown: captures(query, /, *(\w+)\)/g) })),
   ];
-}
-
-/** A hub and a leaf node, each with a spool for the other. The leaf node also has a mirror. */
-async function startServers(t: TestContext): Promise<Server[]> {
-  const spool = (subject: string) => ({ store: "memory" as const, subjects: [subject] });
-  const hub = await startServer({
-    httpPort: -1,
-    leafnodes: { port: -1, spools: [{ name: "edge", ...spool("down.>") }] },
-  });
-  t.after(() => hub.stop());
-  const leaf = await startServer({
-    serverName: "edge",
-    httpPort: -1,
-    jetstream: { enabled: true },
-    leafnodes: { remotes: [{ url: hub.leafUrl, spool: spool("up.>") }] },
-  });
-  t.after(() => leaf.stop());
-  await leaf.ready({ links: true });
-  for (const stream of [{ name: "O" }, { name: "M", mirror: { name: "O" } }]) {
-    const config = JSON.stringify({ ...stream, storage: "memory" });
-    await leaf.request(`$JS.API.STREAM.CREATE.${stream.name}`, config, { timeout: 60_000 });
-  }
-  return [hub, leaf];
 }
 
 type Series = (metric: string) => readonly Record<string, string>[];

@@ -21,7 +21,13 @@ const pages: Kind<number> = {
   },
 };
 
-export const UI_DEFAULTS: UiOptions = { token: null, maxPages: 16, keepHistory: false, hosts: [] };
+export const UI_DEFAULTS: UiOptions = {
+  token: null,
+  maxPages: 16,
+  keepHistory: false,
+  messages: false,
+  hosts: [],
+};
 
 export const UI = defineSchema<UiOptions>({
   name: "ui",
@@ -48,6 +54,13 @@ export const UI = defineSchema<UiOptions>({
       fallback: UI_DEFAULTS.keepHistory,
       reload: "hot",
       doc: "Record events and detailed charts of all links also while no page is open.",
+    },
+    messages: {
+      aliases: [],
+      kind: flag,
+      fallback: UI_DEFAULTS.messages,
+      reload: "hot",
+      doc: "Let NATS users log in to watch subjects and read spools, streams and buckets.",
     },
     hosts: {
       aliases: [],

@@ -1,7 +1,7 @@
 /** The picture of the topology: a card for each server, joined by lines that show the traffic. */
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
-import { useView } from "../api.ts";
+import type { TopologyNode } from "../../monitoring/dashboard/views.ts";
 import { KIND_NAMES, linkHref, rate } from "../format.ts";
 import { useWidth } from "./charts.tsx";
 import { Icon } from "./status.tsx";
@@ -9,8 +9,7 @@ import { edgePath, type Item, layout, NODE_HEIGHT, type Placed } from "./topolog
 
 const trafficOf = ({ rates }: Item): number | null => rates && rates.msgsIn + rates.msgsOut;
 
-export function Topology(): VNode {
-  const { data } = useView("topology");
+export function Topology({ data }: { data: TopologyNode | null }): VNode {
   const box = useRef<HTMLDivElement>(null);
   const width = useWidth(box);
   const { nodes, height } = data && width > 0 ? layout(data, width) : { nodes: [], height: 52 };

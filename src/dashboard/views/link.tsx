@@ -5,7 +5,16 @@ import { useView } from "../api.ts";
 import { Actions } from "../components/actions.tsx";
 import { Chart } from "../components/charts.tsx";
 import { State } from "../components/status.tsx";
-import { KIND_NAMES, rate, roundTrip, sentence, size, spoolBytes, spoolCount } from "../format.ts";
+import {
+  KIND_NAMES,
+  messagesHref,
+  rate,
+  roundTrip,
+  sentence,
+  size,
+  spoolBytes,
+  spoolCount,
+} from "../format.ts";
 
 export function LinkPage({ id, status }: { id: string; status: Status }): VNode {
   const { data, failure } = useView("link", { key: id });
@@ -65,6 +74,9 @@ function Details({
               </div>
             ))}
         </dl>
+        {spool && (
+          <a href={messagesHref("spool", String(remoteId ?? ""))}>Oldest messages in the spool</a>
+        )}
       </section>
       <Charts link={link} times={times} series={series} />
     </>

@@ -49,13 +49,15 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: "Traffic", look: "extra", cell: (row) => <Sparkline values={row.trend} /> },
 ];
 
-export function Overview({ status }: { status: Status }): VNode {
+export function Overview(frame: { status: Status }): VNode {
   const table = useTable();
+  const live = useView("overview", table.query);
+  const { status, topology, links } = live.data ?? { ...frame, topology: null, links: null };
   return (
     <>
       <Problems status={status} />
       <Figures status={status} />
-      <Topology />
+      <Topology data={topology} />
       {totalOf(status) > 0 && <HiddenServers status={status} />}
       <TableCard
         title="Links"
@@ -65,7 +67,7 @@ export function Overview({ status }: { status: Status }): VNode {
             : ""
         }
         state={table}
-        live={useView("links", table.query)}
+        live={{ ...live, data: links }}
         columns={COLUMNS}
         rowKey={(row) => row.key}
         rowClass={(row) => row.level}

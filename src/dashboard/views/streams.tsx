@@ -4,7 +4,7 @@ import type { StreamRow } from "../../monitoring/dashboard/views.ts";
 import { useView } from "../api.ts";
 import { Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
-import { count, NONE, size } from "../format.ts";
+import { count, messagesHref, NONE, size } from "../format.ts";
 
 function Consumers({ consumers, consumerCount }: StreamRow): VNode {
   const unlisted = consumerCount - consumers.length;
@@ -47,7 +47,15 @@ const COLUMNS: readonly Column<StreamRow>[] = [
     cell: ({ name, account, error }) => (
       <>
         <Pair below={account}>
-          <b>{name}</b>
+          <a
+            href={
+              name.startsWith("KV_")
+                ? messagesHref("bucket", name.slice(3))
+                : messagesHref("stream", name)
+            }
+          >
+            {name}
+          </a>
         </Pair>
         {error && <State level="down">Writes fail: {error}</State>}
       </>

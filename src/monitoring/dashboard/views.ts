@@ -67,6 +67,7 @@ export interface Status {
   /** Other servers are left out, because the request named an unknown host. */
   readonly hidesOthers: boolean;
   readonly allowsActions: boolean;
+  readonly showsMessages: boolean;
 }
 
 /** A server or cluster in the topology, with the link from its parent. */
@@ -207,6 +208,8 @@ type ExplainView = Paged<CrossingRow> & {
 /** The answer of each path below `/ui/api/`. */
 export interface Views {
   readonly status: Status;
+  /** Three views of one sample, so that they show the same times for a link. */
+  readonly overview: Pick<Views, "status" | "topology" | "links">;
   readonly topology: TopologyNode;
   readonly links: LinksView;
   readonly link: LinkView;

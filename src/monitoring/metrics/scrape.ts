@@ -69,7 +69,14 @@ export class Scrape {
       let metric = metrics.get(key);
       if (metric === undefined) {
         const start = this.#prefix === "" ? group : this.#prefix + group.slice(group.indexOf("_"));
-        metrics.set(key, (metric = this.out.metric(`${start}_${key}`, type)));
+        metrics.set(
+          key,
+          (metric = this.out.metric(
+            `${start}_${key}`,
+            type,
+            `${key}, as the NATS exporter reports it.`,
+          )),
+        );
       }
       metric.add(labels, values[key] ?? null);
     }

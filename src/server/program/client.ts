@@ -75,8 +75,10 @@ export class ProgramClient implements Wire {
   readonly tls: TlsState | null = null;
   handler: WireHandler = NO_HANDLER;
   readonly requests = new Requests(this);
+  readonly link: Link;
+  /** The text of the server's last `-ERR`. */
+  lastError = "";
   readonly #host: ClientHost;
-  readonly #link: Link;
   readonly #out = new Encoder();
   readonly #subs = new Map<number, Sub>();
   readonly #reader = new FrameReader({
@@ -98,12 +100,15 @@ export class ProgramClient implements Wire {
 
   constructor(host: ClientHost) {
     this.#host = host;
-    this.#link = host.open(this);
-    this.#link.readsAtOnce = true;
-    this.#out.line(
-      `CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true,"protocol":1,` +
-        `"name":"program","lang":"frond","version":""}`,
-    );
+    this.link = host.open(this);
+    this.link.readsAtOnce = true;
+  }
+
+  /** Sends CONNECT with these members. Call it first. */
+  connect(members: Readonly<Record<string, string>>): void {
+    const options = { verbose: false, pedantic: false, headers: true, no_responders: true };
+    const client = { protocol: 1, lang: "frond", version: "" };
+    this.#out.line(`CONNECT ${JSON.stringify({ ...options, ...client, ...members })}`);
     this.#soon();
   }
 
@@ -118,7 +123,7 @@ export class ProgramClient implements Wire {
       const text = "data: expected a string or a Uint8Array; use JSON.stringify() for objects";
       throw new MessageError("BAD_ARGUMENT", text);
     }
-    const { maxPayload } = this.#link;
+    const { maxPayload } = this.link;
     if (isBeyond(maxPayload, size)) {
       throw new MessageError(
         "MAX_PAYLOAD",
@@ -134,7 +139,8 @@ export class ProgramClient implements Wire {
     return !this.#isPaused;
   }
 
-  subscribe(subject: string, handler: MessageHandler, queue = ""): ProgramSubscription {
+  /** With `max`, the server ends the subscription after that many messages. */
+  subscribe(subject: string, handler: MessageHandler, queue = "", max = 0): ProgramSubscription {
     this.#checkOpen();
     if (!isSubject(subject) || /[ \t\n\r\f]/.test(queue)) throw badSubject(`${subject} ${queue}`);
     this.#checkLength(subject, queue);
@@ -144,6 +150,7 @@ export class ProgramClient implements Wire {
     const sid = ++this.#lastSid;
     this.#subs.set(sid, { handler, literal: /[*>]/.test(subject) ? null : subject });
     this.#out.line(`SUB ${subject}${queue === "" ? "" : ` ${queue}`} ${sid}`);
+    if (max > 0) this.#out.line(`UNSUB ${sid} ${max}`);
     // Send at once if possible, so that the next message from any publisher finds the subscription.
     this.#send();
     const unsubscribe = (): void => {
@@ -302,7 +309,7 @@ export class ProgramClient implements Wire {
       return;
     }
     this.handler.data(out.take());
-    if (this.#incomingBytes + this.#link.out.bytes > MAX_BACKLOG) this.#read();
+    if (this.#incomingBytes + this.link.out.bytes > MAX_BACKLOG) this.#read();
   }
 
   #read(): void {
@@ -338,6 +345,7 @@ export class ProgramClient implements Wire {
 
   #line(text: string): void {
     if (text === "PONG") this.#flushes.shift()?.();
+    else if (text.startsWith("-ERR")) this.lastError = text.slice("-ERR '".length, -1);
     else if (text === "PING") {
       this.#out.line("PONG");
       this.#soon();

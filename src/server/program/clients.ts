@@ -46,24 +46,34 @@ export class ProgramClients {
     if (!this.#isConfigured(account) && !engine.accounts.has(account)) {
       throw new MessageError("NO_ACCOUNT", `there is no account "${account}"`);
     }
-    const host: ClientHost = {
-      open: (wire) => server.openInProcess(wire, { ...anonymousUser(null), account }),
-      newInbox: () => `_INBOX.${nuidOf(engine.world.randomBytes(22))}`,
-      get isBusy() {
-        return engine.isGuarded;
-      },
-      get isStopping() {
-        return server.isStopping;
-      },
-      get maxControlLine() {
-        return engine.options.maxControlLine;
-      },
-      get maxPending() {
-        return engine.options.maxPending;
-      },
-    };
-    client = new ProgramClient(host);
+    const user = { ...anonymousUser(null), account };
+    client = new ProgramClient(clientHost(server, (wire) => server.openInProcess(wire, user)));
+    client.connect({ name: "program" });
     this.#clients.set(account, client);
     return client;
   }
+}
+
+export function clientHost(
+  server: Pick<ClientsServer, "engine" | "isStopping">,
+  open: (wire: Wire) => Link,
+  inboxPrefix = (): string => "_INBOX",
+): ClientHost {
+  const { engine } = server;
+  return {
+    open,
+    newInbox: () => `${inboxPrefix()}.${nuidOf(engine.world.randomBytes(22))}`,
+    get isBusy() {
+      return engine.isGuarded;
+    },
+    get isStopping() {
+      return server.isStopping;
+    },
+    get maxControlLine() {
+      return engine.options.maxControlLine;
+    },
+    get maxPending() {
+      return engine.options.maxPending;
+    },
+  };
 }

@@ -6,7 +6,7 @@ import { parseCredentials, publicKeyOfSeed, signNonce } from "../../auth/index.t
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type Credentials, messageOf } from "../../core/index.ts";
 import type { LeafPlatform } from "../platform.ts";
-import type { SecretFunctions, SecretName } from "../../config/remote-login.ts";
+import type { SecretFunctions, SecretName } from "../../config/secret-function.ts";
 import { Timer } from "../timer.ts";
 
 /** What a remote's functions returned for one attempt. `credentials` is the text of a file. */

@@ -3,12 +3,8 @@
  * link that leave the others alone. A reload keeps the remotes that a program added.
  */
 import type { LeafRemoteOptions, RemoteOptionsInput } from "../../config/index.ts";
-import {
-  type RemoteLogin,
-  type SecretFunction,
-  secretFunctions,
-  withLogin,
-} from "../../config/remote-login.ts";
+import { type RemoteLogin, secretFunctions, withLogin } from "../../config/remote-login.ts";
+import type { SecretFunction } from "../../config/secret-function.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import type { DialState, Millis } from "../../core/index.ts";
 import { roundTripStats, type CredentialsKind } from "../../monitoring/index.ts";

@@ -15,6 +15,7 @@ import { Remotes } from "../../remotes/remotes.ts";
 import { Timer } from "../../timer.ts";
 import type { DashboardHost } from "./host.ts";
 import { authorize, isKnownHost, SECURITY_HEADERS } from "./http.ts";
+import { MessageSessions } from "./messages/sessions.ts";
 import { OpenPages } from "./open-pages.ts";
 import { Recording } from "./recording.ts";
 
@@ -23,6 +24,7 @@ const LINGER: Millis = 60_000;
 /** The estimated memory of a queued request, excluding its URL. */
 const REQUEST_BYTES = 1024;
 const ACTION = /^\/api\/remotes\/(\d+)\/(disable|enable|reconnect)$/;
+const MESSAGES = /^\/api\/messages\/(\w+)$/;
 const TYPES: Readonly<Record<string, string>> = {
   html: "text/html; charset=utf-8",
   js: "text/javascript; charset=utf-8",
@@ -37,6 +39,7 @@ interface Reply {
 }
 
 export class Dashboard {
+  readonly sessions: MessageSessions;
   readonly #host: DashboardHost;
   readonly #background: () => BackgroundSamples | null;
   readonly #pages = new OpenPages();
@@ -46,6 +49,7 @@ export class Dashboard {
 
   constructor(host: DashboardHost, background: () => BackgroundSamples | null) {
     this.#host = host;
+    this.sessions = new MessageSessions(host);
     this.#background = background;
   }
 
@@ -69,6 +73,11 @@ export class Dashboard {
   }
 
   stop(): void {
+    this.sessions.closeAll();
+    this.#stopRecording();
+  }
+
+  #stopRecording(): void {
     this.#timer.cancel();
     this.#recording?.stop();
     this.#recording = null;
@@ -83,7 +92,8 @@ export class Dashboard {
   #tick(): void {
     const recording = this.#recording;
     const { keepHistory, maxPages } = this.#host.options.ui;
-    if (maxPages === 0 || (!keepHistory && now() - this.#lastRequest > LINGER)) this.stop();
+    if (maxPages === 0 || (!keepHistory && now() - this.#lastRequest > LINGER))
+      this.#stopRecording();
     else {
       // The next sample is scheduled after this one, so that samples cannot pile up under load.
       void recording?.sample().then(() => {
@@ -95,12 +105,16 @@ export class Dashboard {
   async #route(path: string, request: IncomingMessage, seesOthers: boolean): Promise<Reply> {
     const query = new URLSearchParams(/\?(.*)/s.exec(request.url ?? "")?.[1]);
     const [, id, action] = ACTION.exec(path) ?? [];
-    const methods = action !== undefined || path === "/api/close" ? ["POST"] : ["GET", "HEAD"];
+    const [, messages] = MESSAGES.exec(path) ?? [];
+    const methods =
+      (action ?? messages) !== undefined || path === "/api/close" ? ["POST"] : ["GET", "HEAD"];
     if (!methods.includes(request.method ?? ""))
       return { status: 405, headers: { Allow: methods.join(", ") } };
     // All URLs are relative, so that the page works below any prefix that a proxy adds.
     if (path === "") return { status: 307, headers: { Location: "ui/" } };
     if (action !== undefined) return this.#act(Number(id), action, request);
+    if (messages !== undefined)
+      return json(JSON.stringify(await this.sessions.answer(messages, request)));
     if (path === "/api/close") {
       this.#pages.close(query.get("page") ?? "");
       return { status: 204 };
@@ -143,8 +157,7 @@ export class Dashboard {
     try {
       const others = seesOthers ? poller.fleet.servers : null;
       const view = yield* views[name](this.#host.monitorState(), query, others);
-      const body = JSON.stringify(view, escapeText);
-      return { status: 200, headers: { "Content-Type": "application/json" }, body };
+      return json(JSON.stringify(view, escapeText));
     } catch (error) {
       if (error instanceof MonitorError) return refusal(error);
       this.#host.log("error", "", `dashboard: ${name}: ${stackOf(error)}`);
@@ -178,6 +191,12 @@ export class Dashboard {
 function escapeText(member: string, value: unknown): unknown {
   return typeof value === "string" && member !== "key" ? printable(value) : value;
 }
+
+const json = (body: string): Reply => ({
+  status: 200,
+  headers: { "Content-Type": "application/json" },
+  body,
+});
 
 function refusal(error: unknown): Reply {
   if (!(error instanceof MonitorError)) throw error;

@@ -1,7 +1,8 @@
 /** What the dashboard needs of its server. */
 import type { Options } from "../../../config/index.ts";
-import type { Engine, LogLevel } from "../../../core/index.ts";
+import type { Engine, Link, LinkPlace, LogLevel } from "../../../core/index.ts";
 import type { MonitorState } from "../../../monitoring/index.ts";
+import type { Connection, ConnectionHub } from "../../connection.ts";
 import type { ServerPlatform } from "../platform.ts";
 import type { Events } from "../../program/events.ts";
 import type { LeafRemotes } from "../../remotes/leaf-remotes.ts";
@@ -17,6 +18,8 @@ export interface DashboardHost {
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
   readonly isStopping: boolean;
+  readonly hub: ConnectionHub;
+  openLink(kind: "client", connection: Connection, place: LinkPlace): Link;
   monitorState(): MonitorState;
   log(level: LogLevel, label: string, text: string): void;
   /** Runs `work` inside an engine call. */

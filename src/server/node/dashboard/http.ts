@@ -2,6 +2,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
+import { text as bodyText } from "node:stream/consumers";
 import { MonitorError } from "../../../monitoring/index.ts";
 
 const CONTENT_SECURITY_POLICY = [
@@ -27,6 +28,8 @@ export const SECURITY_HEADERS = {
 const CROSS_ORIGIN =
   "cross-origin requests are refused; a proxy must pass on Host or send X-Forwarded-Host";
 
+const MAX_FORM_BYTES = 32 * 1024;
+
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
 
 /** Throws unless the request may change something. `token` is the configured one. */
@@ -39,6 +42,19 @@ export function authorize(request: IncomingMessage, token: string | null): void 
   // Digests have equal lengths, so the comparison does not reveal the token's length either.
   if (!timingSafeEqual(digest(percentDecoded(given)), digest(token)))
     throw new MonitorError(401, "the token is wrong");
+}
+
+/** Reads a form that the dashboard's own page has posted. Secrets in a URL would reach a proxy's log. */
+export async function readForm(request: IncomingMessage): Promise<URLSearchParams> {
+  if (!isSameOrigin(request)) throw new MonitorError(403, CROSS_ORIGIN);
+  const length = request.headers["content-length"];
+  if (length === undefined) throw new MonitorError(411, "the request needs a Content-Length");
+  if (Number(length) > MAX_FORM_BYTES)
+    throw new MonitorError(413, `the request is larger than ${MAX_FORM_BYTES} bytes`);
+  const body = await bodyText(request).catch(() => {
+    throw new MonitorError(400, "the request ended early");
+  });
+  return new URLSearchParams(body);
 }
 
 /** A request without `Sec-Fetch-Site` and `Origin` does not come from a browser, and passes. */

@@ -41,6 +41,7 @@ export class Recording {
 
   readonly views: { readonly [Name in keyof Views]: View<Name> } = {
     status: (state, _, others) => atOnce(() => this.#status(state, others)),
+    overview: (state, query, others) => this.#overview(state, query, others),
     topology: (state, _, others) => topology(this.#self(state), others ?? []),
     links: (_, query) => this.#links(query),
     link: (_, query) => atOnce(() => this.#link(query)),
@@ -141,7 +142,16 @@ export class Recording {
       ),
       hidesOthers: others === null && state.engine.options.systemAccount !== "",
       allowsActions: this.#host.options.ui.token !== null,
+      showsMessages: this.#host.options.ui.messages,
     };
+  }
+
+  *#overview(state: MonitorState, query: Query, others: Others): Task<Views["overview"]> {
+    // All three read the rows before the first yield, at which a new sample may replace them.
+    const status = this.#status(state, others);
+    const self = this.#self(state);
+    const links = yield* this.#links(query);
+    return { status, links, topology: yield* topology(self, others ?? []) };
   }
 
   *#links(query: Query): Task<Views["links"]> {

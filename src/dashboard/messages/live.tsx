@@ -1,0 +1,76 @@
+/** The live view of a subject. */
+import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type { MessageViews } from "../../monitoring/dashboard/message-views.ts";
+import type { Failure } from "../api.ts";
+import { Field, MessageList, submitted } from "./list.tsx";
+import { ask } from "./session.ts";
+
+const POLL_INTERVAL = 1000;
+const MAX_ROWS = 100;
+
+export function LiveSubject(): VNode {
+  const [{ subject, round }, setWatched] = useState({ subject: "", round: 0 });
+  const submit = submitted((input) =>
+    setWatched({ subject: input("subject").value.trim(), round: round + 1 }),
+  );
+  return (
+    <>
+      <section class="card padded stack">
+        <form class="question" onSubmit={submit}>
+          <Field label="Subject" name="subject" placeholder="orders.>" required />
+          <button class="primary">Watch</button>
+        </form>
+        <p class="muted">
+          This page subscribes like any client. If another server's spool is waiting for a
+          subscriber to this subject, it sends those messages here and no longer keeps them.
+        </p>
+      </section>
+      {subject && <Watch key={round} subject={subject} />}
+    </>
+  );
+}
+
+function Watch({ subject }: { subject: string }): VNode {
+  const [isPaused, setPaused] = useState(false);
+  const [seen, setSeen] = useState<Partial<MessageViews["watch"]> & { failure?: Failure }>({});
+  useEffect(() => {
+    if (isPaused) return undefined;
+    let timer = 0;
+    let isCurrent = true;
+    const poll = async (): Promise<void> => {
+      const result = document.hidden ? null : await ask("watch", { subject });
+      if (!isCurrent) return;
+      if (result !== null && "failure" in result) {
+        setSeen((before) => ({ ...before, ...result }));
+        // Each further attempt would log another violation.
+        if ([400, 403].includes(result.failure.status)) return setPaused(true);
+      } else if (result !== null) {
+        setSeen(({ rows = [], isSampled = false }) => ({
+          rows: [...result.data.rows.toReversed(), ...rows].slice(0, MAX_ROWS),
+          isSampled: isSampled || result.data.isSampled,
+        }));
+      }
+      timer = setTimeout(() => void poll(), POLL_INTERVAL);
+    };
+    void poll();
+    return () => {
+      isCurrent = false;
+      clearTimeout(timer);
+      void ask("unwatch");
+    };
+  }, [isPaused]);
+  return (
+    <MessageList
+      title={subject}
+      note={
+        seen.isSampled ? "Newest first. The subject is busy, so this is a sample." : "Newest first."
+      }
+      rows={seen.rows}
+      failure={seen.failure}
+      empty={isPaused ? "Paused." : "Waiting for messages…"}
+    >
+      <button onClick={() => setPaused(!isPaused)}>{isPaused ? "Resume" : "Pause"}</button>
+    </MessageList>
+  );
+}

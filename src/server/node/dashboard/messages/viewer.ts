@@ -1,0 +1,139 @@
+/**
+ * The NATS connection of a person who looks at messages. It is an ordinary client link from that
+ * person's address, so every kind of authentication, the permissions, expiry and reloads apply.
+ */
+import {
+  isValidSubject,
+  type Link,
+  latin1ToUtf8,
+  type Latin1,
+  utf8ToLatin1,
+} from "../../../../core/index.ts";
+import type {
+  Login,
+  MessageRow,
+  MessageViews,
+} from "../../../../monitoring/dashboard/message-views.ts";
+import { MonitorError } from "../../../../monitoring/index.ts";
+import { date } from "../../../clock.ts";
+import { Connection } from "../../../connection.ts";
+import { ProgramClient, type ProgramSubscription } from "../../../program/client.ts";
+import { clientHost } from "../../../program/clients.ts";
+import type { Message } from "../../../program/message.ts";
+import { Timer } from "../../../timer.ts";
+import type { DashboardHost } from "../host.ts";
+import { messageRow, PAGE_SIZE } from "./message-row.ts";
+
+const REQUEST_TIMEOUT = 5000;
+/** A subscription ends if its page has not asked for this long. */
+const WATCH_TIMEOUT = 10_000;
+
+export class Viewer {
+  readonly #host: DashboardHost;
+  readonly #client: ProgramClient;
+  readonly #watchTimer = new Timer(() => this.unwatch(), { unref: true });
+  #login: Login | null = null;
+  #subscription: ProgramSubscription | null = null;
+  #received: MessageRow[] = [];
+  #count = 0;
+
+  constructor(host: DashboardHost, address: { readonly host: string; readonly port: number }) {
+    this.#host = host;
+    const place = { ...address, connectionType: "STANDARD", tlsOptional: true } as const;
+    this.#client = new ProgramClient(
+      clientHost(
+        host,
+        (wire) => {
+          const connection = (wire.handler = new Connection(wire, host.hub));
+          const link = host.openLink("client", connection, place);
+          wire.resume();
+          return link;
+        },
+        () => this.#inboxPrefix(),
+      ),
+    );
+  }
+
+  get link(): Link {
+    return this.#client.link;
+  }
+
+  /** False also for the users that a server gives to clients without credentials. */
+  get isLoggedIn(): boolean {
+    const { user, state } = this.link;
+    if (this.#login === null || user === null || state !== "active") return false;
+    const { pass, auth_token: token, nkey, jwt } = this.#login;
+    const { identity } = user;
+    if (identity.startsWith("jwt:")) return jwt !== "";
+    if (identity.startsWith("nkey:"))
+      return identity === `nkey:${nkey}` && nkey !== this.#host.options.noAuthUser;
+    return identity !== "" && pass + token !== "";
+  }
+
+  async logIn(login: Login): Promise<void> {
+    this.#login = login;
+    if (!this.#client.isClosed) {
+      this.#client.connect({ ...login, name: "dashboard" });
+      await this.#client.flush();
+    }
+    if (this.isLoggedIn) return;
+    const why = this.link.shutdown.reason ?? "it does not identify a user of this server";
+    throw new MonitorError(401, `the login was refused: ${why}`);
+  }
+
+  close(): void {
+    this.unwatch();
+    this.#client.destroy();
+  }
+
+  maySubscribe(subject: string): boolean {
+    return this.link.permissions?.subscribe.allowsSubscription(utf8ToLatin1(subject), "") ?? true;
+  }
+
+  /**
+   * Returns the messages since the last call. The engine ends the subscription after one page of
+   * messages and the next call renews it, so a busy subject or a slow page causes no further work.
+   */
+  async watch(subject: string): Promise<MessageViews["watch"]> {
+    if (!isValidSubject(subject))
+      throw new MonitorError(400, `"${subject}" is not a valid subject`);
+    const rows = this.#subscription?.subject === subject ? this.#received : [];
+    // The engine gets UNSUB and SUB in one chunk, so no message falls between them.
+    this.unwatch();
+    const client = this.#client;
+    client.lastError = "";
+    this.#subscription = client.subscribe(subject, (message) => this.#take(message), "", PAGE_SIZE);
+    this.#watchTimer.after(WATCH_TIMEOUT);
+    await client.flush();
+    if (client.lastError !== "")
+      throw new MonitorError(403, latin1ToUtf8(client.lastError as Latin1));
+    return { rows, isSampled: rows.length >= PAGE_SIZE };
+  }
+
+  unwatch(): void {
+    this.#watchTimer.cancel();
+    this.#subscription?.unsubscribe();
+    this.#subscription = null;
+    this.#received = [];
+  }
+
+  /** The engine would drop a forbidden request too. The check only replaces a timeout with a reason. */
+  request(subject: string, body: object): Promise<Message> {
+    if (this.link.permissions?.publish.allows(utf8ToLatin1(subject)) === false)
+      throw new MonitorError(403, `this user may not publish to ${subject}`);
+    return this.#client.requests.send(subject, JSON.stringify(body), { timeout: REQUEST_TIMEOUT });
+  }
+
+  #take({ subject, headers, data }: Message): void {
+    this.#received.push(messageRow({ seq: ++this.#count, at: date(), subject, headers, data }));
+  }
+
+  /** A user may have an inbox of their own, such as `_INBOX_alice.>`. */
+  #inboxPrefix(): string {
+    const allowed = this.link.user?.permissions?.subscribe.allow ?? [];
+    const own = allowed.flatMap((entry) => /^(_INBOX[^* ]*)\.>$/i.exec(entry)?.[1] ?? []);
+    const prefix = ["_INBOX", ...own].find((one) => this.maySubscribe(`${one}.*.*`));
+    if (prefix !== undefined) return prefix;
+    throw new MonitorError(403, "this user may not subscribe to _INBOX.>, so it gets no answers");
+  }
+}

@@ -1,0 +1,40 @@
+/** The files of examples/monitoring, and servers that have every metric which those files use. */
+import { readFileSync } from "node:fs";
+import type { TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
+import { type Server, startServer } from "../../src/server/index.ts";
+
+interface Dashboard {
+  readonly templating: { readonly list: readonly { type: string; query: string }[] };
+  readonly panels: readonly { targets: readonly { expr: string; legendFormat: string }[] }[];
+}
+
+export const EXAMPLES = fileURLToPath(new URL("../../../examples/monitoring", import.meta.url));
+
+export const example = (name: string): string => readFileSync(`${EXAMPLES}/${name}`, "utf8");
+
+export const grafanaDashboard = (): Dashboard =>
+  JSON.parse(example("grafana-dashboard.json")) as Dashboard;
+
+/** A hub and a leaf node, each with a spool for the other. The leaf node also has a mirror. */
+export async function startServers(t: TestContext): Promise<Server[]> {
+  const spool = (subject: string) => ({ store: "memory" as const, subjects: [subject] });
+  const hub = await startServer({
+    httpPort: -1,
+    leafnodes: { port: -1, spools: [{ name: "edge", ...spool("down.>") }] },
+  });
+  t.after(() => hub.stop());
+  const leaf = await startServer({
+    serverName: "edge",
+    httpPort: -1,
+    jetstream: { enabled: true },
+    leafnodes: { remotes: [{ url: hub.leafUrl, spool: spool("up.>") }] },
+  });
+  t.after(() => leaf.stop());
+  await leaf.ready({ links: true });
+  for (const stream of [{ name: "O" }, { name: "M", mirror: { name: "O" } }]) {
+    const config = JSON.stringify({ ...stream, storage: "memory" });
+    await leaf.request(`$JS.API.STREAM.CREATE.${stream.name}`, config, { timeout: 60_000 });
+  }
+  return [hub, leaf];
+}
