@@ -161,14 +161,6 @@ interface MigrateInput {
     readonly leaderMigrateDelay?: number | string | undefined;
 }
 
-/** A server in the same process, which a program may pass in place of its URL. */
-interface ServerAddress {
-    /** Where other members of the cluster connect. */
-    readonly routeUrl: string;
-    /** Where leaf nodes connect. */
-    readonly leafUrl: string;
-}
-
 interface TlsInput {
     /** The certificate file, in PEM format. */
     readonly certFile?: string | null | undefined;
@@ -212,6 +204,27 @@ interface TlsInput {
      */
     readonly handshakeFirst?: boolean | string | undefined;
 }
+interface ProxyInput {
+    /** The proxy's `http://` or `https://` URL. */
+    readonly url?: string | undefined;
+    /** The user name for the proxy. Requires `password`. */
+    readonly username?: string | undefined;
+    /** The password for the proxy. Requires `username`. */
+    readonly password?: string | undefined;
+    /** Timeout for connecting through the proxy. Default: `0s`. */
+    readonly timeout?: number | string | undefined;
+    /** TLS settings for the connection to an `https` proxy. */
+    readonly tls?: TlsInput | null | undefined;
+}
+
+/** A server in the same process, which a program may pass in place of its URL. */
+interface ServerAddress {
+    /** Where other members of the cluster connect. */
+    readonly routeUrl: string;
+    /** Where leaf nodes connect. */
+    readonly leafUrl: string;
+}
+
 interface RemoteOptionsInput {
     /**
      * The token, or a function that returns it before each connection attempt. Not available in
@@ -293,8 +306,20 @@ interface RemoteOptionsInput {
      * Default: `30s`.
      */
     readonly reconnectMax?: number | string | undefined;
+    /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
+    readonly urgent?: string | readonly string[] | undefined;
+    /**
+     * How long messages for the remote are collected, to be compressed together. Only Frond. Default:
+     * `0s`.
+     */
+    readonly linger?: number | string | undefined;
+    /**
+     * Bytes per second sent to the remote, after compression. 0 means no limit. Only Frond. Default:
+     * `0`.
+     */
+    readonly maxBandwidth?: number | string | undefined;
     /** Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond. */
-    readonly maxPending?: number | null | undefined;
+    readonly maxPending?: number | string | null | undefined;
     /**
      * What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.
      */
@@ -315,18 +340,6 @@ interface RemoteOptionsInput {
      */
     readonly filter?: LinkFilter | null | undefined;
 }
-interface ProxyInput {
-    /** The proxy's `http://` or `https://` URL. */
-    readonly url?: string | undefined;
-    /** The user name for the proxy. Requires `password`. */
-    readonly username?: string | undefined;
-    /** The password for the proxy. Requires `username`. */
-    readonly password?: string | undefined;
-    /** Timeout for connecting through the proxy. Default: `0s`. */
-    readonly timeout?: number | string | undefined;
-    /** TLS settings for the connection to an `https` proxy. */
-    readonly tls?: TlsInput | null | undefined;
-}
 interface LeafnodesSpoolInput {
     /** The subjects to store and forward. Required. */
     readonly subjects?: string | readonly string[] | undefined;
@@ -338,7 +351,7 @@ interface LeafnodesSpoolInput {
      */
     readonly dir?: string | null | undefined;
     /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
-    readonly maxBytes?: number | undefined;
+    readonly maxBytes?: number | string | undefined;
     /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
     readonly maxMsgs?: number | undefined;
     /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
@@ -359,6 +372,13 @@ interface LeafnodesSpoolInput {
     readonly noInterest?: number | string | undefined;
     /** Also spool messages that have a reply subject. Default: `false`. */
     readonly requests?: boolean | undefined;
+    /**
+     * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
+     * acknowledgement where a stream is known to store the subject. Default: `auto`.
+     */
+    readonly confirm?: "auto" | "stream" | "hub" | undefined;
+    /** Spooled subjects of which only the newest message waits. */
+    readonly latest?: string | readonly string[] | undefined;
 }
 
 /** A message payload. A string is sent as UTF-8. */
@@ -430,6 +450,12 @@ interface SpoolState {
     /** Messages that were sent again after a link was lost. */
     readonly resent: number;
     readonly discarded: Readonly<Record<DiscardReason, number>>;
+    /** Messages on `latest` subjects that a newer one replaced. They are not in `discarded`. */
+    readonly replaced: number;
+    /** How often a stream refused a message or did not answer. The message is kept. */
+    readonly refused: number;
+    /** Why the other end does not take a stored message now, or "". */
+    readonly refusal: string;
     /** Messages that were lost to damaged files. */
     readonly damaged: number;
     /** A limit is reached, so new messages cause discards. */
@@ -643,7 +669,7 @@ interface LeafOptions {
     /** Also log debug lines. */
     readonly debug?: boolean | undefined;
 }
-interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "denyImports" | "denyExports" | "allowImports" | "allowExports" | "noRandomize" | "requestIsolation" | "ignoreDiscoveredServers" | "firstInfoTimeout" | "dialTimeout" | "reconnectMax" | "disabled" | "maxPending" | "pendingPolicy" | "maxLag" | "filter" | "spool"> {
+interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "denyImports" | "denyExports" | "allowImports" | "allowExports" | "noRandomize" | "requestIsolation" | "ignoreDiscoveredServers" | "firstInfoTimeout" | "dialTimeout" | "reconnectMax" | "disabled" | "maxPending" | "pendingPolicy" | "maxLag" | "urgent" | "linger" | "maxBandwidth" | "filter" | "spool"> {
     /** The `ws://` or `wss://` URL of a hub's WebSocket listener, or several of one cluster. */
     readonly url?: string | readonly string[] | undefined;
     /** The same as `url`. */

@@ -428,6 +428,15 @@ interface Limits extends ValuesOf<typeof LIMITS> {
     bounds: AdvancedLimits;
 }
 
+interface Shaping {
+    /** The subjects whose messages overtake all others. */
+    readonly urgent: readonly string[];
+    /** How long other messages are collected before they are sent. 0 sends them at once. */
+    readonly linger: Millis;
+    /** Bytes per second after compression. 0 means no limit. */
+    readonly maxBandwidth: number;
+}
+
 type ResponseType = "singleton" | "stream" | "chunked";
 interface LatencySpec {
     /** Where the metrics are published, in the exporting account. */
@@ -606,9 +615,15 @@ interface SpoolOptions {
     readonly rate: number;
     readonly noInterest: Millis | "keep" | "drop";
     readonly requests: boolean;
+    readonly confirm: "auto" | "stream" | "hub";
+    readonly latest: readonly string[];
 }
-/** A hub's spool for a leaf node. At least one of `user` and `name` is set. */
-interface LeafSpoolOptions extends SpoolOptions {
+/** Null uses the value in `leafnodes`. */
+type ShapingOverrides = {
+    readonly [K in keyof Shaping]: Shaping[K] | null;
+};
+/** A hub's entry for a leaf node, with `user` or `name` or both. It has a spool if it has subjects. */
+interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {
     readonly user: string | null;
     readonly name: string | null;
     /** Null: the account of `user`, or the default account of leaf nodes. */
@@ -817,7 +832,7 @@ interface CompressionOptions {
     /** The ascending round-trip times at which `s2_auto` changes level. 0 skips a level. */
     readonly rttThresholds: readonly Millis[];
 }
-interface LeafNodesOptions {
+interface LeafNodesOptions extends Shaping {
     readonly host: string;
     /** 0 disables the listener. */
     readonly port: number;
@@ -859,7 +874,7 @@ interface LeafUserOptions {
     readonly account: string;
     readonly proxyRequired: boolean;
 }
-interface LeafRemoteOptions {
+interface LeafRemoteOptions extends Shaping {
     readonly urls: readonly ServerUrl[];
     readonly account: string;
     readonly credentials: string | null;
@@ -1071,9 +1086,12 @@ declare function placeText(place: Place | null): string;
 type ConfigValue = {
     readonly kind: "string";
     readonly text: string;
-} | {
+}
+/** `written` is the text of a number with a suffix, such as `2m`. */
+ | {
     readonly kind: "integer";
     readonly value: bigint;
+    readonly written?: string;
 } | {
     readonly kind: "float";
     readonly value: number;

@@ -31,6 +31,8 @@ interface Outlet {
      * frame. Used only for slow writes. Without it, progress is taken from `write` and `drained`.
      */
     progress?(link: LinkId): number;
+    /** The byte counts of a link's transport. Without it, output counts as uncompressed. */
+    meter?(link: LinkId): WireMeter | null;
     /** Closes the transport; with `flush` what was written before goes out first. */
     close(link: LinkId, flush: boolean, reason: ClosedState): void;
     /** Stops and restarts reading from the peer. */
@@ -40,6 +42,21 @@ interface Outlet {
     startTls(link: LinkId): void;
     /** From the next written (or received) byte on, this direction is S2-framed. */
     compress(link: LinkId, direction: "write" | "read", mode: CompressionMode): void;
+}
+/** The bytes of one direction of a connection. */
+interface WireBytes {
+    /** The NATS protocol, before compression. */
+    readonly plain: number;
+    /** The TCP payload: compressed, with TLS and WebSocket framing. */
+    readonly wire: number;
+}
+type WireTraffic = Readonly<Record<"in" | "out", WireBytes>>;
+interface WireMeter {
+    /** The bytes for the wire in all writes so far, whether or not they have left. */
+    readonly written: number;
+    /** Estimates the size of one write after compression, without sending it. */
+    compressedSize(frames: readonly Uint8Array[]): number;
+    traffic(): WireTraffic;
 }
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */
 type CompressionMode = "not supported" | "off" | "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
@@ -53,6 +70,8 @@ interface TlsState {
     readonly verifiedChain?: () => readonly string[];
     /** On an outgoing connection, when this side's certificate expires, in Unix milliseconds. */
     readonly ownNotAfter?: number;
+    /** An outgoing connection resumed an earlier session, whose certificates are shown. */
+    readonly isResumed?: boolean;
 }
 interface PeerCertificate {
     /** RFC 2253 text of the subject, most specific first (`CN=www,OU=Eng,O=Acme`). */
@@ -663,6 +682,15 @@ interface GatewayOptions {
     readonly writeTimeout: WriteTimeout;
 }
 
+interface Shaping {
+    /** The subjects whose messages overtake all others. */
+    readonly urgent: readonly string[];
+    /** How long other messages are collected before they are sent. 0 sends them at once. */
+    readonly linger: Millis;
+    /** Bytes per second after compression. 0 means no limit. */
+    readonly maxBandwidth: number;
+}
+
 /** A message as a remote's filter sees it. Subject and reply are Latin-1. */
 interface CrossingMessage {
     readonly direction: "out" | "in";
@@ -704,6 +732,11 @@ interface RemoteSpec {
     readonly maxLag: Millis | null;
     /** A callback for every message that crosses the link, or null. */
     readonly filter: CrossingFilter | null;
+    /**
+     * If set, the link only reads the hub's permissions: it calls this function and closes. It logs in
+     * under another name, so that the hub does not take it for a duplicate of the remote's real link.
+     */
+    readonly permissionsRead?: (() => void) | undefined;
     /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
     readonly tls: boolean;
     /** Whether the transport is a WebSocket, already past its upgrade. */
@@ -1042,12 +1075,15 @@ declare class SimServer implements Outlet {
     shutdown(): void;
     /** Simulates a reload of an unchanged configuration. */
     reload(): void;
+    /** Sets `urgent`, `linger` and `maxBandwidth` for all leaf links, as a reload would. */
+    shape(options: Partial<Shaping>): void;
     /** Bytes that the network holds for or from this server. */
     get heldBytes(): number;
     get socketCount(): number;
     write(id: LinkId, frame: Uint8Array): number;
     writev(id: LinkId, frames: readonly Uint8Array[]): number;
     close(id: LinkId, flush: boolean): void;
+    meter(id: LinkId): WireMeter | null;
     pause(id: LinkId): void;
     resume(id: LinkId): void;
     startTls(id: LinkId): void;
@@ -1259,6 +1295,8 @@ declare class FaultProxy {
     /** Bytes forwarded towards the target, and back. */
     bytesUp: number;
     bytesDown: number;
+    /** The TCP segments that the input of both directions would take on Ethernet. */
+    segments: number;
     /** Listens on a free port of 127.0.0.1. */
     static start(options: FaultProxyOptions): Promise<FaultProxy>;
     private constructor();
@@ -1298,6 +1336,7 @@ declare const FAULTS: {
     crash: (sim: Simulation$1, random: Random) => string;
     "power-loss": (sim: Simulation$1, random: Random) => string;
     reload: (sim: Simulation$1, random: Random) => string;
+    reshape: (sim: Simulation$1, random: Random) => string;
     rotation: (sim: Simulation$1, random: Random) => string;
     clock: (sim: Simulation$1, random: Random) => string;
     defect: (sim: Simulation$1, random: Random) => string;
@@ -1319,6 +1358,8 @@ declare const FEATURES: {
     readonly tls: 0.3;
     readonly compression: 0.4;
     readonly "slow logins": 0.4;
+    /** `urgent`, `linger` and `max_bandwidth` on leaf links. */
+    readonly shaping: 0.4;
 };
 type Feature = keyof typeof FEATURES;
 type Shape = "star" | "chain" | "twoHubs" | "tree";

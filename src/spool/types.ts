@@ -20,9 +20,8 @@ export interface SpoolSettings {
 
 export type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
 
-/** @internal */
 export const REMOVALS = ["maxBytes", "maxMsgs", "maxAge", "noInterest", "replaced"] as const;
-/** @internal Why a message left the spool before it was confirmed. */
+/** Why a message left the spool before it was confirmed. */
 export type Removal = (typeof REMOVALS)[number];
 
 /** A spool at one moment. Counters start at 0 when the spool is opened. */

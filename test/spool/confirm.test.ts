@@ -129,6 +129,7 @@ test("a subscriber's answer confirms nothing", () => {
   hub.subscribe("t.>");
   const answers = [
     "+OK",
+    null,
     {},
     { seq: 1 },
     { stream: "T" },

@@ -10,7 +10,6 @@ import { type Arrival, FULL, idOf, SimulatedHub } from "./simulated-hub.ts";
 
 const SUBJECTS = ["t.s.a", "t.s.b", "t.c"];
 const STEPS = 150;
-const MESSAGES_PER_SECTOR = 24;
 const DAY = 86_400_000;
 
 const numberOf = (body: string): number => Number.parseInt(body, 10);
@@ -158,9 +157,6 @@ class History {
     const { damaged, discarded } = this.h.spool.state;
     equal(discarded.maxAge, 0, "no fresh message expires");
     this.counted += discarded.maxMsgs + (this.hasBadSectors ? damaged : 0);
-    // After a crash, the log cannot count the records of an unreadable first or last sector. It logs it.
-    const logged = this.h.host.lines.filter((line) => /^warn: .*unreadable sector/.test(line));
-    this.counted += logged.length * MESSAGES_PER_SECTOR;
   }
 
   crash(how: "stop" | "kill" | "powerOff", downFor = this.below(5000)): void {

@@ -1,9 +1,14 @@
 /** HOT PATH. Tells a stream's acknowledgement or refusal from the answer of a plain subscriber. */
-import { latin1Bytes, parseJson, printable, quoteText } from "../../core/index.ts";
+import { json, latin1Bytes, printable, quoteText } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
 import type { Refusal } from "../sending/peer.ts";
-import { memberOf } from "./requests.ts";
+import { API_ERROR } from "./requests.ts";
 
+const PUB_ACK = json.struct("PubAck", {
+  stream: json.string,
+  seq: json.uint64,
+  error: json.nullable(API_ERROR),
+});
 const STREAM = latin1Bytes('{"stream":"');
 const DOMAIN = latin1Bytes('","domain":"');
 const SEQ = latin1Bytes('","seq":');
@@ -21,18 +26,17 @@ export function readPublishAck(
 ): Refusal | null | undefined {
   if (end - start > MAX_ANSWER_BYTES) return undefined;
   if (isUsualAck(bytes, start, end)) return null;
-  const parsed = parseJson(textOf(bytes.subarray(start, end)));
+  const parsed = json.readStruct(textOf(bytes.subarray(start, end)), PUB_ACK);
   if (!parsed.ok) return undefined;
-  const [stream, seq, error] = ["stream", "seq", "error"].map((key) => memberOf(parsed.value, key));
-  if (typeof stream !== "string" || stream === "") return undefined;
-  if (error === undefined) return typeof seq === "number" && seq > 0 ? null : undefined;
-  const [code, description] = [memberOf(error, "err_code"), memberOf(error, "description")];
-  if (typeof code !== "number" || typeof description !== "string") return undefined;
+  const { stream = "", seq = 0, error } = parsed.value;
+  if (stream === "") return undefined;
+  if (error === undefined) return seq > 0 ? null : undefined;
+  const { err_code: code = 0, description = "" } = error;
   const name = quoteText(stream.slice(0, MAX_TEXT));
   return {
     key: `${name} ${code}`,
     text: `stream ${name} refuses it: ${printable(description.slice(0, MAX_TEXT))} (${code})`,
-    isOfMessage: memberOf(error, "code") === 400 && !OF_STREAM.has(code),
+    isOfMessage: error.code === 400 && !OF_STREAM.has(code),
   };
 }
 

@@ -3,7 +3,7 @@
  * responders", so a request ends with a timeout. The timeout starts at the PONG that follows the
  * request, which makes it independent of the link's speed.
  */
-import { type Latin1, type Millis, parseJson } from "../../core/index.ts";
+import { json, type Latin1, type Millis } from "../../core/index.ts";
 
 /** The other end of a link. It is called the hub, although a hub may also spool towards a leaf. */
 export interface HubLink {
@@ -25,6 +25,12 @@ export interface HubLink {
   log(level: "notice" | "warn", text: string): void;
 }
 
+export const API_ERROR = json.struct("ApiError", {
+  code: json.int,
+  err_code: json.int,
+  description: json.string,
+});
+
 interface Timeout {
   readonly isPonged: () => boolean;
   readonly wait: Millis;
@@ -38,23 +44,30 @@ const MAX_LISTENERS = 256;
 export class Requests {
   readonly #link: HubLink;
   readonly #timeouts = new Set<Timeout>();
-  readonly #listeners = new Map<number, (answer: unknown) => void>();
+  readonly #listeners = new Map<number, (text: string) => void>();
   #lastId = 0;
 
   constructor(link: HubLink) {
     this.#link = link;
   }
 
-  /** `answered` gets each answer that is JSON. */
-  send(subject: string, body: object | null, answered: (answer: unknown) => void): void {
-    this.#listeners.set(++this.#lastId, answered);
+  /** `answered` gets each answer of the given type. */
+  send<T>(
+    subject: string,
+    body: object | null,
+    type: json.JsonType<T>,
+    answered: (answer: T) => void,
+  ): void {
+    this.#listeners.set(++this.#lastId, (text) => {
+      const parsed = json.readStruct(text, type);
+      if (parsed.ok) answered(parsed.value);
+    });
     this.#listeners.delete(this.#lastId - MAX_LISTENERS);
     this.#link.request(subject, body === null ? "" : JSON.stringify(body), this.#lastId);
   }
 
   answer(id: number, text: string): void {
-    const parsed = parseJson(text);
-    if (parsed.ok) this.#listeners.get(id)?.(parsed.value);
+    this.#listeners.get(id)?.(text);
   }
 
   /** Starts a timeout for what was sent so far. Returns the function that cancels it. */
@@ -86,16 +99,3 @@ export class Requests {
     return next;
   }
 }
-
-/** The value at a path in parsed JSON, or undefined. */
-export function memberOf(json: unknown, ...path: readonly (string | number)[]): unknown {
-  let value = json;
-  for (const key of path) {
-    if (typeof value !== "object" || value === null) return undefined;
-    value = (value as Record<string | number, unknown>)[key];
-  }
-  return value;
-}
-
-export const stringsOf = (json: unknown): string[] =>
-  Array.isArray(json) ? json.filter((one) => typeof one === "string") : [];

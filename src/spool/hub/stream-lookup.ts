@@ -12,13 +12,14 @@ import {
   goQuote,
   isValidLiteral,
   isValidSubject,
+  json,
   type Latin1,
   latin1ToUtf8,
   type Millis,
   utf8ToLatin1,
 } from "../../core/index.ts";
 import { retryDelay } from "../sending/holds.ts";
-import { type HubLink, memberOf, type Requests, stringsOf } from "./requests.ts";
+import { API_ERROR, type HubLink, type Requests } from "./requests.ts";
 import type { StoredSubjects } from "./stored-subjects.ts";
 
 const ANSWER_WAIT: Millis = 1000;
@@ -34,6 +35,15 @@ const NOT_FOUND = 10059;
 /** A hub that shuts down lists no streams, so a subject must be missing this long to be forgotten. */
 const FORGET_AFTER: Millis = 30_000;
 const MAX_STREAMS = 128;
+
+/** The members of both answers. */
+const ANSWER = json.struct("ApiResponse", {
+  type: json.string,
+  error: json.nullable(API_ERROR),
+  streams: json.listOf(json.string),
+  config: json.struct("StreamConfig", { subjects: json.listOf(json.string), no_ack: json.bool }),
+});
+type Answer = json.ValueOf<typeof ANSWER>;
 
 export interface LookupOwner {
   readonly link: HubLink;
@@ -114,15 +124,14 @@ export class StreamLookup {
     round: Round,
     api: string,
     body: object | null,
-    read: (answer: unknown) => boolean,
+    read: (answer: Answer) => boolean,
   ): void {
     const { link, requests } = this.#owner;
     if (!link.mayRequest(link.apiPrefix + api)) return;
     let isAnswered = false;
     round.unanswered++;
-    requests.send(link.apiPrefix + api, body, (answer) => {
-      const type = memberOf(answer, "type");
-      if (isAnswered || typeof type !== "string" || !type.startsWith("io.nats.jetstream")) return;
+    requests.send(link.apiPrefix + api, body, ANSWER, (answer) => {
+      if (isAnswered || answer.type?.startsWith("io.nats.jetstream") !== true) return;
       // A late answer still adds its subjects.
       if (!read(answer)) return;
       isAnswered = true;
@@ -134,10 +143,10 @@ export class StreamLookup {
     round.cancelTimeout = requests.timeout(wait, () => this.#timedOut(round));
   }
 
-  #gotNames(round: Round, answer: unknown): boolean {
-    const error = memberOf(answer, "error", "err_code");
+  #gotNames(round: Round, answer: Answer): boolean {
+    const error = answer.error?.err_code;
     round.hasJetStream ||= error === undefined || error === UNAVAILABLE;
-    for (const name of stringsOf(memberOf(answer, "streams"))) {
+    for (const name of answer.streams ?? []) {
       const isValid = isValidLiteral(utf8ToLatin1(name)) && name.length < 256;
       if (!isValid || round.names.has(name) || round.names.size === MAX_STREAMS) continue;
       round.names.add(name);
@@ -146,12 +155,12 @@ export class StreamLookup {
     return error !== UNAVAILABLE;
   }
 
-  #gotInfo(round: Round, answer: unknown): boolean {
+  #gotInfo(round: Round, answer: Answer): boolean {
     const { stored, subjects } = this.#owner;
-    const config = memberOf(answer, "config");
-    if (config === undefined) return memberOf(answer, "error", "err_code") === NOT_FOUND;
-    if (memberOf(config, "no_ack") === true) return (this.hasSilentStream = true);
-    for (const subject of stringsOf(memberOf(config, "subjects")).map(utf8ToLatin1)) {
+    const { config } = answer;
+    if (config === undefined) return answer.error?.err_code === NOT_FOUND;
+    if (config.no_ack === true) return (this.hasSilentStream = true);
+    for (const subject of (config.subjects ?? []).map(utf8ToLatin1)) {
       if (!isValidSubject(subject) || !subjects.some((own) => collide(own, subject))) continue;
       if (stored.add("listed", subject)) round.found.add(subject);
     }

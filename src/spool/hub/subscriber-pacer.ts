@@ -5,8 +5,7 @@
  * The pacer estimates the largest such buffer from the bytes sent, and corrects the estimate with
  * the account's `CONNZ` service. Sending stops while the estimate is above a limit.
  */
-import { type Latin1, latin1ToUtf8, type Millis } from "../../core/index.ts";
-import { memberOf } from "./requests.ts";
+import { json, type Latin1, latin1ToUtf8, type Millis } from "../../core/index.ts";
 import type { LookupOwner } from "./stream-lookup.ts";
 
 const CONNZ = "$SYS.REQ.ACCOUNT.PING.CONNZ";
@@ -24,6 +23,11 @@ const PAUSE_AFTER_SILENCE: Millis = 60_000;
 const MAX_STALL: Millis = 30_000;
 const MAX_SERVERS = 256;
 
+const CONNECTION = json.struct("ConnInfo", { pending_bytes: json.int });
+const ANSWER = json.struct("ServerAPIResponse", {
+  data: json.struct("Connz", { server_id: json.string, connections: json.listOf(CONNECTION) }),
+});
+
 /** One server's largest buffer, and the total bytes that were sent before the request. */
 interface Report {
   readonly pending: number;
@@ -34,7 +38,7 @@ interface Report {
 export class SubscriberPacer {
   nextAt: Millis = Infinity;
   readonly #owner: LookupOwner;
-  readonly #reports = new Map<unknown, Report>();
+  readonly #reports = new Map<string, Report>();
   #estimate = 0;
   #estimatedAt: Millis;
   #sent = 0;
@@ -76,13 +80,12 @@ export class SubscriberPacer {
     this.#askAt = now + ASK_INTERVAL;
     this.#isAsking = true;
     const body = { sort: "pending", limit: 1, filter_subject: coverOf(subjects) };
-    requests.send(CONNZ, body, (answer) => {
-      const server = memberOf(answer, "data", "server_id");
-      if (typeof server !== "string") return;
-      const pending = Number(memberOf(answer, "data", "connections", 0, "pending_bytes")) || 0;
+    requests.send(CONNZ, body, ANSWER, ({ data }) => {
+      if (data?.server_id === undefined) return;
+      const pending = data.connections?.[0]?.pending_bytes ?? 0;
       cancelTimeout();
       if (sent === this.#sentAtRequest) this.#isAsking = false;
-      this.#report(server, { pending, sent, at: this.#owner.now });
+      this.#report(data.server_id, { pending, sent, at: this.#owner.now });
     });
     const cancelTimeout = requests.timeout(ANSWER_WAIT, () =>
       this.#pause(`${CONNZ} does not answer`),
