@@ -53,6 +53,8 @@ export interface Bus {
   subscribe(subject: Latin1, handler: Handler, queue?: Latin1): Closable;
   /** The same for a stream's subject. Only such a handler sees messages that are only traced. */
   capture(subject: Latin1, handler: Handler): Closable;
+  /** Receives only the subjects that `accepts`. A request on another one has no responders. */
+  subscribeIf(pattern: Latin1, accepts: (subject: Latin1) => boolean, handler: Handler): Closable;
   /** Routes a message by its subject. May be called from a handler. */
   publish(message: Outbound): void;
   /** Whether any subscription, import or leaf link would receive a message on this subject. */

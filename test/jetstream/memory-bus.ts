@@ -8,6 +8,7 @@ import {
   type MemoryShare,
   type Task,
 } from "../../src/core/index.ts";
+import { subjectOf } from "../../src/jetstream/messaging.ts";
 import {
   type Bus,
   type Closable,
@@ -88,6 +89,12 @@ export class MemoryBus implements Bus {
       this.#defer(() => this.#subscriptions.has(subscription) && subscription.receive(message));
     }
     return matches.length > 0;
+  }
+
+  subscribeIf(pattern: Latin1, accepts: (subject: Latin1) => boolean, handler: Handler): Closable {
+    return this.subscribe(pattern, (message) => {
+      if (accepts(subjectOf(message))) handler(message);
+    });
   }
 
   subscribe(subject: Latin1, handler: Handler, queue = ""): Closable {

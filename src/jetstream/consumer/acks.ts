@@ -12,9 +12,9 @@ import { newNuid } from "../advisories.ts";
 import { type Decode, duration, record } from "../api/codec.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
 import { ApiError } from "../errors.ts";
-import type { Closable, Inbound } from "../host.ts";
+import type { Inbound } from "../host.ts";
 import { bodyTextOf, replyOf, send } from "../messaging.ts";
-import { AckSubject, type Prefixes } from "./ack-subject.ts";
+import { AckSubject } from "./ack-subject.ts";
 import { samplePercent } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
 import { NO_SLOT } from "./state/pending-table.ts";
@@ -26,7 +26,6 @@ const DELETED_REASON = "Unacknowledged message was deleted";
 export class Acks {
   readonly #consumer: Consumer;
   readonly #subject = new AckSubject();
-  #subscriptions: Closable[] = [];
   /** The reply subjects of this batch's acknowledgements. */
   #replies: Latin1[] = [];
   #hasReceived = false;
@@ -37,21 +36,8 @@ export class Acks {
     this.#consumer = consumer;
   }
 
-  subscribe({ v1, v2 }: Prefixes): void {
-    const { bus } = this.#consumer.stream;
-    const [v1Length, v2Length] = [v1.length, v2.length];
-    this.#subscriptions = [
-      bus.subscribe(`${v1}*.*.*.*.*` as Latin1, (message) => this.#receive(message, v1Length)),
-      bus.subscribe(`${v2}*.*.*.*.>` as Latin1, (message) => this.#receive(message, v2Length)),
-    ];
-  }
-
   configure(): void {
     this.#samplePercent = samplePercent(this.#consumer.config);
-  }
-
-  close(): void {
-    for (const subscription of this.#subscriptions) subscription.close();
   }
 
   /**
@@ -120,7 +106,7 @@ export class Acks {
   }
 
   /** HOT PATH. */
-  #receive(message: Inbound, prefixLength: number): void {
+  receive(message: Inbound, prefixLength: number): void {
     if (!this.#subject.read(message, prefixLength)) return;
     this.#noteReceipt();
     const isAnswered = isPlainAck(message) ? this.#acknowledge(true) : this.#applyVerb(message);

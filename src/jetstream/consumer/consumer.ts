@@ -8,13 +8,12 @@ import {
   type Latin1,
   omitEmpty,
   rfc3339,
-  utf8ToLatin1,
   type WallTime,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
-import { API_PREFIX, ASSET_EFFORT, NANOS_PER_MILLI } from "../constants.ts";
+import { ASSET_EFFORT, NANOS_PER_MILLI } from "../constants.ts";
 import { headerOf, needsHigherLevel } from "../headers.ts";
-import type { Closable, Inbound, Target } from "../host.ts";
+import type { Inbound, Target } from "../host.ts";
 import { bodyTextOf, replyOf } from "../messaging.ts";
 import { shownMetadata } from "../names.ts";
 import type { ConsumerStore } from "../store/index.ts";
@@ -33,6 +32,7 @@ import {
 } from "./config.ts";
 import { Cursor } from "./cursor.ts";
 import { Delivery } from "./delivery.ts";
+import { Endpoints } from "./endpoints.ts";
 import { Inactivity } from "./inactivity.ts";
 import { Journal } from "./state/journal.ts";
 import { LAST_CONSUMER, LAST_STREAM, sendStatus } from "./outlet/outlet.ts";
@@ -41,7 +41,6 @@ import { NO_SLOT } from "./state/pending-table.ts";
 import { PullOutlet } from "./outlet/pull.ts";
 import { PushOutlet } from "./outlet/push.ts";
 import { Redelivery } from "./redelivery.ts";
-import { serveReset } from "./reset.ts";
 import { ConsumerState } from "./state/consumer-state.ts";
 import { type ConsumerMeta, encodeMeta, type SavedState } from "./state/format.ts";
 
@@ -73,7 +72,7 @@ export class Consumer implements StreamConsumer {
   readonly outlet: PullOutlet | PushOutlet;
   /** Null for a hidden consumer. */
   readonly #store: ConsumerStore | null;
-  readonly #subscriptions: readonly Closable[];
+  readonly #endpoints: Endpoints;
 
   #deliveryBytes = 0;
   #isStopped = false;
@@ -103,15 +102,7 @@ export class Consumer implements StreamConsumer {
     this.outlet = isPush(config) ? new PushOutlet(this) : new PullOutlet(this);
     if (typeof start === "number") this.#begin(start);
     else this.#resume(start);
-    const subject = (verb: string): Latin1 =>
-      utf8ToLatin1(`${API_PREFIX}CONSUMER.${verb}.${stream.name}.${this.name}`);
-    this.#subscriptions = [
-      stream.bus.subscribe(subject("MSG.NEXT"), (message) => this.#receivePull(message)),
-      stream.bus.subscribe(subject("RESET"), (message) => serveReset(this, message)),
-    ];
-    if (config.ack_policy === "explicit" || config.ack_policy === "all") {
-      this.acks.subscribe(ackPrefixes);
-    }
+    this.#endpoints = new Endpoints(this);
     this.#configure();
     stream.addConsumer(this);
     stream.memory.assets.charge(consumerMemory(config));
@@ -212,6 +203,13 @@ export class Consumer implements StreamConsumer {
     this.delivery.wake();
   }
 
+  receivePull(message: Inbound): void {
+    const reply = replyOf(message);
+    if (reply !== "" && message.headerLength > 0 && needsHigherLevel(headerOf(message))) {
+      sendStatus(this.stream.bus.target(reply), "412 Required Api Level");
+    } else this.pull(reply, bodyTextOf(message));
+  }
+
   /** A pull request, from `MSG.NEXT` or from a `+NXT` acknowledgement. */
   pull(reply: Latin1, body: string): void {
     if (reply === "") return;
@@ -231,10 +229,10 @@ export class Consumer implements StreamConsumer {
     this.countMemory();
     effort.steps += ASSET_EFFORT;
     this.acks.finishBatch();
-    for (const part of [this.acks, this.redelivery, this.inactivity, this.pause, this.delivery]) {
+    for (const part of [this.redelivery, this.inactivity, this.pause, this.delivery]) {
       part.close();
     }
-    for (const subscription of this.#subscriptions) subscription.close();
+    this.#endpoints.close();
     this.outlet.close(isDeleted);
     if (!isDeleted) {
       this.journal.flush();
@@ -381,13 +379,6 @@ export class Consumer implements StreamConsumer {
     for (const sequence of exhausted.keys()) {
       if (!store.has(sequence)) this.acks.removed(sequence, false);
     }
-  }
-
-  #receivePull(message: Inbound): void {
-    const reply = replyOf(message);
-    if (reply !== "" && message.headerLength > 0 && needsHigherLevel(headerOf(message))) {
-      sendStatus(this.stream.bus.target(reply), "412 Required Api Level");
-    } else this.pull(reply, bodyTextOf(message));
   }
 }
 

@@ -37,7 +37,7 @@ export class StoredFilters {
     return new StoredFilters(all, index);
   }
 
-  /** HOT PATH. The filters that may match a subject, in their order, which numbers the copies. */
+  /** The filters that may match a subject, in their order, which numbers the copies. */
   candidates(bytes: Uint8Array, start: number, end: number): readonly Filter[] {
     if (this.#index === null) return this.all;
     const found = this.#index.match(latin1(bytes, start, end), []);

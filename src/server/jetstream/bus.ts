@@ -24,6 +24,7 @@ import {
   type Route,
   type Sender,
   SubjectTree,
+  subjectOf,
   type Subscription,
   type Task,
 } from "../../core/index.ts";
@@ -113,6 +114,10 @@ export class AccountBus implements Bus {
 
   capture(subject: Latin1, handler: Handler): Closable {
     return this.listen(subject, "", new Listener(this.context.scheduler, handler, this));
+  }
+
+  subscribeIf(pattern: Latin1, accepts: (subject: Latin1) => boolean, handler: Handler): Closable {
+    return this.listen(pattern, "", new SelectiveListener(this.context.scheduler, handler, accepts));
   }
 
   /** As `subscribe`, for a listener that selects its messages. */
@@ -286,6 +291,19 @@ export class Listener implements Receiver, Recipient {
     if (this.isClosed) return;
     this.#scheduler.sender = source;
     this.#handler(message);
+  }
+}
+
+class SelectiveListener extends Listener {
+  readonly #accepts: (subject: Latin1) => boolean;
+
+  constructor(scheduler: Scheduler, handler: Handler, accepts: (subject: Latin1) => boolean) {
+    super(scheduler, handler);
+    this.#accepts = accepts;
+  }
+
+  override receive(source: Link | null, m: Message): number {
+    return this.#accepts(subjectOf(m)) ? super.receive(source, m) : 0;
   }
 }
 
