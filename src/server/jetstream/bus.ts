@@ -117,7 +117,11 @@ export class AccountBus implements Bus {
   }
 
   subscribeIf(pattern: Latin1, accepts: (subject: Latin1) => boolean, handler: Handler): Closable {
-    return this.listen(pattern, "", new SelectiveListener(this.context.scheduler, handler, accepts));
+    return this.listen(
+      pattern,
+      "",
+      new SelectiveListener(this.context.scheduler, handler, accepts),
+    );
   }
 
   /** As `subscribe`, for a listener that selects its messages. */

@@ -7,7 +7,9 @@ import { Client, start } from "./client.ts";
 test("a session among many adds three subscriptions, and its consumer stays reachable", async (t) => {
   const server = await start(t, { mqtt: true });
   const count = (): number => server.inner.engine.accounts.get("$G")?.sublist.count ?? 0;
-  const crowd = Array.from({ length: 130 }, async () => (await Client.connect(server)).subscribe("other", 1));
+  const crowd = Array.from({ length: 130 }, async () =>
+    (await Client.connect(server)).subscribe("other", 1),
+  );
   await Promise.all(crowd);
   const before = count();
   const login = { id: "last", resume: true };
@@ -26,5 +28,7 @@ test("a session among many adds three subscriptions, and its consumer stays reac
   await server.request(`$JS.ACK._.${accountHash("$G")}.$MQTT_msgs.${consumer}.1.1.1.0.0`, "");
   const info = await server.request(`$JS.API.CONSUMER.INFO.$MQTT_msgs.${consumer}`, "");
   assert.equal(info.json<{ num_ack_pending: number }>().num_ack_pending, 0);
-  await assert.rejects(server.request("$JS.API.CONSUMER.MSG.NEXT.$MQTT_msgs.none", ""), { code: "NO_RESPONDERS" });
+  await assert.rejects(server.request("$JS.API.CONSUMER.MSG.NEXT.$MQTT_msgs.none", ""), {
+    code: "NO_RESPONDERS",
+  });
 });
