@@ -88,7 +88,7 @@ export class AccountBroker implements Waiter {
 
   /** Whether no request is open, and no connect or disconnect is in progress. */
   get isIdle(): boolean {
-    return this.store.isIdle && this.#turns.size === 0;
+    return this.store.isIdle && this.#turns.size === 0 && !this.unsaved.isWaiting;
   }
 
   /** The account is the `Waiter` for writes that no client waits for. */

@@ -31,7 +31,7 @@ export class UnsavedMessages {
   readonly #owner: Owner;
   readonly #memory: MemoryShare;
   #queue = new Fifo<Unsaved>();
-  #isWaiting = false;
+  isWaiting = false;
   #dropped = 0;
 
   constructor(owner: Owner) {
@@ -51,8 +51,8 @@ export class UnsavedMessages {
       this.#memory.charge(size);
       this.#queue.push({ ...message, payload: payload.copy(), origin: identityOf(link) });
     } else this.#dropped++;
-    if (this.#isWaiting) return;
-    this.#isWaiting = true;
+    if (this.isWaiting) return;
+    this.isWaiting = true;
     this.#owner.store.context.port.start(this.#save(), (error) => this.#ended(error));
   }
 
@@ -82,6 +82,6 @@ export class UnsavedMessages {
     this.#memory.release(this.#memory.used);
     this.#queue = new Fifo();
     this.#dropped = 0;
-    this.#isWaiting = false;
+    this.isWaiting = false;
   }
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { type Server, type StartOptions, startServer } from "../../../src/server/index.ts";
 import { Connection } from "../../../src/server/connection.ts";
+import { dialPlain, until } from "../peers.ts";
 
 export const [CONNACK, PUBACK, PUBREC, PUBREL, PUBCOMP] = [2, 4, 5, 6, 7];
 export const [PINGRESP, DISCONNECT] = [13, 14];
@@ -47,6 +48,14 @@ export function connectPacket(login: Login): string {
     list(properties);
   return packet(0x10, head + field(id) + lastWill + credentials);
 }
+
+/** A session whose will, with its identifier as the payload, waits for an hour. */
+export const withDelayedWill = (id: string): Login => ({
+  id,
+  v5: true,
+  properties: bytes(0x11) + u32(3600),
+  will: { topic: "will", payload: id, properties: bytes(0x18) + u32(3600) },
+});
 
 export interface Received {
   readonly topic: string;
@@ -149,6 +158,19 @@ export class Client {
     return all;
   }
 
+  /** The next message, after acknowledging it if it has QoS 1. */
+  async acknowledged(): Promise<Received> {
+    const message = await this.message();
+    if (message.qos === 1) this.ack(PUBACK, message.id);
+    return message;
+  }
+
+  /** Sends packets, and waits until the server has handled them or closed the connection. */
+  async process(packets: string): Promise<void> {
+    this.send(packets + packet(0xc0));
+    await this.next(PINGRESP).catch((error: Error) => assert.ok(this.isClosed, error));
+  }
+
   async payloads(): Promise<string[]> {
     return (await this.drain()).map(({ payload }) => payload);
   }
@@ -208,6 +230,31 @@ function splitSized(text: string): [string | null, string] {
     return end > text.length ? [null, ""] : [text.slice(at + 1, end), text.slice(end)];
   }
   return [null, ""];
+}
+
+/** Returns a function that sends NATS operations, and resolves to all that has been received. */
+export function natsClient(t: TestContext, server: Server, user = "limited") {
+  const peer = dialPlain(t, server.inner.clientPort);
+  peer.send(`CONNECT {"verbose":false,"headers":true,"user":"${user}","pass":"pw"}\r\n`);
+  let pings = 0;
+  return async (operations = ""): Promise<string> => {
+    peer.send(`${operations}PING\r\n`);
+    pings++;
+    await until("PONG", () => peer.received.split("PONG\r\n").length > pings);
+    return peer.received;
+  };
+}
+
+export function hpub(subject: string, lines: string, payload: string): string {
+  const header = `NATS/1.0\r\n${lines}\r\n\r\n`;
+  const sizes = `${header.length} ${header.length + payload.length}`;
+  return `HPUB ${subject} ${sizes}\r\n${header}${payload}\r\n`;
+}
+
+/** All filters of `a` and `+` with this many levels. */
+export function overlapping(levels: number): string[] {
+  if (levels === 1) return ["a", "+"];
+  return overlapping(levels - 1).flatMap((filter) => [`${filter}/a`, `${filter}/+`]);
 }
 
 export async function start(t: TestContext, options: StartOptions): Promise<Server> {

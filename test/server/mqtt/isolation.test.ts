@@ -1,9 +1,8 @@
 /** MQTT's copies, headers and wills give nobody a way around permissions. */
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
-import type { Server } from "../../../src/server/index.ts";
-import { dialPlain, until } from "../peers.ts";
-import { Client, PUBCOMP, PUBREL, start } from "./client.ts";
+import { test } from "node:test";
+import { dialPlain } from "../peers.ts";
+import { Client, hpub, natsClient, PUBCOMP, PUBREL, start, withDelayedWill } from "./client.ts";
 
 const MQTT = { mqtt: { port: -1 } };
 const HUB = { ...MQTT, jetstream: { domain: "hub" }, leafnodes: { port: -1 } };
@@ -18,19 +17,6 @@ const withUser = (permissions: object) => ({
     ],
   },
 });
-
-/** Returns a function that sends NATS operations, and resolves to all that has been received. */
-function natsClient(t: TestContext, server: Server, user = "limited") {
-  const peer = dialPlain(t, server.inner.clientPort);
-  peer.send(`CONNECT {"verbose":false,"headers":true,"user":"${user}","pass":"pw"}\r\n`);
-  let pings = 0;
-  return async (operations = ""): Promise<string> => {
-    peer.send(`${operations}PING\r\n`);
-    pings++;
-    await until("PONG", () => peer.received.split("PONG\r\n").length > pings);
-    return peer.received;
-  };
-}
 
 test("a subscribe denial covers every subject on which MQTT repeats a message", async (t) => {
   const server = await start(t, { ...MQTT, ...withUser({ subscribe: DENY }) });
@@ -84,4 +70,89 @@ test("a hub drops the denied copies of a leaf that sends them, and keeps the lin
   await leaf.until(/LS\+/);
   leaf.send("LMSG $MQTT.msgs.t.secret.x 1\r\ns\r\nLMSG $MQTT.msgs.t.open 4\r\nopen\r\n");
   assert.equal((await admin.message()).payload, "open");
+});
+
+test("a subject with a wildcard is not retained, nor served from an existing store", async (t) => {
+  // The budget leaves no room to cache a large message, so it would be read back by its subject.
+  const users = withUser({ publish: ["t.*"], subscribe: ["t.*"] });
+  const server = await start(t, { ...MQTT, ...users, maxFeatureMemory: 100_000 });
+  const admin = await Client.connect(server, ADMIN);
+  const large = "x".repeat(60_000);
+  const send = natsClient(t, server, "admin");
+  await send("SUB $MQTT.rmsgs.> 1\r\n");
+  await natsClient(t, server)(hpub("t.>", "Nmqtt-Retain:1", large) + hpub("t.*", "Nmqtt-Retain:1", ""));
+  assert.doesNotMatch(await send(), /rmsgs/);
+  await send(hpub("$MQTT.rmsgs.t.>", "Nmqtt-RFlags:1", large));
+  await admin.publish("t/secret/x", "SECRET", 1, true);
+  await admin.publish("t/open", "open", 1, true);
+  const client = await Client.connect(server, { user: "limited" });
+  await client.subscribe("t/+");
+  assert.equal((await client.message()).payload, "open");
+  assert.deepEqual(await client.drain(), []);
+});
+
+test("the broker's internal headers are removed from the messages of NATS clients", async (t) => {
+  const server = await start(t, MQTT);
+  await Client.connect(server);
+  const send = natsClient(t, server);
+  await send("SUB > 1\r\n");
+  const names = ["Nmqtt-Origin", "nmqtt-from", "NMQTT-RSource", "Nmqtt-ROrigin", "A:b\nNmqtt-Proof"];
+  const lines = `${names.map((name) => `${name}:FORGED\r\n`).join("")}Own:kept`;
+  await send(hpub("t", lines, "x") + hpub("$MQTT.msgs.u", lines, "x"));
+  await send(hpub("v", `Nmqtt-QoS:1\r\nNmqtt-Retain:1\r\n${lines}`, "x"));
+  for (const subject of ["t", "msgs.u", "v", "MQTT.msgs.v", "rmsgs.v"])
+    assert.match(await send(), new RegExp(`${subject} 1 .*\r\n(.+\r\n)*Own:kept`));
+  assert.doesNotMatch(await send(), /FORGED/);
+});
+
+test("a copied origin does not pass deny_imports, also if the hub does not remove it", async (t) => {
+  const hub = await start(t, { jetstream: HUB.jetstream, leafnodes: HUB.leafnodes });
+  const leafnodes = { remotes: [{ url: hub.leafUrl, denyImports: ["t.local"] }] };
+  const options = { serverName: "site", mqtt: { port: -1, jsDomain: "hub" }, leafnodes };
+  const earlier = await start(t, options);
+  await (await Client.connect(earlier)).publish("t/local", "before the restart", 1, true);
+  await earlier.stop();
+  const device = await Client.connect(await start(t, options));
+  await device.subscribe("t/+", 1);
+  assert.equal((await device.acknowledged()).payload, "before the restart");
+  const send = natsClient(t, hub);
+  await send("SUB $MQTT.msgs.> 1\r\n");
+  await device.publish("t/local", "own", 1);
+  const [lines = ""] = /Nmqtt-Pub[^]*Nmqtt-Proof.*/.exec(await send()) ?? [];
+  assert.match(lines, /Nmqtt-Origin/);
+  for (const stream of ["rmsgs", "msgs"]) await send(hpub(`$MQTT.${stream}.t.local`, lines, "FORGED"));
+  await send(hpub("$MQTT.msgs.t.open", "Nmqtt-Pub:1", "end"));
+  for (const payload of ["own", "end"]) assert.equal((await device.acknowledged()).payload, payload);
+  await device.subscribe("t/local");
+  assert.ok(!(await device.payloads()).includes("FORGED"));
+});
+
+test("a delayed will needs the rights that its user has when it is due", async (t) => {
+  const user = (name: string, permissions = {}) => ({ user: name, password: "pw", permissions });
+  const names = ["removed", "evicted", "restricted", "kept"];
+  const users = ["admin", ...names].map((name) => user(name));
+  const server = await start(t, { ...MQTT, authorization: { users } });
+  const admin = await Client.connect(server, ADMIN);
+  await admin.subscribe("will");
+  for (const name of names) {
+    const client = await Client.connect(server, { ...withDelayedWill(name), user: name });
+    if (name !== "evicted") client.drop();
+  }
+  const left = [user("admin"), user("kept"), user("restricted", { publish: ["other"] })];
+  await server.update({ authorization: { users: left } });
+  // A clean start ends the session, and so the delay.
+  for (const id of names) await Client.connect(server, { ...ADMIN, id });
+  assert.equal((await admin.message()).payload, "kept");
+});
+
+test("a delayed will is dropped when its token has been replaced", async (t) => {
+  const server = await start(t, { ...MQTT, authorization: { token: "old" } });
+  const login = (password: string) => ({ user: "any", password });
+  (await Client.connect(server, { ...withDelayedWill("old"), ...login("old") })).drop();
+  await server.update({ authorization: { token: "new" } });
+  (await Client.connect(server, { ...withDelayedWill("new"), ...login("new") })).drop();
+  const watcher = await Client.connect(server, login("new"));
+  await watcher.subscribe("will");
+  for (const id of ["old", "new"]) await Client.connect(server, { ...login("new"), id });
+  assert.equal((await watcher.message()).payload, "new");
 });

@@ -252,6 +252,38 @@ test("deny_exports keeps the copies of a subject out of the hub's store", async 
   assert.deepEqual(await retainedAt(leaf), []);
 });
 
+test("a persistent session gets the acknowledged messages that deny_exports keeps local", async (t) => {
+  const { leaf, atLeaf } = await storeAtHub(t, { denyExports: ["t.local.>"] });
+  const session = { id: "controller", resume: true };
+  const away = await Client.connect(leaf, session);
+  assert.equal(await away.subscribe("t/local/other/#", 1), 0);
+  assert.equal(await away.subscribe("t/#", 1), 1);
+  await atLeaf.publish("t/local/a", "unacknowledged", 1);
+  const first = await away.message();
+  away.drop();
+  await atLeaf.publish("t/local/a", "queued", 1);
+  await atLeaf.publish("t/open", "end", 1);
+  const back = await Client.connect(leaf, session);
+  assert.deepEqual(await back.acknowledged(), { ...first, dup: true });
+  assert.deepEqual(await untilEnd(back), ["1 queued"]);
+});
+
+test("a message that a session's local queue cannot take is not acknowledged", async (t) => {
+  const remote = dials((await start(t, HUB)).leafUrl, { denyExports: ["t.local"] });
+  const leaf = await start(t, { ...IN_HUB_STORE, ...remote, maxPayload: 10_000, maxPending: 50_000 });
+  const session = { id: "controller", resume: true };
+  const [away, publisher] = [await Client.connect(leaf, session), await Client.connect(leaf)];
+  await away.subscribe("t/+", 1);
+  away.drop();
+  let count = 0;
+  await assert.rejects(async () => {
+    for (; count < 100; count++) await publisher.publish("t/local", String(count).padEnd(2000), 1);
+  });
+  assert.ok(count > 5);
+  const back = await Client.connect(leaf, session);
+  for (let n = 0; n < count; n++) assert.equal(Number((await back.acknowledged()).payload), n);
+});
+
 test("deny_imports discards the stored messages of other servers only", async (t) => {
   const { leaf, atHub, atLeaf } = await storeAtHub(t, { denyImports: ["t.a", "t.b"] });
   const member = await Client.connect(leaf);
