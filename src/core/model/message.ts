@@ -51,6 +51,8 @@ export class Message extends Frame {
   identity: Identity | null = null;
   /** The subject as a string, cached during a large fan-out. */
   subjectText: Latin1 | null = null;
+  /** Identifies a costly fan-out while it lasts, so that a codec converts the message once. */
+  fanOut: object | null = null;
 
   /** Whether it came through a service import, in either direction. */
   get isOfService(): boolean {
@@ -61,7 +63,7 @@ export class Message extends Frame {
   begin(owned: boolean): void {
     this.owned = owned;
     this.imported = IMPORTED_NOT;
-    this.trace = this.subjectText = null;
+    this.trace = this.subjectText = this.fanOut = null;
     this.isMetric = false;
   }
 }

@@ -61,7 +61,7 @@ export class PublishQueue {
     this.delivered++;
     engine.output.announcer.announceNow();
     const m = this.#builder.build(message, engine.accounts.hashKey);
-    m.subjectText = null;
+    m.subjectText = m.fanOut = null;
     m.queues = message.queues;
     m.imported = message.imported ?? IMPORTED_NOT;
     m.isMetric = message.isMetric === true;

@@ -74,6 +74,9 @@ export class PublishEncoder {
   readonly #engine: Engine;
   readonly #topic = new Slab(new Uint8Array(MAX_GROWTH * MAX_STRING));
   #topicLength = 0;
+  #topicHash = -1;
+  /** The result of `load` for the fan-out that is in progress. */
+  #loaded: { fanOut: object; bytes: Uint8Array; isLoaded: boolean } | null = null;
   readonly #payload = new Range();
   /** The last header that was parsed, which all subscribers of a message share. */
   #parsed = { block: "", isStored: false, facts: NO_FACTS };
@@ -86,7 +89,9 @@ export class PublishEncoder {
 
   /** A hash of the loaded message's topic, small enough to need no heap number. */
   get topicHash(): number {
-    return hashBytes(this.#engine.accounts.hashKey, this.#topic.bytes, 0, this.#topicLength) >>> 2;
+    if (this.#topicHash < 0)
+      this.#topicHash = hashBytes(this.#engine.accounts.hashKey, this.#topic.bytes, 0, this.#topicLength) >>> 2;
+    return this.#topicHash;
   }
 
   get #now(): number {
@@ -95,9 +100,15 @@ export class PublishEncoder {
 
   /** Loads a routed message. `start` and `end` are the subject's position in its frame. */
   load(m: Message, start: number, end: number, isStored: boolean): boolean {
+    const fanOut = isStored ? null : m.fanOut;
+    const loaded = this.#loaded;
+    // Another receiver may have moved the frame to a buffer of its own.
+    if (loaded?.fanOut === fanOut && loaded.bytes === m.bytes) return loaded.isLoaded;
     this.facts = m.headerLength === 0 ? NO_FACTS : this.#factsOf(m, isStored);
     this.#payload.set(m, m.payloadStart + m.headerLength, m.payloadStart + m.size);
-    return this.#loadSubject(m.bytes, start, end);
+    const isLoaded = this.#loadSubject(m.bytes, start, end);
+    if (fanOut !== null) this.#loaded = { fanOut, isLoaded, bytes: m.bytes };
+    return isLoaded;
   }
 
   /** Like `load`. Both return false if the message has expired or its subject has no topic. */
@@ -184,6 +195,8 @@ export class PublishEncoder {
   }
 
   #loadSubject(bytes: Uint8Array, start: number, end: number): boolean {
+    this.#loaded = null;
+    this.#topicHash = -1;
     // Topics and properties are converted byte by byte, while payloads are only copied.
     const converted = end - start + this.facts.properties.length;
     effort.steps += (converted >> 4) + ((this.#payload.length / BYTES_PER_STEP) | 0);

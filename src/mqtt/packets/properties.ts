@@ -1,7 +1,10 @@
 /** Reads the properties of MQTT 5 packets. */
-import type { Latin1 } from "../../core/index.ts";
-import { malformed, violation } from "./codes.ts";
+import { effort, type Latin1 } from "../../core/index.ts";
+import { malformed, PacketError, REASON, violation } from "./codes.ts";
 import type { PacketReader } from "./reader.ts";
+
+/** The user properties of a packet are converted in one step. */
+const MAX_USER_PROPERTIES = 16_384;
 
 export const PROPERTY = {
   payloadFormat: 0x01,
@@ -81,6 +84,9 @@ export function readProperties(reader: PacketReader, place: Place): Properties {
   while (reader.hasMore) {
     const id = reader.varint();
     if (id === PROPERTY.user) {
+      if (user.length === MAX_USER_PROPERTIES)
+        throw new PacketError(REASON.quota, `more than ${MAX_USER_PROPERTIES} user properties`);
+      effort.steps++;
       user.push([reader.text("user property"), reader.text("user property")]);
       continue;
     }

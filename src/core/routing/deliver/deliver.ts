@@ -27,6 +27,8 @@ import { forwardIfLineFits, forwardToServers, forwardUnlessEcho } from "../forwa
 
 /** After a message with more receivers than this, even denied ones, the time slice is checked. */
 const MANY = 256;
+/** A codec converts a longer header only once for all receivers. */
+const LONG_HEADER = 4096;
 /** Delivering to this many receivers takes about a millisecond. */
 const VERY_MANY = 16_384;
 /** Up to this many queue group names are searched linearly; more go into a set. */
@@ -41,7 +43,10 @@ export function deliver(
 ): number {
   const result = match.result;
   const isWide = result.singles.length + result.queues.length + result.servers.length > MANY;
-  if (isWide || hasLongLine(m)) m.subjectText = subjectOf(m);
+  if (isWide || hasLongLine(m) || m.headerLength > LONG_HEADER) {
+    m.subjectText = subjectOf(m);
+    m.fanOut = {};
+  }
   (m.wire ?? m).crossings = 0;
   let delivered = 0;
   if (m.trace === null) {
@@ -61,7 +66,7 @@ export function deliver(
   } else delivered = deliverPlainTraced(engine, source, m, result);
   if (result.queues.length > 0) delivered += deliverToQueues(engine, source, m, match);
   else if (result.servers.length > 0) delivered += forwardToServers(engine, source, m, match);
-  m.subjectText = null;
+  m.subjectText = m.fanOut = null;
   // A queue group normally costs one check, but costs one per member if all of them refuse.
   const askedMany = isWide || delivered > MANY || (delivered === 0 && result.count > VERY_MANY);
   if (askedMany && source !== null) checkTimeSlice(engine, source, result);

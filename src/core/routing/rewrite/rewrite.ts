@@ -81,7 +81,7 @@ export class Rewriter {
     out.queues = m.queues;
     out.identity = m.identity;
     out.requester = m.requester;
-    out.wire = out.sentTo = out.subjectText = null;
+    out.wire = out.sentTo = out.subjectText = out.fanOut = null;
     return out;
   }
 
