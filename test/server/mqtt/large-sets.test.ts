@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { logged, start } from "../peers.ts";
-import { bytes, Client, CONNACK, connectPacket, DISCONNECT, field, hpub, natsClient, overlapping, packet, sized, u16 } from "./client.ts";
+import { bytes, Client, CONNACK, connectPacket, DISCONNECT, field, hpub, natsClient, overlapping, packet, sized, u16, userProperty } from "./client.ts";
 
 const MQTT = { mqtt: { port: -1 } };
 const V5 = { v5: true };
@@ -115,4 +115,22 @@ test("messages that wait for an unreachable store are limited, and their loss is
   assert.ok(used > 40_000 && used < 60_000, String(used));
   await server.stop();
   await logged(log, /100 messages of NATS clients were not stored/);
+});
+
+test("a packet with more than 16,384 user properties is refused", async (t) => {
+  const { server, log } = await start(t, MQTT);
+  const client = await Client.connect(server, V5);
+  const publish = (count: number) => client.publish("t", "", 2, false, userProperty("a", "b").repeat(count));
+  assert.equal(await publish(16_384), 0);
+  await assert.rejects(publish(16_385));
+  await logged(log, /more than 16384 user properties/);
+});
+
+test("consecutive messages to hundreds of filters each keep their own topic", async (t) => {
+  const client = await Client.connect((await start(t, MQTT)).server);
+  const filters = overlapping(9).map((filter) => field(`${filter}/+`) + bytes(0));
+  await client.process(packet(0x82, u16(1) + filters.join("")));
+  for (const last of "xy") await client.publish("a/".repeat(9) + last, last);
+  const seen = (await client.drain()).map(({ topic, payload }) => topic.slice(-1) + payload);
+  assert.equal(seen.join(""), "xx".repeat(512) + "yy".repeat(512));
 });

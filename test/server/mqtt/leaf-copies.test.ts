@@ -266,6 +266,7 @@ test("a persistent session gets the acknowledged messages that deny_exports keep
   const back = await Client.connect(leaf, session);
   assert.deepEqual(await back.acknowledged(), { ...first, dup: true });
   assert.deepEqual(await untilEnd(back), ["1 queued"]);
+  await leaf.stop();
 });
 
 test("a message that a session's local queue cannot take is not acknowledged", async (t) => {
@@ -282,6 +283,7 @@ test("a message that a session's local queue cannot take is not acknowledged", a
   assert.ok(count > 5);
   const back = await Client.connect(leaf, session);
   for (let n = 0; n < count; n++) assert.equal(Number((await back.acknowledged()).payload), n);
+  await leaf.stop();
 });
 
 test("deny_imports discards the stored messages of other servers only", async (t) => {

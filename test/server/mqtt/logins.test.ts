@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Server } from "../../../src/server/index.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";
-import { Operator, seconds } from "../operators.ts";
+import { Operator, push, seconds, user as natsUser } from "../operators.ts";
 import { dialPlain } from "../peers.ts";
 import * as mqtt from "./client.ts";
 import { bytes, Client, CONNACK, connectPacket, DISCONNECT, field, start } from "./client.ts";
@@ -51,6 +51,24 @@ test("only a valid bearer JWT that allows MQTT logs in", async (t) => {
   assert.equal(await client.publish("other", "x", 1), 0x87);
   assert.equal(await client.publish("t", "x", 1), 0);
   assert.deepEqual(await client.payloads(), ["x"]);
+});
+
+test("the delayed will of a revoked user is dropped", async (t) => {
+  const operator = new Operator();
+  const account = new Key("account");
+  const { server } = await operator.startFull(t, undefined, { mqtt: { port: -1 }, jetstream: true });
+  const system = await natsUser(t, server, operator.system);
+  await push(system, operator.token(account, WITH_JETSTREAM));
+  const valid = loginOf(account, BEARER, { iat: seconds() });
+  const logins = { revoked: loginOf(account, BEARER, { iat: seconds() - 1000 }), valid };
+  const revocations = { "*": seconds() - 500 };
+  for (const [id, login] of Object.entries(logins))
+    (await Client.connect(server, { ...login, ...mqtt.withDelayedWill(id) })).drop();
+  await push(system, operator.token(account, { ...WITH_JETSTREAM, revocations }));
+  const watcher = await Client.connect(server, valid);
+  await watcher.subscribe("will");
+  for (const id of Object.keys(logins)) await Client.connect(server, { ...valid, id });
+  assert.equal((await watcher.message()).payload, "valid");
 });
 
 test("a connection ends when its JWT expires", async (t) => {
