@@ -118,7 +118,8 @@ export const noFacts = (qos = 0): MessageFacts => ({
 const qosOf = (value: string): number => (value[0] === "1" ? 1 : value[0] === "2" ? 2 : 0);
 
 const isText = (text: string): boolean =>
-  text.length <= MAX_STRING && (!/[^ -~]/.test(text) || isMqttText(latin1Bytes(text), 0, text.length));
+  text.length <= MAX_STRING &&
+  (!/[^ -~]/.test(text) || isMqttText(latin1Bytes(text), 0, text.length));
 
 function userProperty(name: string, value: string): string {
   return isText(name) && isText(value) ? byte(PROPERTY.user) + field(name) + field(value) : "";

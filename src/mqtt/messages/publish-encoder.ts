@@ -90,7 +90,8 @@ export class PublishEncoder {
   /** A hash of the loaded message's topic, small enough to need no heap number. */
   get topicHash(): number {
     if (this.#topicHash < 0)
-      this.#topicHash = hashBytes(this.#engine.accounts.hashKey, this.#topic.bytes, 0, this.#topicLength) >>> 2;
+      this.#topicHash =
+        hashBytes(this.#engine.accounts.hashKey, this.#topic.bytes, 0, this.#topicLength) >>> 2;
     return this.#topicHash;
   }
 

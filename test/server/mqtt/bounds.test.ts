@@ -21,7 +21,8 @@ function meter(t: TestContext, engine: Engine) {
   const peak = { steps: 0, allocated: 0, memory: 0 };
   const { sublist } = engine.account("A");
   let [value, counted, allocated, roundStart] = [0, 0, 0, 0];
-  const total = (): number => counted + STEPS_PER_SUBSCRIPTION * (sublist.inserts + sublist.removes);
+  const total = (): number =>
+    counted + STEPS_PER_SUBSCRIPTION * (sublist.inserts + sublist.removes);
   const set = (next: number): void => {
     counted += Math.max(0, next - value);
     value = next;
@@ -50,7 +51,10 @@ const times = (count: number, make: (i: number) => string): string[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
 function publish(topic: string, payload: string, flags: number, id = 1, properties = ""): string {
-  return packet(0x30 | flags, field(topic) + (flags > 1 ? u16(id) : "") + sized(properties) + payload);
+  return packet(
+    0x30 | flags,
+    field(topic) + (flags > 1 ? u16(id) : "") + sized(properties) + payload,
+  );
 }
 
 function subscribe(filters: string[], qos: number): string {
@@ -67,11 +71,27 @@ function requestsOf(random: Random): (() => string)[] {
   return [
     () => subscribe(many(), 0),
     () => packet(0xa2, u16(1) + sized("") + many().map(field).join("")),
-    () => subscribe(times(random.between(300, 500), (i) => `r/+/n${i}`), qos()),
-    () => subscribe(times(50, () => random.pick(["#", "r/#", "/", "+/+/+", "#/a", "$share//"])), qos()),
+    () =>
+      subscribe(
+        times(random.between(300, 500), (i) => `r/+/n${i}`),
+        qos(),
+      ),
+    () =>
+      subscribe(
+        times(50, () => random.pick(["#", "r/#", "/", "+/+/+", "#/a", "$share//"])),
+        qos(),
+      ),
     () => subscribe(overlapping(8), 1 + random.below(2)) + publish(topic, large(), 2),
-    () => subscribe(overlapping(8).map((filter) => `${filter}/#`), 1) + publish("a/".repeat(30_000), "x", 2),
-    () => subscribe(times(40, (i) => `$share/g${i}/s`), 1) + publish("s", large(), 2),
+    () =>
+      subscribe(
+        overlapping(8).map((filter) => `${filter}/#`),
+        1,
+      ) + publish("a/".repeat(30_000), "x", 2),
+    () =>
+      subscribe(
+        times(40, (i) => `$share/g${i}/s`),
+        1,
+      ) + publish("s", large(), 2),
     () => publish(deep(), "x", 0, 1, alias(1)) + publish("", "x", 0, 1, alias(1)).repeat(300),
     () => times(60, (i) => publish(deep(), "x", 0, 1, alias(i + 1))).join(""),
     () => times(12, (i) => publish("held", large(), 4, i + 1)).join(""),
@@ -104,7 +124,7 @@ for (const seed of process.env["SEED"] === undefined ? [1, 2] : [Number(process.
     await bystander.drain();
     const idle = engine.limits.features.chargeOf("A");
 
-    for (const left = requestsOf(random); left.length > 0; ) {
+    for (const left = requestsOf(random); left.length > 0;) {
       const [request] = left.splice(random.below(left.length), 1);
       const at = random.below(CLIENTS);
       if (clients[at]?.isClosed !== false) clients[at] = await connect();

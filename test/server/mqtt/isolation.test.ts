@@ -80,7 +80,10 @@ test("a subject with a wildcard is not retained, nor served from an existing sto
   const large = "x".repeat(60_000);
   const send = natsClient(t, server, "admin");
   await send("SUB $MQTT.rmsgs.> 1\r\n");
-  await natsClient(t, server)(hpub("t.>", "Nmqtt-Retain:1", large) + hpub("t.*", "Nmqtt-Retain:1", ""));
+  await natsClient(
+    t,
+    server,
+  )(hpub("t.>", "Nmqtt-Retain:1", large) + hpub("t.*", "Nmqtt-Retain:1", ""));
   assert.doesNotMatch(await send(), /rmsgs/);
   await send(hpub("$MQTT.rmsgs.t.>", "Nmqtt-RFlags:1", large));
   await admin.publish("t/secret/x", "SECRET", 1, true);
@@ -96,7 +99,13 @@ test("the broker's internal headers are removed from the messages of NATS client
   await Client.connect(server);
   const send = natsClient(t, server);
   await send("SUB > 1\r\n");
-  const names = ["Nmqtt-Origin", "nmqtt-from", "NMQTT-RSource", "Nmqtt-ROrigin", "A:b\nNmqtt-Proof"];
+  const names = [
+    "Nmqtt-Origin",
+    "nmqtt-from",
+    "NMQTT-RSource",
+    "Nmqtt-ROrigin",
+    "A:b\nNmqtt-Proof",
+  ];
   const lines = `${names.map((name) => `${name}:FORGED\r\n`).join("")}Own:kept`;
   await send(hpub("t", lines, "x") + hpub("$MQTT.msgs.u", lines, "x"));
   await send(hpub("v", `Nmqtt-QoS:1\r\nNmqtt-Retain:1\r\n${lines}`, "x"));
@@ -120,9 +129,11 @@ test("a copied origin does not pass deny_imports, also if the hub does not remov
   await device.publish("t/local", "own", 1);
   const [lines = ""] = /Nmqtt-Pub[^]*Nmqtt-Proof.*/.exec(await send()) ?? [];
   assert.match(lines, /Nmqtt-Origin/);
-  for (const stream of ["rmsgs", "msgs"]) await send(hpub(`$MQTT.${stream}.t.local`, lines, "FORGED"));
+  for (const stream of ["rmsgs", "msgs"])
+    await send(hpub(`$MQTT.${stream}.t.local`, lines, "FORGED"));
   await send(hpub("$MQTT.msgs.t.open", "Nmqtt-Pub:1", "end"));
-  for (const payload of ["own", "end"]) assert.equal((await device.acknowledged()).payload, payload);
+  for (const payload of ["own", "end"])
+    assert.equal((await device.acknowledged()).payload, payload);
   await device.subscribe("t/local");
   assert.ok(!(await device.payloads()).includes("FORGED"));
 });

@@ -5,7 +5,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { logged, start } from "../peers.ts";
-import { bytes, Client, CONNACK, connectPacket, DISCONNECT, field, hpub, natsClient, overlapping, packet, sized, u16, userProperty } from "./client.ts";
+import {
+  bytes,
+  Client,
+  CONNACK,
+  connectPacket,
+  DISCONNECT,
+  field,
+  hpub,
+  natsClient,
+  overlapping,
+  packet,
+  sized,
+  u16,
+  userProperty,
+} from "./client.ts";
 
 const MQTT = { mqtt: { port: -1 } };
 const V5 = { v5: true };
@@ -120,7 +134,8 @@ test("messages that wait for an unreachable store are limited, and their loss is
 test("a packet with more than 16,384 user properties is refused", async (t) => {
   const { server, log } = await start(t, MQTT);
   const client = await Client.connect(server, V5);
-  const publish = (count: number) => client.publish("t", "", 2, false, userProperty("a", "b").repeat(count));
+  const publish = (count: number) =>
+    client.publish("t", "", 2, false, userProperty("a", "b").repeat(count));
   assert.equal(await publish(16_384), 0);
   await assert.rejects(publish(16_385));
   await logged(log, /more than 16384 user properties/);

@@ -271,7 +271,12 @@ test("a persistent session gets the acknowledged messages that deny_exports keep
 
 test("a message that a session's local queue cannot take is not acknowledged", async (t) => {
   const remote = dials((await start(t, HUB)).leafUrl, { denyExports: ["t.local"] });
-  const leaf = await start(t, { ...IN_HUB_STORE, ...remote, maxPayload: 10_000, maxPending: 50_000 });
+  const leaf = await start(t, {
+    ...IN_HUB_STORE,
+    ...remote,
+    maxPayload: 10_000,
+    maxPending: 50_000,
+  });
   const session = { id: "controller", resume: true };
   const [away, publisher] = [await Client.connect(leaf, session), await Client.connect(leaf)];
   await away.subscribe("t/+", 1);

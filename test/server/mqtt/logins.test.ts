@@ -56,7 +56,10 @@ test("only a valid bearer JWT that allows MQTT logs in", async (t) => {
 test("the delayed will of a revoked user is dropped", async (t) => {
   const operator = new Operator();
   const account = new Key("account");
-  const { server } = await operator.startFull(t, undefined, { mqtt: { port: -1 }, jetstream: true });
+  const { server } = await operator.startFull(t, undefined, {
+    mqtt: { port: -1 },
+    jetstream: true,
+  });
   const system = await natsUser(t, server, operator.system);
   await push(system, operator.token(account, WITH_JETSTREAM));
   const valid = loginOf(account, BEARER, { iat: seconds() });

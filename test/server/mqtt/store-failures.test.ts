@@ -31,7 +31,10 @@ test("messages of a NATS client that wait for the store to open are stored in or
   const messages = Array.from({ length: 200 }, (_, i) => hpub("t", "Nmqtt-Retain:1", `n${i}`));
   await send(`SUB $MQTT.rmsgs.t 1\r\n${messages.join("")}`);
   while (!(await send()).includes("n199"));
-  assert.deepEqual((await send()).match(/^n\d+/gm), messages.map((_, i) => `n${i}`));
+  assert.deepEqual(
+    (await send()).match(/^n\d+/gm),
+    messages.map((_, i) => `n${i}`),
+  );
   const client = await Client.connect(server);
   await client.subscribe("t");
   assert.equal((await client.message()).payload, "n199");
@@ -120,7 +123,8 @@ test("clients are closed when the hub's streams were deleted, and can then start
   await client.subscribe("u", 1);
   const send = natsClient(t, hub);
   await send("SUB r 1\r\n");
-  for (const name of ["msgs", "rmsgs"]) await send(`PUB $JS.API.STREAM.DELETE.$MQTT_${name} r 0\r\n\r\n`);
+  for (const name of ["msgs", "rmsgs"])
+    await send(`PUB $JS.API.STREAM.DELETE.$MQTT_${name} r 0\r\n\r\n`);
   while ((await send()).split("MSG r").length < 3);
   leaf.inner.remotes.all[0]?.redial();
   await logged(log, /the MQTT streams were created again/);
