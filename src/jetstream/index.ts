@@ -1,17 +1,16 @@
 /** JetStream: streams and consumers as deterministic state machines above the core. */
 
-export type { JetStreamAccount } from "./account.ts";
+export type { JetStreamAccount } from "./account/account.ts";
 export type { ApiRequest } from "./api/call.ts";
-export { API_LEVEL } from "./constants.ts";
-export { ApiError } from "./errors.ts";
-export { Outbound } from "./host.ts";
-export type { Bus, Closable, Handler, Host, Inbound, Target, Timer } from "./host.ts";
+export { API_LEVEL } from "./base/constants.ts";
+export { ApiError } from "./base/errors.ts";
+export { Outbound } from "./base/host.ts";
+export type { Bus, Closable, Handler, Host, Inbound, Target, Timer } from "./base/host.ts";
 export { memoryStorage, occupiedBytes, openStorage } from "./open-storage.ts";
 export { JetStream } from "./jetstream.ts";
-export { DEFAULT_OPTIONS, NO_ACCOUNT_LIMITS } from "./options.ts";
-export type { AccountLimits, JetStreamOptions, TieredLimits } from "./options.ts";
-export type { StreamWatcher } from "./stream/attachments.ts";
-export type { Stream } from "./stream/stream.ts";
-export { headerOf } from "./headers.ts";
-export { copyOfMessage, replyOf, send, subjectOf, waitingSize } from "./messaging.ts";
+export { DEFAULT_OPTIONS, NO_ACCOUNT_LIMITS } from "./base/options.ts";
+export type { AccountLimits, JetStreamOptions, TieredLimits } from "./base/options.ts";
+export type { Stream, StreamWatcher } from "./stream/stream.ts";
+export { headerOf } from "./base/headers.ts";
+export { copyOfMessage, replyOf, send, subjectOf, waitingSize } from "./base/messaging.ts";
 export type { StreamStorage } from "./store/index.ts";

@@ -1,42 +1,35 @@
 /** JetStream of one server: its accounts, its API and its share of memory and disk. */
-import type { Millis, Task } from "../core/index.ts";
-import { JetStreamAccount } from "./account.ts";
+import type { Millis } from "../core/index.ts";
+import { JetStreamAccount } from "./account/account.ts";
+import { ACCOUNT_ROUTES, CLUSTER_ROUTES } from "./api/account-routes.ts";
+import { BACKUP_ROUTES } from "./api/backup-routes.ts";
+import type { ApiServer } from "./api/call.ts";
+import { CONSUMER_ROUTES } from "./api/consumer-routes.ts";
 import { ApiDispatcher } from "./api/dispatcher.ts";
-import { FEATURES } from "./features.ts";
-import type { Bus, Host } from "./host.ts";
-import type { JetStreamOptions, TieredLimits } from "./options.ts";
+import { STREAM_ROUTES } from "./api/stream-routes.ts";
+import { ServerContext } from "./base/context.ts";
+import type { Bus, Host } from "./base/host.ts";
+import type { JetStreamOptions, TieredLimits } from "./base/options.ts";
 import type { StreamStorage } from "./store/index.ts";
-import type { StreamWatcher } from "./stream/attachments.ts";
-import type { Stream } from "./stream/stream.ts";
-import { type ApiStats, UsageByKind } from "./usage.ts";
+import type { StreamWatcher } from "./stream/stream.ts";
 
-const WARNING_INTERVAL: Millis = 10_000;
-/** Different warnings in one interval. */
-const MAX_WARNINGS = 100;
+const ROUTES = [
+  ACCOUNT_ROUTES,
+  STREAM_ROUTES,
+  BACKUP_ROUTES,
+  CLUSTER_ROUTES,
+  CONSUMER_ROUTES,
+].flat();
 
-export class JetStream {
-  readonly host: Host;
+export class JetStream extends ServerContext implements ApiServer {
   readonly storage: StreamStorage;
-  /** A reload replaces it. */
-  options: JetStreamOptions;
-  readonly api: ApiDispatcher;
-  readonly usage = new UsageByKind();
-  readonly apiStats: ApiStats = { total: 0, errors: 0 };
-  /** Open atomic and fast batches of all streams. */
-  readonly openBatches = { atomic: 0, fast: 0 };
+  readonly api: ApiDispatcher = new ApiDispatcher(this, ROUTES);
   watcher: StreamWatcher | null = null;
   readonly #accounts = new Map<string, JetStreamAccount>();
-  readonly #recentWarnings = new Set<string>();
-  #warningsSince: Millis = 0;
 
   constructor(host: Host, storage: StreamStorage, options: JetStreamOptions) {
-    this.host = host;
+    super(host, options);
     this.storage = storage;
-    this.options = options;
-    this.api = new ApiDispatcher(
-      this,
-      FEATURES.flatMap((feature) => feature.routes ?? []),
-    );
   }
 
   /** The accounts that have JetStream, by name. */
@@ -75,23 +68,5 @@ export class JetStream {
     for (const { streams } of this.#accounts.values()) {
       for (const stream of streams.values()) stream.clockSet(slept);
     }
-  }
-
-  /** Gives a stream its consumers, mirror and sources. */
-  *attachFeatures(stream: Stream): Task {
-    for (const { attach } of FEATURES)
-      if (attach !== undefined && !stream.isStopped) yield* attach(stream);
-  }
-
-  /** Logs a warning that many messages may cause, once in ten seconds. */
-  warnRarely(text: string): void {
-    const now = this.host.now();
-    if (now - this.#warningsSince >= WARNING_INTERVAL) {
-      this.#recentWarnings.clear();
-      this.#warningsSince = now;
-    }
-    if (this.#recentWarnings.has(text) || this.#recentWarnings.size >= MAX_WARNINGS) return;
-    this.#recentWarnings.add(text);
-    this.host.log("warn", text);
   }
 }

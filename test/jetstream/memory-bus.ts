@@ -8,7 +8,7 @@ import {
   type MemoryShare,
   type Task,
 } from "../../src/core/index.ts";
-import { subjectOf } from "../../src/jetstream/messaging.ts";
+import { subjectOf } from "../../src/jetstream/base/messaging.ts";
 import {
   type Bus,
   type Closable,

@@ -1,10 +1,10 @@
 /** API requests about a whole account, and those that only a cluster could serve. */
 import { finish, type JsonObject, omitEmpty, type Task } from "../../core/index.ts";
-import type { JetStreamAccount } from "../account.ts";
-import { API_LEVEL } from "../constants.ts";
-import { apiError } from "../errors.ts";
-import { hasPathSeparator } from "../names.ts";
-import type { AccountLimits } from "../options.ts";
+import type { JetStreamAccount } from "../account/account.ts";
+import { API_LEVEL } from "../base/constants.ts";
+import { apiError } from "../base/errors.ts";
+import { hasPathSeparator } from "../base/names.ts";
+import type { AccountLimits } from "../base/options.ts";
 import type { ApiCall, ApiRoute } from "./call.ts";
 
 const ZERO_LIMITS: AccountLimits = {

@@ -13,18 +13,22 @@ import {
   utf8Bytes,
   writeJson,
 } from "../../core/index.ts";
-import type { JetStreamAccount } from "../account.ts";
-import { advise } from "../advisories.ts";
-import { type ApiError, apiError } from "../errors.ts";
-import { needsHigherLevel } from "../headers.ts";
-import type { Bus } from "../host.ts";
-import type { JetStream } from "../jetstream.ts";
-import { jsonSizeFault } from "../json-size.ts";
+import type { AccountServer, JetStreamAccount } from "../account/account.ts";
+import { advise } from "../base/advisories.ts";
+import { type Codec, decodeSequence, refuseUnknown } from "../base/codec.ts";
+import { type ApiError, apiError } from "../base/errors.ts";
+import { needsHigherLevel } from "../base/headers.ts";
+import type { Bus } from "../base/host.ts";
+import { jsonSizeFault } from "../base/json-size.ts";
+import type { Work } from "../base/worker.ts";
 import type { Stream } from "../stream/stream.ts";
-import type { Work } from "../worker.ts";
-import { type Codec, decodeSequence, refuseUnknown } from "./codec.ts";
 
 const PIECE_LENGTH = 128 * 1024;
+
+/** What the API needs of its server. */
+export interface ApiServer extends AccountServer {
+  readonly accounts: ReadonlyMap<string, JetStreamAccount>;
+}
 
 /** A request on `$JS.API.>` as the server hands it over. Its bytes are not borrowed. */
 export interface ApiRequest {
@@ -62,7 +66,7 @@ export interface ApiRoute {
 }
 
 export class ApiCall {
-  readonly js: JetStream;
+  readonly js: ApiServer;
   readonly request: ApiRequest;
   /** What the route's wildcards matched, as text. A `>` gives one entry with all its tokens. */
   readonly args: readonly string[];
@@ -72,7 +76,7 @@ export class ApiCall {
   responseHeader = "";
   readonly #route: ApiRoute;
 
-  constructor(js: JetStream, route: ApiRoute, request: ApiRequest, args: readonly string[]) {
+  constructor(js: ApiServer, route: ApiRoute, request: ApiRequest, args: readonly string[]) {
     this.js = js;
     this.#route = route;
     this.request = request;

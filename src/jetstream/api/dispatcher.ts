@@ -8,14 +8,13 @@ import {
   utf8Bytes,
   writeJson,
 } from "../../core/index.ts";
-import { advise } from "../advisories.ts";
-import { API_PREFIX } from "../constants.ts";
-import { ApiError, apiError } from "../errors.ts";
-import type { Bus } from "../host.ts";
-import type { JetStream } from "../jetstream.ts";
-import { OUT_OF_MEMORY } from "../memory.ts";
-import type { Work } from "../worker.ts";
-import { ApiCall, type ApiRequest, type ApiRoute } from "./call.ts";
+import { advise } from "../base/advisories.ts";
+import { API_PREFIX } from "../base/constants.ts";
+import { ApiError, apiError } from "../base/errors.ts";
+import type { Bus } from "../base/host.ts";
+import { OUT_OF_MEMORY } from "../base/memory.ts";
+import type { Work } from "../base/worker.ts";
+import { ApiCall, type ApiRequest, type ApiRoute, type ApiServer } from "./call.ts";
 import { type Lane, RequestQueue } from "./request-queue.ts";
 
 /** What a request costs besides the effort that its handler counts. */
@@ -28,12 +27,12 @@ interface Queued {
 }
 
 export class ApiDispatcher {
-  readonly #js: JetStream;
+  readonly #js: ApiServer;
   readonly #routes: readonly (readonly [pattern: readonly string[], route: ApiRoute])[];
   readonly #queues = new Map<Bus, RequestQueue>();
   readonly #waiting = { main: 0, info: 0 };
 
-  constructor(js: JetStream, routes: readonly ApiRoute[]) {
+  constructor(js: ApiServer, routes: readonly ApiRoute[]) {
     this.#js = js;
     this.#routes = routes.map((route) => [route.subject.split("."), route]);
   }

@@ -3,8 +3,8 @@
  * what a handler has checked still holds after it has yielded. Read-only ones start behind them.
  */
 import { LinkedQueue, type MemoryShare } from "../../core/index.ts";
-import type { Bus, Host } from "../host.ts";
-import { type Work, Worker } from "../worker.ts";
+import type { Bus, Host } from "../base/host.ts";
+import { type Work, AccountWorker } from "../base/worker.ts";
 
 /** One long answer does not hold up the account's others, and few are in memory at once. */
 const MAX_RUNNING = { main: 1, info: 4 };
@@ -24,7 +24,7 @@ interface Entry {
 export class RequestQueue {
   readonly #host: Host;
   readonly #bus: Bus;
-  readonly #worker: Worker;
+  readonly #worker: AccountWorker;
   readonly #memory: MemoryShare;
   /** The numbers of waiting requests in all accounts. */
   readonly #totals: Record<Lane, number>;
@@ -35,7 +35,7 @@ export class RequestQueue {
   constructor(host: Host, bus: Bus, totals: Record<Lane, number>) {
     this.#host = host;
     this.#bus = bus;
-    this.#worker = new Worker(host, bus);
+    this.#worker = new AccountWorker(host, bus);
     this.#memory = bus.memory(GUARANTEED_BYTES);
     this.#totals = totals;
   }

@@ -16,20 +16,20 @@ import {
   writeJson,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
-import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../constants.ts";
-import { apiError, type ApiErrorName } from "../errors.ts";
-import { compareNames, hasPathSeparator } from "../names.ts";
+import { checkStreamConfig } from "../account/config-check.ts";
+import { originFilterFault } from "../account/config-origins.ts";
+import { checkStreamUpdate } from "../account/config-update.ts";
+import { bool, int64, record, text, uint64 } from "../base/codec.ts";
+import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../base/constants.ts";
+import { apiError, type ApiErrorName } from "../base/errors.ts";
+import { compareNames, hasPathSeparator } from "../base/names.ts";
+import { formatTimestamp } from "../base/time.ts";
+import type { Work } from "../base/worker.ts";
 import { type MessageStore, MessageView, loadFirstTime } from "../store/index.ts";
-import { checkStreamConfig } from "../stream/config-check.ts";
-import { originFilterFault } from "../stream/config-origins.ts";
-import { checkStreamUpdate } from "../stream/config-update.ts";
 import { isSameConfig, refuseIf, STREAM_CONFIG } from "../stream/config.ts";
 import { GET_REQUEST, hasPosition, isContradictory, loadRequested } from "../stream/get-request.ts";
 import type { Stream } from "../stream/stream.ts";
-import { formatTimestamp } from "../time.ts";
-import type { Work } from "../worker.ts";
 import { type ApiCall, type ApiRoute } from "./call.ts";
-import { bool, int64, record, text, uint64 } from "./codec.ts";
 import { EMPTY_PAGE, page, writeItems } from "./paging.ts";
 
 const SUBJECTS_PAGE_SIZE = 100_000;
@@ -140,7 +140,7 @@ function* update(call: ApiCall): Task<null> {
   const overlaps = yield* call.account().overlapsOtherStream(config);
   const stream = call.stream();
   yield* stream.update(
-    checkStreamUpdate(stream, config, overlaps),
+    checkStreamUpdate(call.account(), stream, config, overlaps),
     respondAfter(call, "streamUpdate", () => stream.info()),
   );
   return null;

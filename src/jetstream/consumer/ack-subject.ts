@@ -3,7 +3,7 @@
  * `<prefix>.<deliveries>.<stream sequence>.<consumer sequence>.<nanoseconds>.<pending>`.
  */
 import { accountHash, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../core/index.ts";
-import type { Inbound, Outbound } from "../host.ts";
+import type { Inbound, Outbound } from "../base/host.ts";
 import type { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";
 
@@ -20,7 +20,7 @@ export interface Prefixes {
 }
 
 export function prefixesOf(kind: "ACK" | "FC", stream: Stream, consumer: string): Prefixes {
-  const { domain, ackV2 } = stream.js.options;
+  const { domain, ackV2 } = stream.options;
   const scope = `${domain || "_"}.${accountHash(stream.account.name)}`;
   const v1 = utf8ToLatin1(`$JS.${kind}.${stream.name}.${consumer}.`);
   const v2 = utf8ToLatin1(`$JS.${kind}.${scope}.${stream.name}.${consumer}.`);

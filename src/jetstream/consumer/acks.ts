@@ -8,12 +8,12 @@ import {
   utf8ToLatin1,
   writeJson,
 } from "../../core/index.ts";
-import { newNuid } from "../advisories.ts";
-import { type Decode, duration, record } from "../api/codec.ts";
-import { NANOS_PER_MILLI } from "../constants.ts";
-import { ApiError } from "../errors.ts";
-import type { Inbound } from "../host.ts";
-import { bodyTextOf, replyOf, send } from "../messaging.ts";
+import { newNuid } from "../base/advisories.ts";
+import { type Decode, duration, record } from "../base/codec.ts";
+import { NANOS_PER_MILLI } from "../base/constants.ts";
+import { ApiError } from "../base/errors.ts";
+import type { Inbound } from "../base/host.ts";
+import { bodyTextOf, replyOf, send } from "../base/messaging.ts";
 import { AckSubject } from "./ack-subject.ts";
 import { samplePercent } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
@@ -228,7 +228,7 @@ export class Acks {
       stream_seq: sequence,
       ack_time: Math.round((host.now() - state.pending.time(slot)) * NANOS_PER_MILLI),
       deliveries,
-      domain: omitEmpty(stream.js.options.domain),
+      domain: omitEmpty(stream.options.domain),
     };
     send(bus, subject, writeJson(metric));
   }

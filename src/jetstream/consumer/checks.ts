@@ -7,11 +7,11 @@ import {
   some,
   type Task,
 } from "../../core/index.ts";
-import { MAX_DESCRIPTION_LENGTH, MAX_METADATA_SIZE, NANOS_PER_MILLI } from "../constants.ts";
-import { apiError, type ApiErrorName } from "../errors.ts";
-import { byteLength, isReservedDestination, isValidName, metadataSize } from "../names.ts";
+import { MAX_DESCRIPTION_LENGTH, MAX_METADATA_SIZE, NANOS_PER_MILLI } from "../base/constants.ts";
+import { apiError, type ApiErrorName } from "../base/errors.ts";
+import { byteLength, isReservedDestination, isValidName, metadataSize } from "../base/names.ts";
+import { parseTime } from "../base/time.ts";
 import type { MessageStore } from "../store/index.ts";
-import { parseTime } from "../time.ts";
 import { type ConsumerConfig, filtersOf, isPush, samplePercent } from "./config.ts";
 import { type ConfigContext, FLOW_CONTROL_HEARTBEAT } from "./defaults.ts";
 

@@ -14,11 +14,11 @@ import {
   text,
   time,
   uint64,
-} from "../api/codec.ts";
-import { NANOS_PER_MILLI } from "../constants.ts";
-import { metadataMemory, storedMetadata } from "../names.ts";
+} from "../base/codec.ts";
+import { NANOS_PER_MILLI } from "../base/constants.ts";
+import { metadataMemory, storedMetadata } from "../base/names.ts";
+import { parseTime, ZERO_TIME } from "../base/time.ts";
 import { indexedPatterns } from "../stream/consumer-set.ts";
-import { parseTime, ZERO_TIME } from "../time.ts";
 
 const CONSUMER_BYTES = 6 * 1024;
 const FILTER_BYTES = 192;

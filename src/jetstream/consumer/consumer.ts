@@ -11,11 +11,11 @@ import {
   type WallTime,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
-import { ASSET_EFFORT, NANOS_PER_MILLI } from "../constants.ts";
-import { headerOf, needsHigherLevel } from "../headers.ts";
-import type { Inbound, Target } from "../host.ts";
-import { bodyTextOf, replyOf } from "../messaging.ts";
-import { shownMetadata } from "../names.ts";
+import { ASSET_EFFORT, NANOS_PER_MILLI } from "../base/constants.ts";
+import { headerOf, needsHigherLevel } from "../base/headers.ts";
+import type { Inbound, Target } from "../base/host.ts";
+import { bodyTextOf, replyOf } from "../base/messaging.ts";
+import { shownMetadata } from "../base/names.ts";
 import type { ConsumerStore } from "../store/index.ts";
 import type { RemovalReason, StreamConsumer } from "../stream/attachments.ts";
 import type { Stream } from "../stream/stream.ts";
@@ -30,19 +30,19 @@ import {
   isPush,
   pauseEnd,
 } from "./config.ts";
-import { Cursor } from "./cursor.ts";
-import { Delivery } from "./delivery.ts";
+import { ConsumerCursor } from "./cursor.ts";
+import { DeliveryLoop } from "./delivery.ts";
 import { Endpoints } from "./endpoints.ts";
 import { Inactivity } from "./inactivity.ts";
-import { Journal } from "./state/journal.ts";
 import { LAST_CONSUMER, LAST_STREAM, sendStatus } from "./outlet/outlet.ts";
-import { Pause } from "./pause.ts";
-import { NO_SLOT } from "./state/pending-table.ts";
 import { PullOutlet } from "./outlet/pull.ts";
 import { PushOutlet } from "./outlet/push.ts";
+import { Pause } from "./pause.ts";
 import { Redelivery } from "./redelivery.ts";
 import { ConsumerState } from "./state/consumer-state.ts";
 import { type ConsumerMeta, encodeMeta, type SavedState } from "./state/format.ts";
+import { Journal } from "./state/journal.ts";
+import { NO_SLOT } from "./state/pending-table.ts";
 
 const EVERYTHING = [">" as Latin1];
 /** The memory of a delivered message that lacks its acknowledgement, and of a listed sequence. */
@@ -62,13 +62,13 @@ export class Consumer implements StreamConsumer {
   lastAck: WallTime | null = null;
 
   readonly state = new ConsumerState();
-  readonly cursor: Cursor;
+  readonly cursor: ConsumerCursor;
   readonly journal: Journal;
   readonly acks: Acks;
   readonly redelivery: Redelivery;
   readonly inactivity: Inactivity;
   readonly pause: Pause;
-  readonly delivery: Delivery;
+  readonly delivery: DeliveryLoop;
   readonly outlet: PullOutlet | PushOutlet;
   /** Null for a hidden consumer. */
   readonly #store: ConsumerStore | null;
@@ -92,13 +92,13 @@ export class Consumer implements StreamConsumer {
     this.config = config;
     this.#store = store;
     const ackPrefixes = prefixesOf("ACK", stream, this.name);
-    this.cursor = new Cursor(stream.store, filtersOf(config));
+    this.cursor = new ConsumerCursor(stream.store, filtersOf(config));
     this.journal = new Journal(stream.host, this.state, store);
     this.acks = new Acks(this);
     this.redelivery = new Redelivery(this);
     this.inactivity = new Inactivity(this);
     this.pause = new Pause(this);
-    this.delivery = new Delivery(this, ackPrefixes.used);
+    this.delivery = new DeliveryLoop(this, ackPrefixes.used);
     this.outlet = isPush(config) ? new PushOutlet(this) : new PullOutlet(this);
     if (typeof start === "number") this.#begin(start);
     else this.#resume(start);
@@ -309,7 +309,7 @@ export class Consumer implements StreamConsumer {
   }
 
   warn(text: string): void {
-    this.stream.js.warnRarely(`JetStream consumer '${this.stream.label} > ${this.name}' ${text}`);
+    this.stream.warnRarely(`JetStream consumer '${this.stream.label} > ${this.name}' ${text}`);
   }
 
   /** A consumer that has delivered all its matches is level with the end of the stream. */

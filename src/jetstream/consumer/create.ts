@@ -1,15 +1,15 @@
 /** Creates, updates, recovers and restores the consumers of a stream. */
 import { messageOf, rfc3339, some, type Task } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
-import { newNuid } from "../advisories.ts";
-import { API_LEVEL, MAX_NAME_LENGTH } from "../constants.ts";
-import { apiError } from "../errors.ts";
-import { requireMemory } from "../memory.ts";
-import { byteLength, requiredLevelOf } from "../names.ts";
+import { newNuid } from "../base/advisories.ts";
+import { API_LEVEL, MAX_NAME_LENGTH } from "../base/constants.ts";
+import { apiError } from "../base/errors.ts";
+import { requireMemory } from "../base/memory.ts";
+import { byteLength, requiredLevelOf } from "../base/names.ts";
+import type { Work } from "../base/worker.ts";
 import { type ConsumerStore, finishBlocking } from "../store/index.ts";
 import { overlapTest } from "../stream/overlap-index.ts";
 import type { Stream } from "../stream/stream.ts";
-import type { Work } from "../worker.ts";
 import { checkConfig, checkUpdate } from "./checks.ts";
 import {
   type ConsumerConfig,
@@ -22,8 +22,8 @@ import {
 import { Consumer } from "./consumer.ts";
 import { findStart } from "./cursor.ts";
 import { DEFAULT_INACTIVE_THRESHOLD, withDefaults } from "./defaults.ts";
-import { type BackupEntry, writeBackupEntry } from "./state/portable.ts";
 import { decodeMeta, encodeMeta, type SavedState } from "./state/format.ts";
+import { type BackupEntry, writeBackupEntry } from "./state/portable.ts";
 import { recoverState } from "./state/recovery.ts";
 
 export const GENERATED_NAME_LENGTH = 8;
@@ -138,7 +138,7 @@ function* complete(
   existing?: ConsumerConfig,
 ): Task<ConsumerConfig> {
   const account = stream.account.requireLimits();
-  const context = { stream: stream.config, server: stream.js.options.limits, account };
+  const context = { stream: stream.config, server: stream.options.limits, account };
   const config = withRequiredLevel(withDefaults(given, context, pedantic));
   yield* checkConfig(config, context, stream.store);
   // An update that leaves out the durable name must not make the consumer expire.
@@ -185,9 +185,9 @@ function* checkRoom(stream: Stream, config: ConsumerConfig): Task {
   if (config.deliver_policy === "last_per_subject") requireMemory(stream.memory.deliveries, 1);
 }
 
-function maxConsumers({ config, account, js }: Stream): number {
+function maxConsumers({ config, account, options }: Stream): number {
   const limits = [config.max_consumers, account.requireLimits().maxConsumers].filter((n) => n > 0);
-  const { defaultMaxConsumers } = js.options.limits;
+  const { defaultMaxConsumers } = options.limits;
   return limits.length === 0 && defaultMaxConsumers > 0 ? defaultMaxConsumers : Math.min(...limits);
 }
 

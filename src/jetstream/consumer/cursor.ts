@@ -1,6 +1,7 @@
 /** A consumer's position in its stream: the next new message, and how many follow. */
 import { finish, type Latin1, type Task } from "../../core/index.ts";
 import type { Wake } from "../../storage/index.ts";
+import type { Work } from "../base/worker.ts";
 import {
   type DatedStore,
   findByTime,
@@ -10,10 +11,9 @@ import {
   type MessageView,
   type StoreFilter,
 } from "../store/index.ts";
-import type { Work } from "../worker.ts";
 import { type ConsumerConfig, filtersOf } from "./config.ts";
 
-export class Cursor {
+export class ConsumerCursor {
   /** The lowest stream sequence that may still be delivered for the first time. */
   next = 1;
   filter: StoreFilter | null;

@@ -1,6 +1,6 @@
 /** A timer for many deadlines that fires at the earliest. The owner finds the rest when it fires. */
 import type { Millis } from "../../core/index.ts";
-import type { Host, Timer } from "../host.ts";
+import type { Host, Timer } from "../base/host.ts";
 
 export class Deadline {
   readonly #host: Host;

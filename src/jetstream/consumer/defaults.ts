@@ -1,7 +1,7 @@
 /** Fills in the members that a request leaves out of a consumer's configuration. */
-import { NANOS_PER_SECOND } from "../constants.ts";
-import { apiError } from "../errors.ts";
-import type { AccountLimits, ServerLimits } from "../options.ts";
+import { NANOS_PER_SECOND } from "../base/constants.ts";
+import { apiError } from "../base/errors.ts";
+import type { AccountLimits, ServerLimits } from "../base/options.ts";
 import type { StreamConfig } from "../stream/config.ts";
 import { type ConsumerConfig, isPush } from "./config.ts";
 

@@ -5,10 +5,10 @@
  * batch of input, until a message or a receiver is missing.
  */
 import { ByteWriter, effort, type Latin1, type Millis, type Task } from "../../core/index.ts";
-import { Outbound } from "../host.ts";
+import { Outbound } from "../base/host.ts";
+import { SLICE_EFFORT } from "../base/worker.ts";
 import { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";
-import { SLICE_EFFORT } from "../worker.ts";
 import { AckSubjectWriter } from "./ack-subject.ts";
 import { isInternal } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
@@ -42,7 +42,7 @@ function scratchOf(stream: Stream): Scratch {
   return scratch;
 }
 
-export class Delivery {
+export class DeliveryLoop {
   /** Whether a receiver waits and only a message is missing. */
   wantsMessages = false;
   readonly #consumer: Consumer;
@@ -74,10 +74,7 @@ export class Delivery {
     const { config, stream } = this.#consumer;
     const { max_msg_size: maxSize } = stream.config;
     if (config.rate_limit_bps > 0) this.#pacer ??= new Pacer(stream.clock, 0);
-    this.#pacer?.setRate(
-      config.rate_limit_bps,
-      maxSize > 0 ? maxSize : stream.js.options.maxPayload,
-    );
+    this.#pacer?.setRate(config.rate_limit_bps, maxSize > 0 ? maxSize : stream.options.maxPayload);
     this.#headers = config.headers_only ? new ByteWriter() : null;
     this.wake();
   }

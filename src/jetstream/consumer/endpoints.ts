@@ -6,9 +6,9 @@
  * subjects that they rarely need.
  */
 import { type Latin1, utf8ToLatin1 } from "../../core/index.ts";
-import { API_PREFIX } from "../constants.ts";
-import type { Closable, Inbound } from "../host.ts";
-import { subjectOf } from "../messaging.ts";
+import { API_PREFIX } from "../base/constants.ts";
+import type { Closable, Inbound } from "../base/host.ts";
+import { subjectOf } from "../base/messaging.ts";
 import type { Stream } from "../stream/stream.ts";
 import { prefixesOf } from "./ack-subject.ts";
 import { isPush } from "./config.ts";
@@ -37,7 +37,7 @@ const acknowledgement = (version: "v1" | "v2", tail: string): Endpoint => ({
   head: (stream) => prefixesOf("ACK", stream, "")[version].slice(0, -1),
   tail,
   // Version 1 names no domain, so a wildcard would attract the acknowledgements of other servers.
-  mayShare: ({ js }) => version === "v2" && !js.options.ackV2,
+  mayShare: ({ options }) => version === "v2" && !options.ackV2,
   handle: ({ acks }, message, nameEnd) => acks.receive(message, nameEnd + 1),
 });
 

@@ -1,6 +1,6 @@
 /** Deletes a consumer that nobody has used for its `inactive_threshold`. */
 import type { Millis } from "../../core/index.ts";
-import { NANOS_PER_MILLI } from "../constants.ts";
+import { NANOS_PER_MILLI } from "../base/constants.ts";
 import { isPush } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
 import { Deadline } from "./deadline.ts";

@@ -2,7 +2,6 @@
 export { CONSUMER_CONFIG } from "./config.ts";
 export { consumersOf, exportConsumers, recoverConsumers, restoreConsumer } from "./create.ts";
 export { fromPortableState, type PortableState, readBackupEntry } from "./state/portable.ts";
-export { CONSUMER_ROUTES } from "./routes.ts";
 export {
   encodeMeta as encodeConsumerMeta,
   encodeState as encodeConsumerState,

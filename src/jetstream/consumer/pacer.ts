@@ -1,7 +1,7 @@
 /** Spaces deliveries for `replay_policy: original` and `rate_limit_bps`. */
 import type { Millis } from "../../core/index.ts";
 import type { LogClock } from "../../storage/index.ts";
-import { NANOS_PER_MILLI } from "../constants.ts";
+import { NANOS_PER_MILLI } from "../base/constants.ts";
 import type { MessageView } from "../store/index.ts";
 
 /** Shorter gaps between stored messages are not replayed. */

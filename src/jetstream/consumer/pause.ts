@@ -1,7 +1,7 @@
 /** Holds back a consumer's deliveries until its `pause_until`. */
 import type { Millis } from "../../core/index.ts";
-import type { Timer } from "../host.ts";
-import { ZERO_TIME } from "../time.ts";
+import type { Timer } from "../base/host.ts";
+import { ZERO_TIME } from "../base/time.ts";
 import { pauseEnd } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
 

@@ -1,6 +1,6 @@
 /** Queues messages for redelivery when their ack wait or backoff ends, up to `max_deliver`. */
 import type { Millis } from "../../core/index.ts";
-import { NANOS_PER_MILLI } from "../constants.ts";
+import { NANOS_PER_MILLI } from "../base/constants.ts";
 import type { Consumer } from "./consumer.ts";
 import { Deadline } from "./deadline.ts";
 import { NO_SLOT } from "./state/pending-table.ts";

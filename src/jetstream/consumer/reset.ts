@@ -6,12 +6,12 @@ import {
   type Task,
   writeJson,
 } from "../../core/index.ts";
-import { record, uint64 } from "../api/codec.ts";
-import { ApiError, apiError } from "../errors.ts";
-import { headerOf, needsHigherLevel } from "../headers.ts";
-import type { Inbound } from "../host.ts";
-import { requireMemory } from "../memory.ts";
-import { bodyTextOf, replyOf, send, waitingSize } from "../messaging.ts";
+import { record, uint64 } from "../base/codec.ts";
+import { ApiError, apiError } from "../base/errors.ts";
+import { headerOf, needsHigherLevel } from "../base/headers.ts";
+import type { Inbound } from "../base/host.ts";
+import { requireMemory } from "../base/memory.ts";
+import { bodyTextOf, replyOf, send, waitingSize } from "../base/messaging.ts";
 import { findByTime, finishBlocking } from "../store/index.ts";
 import type { Consumer } from "./consumer.ts";
 

@@ -1,13 +1,13 @@
 /** Checks the entries of an uploaded archive, and stores its messages in a draft stream. */
 import { effort, isValidSubject, latin1ToUtf8, messageOf } from "../../core/index.ts";
 import { MalformedError, textOf } from "../../storage/index.ts";
-import type { JetStreamAccount } from "../account.ts";
-import { type Decoded, int64, optional, record, time, uint64 } from "../api/codec.ts";
-import { apiError } from "../errors.ts";
-import { requireMemory } from "../memory.ts";
+import type { JetStreamAccount } from "../account/account.ts";
+import { type Decoded, int64, optional, record, time, uint64 } from "../base/codec.ts";
+import { apiError } from "../base/errors.ts";
+import { requireMemory } from "../base/memory.ts";
+import { parseTime, ZERO_TIME } from "../base/time.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";
 import type { StreamConfig } from "../stream/config.ts";
-import { parseTime, ZERO_TIME } from "../time.ts";
 import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink } from "./archive.ts";
 
 /** The memory that metadata takes while it is decoded, as a multiple of its size. */
@@ -52,16 +52,16 @@ export class BackupLoader implements ArchiveSink {
   }
 
   checkSize(seq: number, size: number): void {
-    const { js, bus } = this.#account;
+    const { options, bus } = this.#account;
     if (seq === 0) {
-      const limit = js.options.bounds.backupEntry;
+      const limit = options.bounds.backupEntry;
       if (size <= limit) return;
       bus.reportLimit("backup_entry");
       throw new MalformedError(
         `metadata is too large: more than ${limit} bytes (bounds.backup_entry)`,
       );
     }
-    if (size > js.options.maxPayload) {
+    if (size > options.maxPayload) {
       throw new MalformedError(`message sequence ${seq} exceeds maximum payload size`);
     }
     if (this.#config.max_msg_size > 0 && size > this.#config.max_msg_size) {
@@ -171,13 +171,13 @@ export class BackupLoader implements ArchiveSink {
     const limit = kind === "memory" ? "maxMemory" : "maxStorage";
     const accountLimit = account.requireLimits()[limit];
     const fitsAccount = accountLimit < 0 || account.usage[kind].used <= accountLimit;
-    if (fitsAccount && account.js.usage[kind].used <= account.js.options[limit]) return;
+    if (fitsAccount && account.server.usage[kind].used <= account.options[limit]) return;
     throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
   }
 
   #addUsage(bytes: number): void {
     this.#charged += bytes;
     this.#account.usage[this.#config.storage].used += bytes;
-    this.#account.js.usage[this.#config.storage].used += bytes;
+    this.#account.server.usage[this.#config.storage].used += bytes;
   }
 }

@@ -2,7 +2,7 @@
 import { finish, messageOf, rfc3339, wallTime } from "../../core/index.ts";
 import { MalformedError, pause, readFile, StorageError, textOf } from "../../storage/index.ts";
 import type { Disk, Steps, StorageHost } from "../../storage/index.ts";
-import { decode, optional, record, time, type Codec } from "../api/codec.ts";
+import { decode, optional, record, time, type Codec } from "../base/codec.ts";
 import * as consumers from "../consumer/index.ts";
 import { saveImportedPosition } from "../sourcing/position.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";

@@ -7,31 +7,30 @@ import {
   type JsonObject,
   LinkedQueue,
   messageOf,
+  type RawJson,
   rfc3339,
   type Task,
   writeJson,
 } from "../../core/index.ts";
 import { S2Decoder, utf8ToLatin1, type Latin1, type Millis } from "../../core/index.ts";
 import { type Completion, MalformedError, StorageError } from "../../storage/index.ts";
-import type { JetStreamAccount } from "../account.ts";
-import { newNuid } from "../advisories.ts";
-import type { ApiCall } from "../api/call.ts";
-import { int64, listOf, mapOf, optional, record, time, uint64 } from "../api/codec.ts";
+import type { JetStreamAccount } from "../account/account.ts";
+import { checkStreamConfig } from "../account/config-check.ts";
+import { originFilterFault } from "../account/config-origins.ts";
+import { newNuid } from "../base/advisories.ts";
+import { int64, listOf, mapOf, optional, record, time, uint64 } from "../base/codec.ts";
+import { ApiError, apiError } from "../base/errors.ts";
+import type { Closable, Inbound, Timer } from "../base/host.ts";
+import { OUT_OF_MEMORY } from "../base/memory.ts";
+import { replyOf, send, waitingSize } from "../base/messaging.ts";
+import type { Work } from "../base/worker.ts";
 import { consumersOf, readBackupEntry, restoreConsumer } from "../consumer/index.ts";
-import { ApiError, apiError } from "../errors.ts";
-import type { Closable, Inbound, Timer } from "../host.ts";
-import { OUT_OF_MEMORY } from "../memory.ts";
-import { replyOf, send, waitingSize } from "../messaging.ts";
-import { hasPathSeparator } from "../names.ts";
 import type { MessageStore } from "../store/index.ts";
-import { checkStreamConfig } from "../stream/config-check.ts";
-import { originFilterFault } from "../stream/config-origins.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig } from "../stream/config.ts";
 import { encodeStreamMeta } from "../stream/meta.ts";
 import type { Stream } from "../stream/stream.ts";
-import type { Work } from "../worker.ts";
 import { ArchiveReader } from "./archive.ts";
-import { BackupLoader, withoutDeleted } from "./backup-loader.ts";
+import { BackupLoader } from "./backup-loader.ts";
 import { MAX_TRANSFERS, TOO_MANY_TRANSFERS } from "./snapshot.ts";
 
 const STALL_TIMEOUT: Millis = 5000;
@@ -42,7 +41,7 @@ const WRITE_BYTES = 1024 * 1024;
 const STEP_BYTES = 32 * 1024;
 
 /** The state is ignored in favour of the one in the archive. Strict decoding needs its members. */
-const REQUEST = record("JSApiStreamRestoreRequest", {
+export const RESTORE_REQUEST = record("JSApiStreamRestoreRequest", {
   config: STREAM_CONFIG,
   state: record("StreamState", {
     messages: uint64,
@@ -60,13 +59,12 @@ const REQUEST = record("JSApiStreamRestoreRequest", {
   }),
 });
 
-export function* restore(call: ApiCall): Task<JsonObject> {
-  const account = call.account();
-  if (call.isEmpty) throw apiError("badRequest");
-  const given = call.decode(REQUEST, withoutDeleted(call.text)).config;
-  given.name ||= call.arg(0);
-  if (given.name !== call.arg(0)) throw apiError("streamMismatch");
-  if (hasPathSeparator(given.name)) throw apiError("streamNameContainsPathSeparators");
+/** Returns the members of the response. `client` gives the requester for advisories. */
+export function* startRestore(
+  account: JetStreamAccount,
+  given: StreamConfig,
+  client: () => RawJson,
+): Task<JsonObject> {
   const config = yield* checkStreamConfig(account, given);
   if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
   yield* checkVacancy(account, config);
@@ -74,7 +72,7 @@ export function* restore(call: ApiCall): Task<JsonObject> {
   if (fault !== null) throw apiError("streamRestore", fault);
   if (account.transfers.size >= MAX_TRANSFERS) throw apiError("streamRestore", TOO_MANY_TRANSFERS);
   try {
-    const transfer = new Restore(call, account, config);
+    const transfer = new Restore(client, account, config);
     account.transfers.add(transfer);
     return { deliver_subject: transfer.subject };
   } catch (cause) {
@@ -111,7 +109,7 @@ interface Chunk {
 
 class Restore implements Closable {
   readonly subject: string;
-  readonly #call: ApiCall;
+  readonly #client: () => RawJson;
   readonly #account: JetStreamAccount;
   readonly #config: StreamConfig;
   readonly #label: string;
@@ -130,16 +128,16 @@ class Restore implements Closable {
   #queuedBytes = 0;
   #receivedBytes = 0;
 
-  constructor(call: ApiCall, account: JetStreamAccount, config: StreamConfig) {
-    const { host, js, bus } = account;
-    this.#call = call;
+  constructor(client: () => RawJson, account: JetStreamAccount, config: StreamConfig) {
+    const { host, server, bus } = account;
+    this.#client = client;
     this.#account = account;
     this.#config = config;
     this.#label = `${account.name} > ${config.name}`;
     this.#began = host.now();
     this.#startDate = rfc3339(host.date());
     const meta = encodeStreamMeta({ config, created: this.#startDate });
-    this.#draft = js.storage.createDraft(account.name, config.name, config.storage, meta);
+    this.#draft = server.storage.createDraft(account.name, config.name, config.storage, meta);
     this.#draft.configure({ ...settingsOf(config), isAsync: false });
     this.#loader = new BackupLoader(account, config, this.#draft);
     this.#archive = new ArchiveReader(this.#loader);
@@ -301,7 +299,7 @@ class Restore implements Closable {
       () => ({
         stream,
         ...members,
-        client: this.#call.client(),
+        client: this.#client(),
       }),
     );
   }

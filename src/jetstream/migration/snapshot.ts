@@ -6,6 +6,7 @@ import {
   isValidLiteral,
   type JsonObject,
   omitEmpty,
+  type RawJson,
   rfc3339,
   statusHeader,
   writeJson,
@@ -13,20 +14,20 @@ import {
 import { S2Encoder, S2Workspace, utf8ToLatin1 } from "../../core/index.ts";
 import type { Latin1, Millis } from "../../core/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
-import { newNuid } from "../advisories.ts";
-import type { ApiCall } from "../api/call.ts";
-import { bool, int64, record, text, type Decoded } from "../api/codec.ts";
+import type { JetStreamAccount } from "../account/account.ts";
+import { newNuid } from "../base/advisories.ts";
+import { bool, int64, record, text, type Decoded } from "../base/codec.ts";
+import { apiError } from "../base/errors.ts";
+import type { Closable, Timer } from "../base/host.ts";
+import { requireMemory } from "../base/memory.ts";
+import { send, subjectOf } from "../base/messaging.ts";
+import { isReservedDestination } from "../base/names.ts";
+import type { Work } from "../base/worker.ts";
 import { exportConsumers } from "../consumer/index.ts";
-import { apiError } from "../errors.ts";
-import type { Closable, Timer } from "../host.ts";
-import { requireMemory } from "../memory.ts";
-import { send, subjectOf } from "../messaging.ts";
-import { isReservedDestination } from "../names.ts";
 import { loadMessage, MessageView } from "../store/index.ts";
 import { STREAM_CONFIG } from "../stream/config.ts";
 import { streamState } from "../stream/state.ts";
 import type { Stream } from "../stream/stream.ts";
-import type { Work } from "../worker.ts";
 import * as archive from "./archive.ts";
 
 export const MAX_TRANSFERS = 64;
@@ -41,7 +42,7 @@ const TRANSFER_BYTES = 4 * MIB;
 const INTEREST_TIMEOUT: Millis = 2000;
 const ACK_TIMEOUT: Millis = 5000;
 
-const REQUEST = record("JSApiStreamSnapshotRequest", {
+export const SNAPSHOT_REQUEST = record("JSApiStreamSnapshotRequest", {
   deliver_subject: text,
   no_consumers: bool,
   chunk_size: int64,
@@ -53,19 +54,22 @@ const REQUEST = record("JSApiStreamSnapshotRequest", {
 const clamp = (value: number, fallback: number, max: number): number =>
   Math.min(Math.max(value || fallback, KIB), max);
 
-export function snapshot(call: ApiCall): JsonObject {
-  if (call.isEmpty) throw apiError("badRequest");
-  const stream = call.stream();
-  const request = call.decode(REQUEST);
+/** Returns the members of the response. `client` gives the requester for advisories. */
+export function startSnapshot(
+  { transfers }: JetStreamAccount,
+  stream: Stream,
+  request: Decoded<typeof SNAPSHOT_REQUEST>,
+  client: () => RawJson,
+): JsonObject {
   const subject = request.deliver_subject;
   if (!isValidLiteral(subject) || isReservedDestination(subject)) {
     throw apiError("snapshotDeliverSubjectInvalid");
   }
-  const { transfers } = stream.account;
+
   if (transfers.size >= MAX_TRANSFERS) throw apiError("streamSnapshot", TOO_MANY_TRANSFERS);
   // One backup is always possible, so that data can be moved off a full server.
   if (transfers.size > 0) requireMemory(stream.memory.transfers, TRANSFER_BYTES);
-  const transfer = new Snapshot(call, stream, request);
+  const transfer = new Snapshot(client, transfers, stream, request);
   transfers.add(transfer);
   return { config: STREAM_CONFIG.write(stream.config), state: transfer.state };
 }
@@ -73,7 +77,8 @@ export function snapshot(call: ApiCall): JsonObject {
 /** Messages that are stored after the request are left out, and so are those removed meanwhile. */
 class Snapshot implements Closable {
   readonly state: JsonObject;
-  readonly #call: ApiCall;
+  readonly #client: () => RawJson;
+  readonly #transfers: Set<Closable>;
   readonly #stream: Stream;
   readonly #subject: Latin1;
   readonly #ackPrefix: Latin1;
@@ -98,9 +103,15 @@ class Snapshot implements Closable {
   #isRead = false;
   #reading: Work | null = null;
 
-  constructor(call: ApiCall, stream: Stream, request: Decoded<typeof REQUEST>) {
+  constructor(
+    client: () => RawJson,
+    transfers: Set<Closable>,
+    stream: Stream,
+    request: Decoded<typeof SNAPSHOT_REQUEST>,
+  ) {
     const { host, bus, store } = stream;
-    this.#call = call;
+    this.#client = client;
+    this.#transfers = transfers;
     this.#stream = stream;
     this.#subject = utf8ToLatin1(request.deliver_subject);
     this.#ackPrefix = utf8ToLatin1(`$JS.SNAPSHOT.ACK.${stream.name}.${newNuid(host)}`);
@@ -129,7 +140,7 @@ class Snapshot implements Closable {
 
   close(): void {
     this.#reading?.return();
-    this.#stream.account.transfers.delete(this);
+    this.#transfers.delete(this);
     this.#stream.memory.transfers.release(TRANSFER_BYTES);
     this.#turn.clear();
     this.#timeout.clear();
@@ -237,7 +248,7 @@ class Snapshot implements Closable {
     account.advise(`STREAM.SNAPSHOT_${event.toUpperCase()}.${name}`, `snapshot_${event}`, () => ({
       stream: name,
       ...members,
-      client: this.#call.client(),
+      client: this.#client(),
     }));
   }
 }

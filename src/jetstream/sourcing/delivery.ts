@@ -14,7 +14,7 @@ import {
   wallTime,
   withoutRequestInfo,
 } from "../../core/index.ts";
-import type { Inbound } from "../host.ts";
+import type { Inbound } from "../base/host.ts";
 import { MessageView } from "../store/index.ts";
 import type { Origin } from "./origin.ts";
 import { SOURCE_HEADER } from "./position.ts";
@@ -26,7 +26,7 @@ const V2_TOKENS = 11;
 const NANO_DIGITS = 6;
 const DROPPED_HEADERS = ["Nats-Expected-", "Nats-Batch-", SOURCE_HEADER].map(utf8Bytes);
 
-export class Delivery {
+export class DeliveryReader {
   deliveries = 0;
   streamSeq = 0;
   consumerSeq = 0;

@@ -16,10 +16,11 @@ import {
   utf8ToLatin1,
   type WallTime,
 } from "../../core/index.ts";
-import { type ApiError, apiError } from "../errors.ts";
-import type { Closable, Inbound, Target, Timer } from "../host.ts";
-import { send } from "../messaging.ts";
-import { Delivery } from "./delivery.ts";
+import { type ApiError, apiError } from "../base/errors.ts";
+import type { Closable, Inbound, Target, Timer } from "../base/host.ts";
+import { send } from "../base/messaging.ts";
+import type { FollowerState } from "../stream/attachments.ts";
+import { DeliveryReader } from "./delivery.ts";
 import type { Origin } from "./origin.ts";
 import { advanceCheckpoint, newPosition, type Position, savePosition } from "./position.ts";
 import {
@@ -29,10 +30,8 @@ import {
   type RemoteConsumer,
   replySubject,
 } from "./request.ts";
-import { Session, type SessionEnd } from "./session.ts";
+import { SourcingSession, type SessionEnd } from "./session.ts";
 import type { SourcingTarget } from "./target.ts";
-
-export type FollowerState = "unreachable" | "requesting" | "active" | "retrying" | "stopped";
 
 /** The pause after an error grows by this much with each further one, up to the maximum. */
 const RETRY_STEP: Millis = 2000;
@@ -70,13 +69,13 @@ export class Follower {
   /** The last problem of any kind. It is kept after recovery. */
   lastError: { readonly text: string; readonly at: WallTime } | null = null;
   readonly #target: SourcingTarget;
-  readonly #delivery: Delivery;
+  readonly #delivery: DeliveryReader;
   readonly #timer: Timer;
   readonly #api: Target;
   readonly #apiWatch: Closable;
   readonly #notBefore: Millis;
   #reply: Closable | null = null;
-  #session: Session | null = null;
+  #session: SourcingSession | null = null;
   #probe: Closable | null = null;
   #failures = 0;
   #requestedAt: Millis = -Infinity;
@@ -90,7 +89,7 @@ export class Follower {
     this.#target = target;
     this.origin = origin;
     this.position = position;
-    this.#delivery = new Delivery(origin, () => target.host.random());
+    this.#delivery = new DeliveryReader(origin, () => target.host.random());
     this.#timer = target.host.timer(() => this.#timeout());
     this.#api = target.bus.target(consumerRequest(target, origin, position, 4).subject);
     this.#apiWatch = this.#api.watchInterest((isThere) => {
@@ -251,9 +250,9 @@ export class Follower {
     this.#session.start(consumer);
   }
 
-  #open(subject: RemoteConsumer["deliverSubject"]): Session {
+  #open(subject: RemoteConsumer["deliverSubject"]): SourcingSession {
     const { host } = this.#target;
-    return new Session(this.#target, subject, {
+    return new SourcingSession(this.#target, subject, {
       delivery: this.#delivery,
       position: this.position,
       isMirror: this.origin.kind === "mirror",

@@ -5,14 +5,14 @@ import { Sourcing } from "./sourcing.ts";
 
 /** Every stream gets one, because an update may add sources. */
 export function attachSourcing(stream: Stream): Task {
-  const { name, host, bus, store, js, writer } = stream;
+  const { name, host, bus, store, options, writer } = stream;
   const sourcing: Sourcing = new Sourcing({
     name,
     host,
     bus,
     store,
-    domain: js.options.domain,
-    replyV2: js.options.replyV2,
+    domain: options.domain,
+    replyV2: options.replyV2,
     config: () => stream.config,
     isReady: () =>
       stream.isStarted &&

@@ -1,4 +1,5 @@
 /** The request that creates or resets a consumer at the origin, and its response. */
+import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
 import {
   accountHash,
   appendHeader,
@@ -9,11 +10,10 @@ import {
   utf8ToLatin1,
   writeJson,
 } from "../../core/index.ts";
-import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
-import { ApiError, apiError } from "../errors.ts";
-import { headerOf, REQUIRED_API_LEVEL } from "../headers.ts";
-import type { Inbound } from "../host.ts";
-import { bodyTextOf } from "../messaging.ts";
+import { ApiError, apiError } from "../base/errors.ts";
+import { headerOf, REQUIRED_API_LEVEL } from "../base/headers.ts";
+import type { Inbound } from "../base/host.ts";
+import { bodyTextOf } from "../base/messaging.ts";
 import type { Origin } from "./origin.ts";
 import type { Position } from "./position.ts";
 import type { SourcingTarget } from "./target.ts";

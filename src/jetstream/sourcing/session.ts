@@ -1,11 +1,11 @@
 /** The deliveries of one consumer at the origin: their order, their storage and flow control. */
 import { appendHeader, getHeader, type Latin1 } from "../../core/index.ts";
-import type { ApiError } from "../errors.ts";
-import { headerOf } from "../headers.ts";
-import type { Closable, Inbound } from "../host.ts";
-import { replyOf, send } from "../messaging.ts";
+import type { ApiError } from "../base/errors.ts";
+import { headerOf } from "../base/headers.ts";
+import type { Closable, Inbound } from "../base/host.ts";
+import { replyOf, send } from "../base/messaging.ts";
 import type { MessageView } from "../store/index.ts";
-import { type Delivery, isControl } from "./delivery.ts";
+import { type DeliveryReader, isControl } from "./delivery.ts";
 import type { Position } from "./position.ts";
 import type { RemoteConsumer } from "./request.ts";
 import type { SourcingTarget } from "./target.ts";
@@ -14,7 +14,7 @@ import type { SourcingTarget } from "./target.ts";
 export type SessionEnd = "gap" | "missedStart" | "stalled" | ApiError;
 
 export interface SessionOwner {
-  readonly delivery: Delivery;
+  readonly delivery: DeliveryReader;
   readonly position: Position;
   readonly isMirror: boolean;
   /** Something arrived. `pending` is null if the message does not tell. */
@@ -31,7 +31,7 @@ const CAUGHT_UP = 10;
 /** Deliveries that may arrive before the response; more than the origin's first window. */
 const MAX_EARLY_BYTES = 16 * 1024 * 1024;
 
-export class Session {
+export class SourcingSession {
   readonly subject: Latin1;
   readonly #target: SourcingTarget;
   readonly #owner: SessionOwner;

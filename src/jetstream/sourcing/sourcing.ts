@@ -1,15 +1,9 @@
 /** The mirror or the sources of one stream: one follower for each, kept in step with the config. */
-import {
-  effort,
-  type JsonObject,
-  type Millis,
-  omitEmpty,
-  type Task,
-  type WallTime,
-} from "../../core/index.ts";
-import { formatTimestamp, parseTime } from "../time.ts";
-import { Follower, FOLLOWER_EFFORT, type FollowerState } from "./follower.ts";
-import { Origin, type SourcingKind } from "./origin.ts";
+import { effort, type JsonObject, omitEmpty, type Task } from "../../core/index.ts";
+import { formatTimestamp, parseTime } from "../base/time.ts";
+import type { SourcingStatus } from "../stream/attachments.ts";
+import { Follower, FOLLOWER_EFFORT } from "./follower.ts";
+import { Origin } from "./origin.ts";
 import {
   forgetPosition,
   loadPosition,
@@ -19,21 +13,6 @@ import {
 } from "./position.ts";
 import { consumerName } from "./request.ts";
 import type { SourcingTarget } from "./target.ts";
-
-/** A mirror or source as monitoring shows it. */
-export interface SourcingStatus {
-  readonly kind: SourcingKind;
-  readonly origin: string;
-  /** The prefix of the origin's API, and the domain in it or "". */
-  readonly api: string;
-  readonly domain: string;
-  readonly filters: readonly string[];
-  readonly state: FollowerState;
-  readonly originSeq: number;
-  readonly lag: number;
-  readonly heardAt: Millis | null;
-  readonly lastError: { readonly text: string; readonly at: WallTime } | null;
-}
 
 export class Sourcing {
   /** New followers wait meanwhile, because their start positions depend on what is stored. */

@@ -1,6 +1,6 @@
 /** What mirrors and sources need from the stream that they fill. */
-import type { ApiError } from "../errors.ts";
-import type { Bus, Host } from "../host.ts";
+import type { ApiError } from "../base/errors.ts";
+import type { Bus, Host } from "../base/host.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";
 import type { StreamSource } from "../stream/config.ts";
 

@@ -5,17 +5,14 @@
  * Every change is visible to reads at once and reaches the disk with the next flush. Callbacks run
  * inside `flush()` or in a task of the `StorageHost`, never inside a call that changes the store.
  */
-import type { Latin1, Task, WallTime } from "../../core/index.ts";
+import type { Latin1, Task } from "../../core/index.ts";
 import type { Completion, DatedRecords, StorageError, Wake } from "../../storage/index.ts";
+import type { Timestamp } from "../base/time.ts";
 import type { MessageView } from "./message-view.ts";
 
 export type StorageKind = "file" | "memory";
 
-/** A time with nanosecond precision, split as in `MessageView`. */
-export interface Timestamp {
-  readonly time: WallTime;
-  readonly nanos: number;
-}
+export type { Timestamp };
 
 /** A set of subject patterns, compiled by `MessageStore.filter` for use with that store. */
 export interface StoreFilter {

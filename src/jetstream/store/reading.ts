@@ -1,8 +1,8 @@
 /** Searches and reads of a store for long work, which neither a filter nor the disk may block. */
 import { effort, finish, type Task } from "../../core/index.ts";
 import type { LogClock } from "../../storage/index.ts";
-import { parseTime } from "../time.ts";
-import type { Work } from "../worker.ts";
+import { parseTime } from "../base/time.ts";
+import type { Work } from "../base/worker.ts";
 import type { MessageStore, StoreFilter } from "./message-store.ts";
 import { MessageView } from "./message-view.ts";
 

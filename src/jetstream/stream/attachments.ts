@@ -1,7 +1,5 @@
 /** What a stream knows of its consumers and of its mirror or sources. */
-import type { JsonObject, Latin1, Task } from "../../core/index.ts";
-import type { SourcingStatus } from "../sourcing/sourcing.ts";
-import type { Stream } from "./stream.ts";
+import type { JsonObject, Latin1, Millis, Task, WallTime } from "../../core/index.ts";
 
 /**
  * Why one message left the stream: an acknowledgement under interest or work-queue retention, the
@@ -40,14 +38,6 @@ export interface StreamConsumer {
   stop(isDeleted: boolean): void;
 }
 
-/** Lets the server follow which messages the consumers of a stream want. */
-export interface StreamWatcher {
-  /** The stream has started or got a new config, or is about to stop. */
-  changed(stream: Stream): void;
-  /** The patterns of a consumer have changed, also by its creation or deletion. */
-  patternsChanged(stream: Stream, added: readonly Latin1[], removed: readonly Latin1[]): void;
-}
-
 /** The mirror or the sources of one stream. */
 export interface StreamSourcing {
   /** The members `mirror` and `sources` of the stream's info. */
@@ -58,4 +48,21 @@ export interface StreamSourcing {
   linkUp(): void;
   status(): SourcingStatus[];
   stop(isDeleted: boolean): Task;
+}
+
+export type FollowerState = "unreachable" | "requesting" | "active" | "retrying" | "stopped";
+
+/** A mirror or source as monitoring shows it. */
+export interface SourcingStatus {
+  readonly kind: "mirror" | "source";
+  readonly origin: string;
+  /** The prefix of the origin's API, and the domain in it or "". */
+  readonly api: string;
+  readonly domain: string;
+  readonly filters: readonly string[];
+  readonly state: FollowerState;
+  readonly originSeq: number;
+  readonly lag: number;
+  readonly heardAt: Millis | null;
+  readonly lastError: { readonly text: string; readonly at: WallTime } | null;
 }

@@ -3,10 +3,14 @@
  * changes of interest. They run in order, and a small one is complete when its call returns.
  */
 import { atOnce, type Latin1, LinkedQueue, type Task } from "../../core/index.ts";
-import { MAX_FIRST_SEQ } from "../constants.ts";
+import { MAX_FIRST_SEQ } from "../base/constants.ts";
 import { StepMeter, type StoreFilter } from "../store/index.ts";
-import type { RemovalReason } from "./attachments.ts";
-import type { Stream } from "./stream.ts";
+import type { RemovalReason, StreamConsumer } from "./attachments.ts";
+import type { StreamContext } from "./context.ts";
+
+interface PurgedStream extends StreamContext {
+  readonly consumers: ReadonlyMap<string, StreamConsumer>;
+}
 
 /** Set if the stream was purged before it had a message. */
 export const PURGED_NOTE = "purged";
@@ -22,11 +26,11 @@ export class BulkRemovals {
   isPurging = false;
   /** A task that applies `max_msgs` and `max_bytes` is unfinished. */
   isTrimming = false;
-  readonly #stream: Stream;
+  readonly #stream: PurgedStream;
   readonly #waiting = new LinkedQueue<Task>();
   #current: Task | undefined;
 
-  constructor(stream: Stream) {
+  constructor(stream: PurgedStream) {
     this.#stream = stream;
   }
 

@@ -15,9 +15,9 @@ import {
   text,
   time,
   uint64,
-} from "../api/codec.ts";
-import { apiError } from "../errors.ts";
-import { metadataMemory } from "../names.ts";
+} from "../base/codec.ts";
+import { apiError } from "../base/errors.ts";
+import { metadataMemory } from "../base/names.ts";
 import type { StoreSettings } from "../store/index.ts";
 
 const STREAM_BYTES = 16 * 1024;

@@ -10,15 +10,16 @@ import {
   statusHeader,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import { decode } from "../api/codec.ts";
-import { API_PREFIX } from "../constants.ts";
-import { ApiError } from "../errors.ts";
-import { headerOf, needsHigherLevel } from "../headers.ts";
-import { type Closable, type Inbound, Outbound } from "../host.ts";
-import { jsonSizeFault } from "../json-size.ts";
-import { bodyTextOf, waitingSize } from "../messaging.ts";
+import { decode } from "../base/codec.ts";
+import { API_PREFIX } from "../base/constants.ts";
+import { ApiError } from "../base/errors.ts";
+import { headerOf, needsHigherLevel } from "../base/headers.ts";
+import { type Closable, type Inbound, Outbound } from "../base/host.ts";
+import { jsonSizeFault } from "../base/json-size.ts";
+import { bodyTextOf, waitingSize } from "../base/messaging.ts";
+import type { Work } from "../base/worker.ts";
 import { findByTime, loadMessage, loadNearest, MessageView } from "../store/index.ts";
-import type { Work } from "../worker.ts";
+import type { StreamContext } from "./context.ts";
 import {
   filterOf,
   GET_REQUEST,
@@ -29,7 +30,6 @@ import {
   startSeqOf,
 } from "./get-request.ts";
 import { OriginHeaders } from "./location-headers.ts";
-import type { Stream } from "./stream.ts";
 
 const QUEUE_GROUP = utf8ToLatin1("_sys_");
 const MAX_MULTI_LAST_SUBJECTS = 1024;
@@ -62,7 +62,7 @@ interface Requester {
 const ignoreWake = (): void => {};
 
 export class DirectGet {
-  readonly #stream: Stream;
+  readonly #stream: StreamContext;
   readonly #view = new MessageView({ isTransient: true });
   readonly #response = new Outbound();
   readonly #headers: OriginHeaders;
@@ -70,7 +70,7 @@ export class DirectGet {
   readonly #subscriptions = new Map<string, readonly Closable[]>();
   #isMirrorCurrent = false;
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext) {
     this.#stream = stream;
     this.#headers = new OriginHeaders(stream.name);
   }
@@ -172,10 +172,10 @@ export class DirectGet {
 
   /** Null if the request has been refused. */
   #parse(message: Inbound): GetRequest | null {
-    const { js, bus } = this.#stream;
+    const { options, bus } = this.#stream;
     const text = bodyTextOf(message);
     try {
-      if (jsonSizeFault(text, js.options.bounds.requestValues, bus) === null)
+      if (jsonSizeFault(text, options.bounds.requestValues, bus) === null)
         return decode(text, GET_REQUEST);
       this.#sendStatus(TOO_MANY_VALUES);
     } catch (cause) {
@@ -301,7 +301,7 @@ export class DirectGet {
 
   /** More than `max_pending` would only make the requester a slow consumer. */
   #maxBytes({ max_bytes }: GetRequest): number {
-    const { maxPending } = this.#stream.js.options;
+    const { maxPending } = this.#stream.options;
     return max_bytes === 0 ? maxPending : Math.min(max_bytes, maxPending);
   }
 

@@ -7,13 +7,13 @@ import {
   type Task,
   VERSION_LINE,
 } from "../../core/index.ts";
-import { NANOS_PER_MILLI } from "../constants.ts";
-import type { Timer } from "../host.ts";
+import { NANOS_PER_MILLI } from "../base/constants.ts";
+import type { Timer } from "../base/host.ts";
+import type { Work } from "../base/worker.ts";
 import { loadMessage, MessageView, StepMeter, withBlockingReads } from "../store/index.ts";
-import type { Work } from "../worker.ts";
+import type { SelfWritingStream } from "./context.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
 import { headerText, parseTtl, readHeaders, TTL_NEVER } from "./publish/publication.ts";
-import type { Stream } from "./stream.ts";
 
 /** Messages that expire within this time of each other are removed together. */
 const MIN_DELAY: Millis = 50;
@@ -23,7 +23,7 @@ const MAX_DELAY: Millis = 60_000;
 const RETRY_DELAY: Millis = 1000;
 
 export class Expiry {
-  readonly #stream: Stream;
+  readonly #stream: SelfWritingStream;
   readonly #timer: Timer;
   /** Replaced when the date jumps or the stream stops, which also ends the run in progress. */
   #ttls = new DeadlineHeap();
@@ -38,7 +38,7 @@ export class Expiry {
   /** Called after the next run. */
   readonly #waiters: (() => void)[] = [];
 
-  constructor(stream: Stream) {
+  constructor(stream: SelfWritingStream) {
     this.#stream = stream;
     this.#timer = stream.host.timer(() => stream.worker.start(this.#run()));
   }

@@ -10,7 +10,8 @@ import {
   text,
   time,
   uint64,
-} from "../api/codec.ts";
+} from "../base/codec.ts";
+import type { Work } from "../base/worker.ts";
 import {
   type DatedStore,
   findByTime,
@@ -20,7 +21,6 @@ import {
   type MessageView,
   type StoreFilter,
 } from "../store/index.ts";
-import type { Work } from "../worker.ts";
 
 export const GET_REQUEST = record("JSApiMsgGetRequest", {
   seq: uint64,

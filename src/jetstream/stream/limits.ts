@@ -2,7 +2,12 @@
 import { type Latin1, latin1Bytes, type Task } from "../../core/index.ts";
 import { StepMeter } from "../store/index.ts";
 import type { RemovalReason } from "./attachments.ts";
-import type { Stream } from "./stream.ts";
+import type { BulkRemovals } from "./bulk-removals.ts";
+import type { StreamContext } from "./context.ts";
+
+export interface LimitedStream extends StreamContext {
+  readonly removals: BulkRemovals;
+}
 
 /** A publish removes this many messages itself, and leaves the others to a task. */
 const MAX_DIRECT_REMOVALS = 16;
@@ -12,7 +17,7 @@ function exceeds(value: number, limit: number): boolean {
 }
 
 /** HOT PATH. Removes the oldest message if the stream exceeds `max_msgs` or `max_bytes`. */
-function removeExcess(stream: Stream): boolean {
+function removeExcess(stream: LimitedStream): boolean {
   const { store, config } = stream;
   // Such a stream refuses new messages instead, also after its limits were lowered.
   if (config.discard === "new") return false;
@@ -21,7 +26,7 @@ function removeExcess(stream: Stream): boolean {
 }
 
 /** HOT PATH. Removes the oldest messages until `max_msgs` and `max_bytes` hold. */
-export function enforceTotals(stream: Stream): void {
+export function enforceTotals(stream: LimitedStream): void {
   for (let i = 0; i < MAX_DIRECT_REMOVALS; i++) if (!removeExcess(stream)) return;
   const { removals } = stream;
   if (removals.isTrimming) return;
@@ -29,7 +34,7 @@ export function enforceTotals(stream: Stream): void {
   removals.add(trimTotals(stream));
 }
 
-function* trimTotals(stream: Stream): Task {
+function* trimTotals(stream: LimitedStream): Task {
   const meter = new StepMeter();
   while (!stream.isStopped && removeExcess(stream)) if (meter.isSpent()) yield;
   stream.removals.isTrimming = false;
@@ -37,7 +42,7 @@ function* trimTotals(stream: Stream): Task {
 
 /** Removes the oldest message of a subject if it is below `end` and more than `keep` exist. */
 function removeOldest(
-  stream: Stream,
+  stream: LimitedStream,
   subject: Uint8Array,
   keep: number,
   end: number,
@@ -51,20 +56,20 @@ function removeOldest(
 }
 
 /** Removes the messages of one subject that are below a sequence. */
-export function rollUpSubject(stream: Stream, subject: Uint8Array, end: number): void {
+export function rollUpSubject(stream: LimitedStream, subject: Uint8Array, end: number): void {
   for (let i = 0; i < MAX_DIRECT_REMOVALS; i++) {
     if (!removeOldest(stream, subject, 0, end, "rollup")) return;
   }
   stream.removals.add(rollUpRest(stream, new Uint8Array(subject), end));
 }
 
-function* rollUpRest(stream: Stream, subject: Uint8Array, end: number): Task {
+function* rollUpRest(stream: LimitedStream, subject: Uint8Array, end: number): Task {
   const meter = new StepMeter();
   while (removeOldest(stream, subject, 0, end, "rollup")) if (meter.isSpent()) yield;
 }
 
 /** Applies every limit to what is stored, after a start or an update. */
-export function* enforceAllLimits(stream: Stream): Task {
+export function* enforceAllLimits(stream: LimitedStream): Task {
   const history = stream.config.max_msgs_per_subject;
   if (history > 0 && stream.store.messages > stream.store.numSubjects) {
     const overfull: Latin1[] = [];

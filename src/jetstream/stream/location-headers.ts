@@ -1,8 +1,8 @@
 /** The headers that tell where a message is stored, for direct gets and republished messages. */
 import { ByteWriter, utf8Bytes, VERSION_LINE } from "../../core/index.ts";
-import type { Outbound } from "../host.ts";
+import type { Outbound } from "../base/host.ts";
+import { formatSecond, nanosInSecond } from "../base/time.ts";
 import type { MessageView } from "../store/index.ts";
-import { formatSecond, nanosInSecond } from "../time.ts";
 
 const ZERO = 48;
 const DOT = 46;

@@ -1,8 +1,8 @@
 /** The stored metadata of a stream: `{"version":1,"created":"<RFC 3339>","config":{...}}`. */
 import { writeJson } from "../../core/index.ts";
-import { decode, int32, record, time } from "../api/codec.ts";
-import { API_LEVEL } from "../constants.ts";
-import { requiredLevelOf } from "../names.ts";
+import { decode, int32, record, time } from "../base/codec.ts";
+import { API_LEVEL } from "../base/constants.ts";
+import { requiredLevelOf } from "../base/names.ts";
 import { STREAM_CONFIG, type StreamConfig } from "./config.ts";
 
 const VERSION = 1;

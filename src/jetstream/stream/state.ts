@@ -1,7 +1,7 @@
 /** The `state` of a stream as the API and the monitoring endpoints show it. */
 import { type JsonObject, omitEmpty, type RawJson } from "../../core/index.ts";
+import { formatTimestamp, ZERO_TIME } from "../base/time.ts";
 import type { MessageStore, Timestamp } from "../store/index.ts";
-import { formatTimestamp, ZERO_TIME } from "../time.ts";
 
 export interface StateDetails {
   readonly subjects?: RawJson | undefined;

@@ -1,8 +1,8 @@
 /** Opens the clock that gives the ages of a stream's messages. */
 import { LogClock } from "../../storage/index.ts";
-import type { Host } from "../host.ts";
+import type { Host } from "../base/host.ts";
+import { parseTime } from "../base/time.ts";
 import type { MessageStore } from "../store/index.ts";
-import { parseTime } from "../time.ts";
 import type { StreamMeta } from "./meta.ts";
 
 /** `changed` is called in the middle of other work, when the date has jumped. */

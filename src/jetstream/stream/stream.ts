@@ -11,20 +11,21 @@ import {
   type Task,
 } from "../../core/index.ts";
 import type { Completion, LogClock } from "../../storage/index.ts";
-import type { JetStreamAccount } from "../account.ts";
-import { ASSET_EFFORT } from "../constants.ts";
-import { apiError } from "../errors.ts";
-import type { Bus, Host } from "../host.ts";
-import type { JetStream } from "../jetstream.ts";
-import type { AccountMemory } from "../memory.ts";
-import { shownMetadata } from "../names.ts";
+import { ASSET_EFFORT } from "../base/constants.ts";
+import type { AccountContext } from "../base/context.ts";
+import { apiError } from "../base/errors.ts";
+import type { Bus, Host } from "../base/host.ts";
+import type { AccountMemory } from "../base/memory.ts";
+import { shownMetadata } from "../base/names.ts";
+import type { JetStreamOptions } from "../base/options.ts";
+import type { StorageUsage } from "../base/usage.ts";
+import type { AccountWorker } from "../base/worker.ts";
 import { MAX_SUBJECT_BYTES, type MessageStore } from "../store/index.ts";
-import type { Usage } from "../usage.ts";
-import type { Worker } from "../worker.ts";
 import type { RemovalReason, StreamConsumer, StreamSourcing } from "./attachments.ts";
 import { BulkRemovals, PURGED_NOTE } from "./bulk-removals.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig, streamMemory } from "./config.ts";
 import { ConsumerSet } from "./consumer-set.ts";
+import type { StreamContext } from "./context.ts";
 import { DirectGet } from "./direct-get.ts";
 import { Expiry } from "./expiry.ts";
 import { enforceAllLimits } from "./limits.ts";
@@ -33,6 +34,22 @@ import { Ingest } from "./publish/ingest.ts";
 import { Writer } from "./publish/writer.ts";
 import { type StateDetails, streamState } from "./state.ts";
 import { openClock } from "./stream-clock.ts";
+
+/** Lets the server follow which messages the consumers of a stream want. */
+export interface StreamWatcher {
+  /** The stream has started or got a new config, or is about to stop. */
+  changed(stream: Stream): void;
+  /** The patterns of a consumer have changed, also by its creation or deletion. */
+  patternsChanged(stream: Stream, added: readonly Latin1[], removed: readonly Latin1[]): void;
+}
+
+/** What a stream needs of the account that holds it. */
+export interface StreamOwner extends AccountContext {
+  readonly streams: Map<string, Stream>;
+  readonly watcher: StreamWatcher | null;
+  /** Changes whenever a stream is added, updated or removed. */
+  configVersion: number;
+}
 
 interface InfoOptions extends StateDetails {
   /** Lists show neither the domain's cluster nor the server's version in the metadata. */
@@ -45,12 +62,11 @@ const ADVISORY_SUBJECTS = { create: "CREATED", modify: "UPDATED", delete: "DELET
 /** The memory of subjects is charged in units of this size, to keep most publishes free of it. */
 const SUBJECT_UNIT = 4096;
 
-export class Stream {
-  readonly js: JetStream;
-  readonly account: JetStreamAccount;
+export class Stream implements StreamContext {
+  readonly account: StreamOwner;
   readonly host: Host;
   readonly bus: Bus;
-  readonly worker: Worker;
+  readonly worker: AccountWorker;
   readonly memory: AccountMemory;
   readonly store: MessageStore;
   /** Every comparison of a stored time with the date goes through this clock. */
@@ -63,10 +79,10 @@ export class Stream {
   /** Stores messages. Mirrors and sources use it directly. */
   readonly writer: Writer;
   readonly expiry: Expiry;
-  readonly removals = new BulkRemovals(this);
+  readonly removals: BulkRemovals = new BulkRemovals(this);
   readonly direct: DirectGet;
-  readonly accountUsage: Usage;
-  readonly serverUsage: Usage;
+  readonly accountUsage: StorageUsage;
+  readonly serverUsage: StorageUsage;
   /** Consumers that are stored but cannot be served, with the reason. */
   readonly offlineConsumers = new Map<string, { readonly reason: string; destroy(): void }>();
   sourcing: StreamSourcing | null = null;
@@ -81,8 +97,7 @@ export class Stream {
   #countedSubjectBytes = 0;
   #isStopped = false;
 
-  constructor(account: JetStreamAccount, store: MessageStore, { config, created }: StreamMeta) {
-    this.js = account.js;
+  constructor(account: StreamOwner, store: MessageStore, { config, created }: StreamMeta) {
     this.account = account;
     this.host = account.host;
     this.bus = account.bus;
@@ -94,7 +109,7 @@ export class Stream {
     this.created = created;
     this.#config = config;
     this.accountUsage = account.usage[config.storage];
-    this.serverUsage = account.js.usage[config.storage];
+    this.serverUsage = account.server.usage[config.storage];
     this.clock = openClock(store, this.host, { config, created }, () => this.#dateJumped());
     this.expiry = new Expiry(this);
     this.writer = new Writer(this);
@@ -109,6 +124,10 @@ export class Stream {
 
   get config(): StreamConfig {
     return this.#config;
+  }
+
+  get options(): JetStreamOptions {
+    return this.account.options;
   }
 
   get isStopped(): boolean {
@@ -152,7 +171,7 @@ export class Stream {
     this.direct.configure();
     yield* this.#ingest.configure();
     this.isStarted = true;
-    if (!this.isStopped) this.js.watcher?.changed(this);
+    if (!this.isStopped) this.account.watcher?.changed(this);
   }
 
   /** Applies a config that has passed `checkStreamUpdate`. `saved` runs when it is in force. */
@@ -169,7 +188,7 @@ export class Stream {
     yield* this.#ingest.configure();
     if (this.sourcing !== null) yield* this.sourcing.update();
     if (this.#isStopped) throw apiError("streamNotFound");
-    this.js.watcher?.changed(this);
+    this.account.watcher?.changed(this);
     this.advise("modify");
     this.store.saveMeta(encodeStreamMeta({ config, created: this.created }));
     this.expiry.configure(() => this.removals.whenDone(() => this.store.whenCommitted(saved)));
@@ -212,7 +231,7 @@ export class Stream {
   removeConsumer(consumer: StreamConsumer): void {
     const patterns = this.#consumers.delete(consumer);
     if (patterns === null || this.#isStopped) return;
-    this.js.watcher?.patternsChanged(this, [], patterns);
+    this.account.watcher?.patternsChanged(this, [], patterns);
     if (this.#config.retention === "interest") this.removeUnneeded(patterns);
   }
 
@@ -298,11 +317,15 @@ export class Stream {
       config: STREAM_CONFIG.write({ ...config, metadata }),
       created: this.created,
       state: this.state(options),
-      domain: omitEmpty(this.js.options.domain),
+      domain: omitEmpty(this.options.domain),
       cluster: options.cluster,
       ...this.sourcing?.info(),
       ts: rfc3339(this.host.date()),
     };
+  }
+
+  warnRarely(text: string): void {
+    this.account.server.warnRarely(text);
   }
 
   advise(action: keyof typeof ADVISORY_SUBJECTS): void {
@@ -332,7 +355,7 @@ export class Stream {
   /** Returns the consumer's earlier patterns. */
   #index(consumer: StreamConsumer): readonly Latin1[] {
     const earlier = this.#consumers.put(consumer);
-    this.js.watcher?.patternsChanged(this, consumer.patterns(), earlier);
+    this.account.watcher?.patternsChanged(this, consumer.patterns(), earlier);
     return earlier;
   }
 
@@ -365,7 +388,7 @@ export class Stream {
   *#shutDown(isDeleted: boolean): Task {
     this.#isStopped = true;
     this.account.streams.delete(this.name);
-    this.js.watcher?.changed(this);
+    this.account.watcher?.changed(this);
     this.#ingest.stop();
     this.direct.stop();
     this.expiry.stop();

@@ -6,7 +6,7 @@ import {
   SubjectTransform,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import type { Host } from "../host.ts";
+import type { Host } from "../base/host.ts";
 import type { TransformConfig } from "./config.ts";
 
 const MAX_TRANSFORMED_LENGTH = 4096;

@@ -1,6 +1,6 @@
 /** Makes large inputs, and checks the counted work and memory that they cause. */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { SLICE_EFFORT } from "../../../src/jetstream/worker.ts";
+import { SLICE_EFFORT } from "../../../src/jetstream/base/worker.ts";
 import type { Harness } from "../harness.ts";
 
 export const MIB = 2 ** 20;

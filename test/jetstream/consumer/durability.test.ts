@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { finish } from "../../../src/core/index.ts";
-import { decode } from "../../../src/jetstream/api/codec.ts";
+import { decode } from "../../../src/jetstream/base/codec.ts";
 import {
   exportConsumers,
   readBackupEntry,

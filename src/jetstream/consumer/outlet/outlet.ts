@@ -6,7 +6,7 @@ import {
   type Millis,
   VERSION_LINE,
 } from "../../../core/index.ts";
-import { Outbound, type Target } from "../../host.ts";
+import { Outbound, type Target } from "../../base/host.ts";
 
 /** The waiting requests of a pull consumer, or the deliver subject of a push consumer. */
 export interface Outlet {

@@ -1,9 +1,9 @@
 /** The pin of the priority policy `pinned_client`: which client gets the messages. */
 import { ByteWriter, type JsonObject, omitEmpty, rfc3339 } from "../../../core/index.ts";
-import { newNuid } from "../../advisories.ts";
-import { NANOS_PER_MILLI } from "../../constants.ts";
-import type { Outbound, Timer } from "../../host.ts";
-import { ZERO_TIME } from "../../time.ts";
+import { newNuid } from "../../base/advisories.ts";
+import { NANOS_PER_MILLI } from "../../base/constants.ts";
+import type { Outbound, Timer } from "../../base/host.ts";
+import { ZERO_TIME } from "../../base/time.ts";
 import type { Consumer } from "../consumer.ts";
 import { beginExtraHeader, endExtraHeader } from "./outlet.ts";
 

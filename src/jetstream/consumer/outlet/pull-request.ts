@@ -1,8 +1,16 @@
 /** Reads the body of a `CONSUMER.MSG.NEXT` request and checks it against the consumer's config. */
 import { formatDuration } from "../../../core/index.ts";
-import { bool, type Decode, type Decoded, duration, int64, record, text } from "../../api/codec.ts";
-import { NANOS_PER_MILLI } from "../../constants.ts";
-import { ApiError } from "../../errors.ts";
+import {
+  bool,
+  type Decode,
+  type Decoded,
+  duration,
+  int64,
+  record,
+  text,
+} from "../../base/codec.ts";
+import { NANOS_PER_MILLI } from "../../base/constants.ts";
+import { ApiError } from "../../base/errors.ts";
 import type { ConsumerConfig } from "../config.ts";
 
 const MAX_PRIORITY = 9;

@@ -1,7 +1,7 @@
 /** The outlet of a pull consumer: its waiting requests, which are served round robin. */
 import { effort, type Latin1, type Millis } from "../../../core/index.ts";
-import { NANOS_PER_MILLI } from "../../constants.ts";
-import type { Outbound, Target } from "../../host.ts";
+import { NANOS_PER_MILLI } from "../../base/constants.ts";
+import type { Outbound, Target } from "../../base/host.ts";
 import type { Consumer } from "../consumer.ts";
 import { Deadline } from "../deadline.ts";
 import { BYTES_PER_CHECK, type Outlet, sendStatus, type StopReason } from "./outlet.ts";
@@ -195,8 +195,8 @@ export class PullOutlet implements Outlet {
   }
 
   #checkServerLimits(target: Target): string | null {
-    const { js, bus, memory, host } = this.#consumer.stream;
-    const limit = js.options.bounds.waitingPulls;
+    const { options, bus, memory, host } = this.#consumer.stream;
+    const limit = options.bounds.waitingPulls;
     if (this.#waiters.length < limit && memory.pulls.fits(memoryFor(target))) return null;
     if (host.now() - this.#lastSweep > MIN_SWEEP_INTERVAL) this.#sweep();
     // A consumer's first request is part of its own size, so a flood elsewhere cannot starve it.

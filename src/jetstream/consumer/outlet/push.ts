@@ -1,10 +1,10 @@
 /** The outlet of a push consumer: interest in the deliver subject, heartbeats and flow control. */
 import { getHeader, type Latin1, type Millis, utf8ToLatin1 } from "../../../core/index.ts";
-import { newNuid } from "../../advisories.ts";
-import { NANOS_PER_MILLI } from "../../constants.ts";
-import { headerOf } from "../../headers.ts";
-import type { Closable, Inbound, Outbound, Target } from "../../host.ts";
-import { subjectOf } from "../../messaging.ts";
+import { newNuid } from "../../base/advisories.ts";
+import { NANOS_PER_MILLI } from "../../base/constants.ts";
+import { headerOf } from "../../base/headers.ts";
+import type { Closable, Inbound, Outbound, Target } from "../../base/host.ts";
+import { subjectOf } from "../../base/messaging.ts";
 import { prefixesOf } from "../ack-subject.ts";
 import type { Consumer } from "../consumer.ts";
 import { Deadline } from "../deadline.ts";

@@ -8,7 +8,7 @@
  * milliseconds since 1970. The first record is a snapshot, and each later one overrides it.
  */
 import { ByteWriter, writeJson } from "../../../core/index.ts";
-import { decode, int64, record, text } from "../../api/codec.ts";
+import { decode, int64, record, text } from "../../base/codec.ts";
 import { CONSUMER_CONFIG, type ConsumerConfig } from "../config.ts";
 
 const FORMAT_VERSION = 1;
@@ -63,7 +63,7 @@ function checkVersion(version: number): void {
 }
 
 /** Builds one record. */
-export class RecordWriter {
+export class StateWriter {
   readonly #out = new ByteWriter();
 
   constructor(positions: Positions) {
@@ -95,7 +95,7 @@ export class RecordWriter {
 }
 
 export function encodeState(state: SavedState): Uint8Array {
-  const writer = new RecordWriter(state);
+  const writer = new StateWriter(state);
   for (const [sequence, { deliveries, consumerSequence, time }] of state.entries) {
     writer.entry(sequence, deliveries, consumerSequence, time);
   }

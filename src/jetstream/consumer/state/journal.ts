@@ -4,11 +4,11 @@
  */
 import type { Millis } from "../../../core/index.ts";
 import { LogClock } from "../../../storage/index.ts";
-import type { Host, Timer } from "../../host.ts";
+import type { Host, Timer } from "../../base/host.ts";
 import type { ConsumerStore } from "../../store/index.ts";
-import { NO_SLOT } from "./pending-table.ts";
 import type { ConsumerState } from "./consumer-state.ts";
-import { decodeState, RecordWriter, type SavedState } from "./format.ts";
+import { decodeState, StateWriter, type SavedState } from "./format.ts";
+import { NO_SLOT } from "./pending-table.ts";
 
 /** How long a change that nobody waits for stays unwritten. */
 const WRITE_DELAY: Millis = 50;
@@ -116,7 +116,7 @@ export class Journal {
       this.writeSnapshot();
       return;
     }
-    const writer = new RecordWriter(state);
+    const writer = new StateWriter(state);
     const offset = this.#clockOffset();
     for (const sequence of state.changed) {
       const slot = state.pending.find(sequence);
@@ -130,13 +130,13 @@ export class Journal {
   }
 
   #snapshot(): Uint8Array {
-    const writer = new RecordWriter(this.#state);
+    const writer = new StateWriter(this.#state);
     for (const [sequence, count] of this.#state.exhausted) writer.entry(sequence, count, 0, 0);
     this.#writePendingFrom(writer, 0);
     return writer.finish();
   }
 
-  #writePendingFrom(writer: RecordWriter, sequence: number): void {
+  #writePendingFrom(writer: StateWriter, sequence: number): void {
     const { pending } = this.#state;
     const offset = this.#clockOffset();
     for (let slot = pending.findFrom(sequence); slot !== NO_SLOT; slot = pending.after(slot)) {
@@ -144,7 +144,7 @@ export class Journal {
     }
   }
 
-  #writePending(writer: RecordWriter, slot: number, offset: number): void {
+  #writePending(writer: StateWriter, slot: number, offset: number): void {
     const { pending } = this.#state;
     const time = pending.time(slot) + offset;
     writer.entry(

@@ -1,7 +1,7 @@
 /** A consumer as the entry `consumers/<name>` of a backup, in the JSON of nats-server. */
 import { each, RawJson, type Task, writeJson } from "../../../core/index.ts";
-import { type Decode, type Decoded, int64, mapOf, record, uint64 } from "../../api/codec.ts";
-import { NANOS_PER_MILLI } from "../../constants.ts";
+import { type Decode, type Decoded, int64, mapOf, record, uint64 } from "../../base/codec.ts";
+import { NANOS_PER_MILLI } from "../../base/constants.ts";
 import { CONSUMER_CONFIG, type ConsumerConfig } from "../config.ts";
 import type { SavedEntry, SavedState } from "./format.ts";
 

@@ -1,6 +1,6 @@
 /** Reads a consumer's stored state. Damage may cause redeliveries, but never skips a message. */
+import type { Work } from "../../base/worker.ts";
 import { type ConsumerStore, type DatedStore, findByTime } from "../../store/index.ts";
-import type { Work } from "../../worker.ts";
 import { filtersOf } from "../config.ts";
 import { type ConsumerMeta, decodeState, type SavedState } from "./format.ts";
 

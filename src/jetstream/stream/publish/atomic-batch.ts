@@ -7,11 +7,10 @@ import {
   latin1ToUtf8,
   omitEmpty,
 } from "../../../core/index.ts";
-import { advise } from "../../advisories.ts";
-import { type ApiError, apiError } from "../../errors.ts";
-import type { Inbound } from "../../host.ts";
-import { OUT_OF_MEMORY } from "../../memory.ts";
-import type { Stream } from "../stream.ts";
+import { advise } from "../../base/advisories.ts";
+import { type ApiError, apiError } from "../../base/errors.ts";
+import type { Inbound } from "../../base/host.ts";
+import { OUT_OF_MEMORY } from "../../base/memory.ts";
 import { checkAccountLimit, checkBatchArrival, checkBatchMember, Staged } from "./checks.ts";
 import {
   batchAckMembers,
@@ -20,7 +19,8 @@ import {
   OpenBatches,
 } from "./open-batches.ts";
 import { headerText, type Publication } from "./publication.ts";
-import type { Responses } from "./responses.ts";
+import type { PublishAcks } from "./publish-acks.ts";
+import type { WrittenStream } from "./writer.ts";
 
 const COMMIT_HEADER = "Nats-Batch-Commit";
 /** The memory of a member besides its bytes. */
@@ -37,11 +37,11 @@ interface Batch {
 }
 
 export class AtomicBatches {
-  readonly #stream: Stream;
-  readonly #responses: Responses;
+  readonly #stream: WrittenStream;
+  readonly #responses: PublishAcks;
   readonly #open: OpenBatches<Batch>;
 
-  constructor(stream: Stream, responses: Responses) {
+  constructor(stream: WrittenStream, responses: PublishAcks) {
     this.#stream = stream;
     this.#responses = responses;
     this.#open = new OpenBatches(stream, "atomic", (id) => this.#abandon(id, "timeout"));
@@ -61,7 +61,7 @@ export class AtomicBatches {
   }
 
   #take(request: Inbound, pub: Publication): ApiError | null {
-    const { config, js } = this.#stream;
+    const { config, options } = this.#stream;
     const id = pub.headers.batchId;
     if (!config.allow_atomic) return apiError("atomicPublishDisabled");
     if (id.length > MAX_BATCH_ID_LENGTH) return apiError("atomicPublishInvalidBatchID");
@@ -70,7 +70,7 @@ export class AtomicBatches {
     if (!/^\d{1,20}$/.test(seqText)) return apiError("atomicPublishMissingSeq");
     const seq = Number(seqText);
     const commit: string | undefined = getHeader(header, COMMIT_HEADER);
-    const { maxBatchSize } = js.options.limits;
+    const { maxBatchSize } = options.limits;
     const isTooLong = (commit === "eob" ? seq - 1 : seq) > maxBatchSize;
     const tooLong = isTooLong ? apiError("atomicPublishTooLargeBatch", maxBatchSize) : null;
 
@@ -100,11 +100,11 @@ export class AtomicBatches {
 
   /** Keeps a member, which counts towards the account's storage limit from now on. */
   #stage(batch: Batch, pub: Publication): ApiError | null {
-    const { store, js, memory, accountUsage } = this.#stream;
+    const { store, options, memory, accountUsage } = this.#stream;
     const size = pub.sizeIn(store);
     const held = size + pub.headerSize + MEMBER_OVERHEAD;
     // The commit writes all members in one step.
-    if (batch.bytes + size > js.options.maxBufferedSize) {
+    if (batch.bytes + size > options.maxBufferedSize) {
       return apiError("atomicPublishTooLargeBatch", "more bytes than max_buffered_size");
     }
     if (!memory.transfers.admits(held)) return OUT_OF_MEMORY;
@@ -154,11 +154,11 @@ export class AtomicBatches {
 
   /** Drops the batch and tells the account and the system account. */
   #abandon(id: Latin1, reason: AbandonReason): void {
-    const { host, bus, name, account, js } = this.#stream;
+    const { host, bus, name, account, options } = this.#stream;
     this.#close(id);
     const members = (): JsonObject => ({
       stream: name,
-      domain: omitEmpty(js.options.domain),
+      domain: omitEmpty(options.domain),
       batch: latin1ToUtf8(id),
       reason,
     });

@@ -3,13 +3,22 @@
  * the same checks, each in the order of nats-server.
  */
 import { goQuote, isValidLiteral, type Latin1, latin1ToUtf8 } from "../../../core/index.ts";
-import { type ApiError, apiError } from "../../errors.ts";
-import { OUT_OF_MEMORY } from "../../memory.ts";
+import { type ApiError, apiError } from "../../base/errors.ts";
+import { OUT_OF_MEMORY } from "../../base/memory.ts";
+import type { StorageUsage } from "../../base/usage.ts";
 import { MAX_SUBJECT_BYTES, MessageView } from "../../store/index.ts";
+import type { StreamContext } from "../context.ts";
 import { checkScheduleHeaders } from "../schedule/check.ts";
-import type { Stream } from "../stream.ts";
 import { applyIncrement, isInteger } from "./counter.ts";
+import type { Dedupe } from "./dedupe.ts";
 import { NO_HEADERS, parseTtl, type Publication, readHeaders, TTL_INVALID } from "./publication.ts";
+
+export interface CheckedStream extends StreamContext {
+  readonly accountUsage: StorageUsage;
+  readonly serverUsage: StorageUsage;
+  readonly isLowOnSubjectMemory: boolean;
+  readonly writer: { readonly dedupe: Dedupe };
+}
 
 const MAX_HEADER_SIZE = 65_535;
 const MAX_FILE_RECORD_SIZE = 32 * 2 ** 20;
@@ -32,7 +41,7 @@ export class Staged {
 
 const NOTHING_STAGED = new Staged();
 
-type Check = (stream: Stream, pub: Publication, staged: Staged) => ApiError | null;
+type Check = (stream: CheckedStream, pub: Publication, staged: Staged) => ApiError | null;
 
 /** The result for a message whose id is known. `duplicateOf` has the earlier sequence. */
 export const DUPLICATE = apiError("atomicPublishContainsDuplicateMessage");
@@ -72,7 +81,7 @@ const BATCH_CHECKS: readonly Check[] = [
 ];
 
 /** HOT PATH. The checks of a message outside a batch, up to those of the storage limits. */
-export function checkSingle(stream: Stream, pub: Publication): ApiError | null {
+export function checkSingle(stream: CheckedStream, pub: Publication): ApiError | null {
   const error = checkRecordSize(stream, pub) ?? checkSealed(stream) ?? checkSize(stream, pub);
   if (error !== null || pub.origin === "mirror") return error;
   if (pub.headers === NO_HEADERS && !stream.config.allow_msg_counter) return null;
@@ -80,7 +89,7 @@ export function checkSingle(stream: Stream, pub: Publication): ApiError | null {
 }
 
 /** The checks of a batch member as it arrives. */
-export function checkBatchArrival(stream: Stream, pub: Publication): ApiError | null {
+export function checkBatchArrival(stream: CheckedStream, pub: Publication): ApiError | null {
   return (
     checkSealed(stream) ??
     checkServerLimit(stream) ??
@@ -91,33 +100,34 @@ export function checkBatchArrival(stream: Stream, pub: Publication): ApiError | 
 
 /** The checks of a batch member before it is stored behind the staged ones. */
 export function checkBatchMember(
-  stream: Stream,
+  stream: CheckedStream,
   pub: Publication,
   staged = NOTHING_STAGED,
 ): ApiError | null {
   return firstError(BATCH_CHECKS, stream, pub, staged);
 }
 
-export function checkServerLimit({ js, config, serverUsage }: Stream): ApiError | null {
-  const { maxMemory, maxStorage } = js.options;
+export function checkServerLimit(stream: CheckedStream): ApiError | null {
+  const { options, config, serverUsage } = stream;
+  const { maxMemory, maxStorage } = options;
   if (serverUsage.used <= (config.storage === "memory" ? maxMemory : maxStorage)) return null;
-  js.warnRarely(`JetStream ${config.storage} resource limits exceeded for server`);
+  stream.warnRarely(`JetStream ${config.storage} resource limits exceeded for server`);
   return apiError("insufficientResources");
 }
 
-export function checkAccountLimit(stream: Stream, size: number): ApiError | null {
+export function checkAccountLimit(stream: CheckedStream, size: number): ApiError | null {
   const { limits, name } = stream.account;
   if (limits === null) return apiError("noLimits");
   const { storage } = stream.config;
   const limit = storage === "memory" ? limits.maxMemory : limits.maxStorage;
   if (limit < 0 || stream.accountUsage.used + stream.accountUsage.staged + size <= limit)
     return null;
-  stream.js.warnRarely(`JetStream ${storage} resource limits exceeded for account: "${name}"`);
+  stream.warnRarely(`JetStream ${storage} resource limits exceeded for account: "${name}"`);
   return apiError("accountResourcesExceeded");
 }
 
 /** HOT PATH. A file stream keeps its subjects in memory too. Known subjects need no more. */
-export function checkSubjectMemory(stream: Stream, { view }: Publication): ApiError | null {
+export function checkSubjectMemory(stream: CheckedStream, { view }: Publication): ApiError | null {
   if (!stream.isLowOnSubjectMemory || lastSeqOn(stream, view) !== 0) return null;
   return stream.memory.subjects.admits(view.subjectEnd - view.subjectStart) ? null : OUT_OF_MEMORY;
 }
@@ -131,7 +141,7 @@ export const STREAM_FULL = {
 
 function firstError(
   checks: readonly Check[],
-  stream: Stream,
+  stream: CheckedStream,
   pub: Publication,
   staged: Staged,
 ): ApiError | null {
@@ -142,30 +152,30 @@ function firstError(
   return null;
 }
 
-function checkSealed({ config }: Stream): ApiError | null {
+function checkSealed({ config }: CheckedStream): ApiError | null {
   return config.sealed ? apiError("streamSealed") : null;
 }
 
-function checkRecordSize({ store, config }: Stream, pub: Publication): ApiError | null {
+function checkRecordSize({ store, config }: CheckedStream, pub: Publication): ApiError | null {
   const subjectLength = pub.view.subjectEnd - pub.view.subjectStart;
   const fits = config.storage !== "file" || pub.sizeIn(store) <= MAX_FILE_RECORD_SIZE;
   if (fits && subjectLength <= MAX_SUBJECT_BYTES) return null;
   return apiError("streamStoreFailed", "message too large");
 }
 
-function checkMaxMsgSize({ config }: Stream, pub: Publication): ApiError | null {
+function checkMaxMsgSize({ config }: CheckedStream, pub: Publication): ApiError | null {
   const fits = config.max_msg_size < 0 || pub.headerSize + pub.payloadSize <= config.max_msg_size;
   return fits ? null : apiError("streamMessageExceedsMaximum");
 }
 
-function checkSize(stream: Stream, pub: Publication): ApiError | null {
+function checkSize(stream: CheckedStream, pub: Publication): ApiError | null {
   const error = checkMaxMsgSize(stream, pub);
   return (
     error ?? (pub.headerSize > MAX_HEADER_SIZE ? apiError("streamHeaderExceedsMaximum") : null)
   );
 }
 
-function checkIncrement({ config }: Stream, pub: Publication): ApiError | null {
+function checkIncrement({ config }: CheckedStream, pub: Publication): ApiError | null {
   const { headers } = pub;
   if (headers.increment === "") return null;
   if (!isInteger(headers.increment)) return apiError("messageIncrInvalid");
@@ -182,18 +192,21 @@ function checkIncrement({ config }: Stream, pub: Publication): ApiError | null {
   return conflicting === "" ? null : apiError("messageIncrInvalid");
 }
 
-function checkExpectedStream({ name }: Stream, { headers }: Publication): ApiError | null {
+function checkExpectedStream({ name }: CheckedStream, { headers }: Publication): ApiError | null {
   const matches = headers.expectedStream === "" || latin1ToUtf8(headers.expectedStream) === name;
   return matches ? null : apiError("streamNotMatch");
 }
 
-function checkTtlAllowed({ config }: Stream, { headers, origin }: Publication): ApiError | null {
+function checkTtlAllowed(
+  { config }: CheckedStream,
+  { headers, origin }: Publication,
+): ApiError | null {
   if (config.allow_msg_ttl || origin !== "client") return null;
   const ttl = parseTtl(headers.ttl);
   return ttl === 0 || ttl === TTL_INVALID ? null : apiError("messageTTLDisabled");
 }
 
-function checkBatchTtl({ config }: Stream, { headers }: Publication): ApiError | null {
+function checkBatchTtl({ config }: CheckedStream, { headers }: Publication): ApiError | null {
   const ttl = parseTtl(headers.ttl);
   if (ttl === 0) return null;
   if (!config.allow_msg_ttl) return apiError("messageTTLDisabled");
@@ -209,7 +222,7 @@ function isSeq(value: string, seq: number): boolean {
 }
 
 function checkExpectedSubjectSeq(
-  stream: Stream,
+  stream: CheckedStream,
   pub: Publication,
   staged: Staged,
 ): ApiError | null {
@@ -226,12 +239,16 @@ function checkExpectedSubjectSeq(
 }
 
 /** The last sequence on the subject of the view, or 0. */
-export function lastSeqOn({ store }: Stream, view: MessageView): number {
+export function lastSeqOn({ store }: StreamContext, view: MessageView): number {
   const handle = store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd);
   return handle === 0 ? 0 : store.subjectLastSeq(handle);
 }
 
-function checkExpectedLastSeq(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+function checkExpectedLastSeq(
+  stream: CheckedStream,
+  pub: Publication,
+  staged: Staged,
+): ApiError | null {
   const { expectedLastSeq } = pub.headers;
   if (expectedLastSeq === "") return null;
   const last = stream.store.lastSeq + staged.count;
@@ -239,7 +256,7 @@ function checkExpectedLastSeq(stream: Stream, pub: Publication, staged: Staged):
   return staged.count > 0 ? apiError("streamWrongLastSequenceConstant") : null;
 }
 
-function checkExpectedMsgId({ writer }: Stream, { headers }: Publication): ApiError | null {
+function checkExpectedMsgId({ writer }: CheckedStream, { headers }: Publication): ApiError | null {
   if (headers.expectedLastMsgId === "") return null;
   const { lastId } = writer.dedupe;
   if (headers.expectedLastMsgId === lastId) return null;
@@ -247,13 +264,13 @@ function checkExpectedMsgId({ writer }: Stream, { headers }: Publication): ApiEr
 }
 
 /** The last message of a subject, staged or stored. */
-function lastMessageOn(stream: Stream, subject: Latin1, staged: Staged): MessageView | null {
+function lastMessageOn(stream: CheckedStream, subject: Latin1, staged: Staged): MessageView | null {
   const view = new MessageView();
   const member = staged.subjects.get(subject)?.last.view;
   return member ?? (stream.store.load(stream.lastSeqOf(subject), view) ? view : null);
 }
 
-function checkSchedule(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+function checkSchedule(stream: CheckedStream, pub: Publication, staged: Staged): ApiError | null {
   if (pub.origin !== "client") return null;
   const error = pub.headers.schedule === "" ? null : checkScheduleHeaders(stream, pub);
   const { scheduleNext, scheduler } = pub.headers;
@@ -268,19 +285,26 @@ function checkSchedule(stream: Stream, pub: Publication, staged: Staged): ApiErr
   return isSchedule ? null : apiError("messageSchedulesSchedulerInvalid");
 }
 
-function checkSourceHeader(_stream: Stream, { headers, origin }: Publication): ApiError | null {
+function checkSourceHeader(
+  _stream: CheckedStream,
+  { headers, origin }: Publication,
+): ApiError | null {
   const isForged = origin === "client" && headers.streamSource !== "";
   return isForged ? apiError("messageSourceHdrNotAllowed") : null;
 }
 
-function checkDuplicate({ writer }: Stream, pub: Publication, staged: Staged): ApiError | null {
+function checkDuplicate(
+  { writer }: CheckedStream,
+  pub: Publication,
+  staged: Staged,
+): ApiError | null {
   const { msgId } = pub.headers;
   if (msgId === "") return null;
   pub.duplicateOf = writer.dedupe.find(msgId);
   return pub.duplicateOf > 0 || (staged.count > 0 && staged.ids.has(msgId)) ? DUPLICATE : null;
 }
 
-function checkRollup({ config }: Stream, pub: Publication, staged: Staged): ApiError | null {
+function checkRollup({ config }: CheckedStream, pub: Publication, staged: Staged): ApiError | null {
   if (pub.headers.rollup === "") return null;
   const refuse = (reason: string): ApiError => apiError("streamRollupFailed", reason);
   if (pub.origin === "client" && (!config.allow_rollup_hdrs || config.deny_purge)) {
@@ -292,7 +316,7 @@ function checkRollup({ config }: Stream, pub: Publication, staged: Staged): ApiE
   return staged.subjects.has(pub.view.subject()) ? refuse("batch rollup sub invalid") : null;
 }
 
-function checkCounter(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+function checkCounter(stream: CheckedStream, pub: Publication, staged: Staged): ApiError | null {
   if (!stream.config.allow_msg_counter) return null;
   if (pub.headers.increment === "") return apiError("messageIncrMissing");
   const hasTotal = lastSeqOn(stream, pub.view) !== 0;
@@ -304,7 +328,7 @@ function checkCounter(stream: Stream, pub: Publication, staged: Staged): ApiErro
 
 /** `discard: new` counts a batch as a whole, and no member replaces an older message. */
 function checkBatchFits(
-  { store, config }: Stream,
+  { store, config }: CheckedStream,
   pub: Publication,
   staged: Staged,
 ): ApiError | null {

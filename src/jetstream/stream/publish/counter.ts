@@ -11,8 +11,8 @@ import {
   utf8ToLatin1,
   writeJson,
 } from "../../../core/index.ts";
-import { decode, mapOf, record, text } from "../../api/codec.ts";
-import { ApiError, apiError } from "../../errors.ts";
+import { decode, mapOf, record, text } from "../../base/codec.ts";
+import { ApiError, apiError } from "../../base/errors.ts";
 import type { MessageView } from "../../store/index.ts";
 import { headerText, type Publication } from "./publication.ts";
 

@@ -1,10 +1,10 @@
 /** The message ids of a stream's duplicate window. */
 import { effort, type Latin1, type Millis, type Task } from "../../../core/index.ts";
-import { NANOS_PER_MILLI } from "../../constants.ts";
-import type { Timer } from "../../host.ts";
+import { NANOS_PER_MILLI } from "../../base/constants.ts";
+import type { Timer } from "../../base/host.ts";
+import { SLICE_EFFORT, type Work } from "../../base/worker.ts";
 import { findFirst, loadMessage, MessageView, withBlockingReads } from "../../store/index.ts";
-import { SLICE_EFFORT, type Work } from "../../worker.ts";
-import type { Stream } from "../stream.ts";
+import type { StreamContext } from "../context.ts";
 import { IdWindow } from "./id-window.ts";
 import { readHeaders } from "./publication.ts";
 
@@ -14,7 +14,7 @@ const UNIT_BYTES = 16 * 1024;
 const BYTES_PER_STEP = 128 * 1024;
 
 export class Dedupe {
-  readonly #stream: Stream;
+  readonly #stream: StreamContext;
   readonly #timer: Timer;
   readonly #window = new IdWindow();
   #chargedBytes = 0;
@@ -29,7 +29,7 @@ export class Dedupe {
   /** Those who wait for the reading to end; null if it is not running. */
   #waiting: (() => void)[] | null = null;
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext) {
     this.#stream = stream;
     this.#timer = stream.host.timer(() => this.sweep());
     this.#unread = stream.store.messages === 0 ? Infinity : 0;

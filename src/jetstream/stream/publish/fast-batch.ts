@@ -3,11 +3,10 @@
  * is described by the reply subject, `<prefix>.<id>.<flow>.<gap mode>.<seq>.<operation>.$FI`.
  */
 import { type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../core/index.ts";
-import { decode, record, text } from "../../api/codec.ts";
-import { ApiError, apiError } from "../../errors.ts";
-import type { Inbound } from "../../host.ts";
-import { replyOf } from "../../messaging.ts";
-import type { Stream } from "../stream.ts";
+import { decode, record, text } from "../../base/codec.ts";
+import { ApiError, apiError } from "../../base/errors.ts";
+import type { Inbound } from "../../base/host.ts";
+import { replyOf } from "../../base/messaging.ts";
 import { checkBatchArrival, checkBatchMember, DUPLICATE } from "./checks.ts";
 import {
   batchAckMembers,
@@ -16,7 +15,8 @@ import {
   OpenBatches,
 } from "./open-batches.ts";
 import type { Publication } from "./publication.ts";
-import type { Responses } from "./responses.ts";
+import type { PublishAcks } from "./publish-acks.ts";
+import type { WrittenStream } from "./writer.ts";
 
 const SUFFIX = ".$FI";
 const CLIENT_INFO = record("ClientInfo", { reply: text });
@@ -94,11 +94,11 @@ function numberOf(token: string): number {
 }
 
 export class FastBatches {
-  readonly #stream: Stream;
-  readonly #responses: Responses;
+  readonly #stream: WrittenStream;
+  readonly #responses: PublishAcks;
   readonly #open: OpenBatches<Batch>;
 
-  constructor(stream: Stream, responses: Responses) {
+  constructor(stream: WrittenStream, responses: PublishAcks) {
     this.#stream = stream;
     this.#responses = responses;
     this.#open = new OpenBatches(stream, "fast", (id) => this.#open.close(id));

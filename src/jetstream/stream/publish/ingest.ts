@@ -1,5 +1,4 @@
 /** Subscribes to a stream's subjects, and takes each published message to its writer or batch. */
-import { checkSchedulePermissions } from "../schedule/check.ts";
 import {
   each,
   effort,
@@ -17,18 +16,19 @@ import {
   withoutRequestInfo,
   writeJson,
 } from "../../../core/index.ts";
-import { type ApiError, apiError } from "../../errors.ts";
-import type { Closable, Inbound, Traced } from "../../host.ts";
-import { OUT_OF_MEMORY } from "../../memory.ts";
-import { replyOf, send, waitingSize } from "../../messaging.ts";
-import type { Work } from "../../worker.ts";
-import type { Stream } from "../stream.ts";
+import { type ApiError, apiError } from "../../base/errors.ts";
+import type { Closable, Inbound, Traced } from "../../base/host.ts";
+import { OUT_OF_MEMORY } from "../../base/memory.ts";
+import { replyOf, send, waitingSize } from "../../base/messaging.ts";
+import type { Work } from "../../base/worker.ts";
+import { checkSchedulePermissions } from "../schedule/check.ts";
 import { AtomicBatches } from "./atomic-batch.ts";
 import { checkSingle, DUPLICATE } from "./checks.ts";
 import { FastBatches, fastBatchReply } from "./fast-batch.ts";
 import { qualifyMqttId } from "./mqtt-id.ts";
 import { Publication } from "./publication.ts";
-import { Responses } from "./responses.ts";
+import { type AckingStream, PublishAcks } from "./publish-acks.ts";
+import type { WrittenStream } from "./writer.ts";
 
 /** With more bytes than this waiting for the disk, publishers are paused. */
 const MAX_PENDING_BYTES = 16 * 2 ** 20;
@@ -36,8 +36,8 @@ const CR = 13;
 const POSTPONED_PER_STEP = 16;
 
 export class Ingest {
-  readonly #stream: Stream;
-  readonly #responses: Responses;
+  readonly #stream: WrittenStream;
+  readonly #responses: PublishAcks;
   readonly #atomic: AtomicBatches;
   readonly #fast: FastBatches;
   readonly #pub = new Publication();
@@ -45,9 +45,9 @@ export class Ingest {
   /** Messages that wait for the stored message ids, and those that came behind them. */
   readonly #postponed = new LinkedQueue<() => void>();
 
-  constructor(stream: Stream) {
+  constructor(stream: WrittenStream & AckingStream) {
     this.#stream = stream;
-    this.#responses = new Responses(stream);
+    this.#responses = new PublishAcks(stream);
     this.#atomic = new AtomicBatches(stream, this.#responses);
     this.#fast = new FastBatches(stream, this.#responses);
   }
@@ -181,8 +181,8 @@ export class Ingest {
 
   /** Pauses the sender while the disk is behind. False if the message had to be refused instead. */
   #applyBackpressure(message: Inbound): boolean {
-    const { store, js, bus, account, name, config } = this.#stream;
-    const { maxBufferedMsgs, maxBufferedSize } = js.options;
+    const { store, options, bus, account, name, config } = this.#stream;
+    const { maxBufferedMsgs, maxBufferedSize } = options;
     const pendingBytes = store.pendingBytes + this.#responses.waitingBytes;
     const isFull = this.#responses.waiting >= maxBufferedMsgs || pendingBytes >= maxBufferedSize;
     if ((!isFull && pendingBytes < MAX_PENDING_BYTES) || store.failure !== null) return true;
@@ -190,7 +190,7 @@ export class Ingest {
     if (resume !== null) this.#responses.resumeAfterCommit(resume);
     if (resume !== null || !isFull) return true;
     const where = `'${account.name}' > '${name}'`;
-    js.warnRarely(`Dropping messages due to excessive stream ingest rate on ${where}`);
+    this.#stream.warnRarely(`Dropping messages due to excessive stream ingest rate on ${where}`);
     const reply = replyOf(message);
     if (reply !== "" && !config.no_ack) {
       const body = writeJson(this.#responses.errorBody(apiError("streamTooManyRequests")));

@@ -1,7 +1,7 @@
 /** Keeps the QoS 2 messages of different nats-server MQTT brokers from passing as duplicates. */
 import { setHeader } from "../../../core/index.ts";
-import type { Inbound } from "../../host.ts";
-import { replyOf } from "../../messaging.ts";
+import type { Inbound } from "../../base/host.ts";
+import { replyOf } from "../../base/messaging.ts";
 import type { Publication } from "./publication.ts";
 
 const QOS_2_ID = /^q2-\d+$/;

@@ -6,9 +6,9 @@ import {
   removeHeader,
   utf8ToLatin1,
 } from "../../../core/index.ts";
-import { needsHigherLevel, REQUIRED_API_LEVEL } from "../../headers.ts";
-import type { Timer } from "../../host.ts";
-import type { Stream } from "../stream.ts";
+import { needsHigherLevel, REQUIRED_API_LEVEL } from "../../base/headers.ts";
+import type { Timer } from "../../base/host.ts";
+import type { StreamContext } from "../context.ts";
 import { headerText, type Publication } from "./publication.ts";
 
 export const MAX_BATCH_ID_LENGTH = 64;
@@ -24,13 +24,17 @@ interface Entry<Batch> {
 }
 
 export class OpenBatches<Batch> {
-  readonly #stream: Stream;
+  readonly #stream: StreamContext;
   readonly #kind: keyof typeof DEFAULT_LIMITS;
   readonly #timedOut: (id: Latin1) => void;
   readonly #entries = new Map<Latin1, Entry<Batch>>();
 
   /** `timedOut` closes the batch. */
-  constructor(stream: Stream, kind: keyof typeof DEFAULT_LIMITS, timedOut: (id: Latin1) => void) {
+  constructor(
+    stream: StreamContext,
+    kind: keyof typeof DEFAULT_LIMITS,
+    timedOut: (id: Latin1) => void,
+  ) {
     this.#stream = stream;
     this.#kind = kind;
     this.#timedOut = timedOut;
@@ -53,14 +57,15 @@ export class OpenBatches<Batch> {
 
   /** False if the stream or the server has too many open batches. */
   open(id: Latin1, batch: Batch): boolean {
-    const { js, host, account } = this.#stream;
-    const { maxBatchesPerStream, maxBatchesTotal, batchTimeout } = js.options.limits;
+    const { options, host, account } = this.#stream;
+    const { maxBatchesPerStream, maxBatchesTotal, batchTimeout } = options.limits;
     const [perStream, total] = DEFAULT_LIMITS[this.#kind];
     if (this.size >= (maxBatchesPerStream || perStream)) return false;
     // Other accounts cannot use up the default total so far that this one gets nothing.
     const isAssured =
       maxBatchesTotal === 0 && account.openBatches[this.#kind] < ASSURED_PER_ACCOUNT;
-    if (js.openBatches[this.#kind] >= (maxBatchesTotal || total) && !isAssured) return false;
+    if (account.server.openBatches[this.#kind] >= (maxBatchesTotal || total) && !isAssured)
+      return false;
     const timer = host.timer(() => {
       const left = entry.lastUsed + batchTimeout - host.now();
       if (left > 0) timer.set(left);
@@ -69,7 +74,7 @@ export class OpenBatches<Batch> {
     const entry: Entry<Batch> = { batch, timer, lastUsed: host.now() };
     timer.set(batchTimeout);
     this.#entries.set(id, entry);
-    js.openBatches[this.#kind]++;
+    account.server.openBatches[this.#kind]++;
     account.openBatches[this.#kind]++;
     return true;
   }
@@ -79,7 +84,7 @@ export class OpenBatches<Batch> {
     if (entry === undefined) return undefined;
     entry.timer.clear();
     this.#entries.delete(id);
-    this.#stream.js.openBatches[this.#kind]--;
+    this.#stream.account.server.openBatches[this.#kind]--;
     this.#stream.account.openBatches[this.#kind]--;
     return entry.batch;
   }

@@ -1,6 +1,6 @@
 /** A message on its way into a stream, and the headers that the stream acts on. */
 import { latin1, type Latin1, latin1Bytes, parseDuration } from "../../../core/index.ts";
-import { REQUIRED_API_LEVEL } from "../../headers.ts";
+import { REQUIRED_API_LEVEL } from "../../base/headers.ts";
 import { type MessageStore, MessageView } from "../../store/index.ts";
 
 /** Each value is empty if its header is missing. */

@@ -1,21 +1,21 @@
 /** Publishes a copy of each stored message under the stream's `republish` rule. */
 import { isValidLiteral, latin1Bytes } from "../../../core/index.ts";
-import { Outbound } from "../../host.ts";
-import { isReservedDestination } from "../../names.ts";
+import { Outbound } from "../../base/host.ts";
+import { isReservedDestination } from "../../base/names.ts";
 import type { MessageView } from "../../store/index.ts";
 import type { StreamConfig } from "../config.ts";
+import type { StreamContext } from "../context.ts";
 import { OriginHeaders } from "../location-headers.ts";
-import type { Stream } from "../stream.ts";
 import { Transform } from "../transform.ts";
 
 export class Republisher {
-  readonly #stream: Stream;
+  readonly #stream: StreamContext;
   readonly #transform: Transform;
   readonly #headersOnly: boolean;
   readonly #headers: OriginHeaders;
   readonly #message = new Outbound();
 
-  constructor(stream: Stream, rule: NonNullable<StreamConfig["republish"]>) {
+  constructor(stream: StreamContext, rule: NonNullable<StreamConfig["republish"]>) {
     this.#stream = stream;
     this.#transform = new Transform(rule, stream.host);
     this.#headersOnly = rule.headers_only;
@@ -26,9 +26,11 @@ export class Republisher {
   publish(view: MessageView, previousSeq: number): void {
     const subject = this.#transform.apply(view.subject());
     if (subject === null) return;
-    const { js, bus, label } = this.#stream;
+    const { bus, label } = this.#stream;
     if (!isValidLiteral(subject) || isReservedDestination(subject)) {
-      js.warnRarely(`Stream '${label}' suppressing republish with an invalid or reserved subject`);
+      this.#stream.warnRarely(
+        `Stream '${label}' suppressing republish with an invalid or reserved subject`,
+      );
       return;
     }
     const message = this.#message.setSubject(latin1Bytes(subject));

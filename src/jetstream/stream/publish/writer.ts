@@ -2,20 +2,22 @@
 import {
   appendHeader,
   hasWildcard,
+  type Latin1,
   latin1Bytes,
   removeHeader,
   type Task,
   wallTime,
 } from "../../../core/index.ts";
-import { NANOS_PER_SECOND } from "../../constants.ts";
-import { type ApiError, apiError } from "../../errors.ts";
+import { NANOS_PER_SECOND } from "../../base/constants.ts";
+import { type ApiError, apiError } from "../../base/errors.ts";
 import type { MessageView } from "../../store/index.ts";
-import { enforceTotals, rollUpSubject } from "../limits.ts";
-import { Scheduler } from "../schedule/scheduler.ts";
-import type { Stream } from "../stream.ts";
+import type { Expiry } from "../expiry.ts";
+import { enforceTotals, type LimitedStream, rollUpSubject } from "../limits.ts";
+import { ScheduleRunner } from "../schedule/scheduler.ts";
 import { Transform } from "../transform.ts";
 import {
   checkAccountLimit,
+  type CheckedStream,
   checkServerLimit,
   checkSingle,
   checkSubjectMemory,
@@ -27,23 +29,30 @@ import { Dedupe } from "./dedupe.ts";
 import { NO_HEADERS, type Origin, parseTtl, Publication, TTL_INVALID } from "./publication.ts";
 import { Republisher } from "./republish.ts";
 
+export interface WrittenStream extends CheckedStream, LimitedStream {
+  readonly writer: Writer;
+  readonly expiry: Expiry;
+  hasConsumerFor(subject: Latin1): boolean;
+  stored(seq: number): void;
+}
+
 /** A clock that went back by more than this many milliseconds was set, and is believed. */
 const MAX_CLOCK_JITTER = 1000;
 
 export class Writer {
   readonly dedupe: Dedupe;
-  readonly scheduler: Scheduler;
-  readonly #stream: Stream;
+  readonly scheduler: ScheduleRunner;
+  readonly #stream: WrittenStream;
   readonly #pub = new Publication();
   #transform: Transform | null = null;
   #republisher: Republisher | null = null;
   #lastTime = 0;
   #lastNanos = 0;
 
-  constructor(stream: Stream) {
+  constructor(stream: WrittenStream) {
     this.#stream = stream;
     this.dedupe = new Dedupe(stream);
-    this.scheduler = new Scheduler(stream);
+    this.scheduler = new ScheduleRunner(stream);
     this.configure();
   }
 

@@ -7,18 +7,18 @@ import {
   type Latin1,
   utf8ToLatin1,
 } from "../../../core/index.ts";
-import { ApiError, apiError } from "../../errors.ts";
+import { ApiError, apiError } from "../../base/errors.ts";
+import type { StreamContext } from "../context.ts";
 import { headerText, parseTtl, type Publication, TTL_INVALID } from "../publish/publication.ts";
-import type { Stream } from "../stream.ts";
 import { readSchedule } from "./pattern.ts";
 
 /** A valid schedule also gets `Nats-Rollup: sub`, so that it replaces the one before. */
 export function checkScheduleHeaders(
-  { config, host, bus, js }: Stream,
+  { config, host, bus, options }: StreamContext,
   pub: Publication,
 ): ApiError | null {
   if (!config.allow_msg_schedules) return apiError("messageSchedulesDisabled");
-  const limit = js.options.bounds.schedulePattern;
+  const limit = options.bounds.schedulePattern;
   if (pub.headers.schedule.length > limit) {
     bus.reportLimit("schedule_pattern");
     return apiError("messageSchedulesPatternInvalid").because(
@@ -62,7 +62,7 @@ export function checkScheduleHeaders(
  * A schedule writes to its target and reads its source for the publisher, and a cancellation purges
  * the schedule's subject. Call this on arrival, because another client may commit a batch.
  */
-export function checkSchedulePermissions(stream: Stream, pub: Publication): ApiError | null {
+export function checkSchedulePermissions(stream: StreamContext, pub: Publication): ApiError | null {
   const { schedule, scheduler } = pub.headers;
   if ((schedule === "" && scheduler === "") || !stream.config.allow_msg_schedules) return null;
   const header = headerText(pub.view);

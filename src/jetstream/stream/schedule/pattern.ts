@@ -1,7 +1,7 @@
 /** The values of `Nats-Schedule` (ADR-51). Times are milliseconds since 1970. */
 import { getHeader, parseDuration } from "../../../core/index.ts";
-import { type ApiError, apiError } from "../../errors.ts";
-import { parseTime } from "../../time.ts";
+import { type ApiError, apiError } from "../../base/errors.ts";
+import { parseTime } from "../../base/time.ts";
 import { findZone, nextMatch, parseCron, type Zone } from "./cron.ts";
 
 export interface Schedule {

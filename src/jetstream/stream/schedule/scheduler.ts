@@ -8,14 +8,14 @@ import {
   rfc3339,
   wallTime,
 } from "../../../core/index.ts";
-import { ApiError } from "../../errors.ts";
-import type { Timer } from "../../host.ts";
+import { ApiError } from "../../base/errors.ts";
+import type { Timer } from "../../base/host.ts";
+import type { Work } from "../../base/worker.ts";
 import { loadMessage, MessageView, StepMeter } from "../../store/index.ts";
-import type { Work } from "../../worker.ts";
+import type { SelfWritingStream } from "../context.ts";
 import { DeadlineHeap } from "../deadline-heap.ts";
 import { lastSeqOn } from "../publish/checks.ts";
 import { headerText, readHeaders } from "../publish/publication.ts";
-import type { Stream } from "../stream.ts";
 import { readSchedule, type Schedule } from "./pattern.ts";
 
 const RETRY_DELAY: Millis = 1000;
@@ -38,8 +38,8 @@ const DROPPED_HEADERS = [
 /** The latest date of any firing; then the date and the stream's sequence at the last firing. */
 type Fired = readonly [latest: number, date: number, seq: number];
 
-export class Scheduler {
-  readonly #stream: Stream;
+export class ScheduleRunner {
+  readonly #stream: SelfWritingStream;
   readonly #timer: Timer;
   /** Replaced when the date jumps or the stream stops, which also ends the run in progress. */
   #due = new DeadlineHeap();
@@ -47,7 +47,7 @@ export class Scheduler {
   #unreadUpTo = 0;
   #isRunning = false;
 
-  constructor(stream: Stream) {
+  constructor(stream: SelfWritingStream) {
     this.#stream = stream;
     this.#timer = stream.host.timer(() => stream.worker.start(this.#run()));
   }
@@ -209,7 +209,7 @@ export class Scheduler {
       content.payload(),
     );
     if (error === null) return next;
-    stream.js.warnRarely(
+    stream.warnRarely(
       `Stream '${stream.label}' could not store a scheduled message: ${error.message}`,
     );
     return next ?? (stream.config.sealed ? null : now + RETRY_DELAY);

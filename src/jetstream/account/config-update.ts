@@ -1,10 +1,11 @@
 /** The rules for changing the configuration of an existing stream. */
 import { writeJson } from "../../core/index.ts";
-import { apiError } from "../errors.ts";
-import { compareNames } from "../names.ts";
+import { apiError } from "../base/errors.ts";
+import { compareNames } from "../base/names.ts";
+import { refuseIf, STREAM_SOURCE, type StreamConfig, type StreamSource } from "../stream/config.ts";
+import type { Stream } from "../stream/stream.ts";
+import type { JetStreamAccount } from "./account.ts";
 import { originFilterFault } from "./config-origins.ts";
-import { refuseIf, STREAM_SOURCE, type StreamConfig, type StreamSource } from "./config.ts";
-import type { Stream } from "./stream.ts";
 
 const SEALED: Partial<StreamConfig> = {
   max_age: 0,
@@ -16,11 +17,12 @@ const SEALED: Partial<StreamConfig> = {
 
 /** Returns the config to apply, or throws. `config` has passed `checkStreamConfig`. */
 export function checkStreamUpdate(
+  account: JetStreamAccount,
   stream: Stream,
   config: StreamConfig,
   overlapsOtherStream: boolean,
 ): StreamConfig {
-  const { account, config: old } = stream;
+  const old = stream.config;
   if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
   checkFixedMembers(old, config);
   account.checkMaxConsumers(config);

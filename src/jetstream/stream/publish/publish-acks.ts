@@ -2,7 +2,6 @@
  * Responses to publishes. They wait, in order, until the store has committed what came before
  * them, so that one write or fsync serves a whole batch of input.
  */
-import { adviseOutOfSpace } from "../../advisories.ts";
 import {
   ByteWriter,
   type JsonObject,
@@ -12,12 +11,17 @@ import {
   writeJson,
 } from "../../../core/index.ts";
 import type { Completion } from "../../../storage/index.ts";
-import type { ApiError } from "../../errors.ts";
-import { type Inbound, Outbound } from "../../host.ts";
-import type { Stream } from "../stream.ts";
+import { adviseOutOfSpace } from "../../base/advisories.ts";
+import type { ApiError } from "../../base/errors.ts";
+import { type Inbound, Outbound } from "../../base/host.ts";
+import type { StreamContext } from "../context.ts";
+
+export interface AckingStream extends StreamContext {
+  readonly isCopied: boolean;
+}
 
 /** Reply subjects and bodies in one buffer; `ends` has the end of each, alternating. */
-class Batch {
+class AckBatch {
   readonly buffer = new ByteWriter();
   readonly ends: number[] = [];
   /** Resumes each sender that waits for this batch. */
@@ -27,21 +31,21 @@ class Batch {
   followsCopies = false;
 }
 
-export class Responses {
-  readonly #stream: Stream;
+export class PublishAcks {
+  readonly #stream: AckingStream;
   /** `{"stream":"S","seq":` */
   readonly #ackPrefix: Uint8Array;
   readonly #message = new Outbound();
-  #open = new Batch();
-  #spare: Batch | null = null;
+  #open = new AckBatch();
+  #spare: AckBatch | null = null;
   #isScheduled = false;
   #waiting = 0;
   #waitingBytes = 0;
   #isDiskFull = false;
 
-  constructor(stream: Stream) {
+  constructor(stream: AckingStream) {
     this.#stream = stream;
-    const start = writeJson({ stream: stream.name, domain: omitEmpty(stream.js.options.domain) });
+    const start = writeJson({ stream: stream.name, domain: omitEmpty(stream.options.domain) });
     this.#ackPrefix = utf8Bytes(`${start.slice(0, -1)},"seq":`);
   }
 
@@ -110,7 +114,7 @@ export class Responses {
     this.#isScheduled = false;
     const batch = this.#open;
     if (batch.length === 0 && batch.paused.length === 0) return;
-    this.#open = this.#spare ?? new Batch();
+    this.#open = this.#spare ?? new AckBatch();
     this.#spare = null;
     this.#waitingBytes += batch.buffer.length;
     const { store } = this.#stream;
@@ -149,7 +153,7 @@ export class Responses {
     buffer.length = start;
   }
 
-  #release(batch: Batch, isCommitted: boolean): void {
+  #release(batch: AckBatch, isCommitted: boolean): void {
     const { buffer, ends, paused } = batch;
     const length = isCommitted ? batch.length : 0;
     for (let i = 0, start = 0; i < length; i += 2) {

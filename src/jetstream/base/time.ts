@@ -1,6 +1,11 @@
 /** RFC 3339 times with nanoseconds, which a number of milliseconds cannot hold. */
-import { rfc3339, wallTime } from "../core/index.ts";
-import type { Timestamp } from "./store/index.ts";
+import { rfc3339, wallTime, type WallTime } from "../../core/index.ts";
+
+/** Whole milliseconds since 1970, and the nanoseconds within that millisecond. */
+export interface Timestamp {
+  readonly time: WallTime;
+  readonly nanos: number;
+}
 
 export const ZERO_TIME = "0001-01-01T00:00:00Z";
 

@@ -1,5 +1,5 @@
 /** Settings of JetStream for the server and for one account. */
-import { type AdvancedLimits, DEFAULT_ADVANCED_LIMITS, type Millis } from "../core/index.ts";
+import { type AdvancedLimits, DEFAULT_ADVANCED_LIMITS, type Millis } from "../../core/index.ts";
 
 export interface JetStreamOptions {
   readonly serverName: string;

@@ -7,7 +7,6 @@ import {
   type Task,
   textsCollide,
 } from "../../core/index.ts";
-import type { JetStreamAccount } from "../account.ts";
 import {
   MAX_DESCRIPTION_LENGTH,
   MAX_FIRST_SEQ,
@@ -15,14 +14,15 @@ import {
   MAX_NAME_LENGTH,
   NANOS_PER_MILLI,
   NANOS_PER_SECOND,
-} from "../constants.ts";
-import { apiError } from "../errors.ts";
-import { requireMemory } from "../memory.ts";
-import { byteLength, isValidName, metadataSize, storedMetadata } from "../names.ts";
+} from "../base/constants.ts";
+import { apiError } from "../base/errors.ts";
+import { requireMemory } from "../base/memory.ts";
+import { byteLength, isValidName, metadataSize, storedMetadata } from "../base/names.ts";
+import { inputCount, refuseIf, type StreamConfig, streamMemory } from "../stream/config.ts";
+import { OverlapIndex } from "../stream/overlap-index.ts";
+import { transformFault } from "../stream/transform.ts";
+import type { JetStreamAccount } from "./account.ts";
 import { checkOrigins } from "./config-origins.ts";
-import { inputCount, refuseIf, type StreamConfig, streamMemory } from "./config.ts";
-import { OverlapIndex } from "./overlap-index.ts";
-import { transformFault } from "./transform.ts";
 
 const MAX_REPLICAS = 5;
 const DEFAULT_DUPLICATE_WINDOW = 120 * NANOS_PER_SECOND;
@@ -44,7 +44,7 @@ export function* checkStreamConfig(
   const config = { ...given };
   checkIdentity(config);
   checkLimits(config, pedantic);
-  checkDuplicateWindow(config, account.js.options.limits.duplicateWindow, pedantic);
+  checkDuplicateWindow(config, account.options.limits.duplicateWindow, pedantic);
   checkFeatures(config);
   enableImpliedFeatures(config, pedantic);
   checkPersistMode(config);
@@ -90,7 +90,7 @@ function checkIdentity(config: StreamConfig): void {
 /** A stream that is already beyond a limit can still be updated, as long as it does not grow. */
 function checkGrowth(account: JetStreamAccount, config: StreamConfig): void {
   const existing = account.streams.get(config.name)?.config;
-  const limit = account.js.options.bounds.streamInputs;
+  const limit = account.options.bounds.streamInputs;
   const isTooMany = inputCount(config) > Math.max(limit, existing ? inputCount(existing) : 0);
   if (isTooMany) account.bus.reportLimit("stream_inputs");
   refuseIf(isTooMany, `more than ${limit} subjects, sources and transforms (bounds.stream_inputs)`);

@@ -14,7 +14,7 @@ import {
   Outbound,
   type Task,
   type WallTime,
-} from "../core/index.ts";
+} from "../../core/index.ts";
 
 export { Outbound };
 

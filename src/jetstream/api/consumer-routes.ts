@@ -10,22 +10,32 @@ import {
   writeJson,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
-import { newNuid } from "../advisories.ts";
-import { type ApiCall, type ApiRoute } from "../api/call.ts";
-import { bool, int64, oneOf, record, text, time } from "../api/codec.ts";
-import { EMPTY_PAGE, page, writeItems } from "../api/paging.ts";
-import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE, NANOS_PER_MILLI } from "../constants.ts";
-import { apiError } from "../errors.ts";
-import { compareNames, hasPathSeparator } from "../names.ts";
+import { newNuid } from "../base/advisories.ts";
+import { bool, int64, oneOf, record, text, time } from "../base/codec.ts";
+import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE, NANOS_PER_MILLI } from "../base/constants.ts";
+import { apiError } from "../base/errors.ts";
+import { compareNames, hasPathSeparator } from "../base/names.ts";
+import { formatTimestamp, parseTime, ZERO_TIME } from "../base/time.ts";
+import type { Work } from "../base/worker.ts";
+import { isValidGroupName } from "../consumer/checks.ts";
+import {
+  CONSUMER_CONFIG,
+  type ConsumerConfig,
+  isInternal,
+  withRequiredLevel,
+} from "../consumer/config.ts";
+import { type Consumer, MAX_DURATION } from "../consumer/consumer.ts";
+import {
+  consumersOf,
+  findConsumer,
+  GENERATED_NAME_LENGTH,
+  putConsumer,
+} from "../consumer/create.ts";
+import { PullOutlet } from "../consumer/outlet/pull.ts";
+import { STREAM_IDENTITY } from "../consumer/reset.ts";
 import type { Stream } from "../stream/stream.ts";
-import { formatTimestamp, parseTime, ZERO_TIME } from "../time.ts";
-import type { Work } from "../worker.ts";
-import { isValidGroupName } from "./checks.ts";
-import { CONSUMER_CONFIG, type ConsumerConfig, isInternal, withRequiredLevel } from "./config.ts";
-import { type Consumer, MAX_DURATION } from "./consumer.ts";
-import { consumersOf, findConsumer, GENERATED_NAME_LENGTH, putConsumer } from "./create.ts";
-import { PullOutlet } from "./outlet/pull.ts";
-import { STREAM_IDENTITY } from "./reset.ts";
+import { type ApiCall, type ApiRoute } from "./call.ts";
+import { EMPTY_PAGE, page, writeItems } from "./paging.ts";
 
 const CREATE_REQUEST = record("CreateConsumerRequest", {
   stream_name: text,

@@ -1,5 +1,5 @@
 /** The headers of received messages and API requests, as text for code off the hot path. */
-import { getHeader, latin1, type Latin1 } from "../core/index.ts";
+import { getHeader, latin1, type Latin1 } from "../../core/index.ts";
 import { API_LEVEL } from "./constants.ts";
 import type { Inbound } from "./host.ts";
 

@@ -1,29 +1,15 @@
 /** JetStream of one account: its streams, limits and usage. */
-import {
-  finish,
-  formatDuration,
-  type JsonObject,
-  messageOf,
-  omitEmpty,
-  rfc3339,
-  some,
-  type Task,
-} from "../core/index.ts";
-import { advise } from "./advisories.ts";
-import { type Decode, decode } from "./api/codec.ts";
-import { apiError } from "./errors.ts";
-import type { Bus, Closable, Host } from "./host.ts";
-import type { JetStream } from "./jetstream.ts";
-import { jsonSizeFault } from "./json-size.ts";
-import { type AccountMemory, accountMemory } from "./memory.ts";
-import type { AccountLimits, TieredLimits } from "./options.ts";
-import type { MessageStore, StorageKind } from "./store/index.ts";
-import { settingsOf, type StreamConfig } from "./stream/config.ts";
-import { decodeStreamMeta, encodeStreamMeta } from "./stream/meta.ts";
-import { overlapTest } from "./stream/overlap-index.ts";
-import { Stream } from "./stream/stream.ts";
-import { type ApiStats, UsageByKind } from "./usage.ts";
-import { Worker } from "./worker.ts";
+import { finish, formatDuration, messageOf, rfc3339, some, type Task } from "../../core/index.ts";
+import { AccountContext, type ServerContext } from "../base/context.ts";
+import { apiError } from "../base/errors.ts";
+import type { Closable } from "../base/host.ts";
+import { recoverConsumers } from "../consumer/index.ts";
+import { attachSourcing } from "../sourcing/index.ts";
+import type { MessageStore, StorageKind, StreamStorage } from "../store/index.ts";
+import { settingsOf, type StreamConfig } from "../stream/config.ts";
+import { decodeStreamMeta, encodeStreamMeta } from "../stream/meta.ts";
+import { overlapTest } from "../stream/overlap-index.ts";
+import { Stream, type StreamOwner, type StreamWatcher } from "../stream/stream.ts";
 
 /** A stored stream that this server cannot serve. Its data stays until it is deleted. */
 interface OfflineStream {
@@ -31,52 +17,22 @@ interface OfflineStream {
   destroy(): void;
 }
 
-export class JetStreamAccount {
-  readonly js: JetStream;
-  readonly host: Host;
-  readonly bus: Bus;
-  readonly name: string;
+/** What an account needs of its server. */
+export interface AccountServer extends ServerContext {
+  readonly storage: StreamStorage;
+  readonly watcher: StreamWatcher | null;
+}
+
+export class JetStreamAccount extends AccountContext<AccountServer> implements StreamOwner {
   readonly streams = new Map<string, Stream>();
   readonly offline = new Map<string, OfflineStream>();
   /** Backups and restores in progress. */
   readonly transfers = new Set<Closable>();
-  readonly usage = new UsageByKind();
-  readonly memory: AccountMemory;
-  readonly worker: Worker;
-  readonly openBatches = { atomic: 0, fast: 0 };
-  readonly apiStats: ApiStats = { total: 0, errors: 0 };
-  /** Changes whenever a stream is added, updated or removed. */
   configVersion = 0;
-  #tiers: TieredLimits = new Map();
-  #limits: AccountLimits | null = null;
+  #isStopped = false;
 
-  constructor(js: JetStream, bus: Bus, limits: TieredLimits) {
-    this.js = js;
-    this.host = js.host;
-    this.bus = bus;
-    this.name = bus.accountName;
-    this.memory = accountMemory(bus);
-    this.worker = new Worker(js.host, bus);
-    this.setLimits(limits);
-  }
-
-  get tiers(): TieredLimits {
-    return this.#tiers;
-  }
-
-  /** The limits for streams with one replica; null if the account has only other tiers. */
-  get limits(): AccountLimits | null {
-    return this.#limits;
-  }
-
-  setLimits(tiers: TieredLimits): void {
-    this.#tiers = tiers;
-    this.#limits = tiers.get("") ?? tiers.get("R1") ?? null;
-  }
-
-  requireLimits(): AccountLimits {
-    if (this.#limits === null) throw apiError("noLimits");
-    return this.#limits;
+  get watcher(): StreamWatcher | null {
+    return this.server.watcher;
   }
 
   requireStream(name: string): Stream {
@@ -91,23 +47,10 @@ export class JetStreamAccount {
     if (offline !== undefined) throw apiError("streamOfflineReason", offline.reason);
   }
 
-  /** Decodes JSON from a client leniently, within `bounds.request_values`. */
-  readonly decode: Decode = (source, codec) => {
-    const fault = jsonSizeFault(source, this.js.options.bounds.requestValues, this.bus);
-    if (fault !== null) throw apiError("invalidJSON", fault);
-    return decode(source, codec);
-  };
-
-  /** Publishes an advisory in this account, with the domain as its last member. */
-  advise(subject: string, type: string, members: () => JsonObject): void {
-    advise(this.host, this.bus, subject, type, () => ({
-      ...members(),
-      domain: omitEmpty(this.js.options.domain),
-    }));
-  }
-
   /** Throws if the limits leave no room for this stream. A stream of that name is not counted. */
   checkRoomFor(config: StreamConfig): void {
+    // A reload may have disabled the account while a request was running.
+    if (this.#isStopped) throw apiError("notEnabledForAccount");
     const { maxStreams } = this.requireLimits();
     const existing = this.streams.get(config.name)?.config;
     const others = this.streams.size - (existing === undefined ? 0 : 1);
@@ -128,7 +71,7 @@ export class JetStreamAccount {
     const limit = kind === "memory" ? "maxMemory" : "maxStorage";
     const accountLimit = this.requireLimits()[limit];
     const fitsAccount = accountLimit < 0 || this.usage[kind].reserved + bytes <= accountLimit;
-    if (fitsAccount && this.js.usage[kind].reserved + bytes <= this.js.options[limit]) return;
+    if (fitsAccount && this.server.usage[kind].reserved + bytes <= this.options[limit]) return;
     throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
   }
 
@@ -146,10 +89,9 @@ export class JetStreamAccount {
 
   /** Makes the empty store of a new stream. The config has passed `checkStreamConfig`. */
   createStore(config: StreamConfig, created = rfc3339(this.host.date())): MessageStore {
-    if (this.js.accounts.get(this.name) !== this) throw apiError("notEnabledForAccount");
     try {
       const meta = encodeStreamMeta({ config, created });
-      const store = this.js.storage.create(this.name, config.name, config.storage, meta);
+      const store = this.server.storage.create(this.name, config.name, config.storage, meta);
       store.configure(settingsOf(config));
       return store;
     } catch (cause) {
@@ -162,7 +104,7 @@ export class JetStreamAccount {
   /** Starts the stream of a store from `createStore`, which a restore may have filled. */
   *startStream(store: MessageStore, beforeStart?: (stream: Stream) => Task): Task<Stream> {
     const stream = this.#open(store);
-    yield* this.js.attachFeatures(stream);
+    yield* attachSourcing(stream);
     if (beforeStart !== undefined) yield* beforeStart(stream);
     if (!stream.isStopped) yield* stream.start();
     if (stream.isStopped) throw apiError("streamNotFound");
@@ -172,17 +114,20 @@ export class JetStreamAccount {
 
   /** Opens the stored streams, and then their consumers, mirrors and sources. */
   recover(): void {
-    for (const found of this.js.storage.recover(this.name)) {
+    for (const found of this.server.storage.recover(this.name)) {
       if (found.store === null) this.#markOffline(found.name, found);
       else this.#recoverStream(found.name, found.store);
     }
     for (const stream of this.streams.values()) {
-      finish(this.js.attachFeatures(stream));
+      // Before the consumers, because recovery may shorten a mirror.
+      finish(attachSourcing(stream));
+      recoverConsumers(stream);
       finish(stream.start());
     }
   }
 
   stop(): void {
+    this.#isStopped = true;
     for (const transfer of this.transfers) transfer.close();
     for (const stream of this.streams.values()) stream.stop();
     this.offline.clear();

@@ -3,8 +3,8 @@
  * objects with their wire names and with every member present.
  */
 import { json, JsonCursor, JsonFault, parseJson } from "../../core/index.ts";
-import { apiError } from "../errors.ts";
-import { normalizeTime } from "../time.ts";
+import { apiError } from "./errors.ts";
+import { normalizeTime } from "./time.ts";
 
 export type Codec<T> = json.JsonType<T>;
 export type Decoded<C> = json.ValueOf<C>;

@@ -9,12 +9,12 @@ import {
   type Task,
   textsCollide,
 } from "../../core/index.ts";
-import type { JetStreamAccount } from "../account.ts";
-import { apiError, type ApiErrorName } from "../errors.ts";
-import { isValidName } from "../names.ts";
-import { refuseIf, type StreamConfig, type StreamSource } from "./config.ts";
-import { OverlapIndex } from "./overlap-index.ts";
-import { transformFault } from "./transform.ts";
+import { apiError, type ApiErrorName } from "../base/errors.ts";
+import { isValidName } from "../base/names.ts";
+import { refuseIf, type StreamConfig, type StreamSource } from "../stream/config.ts";
+import { OverlapIndex } from "../stream/overlap-index.ts";
+import { transformFault } from "../stream/transform.ts";
+import type { JetStreamAccount } from "./account.ts";
 
 const NOT_ON_MIRRORS: readonly (readonly [(config: StreamConfig) => boolean, ApiErrorName])[] = [
   [(config) => config.first_seq > 0, "mirrorWithFirstSeq"],

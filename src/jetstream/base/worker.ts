@@ -2,7 +2,7 @@
  * Runs the long work of one account. Work starts at once while the account has effort left in this
  * turn, so a small request is answered without delay. The rest continues in a job of the host.
  */
-import { effort, LinkedQueue, type Millis, stackOf, type Task } from "../core/index.ts";
+import { effort, LinkedQueue, type Millis, stackOf, type Task } from "../../core/index.ts";
 import type { Bus, Host } from "./host.ts";
 
 /** A `Task` that can also wait: it yields a function that arranges for `resume` to be called. */
@@ -13,7 +13,7 @@ export const SLICE_EFFORT = 32_768;
 /** What a step costs besides the effort that it counts itself. */
 const EFFORT_PER_STEP = 256;
 
-export class Worker {
+export class AccountWorker {
   readonly #host: Host;
   readonly #bus: Bus;
   readonly #ready = new LinkedQueue<Work>();

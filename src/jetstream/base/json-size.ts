@@ -1,5 +1,5 @@
 /** Limits the JSON that is decoded in one step, where the cost depends on the number of values. */
-import { effort } from "../core/index.ts";
+import { effort } from "../../core/index.ts";
 import type { Bus } from "./host.ts";
 
 /** Decoding an object costs as much as decoding this many plain values. */

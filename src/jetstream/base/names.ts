@@ -1,5 +1,5 @@
 /** Rules for names, descriptions and metadata that streams and consumers share. */
-import { effort, isJetStreamAction, utf8ToLatin1 } from "../core/index.ts";
+import { effort, isJetStreamAction, utf8ToLatin1 } from "../../core/index.ts";
 import { API_LEVEL, SERVER_VERSION } from "./constants.ts";
 
 export type Metadata = ReadonlyMap<string, string>;

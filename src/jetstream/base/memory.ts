@@ -1,5 +1,5 @@
 /** An account's shares of `max_feature_memory`, one for each kind of data that JetStream keeps. */
-import type { MemoryShare } from "../core/index.ts";
+import type { MemoryShare } from "../../core/index.ts";
 import { apiError } from "./errors.ts";
 import type { Bus } from "./host.ts";
 

@@ -6,11 +6,11 @@ import {
   rfc3339,
   utf8ToLatin1,
   writeJson,
-} from "../core/index.ts";
+} from "../../core/index.ts";
 import { ADVISORY_PREFIX } from "./constants.ts";
 import type { Bus, Host } from "./host.ts";
-import type { JetStreamOptions } from "./options.ts";
 import { send } from "./messaging.ts";
+import type { JetStreamOptions } from "./options.ts";
 
 export function newNuid(host: Host, length = 22): string {
   return nuidOf(host.randomBytes(length));
@@ -41,9 +41,10 @@ export function advise(
 /** Tells the system account that a stream has run into a full disk. */
 export function adviseOutOfSpace(stream: {
   readonly name: string;
-  readonly js: { readonly host: Host; readonly options: JetStreamOptions };
+  readonly host: Host;
+  readonly options: JetStreamOptions;
 }): void {
-  const { host, options } = stream.js;
+  const { host, options } = stream;
   advise(host, host.systemBus, "SERVER.OUT_OF_STORAGE", "server_out_of_space", () => ({
     server: options.serverName,
     server_id: options.serverId,

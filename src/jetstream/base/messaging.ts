@@ -1,5 +1,5 @@
 /** Sending and reading messages as text, for code off the hot path. */
-import { latin1, latin1Bytes, type Latin1, latin1ToUtf8, utf8Bytes } from "../core/index.ts";
+import { latin1, latin1Bytes, type Latin1, latin1ToUtf8, utf8Bytes } from "../../core/index.ts";
 import { type Bus, type Inbound, Outbound } from "./host.ts";
 
 interface SendOptions {

@@ -1,0 +1,35 @@
+/** The API subjects for backups. */
+import type { JsonObject, Task } from "../../core/index.ts";
+import { apiError } from "../base/errors.ts";
+import { hasPathSeparator } from "../base/names.ts";
+import { withoutDeleted } from "../migration/backup-loader.ts";
+import { RESTORE_REQUEST, startRestore } from "../migration/restore.ts";
+import { SNAPSHOT_REQUEST, startSnapshot } from "../migration/snapshot.ts";
+import type { ApiCall, ApiRoute } from "./call.ts";
+
+export const BACKUP_ROUTES: readonly ApiRoute[] = [
+  { subject: "STREAM.SNAPSHOT.*", type: "stream_snapshot_response", handle: snapshot },
+  {
+    subject: "STREAM.RESTORE.*",
+    type: "stream_restore_response",
+    errorMembers: { deliver_subject: "" },
+    handle: restore,
+  },
+];
+
+function snapshot(call: ApiCall): JsonObject {
+  if (call.isEmpty) throw apiError("badRequest");
+  return startSnapshot(call.account(), call.stream(), call.decode(SNAPSHOT_REQUEST), () =>
+    call.client(),
+  );
+}
+
+function restore(call: ApiCall): Task<JsonObject> {
+  const account = call.account();
+  if (call.isEmpty) throw apiError("badRequest");
+  const given = call.decode(RESTORE_REQUEST, withoutDeleted(call.text)).config;
+  given.name ||= call.arg(0);
+  if (given.name !== call.arg(0)) throw apiError("streamMismatch");
+  if (hasPathSeparator(given.name)) throw apiError("streamNameContainsPathSeparators");
+  return startRestore(account, given, () => call.client());
+}
