@@ -87,11 +87,13 @@ export class FeaturePort extends FeatureRunner {
   ): number {
     const { engine } = this;
     let delivered = 0;
-    if (match.result.count > 0) {
+    const { count, servers, queues } = match.result;
+    if (count > 0) {
       const source = origin instanceof Link ? origin : null;
       m.begin(m.owned);
       m.identity = source === null ? origin : null;
-      this.#announceNow();
+      if (servers.length > 0 || queues.length > 0 || m.replyEnd !== 0) this.#announceNow();
+      else this.requestFlush();
       delivered = hasStoredSubject
         ? deliverFromPeer(engine, source, m, match)
         : deliver(engine, source, m, match);
