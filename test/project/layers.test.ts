@@ -94,6 +94,25 @@ test("the folders of the core import only those below them", () => {
   deepEqual(upwards, []);
 });
 
+test("features use the core only through its index, and publish only through their port", () => {
+  const folders = ["mqtt", "spool", "server/jetstream", "server/spool", "server/mqtt"];
+  const files = filesBelow(
+    folders.map((folder) => `src/${folder}`),
+    [".ts"],
+  );
+  const isDeep = (target: string): boolean =>
+    target.startsWith("src/core/") && target !== "src/core/index.ts";
+  deepEqual(
+    files.filter((file) => importsOf(file).some(isDeep)),
+    [],
+  );
+  const bypass = /\bannouncer\b|\brouter\.queue\b|engine\.publish\(|deferredInput\.hold/;
+  deepEqual(
+    files.filter((file) => bypass.test(textOf(file))),
+    [],
+  );
+});
+
 /** The files that are in an import cycle among `files`, or import one that is. */
 function inCycles(files: readonly string[]): string[] {
   const left = new Set(files);
