@@ -13,9 +13,9 @@ export interface FeatureService {
   stop(): Promise<void>;
 }
 
-export abstract class FeatureSlot<Service extends FeatureService = FeatureService> {
+export abstract class FeatureSlot {
   /** Null while the feature is not enabled. */
-  service: Service | null = null;
+  abstract service: FeatureService | null;
   #lastChange: Promise<unknown> = Promise.resolve();
   #stopped: Promise<void> | null = null;
 

@@ -1,7 +1,7 @@
 /**
  * Reads and edits header blocks as Latin-1 text. A name is matched in one of two ways:
  * - Exactly, as nats-server reads the headers that it acts on. The first of two equal names counts.
- * - Leniently (`lenientLines`, `setLenient`), to remove a header that a sender must not set.
+ * - Leniently (`setLenient`, `withoutRequestInfo`), to remove a header that a sender must not set.
  */
 import { type Latin1, latin1 } from "../bytes/ascii.ts";
 
@@ -84,7 +84,7 @@ export function headerEntries(
  * any client library would read as that header: any letter case, blanks around the name, and a lone
  * CR or LF as the line end.
  */
-export function lenientLines(name: string): RegExp {
+function lenientLines(name: string): RegExp {
   return new RegExp(`(?<=^|[\\r\\n])[ \\t]*${name}[ \\t]*:([^\\r\\n]*)(?:\\r\\n|\\r|\\n|$)`, "gi");
 }
 

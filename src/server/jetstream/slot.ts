@@ -21,7 +21,8 @@ export interface JetStreamServer {
 /** Where file streams are kept if no `store_dir` is given. */
 export type DefaultStore = "temporary folder" | "memory";
 
-export class JetStreamSlot extends FeatureSlot<JetStreamService> {
+export class JetStreamSlot extends FeatureSlot {
+  service: JetStreamService | null = null;
   readonly #server: JetStreamServer;
   readonly #defaultStore: DefaultStore;
 

@@ -24,7 +24,8 @@ export interface MqttServer {
   drive(work: () => void): void;
 }
 
-export class MqttSlot extends FeatureSlot<MqttService> {
+export class MqttSlot extends FeatureSlot {
+  service: MqttService | null = null;
   readonly #server: MqttServer;
 
   constructor(server: MqttServer) {

@@ -32,7 +32,8 @@ export interface LockedDisk extends Disk {
 /** Creates and locks a directory. Rejects with an error whose message is fit for the log. */
 export type OpenDisk = (directory: string) => Promise<LockedDisk>;
 
-export class SpoolSlot extends FeatureSlot<SpoolService> {
+export class SpoolSlot extends FeatureSlot {
+  service: SpoolService | null = null;
   /** False until the spools of the first configuration take messages. */
   hasStarted = false;
   readonly #server: SpoolServer;
