@@ -7,7 +7,7 @@ import type { Bus } from "./host.ts";
 const GUARANTEED_BYTES = 256 * 1024;
 
 export interface AccountMemory {
-  /** The subjects of stored messages. */
+  /** The subjects of stored messages, and the deadlines of their TTLs and schedules. */
   readonly subjects: MemoryShare;
   /** The ids in duplicate windows. */
   readonly messageIds: MemoryShare;

@@ -1,5 +1,6 @@
 /** Receives a consumer's acknowledgements and applies them. */
 import {
+  effort,
   type Latin1,
   type Millis,
   omitEmpty,
@@ -72,6 +73,7 @@ export class Acks {
       state.settle(pending.first);
       stream.acked(lowest);
     }
+    effort.steps += state.exhausted.size;
     for (const exhausted of state.exhausted.keys()) {
       if (exhausted <= sequence) this.#acknowledgeOne(exhausted);
     }

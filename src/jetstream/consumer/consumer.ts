@@ -240,7 +240,8 @@ export class Consumer implements StreamConsumer {
     }
     this.journal.cancel();
     // A deleted stream removes the files of all its consumers in one operation.
-    if (!this.stream.isStopped) this.#store?.destroy();
+    if (this.stream.isStopped) this.#store?.retire();
+    else this.#store?.destroy();
     this.adviseAction("delete");
   }
 

@@ -1,5 +1,5 @@
 /** A consumer's position in its stream: the next new message, and how many follow. */
-import { finish, type Latin1, type Task } from "../../core/index.ts";
+import type { Latin1, Task } from "../../core/index.ts";
 import type { Wake } from "../../storage/index.ts";
 import type { Work } from "../base/worker.ts";
 import {
@@ -12,6 +12,8 @@ import {
   type StoreFilter,
 } from "../store/index.ts";
 import { type ConsumerConfig, filtersOf } from "./config.ts";
+
+const MAX_STEPS_AT_ONCE = 16;
 
 export class ConsumerCursor {
   /** The lowest stream sequence that may still be delivered for the first time. */
@@ -57,9 +59,9 @@ export class ConsumerCursor {
       this.next = Math.max(this.next, this.#initial[0] ?? lastSeq);
   }
 
-  /** The number of sequences that the cursor keeps in memory. */
+  /** The number of sequences that the cursor keeps in memory, or may need while it lists them. */
   get listed(): number {
-    return this.#initial.length;
+    return this.#listing === null ? this.#initial.length : this.#store.numSubjects;
   }
 
   /** After many removals: counts again, and skips what is below `next`. */
@@ -92,9 +94,12 @@ export class ConsumerCursor {
     this.next = Math.max(this.next, seq);
   }
 
-  /** The number of matching messages that were not delivered yet. */
+  /**
+   * The number of matching messages that were not delivered yet. Without `counted` before it, a very
+   * costly count is incomplete and continues at the next call.
+   */
   numPending(): number {
-    if (!this.count()) finish(this.counted());
+    for (let step = 0; step < MAX_STEPS_AT_ONCE; step++) if (this.count()) break;
     return this.#pending.count;
   }
 

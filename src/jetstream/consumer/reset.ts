@@ -37,6 +37,7 @@ export function serveReset(consumer: Consumer, message: Inbound): void {
     const { memory, worker } = consumer.stream;
     const size = waitingSize(message);
     requireMemory(memory.requests, size);
+    if (consumer.config.deliver_policy === "last_per_subject") requireMemory(memory.deliveries, 1);
     consumer.reset(start);
     const wantsIdentity = getHeader(header, STREAM_IDENTITY) !== undefined;
     const identity = wantsIdentity
@@ -51,6 +52,7 @@ export function serveReset(consumer: Consumer, message: Inbound): void {
     }
     memory.requests.charge(size);
     worker.start(answer());
+    consumer.countMemory();
   } catch (cause) {
     if (!(cause instanceof ApiError)) throw cause;
     respond({ error: cause.toWire(), reset_seq: 0 });

@@ -49,6 +49,9 @@ const MAX_SILENCE: Millis = 10_000;
 const MAX_SILENCE_AFTER_RECONNECT: Millis = 1300;
 /** Time for a new link's interest to arrive. */
 const RECONNECT_PAUSE: Millis = 100;
+/** Thousands of first requests at once would time out in the origin's queue, and be repeated. */
+const FOLLOWERS_PER_WAVE = 100;
+const WAVE_INTERVAL: Millis = 200;
 const NOT_READY_PAUSE: Millis = 50;
 /** Making a follower, or one of its requests. */
 export const FOLLOWER_EFFORT = 1024;
@@ -74,6 +77,7 @@ export class Follower {
   readonly #api: Target;
   readonly #apiWatch: Closable;
   readonly #notBefore: Millis;
+  readonly #startDelay: Millis;
   #reply: Closable | null = null;
   #session: SourcingSession | null = null;
   #probe: Closable | null = null;
@@ -84,8 +88,15 @@ export class Follower {
   #subscribesEarly = false;
   #isSaveDue = false;
 
-  /** `isNew`: the origin was just added to the stream. */
-  constructor(target: SourcingTarget, origin: Origin, position: Position, isNew: boolean) {
+  /** `isNew`: the origin was just added to the stream. `rank`: its place among those that start. */
+  constructor(
+    target: SourcingTarget,
+    origin: Origin,
+    position: Position,
+    isNew: boolean,
+    rank: number,
+  ) {
+    this.#startDelay = Math.floor(rank / FOLLOWERS_PER_WAVE) * WAVE_INTERVAL;
     this.#target = target;
     this.origin = origin;
     this.position = position;
@@ -98,7 +109,7 @@ export class Follower {
       else this.#request();
     });
     this.#notBefore = isNew && !this.#api.hasInterest() ? target.host.now() + FIRST_RETRY_PAUSE : 0;
-    this.#timer.set(0);
+    this.#timer.set(this.#startDelay);
     this.save();
   }
 
@@ -142,7 +153,7 @@ export class Follower {
     effort.steps += FOLLOWER_EFFORT;
     if (!this.#target.isReady()) {
       this.#enter("retrying");
-      return this.#timer.set(NOT_READY_PAUSE);
+      return this.#timer.set(NOT_READY_PAUSE + this.#startDelay);
     }
     if (!this.#api.hasInterest()) {
       this.#enter("unreachable");

@@ -49,6 +49,7 @@ export class Sourcing {
       forgetPosition(store, key);
       yield;
     }
+    let started = 0;
     const copies = new NewestCopies(store);
     for (const [key, origin] of origins) {
       let follower = this.#byKey.get(key);
@@ -63,7 +64,7 @@ export class Sourcing {
           origin,
           countByName.get(origin.config.name) !== 1,
         );
-        follower = new Follower(this.#target, origin, position, stored === null);
+        follower = new Follower(this.#target, origin, position, stored === null, started++);
         effort.steps += FOLLOWER_EFFORT;
       }
       this.#byKey.delete(key);

@@ -104,6 +104,7 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
     append() {},
     replace() {},
     flush() {},
+    retire() {},
     destroy() {},
   };
 }

@@ -202,6 +202,8 @@ export interface ConsumerStore extends Durable, DatedRecords {
   readonly hasGap: boolean;
   /** Copies one change into the journal. A full disk delays the write but does not refuse it. */
   append(bytes: Uint8Array, start: number, end: number): void;
+  /** Stops without writing, and leaves the files to the deletion of the stream. */
+  retire(): void;
   /** Replaces the journal with one snapshot. */
   replace(snapshot: Uint8Array): void;
   /** The size of the journal. Call `replace` when it is several times that of a snapshot. */

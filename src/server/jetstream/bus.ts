@@ -39,13 +39,13 @@ import {
 } from "../../jetstream/index.ts";
 import type { Congestion } from "./congestion.ts";
 import type { Recipient } from "./inbound-queue.ts";
-import type { Scheduler } from "./scheduler.ts";
+import type { HandlerScheduler } from "./scheduler.ts";
 
 /** What all buses of one engine share. */
 export interface BusContext {
   readonly engine: Engine;
   readonly port: FeaturePort;
-  readonly scheduler: Scheduler;
+  readonly scheduler: HandlerScheduler;
   readonly sender: Sender;
   readonly congestion: Congestion;
 }
@@ -68,7 +68,7 @@ class Registration implements Closable {
   }
 }
 
-class Watcher implements Closable {
+class InterestWatcher implements Closable {
   readonly target: Target;
   readonly changed: (hasInterest: boolean) => void;
   hadInterest: boolean;
@@ -93,7 +93,7 @@ export class AccountBus implements Bus {
   readonly context: BusContext;
   /** The leaf links that have published to a stream without asking for an acknowledgement. */
   feeders: WeakSet<Link> | null = null;
-  readonly #watched = new SubjectTree<{ subject: Latin1; watchers: Set<Watcher> }>();
+  readonly #watched = new SubjectTree<{ subject: Latin1; watchers: Set<InterestWatcher> }>();
   #watcherCount = 0;
   /** Watched subjects whose subscriptions have changed. */
   readonly #changed = new Set<Latin1>();
@@ -214,7 +214,7 @@ export class AccountBus implements Bus {
 
   watch(target: Target, changed: (hasInterest: boolean) => void): Closable {
     const { subject } = target;
-    const watcher = new Watcher(this, target, changed);
+    const watcher = new InterestWatcher(this, target, changed);
     const watchers = this.#watched.get(subject)?.watchers ?? new Set();
     this.#watched.set({ subject, watchers: watchers.add(watcher) });
     this.#watcherCount++;
@@ -222,7 +222,7 @@ export class AccountBus implements Bus {
     return watcher;
   }
 
-  unwatch(watcher: Watcher): void {
+  unwatch(watcher: InterestWatcher): void {
     const { subject } = watcher.target;
     const watchers = this.#watched.get(subject)?.watchers;
     if (watchers?.delete(watcher) !== true) return;
@@ -256,13 +256,13 @@ export class AccountBus implements Bus {
 export class Listener implements Receiver, Recipient {
   readonly takesImports = true;
   isClosed = false;
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: HandlerScheduler;
   readonly #handler: Handler;
   readonly #streamBus: AccountBus | null;
   #lastSourceId = 0;
 
   /** `streamBus` is given for the subject of a stream. */
-  constructor(scheduler: Scheduler, handler: Handler, streamBus: AccountBus | null = null) {
+  constructor(scheduler: HandlerScheduler, handler: Handler, streamBus: AccountBus | null = null) {
     this.#streamBus = streamBus;
     this.#scheduler = scheduler;
     this.#handler = handler;
@@ -301,7 +301,11 @@ export class Listener implements Receiver, Recipient {
 class SelectiveListener extends Listener {
   readonly #accepts: (subject: Latin1) => boolean;
 
-  constructor(scheduler: Scheduler, handler: Handler, accepts: (subject: Latin1) => boolean) {
+  constructor(
+    scheduler: HandlerScheduler,
+    handler: Handler,
+    accepts: (subject: Latin1) => boolean,
+  ) {
     super(scheduler, handler);
     this.#accepts = accepts;
   }

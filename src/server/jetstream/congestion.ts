@@ -11,7 +11,7 @@ import {
   waitingFor,
 } from "../../core/index.ts";
 import type { Timer } from "../../jetstream/index.ts";
-import type { Scheduler } from "./scheduler.ts";
+import type { HandlerScheduler } from "./scheduler.ts";
 
 /** Pending bytes at which a client, or JetStream's own queue, is congested. */
 const MAX_PENDING_BYTES = 1024 * 1024;
@@ -27,14 +27,14 @@ interface Waiter {
 
 export class Congestion {
   readonly #port: FeaturePort;
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: HandlerScheduler;
   readonly #maxPending: () => number;
   readonly #timer: Timer;
   #waiters: Waiter[] = [];
   #isDue = false;
 
   /** `maxPending`: the size at which the engine closes a client as a slow consumer. */
-  constructor(port: FeaturePort, scheduler: Scheduler, maxPending: () => number) {
+  constructor(port: FeaturePort, scheduler: HandlerScheduler, maxPending: () => number) {
     this.#port = port;
     this.#scheduler = scheduler;
     this.#maxPending = maxPending;

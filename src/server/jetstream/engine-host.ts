@@ -12,12 +12,12 @@ import type { Bus, Host, Timer } from "../../jetstream/index.ts";
 import type { StorageHost } from "../../storage/index.ts";
 import { AccountBus, type BusContext } from "./bus.ts";
 import { Congestion } from "./congestion.ts";
-import { Scheduler } from "./scheduler.ts";
+import { HandlerScheduler } from "./scheduler.ts";
 
 export class EngineHost implements Host, StorageHost, BusContext {
   readonly engine: Engine;
   readonly port: FeaturePort;
-  readonly scheduler: Scheduler;
+  readonly scheduler: HandlerScheduler;
   readonly sender: Sender;
   readonly congestion: Congestion;
   readonly #buses = new Map<Account, AccountBus>();
@@ -25,7 +25,7 @@ export class EngineHost implements Host, StorageHost, BusContext {
   constructor(engine: Engine, clock: () => Millis) {
     this.engine = engine;
     this.port = new FeaturePort(engine, "JetStream");
-    this.scheduler = new Scheduler(engine, this.port, clock);
+    this.scheduler = new HandlerScheduler(engine, this.port, clock);
     this.sender = new Sender(engine, this.port);
     this.congestion = new Congestion(this.port, this.scheduler, () => engine.options.maxPending);
   }

@@ -22,11 +22,11 @@ const MESSAGES_PER_CHECK = 16;
 
 /** Each consumer has several timers that may never be set, so the engine's is made on first use. */
 class LazyTimer implements Timer {
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: HandlerScheduler;
   readonly #callback: () => void;
   #timer: EngineTimer | null = null;
 
-  constructor(scheduler: Scheduler, callback: () => void) {
+  constructor(scheduler: HandlerScheduler, callback: () => void) {
     this.#scheduler = scheduler;
     this.#callback = callback;
   }
@@ -44,7 +44,7 @@ class LazyTimer implements Timer {
   }
 }
 
-export class Scheduler {
+export class HandlerScheduler {
   /** The origin of the message that is being handled. */
   sender: Origin | null = null;
   readonly inbound = new InboundQueue();

@@ -81,7 +81,7 @@ test("beyond the budget, the oldest message ids are evicted and the limit is rep
 });
 
 test("new subjects are refused beyond the budget, and a store that exceeds it still opens", () => {
-  const f = limited();
+  const f = limited({ allow_msg_ttl: true });
   const subject = (i: number): string => `s.${i}.${"x".repeat(4000)}`;
   const acks = times(300, (i) => f.publish(subject(i)));
   match(acks.at(-1).error.description, NAMED);
@@ -89,6 +89,7 @@ test("new subjects are refused beyond the budget, and a store that exceeds it st
   const { messages } = f.state();
   f.memoryLimit = 1000;
   f.restart();
+  match(f.publish(subject(0), "", { "Nats-TTL": 60 }).error.description, NAMED);
   equal(f.publish(subject(0)).seq, messages + 1);
   equal(f.add().fetch(1000).length > 100, true);
   f.api("STREAM.CREATE.S", { name: "S", subjects: ["s.>"] }, "B");

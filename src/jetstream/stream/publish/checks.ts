@@ -126,9 +126,14 @@ export function checkAccountLimit(stream: CheckedStream, size: number): ApiError
   return apiError("accountResourcesExceeded");
 }
 
-/** HOT PATH. A file stream keeps its subjects in memory too. Known subjects need no more. */
-export function checkSubjectMemory(stream: CheckedStream, { view }: Publication): ApiError | null {
-  if (!stream.isLowOnSubjectMemory || lastSeqOn(stream, view) !== 0) return null;
+/** HOT PATH. A file stream keeps its subjects in memory too. A known subject needs no more, but a TTL does. */
+export function checkSubjectMemory(
+  stream: CheckedStream,
+  { view, headers, expiredSeq }: Publication,
+): ApiError | null {
+  // A delete marker replaces a message that has just expired.
+  if (!stream.isLowOnSubjectMemory || expiredSeq !== 0) return null;
+  if (headers.ttl === "" && lastSeqOn(stream, view) !== 0) return null;
   return stream.memory.subjects.admits(view.subjectEnd - view.subjectStart) ? null : OUT_OF_MEMORY;
 }
 

@@ -116,11 +116,16 @@ export class Ingest {
   *#writePostponed(): Work {
     const postponed = this.#postponed;
     yield* this.#stream.writer.dedupe.loaded();
-    // A step writes at least as many as have arrived since the last one, so the queue must shrink.
-    for (let kept = postponed.size - POSTPONED_PER_STEP; ; kept -= POSTPONED_PER_STEP) {
-      while (postponed.size > Math.max(kept, 0)) postponed.shift()?.();
-      if (postponed.isEmpty) return;
-      yield;
+    try {
+      // A step writes at least as many as have arrived since the last one, so the queue must shrink.
+      for (let kept = postponed.size - POSTPONED_PER_STEP; ; kept -= POSTPONED_PER_STEP) {
+        while (postponed.size > Math.max(kept, 0)) postponed.shift()?.();
+        if (postponed.isEmpty) return;
+        yield;
+      }
+    } finally {
+      // After an internal error, the other messages and their senders must not wait forever.
+      if (!postponed.isEmpty) this.#stream.worker.start(this.#writePostponed());
     }
   }
 

@@ -78,6 +78,8 @@ export class Writer {
 
   /** Stores a message of a source at the end of the stream. A duplicate is dropped silently. */
   storeSourced(message: MessageView): ApiError | null {
+    // A deleted stream stops its sources in slices.
+    if (this.#stream.isStopped) return apiError("streamNotFound");
     const pub = this.#load(message, "source");
     this.transformSubject(pub);
     const error = this.write(pub);
