@@ -14,6 +14,7 @@ const INFO = /^(Nats-Request-Info:.*?"acc":")([^"\\]*)"/m;
 
 /** Enters a rewritten message with the hub's name for the account. Null if nothing changes. */
 export function enterForPeer(engine: RoutingHost, m: Message): Message | null {
+  if (!hasRequestInfo(m.bytes, m.payloadStart, m.payloadStart + m.headerLength)) return null;
   const header = headerForPeer(engine, m);
   if (header === null) return null;
   return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, header);
