@@ -107,7 +107,6 @@ export {
   isAddress,
 } from "./links/dialler.ts";
 export {
-  hashText,
   copyOf,
   decodeUtf8,
   detached,

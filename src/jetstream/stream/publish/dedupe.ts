@@ -16,7 +16,7 @@ const BYTES_PER_STEP = 128 * 1024;
 export class Dedupe {
   readonly #stream: StreamContext;
   readonly #timer: Timer;
-  readonly #window = new IdWindow();
+  readonly #window: IdWindow;
   #chargedBytes = 0;
   /** Null until it is read from the store. */
   #lastId: Latin1 | null = null;
@@ -31,6 +31,7 @@ export class Dedupe {
 
   constructor(stream: StreamContext) {
     this.#stream = stream;
+    this.#window = new IdWindow(() => stream.host.random());
     this.#timer = stream.host.timer(() => this.sweep());
     this.#unread = stream.store.messages === 0 ? Infinity : 0;
   }

@@ -1,12 +1,21 @@
 /** HOT PATH. Message ids in the order of their arrival, each with its sequence and time. */
-import { effort, hashText, latin1, type Latin1, latin1Bytes, sha256 } from "../../../core/index.ts";
+import {
+  effort,
+  type HashKey,
+  hashStep,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  sha256,
+} from "../../../core/index.ts";
+import { PositionTable } from "./position-table.ts";
 
 /** A longer id is kept as its SHA-256 digest. */
 const MAX_PLAIN_LENGTH = 256;
-/** An estimate for an id besides its text: the string's header, a map entry and three list slots. */
+/** An estimate for an id besides its text: the string's header, a table slot and three list slots. */
 const ID_OVERHEAD = 96;
 /** Growing one table or list of millions of ids would block the thread, so both are split. */
-const TABLES = 64;
+const TABLE_BITS = 6;
 const CHUNK_LENGTH = 4096;
 /** Positions wrap around, so that they stay small integers. */
 const POSITION_MASK = 2 ** 30 - 1;
@@ -30,22 +39,39 @@ function keyOf(id: Latin1): string {
   return lastDigest.key;
 }
 
+function hashOf(hashKey: HashKey, text: string): number {
+  effort.steps += text.length >> 4;
+  let hash = text.length;
+  for (let i = 0; i < text.length; i++)
+    hash = hashStep(hashKey, hash ^ (hash >>> 15), text.charCodeAt(i));
+  return hash ^ (hash >>> 15);
+}
+
 export class IdWindow {
   size = 0;
   bytes = 0;
   /** The entry that the last successful `find` or `findOldest` has found. */
   seq = 0;
   time = 0;
-  readonly #positions: (Map<string, number> | undefined)[] = [];
+  readonly #positions: (PositionTable | undefined)[] = [];
+  readonly #random: () => number;
+  /** Made on first use, because many streams get no ids. */
+  #hashKey: HashKey | null = null;
+  /** The last key that was hashed. */
+  #key: string | null = null;
+  #hash = 0;
   readonly #chunks: Chunk[] = [];
   /** The position of the first chunk, and the index in it of the oldest id. */
   #base = 0;
   #head = 0;
 
+  constructor(random: () => number) {
+    this.#random = random;
+  }
+
   find(id: Latin1): boolean {
-    const key = keyOf(id);
-    const position = this.#tableOf(key).get(key);
-    return position !== undefined && this.#read((position - this.#base) & POSITION_MASK);
+    const index = this.#indexOf(keyOf(id));
+    return index >= 0 && this.#read(index);
   }
 
   findOldest(): boolean {
@@ -54,13 +80,14 @@ export class IdWindow {
 
   add(id: Latin1, seq: number, time: number): void {
     const key = keyOf(id);
+    if (this.#indexOf(key) >= 0) this.#table.removeFound();
     const index = this.#head + this.size++;
     const chunk = (this.#chunks[Math.floor(index / CHUNK_LENGTH)] ??= {
       keys: [],
       seqs: [],
       times: [],
     });
-    this.#tableOf(key).set(key, (this.#base + index) & POSITION_MASK);
+    this.#table.add(this.#hash, (this.#base + index) & POSITION_MASK);
     chunk.keys.push(key);
     chunk.seqs.push(seq);
     chunk.times.push(time);
@@ -71,9 +98,8 @@ export class IdWindow {
   evictOldest(): void {
     const { keys } = this.#chunks[0] as Chunk;
     const key = keys[this.#head] as string;
-    const table = this.#tableOf(key);
     // The id may have been used again since it left the window.
-    if (table.get(key) === this.#base + this.#head) table.delete(key);
+    if (this.#indexOf(key) === this.#head) this.#table.removeFound();
     keys[this.#head++] = "";
     this.bytes -= ID_OVERHEAD + key.length;
     effort.steps += 4;
@@ -84,8 +110,22 @@ export class IdWindow {
     this.#head = 0;
   }
 
-  #tableOf(key: string): Map<string, number> {
-    return (this.#positions[hashText(key) & (TABLES - 1)] ??= new Map());
+  /** The table of the last key. */
+  get #table(): PositionTable {
+    return (this.#positions[this.#hash >>> (32 - TABLE_BITS)] ??= new PositionTable());
+  }
+
+  /** The index of a key in the chunks, or -1. */
+  #indexOf(key: string): number {
+    this.#hashKey ??= Int32Array.from({ length: 256 }, () => this.#random() * 2 ** 32);
+    if (key !== this.#key) this.#hash = hashOf(this.#hashKey, (this.#key = key));
+    const table = this.#table;
+    for (let position = table.first(this.#hash); position >= 0; position = table.next(this.#hash)) {
+      const index = (position - this.#base) & POSITION_MASK;
+      const { keys } = this.#chunks[Math.floor(index / CHUNK_LENGTH)] as Chunk;
+      if (keys[index % CHUNK_LENGTH] === key) return index;
+    }
+    return -1;
   }
 
   #read(index: number): true {
