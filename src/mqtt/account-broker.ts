@@ -160,7 +160,7 @@ export class AccountBroker implements Waiter {
     store.send("$MQTT.takeover", textRange(`${store.identity} ${key} ${this.#name}`));
     const stored = yield* store.load(SESSIONS, store.sessionPrefix + key);
     const record = stored === null ? null : parseRecord(stored.payload);
-    const continues = record !== null && !cleanStart && !this.#hasExpired(record);
+    const continues = record !== null && !cleanStart && !this.#hasExpired(key, record, stored?.seq ?? 0);
     // A delayed will is due when its session ends, and is void if the session continues.
     if (!continues) {
       this.wills.publishNow(key);
@@ -240,10 +240,11 @@ export class AccountBroker implements Waiter {
     if (stored === null || stored.seq === recordSeq) yield* this.erase(key, consumer, true);
   }
 
-  #hasExpired({ expiry, closed }: SessionRecord): boolean {
-    const { world, now } = this.context.engine;
+  #hasExpired(key: string, { expiry, closed }: SessionRecord, seq: number): boolean {
     if (expiry === 0 || expiry === NEVER) return expiry === 0;
-    return closed !== null && closed + expiry * 1000 <= world.date(now);
+    // A running timer does not depend on the date, wherever the store is.
+    if (closed === null || this.#expiries.has(key)) return false;
+    return this.store.deadlineOf(SESSIONS, seq, closed + expiry * 1000) <= this.context.engine.now;
   }
 
   #cancelTimers(key: string): void {

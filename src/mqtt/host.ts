@@ -46,6 +46,8 @@ export interface MqttHost {
   locate(account: string): StoreLocation;
   /** The error that keeps a stream of this server from writing, such as a full disk, or null. */
   writeFailure(account: string, stream: string): string | null;
+  /** How far the clock has jumped since this server stored a message; 0 if another server did. */
+  dateShift(account: string, stream: string, seq: number): number;
   /**
    * Returns a function that tells whether the linked stores know the filters that the account's
    * consumers have now. It also returns true once waiting for them has timed out.

@@ -51,6 +51,7 @@ export interface KeptMessage {
   readonly topicEnd: number;
   readonly payloadStart: number;
   readonly end: number;
+  /** On the engine's clock, or 0. */
   readonly expires: number;
   readonly topicHash: number;
 }
@@ -71,6 +72,8 @@ function isSame(expected: DataView, view: DataView, start: number, length: numbe
 
 export class PublishEncoder {
   facts: MessageFacts = NO_FACTS;
+  /** When the loaded message expires on the engine's clock, or 0. */
+  #expires = 0;
   readonly #engine: Engine;
   readonly #topic = new Slab(new Uint8Array(MAX_GROWTH * MAX_STRING));
   #topicLength = 0;
@@ -100,12 +103,14 @@ export class PublishEncoder {
   }
 
   /** Loads a routed message. `start` and `end` are the subject's position in its frame. */
-  load(m: Message, start: number, end: number, isStored: boolean): boolean {
-    const fanOut = isStored ? null : m.fanOut;
+  load(m: Message, start: number, end: number, stored: { dateShift(): number } | null): boolean {
+    const fanOut = stored === null ? m.fanOut : null;
     const loaded = this.#loaded;
     // Another receiver may have moved the frame to a buffer of its own.
     if (loaded?.fanOut === fanOut && loaded.bytes === m.bytes) return loaded.isLoaded;
-    this.facts = m.headerLength === 0 ? NO_FACTS : this.#factsOf(m, isStored);
+    this.facts = m.headerLength === 0 ? NO_FACTS : this.#factsOf(m, stored !== null);
+    const { expires } = this.facts;
+    this.#expires = expires > 0 ? this.deadlineOf(expires, stored?.dateShift()) : 0;
     this.#payload.set(m, m.payloadStart + m.headerLength, m.payloadStart + m.size);
     const isLoaded = this.#loadSubject(m.bytes, start, end);
     if (fanOut !== null) this.#loaded = { fanOut, isLoaded, bytes: m.bytes };
@@ -113,8 +118,9 @@ export class PublishEncoder {
   }
 
   /** Like `load`. Both return false if the message has expired or its subject has no topic. */
-  loadRetained(subject: Uint8Array, header: string, payload: Uint8Array): boolean {
+  loadRetained(subject: Uint8Array, header: string, payload: Uint8Array, deadline?: number): boolean {
     this.facts = factsOf(header, true);
+    this.#expires = deadline ?? this.deadlineOf(this.facts.expires);
     this.#payload.set(new Slab(payload), 0, payload.length);
     return this.#loadSubject(subject, 0, subject.length);
   }
@@ -124,7 +130,7 @@ export class PublishEncoder {
     const { facts } = this;
     const { source, start, end, length: size } = this.#payload;
     const properties = to.isV5
-      ? facts.properties + more + this.#lastProperties(subscriptionId, facts.expires)
+      ? facts.properties + more + this.#lastProperties(subscriptionId, this.#expires)
       : "";
     const listSize = to.isV5 ? varintSize(properties.length) + properties.length : 0;
     const length = 2 + this.#topicLength + listSize + size;
@@ -155,7 +161,7 @@ export class PublishEncoder {
     const payloadStart = putText(slab.bytes, topicEnd, properties);
     const end = copyBytes(slab, payloadStart, payload.source, payload.start, payload.end);
     this.#arenaUsed = end;
-    const { expires } = this.facts;
+    const expires = this.#expires;
     return { slab, start, topicEnd, payloadStart, end, expires, topicHash: this.topicHash };
   }
 
@@ -190,9 +196,14 @@ export class PublishEncoder {
     return true;
   }
 
-  /** The seconds until a message expires, rounded up. */
+  /** Converts a date of expiry to the engine's clock, which does not jump. 0 stands for never. */
+  deadlineOf(date: number, shift = 0): number {
+    return date > 0 ? Math.max(Number.MIN_VALUE, date + shift - this.#now + this.#engine.now) : 0;
+  }
+
+  /** The seconds until a deadline, rounded up. */
   secondsLeft(expires: number): number {
-    return Math.min(0xffffffff, Math.max(0, Math.ceil((expires - this.#now) / 1000)));
+    return Math.min(0xffffffff, Math.max(0, Math.ceil((expires - this.#engine.now) / 1000)));
   }
 
   #loadSubject(bytes: Uint8Array, start: number, end: number): boolean {
@@ -201,7 +212,7 @@ export class PublishEncoder {
     // Topics and properties are converted byte by byte, while payloads are only copied.
     const converted = end - start + this.facts.properties.length;
     effort.steps += (converted >> 4) + ((this.#payload.length / BYTES_PER_STEP) | 0);
-    if (this.facts.expires > 0 && this.facts.expires <= this.#now) return false;
+    if (this.#expires > 0 && this.#expires <= this.#engine.now) return false;
     if (isDeath(bytes, start, end)) {
       const stamped = withTimestamp(this.#payload.copy(), this.#now);
       this.#payload.set(new Slab(stamped), 0, stamped.length);

@@ -25,6 +25,7 @@ import { RETAIN } from "../packets/codes.ts";
 import { deliveryInfo, type Receipt } from "../store/feed.ts";
 import type { RetainedEntry, RetainedMessage } from "../store/retained-index.ts";
 import { NO_PROGRESS, type Progress } from "../store/session-record.ts";
+import { MESSAGES } from "../store/store.ts";
 import { type Filter, NO_LOCAL, RETAIN_AS_PUBLISHED } from "./filter.ts";
 import { OutgoingPublish, Outgoing, type OutgoingClient, SHARED_COPY } from "./outgoing.ts";
 import { StoredFilters } from "./stored-filters.ts";
@@ -105,7 +106,7 @@ export class Deliveries {
     const { options } = filter;
     if (filter.skipsDollar && m.bytes[m.subjectStart] === DOLLAR) return 0;
     if ((options & NO_LOCAL) !== 0 && source === client.link) return 0;
-    if (!encoder.load(m, m.subjectStart, m.subjectEnd, false)) return 0;
+    if (!encoder.load(m, m.subjectStart, m.subjectEnd, null)) return 0;
     const { facts } = encoder;
     // The stored copy of a message stays in the account and on the subject where it was published.
     const isImported = m.imported !== IMPORTED_NOT;
@@ -128,9 +129,14 @@ export class Deliveries {
     return 1;
   }
 
+  /** How far the clock has jumped since the message in `deliveryInfo` was stored. */
+  dateShift(): number {
+    return this.#context.host.dateShift(this.#client.link.account.name, MESSAGES.name, deliveryInfo.seq);
+  }
+
   /** Delivers a message of the session's consumer, once for each filter that matches it. */
   takeStored(m: Message, receipt: Receipt): void {
-    if (!this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, true)) return;
+    if (!this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, this)) return;
     let copy = 0;
     let kept: KeptMessage | undefined;
     for (const filter of this.stored.candidates(m.bytes, deliveryInfo.subjectStart, m.replyEnd)) {
@@ -146,7 +152,7 @@ export class Deliveries {
 
   /** Delivers a message of a shared subscription's consumer. */
   takeShared(filter: Filter, m: Message, receipt: Receipt): void {
-    const isLoaded = this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, true);
+    const isLoaded = this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, this);
     if (isLoaded && this.#wants(filter, m))
       this.#addStored(this.#context.encoder.keep(), filter, receipt, SHARED_COPY, 0);
   }
@@ -161,7 +167,7 @@ export class Deliveries {
   sendRetained(filter: Filter, entry: RetainedEntry, message: RetainedMessage, id = 0): void {
     const { encoder } = this.#context;
     const { header, payload } = message;
-    if (payload.length === 0 || !encoder.loadRetained(latin1Bytes(entry.subject), header, payload))
+    if (payload.length === 0 || !encoder.loadRetained(latin1Bytes(entry.subject), header, payload, entry.expires))
       return;
     const qos = Math.min(filter.qos, entry.qos);
     if (qos === 0) return encoder.send(this.#client, RETAIN, filter.id);

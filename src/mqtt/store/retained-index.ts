@@ -20,7 +20,7 @@ export interface RetainedEntry {
   /** The user that published it here, or "". */
   readonly author: string;
   readonly isCleared: boolean;
-  /** The wall-clock time at which the message expires, or 0. */
+  /** When the message expires on the engine's clock, or 0. */
   readonly expires: number;
   cached: RetainedMessage | null;
   /** The number of the feed that last delivered it. Infinity if it is in memory only. */

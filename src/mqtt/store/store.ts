@@ -236,6 +236,12 @@ export class Store {
     return { subject, seq: message.seq ?? 0, header: latin1(header, 0, header.length), payload };
   }
 
+  /** Converts a date in a stored message to the engine's clock. 0 stands for never. */
+  deadlineOf({ name }: StreamName, seq: number, date: number): number {
+    const { encoder, host } = this.context;
+    return date > 0 ? encoder.deadlineOf(date, host.dateShift(this.account.name, name, seq)) : 0;
+  }
+
   /** Writes a message to the session stream and returns its sequence. */
   *save(subject: string, header: string, payload: Range, expires = 0): Procedure<number> {
     const full = this.#withTtl(SESSIONS, header, expires);
@@ -335,7 +341,8 @@ export class Store {
 
   #withTtl(stream: StreamName, header: string, expires: number): string {
     if (!(expires > 0) || !this.#allowsTtl.has(stream)) return header;
-    const seconds = Math.max(1, this.context.encoder.secondsLeft(expires));
+    const { encoder } = this.context;
+    const seconds = Math.max(1, encoder.secondsLeft(encoder.deadlineOf(expires)));
     return `${header === "" ? VERSION_LINE : header.slice(0, -2)}Nats-TTL:${seconds}\r\n\r\n`;
   }
 

@@ -100,6 +100,14 @@ export class JetStreamService {
     return found?.store.failure?.message ?? null;
   }
 
+  /** What converts the dates in a stored message to the present clock. */
+  dateShift(account: string, stream: string, seq: number): number {
+    const clock = this.#running?.js.accounts.get(account)?.streams.get(stream)?.clock;
+    // Reading the date makes the clock notice a jump.
+    clock?.date();
+    return clock?.shiftOf(seq) ?? 0;
+  }
+
   /** The system clock was set, or the machine has slept for this long. */
   clockSet(slept: Millis): void {
     this.host.defer(() => this.#running?.js.clockSet(slept));

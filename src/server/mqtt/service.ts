@@ -64,6 +64,11 @@ export class MqttService implements MqttHost {
     return { domain, isLocal: jetstream.enabled && domain === jetstream.domain };
   }
 
+  dateShift(account: string, stream: string, seq: number): number {
+    const shift = this.#server.jetstream.service?.dateShift(account, stream, seq) ?? 0;
+    return shift !== 0 && this.locate(account).isLocal ? shift : 0;
+  }
+
   writeFailure(account: string, stream: string): string | null {
     return this.#server.jetstream.service?.writeFailure(account, stream) ?? null;
   }
