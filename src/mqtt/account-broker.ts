@@ -160,7 +160,8 @@ export class AccountBroker implements Waiter {
     store.send("$MQTT.takeover", textRange(`${store.identity} ${key} ${this.#name}`));
     const stored = yield* store.load(SESSIONS, store.sessionPrefix + key);
     const record = stored === null ? null : parseRecord(stored.payload);
-    const continues = record !== null && !cleanStart && !this.#hasExpired(key, record, stored?.seq ?? 0);
+    const continues =
+      record !== null && !cleanStart && !this.#hasExpired(key, record, stored?.seq ?? 0);
     // A delayed will is due when its session ends, and is void if the session continues.
     if (!continues) {
       this.wills.publishNow(key);

@@ -40,6 +40,8 @@ export interface Disk {
   readonly isVolatile: boolean;
   /** The path as it should appear in messages. */
   describe(path: string): string;
+  /** The free space, or Infinity if it is unknown. */
+  freeBytes(): number;
   /** The names in a folder; none if the folder does not exist. */
   list(folder: string): string[];
   /** The size of a file, or -1 if there is no such file. */

@@ -128,6 +128,11 @@ export class Log {
     return this.#reader.isFailing;
   }
 
+  /** The disk is nearly full and compaction is making room, so writers should wait for `whenRoom`. */
+  get isMakingRoom(): boolean {
+    return this.#compactor.isUrgent;
+  }
+
   get pendingBytes(): number {
     return this.#queue.pendingBytes + this.#encoder.out.length;
   }
@@ -275,6 +280,11 @@ export class Log {
       if (error?.code === "full") runSteps(this.#state.host, this.#commitRemovals(), done);
       else done(error);
     });
+  }
+
+  /** Calls back when `isMakingRoom` is cleared. It must be set. */
+  whenRoom(done: () => void): void {
+    this.#compactor.whenRelieved(done);
   }
 
   /** Calls back when all changes so far are durable. */

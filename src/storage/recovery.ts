@@ -15,11 +15,19 @@ import { runBlocking } from "./steps.ts";
  */
 type Tail = "complete" | "incomplete" | "unusable";
 
+/** The sequences that the unreadable end of a segment may have held. */
+interface UnreadableEnd {
+  readonly from: number;
+  readonly to: number;
+  readonly cause: string;
+}
+
 /** Scans the named segments into `state`. */
 export function recover(state: LogState, names: readonly string[], mark: Mark): Tail {
   const scanner = new Scanner(state.disk, state.codec, true);
   let tail: Tail = "complete";
   let missingUpTo = 0;
+  let unreadable: UnreadableEnd | null = null;
   for (const name of names) {
     const segment = state.newSegment(name);
     segment.size = Math.max(0, state.disk.size(segment.path));
@@ -31,8 +39,14 @@ export function recover(state: LogState, names: readonly string[], mark: Mark): 
     runBlocking(scanner.scan(segment, replay));
     tail = replay.finish(name === names.at(-1));
     missingUpTo = replay.missingUpTo;
+    unreadable = replay.unreadableEnd ?? (replay.hasFrames ? null : unreadable);
     segment.resize(segment.count);
     state.unloadOthers(null);
+  }
+  // No later frame tells what was there.
+  if (unreadable !== null && unreadable.to > state.lastSeq) {
+    state.reportLoss(unreadable.from, unreadable.to, 0, unreadable.cause);
+    state.lastSeq = unreadable.to;
   }
   return completeFromMark(state, mark) && tail === "complete" ? "incomplete" : tail;
 }
@@ -92,12 +106,13 @@ function cutFile(disk: Disk, path: string, size: number): void {
 class Replay implements ScanVisitor {
   /** The highest sequence that was lost to damage. */
   missingUpTo: number;
+  hasFrames = false;
+  unreadableEnd: UnreadableEnd | null = null;
   readonly #state: LogState;
   readonly #segment: Segment;
   readonly #mark: Mark;
   readonly #startSeq: number;
   readonly #notes = new Set<string>();
-  #hasFrames = false;
   /** Damage that no intact frame has followed yet. */
   #damage: Damage[] = [];
   /** The first member of the atomic group that is open, or 0. */
@@ -127,8 +142,8 @@ class Replay implements ScanVisitor {
     const isRecord = kind === frame.RECORD || kind === frame.MEMBER;
     const isNew = isRecord || kind === frame.ERASED;
     if (this.#damage.length > 0) this.#reportDamage(isNew ? seq - 1 : seq, this.#segment.fault);
-    else if (!this.#hasFrames && kind === frame.LAST) this.#checkGap(seq);
-    this.#hasFrames = true;
+    else if (!this.hasFrames && kind === frame.LAST) this.#checkGap(seq);
+    this.hasFrames = true;
     if ((isRecord || kind === frame.NOTE) && !current.isEncrypted && state.codec.cipher !== null) {
       this.#segment.isStale = true;
     }
@@ -146,12 +161,16 @@ class Replay implements ScanVisitor {
     const state = this.#state;
     const segment = this.#segment;
     const [tail] = this.#damage;
-    const isTorn = isLast && !segment.hasBadSector && (tail !== undefined || !this.#hasFrames);
+    const isTorn = isLast && !segment.hasBadSector && (tail !== undefined || !this.hasFrames);
     this.#abortGroup(Infinity);
     if (isTorn) this.#reportDamage(0, "ended with an incomplete write, which was cut off");
-    else if (tail !== undefined) this.#reportDamage(isLast ? this.#lastIn(tail) : 0, segment.fault);
+    else if (tail !== undefined) this.#reportDamage(0, segment.fault);
+    if (tail !== undefined && segment.hasBadSector) {
+      const cause = `${this.#place()} ${segment.fault}`;
+      this.unreadableEnd = { from: this.#firstUnseen, to: this.#lastIn(tail), cause };
+    }
     const isUsable = isTorn
-      ? this.#cut(this.#hasFrames ? (tail?.offset ?? 0) : 0)
+      ? this.#cut(this.hasFrames ? (tail?.offset ?? 0) : 0)
       : !segment.hasBadSector;
     segment.written = segment.size;
     segment.last = state.lastSeq;
@@ -163,6 +182,7 @@ class Replay implements ScanVisitor {
   #lastIn({ offset }: Damage): number {
     const { seq, extent } = this.#mark;
     const [, id, size] = extent;
+    if (id > this.#segment.id) return seq;
     const unknown = this.#segment.size - Math.max(offset, id === this.#segment.id ? size : 0);
     return (
       Math.max(this.#state.lastSeq, seq) + Math.floor(Math.max(0, unknown) / frame.HEADER_BYTES)

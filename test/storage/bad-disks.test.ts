@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { S2Workspace } from "../../src/core/index.ts";
 import { type LogOptions, RecordView, StorageError } from "../../src/storage/index.ts";
 import { type Fixture, numbered, setUp } from "./log-fixture.ts";
+import { Random } from "./virtual-host.ts";
 
 const RECORDS = numbered(200, 100);
 /** The records that can touch one sector. */
@@ -223,4 +224,19 @@ test("an fsync that found no file descriptor is repeated", (t) => {
   it.append("one");
   it.host.run(1000);
   deepEqual([it.log.failure, it.log.syncedSeq], [null, 201]);
+});
+
+test("records that are replaced at random never fill a disk of twice their size", () => {
+  const it = filled({ segmentBytes: 15_000 }, numbered(1000, 100));
+  const seqs = Array.from({ length: 1000 }, (_, i) => i + 1);
+  const random = new Random(1);
+  it.disk.capacity = 2 * it.disk.usedBytes;
+  it.disk.syncDelay = 20;
+  for (let i = 0; i < 10_000; i++) {
+    const [replaced = 0] = seqs.splice(random.below(1000), 1, ...it.append("".padEnd(100)));
+    it.log.remove(replaced);
+    if (i % 10 === 0) it.host.run(1);
+    if (it.log.isMakingRoom) it.host.wait((done) => it.log.whenRoom(done));
+    equal(it.log.failure, null);
+  }
 });

@@ -134,6 +134,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return this.log.pendingBytes;
   }
 
+  get isMakingRoom(): boolean {
+    return this.log.isMakingRoom;
+  }
+
   get isReadFailing(): boolean {
     return this.log.isReadFailing;
   }
@@ -252,6 +256,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     if (this.#metaSyncs > 0) this.log.sync(done);
     else if (this.#settings.isAsync) this.context.host.defer(() => done(null));
     else this.log.whenCommitted(done);
+  }
+
+  whenRoom(done: () => void): void {
+    this.log.whenRoom(done);
   }
 
   whenRemoved(done: Completion): void {

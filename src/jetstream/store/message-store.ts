@@ -125,6 +125,9 @@ export interface MessageStore extends Durable {
   sync(done: Completion): void;
   /** Bytes that wait for the disk. A stream applies backpressure when this grows. */
   readonly pendingBytes: number;
+  /** The disk is nearly full and compaction is running. Publishers then pause until `whenRoom`. */
+  readonly isMakingRoom: boolean;
+  whenRoom(done: () => void): void;
 
   /**
    * Removes one message. False if it does not exist. `erase` also overwrites it on the disk, and

@@ -37,6 +37,14 @@ export function* findMessage(
   return seq;
 }
 
+const ignore = (): void => {};
+
+/** Loads a message if that needs no wait. A loop that tries this first saves a generator per message. */
+export function loadCached(store: MessageStore, seq: number, into: MessageView): boolean {
+  effort.steps += store.sizeAt(seq) >> 6;
+  return store.load(seq, into, ignore);
+}
+
 /**
  * False if the message does not exist, or with `isWaiting` set if the device fails. It does not
  * yield after filling the view.
@@ -50,7 +58,7 @@ export function* loadMessage(store: MessageStore, seq: number, into: MessageView
     yield (next) => (resume = next);
     // `withBlockingReads` continues without waiting.
     if (resume === undefined) return store.load(seq, into);
-    if (store.isReadFailing) return store.load(seq, into, () => {});
+    if (store.isReadFailing) return loadCached(store, seq, into);
   }
   return true;
 }

@@ -10,7 +10,13 @@ import {
 import { NANOS_PER_MILLI } from "../base/constants.ts";
 import type { Timer } from "../base/host.ts";
 import type { Work } from "../base/worker.ts";
-import { loadMessage, MessageView, StepMeter, withBlockingReads } from "../store/index.ts";
+import {
+  loadCached,
+  loadMessage,
+  MessageView,
+  StepMeter,
+  withBlockingReads,
+} from "../store/index.ts";
 import type { SelfWritingStream } from "./context.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
 import { headerText, parseTtl, readHeaders, TTL_NEVER } from "./publish/publication.ts";
@@ -109,7 +115,7 @@ export class Expiry {
     const waiters = this.#waiters.splice(0);
     const now = clock.date();
     const ttls = this.#ttls;
-    const view = new MessageView();
+    const view = new MessageView({ isTransient: true });
     try {
       yield* this.#readTtls(ttls, view);
       if (this.#hasStaleTtls) yield* ttls.retain((seq) => store.has(seq));
@@ -166,7 +172,7 @@ export class Expiry {
     const stream = this.#stream;
     const meter = new StepMeter();
     for (let seq; this.#maxAge > 0 && (seq = stream.store.nextSeq(null, this.#ageCursor)) !== 0;) {
-      if (yield* loadMessage(stream.store, seq, view)) {
+      if (loadCached(stream.store, seq, view) || (yield* loadMessage(stream.store, seq, view))) {
         const dueAt = stream.clock.dateOf(seq, view.time) + (this.#maxAge || Infinity);
         if (dueAt > now || ttls !== this.#ttls) return dueAt;
         if (parseTtl(readHeaders(view).ttl) !== TTL_NEVER) this.#removeExpired(view);

@@ -118,7 +118,12 @@ export class PublishEncoder {
   }
 
   /** Like `load`. Both return false if the message has expired or its subject has no topic. */
-  loadRetained(subject: Uint8Array, header: string, payload: Uint8Array, deadline?: number): boolean {
+  loadRetained(
+    subject: Uint8Array,
+    header: string,
+    payload: Uint8Array,
+    deadline?: number,
+  ): boolean {
     this.facts = factsOf(header, true);
     this.#expires = deadline ?? this.deadlineOf(this.facts.expires);
     this.#payload.set(new Slab(payload), 0, payload.length);

@@ -131,7 +131,11 @@ export class Deliveries {
 
   /** How far the clock has jumped since the message in `deliveryInfo` was stored. */
   dateShift(): number {
-    return this.#context.host.dateShift(this.#client.link.account.name, MESSAGES.name, deliveryInfo.seq);
+    return this.#context.host.dateShift(
+      this.#client.link.account.name,
+      MESSAGES.name,
+      deliveryInfo.seq,
+    );
   }
 
   /** Delivers a message of the session's consumer, once for each filter that matches it. */
@@ -167,7 +171,10 @@ export class Deliveries {
   sendRetained(filter: Filter, entry: RetainedEntry, message: RetainedMessage, id = 0): void {
     const { encoder } = this.#context;
     const { header, payload } = message;
-    if (payload.length === 0 || !encoder.loadRetained(latin1Bytes(entry.subject), header, payload, entry.expires))
+    if (
+      payload.length === 0 ||
+      !encoder.loadRetained(latin1Bytes(entry.subject), header, payload, entry.expires)
+    )
       return;
     const qos = Math.min(filter.qos, entry.qos);
     if (qos === 0) return encoder.send(this.#client, RETAIN, filter.id);

@@ -230,7 +230,9 @@ export class RetainedMessages implements FeedReader {
       seq,
       author: isOwn ? detached(latin1ToUtf8(headerValue(header, "Nmqtt-RSource") as Latin1)) : "",
       isCleared,
-      expires: isCleared ? 0 : this.#store.deadlineOf(RETAINED, seq, Number(headerValue(header, "Nmqtt-Expires"))),
+      expires: isCleared
+        ? 0
+        : this.#store.deadlineOf(RETAINED, seq, Number(headerValue(header, "Nmqtt-Expires"))),
       cached: isCleared ? null : message,
       generation: this.#generation,
     };

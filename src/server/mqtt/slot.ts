@@ -19,8 +19,10 @@ export interface MqttServer {
     readonly service: { whenCommitted(link: Link, done: () => void): boolean } | null;
   };
   readonly jetstream: {
-    readonly service: { writeFailure(account: string, stream: string): string | null;
-dateShift(account: string, stream: string, seq: number): number } | null;
+    readonly service: {
+      writeFailure(account: string, stream: string): string | null;
+      dateShift(account: string, stream: string, seq: number): number;
+    } | null;
   };
   drive(work: () => void): void;
 }

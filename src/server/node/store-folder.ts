@@ -1,5 +1,4 @@
 /** Opens the storage of a server on Node: a locked folder, or memory alone. */
-import { statfsSync } from "node:fs";
 import { tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import type { Options } from "../../config/index.ts";
@@ -44,8 +43,9 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
   }
   const path = join(storeDir ?? join(tmpdir(), "nats"), "jetstream");
   const disk = await openNodeDisk(path);
+  const free = disk.freeBytes();
   // Removed messages that still occupy files count too, so that a restart keeps the limit.
-  const room = availableBytes(path) + occupiedBytes(disk);
+  const room = (free === Infinity ? UNKNOWN_DISK_SIZE : free) + occupiedBytes(disk);
   const { key, prevKey, cipher, syncInterval } = jetstream;
   const encryption = key === "" ? null : nodeEncryption({ key, prevKey, cipher });
   return {
@@ -63,12 +63,3 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
 }
 
 const share = (bytes: number): number => Math.floor(bytes * DEFAULT_SHARE);
-
-function availableBytes(path: string): number {
-  try {
-    const { bavail, bsize } = statfsSync(path);
-    return bavail * bsize;
-  } catch {
-    return UNKNOWN_DISK_SIZE;
-  }
-}

@@ -56,6 +56,10 @@ export class MemoryDisk implements Disk {
     return path;
   }
 
+  freeBytes(): number {
+    return Infinity;
+  }
+
   list(folder: string): string[] {
     const prefix = folder === "" ? "" : `${folder}/`;
     const paths = [...this.files.keys()].filter((path) => path.startsWith(prefix));

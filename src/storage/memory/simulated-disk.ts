@@ -63,6 +63,10 @@ export class SimulatedDisk extends MemoryDisk {
     return [...this.files.values()].reduce((sum, file) => sum + file.size, 0);
   }
 
+  override freeBytes(): number {
+    return this.capacity === Infinity ? Infinity : Math.max(0, this.capacity - this.usedBytes);
+  }
+
   /** All files, in no particular order. */
   paths(): string[] {
     return [...this.files.keys()];
@@ -110,8 +114,7 @@ export class SimulatedDisk extends MemoryDisk {
     if (isNew) this.#nameChanges.push({ folder: parentOf(path), paths: [[path, write.file]] });
     const complete = (): void => {
       this.#inFlight.delete(write);
-      const free = this.capacity === Infinity ? Infinity : this.capacity - this.usedBytes;
-      const room = Math.max(0, write.file.size + Math.max(0, free) - position);
+      const room = Math.max(0, write.file.size + this.freeBytes() - position);
       write.file.write(position, bytes.subarray(0, room));
       done(room < bytes.length ? full() : null);
     };

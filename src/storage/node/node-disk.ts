@@ -115,6 +115,15 @@ export class NodeDisk implements Disk {
     throw new StorageError("io", `${path} is outside the store directory`);
   }
 
+  freeBytes(): number {
+    try {
+      const { bavail, bsize } = fs.statfsSync(this.#root);
+      return bavail * bsize;
+    } catch {
+      return Infinity;
+    }
+  }
+
   list(folder: string): string[] {
     try {
       return withDescriptor(() => fs.readdirSync(this.describe(folder)));

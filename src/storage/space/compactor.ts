@@ -4,6 +4,9 @@
  *
  * A file is deleted or replaced only after the rest of the log is synced. Otherwise a power failure
  * could lose both a record and the newer one that replaced it.
+ *
+ * A rewrite needs free space. When little is left, segments with less garbage are rewritten too,
+ * and writers should wait for that, so that a log does not fill the disk with its own garbage.
  */
 import { ByteReader, copyBytes, MalformedError, NO_BYTES } from "../bytes.ts";
 import { StorageError, type Completion } from "../disk.ts";
@@ -18,6 +21,9 @@ import type { UnwrittenRemovals } from "./unwritten-removals.ts";
 import type { WriteQueue } from "../write-queue.ts";
 
 export const REWRITE_FILE = "rewrite.tmp";
+/** A segment is rewritten when it has this much garbage per live byte. */
+const MAX_GARBAGE = 1;
+const MAX_GARBAGE_WHEN_URGENT = 1 / 4;
 
 /** What the compactor needs from its log. */
 export interface Compacted {
@@ -28,11 +34,14 @@ export interface Compacted {
 }
 
 export class Compactor {
+  /** Compaction is running on a disk that is nearly full. */
+  isUrgent = false;
   readonly #state: LogState;
   readonly #queue: WriteQueue;
   readonly #log: Compacted;
   /** Files that have left the index and are still to be deleted, in this order. */
   readonly #obsolete: string[] = [];
+  #waiters: (() => void)[] | null = null;
   #isRunning = false;
   #whenStopped: (() => void) | null = null;
   #lastError = "";
@@ -45,10 +54,13 @@ export class Compactor {
 
   /** Works until there is nothing to reclaim. After an error, the next call tries again. */
   start(): void {
-    if (this.#isRunning || this.#whenStopped !== null) return;
+    if (this.#whenStopped !== null) return;
+    this.#measureRoom();
+    if (this.#isRunning) return;
     this.#isRunning = true;
     runSteps(this.#state.host, this.#run(), (error) => {
       this.#isRunning = false;
+      this.#setUrgent(false);
       if (this.#whenStopped !== null) return this.#whenStopped();
       if (error !== null && error.message !== this.#lastError && this.#queue.failure === null) {
         const text = `Storage of ${this.#state.options.label} cannot reclaim space`;
@@ -63,6 +75,23 @@ export class Compactor {
     if (!this.#isRunning) stopped();
   }
 
+  /** Calls back when `isUrgent` is cleared. It must be set. */
+  whenRelieved(done: () => void): void {
+    (this.#waiters ??= []).push(done);
+  }
+
+  /** There must be room for the segment that is being filled, and for a rewrite with a margin. */
+  #measureRoom(): void {
+    const { disk, index, segmentBytes } = this.#state;
+    const needed = segmentBytes + 2 * this.#state.maxLiveBytes();
+    this.#setUrgent(index.segments.length > 1 && disk.freeBytes() < needed);
+  }
+
+  #setUrgent(isUrgent: boolean): void {
+    this.isUrgent = isUrgent;
+    if (!isUrgent) for (const done of this.#waiters?.splice(0) ?? []) this.#state.host.defer(done);
+  }
+
   *#run(): Steps {
     while (this.#whenStopped === null) {
       const { failure } = this.#queue;
@@ -73,6 +102,7 @@ export class Compactor {
       if (group.length > 0) yield* this.#rewrite(group);
       else if (this.#obsolete.length === 0) return;
       yield* this.#deleteObsolete();
+      this.#measureRoom();
     }
   }
 
@@ -155,13 +185,17 @@ export class Compactor {
   /** The first segment that is worth rewriting, with the neighbours that can be merged into it. */
   #findRewrite(): Segment[] {
     const sealed = this.#state.index.segments.slice(0, -1);
-    const limit = this.#state.maxLiveBytes();
+    const room = this.isUrgent ? this.#state.disk.freeBytes() : Infinity;
+    const limit = Math.min(this.#state.maxLiveBytes(), room / 2);
+    const ratio = this.isUrgent ? MAX_GARBAGE_WHEN_URGENT : MAX_GARBAGE;
     const isWasteful = (segment: Segment): boolean => {
       // The head of a queue or of a log with limits will be deleted whole, without copying.
       const isHead = segment === sealed[0] && segment.firstLive === segment.count - segment.live;
-      return segment.isStale || (segment.garbageBytes > segment.liveBytes && !isHead);
+      return segment.isStale || (segment.garbageBytes > ratio * segment.liveBytes && !isHead);
     };
-    let from = sealed.findIndex(isWasteful);
+    let from = sealed.findIndex(
+      (one) => isWasteful(one) && Math.min(one.liveBytes, one.size) < room,
+    );
     if (from < 0) return [];
     let to = from;
     let bytes = (sealed[from] as Segment).liveBytes;

@@ -16,6 +16,9 @@ import { slowTest } from "../../support/slow.ts";
 const encryption = nodeEncryption({ key: "secret" });
 const CIPHER = encryption.openKey(encryption.createKey())?.cipher ?? null;
 
+/** This seed ends with an unreadable segment that only an empty one follows. */
+const UNREADABLE_BEFORE_EMPTY = 259;
+
 /** `stored` and `removed` are the numbers of the operations that did so. */
 interface Entry {
   readonly message: Plain;
@@ -253,7 +256,7 @@ class History {
 }
 
 slowTest("an acknowledged message survives crashes and disk faults, or is counted as lost", () => {
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 12)) {
+  for (const seed of [UNREADABLE_BEFORE_EMPTY, ...seedsOf("FROND_STORAGE_HISTORIES", 12)]) {
     try {
       const history = new History(seed);
       for (let i = 0; i < 400; i++) history.step();

@@ -190,9 +190,11 @@ export class Ingest {
     const { maxBufferedMsgs, maxBufferedSize } = options;
     const pendingBytes = store.pendingBytes + this.#responses.waitingBytes;
     const isFull = this.#responses.waiting >= maxBufferedMsgs || pendingBytes >= maxBufferedSize;
-    if ((!isFull && pendingBytes < MAX_PENDING_BYTES) || store.failure !== null) return true;
+    const isBehind = isFull || pendingBytes >= MAX_PENDING_BYTES;
+    if ((!isBehind && !store.isMakingRoom) || store.failure !== null) return true;
     const resume = bus.pauseSender();
-    if (resume !== null) this.#responses.resumeAfterCommit(resume);
+    if (resume !== null && store.isMakingRoom) store.whenRoom(resume);
+    else if (resume !== null) this.#responses.resumeAfterCommit(resume);
     if (resume !== null || !isFull) return true;
     const where = `'${account.name}' > '${name}'`;
     this.#stream.warnRarely(`Dropping messages due to excessive stream ingest rate on ${where}`);
