@@ -16,7 +16,15 @@ test("a remote means the same as in Node, apart from the documented defaults", (
     {
       url,
       reconnectMax: 5,
-      spool: { ...spool, maxAge: "1h", sync: "5s", noInterest: 9, discard: "new" },
+      spool: {
+        ...spool,
+        maxAge: "1h",
+        sync: "5s",
+        noInterest: 9,
+        confirm: "stream",
+        latest: spool.subjects,
+        discard: "new",
+      },
     },
   ] as const;
   for (const input of inputs) {
