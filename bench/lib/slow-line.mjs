@@ -18,7 +18,7 @@ import { freePort, startServer } from "./servers.mjs";
  * @typedef {{ proxy: FaultProxy, publish: (subject: string, payload: Buffer) => void,
  *   arrived: (firstToken: string) => number }} Line
  * @typedef {(line: Line) => Promise<number>} Scenario
- * @typedef {{ hasSpool?: boolean, config?: string }} Setup
+ * @typedef {{ hasSpool?: boolean, hasStream?: boolean, delay?: number, config?: string }} Setup
  */
 
 const PATIENCE_MS = 120_000;
@@ -70,18 +70,20 @@ async function play(line, arrivals, scenario) {
  * Only today's Frond gets the options for slow links.
  * @param {Side} leafSide @param {Side} hubSide @param {Setup} setup @param {Scenario} scenario
  */
-export function overLeafLink(leafSide, hubSide, { hasSpool = false, config = "" }, scenario) {
+export function overLeafLink(leafSide, hubSide, setup, scenario) {
+  const { hasSpool = false, hasStream = false, delay = 0, config = "" } = setup;
   const { ca, serverCert, serverKey } = (certificates ??= makeCertificates());
   return scoped(async (folder, ends) => {
     const port = await freePort();
     const tls = `tls { cert_file: "${serverCert}", key_file: "${serverKey}", timeout: 10 }`;
     const listener = `listen: "127.0.0.1:${port}", no_advertise: true, ${tls}`;
-    const hub = await startServer(hubSide, `${config}\nleafnodes { ${listener} }`);
-    const proxy = await FaultProxy.start({ port, passGossip: true });
+    const store = hasStream ? `jetstream { store_dir: "${folder}/hub" }` : "";
+    const hub = await startServer(hubSide, `${config}\n${store}\nleafnodes { ${listener} }`);
+    const proxy = await FaultProxy.start({ port, delay, passGossip: true });
     ends.push(hub.stop, () => proxy.close());
     const isToday = leafSide.name === "frond";
     const subjects = JSON.stringify(TOKENS.map((token) => `${token}.>`));
-    const spool = `subjects: ${subjects}, dir: "${folder}"${isToday ? ', latest: "state.>"' : ""}`;
+    const spool = `subjects: ${subjects}, dir: "${folder}/edge"${isToday ? ', latest: "state.>"' : ""}`;
     const remote = [
       `url: "tls://127.0.0.1:${proxy.port}", tls { ca_file: "${ca}", timeout: 10 }`,
       isToday ? 'urgent: "alarm.>", linger: 5s' : "",
@@ -91,6 +93,7 @@ export function overLeafLink(leafSide, hubSide, { hasSpool = false, config = "" 
     ends.push(leaf.stop);
     const [near, far] = [await connect({ port: leaf.port }), await connect({ port: hub.port })];
     ends.push(() => Promise.all([near.close(), far.close()]));
+    if (hasStream) await far.request("$JS.API.STREAM.CREATE.T", '{"name":"T","subjects":["telemetry.>"]}', { timeout: PATIENCE_MS });
     /** @type {string[]} */
     const arrivals = [];
     for (const token of TOKENS)
