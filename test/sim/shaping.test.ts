@@ -19,7 +19,7 @@ interface Input {
 
 function shaped(options: Partial<Shaping>, input: Input = {}) {
   const { rate = Infinity, latency = 1, pingInterval = 120_000 } = input;
-  const s2 = { compression: "s2_auto", rttThresholds: [10, 50, 100] };
+  const s2 = { compression: "s2_auto" };
   const server = { pingInterval, leaf: { ...s2, ...input.limits } };
   const line = { latency, bytesPerSecond: rate, bufferBytes: 4 << 20, splitChance: 0.1 };
   const { sim, hub, leaf, remote } = linkPair({
@@ -187,6 +187,17 @@ test("a batch goes out in one compressed write when its first message has linger
   s.sim.run(10_000);
   assert.equal(write.mock.calls.filter((call) => call.arguments[0] === s.link.id).length, 1);
   within((s.written() - before) / 99, 1, 15);
+});
+
+test("s2_auto follows the line's latency by default, and not the time behind a burst", () => {
+  for (const [latency, mode] of [[1, "s2_uncompressed"], [15, "s2_fast"], [30, "s2_better"], [100, "s2_best"]] as const) {
+    for (const fromHub of [false, true]) {
+      const s = shaped({}, { latency, rate: 50_000, fromHub });
+      s.burst("data.bulk", 100);
+      s.timeUntil(() => s.data.length >= 80);
+      assert.equal(s.link.leaf?.compression, mode);
+    }
+  }
 });
 
 test("a large batch does not wait", () => {

@@ -3,13 +3,16 @@ import type { CompressionMode } from "../../contract/contract.ts";
 
 export const S2_MODES: readonly string[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
 
+const DEFAULT_THRESHOLDS = [10, 50, 100];
+
 /** Whether a configured mode calls for negotiation at all. */
 export function needsCompression(mode: string): boolean {
   return mode !== "" && mode !== "off" && mode !== "not supported";
 }
 
 /** The level of `s2_auto` for an RTT; thresholds in milliseconds, 0 skips a level. */
-export function levelForRtt(rtt: number, thresholds: readonly number[]): CompressionMode {
+export function levelForRtt(rtt: number, given: readonly number[]): CompressionMode {
+  const thresholds = given.length > 0 ? given : DEFAULT_THRESHOLDS;
   const levels: readonly CompressionMode[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
   let last = 0;
   for (let i = 0; i < thresholds.length; i++) {
@@ -32,7 +35,9 @@ export function selectCompression(
     return peer === "" || own === "not supported" ? "not supported" : "off";
   if (peer === "" || peer === "not supported") return "not supported";
   if (peer === "off") return "off";
-  const auto = own === "s2_auto" ? levelForRtt(rtt, thresholds) : (own as CompressionMode);
+  // A handshake in a new process takes longer than the default thresholds, so they wait for a PONG.
+  const known = thresholds.length > 0 ? rtt : 0;
+  const auto = own === "s2_auto" ? levelForRtt(known, thresholds) : (own as CompressionMode);
   if (peer === "accept") return own === "accept" ? "off" : auto;
   if (peer === "s2_auto") return own === "accept" ? "s2_fast" : auto;
   if (!S2_MODES.includes(peer)) return new Error(`unsupported route compression mode "${peer}"`);

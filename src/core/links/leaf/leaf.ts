@@ -67,6 +67,7 @@ import { INFO } from "../../protocol/connect.ts";
 import { flushControlLines } from "../../runtime/output/flush.ts";
 import { hasShaping, type Shaping } from "../../model/flow/shaper.ts";
 import { LinkShaper } from "../../runtime/output/shaping/link-shaper.ts";
+import type { PacedOutput } from "../../model/flow/paced-output.ts";
 
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;
@@ -299,9 +300,12 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const own = leaf.remote?.compression ?? engine.options.leaf.compression;
     if (own !== "s2_auto") return;
     const thresholds = leaf.remote?.rttThresholds ?? engine.options.leaf.rttThresholds;
-    const shaper = link.paced?.shaper ?? null;
-    const mode =
-      shaper !== null && shaper.linger > 0 ? "s2_best" : levelForRtt(link.rtt, thresholds);
+    const { shaper, window } = link.paced as PacedOutput;
+    const lingers = shaper !== null && shaper.linger > 0;
+    // Before the first keepalive, round trips include the work of the handshake.
+    if (!lingers && (link.pingSent === 0 || window.answered === 0)) return;
+    // The time that a PING spends behind a burst must not slow a fast link down further.
+    const mode = lingers ? "s2_best" : levelForRtt(window.idleRtt, thresholds);
     if (mode === leaf.compression) return;
     leaf.agreedCompression = mode;
     engine.outlet.compress(link.id, "write", mode);

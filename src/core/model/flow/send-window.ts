@@ -81,6 +81,8 @@ export class SendWindow {
   confirmedUrgent = -1;
   /** The number of PINGs that the peer has answered. */
   answered = 0;
+  /** The latest round-trip time without the time spent behind data. Infinity before any PONG. */
+  idleRtt: Millis = Number.POSITIVE_INFINITY;
   #sent = 0;
   #acknowledged = 0;
   #probed = 0;
@@ -184,6 +186,8 @@ export class SendWindow {
     if (probe.flight <= SMALL_FLIGHT) {
       this.#leastDelay = Math.min(this.#leastDelay, time, MAX_DELAY);
     }
+    const isIdle = probe.flight + received - probe.received < MIN_BYTES;
+    this.idleRtt = isIdle ? time : Math.min(this.idleRtt, time);
     this.#follow(probe, now, received);
     return time;
   }
