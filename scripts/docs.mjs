@@ -52,6 +52,10 @@ Frond reads the configuration files of \`nats-server\`. Options that are not bui
 A program may give the same options to \`startServer\`, in camelCase (\`maxPayload\`), with durations in
 milliseconds. _hot_: a reload changes the option in a running server; _restart_: a reload that would change
 it is refused.
+
+Frond's own options take sizes and durations with or without quotes, such as \`100MB\`, \`1.5GB\`, \`2m\`, \`7d\` or
+\`"2 weeks"\`. \`K\` is 1,000 bytes, and \`KB\` and \`KiB\` are 1,024. In the options of \`nats-server\`, sizes
+have no quotes, minutes need them, and the longest unit is \`h\`.
 `;
 
 const text = `${intro}\n${describeOptions().map(blockText).join("\n")}`;

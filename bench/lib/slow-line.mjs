@@ -93,7 +93,10 @@ export function overLeafLink(leafSide, hubSide, setup, scenario) {
     ends.push(leaf.stop);
     const [near, far] = [await connect({ port: leaf.port }), await connect({ port: hub.port })];
     ends.push(() => Promise.all([near.close(), far.close()]));
-    if (hasStream) await far.request("$JS.API.STREAM.CREATE.T", '{"name":"T","subjects":["telemetry.>"]}', { timeout: PATIENCE_MS });
+    if (hasStream)
+      await far.request("$JS.API.STREAM.CREATE.T", '{"name":"T","subjects":["telemetry.>"]}', {
+        timeout: PATIENCE_MS,
+      });
     /** @type {string[]} */
     const arrivals = [];
     for (const token of TOKENS)

@@ -157,7 +157,12 @@ export const slowLinkRows = [
   row("reading", bytesPerReading, { unit: "B", atLeast: 5 }),
   row("spooled reading", bytesPerReading, { unit: "B", atLeast: 4 }, { hasSpool: true }),
   // A hub compresses its acknowledgements only on a line with some latency.
-  row("spooled reading into a stream, 60 ms RTT", bytesPerReading, { unit: "B", atLeast: 4 }, { ...NATS, hasSpool: true, hasStream: true, delay: 30 }),
+  row(
+    "spooled reading into a stream, 60 ms RTT",
+    bytesPerReading,
+    { unit: "B", atLeast: 4 },
+    { ...NATS, hasSpool: true, hasStream: true, delay: 30 },
+  ),
   row("alarm behind a burst", alarmBehindBurst, ALARM),
   row("alarm behind a backlog", alarmBehindBacklog, ALARM, OUTAGE),
   row("5,000 changes of 10 values", changesSent, { unit: "msgs", below: 11 }, OUTAGE),

@@ -8,7 +8,10 @@ import { start, until } from "../server/peers.ts";
 Object.assign(globalThis, { WebSocket });
 
 test("an alarm overtakes a lingering message, which stop() sends", async (t) => {
-  const { server: hub } = await start(t, { leafnodes: { port: -1 }, websocket: { port: -1, noTls: true } });
+  const { server: hub } = await start(t, {
+    leafnodes: { port: -1 },
+    websocket: { port: -1, noTls: true },
+  });
   const arrivals: string[] = [];
   hub.subscribe("*", ({ subject }) => void arrivals.push(subject));
   const remote = { url: hub.websocketUrl, urgent: "alarm", linger: "1h", maxBandwidth: "20KB" };

@@ -190,7 +190,12 @@ test("a batch goes out in one compressed write when its first message has linger
 });
 
 test("s2_auto follows the line's latency by default, and not the time behind a burst", () => {
-  for (const [latency, mode] of [[1, "s2_uncompressed"], [15, "s2_fast"], [30, "s2_better"], [100, "s2_best"]] as const) {
+  for (const [latency, mode] of [
+    [1, "s2_uncompressed"],
+    [15, "s2_fast"],
+    [30, "s2_better"],
+    [100, "s2_best"],
+  ] as const) {
     for (const fromHub of [false, true]) {
       const s = shaped({}, { latency, rate: 50_000, fromHub });
       s.burst("data.bulk", 100);

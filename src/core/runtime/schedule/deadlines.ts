@@ -99,7 +99,8 @@ function pingTimer(engine: OutputHost, link: Link): void {
   const isAlwaysAsked = link.leaf?.isSpoke === true || link.kind.carriesManyAccounts;
   const idle = now - link.lastActivity;
   // A send window's first PING measures the handshake too, so a leaf link gets one of its own.
-  const measured = (link.paced === null || link.pingSent > 0) && link.rtt > 0 && now - link.rttAt < HOUR;
+  const measured =
+    (link.paced === null || link.pingSent > 0) && link.rtt > 0 && now - link.rttAt < HOUR;
   if (!isAlwaysAsked && idle < interval && measured) {
     engine.log("debug", link, `Delaying PING due to remote client data or ping ${idle}ms ago`);
     return;
