@@ -22,6 +22,7 @@ const EARLIEST_DATE = 1_735_689_600_000;
 /** While the date is wrong it is saved this often, because the next start cannot infer the uptime. */
 const WRONG_DATE_SAVE_INTERVAL: Millis = 600_000;
 const MAX_EPOCHS = 256;
+const YEAR: Millis = 365 * 86_400_000;
 const NONE = -1;
 
 /** A log, or a store on top of one. */
@@ -122,8 +123,8 @@ export class LogClock {
   /** When a record was stored, by the present clock. */
   dateOf(seq: number, stamp: number): number {
     const shift = this.shiftOf(seq);
-    // A mirror or an imported log may have stamps of several clocks in one epoch.
-    return shift > 0 && stamp + shift > this.#savedDate + MIN_JUMP ? stamp : stamp + shift;
+    // A mirror or an imported log may have right stamps in an epoch of 1970.
+    return shift > 0 && stamp + shift > this.#savedDate + YEAR ? stamp : stamp + shift;
   }
 
   /** The last sequence before each jump, in order. */

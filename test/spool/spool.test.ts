@@ -114,6 +114,19 @@ test("max_age counts downtime, but not a clock that jumps", () => {
   deepEqual([h.spool.state.msgs, h.spool.state.discarded.maxAge], [0, 2]);
 });
 
+test("boots with the right date, 1970 and the right date discard no fresh message", () => {
+  const h = filled({ maxAge: HOUR }, 2);
+  const to1970 = -h.epoch;
+  h.restart("kill", to1970);
+  h.publish("a", "3");
+  h.advance(1000);
+  h.restart("kill", -to1970);
+  h.advance(2000);
+  deepEqual([h.spool.state.msgs, h.spool.state.discarded.maxAge], [3, 0]);
+  h.advance(HOUR);
+  equal(h.spool.state.discarded.maxAge, 3);
+});
+
 test("no_interest applies only while the link is up, and wanted subjects pass", () => {
   const cases = [
     ["keep", 0, 0],

@@ -2,7 +2,14 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { S2Workspace } from "../../src/core/index.ts";
-import { type LogOptions, RecordView, StorageError } from "../../src/storage/index.ts";
+import {
+  type Completion,
+  type LogOptions,
+  openDataKey,
+  RecordView,
+  StorageError,
+} from "../../src/storage/index.ts";
+import { nodeEncryption } from "../../src/storage/node/index.ts";
 import { type Fixture, numbered, setUp } from "./log-fixture.ts";
 import { Random } from "./virtual-host.ts";
 
@@ -238,5 +245,52 @@ test("records that are replaced at random never fill a disk of twice their size"
     if (i % 10 === 0) it.host.run(1);
     if (it.log.isMakingRoom) it.host.wait((done) => it.log.whenRoom(done));
     equal(it.log.failure, null);
+  }
+});
+
+test("a full disk that cannot even overwrite the mark keeps the last segment", (t) => {
+  const it = filled({ segmentBytes: 10_000 });
+  t.mock.method(
+    it.disk,
+    "write",
+    (_path: string, _at: number, _bytes: Uint8Array, done: Completion) => {
+      done(new StorageError("full", "no space left on device"));
+    },
+  );
+  it.log.removeBelow(Infinity);
+  equal(it.host.wait<StorageError | null>((done) => it.log.whenRemoved(done))?.code, "full");
+  equal(it.segments().length, 1);
+  it.crash();
+  deepEqual([it.log.lastSeq, it.log.getNote("config")], [200, "value"]);
+});
+
+test("a segment can be dropped while a slow write to it is in flight", () => {
+  const it = filled({ isQueue: true });
+  fillDisk(it);
+  it.disk.writeDelay = 60_000;
+  it.log.removeBelow(Infinity);
+  it.host.run(600_000);
+  deepEqual([it.log.failure, it.log.pendingBytes, it.segments().length], [null, 0, 1]);
+});
+
+test("the records of a file that is truncated while the log is open are counted as lost", () => {
+  for (const readDelay of [0, 5]) {
+    const it = filled();
+    it.disk.readDelay = readDelay;
+    it.disk.truncate(...(it.find("<record 151>") ?? ["", 0]));
+    const read = startReader(it);
+    it.host.run(500);
+    deepEqual([read.length, it.log.lost.count], [150, 50]);
+  }
+});
+
+test("the data key opens if one of its files is unreadable, or has no room", () => {
+  for (const fault of ["key", "key-copy", "full"]) {
+    const { disk, host } = setUp();
+    const open = () => host.finish(openDataKey(disk, "key", nodeEncryption({ key: "secret" })));
+    const sealed = open()?.seal("test", Buffer.from("text")) ?? Buffer.alloc(0);
+    if (fault === "full") disk.remove("key-copy", () => (disk.capacity = disk.usedBytes));
+    else disk.breakSector(fault, 0);
+    equal(Buffer.from(open()?.open("test", sealed) ?? []).toString(), "text");
   }
 });

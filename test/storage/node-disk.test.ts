@@ -231,3 +231,18 @@ test("reads leave the thread after a slow one, a series of misses, or an idle ti
   deepEqual([after(10_000, 0.01), after(2, 1), after(1, 20, 1000)], [false, false, false]);
   deepEqual([after(1, 20), after(12, 0.5), after(1, 0.01, 60_000)], [true, true, true]);
 });
+
+test(
+  "removing a folder removes its contents, but nothing that a link points to",
+  onUnix,
+  async (t) => {
+    const root = folder(t);
+    const disk = await openNodeDisk(root);
+    t.after(() => disk.close());
+    const write = promisify(disk.write.bind(disk));
+    for (const path of ["a/b/file", "kept/file"]) await write(path, 0, Buffer.from("x"));
+    fs.symlinkSync(join(root, "kept"), join(root, "a/link"));
+    for (const path of ["a", "missing"]) await promisify(disk.remove.bind(disk))(path);
+    deepEqual([disk.list("").includes("a"), disk.list("kept")], [false, ["file"]]);
+  },
+);

@@ -57,6 +57,8 @@ export class JetStreamSlot extends FeatureSlot {
     try {
       await this.service.start(this.#defaultStore);
     } catch (error) {
+      // The storage may be open already, and would keep the folder locked.
+      await this.service.stop();
       this.service = null;
       throw new StartError("STORE_FAILED", `Can't start JetStream: ${messageOf(error)}`, error);
     }

@@ -7,6 +7,7 @@
  */
 import * as fs from "node:fs";
 import { dirname, join, resolve, sep } from "node:path";
+import { callbackify } from "node:util";
 import { messageOf, type Millis } from "../../core/index.ts";
 import { StorageError, type Completion, type Disk, type ReadCompletion } from "../index.ts";
 import { lockFolder } from "./lock.ts";
@@ -66,6 +67,18 @@ function attempt<T>(operation: () => T): T {
     return operation();
   } catch (error) {
     throw storageError(error);
+  }
+}
+
+/** Removes one entry at a time. A recursive `fs.rm` starts on all at once, which floods the pool. */
+async function removeTree(path: string): Promise<void> {
+  const { lstat, readdir, rmdir, unlink } = fs.promises;
+  try {
+    if (!(await lstat(path)).isDirectory()) return await unlink(path);
+    for (const name of await readdir(path)) await removeTree(join(path, name));
+    await rmdir(path);
+  } catch (error) {
+    if (!isMissing(error)) throw error;
   }
 }
 
@@ -254,7 +267,7 @@ export class NodeDisk implements Disk {
   remove(path: string, done: Completion): void {
     if (this.#unlock === null) return done(new StorageError("closed", "the store is closed"));
     this.#evictWithin(path);
-    fs.rm(this.describe(path), { recursive: true, force: true }, completing(done));
+    callbackify(removeTree)(this.describe(path), completing(done));
   }
 
   #checkOpen(): void {

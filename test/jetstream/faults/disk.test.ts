@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { occupiedBytes } from "../../../src/jetstream/index.ts";
+import { StorageError } from "../../../src/storage/index.ts";
 import { type Harness, SECOND, START } from "../harness.ts";
 import { addConsumer, fetch, filled, seqOf } from "./steps.ts";
 
@@ -133,4 +134,21 @@ test("consumers, gets, mirrors, backups and expiry do not wait for a slow disk",
     step();
     equal(h.disk.counts.blockingReads, 0, `step ${i}`);
   }
+});
+
+test("a stream is deleted even if a full disk refuses to rename its folder", (t) => {
+  const h = filled({}, 10);
+  t.mock.method(h.disk, "rename", () => {
+    throw new StorageError("full", "no space left on device");
+  });
+  deepEqual([h.api("STREAM.DELETE.S").success, h.disk.paths()], [true, []]);
+});
+
+test("on a read-only disk a stream starts and delivers, and a purge reports the error", () => {
+  const h = filled({}, 10);
+  addConsumer(h);
+  h.disk.isReadOnly = true;
+  h.restart({ kill: true });
+  equal(fetch(h).length, 10);
+  equal(h.api("STREAM.PURGE.S").error.description, "read-only file system");
 });
