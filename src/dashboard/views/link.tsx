@@ -16,6 +16,9 @@ import {
   spoolCount,
 } from "../format.ts";
 
+/** A longer value, such as a list of subjects, gets a row of its own below the others. */
+const LONG_FACT = 48;
+
 export function LinkPage({ id, status }: { id: string; status: Status }): VNode {
   const { data, failure } = useView("link", { key: id });
   return (
@@ -68,7 +71,7 @@ function Details({
           {facts
             .filter(([, value]) => value !== "")
             .map(([label, value]) => (
-              <div key={label}>
+              <div key={label} class={(value ?? "").length > LONG_FACT ? "long" : undefined}>
                 <dt>{label}</dt>
                 <dd>{value}</dd>
               </div>
