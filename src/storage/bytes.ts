@@ -1,5 +1,5 @@
 /** Byte helpers for stored formats: views, copies, and variable-length integers. */
-import { ByteWriter, latin1, latin1ToUtf8 } from "../core/index.ts";
+import { ByteWriter, latin1, latin1ToUtf8, putBytes } from "../core/index.ts";
 
 export { ByteWriter };
 
@@ -43,7 +43,7 @@ export class Copier {
   copy(from: Uint8Array, start: number, end: number, to: ByteWriter, at: number): number {
     const length = end - start;
     if (length < MIN_WORD_COPY || length > MAX_WORD_COPY || !this.#select(from)) {
-      return copyBytes(from, start, end, to.bytes, at);
+      return putBytes(to.bytes, at, from, start, end);
     }
     const source = this.#view;
     const target = to.view;

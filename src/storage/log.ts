@@ -4,8 +4,8 @@
  * Changes are visible at once and are written in batches. Callbacks run inside `flush()` or in a
  * task of the host, never inside a call that changes the log.
  */
-import type { Millis, S2Workspace } from "../core/index.ts";
-import { ByteWriter, copyBytes, NO_BYTES } from "./bytes.ts";
+import { type Millis, putBytes, type S2Workspace } from "../core/index.ts";
+import { ByteWriter, NO_BYTES } from "./bytes.ts";
 import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import { Compactor, REWRITE_FILE } from "./space/compactor.ts";
 import type { Completion, StorageError } from "./disk.ts";
@@ -150,7 +150,7 @@ export class Log {
   /** Copies a record in and returns its sequence. */
   append(bytes: Uint8Array, start = 0, end = bytes.length): number {
     const at = this.begin(end - start);
-    copyBytes(bytes, start, end, this.buffer.bytes, at);
+    putBytes(this.buffer.bytes, at, bytes, start, end);
     return this.end();
   }
 

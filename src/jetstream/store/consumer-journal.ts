@@ -1,5 +1,6 @@
 /** A consumer's stored state: a snapshot and the changes since, as the records of a log. */
-import { copyBytes, Log, RecordView, StorageError, type Completion } from "../../storage/index.ts";
+import { putBytes } from "../../core/index.ts";
+import { type Completion, Log, RecordView, StorageError } from "../../storage/index.ts";
 import type { ConsumerStore } from "./message-store.ts";
 import { StoredAsset, type Place, type StoreContext, VITAL_NOTES } from "./stored-asset.ts";
 
@@ -73,7 +74,7 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
   #add(kind: number, bytes: Uint8Array, start: number, end: number): number {
     const at = this.log.begin(1 + end - start);
     this.log.buffer.bytes[at] = kind;
-    copyBytes(bytes, start, end, this.log.buffer.bytes, at + 1);
+    putBytes(this.log.buffer.bytes, at + 1, bytes, start, end);
     this.journalBytes += end - start;
     return this.log.end();
   }

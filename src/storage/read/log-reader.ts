@@ -1,5 +1,5 @@
 /** HOT PATH. Reads a log's records from the cache, the write queue, or the disk. */
-import { copyBytes } from "../bytes.ts";
+import { putBytes } from "../../core/index.ts";
 import { isUnreadable, StorageError } from "../disk.ts";
 import type { Encoder } from "../encoder.ts";
 import type { LogState } from "../log-state.ts";
@@ -82,7 +82,7 @@ export class LogReader implements ReadSource {
     const chunk = this.#writes.find(segment, position);
     const bytes = (chunk?.data ?? this.#encoder.out).written();
     const start = position - (chunk?.position ?? segment.size - bytes.length);
-    return copyBytes(bytes, start, Math.min(bytes.length, start + into.length), into, 0);
+    return putBytes(into, 0, bytes, start, Math.min(bytes.length, start + into.length));
   }
 
   get #background(): ReadQueue {

@@ -8,7 +8,8 @@
  * A rewrite needs free space. When little is left, segments with less garbage are rewritten too,
  * and writers should wait for that, so that a log does not fill the disk with its own garbage.
  */
-import { ByteReader, copyBytes, MalformedError, NO_BYTES } from "../bytes.ts";
+import { putBytes } from "../../core/index.ts";
+import { ByteReader, MalformedError, NO_BYTES } from "../bytes.ts";
 import { StorageError, type Completion } from "../disk.ts";
 import { Encoder } from "../encoder.ts";
 import * as frame from "../frame.ts";
@@ -329,7 +330,7 @@ class Copy {
     if (kind !== frame.RECORD && kind !== frame.MEMBER) return;
     if (seq <= Math.max(this.target.last, this.#olderUpTo) || !this.#state.index.seek(seq)) return;
     const at = this.#encoder.begin(frame.RECORD, seq, end - start);
-    copyBytes(bytes, start, end, this.#encoder.target.bytes, at);
+    putBytes(this.#encoder.target.bytes, at, bytes, start, end);
     this.target.add(seq, this.target.size, end - start);
     this.#encoder.end();
   }
