@@ -31,7 +31,12 @@ export class MatchCounter implements MatchCount {
     this.#through = this.#end = from - 1;
   }
 
+  /** HOT PATH. Each delivery asks, and the count is nearly always complete. */
   advance(lastSeq: number): boolean {
+    return this.#through >= lastSeq || this.#step(lastSeq);
+  }
+
+  #step(lastSeq: number): boolean {
     const filter = this.#filter;
     const until = effort.steps + STEP_EFFORT;
     while (this.#through < lastSeq) {
