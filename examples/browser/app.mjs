@@ -1,77 +1,38 @@
 // A page with its own leaf node. Notes wait in a persistent spool until the hub has them.
+// Open it in several tabs, and edit this file while it runs.
 import { startLeaf } from "frond/browser";
+import { isOffline, showNotes } from "./view.mjs";
 
-const element = (id) => document.getElementById(id);
-const STATES = { up: "Connected", disabled: "Offline" };
+const hub = await (await fetch("./hub.json")).json();
 
-// Everyone who can open the page can read this login, so the hub must restrict it.
-const login = await (await fetch("./login.json")).json();
-element("offline").checked = sessionStorage.getItem("offline") === "true";
+// Frond calls this before each connection attempt.
+async function token() {
+  const response = await fetch("./token", { method: "POST" });
+  if (!response.ok) throw new Error(`HTTP ${response.status}`);
+  return response.text();
+}
 
-const start = (store) =>
-  startLeaf({
-    remotes: [
-      { ...login, disabled: element("offline").checked, spool: { subjects: "notes.>", store } },
-    ],
+// Starts the app and returns its cleanup. In React, this is `useEffect(mount, [])`.
+function mount() {
+  const mounted = new AbortController();
+  const starting = startLeaf({
+    remotes: [{ ...hub, token, disabled: isOffline(), spool: { subjects: "notes.>" } }],
   });
-
-// Only one tab can open a persistent spool. Others keep their notes in memory.
-let storageProblem = "";
-const leaf = await start("file").catch((error) => {
-  if (error.code !== "STORE_FAILED") throw error;
-  storageProblem = `A reload loses the notes that wait in this tab. ${error.message}`;
-  return start("memory");
-});
-const [{ id }] = leaf.remotes;
-
-function item(text) {
-  return Object.assign(document.createElement("li"), { textContent: text });
+  starting.then(
+    (leaf) => mounted.signal.aborted || showNotes(leaf, mounted.signal),
+    (error) => (document.getElementById("problem").textContent = error.message),
+  );
+  return () => {
+    mounted.abort();
+    starting.then((leaf) => leaf.stop(), () => {});
+  };
 }
 
-function render() {
-  const { state, lastError } = leaf.remotes.get(id);
-  const [spool] = leaf.spools;
-  element("line").dataset.state = state;
-  element("state").textContent = STATES[state] ?? "Connecting";
-  element("problem").textContent =
-    spool.error || storageProblem || (state in STATES ? "" : lastError);
-  element("count").textContent = spool.msgs;
-  const waiting = spool
-    .peek({ count: 100 })
-    .map(({ payload }) => new TextDecoder().decode(payload));
-  element("waiting").replaceChildren(...waiting.map(item));
+// React's strict mode mounts and unmounts once more in development, and so does this line.
+if (import.meta.env.DEV) mount()();
+const unmount = mount();
+
+if (import.meta.hot) {
+  import.meta.hot.accept();
+  import.meta.hot.dispose(unmount);
 }
-
-// One part of the page publishes...
-element("compose").addEventListener("submit", (event) => {
-  event.preventDefault();
-  leaf.publish("notes.new", element("text").value);
-  element("text").value = "";
-});
-
-// ...and another reacts, with or without a hub. flush() settles when the note is stored,
-// or when the storage has failed; `render` shows that too.
-leaf.subscribe("notes.new", () => void leaf.flush().then(render, render));
-
-leaf.subscribe("office.filed", (message) => element("filed").prepend(item(message.string())));
-
-element("ask").addEventListener("click", async () => {
-  try {
-    element("answer").value = (await leaf.request("office.status")).string();
-  } catch (error) {
-    const [link] = leaf.explain("office.status").links;
-    element("answer").value = `No answer: ${link.out.reasons[0]?.text ?? error.message}`;
-  }
-});
-
-element("offline").addEventListener("change", ({ target }) => {
-  sessionStorage.setItem("offline", target.checked);
-  if (target.checked) leaf.remotes.disable(id);
-  else leaf.remotes.enable(id);
-  render();
-});
-
-element("send").disabled = element("ask").disabled = false;
-render();
-setInterval(render, 500);
-for await (const event of leaf.events()) if (event.type.startsWith("link.")) render();

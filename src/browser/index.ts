@@ -155,7 +155,7 @@ export class Leaf {
     return connect(this.#node, options);
   }
 
-  /** Stores what was published, and closes the links and the spools for another tab to open. */
+  /** Stores what was published, and closes the links. Another tab sends what is left in the spools. */
   stop(): Promise<void> {
     this.#clients.sendNow();
     return this.#node.stop();

@@ -12,8 +12,6 @@ const VERSION = 1;
 const STORE = "pages";
 /** Each write stores whole pages. */
 const PAGE_BYTES = 16 * 1024;
-/** After a reload, the previous page may hold the lock for a moment. */
-const LOCK_TIMEOUT = 2000;
 
 type PageKey = [path: string, page: number];
 
@@ -30,13 +28,13 @@ class Changes {
   }
 }
 
-/** Locks and loads a database. Rejects with a `StorageError`. */
-export async function openIndexedDisk(directory: string): Promise<LockedDisk> {
-  const name = `frond:${directory}`;
-  let unlock = (): void => {};
+/**
+ * Loads a database whose lock the caller holds. `unlock` is called when the database is closed, or
+ * cannot be opened. Rejects with a `StorageError`.
+ */
+export async function openIndexedDisk(name: string, unlock: () => void): Promise<LockedDisk> {
   let database: IDBDatabase | undefined;
   try {
-    unlock = await lock(name);
     const opening = indexedDB.open(name, VERSION);
     opening.addEventListener("upgradeneeded", () => opening.result.createObjectStore(STORE));
     database = await resultOf(opening);
@@ -51,22 +49,6 @@ export async function openIndexedDisk(directory: string): Promise<LockedDisk> {
     unlock();
     throw storageError(name, error);
   }
-}
-
-/** Resolves with the function that releases the lock. The browser releases it if the page ends. */
-function lock(name: string): Promise<() => void> {
-  if (!("indexedDB" in globalThis && "locks" in navigator)) {
-    const text = "a persistent spool needs IndexedDB and a page on https or localhost";
-    throw new StorageError("io", `${text}; use store: "memory" here`);
-  }
-  return new Promise((resolve, reject) => {
-    const hold = (): Promise<void> => new Promise((release) => resolve(release));
-    const signal = AbortSignal.timeout(LOCK_TIMEOUT);
-    navigator.locks.request(name, { signal }, hold).catch((error: unknown) => {
-      const text = `${name} is in use by another tab, worker or leaf node; give each its own dir`;
-      reject(signal.aborted ? new StorageError("locked", text) : storageError(name, error));
-    });
-  });
 }
 
 /**
@@ -85,7 +67,7 @@ function resultOf<T>(request: IDBRequest<T>, database?: IDBDatabase): Promise<T>
   });
 }
 
-function storageError(name: string, error: unknown): StorageError {
+export function storageError(name: string, error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   switch (error instanceof DOMException ? error.name : "") {
     case "QuotaExceededError":

@@ -7,8 +7,8 @@ export interface LeafOptions {
   /** The hubs to connect to. */
   readonly remotes?: readonly LeafRemoteInput[] | undefined;
   /**
-   * The name that hubs show; random by default. A hub keeps only one link for each name, so two
-   * tabs must not share one.
+   * The name that hubs show; random by default. A hub keeps only one link for each name, so
+   * further tabs with the same name get the suffixes `~2`, `~3` and so on.
    */
   readonly serverName?: string | undefined;
   /** The first delay between connection attempts; one second by default. */

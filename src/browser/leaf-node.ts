@@ -27,13 +27,15 @@ import { Events } from "../server/program/events.ts";
 import { ProgramLog } from "../server/program/log.ts";
 import { LeafRemotes } from "../server/remotes/leaf-remotes.ts";
 import type { RemoteHost } from "../server/remotes/remote.ts";
-import { SpoolSlot } from "../server/spool/slot.ts";
+import { type LockedDisk, SpoolSlot } from "../server/spool/slot.ts";
 import { StartError } from "../server/start-error.ts";
 import type { Wire } from "../transports/wire.ts";
 import type { LeafOptions } from "./input.ts";
+import { hasLocks, lockFirstFree, type Unlock } from "./locks.ts";
 import { checkOptions, type NodeOptions } from "./options.ts";
 import { BrowserPlatform, randomBytes } from "./platform.ts";
 import { BrowserRemoteReader } from "./remote-reader.ts";
+import type { TabStore } from "./tab-store.ts";
 
 /** Only the page's own code can connect. */
 const NO_AUTHENTICATION: Authenticator = {
@@ -52,12 +54,16 @@ export class LeafNode implements RemoteHost {
   readonly hub = new ConnectionHub();
   readonly remotes = new LeafRemotes(this);
   readonly events = new Events();
-  readonly spools = new SpoolSlot(
+  readonly spools: SpoolSlot = new SpoolSlot(
     this,
-    async (directory) => (await import("./indexed-disk.ts")).openIndexedDisk(directory),
+    (directory) => this.#openDisk(directory),
     // A database belongs to one application, whose tokens may change with each visit.
     () => "page",
   );
+  readonly sharesSpools = true;
+  /** By spool directory. */
+  readonly #stores = new Map<string, TabStore>();
+  #nameLock: Unlock | null = null;
   readonly #log: PrintableLogger;
   readonly #timer: EngineTimer;
   readonly #listening = new AbortController();
@@ -107,8 +113,10 @@ export class LeafNode implements RemoteHost {
   async start(): Promise<void> {
     const { remotes } = this.options.leafnodes;
     try {
+      await this.#lockName();
       // Load it now, because the page may be offline later and browsers do not retry an import.
       await Promise.all([this.spools.start(), this.#loadSigner(remotes)]);
+await this.#collect();
     } catch (error) {
       await this.stop();
       throw error;
@@ -177,6 +185,32 @@ export class LeafNode implements RemoteHost {
     this.drive(() => this.engine.close(link, reason));
   }
 
+  /** A hub keeps one link for each name, so tabs with the same options need different names. */
+  async #lockName(): Promise<void> {
+    const { serverName } = this.options;
+    if (serverName === null || !hasLocks()) return;
+    // A browser that denies storage denies locks too.
+    const held = await lockFirstFree(`frond-name:${serverName}`).catch(() => null);
+    if (held === null) return;
+    this.#nameLock = held.unlock;
+    const name = serverName + held.suffix;
+    Object.assign(this.engine.options, { serverName: name, clusterName: name });
+  }
+
+  async #openDisk(directory: string): Promise<LockedDisk> {
+    const store = new (await import("./tab-store.ts")).TabStore(this, directory);
+    const disk = await store.open();
+    this.#stores.set(directory, store);
+    return disk;
+  }
+
+  /** Takes over the spooled messages of tabs that have closed. */
+  async #collect(): Promise<void> {
+    // The slot logs a spool that cannot be opened.
+    await this.spools.settled.catch(() => {});
+    await Promise.all([...this.#stores.values()].map((store) => store.collect()));
+  }
+
   async #loadSigner(remotes: NodeOptions["leafnodes"]["remotes"]): Promise<void> {
     if (remotes.some((one) => (one.secrets?.credentials ?? one.credentials ?? one.nkey) !== null))
       await this.platform.loadSigner();
@@ -205,6 +239,7 @@ export class LeafNode implements RemoteHost {
     if (link.kind === KIND_LEAF) {
       this.remotes.of(link)?.ready();
       this.spools.service?.linkUp(link);
+void this.#collect();
     }
     this.events.connected(link);
   }
@@ -223,6 +258,8 @@ export class LeafNode implements RemoteHost {
     this.drive(() => {
       for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");
     });
+    this.#nameLock?.();
+    await Promise.all([...this.#stores.values()].map((store) => store.stop()));
     await this.spools.stop();
     this.#timer.stop();
     await this.hub.allClosed();

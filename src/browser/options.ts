@@ -21,6 +21,9 @@ export interface CheckedOptions {
 /** Shorter than in Node: a page changes networks often, and cannot use TCP keep-alive. */
 const DEFAULT_PING_INTERVAL = 20_000;
 
+/** Node derives this limit from the heap size, which a page does not know. */
+const MAX_SUBSCRIPTION_MEMORY = 256 * 1024 * 1024;
+
 const NAME: Kind<string> = {
   expected: "a name without spaces",
   read: (value) => (typeof value === "string" && /^\S+$/.test(value) ? value : undefined),
@@ -93,6 +96,7 @@ function engineDefaults(
   } as const;
   return {
     ...DEFAULT_LIMITS,
+    maxSubscriptionMemory: MAX_SUBSCRIPTION_MEMORY,
     ...listener,
     serverId,
     version: NATS_VERSION,

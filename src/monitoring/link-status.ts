@@ -88,6 +88,10 @@ export interface SpoolEntry {
   /** 0 means no limit. */
   readonly limits?: { readonly max_bytes: number; readonly max_msgs: number };
   readonly error?: string;
+  /** Which messages the other side refuses now, and why. */
+  readonly refusal?: string;
+  readonly refused?: number;
+  readonly replaced?: number;
 }
 
 export interface LinkStatus {
@@ -173,5 +177,6 @@ export function linkStatus(entry: RemoteEntry | AcceptedEntry, now: string): Lin
 
 function spoolProblem({ spool }: EntryBase): string | null {
   if (spool?.error !== undefined) return `the spool cannot be written: ${spool.error}`;
+  if (spool?.refusal !== undefined) return `the spool ${spool.full ? "is full and " : ""}keeps ${spool.refusal}`;
   return spool?.full === true ? "the spool is full" : null;
 }

@@ -15,5 +15,6 @@ export type { HubLink } from "./hub/requests.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
 export { SpoolRecord } from "./record.ts";
 export { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./sending/peer.ts";
+export { copyOldest } from "./transfer.ts";
 export type * from "./types.ts";
 export { Spool } from "./spool.ts";

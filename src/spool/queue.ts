@@ -146,6 +146,17 @@ export class SpoolQueue {
     this.#bytes += size;
   }
 
+  /** Stores a record of another queue, and returns its new sequence. */
+  appendCopy(record: SpoolRecord, age: Millis): number {
+    const { log } = this;
+    const time = this.#clock.saveDate(DATE_SAVE_INTERVAL) - age;
+    const length = record.end - record.start;
+    const at = log.begin(length);
+    record.copyTo(log.buffer, at, time);
+    this.#bytes += FRAME_HEADER_BYTES + length;
+    return log.end();
+  }
+
   read(seq: number, into: SpoolRecord, wake: (() => void) | null = null): boolean {
     if (!this.log.read(seq, into, wake)) return false;
     into.seq = seq;

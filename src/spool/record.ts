@@ -90,6 +90,12 @@ export class SpoolRecord extends RecordView implements Incoming {
     this.size = this.end - 2 - this.payloadStart;
   }
 
+  /** Writes this record at `to.bytes[at]`, with another time. */
+  copyTo(to: ByteWriter, at: number, time: Millis): void {
+    to.bytes.set(this.bytes.subarray(this.start, this.end), at);
+    to.view.setFloat64(at + TIME, time, true);
+  }
+
   /** Whether a member of this queue group got the message when it was published. */
   wasServed(group: Latin1): boolean {
     const from = this.start + HEAD_BYTES;

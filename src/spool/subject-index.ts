@@ -69,8 +69,13 @@ export class SubjectIndex {
 
   /** The stored size of the message that `m` would replace, or 0. */
   replacedSize(m: Incoming): number {
-    const seq = this.latest.match(m) ? this.#newest.get(subjectOf(m)) : undefined;
-    return seq === undefined ? 0 : this.#queue.sizeOf(seq);
+    const seq = this.replacedSeq(m);
+    return seq === 0 ? 0 : this.#queue.sizeOf(seq);
+  }
+
+  /** The sequence of that message, which may have been removed since, or 0. */
+  replacedSeq(m: Incoming): number {
+    return this.latest.match(m) ? (this.#newest.get(subjectOf(m)) ?? 0) : 0;
   }
 
   /** The first urgent sequence at or after `from`, or the sequence after the queue's last. */

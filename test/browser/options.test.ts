@@ -2,6 +2,7 @@
 import { deepEqual, doesNotMatch, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError, type LeafOptions, startLeaf } from "../../src/browser/index.ts";
+import { LeafNode } from "../../src/browser/leaf-node.ts";
 import { BrowserRemoteReader } from "../../src/browser/remote-reader.ts";
 import { optionsFromObject } from "../../src/config/index.ts";
 
@@ -95,4 +96,9 @@ test("without IndexedDB, a persistent spool is refused and one in memory works",
   await leaf.flush();
   equal(leaf.spools[0]?.msgs, 1);
   await leaf.stop();
+});
+
+test("subscriptions have a memory limit", () => {
+  const { engine } = new LeafNode({});
+  equal(engine.limits.subscriptions.limit, 256 * 1024 * 1024);
 });

@@ -1,20 +1,22 @@
-/** Starts the machine's Chromium for a test. `CHROMIUM` names another browser than the one on PATH. */
+/** Starts the machine's browsers for a test. `CHROMIUM` and `FIREFOX` name others than those on PATH. */
 import { deepEqual } from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { TestContext } from "node:test";
 import axe from "axe-core";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, chromium, firefox, type Page } from "playwright-core";
 
-const executablePath =
-  process.env["CHROMIUM"] ??
-  (process.env["PATH"] ?? "")
-    .split(delimiter)
-    .flatMap((folder) => ["chromium", "chromium-browser"].map((name) => join(folder, name)))
-    .find((path) => existsSync(path));
+function find(variable: string, ...names: string[]): string | undefined {
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  const paths = folders.flatMap((folder) => names.map((name) => join(folder, name)));
+  const found = process.env[variable] ?? paths.find((path) => existsSync(path));
+  if (found === undefined && process.env["FROND_REQUIRE_REFERENCE"] === "1")
+    throw new Error(`${names[0]} is missing: install it, or set ${variable} to its path`);
+  return found;
+}
 
-if (executablePath === undefined && process.env["FROND_REQUIRE_REFERENCE"] === "1")
-  throw new Error("Chromium is missing: install it, or set CHROMIUM to its path");
+const executablePath = find("CHROMIUM", "chromium", "chromium-browser");
+const firefoxPath = find("FIREFOX", "firefox-esr", "firefox");
 
 /** false, or why tests in a browser are skipped. */
 export const noChromium: string | false =
@@ -38,6 +40,28 @@ export async function startChromium(t: TestContext): Promise<Browser> {
   t.after(() => browser.close());
   return browser;
 }
+
+/** An unmodified Firefox, driven through WebDriver BiDi. Without DNS it reaches no other host. */
+async function startFirefox(t: TestContext): Promise<Browser> {
+  const browser = await firefox.launch({
+    channel: "moz-firefox",
+    executablePath: firefoxPath ?? "firefox",
+    firefoxUserPrefs: {
+      "network.dns.disabled": true,
+      "network.proxy.type": 0,
+      "network.trr.mode": 5,
+      "network.captive-portal-service.enabled": false,
+      "network.connectivity-service.enabled": false,
+    },
+  });
+  t.after(() => browser.close());
+  return browser;
+}
+
+export const BROWSERS = [
+  { name: "Chromium", skip: noChromium, launch: startChromium },
+  { name: "Firefox", skip: firefoxPath === undefined && "Firefox is not installed here", launch: startFirefox },
+];
 
 export async function checkAccessibility(page: Page): Promise<void> {
   await page.evaluate(axe.source);

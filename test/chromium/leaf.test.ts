@@ -1,10 +1,10 @@
-/** `frond/browser` in Chromium, below both kinds of hub. */
+/** `frond/browser` in Chromium and Firefox, below both kinds of hub. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { credsAuthenticator, headers } from "@nats-io/transport-node";
-import type { Page, Worker } from "playwright-core";
+import type { Browser, Page, Worker } from "playwright-core";
 import { build } from "vite";
 import type { LeafRemoteInput } from "../../src/browser/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
@@ -13,7 +13,7 @@ import { Key } from "../auth/fixtures.ts";
 import { frondServer, natsServer, skipWithout, until } from "../interop/servers.ts";
 import { credsFile, Operator } from "../server/operators.ts";
 import { makeCertificates } from "../transports/certificates.ts";
-import { HANG_TIMEOUT, noChromium, startChromium } from "./chromium.ts";
+import { BROWSERS, HANG_TIMEOUT } from "./chromium.ts";
 import { blankSite, type Hub, ROOT, serve, startHub } from "./leaf-rig.ts";
 
 const arrived = (hub: Hub, count: number): Promise<boolean> =>
@@ -43,14 +43,21 @@ const texts = (page: Page): Promise<string[] | undefined> =>
     leaf.spools[0]?.peek().map(({ payload }) => new TextDecoder().decode(payload)),
   );
 
-test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, async (all) => {
-  const browser = await startChromium(all);
+for (const { name, skip, launch } of BROWSERS) {
+  test(`a leaf node in ${name}`, { skip, timeout: HANG_TIMEOUT }, async (t) => testLeaf(t, await launch(t), name === "Chromium"));
+}
+
+/** Only Chromium's DevTools can set a quota, clear a site's storage or take a page offline. */
+async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean): Promise<void> {
+  const devtoolsOnly = { skip: !hasDevtools && "Chromium's DevTools are not available" };
+  const errors: string[] = [];
   const site = await blankSite(all);
   const example = directory();
   const root = join(ROOT, "examples/browser");
-  await build({ root, logLevel: "error", build: { outDir: example, emptyOutDir: true } });
+  await build({ root, configFile: false, logLevel: "error", build: { outDir: example, emptyOutDir: true } });
   const open = async (url = site): Promise<Page> => {
     const page = await browser.newPage({ ignoreHTTPSErrors: true });
+    page.on("pageerror", (error) => errors.push(error.stack ?? error.message));
     await page.goto(url);
     return page;
   };
@@ -66,20 +73,14 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
       `${kind.name}: the example's notes outlast a cut line and a reload`,
       options,
       async (t) => {
-        const rules =
-          'publish: ["notes.new", "office.status"], subscribe: ["office.filed", "_INBOX.>"]';
-        const users = `{ user: page, password: public, permissions: { ${rules} } }, { user: a, password: b }`;
-        const config = `authorization { users: [${users}] }`;
-        const hub = await startHub(t, kind, { config }, { user: "a", pass: "b" });
+const hub = await startHub(t, kind, { config: "authorization { token: t0 }" }, { token: "t0" });
         const line = await FaultProxy.start({ port: hub.port });
         t.after(() => line.close());
         const login = JSON.stringify({
           url: `ws://127.0.0.1:${line.port}`,
-          user: "page",
-          password: "public",
           ignoreDiscoveredServers: true,
         });
-        const page = await open(await serve(t, example, { "/login.json": login }));
+        const page = await open(await serve(t, example, { "/hub.json": login, "/token": "t0" }));
         const shows = (id: string, text: string) =>
           page.locator(id).getByText(text, { exact: true }).waitFor();
         const write = async (text: string): Promise<void> => {
@@ -224,7 +225,7 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
   }
 
   await all.test(
-    "it reconnects when the browser is online, and needs no timer to send",
+    "it reconnects when the browser is online, and needs no timer to send", devtoolsOnly,
     async (t) => {
       const hub = await startHub(t, frondServer);
       const page = await browser.newPage();
@@ -283,22 +284,27 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
     ]);
   });
 
-  await all.test("a second tab cannot open the spool until the first has closed", async () => {
-    const context = await browser.newContext();
-    const [first, second] = [await context.newPage(), await context.newPage()];
-    await Promise.all([first.goto(site), second.goto(site)]);
-    await start(first);
-    await first.evaluate(() => (leaf.publish("notes.new", "kept"), leaf.flush()));
-    await rejects(start(second), /frond:spool is in use by another tab/);
-    await first.close();
-    await start(second);
-    deepEqual(await texts(second), ["kept"]);
-    await second.evaluate(() => (leaf.spools[0]?.purge(), leaf.stop()));
-    equal(await start(second), 0);
-    await context.close();
+  await all.test("strict mode's double start raises no page error on a full storage", devtoolsOnly, async () => {
+    const page = await open();
+    const devtools = await page.context().newCDPSession(page);
+    await devtools.send("Storage.overrideQuotaForOrigin", { origin: site, quotaSize: 1 });
+    for (let round = 0; round < 3; round++) {
+      const code = await page.evaluate(async () => {
+        const remotes = [{ url: "ws://hub.invalid", disabled: true, spool: { subjects: "notes.>" } }];
+        const unmounted = frond.startLeaf({ remotes }).then((first) => first.stop());
+        const second = await frond.startLeaf({ remotes });
+        second.publish("notes.new", crypto.getRandomValues(new Uint8Array(60_000)));
+        const failure = await second.flush().catch((error) => error.code);
+        await Promise.all([unmounted, second.stop()]);
+        return failure;
+      });
+      equal(code, "STORE_FAILED");
+    }
+    deepEqual(errors, []);
+    await page.close();
   });
 
-  await all.test("a full storage is reported, and writing resumes when there is room", async () => {
+  await all.test("a full storage is reported, and writing resumes when there is room", devtoolsOnly, async () => {
     const page = await open();
     const devtools = await page.context().newCDPSession(page);
     await devtools.send("Storage.overrideQuotaForOrigin", { origin: site, quotaSize: 200_000 });
@@ -317,7 +323,7 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
   });
 
   await all.test(
-    "stop() stores the last message, and a cleared storage fails flush()",
+    "stop() stores the last message, and a cleared storage fails flush()", devtoolsOnly,
     async () => {
       const page = await open();
       await start(page);
@@ -336,7 +342,7 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
     },
   );
 
-  await all.test("clearing the storage ends a transaction that gets no event", async () => {
+  await all.test("clearing the storage ends a transaction that gets no event", devtoolsOnly, async () => {
     const page = await open();
     await start(page);
     await page.evaluate(() => leaf.flush());
@@ -364,7 +370,7 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
     await rejects(start(page), /the browser denies storage/);
   });
 
-  await all.test("a spool of format 1 opens, and one of a newer format is refused", async () => {
+  await all.test("a spool that b1371cfc wrote opens, and one of a newer format is refused", async () => {
     const page = await open();
     const store = (version: number, pages: [string, number, string][]): Promise<void> =>
       page.evaluate(
@@ -385,7 +391,7 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
       );
     await store(
       1,
-      JSON.parse(readFileSync(join(ROOT, "test/chromium/spool-format-1.json"), "utf8")),
+      JSON.parse(readFileSync(join(ROOT, "test/release/0.1.0-b1371cfc/indexeddb-spool.json"), "utf8")),
     );
     await page.evaluate(async () => {
       const spool = { subjects: "notes.>", maxAge: 0 };
@@ -400,4 +406,6 @@ test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, as
     await store(2, []);
     await rejects(start(page), /written by a newer Frond/);
   });
-});
+
+deepEqual(errors, []);
+}

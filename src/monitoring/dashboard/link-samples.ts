@@ -109,6 +109,8 @@ function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample
       ["Pending bytes", String(link?.pending_bytes ?? 0)],
       ["Messages dropped", String(out.dropped)],
       ["Blocked by permissions", String((entry.in?.refused ?? 0) + (out.refused ?? 0))],
+      ["Spooled messages refused", String(entry.spool?.refused || "")],
+      ["Replaced by newer values", String(entry.spool?.replaced || "")],
       ...wireDetails("sent", out),
       ...wireDetails("received", entry.in),
     ],

@@ -212,7 +212,7 @@ export class SpoolService {
     const isOpen = (folder: string): boolean => this.#isOpen(disk, folder);
     const folders = this.#closedFolders(disk);
     const owned = folders.flatMap(({ folder, owner }) => (owner ? [{ folder, owner }] : []));
-    for (const { folder, owner } of owned) {
+    for (const { folder, owner } of this.#server.sharesSpools ? [] : owned) {
       if (owner.server === "" || owner.server === wanted[0]?.owner.server) continue;
       const whose = `${disk.describe(folder)} belongs to another server, ${quoteText(owner.server)}`;
       throw new Error(`${whose}; use that server_name, or another dir`);

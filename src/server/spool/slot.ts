@@ -20,6 +20,8 @@ export interface SpoolServer {
   readonly platform: LeafPlatform;
   readonly remotes: LeafRemotes;
   readonly events: Events;
+  /** Servers with different names may use the same spools, as the tabs of a site do. */
+  readonly sharesSpools?: boolean;
   readonly mqtt?: { readonly spoolPolicy: SubjectPolicy | undefined };
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
