@@ -6,6 +6,8 @@ import { Timer } from "./timer.ts";
 
 /** The longest time that waiting input may delay a shutdown. */
 const FINISH_TIME = 1000;
+/** The deadline of a timer that fires in the next turn of the event loop. */
+const SOON = -1;
 
 export class EngineTimer {
   readonly #engine: BaseEngine;
@@ -28,7 +30,11 @@ export class EngineTimer {
   update(): void {
     const deadline = this.#engine.nextDeadline();
     if (deadline === null) this.#clear();
-    else if (deadline < this.#deadline) {
+    else if (deadline <= this.#engine.now && this.#deadline > SOON) {
+      // Work that is due must not wait for an earlier timer, which a background tab delays.
+      this.#deadline = SOON;
+      this.#timer.soon();
+    } else if (deadline < this.#deadline) {
       this.#deadline = deadline;
       if (deadline <= this.#clock.now()) this.#timer.soon();
       else this.#timer.at(deadline);
