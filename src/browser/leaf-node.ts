@@ -99,6 +99,7 @@ export class LeafNode implements RemoteHost {
           leaf: new LeafProtocol(host, null),
         }),
         clustering: null,
+tracing: null,
       },
     );
     this.#timer = new EngineTimer(this.engine, this.platform.clock);

@@ -22,7 +22,7 @@ import { IdMap } from "./contract/id-map.ts";
 import type { EngineOptions } from "./contract/options.ts";
 
 import { guardCalls } from "./exception-guard.ts";
-import type { Clustering, DialledSpec, LinksHost } from "./links/host.ts";
+import type { Clustering, DialledSpec, LinksHost, Tracing } from "./links/host.ts";
 import { Input, protocolOf } from "./links/input.ts";
 import type { BaseProtocols, LinkProtocol } from "./links/protocols.ts";
 import type { Account } from "./model/account/account.ts";
@@ -60,6 +60,7 @@ import { Gateways } from "./model/link/gateway-state.ts";
 interface EngineParts<Protocols> {
   readonly protocolsOf: (engine: LinksHost) => Protocols;
   readonly clustering: Clustering | null;
+  readonly tracing: Tracing | null;
 }
 
 /**
@@ -80,6 +81,7 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
   readonly output: Output;
   readonly cluster: Cluster = { members: new Members(), gateways: new Gateways() };
   readonly clustering: Clustering | null;
+  readonly tracing: Tracing | null;
   readonly accounts: Accounts;
   readonly router: Router;
   readonly internal: InternalLinks;
@@ -105,6 +107,7 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     this.authenticator = authenticator;
     this.observer = observer;
     this.clustering = parts.clustering;
+this.tracing = parts.tracing;
     this.scheduler = new Scheduler(this);
     this.limits = new Limits(this);
     this.output = new Output(this);

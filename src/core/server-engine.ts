@@ -5,6 +5,7 @@ import { BaseEngine } from "./engine.ts";
 import { CLUSTERING } from "./links/clustering.ts";
 import { type Protocols, protocolsOf } from "./links/protocols.ts";
 import type { EngineObserver } from "./model/observer.ts";
+import { acceptTraced, traceOversized } from "./routing/trace/trace-request.ts";
 
 export class Engine extends BaseEngine<Protocols> {
   constructor(
@@ -14,6 +15,6 @@ export class Engine extends BaseEngine<Protocols> {
     authenticator: Authenticator,
     observer: EngineObserver = {},
   ) {
-    super(options, world, outlet, authenticator, observer, { protocolsOf, clustering: CLUSTERING });
+    super(options, world, outlet, authenticator, observer, { protocolsOf, clustering: CLUSTERING, tracing: { acceptTraced, traceOversized } });
   }
 }

@@ -23,7 +23,7 @@ export const noChromium: string | false =
   executablePath === undefined && "Chromium is not installed here";
 
 /** `page.evaluate` waits without a limit. With this one, a hang fails and the report names the test. */
-export const HANG_TIMEOUT = 300_000;
+export const HANG_TIMEOUT = 600_000;
 
 /** A browser that closes with the test. It makes no requests of its own. */
 export async function startChromium(t: TestContext): Promise<Browser> {

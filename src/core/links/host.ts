@@ -2,6 +2,7 @@
 import type { Authenticator, AuthVerdict } from "../contract/contract.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { ClusterRouting } from "../routing/host.ts";
+import type { acceptTraced, traceOversized } from "../routing/trace/trace-request.ts";
 import type { Link } from "../model/link/link.ts";
 import type { SharingHost } from "../sharing/host.ts";
 import type { GatewaySpec } from "../contract/gateway-spec.ts";
@@ -13,7 +14,15 @@ export interface Clustering extends ClusterRouting {
   checkHubInterest(engine: LinksHost, link: Link, subject: Latin1): boolean;
 }
 
+/** Starts the traces that messages ask for. */
+export interface Tracing {
+  readonly acceptTraced: typeof acceptTraced;
+  readonly traceOversized: typeof traceOversized;
+}
+
 export interface LinksHost extends SharingHost {
+  /** Null in an engine that ignores tracing headers. */
+  readonly tracing: Tracing | null;
   readonly clustering: Clustering | null;
   readonly authenticator: Authenticator;
   /** Delivers the result of an asynchronous authentication. */

@@ -15,7 +15,7 @@ import { CLIENT_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { isPublishable, isValidInterest } from "../../subject/subject.ts";
 import { TextMap } from "../../subject/text-map.ts";
 import { map } from "../../routing/publish.ts";
-import { mayAskForTrace, acceptTraced, traceOversized } from "../../routing/trace/trace-request.ts";
+import { mayAskForTrace } from "../../routing/trace/trace-request.ts";
 import { clientInfo, type InfoOccasion } from "./client-info.ts";
 import { ClientLogin } from "./login.ts";
 import { refusalOf } from "./subscribe-check.ts";
@@ -101,7 +101,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
   checkSize(link: Link, size: number, end: number): boolean {
     if (!isBeyond(link.maxPayload, size)) return true;
     const engine = this.#engine;
-    traceOversized(engine, link, this.message, end);
+    engine.tracing?.traceOversized(engine, link, this.message, end);
     engine.log("error", link, `maximum payload exceeded: ${size} vs ${link.maxPayload}`);
     refuse(engine, link, "maxPayload");
     return false;
@@ -118,7 +118,8 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
 
   #acceptTraced(link: Link, m: Message): void {
     const engine = this.#engine;
-    acceptTraced(engine, link, m, (from, view) => accept(engine, from, view));
+    if (engine.tracing === null) accept(engine, link, m);
+else engine.tracing.acceptTraced(engine, link, m, (from, view) => accept(engine, from, view));
   }
 
   line(link: Link, verb: Verb, bytes: Uint8Array, start: number, end: number): boolean {

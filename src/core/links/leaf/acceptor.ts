@@ -23,7 +23,7 @@ import {
   clusterFault,
   endHandshake,
   failHandshake,
-  LEAF_PROTO,
+  leafProto,
   register,
   refuseHandshake,
 } from "./handshake-common.ts";
@@ -340,7 +340,7 @@ export class LeafAcceptor {
       server_id: options.serverId,
       server_name: options.serverName,
       version: options.version,
-      proto: LEAF_PROTO,
+      proto: leafProto(this.#engine),
       git_commit: options.gitCommit,
       go: options.goVersion,
       host: leaf.host,

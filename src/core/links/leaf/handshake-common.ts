@@ -10,7 +10,10 @@ import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
 import { endLoopWithPeer } from "../gateway/leaf-loops.ts";
 
 /** The server protocol version. Version 3 supports message tracing. */
-export const LEAF_PROTO = 3;
+const LEAF_PROTO = 3;
+
+/** Below 3, the peer expects no trace events from this server and sends it no trace-only message. */
+export const leafProto = ({ tracing }: LinksHost): number => (tracing === null ? 2 : LEAF_PROTO);
 const MAX_FIRST_PING = 1000;
 
 /** Logs, sends `-ERR` and closes. */

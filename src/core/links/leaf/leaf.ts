@@ -37,7 +37,7 @@ import { filtered } from "../../routing/forward/link-filter.ts";
 import { LINE_ROOM, mayBeReserved } from "../../routing/deliver/deliver-one.ts";
 import { enterAsAccount } from "../../routing/rewrite/leaf-identity.ts";
 import { mayAnswer, trackGatewayReply } from "../../routing/replies/reply-permissions.ts";
-import { mayAskForTrace, acceptTraced } from "../../routing/trace/trace-request.ts";
+import { mayAskForTrace } from "../../routing/trace/trace-request.ts";
 import { gotPong } from "../../runtime/schedule/deadlines.ts";
 import { describeInfo, logPeerError } from "../../runtime/log/peer-text.ts";
 import { USUAL_LINE } from "../../routing/forward/server-frame.ts";
@@ -184,7 +184,9 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   #acceptTraced(link: Link, m: Message): void {
-    acceptTraced(this.#engine, link, m, (from, view) => this.#admit(from, view));
+    const { tracing } = this.#engine;
+if (tracing === null) this.#admit(link, m);
+else tracing.acceptTraced(this.#engine, link, m, (from, view) => this.#admit(from, view));
   }
 
   #admit(link: Link, m: Message): void {

@@ -20,7 +20,7 @@ import {
   endHandshake,
   failHandshake,
   gossip,
-  LEAF_PROTO,
+  leafProto,
   register,
   refuseHandshake,
 } from "./handshake-common.ts";
@@ -171,7 +171,7 @@ export class LeafSolicitor {
         server_id: engine.options.serverId,
         server_name: engine.options.serverName,
         version: engine.options.version,
-        proto: LEAF_PROTO,
+        proto: leafProto(this.#engine),
         go: engine.options.goVersion,
         host: "",
         port: 0,
@@ -224,7 +224,7 @@ export class LeafSolicitor {
       isolate: remote.requestIsolation,
       compress_mode: leaf.compression,
       remote_account: link.account.name,
-      protocol: LEAF_PROTO,
+      protocol: leafProto(this.#engine),
     };
     const json = JSON.stringify(members, (_, value: unknown) =>
       isEmpty(value) ? undefined : value,
