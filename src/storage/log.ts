@@ -85,7 +85,7 @@ export class Log {
     this.#maxLiveBytes = state.maxLiveBytes();
     this.#encoder = new Encoder(active, state.codec, !disk.isVolatile);
     this.#reader = new LogReader(state, this.#queue, this.#encoder);
-    this.#unwritten = new UnwrittenRemovals(state, this.#queue, this.#mark);
+    this.#unwritten = new UnwrittenRemovals(this.#queue, this.#mark);
     this.#compactor = new Compactor(state, this.#queue, {
       unwritten: this.#unwritten,
       sync: (done) => this.sync(done),
@@ -317,7 +317,7 @@ export class Log {
     this.#cancelUpkeep?.();
     this.#reader.stop();
     const afterMark = (): void => {
-      if (this.#mark.isWriting) this.#state.host.after(1, afterMark);
+      if (this.#mark.isWriting) this.#mark.afterWrite(afterMark);
       else done();
     };
     this.#queue.stop(() => this.#compactor.stop(afterMark));

@@ -47,6 +47,7 @@ export class Mark {
   backup = NO_BACKUP;
   isWriting = false;
   readonly #state: LogState;
+  readonly #waiters: (() => void)[] = [];
   #size: number;
   #isEncrypted = false;
   #isBackupSynced = true;
@@ -85,6 +86,11 @@ export class Mark {
     const isKept = (key: string): boolean => vital.includes(key) || this.backup.notes.has(key);
     const kept = (): Backup["notes"] => new Map([...notes].filter(([key]) => isKept(key)));
     this.#write(seq, isCurrent ? this.backup : { ...this.backup, notes: kept() }, done);
+  }
+
+  /** Calls back after the write in flight. Another write may have begun by then. */
+  afterWrite(then: () => void): void {
+    this.#waiters.push(then);
   }
 
   /** Like `update`, and syncs the file if its notes have changed. The sequence is not worth that. */
@@ -128,6 +134,7 @@ export class Mark {
     this.isWriting = true;
     state.disk.write(state.pathOf(MARK_FILE), 0, bytes, (error) => {
       this.isWriting = false;
+      for (const waiter of this.#waiters.splice(0)) state.host.after(0, waiter);
       if (error !== null) return done(error);
       this.seq = seq;
       this.extent = extent;

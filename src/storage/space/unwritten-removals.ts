@@ -4,7 +4,6 @@
  */
 import { ByteReader } from "../bytes.ts";
 import { StorageError } from "../disk.ts";
-import type { LogState } from "../log-state.ts";
 import type { Mark } from "../mark.ts";
 import { eachRange, type Range } from "../removals.ts";
 import type { Steps } from "../steps.ts";
@@ -14,7 +13,6 @@ import type { WriteQueue } from "../write-queue.ts";
 const MAX_RANGES = 1024;
 
 export class UnwrittenRemovals {
-  readonly #state: LogState;
   readonly #queue: WriteQueue;
   readonly #mark: Mark;
   #ranges: Range[] = [];
@@ -25,8 +23,7 @@ export class UnwrittenRemovals {
   #changes = 0;
   #savedChanges = 0;
 
-  constructor(state: LogState, queue: WriteQueue, mark: Mark) {
-    this.#state = state;
+  constructor(queue: WriteQueue, mark: Mark) {
     this.#queue = queue;
     this.#mark = mark;
   }
@@ -80,7 +77,7 @@ export class UnwrittenRemovals {
     const { writtenSeq } = this.#queue;
     const changes = this.#changes;
     yield (done) => this.#queue.syncWritten(done);
-    while (this.#mark.isWriting) yield (done) => void this.#state.host.after(1, () => done(null));
+    while (this.#mark.isWriting) yield (done) => this.#mark.afterWrite(() => done(null));
     if (this.#queue.failure?.code === "closed") throw this.#queue.failure;
     try {
       yield* this.#mark.save(writtenSeq, this.#ranges);
