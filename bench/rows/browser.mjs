@@ -39,7 +39,10 @@ export const browserRows = [
     },
     run: async ({ side }) => {
       const { gzipped } = await browserBundle(side.root);
-      return { leaf: gzipped() / 1000, withSpool: gzipped("service", "indexed-disk", "tab-store") / 1000 };
+      return {
+        leaf: gzipped() / 1000,
+        withSpool: gzipped("service", "indexed-disk", "tab-store") / 1000,
+      };
     },
   },
   {

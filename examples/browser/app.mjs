@@ -24,7 +24,10 @@ function mount() {
   );
   return () => {
     mounted.abort();
-    starting.then((leaf) => leaf.stop(), () => {});
+    starting.then(
+      (leaf) => leaf.stop(),
+      () => {},
+    );
   };
 }
 

@@ -12,7 +12,9 @@ function render(leaf) {
   element("state").textContent = STATES[state] ?? "Connecting";
   element("problem").textContent = spool.error || (state in STATES ? "" : lastError);
   element("count").textContent = spool.msgs;
-  const waiting = spool.peek({ count: 100 }).map(({ payload }) => new TextDecoder().decode(payload));
+  const waiting = spool
+    .peek({ count: 100 })
+    .map(({ payload }) => new TextDecoder().decode(payload));
   element("waiting").replaceChildren(...waiting.map(item));
 }
 

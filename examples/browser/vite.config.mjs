@@ -17,7 +17,8 @@ async function startBackend({ middlewares, httpServer }) {
     leafnodes: { port: -1 },
     websocket: { port: -1, noTls: true },
     // Each token works once, and the hub ends its link after a minute.
-    authenticate: ({ token }) => tokens.delete(token) && { name: "page", permissions, expires: Date.now() + TOKEN_LIFETIME },
+    authenticate: ({ token }) =>
+      tokens.delete(token) && { name: "page", permissions, expires: Date.now() + TOKEN_LIFETIME },
   });
   httpServer.once("close", () => void hub.stop());
 
@@ -28,7 +29,9 @@ async function startBackend({ middlewares, httpServer }) {
   });
   hub.subscribe("office.status", (message) => void message.respond(`Notes filed so far: ${filed}`));
 
-  middlewares.use("/hub.json", (_, response) => response.end(JSON.stringify({ url: hub.websocketUrl })));
+  middlewares.use("/hub.json", (_, response) =>
+    response.end(JSON.stringify({ url: hub.websocketUrl })),
+  );
   // A real backend checks the visitor's session here.
   middlewares.use("/token", (_, response) => {
     const token = randomUUID();

@@ -99,7 +99,7 @@ export class LeafNode implements RemoteHost {
           leaf: new LeafProtocol(host, null),
         }),
         clustering: null,
-tracing: null,
+        tracing: null,
       },
     );
     this.#timer = new EngineTimer(this.engine, this.platform.clock);
@@ -117,7 +117,7 @@ tracing: null,
       await this.#lockName();
       // Load it now, because the page may be offline later and browsers do not retry an import.
       await Promise.all([this.spools.start(), this.#loadSigner(remotes)]);
-await this.#collect();
+      await this.#collect();
     } catch (error) {
       await this.stop();
       throw error;
@@ -240,7 +240,7 @@ await this.#collect();
     if (link.kind === KIND_LEAF) {
       this.remotes.of(link)?.ready();
       this.spools.service?.linkUp(link);
-void this.#collect();
+      void this.#collect();
     }
     this.events.connected(link);
   }

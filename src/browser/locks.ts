@@ -13,7 +13,9 @@ export function lock(name: string, options: LockOptions): Promise<Unlock | null>
   return new Promise((resolve, reject) => {
     const hold = (granted: Lock | null): Promise<void> | void =>
       granted === null ? resolve(null) : new Promise((release) => resolve(release));
-    navigator.locks.request(name, options, hold).catch((error: Error) => (options.signal?.aborted ? resolve(null) : reject(error)));
+    navigator.locks
+      .request(name, options, hold)
+      .catch((error: Error) => (options.signal?.aborted ? resolve(null) : reject(error)));
   });
 }
 

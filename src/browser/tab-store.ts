@@ -102,11 +102,16 @@ export class TabStore {
     }
   }
 
-  async #watch(name: string, options: LockOptions = { signal: this.#stopped.signal }): Promise<void> {
+  async #watch(
+    name: string,
+    options: LockOptions = { signal: this.#stopped.signal },
+  ): Promise<void> {
     if (this.#watched.has(name)) return void this.#again.add(name);
     const work = lock(name, options)
       .then((unlock) => (unlock === null ? undefined : this.#empty(name, unlock)))
-      .catch((error: unknown) => this.#host.log("error", `Cannot take the messages of a closed tab: ${messageOf(error)}`));
+      .catch((error: unknown) =>
+        this.#host.log("error", `Cannot take the messages of a closed tab: ${messageOf(error)}`),
+      );
     this.#watched.set(name, work);
     await work;
     this.#watched.delete(name);
@@ -139,8 +144,12 @@ export class TabStore {
       const folders = readFolders(disk);
       const claims = this.#spools.map((target) => ({ target, owner: target.wanted.owner }));
       // Another open tab may use the same directory for another hub.
-      const isOurs = ({ peers }: SpoolOwner): boolean => this.#startedAt === Infinity || claims.some(({ owner }) => owner.peers.some((peer) => peers.includes(peer)));
-      const found = folders.flatMap(({ folder, owner }) => (owner && isOurs(owner) ? { folder, owner } : []));
+      const isOurs = ({ peers }: SpoolOwner): boolean =>
+        this.#startedAt === Infinity ||
+        claims.some(({ owner }) => owner.peers.some((peer) => peers.includes(peer)));
+      const found = folders.flatMap(({ folder, owner }) =>
+        owner && isOurs(owner) ? { folder, owner } : [],
+      );
       let emptied = 0;
       for (const [{ target }, { folder }] of assign(claims, found)) {
         const source = new SpoolQueue(this.#host, { disk, folder, label: name });

@@ -15,6 +15,10 @@ export class Engine extends BaseEngine<Protocols> {
     authenticator: Authenticator,
     observer: EngineObserver = {},
   ) {
-    super(options, world, outlet, authenticator, observer, { protocolsOf, clustering: CLUSTERING, tracing: { acceptTraced, traceOversized } });
+    super(options, world, outlet, authenticator, observer, {
+      protocolsOf,
+      clustering: CLUSTERING,
+      tracing: { acceptTraced, traceOversized },
+    });
   }
 }

@@ -177,6 +177,7 @@ export function linkStatus(entry: RemoteEntry | AcceptedEntry, now: string): Lin
 
 function spoolProblem({ spool }: EntryBase): string | null {
   if (spool?.error !== undefined) return `the spool cannot be written: ${spool.error}`;
-  if (spool?.refusal !== undefined) return `the spool ${spool.full ? "is full and " : ""}keeps ${spool.refusal}`;
+  if (spool?.refusal !== undefined)
+    return `the spool ${spool.full ? "is full and " : ""}keeps ${spool.refusal}`;
   return spool?.full === true ? "the spool is full" : null;
 }

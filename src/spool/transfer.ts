@@ -18,13 +18,16 @@ export function copyOldest(source: SpoolQueue, target: Spool): number {
   let last = 0;
   for (let bytes = 0; bytes < BATCH_BYTES && source.next(last + 1, record); last = record.seq) {
     const size = source.sizeOf(record.seq);
-    const fits = isWithinHalf(queue.count + 1, settings.maxMsgs) && isWithinHalf(queue.bytes + size, settings.maxBytes);
+    const fits =
+      isWithinHalf(queue.count + 1, settings.maxMsgs) &&
+      isWithinHalf(queue.bytes + size, settings.maxBytes);
     if (!fits && queue.count > 0) break;
     bytes += size;
     const age = source.ageOf(record);
     const waiting = index.replacedSeq(record);
     if (settings.maxAge > 0 && age >= settings.maxAge) target.countRemoval("maxAge");
-    else if (queue.has(waiting) && queue.read(waiting, rival) && queue.ageOf(rival) < age) target.countRemoval("replaced");
+    else if (queue.has(waiting) && queue.read(waiting, rival) && queue.ageOf(rival) < age)
+      target.countRemoval("replaced");
     else index.appended(record, queue.appendCopy(record, age));
   }
   return last;

@@ -60,7 +60,11 @@ async function startFirefox(t: TestContext): Promise<Browser> {
 
 export const BROWSERS = [
   { name: "Chromium", skip: noChromium, launch: startChromium },
-  { name: "Firefox", skip: firefoxPath === undefined && "Firefox is not installed here", launch: startFirefox },
+  {
+    name: "Firefox",
+    skip: firefoxPath === undefined && "Firefox is not installed here",
+    launch: startFirefox,
+  },
 ];
 
 export async function checkAccessibility(page: Page): Promise<void> {

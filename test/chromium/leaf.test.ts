@@ -44,7 +44,9 @@ const texts = (page: Page): Promise<string[] | undefined> =>
   );
 
 for (const { name, skip, launch } of BROWSERS) {
-  test(`a leaf node in ${name}`, { skip, timeout: HANG_TIMEOUT }, async (t) => testLeaf(t, await launch(t), name === "Chromium"));
+  test(`a leaf node in ${name}`, { skip, timeout: HANG_TIMEOUT }, async (t) =>
+    testLeaf(t, await launch(t), name === "Chromium"),
+  );
 }
 
 /** Only Chromium's DevTools can set a quota, clear a site's storage or take a page offline. */
@@ -54,7 +56,12 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
   const site = await blankSite(all);
   const example = directory();
   const root = join(ROOT, "examples/browser");
-  await build({ root, configFile: false, logLevel: "error", build: { outDir: example, emptyOutDir: true } });
+  await build({
+    root,
+    configFile: false,
+    logLevel: "error",
+    build: { outDir: example, emptyOutDir: true },
+  });
   const open = async (url = site): Promise<Page> => {
     const page = await browser.newPage({ ignoreHTTPSErrors: true });
     page.on("pageerror", (error) => errors.push(error.stack ?? error.message));
@@ -73,7 +80,12 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
       `${kind.name}: the example's notes outlast a cut line and a reload`,
       options,
       async (t) => {
-const hub = await startHub(t, kind, { config: "authorization { token: t0 }" }, { token: "t0" });
+        const hub = await startHub(
+          t,
+          kind,
+          { config: "authorization { token: t0 }" },
+          { token: "t0" },
+        );
         const line = await FaultProxy.start({ port: hub.port });
         t.after(() => line.close());
         const login = JSON.stringify({
@@ -225,7 +237,8 @@ const hub = await startHub(t, kind, { config: "authorization { token: t0 }" }, {
   }
 
   await all.test(
-    "it reconnects when the browser is online, and needs no timer to send", devtoolsOnly,
+    "it reconnects when the browser is online, and needs no timer to send",
+    devtoolsOnly,
     async (t) => {
       const hub = await startHub(t, frondServer);
       const page = await browser.newPage();
@@ -284,46 +297,57 @@ const hub = await startHub(t, kind, { config: "authorization { token: t0 }" }, {
     ]);
   });
 
-  await all.test("strict mode's double start raises no page error on a full storage", devtoolsOnly, async () => {
-    const page = await open();
-    const devtools = await page.context().newCDPSession(page);
-    await devtools.send("Storage.overrideQuotaForOrigin", { origin: site, quotaSize: 1 });
-    for (let round = 0; round < 3; round++) {
-      const code = await page.evaluate(async () => {
-        const remotes = [{ url: "ws://hub.invalid", disabled: true, spool: { subjects: "notes.>" } }];
-        const unmounted = frond.startLeaf({ remotes }).then((first) => first.stop());
-        const second = await frond.startLeaf({ remotes });
-        second.publish("notes.new", crypto.getRandomValues(new Uint8Array(60_000)));
-        const failure = await second.flush().catch((error) => error.code);
-        await Promise.all([unmounted, second.stop()]);
-        return failure;
-      });
-      equal(code, "STORE_FAILED");
-    }
-    deepEqual(errors, []);
-    await page.close();
-  });
-
-  await all.test("a full storage is reported, and writing resumes when there is room", devtoolsOnly, async () => {
-    const page = await open();
-    const devtools = await page.context().newCDPSession(page);
-    await devtools.send("Storage.overrideQuotaForOrigin", { origin: site, quotaSize: 200_000 });
-    await start(page);
-    const error = await page.evaluate(async () => {
-      for (let i = 0; i < 20; i++)
-        leaf.publish("notes.new", crypto.getRandomValues(new Uint8Array(60_000)));
-      return leaf.flush().catch(({ code, message }) => `${code}: ${message}`);
-    });
-    match(error ?? "", /^STORE_FAILED: .*storage for this site is full/);
-    await devtools.send("Storage.overrideQuotaForOrigin", { origin: site });
-    await page.waitForFunction(() => leaf.spools[0]?.error === "");
-    await page.evaluate(() => leaf.flush());
-    await page.reload();
-    equal(await start(page), 20);
-  });
+  await all.test(
+    "strict mode's double start raises no page error on a full storage",
+    devtoolsOnly,
+    async () => {
+      const page = await open();
+      const devtools = await page.context().newCDPSession(page);
+      await devtools.send("Storage.overrideQuotaForOrigin", { origin: site, quotaSize: 1 });
+      for (let round = 0; round < 3; round++) {
+        const code = await page.evaluate(async () => {
+          const remotes = [
+            { url: "ws://hub.invalid", disabled: true, spool: { subjects: "notes.>" } },
+          ];
+          const unmounted = frond.startLeaf({ remotes }).then((first) => first.stop());
+          const second = await frond.startLeaf({ remotes });
+          second.publish("notes.new", crypto.getRandomValues(new Uint8Array(60_000)));
+          const failure = await second.flush().catch((error) => error.code);
+          await Promise.all([unmounted, second.stop()]);
+          return failure;
+        });
+        equal(code, "STORE_FAILED");
+      }
+      deepEqual(errors, []);
+      await page.close();
+    },
+  );
 
   await all.test(
-    "stop() stores the last message, and a cleared storage fails flush()", devtoolsOnly,
+    "a full storage is reported, and writing resumes when there is room",
+    devtoolsOnly,
+    async () => {
+      const page = await open();
+      const devtools = await page.context().newCDPSession(page);
+      await devtools.send("Storage.overrideQuotaForOrigin", { origin: site, quotaSize: 200_000 });
+      await start(page);
+      const error = await page.evaluate(async () => {
+        for (let i = 0; i < 20; i++)
+          leaf.publish("notes.new", crypto.getRandomValues(new Uint8Array(60_000)));
+        return leaf.flush().catch(({ code, message }) => `${code}: ${message}`);
+      });
+      match(error ?? "", /^STORE_FAILED: .*storage for this site is full/);
+      await devtools.send("Storage.overrideQuotaForOrigin", { origin: site });
+      await page.waitForFunction(() => leaf.spools[0]?.error === "");
+      await page.evaluate(() => leaf.flush());
+      await page.reload();
+      equal(await start(page), 20);
+    },
+  );
+
+  await all.test(
+    "stop() stores the last message, and a cleared storage fails flush()",
+    devtoolsOnly,
     async () => {
       const page = await open();
       await start(page);
@@ -342,23 +366,27 @@ const hub = await startHub(t, kind, { config: "authorization { token: t0 }" }, {
     },
   );
 
-  await all.test("clearing the storage ends a transaction that gets no event", devtoolsOnly, async () => {
-    const page = await open();
-    await start(page);
-    await page.evaluate(() => leaf.flush());
-    const begun = page.waitForEvent("console");
-    const flushed = page.evaluate(() => {
-      IDBTransaction.prototype.addEventListener = () => console.log("begun");
-      leaf.publish("notes.new", "next");
-      return leaf.flush();
-    });
-    await Promise.all([
-      rejects(flushed, /Can't write the spool/),
-      begun.then(() => clearStorage(page)),
-    ]);
-    await page.evaluate(() => leaf.stop());
-    await page.close();
-  });
+  await all.test(
+    "clearing the storage ends a transaction that gets no event",
+    devtoolsOnly,
+    async () => {
+      const page = await open();
+      await start(page);
+      await page.evaluate(() => leaf.flush());
+      const begun = page.waitForEvent("console");
+      const flushed = page.evaluate(() => {
+        IDBTransaction.prototype.addEventListener = () => console.log("begun");
+        leaf.publish("notes.new", "next");
+        return leaf.flush();
+      });
+      await Promise.all([
+        rejects(flushed, /Can't write the spool/),
+        begun.then(() => clearStorage(page)),
+      ]);
+      await page.evaluate(() => leaf.stop());
+      await page.close();
+    },
+  );
 
   await all.test("a denied storage is reported", async () => {
     const page = await open();
@@ -370,42 +398,47 @@ const hub = await startHub(t, kind, { config: "authorization { token: t0 }" }, {
     await rejects(start(page), /the browser denies storage/);
   });
 
-  await all.test("a spool that b1371cfc wrote opens, and one of a newer format is refused", async () => {
-    const page = await open();
-    const store = (version: number, pages: [string, number, string][]): Promise<void> =>
-      page.evaluate(
-        ([number, rows]) =>
-          new Promise<void>((resolve) => {
-            const opening = indexedDB.open("frond:spool", number);
-            opening.addEventListener("upgradeneeded", () => {
-              const made = opening.result.createObjectStore(number === 1 ? "pages" : "newer");
-              for (const [path, at, base64] of rows)
-                made.put(
-                  Uint8Array.from(atob(base64), (c) => c.charCodeAt(0)),
-                  [path, at],
-                );
-            });
-            opening.addEventListener("success", () => resolve(opening.result.close()));
-          }),
-        [version, pages] as const,
+  await all.test(
+    "a spool that b1371cfc wrote opens, and one of a newer format is refused",
+    async () => {
+      const page = await open();
+      const store = (version: number, pages: [string, number, string][]): Promise<void> =>
+        page.evaluate(
+          ([number, rows]) =>
+            new Promise<void>((resolve) => {
+              const opening = indexedDB.open("frond:spool", number);
+              opening.addEventListener("upgradeneeded", () => {
+                const made = opening.result.createObjectStore(number === 1 ? "pages" : "newer");
+                for (const [path, at, base64] of rows)
+                  made.put(
+                    Uint8Array.from(atob(base64), (c) => c.charCodeAt(0)),
+                    [path, at],
+                  );
+              });
+              opening.addEventListener("success", () => resolve(opening.result.close()));
+            }),
+          [version, pages] as const,
+        );
+      await store(
+        1,
+        JSON.parse(
+          readFileSync(join(ROOT, "test/release/0.1.0-b1371cfc/indexeddb-spool.json"), "utf8"),
+        ),
       );
-    await store(
-      1,
-      JSON.parse(readFileSync(join(ROOT, "test/release/0.1.0-b1371cfc/indexeddb-spool.json"), "utf8")),
-    );
-    await page.evaluate(async () => {
-      const spool = { subjects: "notes.>", maxAge: 0 };
-      globalThis.leaf = await frond.startLeaf({
-        remotes: [{ url: "ws://hub.invalid", disabled: true, spool }],
+      await page.evaluate(async () => {
+        const spool = { subjects: "notes.>", maxAge: 0 };
+        globalThis.leaf = await frond.startLeaf({
+          remotes: [{ url: "ws://hub.invalid", disabled: true, spool }],
+        });
       });
-    });
-    const found = await texts(page);
-    ok(found?.[1] === "x".repeat(17_000));
-    deepEqual([found.length, found[0], found[2]], [3, "first", "last"]);
-    await page.evaluate(() => leaf.stop());
-    await store(2, []);
-    await rejects(start(page), /written by a newer Frond/);
-  });
+      const found = await texts(page);
+      ok(found?.[1] === "x".repeat(17_000));
+      deepEqual([found.length, found[0], found[2]], [3, "first", "last"]);
+      await page.evaluate(() => leaf.stop());
+      await store(2, []);
+      await rejects(start(page), /written by a newer Frond/);
+    },
+  );
 
-deepEqual(errors, []);
+  deepEqual(errors, []);
 }

@@ -13,34 +13,50 @@ import { blankSite, ROOT } from "./leaf-rig.ts";
 
 /** A hub that stores notes in a stream, and lists their first deliveries. */
 async function notesHub(t: TestContext) {
-  const hub = await startServer({ jetstream: { enabled: true }, leafnodes: { port: -1 }, websocket: { port: -1, noTls: true } });
+  const hub = await startServer({
+    jetstream: { enabled: true },
+    leafnodes: { port: -1 },
+    websocket: { port: -1, noTls: true },
+  });
   t.after(() => hub.stop());
   const { streams } = await jetstreamManager(await hub.connect());
   await streams.add({ name: "N", subjects: ["notes.>"], storage: "memory" });
   const notes = new Set<string>();
   hub.subscribe("notes.>", (message) => void notes.add(message.string()));
-  const has = (note: string) => until(() => `${note} among ${notes.size} notes`, () => notes.has(note));
+  const has = (note: string) =>
+    until(
+      () => `${note} among ${notes.size} notes`,
+      () => notes.has(note),
+    );
   const stored = async () => (await streams.info("N")).state.messages;
   return { hub, url: hub.websocketUrl, notes, has, stored };
 }
 
 /** Starts the global `leaf` with its remote disabled. Resolves with the number of spooled messages. */
 const start = (page: Page, url: string, settings: object = {}) =>
-  page.evaluate(async ([to, more]) => {
-    const remotes = [{ url: to, disabled: true, spool: { subjects: "notes.>", ...more } }];
-    globalThis.leaf = await frond.startLeaf({ serverName: "app", remotes });
-    return leaf.spools[0]?.msgs;
-  }, [url, settings] as const);
+  page.evaluate(
+    async ([to, more]) => {
+      const remotes = [{ url: to, disabled: true, spool: { subjects: "notes.>", ...more } }];
+      globalThis.leaf = await frond.startLeaf({ serverName: "app", remotes });
+      return leaf.spools[0]?.msgs;
+    },
+    [url, settings] as const,
+  );
 
 const write = (page: Page, notes: readonly string[], subject = "notes.new") =>
-  page.evaluate(([all, on]) => {
-    for (const note of all) leaf.publish(on, note);
-    return leaf.flush();
-  }, [notes, subject] as const);
+  page.evaluate(
+    ([all, on]) => {
+      for (const note of all) leaf.publish(on, note);
+      return leaf.flush();
+    },
+    [notes, subject] as const,
+  );
 
-const connect = (page: Page) => page.evaluate(() => (leaf.remotes.enable(1), leaf.ready({ links: true, timeout: 60_000 })));
+const connect = (page: Page) =>
+  page.evaluate(() => (leaf.remotes.enable(1), leaf.ready({ links: true, timeout: 60_000 })));
 const numbered = (name: string, length: number) => Array.from({ length }, (_, i) => `${name}${i}`);
-const holds = (page: Page, count: number) => page.waitForFunction((msgs) => leaf.spools[0]?.msgs === msgs, count, { polling: 20 });
+const holds = (page: Page, count: number) =>
+  page.waitForFunction((msgs) => leaf.spools[0]?.msgs === msgs, count, { polling: 20 });
 
 for (const { name, skip, launch } of BROWSERS) {
   test(`tabs in ${name}`, { skip, timeout: HANG_TIMEOUT }, async (all) => {
@@ -60,26 +76,32 @@ for (const { name, skip, launch } of BROWSERS) {
     };
 
     for (const survivor of [0, 1, 2]) {
-      await all.test(`tab ${survivor + 1} of 3 sends what the others leave during a replay`, async (t) => {
-        const [open, { url, notes, has, stored }] = [await profile(t), await notesHub(t)];
-        const tabs = [await open(), await open(), await open()];
-        for (const [i, tab] of tabs.entries()) {
-          // At this rate, a tab that is closed cannot have finished.
-          await start(tab, url, { rate: i === survivor ? 0 : 2 });
-          await write(tab, numbered(`${i}:`, 1000));
-        }
-        for (const tab of tabs) await connect(tab);
-        for (const [i, tab] of tabs.entries()) {
-          await has(`${i}:0`);
-          if (i !== survivor) await tab.close();
-        }
-        for (const i of tabs.keys()) {
-          await has(`${i}:999`);
-          deepEqual([...notes].filter((note) => note.startsWith(`${i}:`)), numbered(`${i}:`, 1000));
-        }
-        await holds(tabs[survivor] as Page, 0);
-        equal(await stored(), 3000);
-      });
+      await all.test(
+        `tab ${survivor + 1} of 3 sends what the others leave during a replay`,
+        async (t) => {
+          const [open, { url, notes, has, stored }] = [await profile(t), await notesHub(t)];
+          const tabs = [await open(), await open(), await open()];
+          for (const [i, tab] of tabs.entries()) {
+            // At this rate, a tab that is closed cannot have finished.
+            await start(tab, url, { rate: i === survivor ? 0 : 2 });
+            await write(tab, numbered(`${i}:`, 1000));
+          }
+          for (const tab of tabs) await connect(tab);
+          for (const [i, tab] of tabs.entries()) {
+            await has(`${i}:0`);
+            if (i !== survivor) await tab.close();
+          }
+          for (const i of tabs.keys()) {
+            await has(`${i}:999`);
+            deepEqual(
+              [...notes].filter((note) => note.startsWith(`${i}:`)),
+              numbered(`${i}:`, 1000),
+            );
+          }
+          await holds(tabs[survivor] as Page, 0);
+          equal(await stored(), 3000);
+        },
+      );
     }
 
     await all.test("tabs with one serverName keep their links, and each subscribes", async (t) => {
@@ -88,55 +110,82 @@ for (const { name, skip, launch } of BROWSERS) {
       for (const [i, tab] of tabs.entries()) {
         await start(tab, url);
         await connect(tab);
-        await tab.evaluate((note) => (leaf.subscribe("news", () => void leaf.publish("notes.new", note)), leaf.flush()), `seen${i}`);
+        await tab.evaluate(
+          (note) => (
+            leaf.subscribe("news", () => void leaf.publish("notes.new", note)),
+            leaf.flush()
+          ),
+          `seen${i}`,
+        );
       }
       hub.publish("news");
       await Promise.all([has("seen0"), has("seen1")]);
-      deepEqual(hub.explain("news").links.map((link) => link.remoteServer), ["app", "app~2"]);
+      deepEqual(
+        hub.explain("news").links.map((link) => link.remoteServer),
+        ["app", "app~2"],
+      );
     });
 
-    await all.test("the next visit sends the spools of all tabs, also beyond its own limit", async (t) => {
-      const [open, { url, has, notes }] = [await profile(t), await notesHub(t)];
-      const page = await open();
-      // Instances that nobody stops, as after hot reloads without cleanup.
-      for (const tab of "abc") {
+    await all.test(
+      "the next visit sends the spools of all tabs, also beyond its own limit",
+      async (t) => {
+        const [open, { url, has, notes }] = [await profile(t), await notesHub(t)];
+        const page = await open();
+        // Instances that nobody stops, as after hot reloads without cleanup.
+        for (const tab of "abc") {
+          await start(page, url, { maxMsgs: 10 });
+          await write(page, numbered(tab, 10));
+        }
+        await page.reload();
         await start(page, url, { maxMsgs: 10 });
-        await write(page, numbered(tab, 10));
-      }
-      await page.reload();
-      await start(page, url, { maxMsgs: 10 });
-      await connect(page);
-      await Promise.all(["a9", "b9", "c9"].map(has));
-      equal(notes.size, 30);
-      await page.evaluate(async () => {
-        while ((await indexedDB.databases()).length > 1) await new Promise((next) => setTimeout(next, 20));
-      });
-    });
+        await connect(page);
+        await Promise.all(["a9", "b9", "c9"].map(has));
+        equal(notes.size, 30);
+        await page.evaluate(async () => {
+          while ((await indexedDB.databases()).length > 1)
+            await new Promise((next) => setTimeout(next, 20));
+        });
+      },
+    );
 
-    await all.test("a message keeps its age, and does not replace a newer latest value", async (t) => {
-      const [open, { url }] = [await profile(t), await notesHub(t)];
-      const [first, second] = [await open(), await open()];
-      const settings = { latest: "notes.state" };
-      for (const tab of [first, second]) await start(tab, url, settings);
-      await write(second, ["note"]);
-      await write(second, ["old"], "notes.state");
-      await second.waitForFunction(() => (leaf.spools[0]?.peek()[1]?.age ?? 0) > 200);
-      await write(first, ["new"], "notes.state");
-      for (const tab of [first, second]) await tab.evaluate(() => leaf.stop());
-      equal(await start(first, url, settings), 2);
-      const [state, note] = await first.evaluate(() => (leaf.spools[0]?.peek() ?? []).map(({ age, payload }) => ({ age, text: new TextDecoder().decode(payload) })));
-      deepEqual([state?.text, note?.text], ["new", "note"]);
-      ok(Number(note?.age) > Number(state?.age));
-    });
+    await all.test(
+      "a message keeps its age, and does not replace a newer latest value",
+      async (t) => {
+        const [open, { url }] = [await profile(t), await notesHub(t)];
+        const [first, second] = [await open(), await open()];
+        const settings = { latest: "notes.state" };
+        for (const tab of [first, second]) await start(tab, url, settings);
+        await write(second, ["note"]);
+        await write(second, ["old"], "notes.state");
+        await second.waitForFunction(() => (leaf.spools[0]?.peek()[1]?.age ?? 0) > 200);
+        await write(first, ["new"], "notes.state");
+        for (const tab of [first, second]) await tab.evaluate(() => leaf.stop());
+        equal(await start(first, url, settings), 2);
+        const [state, note] = await first.evaluate(() =>
+          (leaf.spools[0]?.peek() ?? []).map(({ age, payload }) => ({
+            age,
+            text: new TextDecoder().decode(payload),
+          })),
+        );
+        deepEqual([state?.text, note?.text], ["new", "note"]);
+        ok(Number(note?.age) > Number(state?.age));
+      },
+    );
 
     await all.test("the example keeps its notes through Vite's hot reload", async (t) => {
       const open = await profile(t);
       const root = join(ROOT, "examples/browser");
-      const vite = await createServer({ root, cacheDir: directory(), configLoader: "native", logLevel: "error" });
+      const vite = await createServer({
+        root,
+        cacheDir: directory(),
+        configLoader: "native",
+        logLevel: "error",
+      });
       t.after(() => vite.close());
       const url = (await vite.listen()).resolvedUrls?.local[0];
       const page = await open(url);
-      const shows = (id: string, text: string, tab = page) => tab.locator(id).getByText(text, { exact: true }).waitFor({ timeout: 120_000 });
+      const shows = (id: string, text: string, tab = page) =>
+        tab.locator(id).getByText(text, { exact: true }).waitFor({ timeout: 120_000 });
       const publish = async (text: string): Promise<void> => {
         await page.fill("#text", text);
         await page.click("#send");
@@ -152,10 +201,14 @@ for (const { name, skip, launch } of BROWSERS) {
       const other = await open(url);
       await shows("#state", "Connected", other);
       await page.close();
-      await other.waitForFunction(() => {
-        document.getElementById("ask")?.click();
-        return document.getElementById("answer")?.textContent === "Notes filed so far: 2";
-      }, null, { polling: 100 });
+      await other.waitForFunction(
+        () => {
+          document.getElementById("ask")?.click();
+          return document.getElementById("answer")?.textContent === "Notes filed so far: 2";
+        },
+        null,
+        { polling: 100 },
+      );
     });
 
     deepEqual(errors, []);

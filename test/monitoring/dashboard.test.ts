@@ -430,15 +430,19 @@ test("dashboard: rates survive a counter that restarts", () => {
   deepEqual([read(100, 0), read(300, 2000), read(10, 4000)], [undefined, 100, 5]);
 });
 
-test("a link whose spool is refused has a warning that names the cause", { timeout: 120_000 }, async (t) => {
-  const hub = await start(t, { jetstream: { enabled: true }, leafnodes: { port: -1 } });
-  const stream = { name: "T", subjects: ["t"], storage: "memory", max_msgs: 1, discard: "new" };
-  await hub.request("$JS.API.STREAM.CREATE.T", JSON.stringify(stream), { timeout: 60_000 });
-  const spool = { subjects: "t", store: "memory", confirm: "stream" } as const;
-  const leaf = await start(t, { leafnodes: { remotes: [{ url: hub.leafUrl, spool }] } });
-  for (const payload of ["stored", "refused"]) leaf.publish("t", payload);
-  while (!leaf.spools[0]?.refusal.includes("maximum")) await sleep(5, null, { signal: t.signal });
-  const [link] = (await view(leaf, "overview")).status.problems;
-  equal(link?.level, "warning");
-  match(link.status, /but the spool keeps .*maximum messages exceeded/);
-});
+test(
+  "a link whose spool is refused has a warning that names the cause",
+  { timeout: 120_000 },
+  async (t) => {
+    const hub = await start(t, { jetstream: { enabled: true }, leafnodes: { port: -1 } });
+    const stream = { name: "T", subjects: ["t"], storage: "memory", max_msgs: 1, discard: "new" };
+    await hub.request("$JS.API.STREAM.CREATE.T", JSON.stringify(stream), { timeout: 60_000 });
+    const spool = { subjects: "t", store: "memory", confirm: "stream" } as const;
+    const leaf = await start(t, { leafnodes: { remotes: [{ url: hub.leafUrl, spool }] } });
+    for (const payload of ["stored", "refused"]) leaf.publish("t", payload);
+    while (!leaf.spools[0]?.refusal.includes("maximum")) await sleep(5, null, { signal: t.signal });
+    const [link] = (await view(leaf, "overview")).status.problems;
+    equal(link?.level, "warning");
+    match(link.status, /but the spool keeps .*maximum messages exceeded/);
+  },
+);

@@ -142,7 +142,7 @@ test("nothing is left to do without the number of an issue", () => {
 });
 
 test("file names are nouns in kebab-case, and none is called utils", () => {
-  const kebab = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?\.(d\.ts|tsx?|mjs)$/;
+  const kebab = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test|\.config)?\.(d\.ts|tsx?|mjs)$/;
   const odd = [...SOURCES, ...SCRIPTS].filter(
     (file) => !kebab.test(basename(file)) || /^(utils?|helpers?|common)\./.test(basename(file)),
   );

@@ -119,7 +119,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
   #acceptTraced(link: Link, m: Message): void {
     const engine = this.#engine;
     if (engine.tracing === null) accept(engine, link, m);
-else engine.tracing.acceptTraced(engine, link, m, (from, view) => accept(engine, from, view));
+    else engine.tracing.acceptTraced(engine, link, m, (from, view) => accept(engine, from, view));
   }
 
   line(link: Link, verb: Verb, bytes: Uint8Array, start: number, end: number): boolean {

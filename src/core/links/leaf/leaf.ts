@@ -185,8 +185,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   #acceptTraced(link: Link, m: Message): void {
     const { tracing } = this.#engine;
-if (tracing === null) this.#admit(link, m);
-else tracing.acceptTraced(this.#engine, link, m, (from, view) => this.#admit(from, view));
+    if (tracing === null) this.#admit(link, m);
+    else tracing.acceptTraced(this.#engine, link, m, (from, view) => this.#admit(from, view));
   }
 
   #admit(link: Link, m: Message): void {
