@@ -87,6 +87,16 @@ test("trials learn a stream with many subjects, and leave the subjects beside it
   deepEqual([hub.stored.length, h.spool.state.msgs, h.spool.stored.all.list], [100, 0, ["t.s.*"]]);
 });
 
+test("a backlog asks for acknowledgements if a cluster's API is silent or cannot be used", () => {
+  for (const change of [{ api: "silent" }, { hasJetStream: false }]) {
+    const [h, hub] = site(100);
+    Object.assign(hub, change);
+    hub.connect();
+    hub.run(2000);
+    deepEqual([hub.stored, withReply(hub), h.spool.state.msgs], [numbers(1, 100), 100, 0]);
+  }
+});
+
 test("auto notices a stream that is created or deleted beside a subscriber", () => {
   const [h, hub] = site(1);
   hub.streamSubject = "";
@@ -99,17 +109,101 @@ test("auto notices a stream that is created or deleted beside a subscriber", () 
   deepEqual([hub.stored, h.spool.stored.all.list], [["2"], ["t.>"]]);
   hub.streamSubject = "";
   h.publish("t.a", "3");
-  hub.run(20_000);
+  hub.run(15_000);
   equal(h.spool.state.msgs, 1);
   hub.run(20_000);
   deepEqual([h.spool.state.msgs, h.spool.stored.all.list], [0, []]);
 });
 
+/** A spool that has learned its stream, and a hub that also has a subscriber. */
+function learned(api: SimulatedHub["api"]): [Harness, SimulatedHub] {
+  const [h, hub] = site(1);
+  hub.api = api;
+  h.publish("t.b", "b");
+  hub.subscribe("t.>");
+  hub.connect();
+  hub.run(500);
+  return [h, hub];
+}
+
+test("auto forgets a silent stream that the API cannot verify, and learns it again", () => {
+  for (const api of ["hidden", "lists"] as const) {
+    const [h, hub] = learned(api);
+    Object.assign(hub, { streamSubject: "", api: api === "lists" ? "silent" : api });
+    for (const body of numbers(1, 40)) h.publish(Number(body) % 2 ? "t.a" : "t.b", body);
+    hub.run(290_000, 200);
+    equal(h.spool.state.msgs, 40);
+    h.publish("t.a", "last");
+    hub.run(110_000, 200);
+    deepEqual([h.spool.state.msgs, hub.arrived.at(-1)?.body], [0, "last"]);
+    match(h.host.lines.join(), /no longer waits for a stream on "t\./);
+    hub.streamSubject = "t.>";
+    h.advance(300_000);
+    h.publish("t.a", "again");
+    hub.run(2000);
+    deepEqual(h.spool.stored.all.list, ["t.a"]);
+  }
+});
+
+test("auto never forgets a stream that is full or has no leader", () => {
+  for (const api of ["hidden", "lists"] as const) {
+    for (const fault of [{ hasLeader: false }, { refuse: () => FULL }]) {
+      const [h, hub] = learned(api);
+      Object.assign(hub, fault);
+      h.publish("t.a", "2");
+      hub.run(420_000, 200);
+      equal(h.spool.state.msgs, 1);
+    }
+  }
+});
+
+test("auto still forwards a known stream's messages when the link loses its inbox", () => {
+  const [h, hub] = learned("lists");
+  hub.hasInbox = false;
+  hub.connect();
+  h.publish("t.a", "2");
+  hub.run(500);
+  deepEqual([hub.stored.at(-1), hub.arrived.at(-1)?.reply, h.spool.state.msgs], ["2", null, 0]);
+});
+
+test("a run of forbidden rollups blocks no other message on their subject", () => {
+  const [h, hub] = site(50);
+  const error = { code: 500, err_code: 10111, description: "rollup not permitted" };
+  hub.refuse = ({ body }) => (Number(body) <= 20 ? error : null);
+  hub.connect(10);
+  hub.run(5000);
+  deepEqual([hub.stored, h.spool.state.msgs], [numbers(21, 50), 20]);
+});
+
+test("a replay continues unpaced if a subscriber's buffer never drains", () => {
+  const [h, hub] = site(0);
+  Object.assign(hub, { streamSubject: "", hasJetStream: false, pending: 50_000_000 });
+  hub.subscribe("t.>");
+  for (let i = 0; i < 120; i++) h.publish("t.a", "x".repeat(50_000));
+  hub.connect();
+  hub.run(25_000);
+  ok(h.spool.state.msgs > 0);
+  hub.run(10_000);
+  deepEqual([hub.arrived.length, h.spool.state.msgs], [120, 0]);
+  match(h.host.lines.join(), /a subscriber does not catch up/);
+});
+
+test("an acknowledgement that comes after its timeout still removes the message", () => {
+  const [h, hub] = site(100, { confirm: "stream" });
+  hub.connect();
+  while (h.spool.state.refused === 0) {
+    hub.step(Infinity, 0);
+    h.advance(100);
+  }
+  hub.step();
+  deepEqual([hub.stored, hub.arrived.length, h.spool.state.msgs], [numbers(1, 100), 100, 0]);
+});
+
 test("without a stream that acknowledges, subscribers get each message once, and at most one reply subject", () => {
   for (const [change, replies] of [
-    [{ streamSubject: "", hasJetStream: false }, 0],
+    [{ streamSubject: "", hasJetStream: false, isClustered: false }, 0],
     [{ streamSubject: "" }, 1],
-    [{ streamSubject: "", api: "silent" }, 0],
+    [{ streamSubject: "", api: "silent" }, 1],
     [{ noAck: true }, 1],
   ] as const) {
     const [h, hub] = site(100);

@@ -41,6 +41,8 @@ export class SimulatedHub {
   /** `hidden`: the stream is in another account. `silent`: this account has no JetStream. */
   api: "lists" | "hidden" | "silent" = "lists";
   hasJetStream = true;
+  hasInbox = true;
+  isClustered = true;
   noAck = false;
   refuse: (message: Arrival) => ApiError | null = () => null;
   onArrival: (message: Arrival) => void = () => {};
@@ -111,11 +113,11 @@ export class SimulatedHub {
     this.h.advance();
   }
 
-  /** Lets time pass with a round trip of 20 ms. */
-  run(time: number): void {
-    for (let left = time; left > 0; left -= 20) {
+  /** Lets time pass in round trips. */
+  run(time: number, roundTrip = 20): void {
+    for (let left = time; left > 0; left -= roundTrip) {
       this.step();
-      this.h.advance(20);
+      this.h.advance(roundTrip);
     }
   }
 
@@ -150,8 +152,8 @@ export class SimulatedHub {
 /** One connection. Positions count messages. */
 class Line implements Peer, HubLink {
   readonly isNatsServer = true;
-  readonly isClustered = true;
-  readonly hasInbox = true;
+  readonly isClustered: boolean;
+  readonly hasInbox: boolean;
   readonly isReady = true;
   readonly obstacle = "no responders";
   readonly hasJetStream: boolean;
@@ -171,6 +173,8 @@ class Line implements Peer, HubLink {
     this.#server = server;
     this.#window = window;
     this.#interest = server.interest as Latin1[];
+    this.hasInbox = server.hasInbox;
+    this.isClustered = server.isClustered;
     this.hasJetStream = server.hasJetStream;
     this.apiPrefix = server.hasJetStream ? "$JS.API." : "";
     this.hub = new Hub(server.h.spool, this, server.h.host.now);
@@ -195,7 +199,7 @@ class Line implements Peer, HubLink {
   }
 
   mayRequest(): boolean {
-    return true;
+    return this.hasInbox;
   }
 
   request(subject: string, _body: string, id: number): void {
@@ -262,7 +266,7 @@ class Line implements Peer, HubLink {
     this.up.push(() => this.down.push(pong));
   }
 
-  missedAck(): void {
-    this.hub.missedAck();
+  missedAck(silent: readonly Latin1[]): void {
+    this.hub.missedAck(silent);
   }
 }

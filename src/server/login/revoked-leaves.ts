@@ -2,6 +2,9 @@
  * Closes leaf links whose user a reload removed, or whose password or account it changed. Unlike
  * clients, leaf nodes cannot be authenticated again because their credentials are not kept, so the
  * old and new configurations are compared.
+ *
+ * New permissions apply only to new links. So a link is also closed if its permissions changed while
+ * its spool keeps denied messages.
  */
 import { grantOf } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
@@ -9,10 +12,11 @@ import type { Engine } from "../../core/index.ts";
 
 const GLOBAL = "$G";
 
-/** A user's secret and account. */
+/** A user's secret, account and permissions. */
 interface Login {
   readonly account: string;
   readonly secret: string;
+  readonly permissions?: object | null;
 }
 
 export function endRevokedLeaves(engine: Engine, before: Options, after: Options): void {
@@ -27,8 +31,12 @@ export function endRevokedLeaves(engine: Engine, before: Options, after: Options
     const known = was.get(user.identity);
     if (known !== undefined && !isStillGood(known, is, user.identity))
       engine.refuse(link, "authorization");
+    else if (leaf.relay?.keepsDenied === true && rulesOf(known) !== rulesOf(is.get(user.identity)))
+      engine.close(link, "Client Closed");
   }
 }
+
+const rulesOf = (login?: Login): string => JSON.stringify(login?.permissions ?? null);
 
 function isStillGood(known: Login, logins: ReadonlyMap<string, Login>, identity: string): boolean {
   // Authentication is now off, which puts every connection in the global account.
@@ -46,9 +54,10 @@ function loginsOf({ authorization, accounts }: Options): Map<string, Login> {
   for (const block of [authorization, ...(accounts ?? [])]) {
     if (block === null) continue;
     const account = "name" in block ? block.name : GLOBAL;
-    for (const one of block.users)
-      logins.set(`user:${one.user}`, { account, secret: one.password });
-    for (const { nkey } of block.nkeys) logins.set(`nkey:${nkey}`, { account, secret: "" });
+    const add = (identity: string, secret: string, own: object | null): void =>
+      void logins.set(identity, { account, secret, permissions: own ?? block.defaultPermissions });
+    for (const one of block.users) add(`user:${one.user}`, one.password, one.permissions);
+    for (const one of block.nkeys) add(`nkey:${one.nkey}`, "", one.permissions);
   }
   return logins;
 }

@@ -1,7 +1,7 @@
 /**
  * Notices when a hub lifts a denial that keeps messages in the spool. A hub applies new permissions
  * only to new links, and does not announce them. So the remote logs in a second time to read them,
- * and the link is replaced only if that helps.
+ * and the link is replaced only if that helps. For a hub's own spool, `endRevokedLeaves` does it.
  */
 import type { Latin1, LeafState, Link, Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../../spool/index.ts";
@@ -24,6 +24,10 @@ export class Denials {
   constructor(owner: LinkOwner, link: Link) {
     this.#owner = owner;
     this.#link = link;
+  }
+
+  get isEmpty(): boolean {
+    return this.#denied.size === 0;
   }
 
   add(record: SpoolRecord, denied: "subject" | "inbox", now: Millis): void {

@@ -3,6 +3,7 @@ import {
   type BaseEngine,
   goQuote,
   hashBytes,
+  type Latin1,
   type LeafState,
   type Link,
   type Match,
@@ -149,8 +150,8 @@ export class LinkPeer implements Peer {
     this.#shared.askToConfirm(atOnce && !this.#isUrgent);
   }
 
-  missedAck(): void {
-    this.#hub.missedAck();
+  missedAck(silent: readonly Latin1[]): void {
+    this.#hub.missedAck(silent);
   }
 
   /** A stream has no interest while it has no leader, so `no_interest` does not apply. */

@@ -126,6 +126,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     return this.#peer?.sendsUrgent === true;
   }
 
+  get keepsDenied(): boolean {
+    return this.#peer?.denials.isEmpty === false;
+  }
+
   replaces(subject: Latin1): boolean {
     return this.spool.index.latest.list.some((one) => isSubset(subject, one));
   }

@@ -9,6 +9,7 @@ import {
   type LeafState,
   type Link,
   Message,
+  type Millis,
   type PacedOutput,
   type SubjectFilter,
   utf8ToLatin1,
@@ -24,6 +25,7 @@ import type { SpoolServer } from "./slot.ts";
 const MIN_PAYLOAD_FOR_ACKS = 512;
 const MIN_PAYLOAD_FOR_REQUESTS = 16 * 1024;
 const MAX_REQUEST_BYTES = 256;
+const INBOX_WAIT: Millis = 1000;
 const [ZERO, NINE, LOWER_Q] = [48, 57, 113];
 
 /** What the closing of earlier links has revealed about the peer. A reload resets it. */
@@ -57,7 +59,7 @@ export class SpoolLink implements HubLink {
   readonly #owner: LinkOwner;
   readonly #logged = new Set<string>();
   #inbox: Inbox | null = null;
-  #isInboxAnnounced = false;
+  #inboxState: "unused" | "announced" | "working" | "refused" = "unused";
   /** The ID of the last request, until an answer to it arrives. */
   #unanswered = 0;
   #sendFilter: SubjectFilter | null = null;
@@ -87,7 +89,9 @@ export class SpoolLink implements HubLink {
     return this.leaf.solicited && this.leaf.remoteCluster !== "";
   }
 
+  /** With `confirm: stream`, a refused inbox is still tried, because nothing else could be sent. */
   get hasInbox(): boolean {
+    if (this.#inboxState === "refused") return this.#owner.spool.settings.confirm === "stream";
     return this.#inbox !== null;
   }
 
@@ -109,7 +113,7 @@ export class SpoolLink implements HubLink {
   /** Call it only if `hasInbox`. The first use announces it, so that other links pay nothing. */
   useInbox(): Inbox {
     const inbox = this.#inbox as Inbox;
-    if (!this.#isInboxAnnounced) this.#announceInbox(true);
+    if (this.#inboxState === "unused") this.#openInbox();
     return inbox;
   }
 
@@ -166,6 +170,7 @@ export class SpoolLink implements HubLink {
     const inbox = this.#inbox;
     const { bytes, subjectEnd } = m;
     if (inbox === null || !hasAt(bytes, m.subjectStart, subjectEnd, inbox.bytes)) return m;
+    this.#inboxState = "working";
     let at = m.subjectStart + inbox.bytes.length;
     const isOfRequest = bytes[at] === LOWER_Q;
     let id = 0;
@@ -200,7 +205,7 @@ export class SpoolLink implements HubLink {
   close(reason?: ClosedState): void {
     const { learned } = this.#owner;
     const { lastError } = this.leaf;
-    if (this.#isInboxAnnounced) this.#announceInbox(false);
+    if (this.#inboxState !== "unused") this.#announceInbox(false);
     const isViolation =
       reason === "Maximum Message Payload Exceeded" || /violation/i.test(lastError);
     if (isViolation && this.#unanswered > 0) learned.refusesRequests = true;
@@ -213,12 +218,22 @@ export class SpoolLink implements HubLink {
     const { leaf } = this;
     this.#sendFilter = leaf.sendFilter;
     this.#receiveFilter = leaf.receiveFilter;
-    if (this.#isInboxAnnounced || this.engine.options.maxPayload < MIN_PAYLOAD_FOR_ACKS) return;
+    if (this.#inboxState !== "unused" || this.engine.options.maxPayload < MIN_PAYLOAD_FOR_ACKS) return;
     this.#inbox = Inbox.of(leaf, () => this.#owner.host.random());
   }
 
+  /** The error for a subscription above the peer's limit names no subject, so silence confirms it. */
+  #openInbox(): void {
+    this.#inboxState = "announced";
+    this.#announceInbox(true);
+    this.hub.requests.timeout(INBOX_WAIT, () => {
+      if (this.#inboxState === "working" || !/maximum subscr/i.test(this.leaf.lastError)) return;
+      this.#inboxState = "refused";
+      this.log("warn", "gets no acknowledgements: the link has reached its subscription limit");
+    });
+  }
+
   #announceInbox(isOn: boolean): void {
-    this.#isInboxAnnounced = isOn;
     this.port.announceMarker(this.link, `${this.#inbox?.prefix}>` as Latin1, isOn);
   }
 

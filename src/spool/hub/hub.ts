@@ -1,5 +1,5 @@
 /** HOT PATH. Chooses what confirms each message on one link: a stream's acknowledgement or a PONG. */
-import { collide, type Latin1, type Millis } from "../../core/index.ts";
+import { collide, goQuote, type Latin1, type Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
 import { BY_ACK, BY_PONG, type Confirmation, UNDECIDED } from "../sending/peer.ts";
 import type { Spool } from "../spool.ts";
@@ -23,6 +23,7 @@ const MAX_EXTRA_LOOKUPS = 8;
 const DOMAIN_API = /^\$JS\.[^.]+\.API\./;
 const UNAVAILABLE =
   "messages until the hub can say which streams store them: JetStream is unavailable (no leader)";
+const SILENT = "none has answered for minutes; set confirm: stream to keep such messages";
 
 export class Hub implements LookupOwner {
   readonly link: HubLink;
@@ -38,11 +39,15 @@ export class Hub implements LookupOwner {
   #refreshAt: Millis = 0;
   #hasNewInterest = true;
   #extraLookups = 0;
-  /** A JetStream domain lies behind the hub. */
-  #hasDomain = false;
+  /** There is a sign of JetStream at or behind the hub, whatever its API says. */
+  #mayHideStreams = false;
+  /** A trial was sent during the running lookup, when its stream may have had no leader. */
+  #hasEarlyTrial = false;
   /** A message without interest was kept for the running lookup. */
   #hasKept = false;
   #wasUnavailable = false;
+  /** A silent stream was forgotten, and may return without new interest. */
+  #hasGivenUp = false;
 
   constructor(spool: Spool, link: HubLink, now: Millis) {
     this.#spool = spool;
@@ -74,7 +79,7 @@ export class Hub implements LookupOwner {
   }
 
   subscribed(subject: Latin1): void {
-    this.#hasDomain ||= DOMAIN_API.test(subject);
+    this.#mayHideStreams ||= DOMAIN_API.test(subject);
     if (!this.#isSpooled(subject)) return;
     this.#hasNewInterest = true;
     this.#trials.add([subject]);
@@ -82,7 +87,8 @@ export class Hub implements LookupOwner {
 
   needsAck(record: SpoolRecord): boolean {
     const { confirm } = this.#spool.settings;
-    return confirm === "auto" ? this.stored.all.match(record) : confirm === "stream";
+    if (confirm !== "auto") return confirm === "stream";
+    return this.stored.all.match(record) && this.link.hasInbox;
   }
 
   /** Whether a message that needs no acknowledgement must wait. It starts the lookups that are due. */
@@ -102,17 +108,18 @@ export class Hub implements LookupOwner {
 
   /** Whether a message that needs no acknowledgement should ask for one. */
   isTrial(record: SpoolRecord): boolean {
-    const { link } = this;
-    const mayHaveStreams = link.hasJetStream || this.#hasDomain || this.#lookup.isAnswered;
-    if (!mayHaveStreams || !this.#isAuto || this.#lookup.isUndecided) return false;
-    return link.hasInbox && this.#trials.isDue(record);
+    const mayHaveStreams = this.#mayHideStreams || this.#lookup.isAnswered;
+    return mayHaveStreams && this.#isAuto && this.link.hasInbox && this.#trials.isDue(record);
   }
 
   /** A message that needs no acknowledgement was sent. */
   sent(record: SpoolRecord, isTrial: boolean): Confirmation {
     if (!this.#isAuto) return BY_PONG;
     this.#pacer?.sent(record.end - record.subjectStart);
-    if (isTrial) this.#trials.sent(record);
+    if (isTrial) {
+      this.#trials.sent(record);
+      this.#hasEarlyTrial ||= this.#lookup.isUndecided;
+    }
     return isTrial || this.#lookup.isUndecided ? UNDECIDED : BY_PONG;
   }
 
@@ -130,14 +137,27 @@ export class Hub implements LookupOwner {
     this.#spool.answer(seq, refusal, this.now);
   }
 
-  /** A known stream does not answer, perhaps because it was deleted. */
-  missedAck(): void {
-    if (this.#isAuto && this.now >= this.#refreshAt) this.#refresh();
+  /**
+   * A known stream does not answer. If the API cannot tell whether it still exists, its `silent`
+   * subjects are forgotten, because their subscribers would otherwise never get another message.
+   */
+  missedAck(silent?: readonly Latin1[]): void {
+    if (!this.#isAuto) return;
+    const { isAnswered, isUnavailable } = this.#lookup;
+    if (silent !== undefined && !isUnavailable) {
+      const listed = isAnswered ? [] : this.stored.forget("listed", silent);
+      for (const subject of [...listed, ...this.stored.forget("acked", silent)]) {
+        this.link.log("warn", `no longer waits for a stream on ${goQuote(subject)}: ${SILENT}`);
+        this.#hasGivenUp = this.#mayHideStreams = true;
+      }
+    }
+    if (this.now >= this.#refreshAt) this.#refresh();
   }
 
   lookedUp(hasForgotten: boolean): void {
     if (hasForgotten || this.#hasKept) this.#spool.reconsiderAll();
-    this.#hasKept = false;
+    if (this.#hasEarlyTrial) this.#repeatTrials();
+    this.#hasKept = this.#hasEarlyTrial = false;
   }
 
   /** Runs the spool, and the timeouts that its sending depends on. */
@@ -171,16 +191,21 @@ export class Hub implements LookupOwner {
     );
   }
 
+  #repeatTrials(): void {
+    this.#trials.add([...this.link.interest()].filter((one) => this.#isSpooled(one)));
+  }
+
   #refresh(): void {
     const { now, link } = this;
+    // Another member of a cluster may have JetStream.
+    const hasJetStream = link.hasJetStream || (link.isClustered && !this.#lookup.isPossible);
+    this.#mayHideStreams ||= hasJetStream;
     const isRegular = now >= this.#refreshAt;
     if (isRegular) {
       this.#refreshAt = now + Math.min(Math.max(now - this.#startedAt, MIN_REFRESH), MAX_REFRESH);
       this.#extraLookups = 0;
       // Without the API, only another trial finds a stream that had no leader at the last one.
-      if (link.hasJetStream && !this.#lookup.isAnswered) {
-        this.#trials.add([...link.interest()].filter((one) => this.#isSpooled(one)));
-      }
+      if (this.#hasGivenUp || (hasJetStream && !this.#lookup.isAnswered)) this.#repeatTrials();
     }
     if (isRegular || ++this.#extraLookups <= MAX_EXTRA_LOOKUPS)
       this.#lookup.start(this.#hasNewInterest);

@@ -17,6 +17,8 @@ const MAX_ANSWER_BYTES = 4096;
 const MAX_TEXT = 256;
 /** Errors with status 400 that hold for all messages: the account's limit, and a sealed stream. */
 const OF_STREAM = new Set([10002, 10109]);
+/** A forbidden `Nats-Rollup` header has status 500, although only its message is at fault. */
+const ROLLUP_FAILED = 10111;
 
 /** Returns null for an acknowledgement, and undefined if no stream sent this answer. */
 export function readPublishAck(
@@ -36,7 +38,7 @@ export function readPublishAck(
   return {
     key: `${name} ${code}`,
     text: `stream ${name} refuses it: ${printable(description.slice(0, MAX_TEXT))} (${code})`,
-    isOfMessage: error.code === 400 && !OF_STREAM.has(code),
+    isOfMessage: error.code === 400 ? !OF_STREAM.has(code) : code === ROLLUP_FAILED,
   };
 }
 

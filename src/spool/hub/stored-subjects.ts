@@ -27,7 +27,7 @@ export class StoredSubjects {
     if (known.includes(subject)) return true;
     if (known.join(" ").length + subject.length > MAX_NOTE_BYTES) return false;
     this.#set(source, [...known, subject]);
-    // The API also tells when a stream is deleted, so its word replaces an acknowledgement.
+    // The API also tells when a stream is deleted, so a listed subject replaces acked ones.
     this.remove(
       "acked",
       (one) => isSubset(one, subject) && (source === "listed" || one !== subject),
@@ -40,6 +40,13 @@ export class StoredSubjects {
       source,
       this.of(source).filter((one) => !isRemoved(one)),
     );
+  }
+
+  /** Removes the entries that cover one of the subjects, and returns them. */
+  forget(source: Source, subjects: readonly Latin1[]): Latin1[] {
+    const covering = this.of(source).filter((one) => subjects.some((own) => isSubset(own, one)));
+    if (covering.length > 0) this.remove(source, (one) => covering.includes(one));
+    return covering;
   }
 
   clear(): void {

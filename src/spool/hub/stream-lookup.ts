@@ -33,7 +33,7 @@ const CLUSTER_SILENCE: Millis = 15_000;
 const UNAVAILABLE = 10008;
 const NOT_FOUND = 10059;
 /** A hub that shuts down lists no streams, so a subject must be missing this long to be forgotten. */
-const FORGET_AFTER: Millis = 30_000;
+const FORGET_AFTER: Millis = 15_000;
 const MAX_STREAMS = 128;
 
 /** The members of both answers. */
@@ -88,14 +88,17 @@ export class StreamLookup {
     this.#owner = owner;
   }
 
+  get isPossible(): boolean {
+    const { link } = this.#owner;
+    return link.apiPrefix !== "" && link.mayRequest(`${link.apiPrefix}STREAM.NAMES`);
+  }
+
   /** Starts a lookup, unless one is running or the hub cannot be asked. */
   start(isAwaited: boolean): void {
-    const { link, now } = this.#owner;
-    if (this.#round !== null || this.isUndecided) return;
-    if (link.apiPrefix === "" || !link.mayRequest(`${link.apiPrefix}STREAM.NAMES`)) return;
+    if (this.#round !== null || this.isUndecided || !this.isPossible) return;
     this.isUndecided = !this.#isSilent;
     this.isAwaited = isAwaited && !this.#isSilent;
-    this.#startedAt = this.#heardAt = now;
+    this.#startedAt = this.#heardAt = this.#owner.now;
     this.#ask();
   }
 

@@ -1,7 +1,7 @@
 /** HOT PATH. The messages that were sent and await their confirmation, in order of sequence. */
 import type { Millis } from "../../core/index.ts";
 import { REMOVALS, type Removal } from "../types.ts";
-import { BY_ACK, BY_PONG, type Confirmation, type Refusal, UNDECIDED } from "./peer.ts";
+import { BY_ACK, BY_PONG, type Confirmation, NO_ANSWER, type Refusal, UNDECIDED } from "./peer.ts";
 
 /** The columns of a row. `REMOVAL` is an index of `REMOVALS`, or -1 while the message is stored. */
 const [SEQ, POSITION, STATE, WEIGHT, REMOVAL] = [0, 1, 2, 3, 4];
@@ -11,12 +11,6 @@ const ACKNOWLEDGED = 3;
 const FAILED = 4;
 const MIN_ROWS = 64;
 const MAX_ROWS = 131_072;
-
-const NO_ANSWER: Refusal = {
-  key: "",
-  text: "no stream acknowledges it (no responders, or no leader)",
-  isOfMessage: false,
-};
 
 export interface FlightOwner {
   /** How long an acknowledgement may take after the PONG that followed its message. */

@@ -7,7 +7,7 @@
  */
 import type { Latin1, Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
-import type { Refusal } from "./peer.ts";
+import { NO_ANSWER, type Refusal } from "./peer.ts";
 
 /** The memory for holds of each kind. Further refused messages are sent again when a hold ends. */
 const MAX_BYTES = 1024 * 1024;
@@ -20,6 +20,8 @@ const MAX_DELAY: Millis = 30_000;
 /** Large retries may be further apart, so that they cost a metered link 100 bytes a second. */
 const DELAY_PER_BYTE: Millis = 10;
 const MAX_LARGE_DELAY: Millis = 600_000;
+/** A stream that has not answered any retry for this long may have been removed. */
+const MAX_SILENCE: Millis = 300_000;
 
 export function retryDelay(age: Millis, bytes = 0): Millis {
   const limit = Math.min(Math.max(bytes * DELAY_PER_BYTE, MAX_DELAY), MAX_LARGE_DELAY);
@@ -36,6 +38,8 @@ export interface Hold {
   first: number;
   /** The sequences of the last retry. */
   tried: number[];
+  /** The time of the first timeout since a stream last answered, or Infinity. */
+  silentSince: Millis;
 }
 
 interface Cause {
@@ -87,6 +91,7 @@ export class Holds {
     if (known !== undefined && (known.key === record.seq || !refusal.isOfMessage)) {
       known.first = Math.min(known.first, record.seq);
       known.cause.report = report;
+      known.silentSince = refusal === NO_ANSWER ? Math.min(known.silentSince, now) : Infinity;
     } else {
       this.#add(
         refusal.isOfMessage ? record.seq : record.subject,
@@ -96,6 +101,18 @@ export class Holds {
         now,
       );
     }
+  }
+
+  /**
+   * The subjects whose retries get no answer, once the first of them has reached `MAX_SILENCE`. They
+   * are reported together, because the end of one hold restarts the time of the others.
+   */
+  silentSubjects(now: Millis): Latin1[] {
+    const silentFor = (time: Millis): Latin1[] =>
+      [...this.#holds.values()].flatMap(({ key, silentSince }) =>
+        typeof key === "string" && now - silentSince >= time ? [key] : [],
+      );
+    return silentFor(MAX_SILENCE).length > 0 ? silentFor(MAX_SILENCE / 2) : [];
   }
 
   /** The holds to retry now. */
@@ -168,7 +185,7 @@ export class Holds {
       bytes: 0,
       retryAt: now + MIN_DELAY,
     };
-    const hold = { key, cause, first, tried: [] };
+    const hold = { key, cause, first, tried: [], silentSince: Infinity };
     cause.holds.add(hold);
     this.#causes.set(causeKey, cause);
     this.#holds.set(key, hold);

@@ -1,4 +1,5 @@
 /** The other end of a connection, as the sender of one lane sees it. */
+import type { Latin1 } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
 
 /**
@@ -27,6 +28,12 @@ export interface Refusal {
   readonly isOfMessage: boolean;
 }
 
+export const NO_ANSWER: Refusal = {
+  key: "",
+  text: "no stream acknowledges it (no responders, or no leader)",
+  isOfMessage: false,
+};
+
 /** Positions count the bytes of the lane's output. */
 export interface Peer {
   /** The position after the last message that was sent. */
@@ -51,6 +58,6 @@ export interface Peer {
   decide(record: SpoolRecord | null): Confirmation;
   /** Makes sure that a PING follows the messages. With `atOnce`, they do not linger. */
   askToConfirm(atOnce: boolean): void;
-  /** An acknowledgement did not arrive in time. */
-  missedAck(): void;
+  /** An acknowledgement did not arrive in time. The `silent` subjects have had none for minutes. */
+  missedAck(silent: readonly Latin1[]): void;
 }

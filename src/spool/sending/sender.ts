@@ -256,7 +256,7 @@ export class Sender implements FlightOwner {
 
   timedOut(): void {
     this.#hasTimedOut = true;
-    this.#peer.missedAck();
+    this.#peer.missedAck(this.#holds.silentSubjects(this.#now));
   }
 
   get #isWindowFull(): boolean {

@@ -70,6 +70,20 @@ export const STREAM_CASES: Record<string, Case> = {
     deepEqual(await inbox.bodies(1), ["1"]);
   },
 
+  async "auto forwards when the hub's subscription limit leaves no room for its inbox"(t, start) {
+    const hub = await start(`max_subs: 8\n${config()}`);
+    await stream(hub.nc, "CREATE", {});
+    const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
+    const local = await site.server.connect();
+    t.after(() => local.close());
+    for (const name of numbers(1, 8)) await Inbox.open(local, `other.${name}`);
+    await site.publish("t.a", ["1"]);
+    await site.up();
+    await logged(site.log, /gets no acknowledgements: the link has reached its subscription limit/);
+    await drained(site.server);
+    equal(await stream(hub.nc, "INFO"), 1);
+  },
+
   async "a spooled request waits for its stream, and its publisher gets the answer"(t, start) {
     const hub = await start(config());
     const spool = { confirm: "stream", requests: true, noInterest: "drop" };

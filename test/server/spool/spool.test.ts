@@ -221,6 +221,21 @@ test("a hub spools for a sleeping device, also what its other leaf nodes publish
   }
 });
 
+test("a hub's spool sends denied messages after a reload lifts the denial", async (t) => {
+  const options = (deny: string) => ({
+    authorization: { users: [{ user: "dev", password: "p", permissions: { subscribe: { deny } } }] },
+    leafnodes: { port: -1, spools: [{ user: "dev", subjects: "cmd.>", store: "memory" as const }] },
+  });
+  const { server: hub, log } = await start(t, options("cmd.a"));
+  const remotes = [{ url: hub.leafUrl.replace("//", "//dev:p@") }];
+  const { server: device } = await start(t, { leafnodes: { reconnect: 20, remotes } });
+  const inbox = await inboxAt(t, device, "cmd.>");
+  hub.publish("cmd.a", "kept");
+  await logged(log, /permissions do not allow it/);
+  await hub.update(options("cmd.b"));
+  deepEqual(await inbox.bodies(1), ["kept"]);
+});
+
 test("a spool takes the messages of leaf nodes below it, and of imports", async (t) => {
   const { server: hub } = await start(t, { leafnodes: { port: -1 } });
   const spool = { subjects: ["t.>"], store: "memory" } as const;

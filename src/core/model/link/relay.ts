@@ -7,6 +7,8 @@ export interface Relay {
   readonly isSending: boolean;
   /** The message being sent takes the urgent queue, if the link has a shaper. */
   readonly sendsUrgent?: boolean;
+  /** The relay keeps messages that the link's permissions deny. */
+  readonly keepsDenied?: boolean;
   /** HOT PATH. Whether the relay sends this message later, so that routing must not send it now. */
   claims(m: Message): boolean;
   /** HOT PATH. Sees each message from the peer first. Returns what is left to route, if anything. */
