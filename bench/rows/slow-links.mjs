@@ -156,7 +156,7 @@ const NATS = { against: ["nats-server"] };
 export const slowLinkRows = [
   row("reading", bytesPerReading, { unit: "B", atLeast: 5 }),
   row("spooled reading", bytesPerReading, { unit: "B", atLeast: 4 }, { hasSpool: true }),
-  // A hub compresses its acknowledgements only on a line with some latency.
+  // A nats-server compresses its acknowledgements only on a line with some latency.
   row(
     "spooled reading into a stream, 60 ms RTT",
     bytesPerReading,

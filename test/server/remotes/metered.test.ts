@@ -105,6 +105,17 @@ for (const [where, options] of Object.entries({
   });
 }
 
+test("a hub compresses its output while the leaf node has linger", async (t) => {
+  const compression = { mode: "s2_auto", rttThresholds: ["1h", "2h"] } as const;
+  const leafnodes = { ...LISTENER, compression };
+  const { server: hub } = await start(t, { httpPort: -1, leafnodes });
+  const { leaf, proxy } = await leafOf(t, hub.leafUrl, SHAPING);
+  const before = proxy.bytesDown;
+  assert.equal((await exchange(t, hub, leaf)).length, 201);
+  assert.ok(proxy.bytesDown - before < 200 * 30, `${proxy.bytesDown - before} bytes`);
+  assert.match(await get(hub, "/leafz"), /"compression": "s2_best"/);
+});
+
 test("a remote resumes its TLS session, until a reload changes what it trusts", async (t) => {
   const { server: hub } = await start(t, { leafnodes: { ...LISTENER, tls: HUB_TLS } });
   const { leaf, proxy, remote } = await leafOf(t, hub.leafUrl, { tls: LEAF_TLS });

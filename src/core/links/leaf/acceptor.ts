@@ -305,6 +305,7 @@ export class LeafAcceptor {
       fail(engine, link, WIRE_ERRORS.authorization.text, "Protocol Violation");
       return;
     }
+    leaf.peerLingers = fields.string("compression") === "s2_best";
     const fault = clusterFault(fields.string("cluster"));
     if (fault !== null) refuseHandshake(engine, link, fault);
   }

@@ -118,8 +118,18 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       flushControlLines(this.#engine, link);
       paced.shaper = new LinkShaper(this.#engine, link, paced);
     }
+    const lingered = paced.shaper.linger > 0;
     paced.shaper.configure(options);
     this.#adaptCompression(link);
+    if (lingered !== options.linger > 0) this.#askToCompress(link, !lingered);
+  }
+
+  /** A stream acknowledges each message of a batch, so a Frond hub is asked to compress too. */
+  #askToCompress(link: Link, isOn: boolean): void {
+    const { leaf, paced } = link;
+    const isFrondHub = leaf?.remote?.hub === false && paced?.window.trusted === true;
+    if (!isFrondHub || !S2_MODES.includes(leaf.compression)) return;
+    send(this.#engine, link, `INFO {"compression":"${isOn ? "s2_best" : "s2_auto"}"}\r\n`);
   }
 
   mayComeFirst(link: Link, firstByte: number): boolean {
@@ -292,6 +302,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (typeof fields === "string") endHandshake(engine, link, fields);
     else if (link.leaf?.solicited === true) this.#solicitor.info(link, fields);
     else this.#acceptor?.info(link, fields);
+    if (link.isRegistered && link.leaf?.peerLingers === true) this.#adaptCompression(link);
   }
 
   /** With `s2_auto`, the level follows the round-trip time, unless `linger` asks for few bytes. */
@@ -303,7 +314,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (own !== "s2_auto") return;
     const thresholds = leaf.remote?.rttThresholds ?? engine.options.leaf.rttThresholds;
     const { shaper, window } = link.paced as PacedOutput;
-    const lingers = shaper !== null && shaper.linger > 0;
+    const lingers = leaf.peerLingers || (shaper !== null && shaper.linger > 0);
     // Before the first keepalive, round trips include the work of the handshake.
     if (!lingers && (link.pingSent === 0 || window.answered === 0)) return;
     // The time that a PING spends behind a burst must not slow a fast link down further.

@@ -32,6 +32,8 @@ export class LeafState extends PeerState {
   remoteDomain = "";
   /** Whether the peer announced that it runs JetStream. */
   peerHasJetStream = false;
+  /** The leaf node has `linger`, and asked this hub to compress whatever the round-trip time is. */
+  peerLingers = false;
   /** The account's name on the other side. */
   remoteAccount = "";
   /** The peer's server and account, as a key of `Account.leafPeers`. */
