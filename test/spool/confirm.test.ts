@@ -145,6 +145,30 @@ test("auto forgets a silent stream that the API cannot verify, and learns it aga
   }
 });
 
+test("a new subject of a stream on a further leaf node is kept while that node is away", () => {
+  const [h, hub] = site(1);
+  Object.assign(hub, { api: "hidden", domain: "far" });
+  for (const subject of ["t.>", "$JS.far.API.INFO"]) hub.subscribe(subject);
+  hub.connect();
+  hub.run(500);
+  hub.streamSubject = "";
+  h.publish("t.new", "2");
+  hub.run(10_000);
+  hub.streamSubject = "t.>";
+  hub.run(10_000);
+  deepEqual(hub.stored, ["1", "2"]);
+});
+
+test("auto repeats a trial that an unlisted stream missed", () => {
+  const [h, hub] = learned("hidden");
+  for (const streamSubject of ["", "t.>"]) {
+    hub.streamSubject = streamSubject;
+    h.publish("t.new", "x");
+    hub.run(6000);
+  }
+  ok(h.spool.stored.all.list.some((subject) => subject === "t.new"));
+});
+
 test("auto never forgets a stream that is full or has no leader", () => {
   for (const api of ["hidden", "lists"] as const) {
     for (const fault of [{ hasLeader: false }, { refuse: () => FULL }]) {

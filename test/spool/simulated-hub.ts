@@ -43,6 +43,7 @@ export class SimulatedHub {
   hasJetStream = true;
   hasInbox = true;
   isClustered = true;
+  domain: string | undefined;
   noAck = false;
   refuse: (message: Arrival) => ApiError | null = () => null;
   onArrival: (message: Arrival) => void = () => {};
@@ -144,7 +145,9 @@ export class SimulatedHub {
     if (error === null) this.stream.set(idOf(message), message);
     if (this.noAck) return;
     message.reply?.(
-      error ? { error, stream: "T", seq: 0 } : { stream: "T", seq: this.stream.size, duplicate },
+      error
+        ? { error, stream: "T", seq: 0 }
+        : { stream: "T", domain: this.domain, seq: this.stream.size, duplicate },
     );
   }
 }

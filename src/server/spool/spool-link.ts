@@ -218,7 +218,8 @@ export class SpoolLink implements HubLink {
     const { leaf } = this;
     this.#sendFilter = leaf.sendFilter;
     this.#receiveFilter = leaf.receiveFilter;
-    if (this.#inboxState !== "unused" || this.engine.options.maxPayload < MIN_PAYLOAD_FOR_ACKS) return;
+    if (this.#inboxState !== "unused" || this.engine.options.maxPayload < MIN_PAYLOAD_FOR_ACKS)
+      return;
     this.#inbox = Inbox.of(leaf, () => this.#owner.host.random());
   }
 

@@ -3,7 +3,7 @@ import { collide, goQuote, type Latin1, type Millis } from "../../core/index.ts"
 import type { SpoolRecord } from "../record.ts";
 import { BY_ACK, BY_PONG, type Confirmation, UNDECIDED } from "../sending/peer.ts";
 import type { Spool } from "../spool.ts";
-import { readPublishAck } from "./publish-ack.ts";
+import { domainOf, readPublishAck } from "./publish-ack.ts";
 import { type HubLink, Requests } from "./requests.ts";
 import type { StoredSubjects } from "./stored-subjects.ts";
 import { type LookupOwner, StreamLookup } from "./stream-lookup.ts";
@@ -133,7 +133,7 @@ export class Hub implements LookupOwner {
   answer(seq: number, bytes: Uint8Array, start: number, end: number): void {
     const refusal = readPublishAck(bytes, start, end);
     if (refusal === undefined) return;
-    this.#trials.answered(seq);
+    if (this.#trials.has(seq)) this.#trials.answered(seq, domainOf(bytes.subarray(start, end)));
     this.#spool.answer(seq, refusal, this.now);
   }
 
@@ -205,7 +205,8 @@ export class Hub implements LookupOwner {
       this.#refreshAt = now + Math.min(Math.max(now - this.#startedAt, MIN_REFRESH), MAX_REFRESH);
       this.#extraLookups = 0;
       // Without the API, only another trial finds a stream that had no leader at the last one.
-      if (this.#hasGivenUp || (hasJetStream && !this.#lookup.isAnswered)) this.#repeatTrials();
+      const hasUnlisted = this.#hasGivenUp || this.stored.of("acked").length > 0;
+      if (hasUnlisted || (hasJetStream && !this.#lookup.isAnswered)) this.#repeatTrials();
     }
     if (isRegular || ++this.#extraLookups <= MAX_EXTRA_LOOKUPS)
       this.#lookup.start(this.#hasNewInterest);

@@ -6,6 +6,7 @@ import { API_ERROR } from "./requests.ts";
 
 const PUB_ACK = json.struct("PubAck", {
   stream: json.string,
+  domain: json.string,
   seq: json.uint64,
   error: json.nullable(API_ERROR),
 });
@@ -40,6 +41,12 @@ export function readPublishAck(
     text: `stream ${name} refuses it: ${printable(description.slice(0, MAX_TEXT))} (${code})`,
     isOfMessage: error.code === 400 ? !OF_STREAM.has(code) : code === ROLLUP_FAILED,
   };
+}
+
+/** The JetStream domain that an acknowledgement names, or "". */
+export function domainOf(ack: Uint8Array): string {
+  const parsed = json.readStruct(textOf(ack), PUB_ACK);
+  return parsed.ok ? (parsed.value.domain ?? "") : "";
 }
 
 /** Matches `{"stream":"S","seq":1}`, with or without a domain, and creates no string. */

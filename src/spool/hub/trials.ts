@@ -13,7 +13,7 @@ const ANSWER_WAIT: Millis = 250;
 const MAX_AWAITED = 4;
 const MAX_UNTRIED = 64;
 /**
- * One import or mapping may lead to both a stream and plain subscribers, so an answer speaks only
+ * One import or mapping may lead to both a stream and plain subscribers, so an answer counts only
  * for its own subject. With more known subjects than this, it counts for the whole subscription.
  */
 const MAX_LITERALS = 16;
@@ -67,17 +67,28 @@ export class Trials {
     if (this.#trials.size > MAX_UNTRIED) this.#trials.delete(oldest);
   }
 
-  /** A stream has acknowledged or refused a message. */
-  answered(seq: number): void {
-    const trial = this.#trials.size === 0 ? undefined : this.#trials.get(seq);
+  has(seq: number): boolean {
+    return this.#trials.size > 0 && this.#trials.has(seq);
+  }
+
+  /** A stream in this JetStream domain has acknowledged or refused a trial. */
+  answered(seq: number, domain: string): void {
+    const trial = this.#trials.get(seq);
     if (trial === undefined) return;
     this.#trials.delete(seq);
     this.#open.delete(seq);
     trial.cancelTimeout();
     const { stored } = this.#owner;
-    const isLiteral = stored.of("acked").length < MAX_LITERALS;
+    const isLiteral = stored.of("acked").length < MAX_LITERALS && !this.#isFurtherLeaf(domain);
     const learned = isLiteral ? trial.subject : this.#commonInterest(trial.subject);
     if (stored.add("acked", learned)) this.add(trial.subscriptions);
+  }
+
+  /** A stream on another leaf node of the link's account needs no import, so its interest is exact. */
+  #isFurtherLeaf(domain: string): boolean {
+    const { link } = this.#owner;
+    const api = `$JS.${domain}.API.`;
+    return api !== link.apiPrefix && [...link.interest()].some((one) => one.startsWith(api));
   }
 
   /** The subjects that reach all the subscriptions that `subject` reaches, and so the stream's. */

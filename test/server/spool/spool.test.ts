@@ -223,7 +223,9 @@ test("a hub spools for a sleeping device, also what its other leaf nodes publish
 
 test("a hub's spool sends denied messages after a reload lifts the denial", async (t) => {
   const options = (deny: string) => ({
-    authorization: { users: [{ user: "dev", password: "p", permissions: { subscribe: { deny } } }] },
+    authorization: {
+      users: [{ user: "dev", password: "p", permissions: { subscribe: { deny } } }],
+    },
     leafnodes: { port: -1, spools: [{ user: "dev", subjects: "cmd.>", store: "memory" as const }] },
   });
   const { server: hub, log } = await start(t, options("cmd.a"));
