@@ -12,7 +12,7 @@ import { accountFault, childOf, crossFaults } from "./checks/cross-check.ts";
 import { resolveAccounts } from "./checks/account-hashes.ts";
 import { digestOf } from "./language/digest.ts";
 import type { Options } from "./options.ts";
-import { parseFile, parseText, SyntaxFault } from "./language/parser.ts";
+import { type FractionRule, parseFile, parseText, SyntaxFault } from "./language/parser.ts";
 import {
   type AnySchema,
   type Draft,
@@ -23,6 +23,7 @@ import {
 } from "./tables/rows.ts";
 import type { OptionsInput, PermissionsInput } from "./options-input.ts";
 import { permissions } from "./tables/permissions.ts";
+import { takesFractions } from "./tables/quantities.ts";
 import { mergeTrees } from "./merge.ts";
 import { ConfigPlaces } from "./source-positions.ts";
 import { OPTIONS } from "./tables/schema.ts";
@@ -73,23 +74,23 @@ export interface GuestBlock {
 
 /** Reads a configuration file. Throws a `ConfigError` that lists everything wrong with it. */
 export function loadConfig(host: ConfigHost, file: string, guest?: GuestBlock): LoadedOptions {
-  return fromEntries(host, file, () => parseFile(host, file), guest);
+  return fromEntries(host, file, (fractions) => parseFile(host, file, fractions), guest);
 }
 
 /** Reads configuration text. `file` names it in errors, and includes are relative to it. */
 export function loadConfigText(host: ConfigHost, text: string, file = ""): LoadedOptions {
-  return fromEntries(host, file, () => parseText(host, text, file));
+  return fromEntries(host, file, (fractions) => parseText(host, text, file, fractions));
 }
 
 function fromEntries(
   host: ConfigHost,
   file: string,
-  parse: () => Map<string, ConfigNode>,
+  parse: (fractions: FractionRule) => Map<string, ConfigNode>,
   guest?: GuestBlock,
 ): LoadedOptions {
   let entries: Map<string, ConfigNode>;
   try {
-    entries = parse();
+    entries = parse((keys) => keys[0] === guest?.name || takesFractions(OPTIONS, keys));
   } catch (e) {
     // A file with a Frond-only block need not get nats-server's wording, so add the position.
     if (guest !== undefined && e instanceof SyntaxFault && e.at !== null)

@@ -1,7 +1,8 @@
 /** Sizes, rates and durations in Frond's own options. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { load, problemsOf } from "./host.ts";
+import { loadConfig } from "../../src/config/load.ts";
+import { load, memoryHost, problemsOf } from "./host.ts";
 
 const config = (line: string): string => `leafnodes { remotes: [{ url: "nats://hub"\n${line}\n}] }`;
 const remote = (line: string) => load(config(line)).options.leafnodes.remotes[0];
@@ -59,9 +60,21 @@ test("a bad value is reported with its file and line", () => {
     ["max_bandwidth: fast", "max_bandwidth must be"],
     ['max_pending: "1XB"', "max_pending must be a size"],
     ['urgent: ["a..b"]', "not a valid subject"],
+    ["spool { subjects: a, max_age: 1M }", "max_age must be"],
     ["urgent: 5", "subject"],
     ["spool { subjects: a, max_age: 5MB }", "max_age must be"],
   ] as const) {
     assert.match(problemsOf(config(line)).join(), new RegExp(`^t.conf:2:\\d+: .*${problem}`));
   }
+});
+
+test("an unquoted fraction with a unit is a syntax error in the options of nats-server", () => {
+  for (const text of ["write_deadline: 1.5s", "max_pending: 1.5GB", "server_name: 2.4ghz", "jetstream { max_file: 1.5G }", config("first_info_timeout: 0.5s")])
+    assert.match(problemsOf(text).join(), /Parse error on line \d: 'Expected a (top-level|map) value/);
+});
+
+test("Frond's options take a fraction from an included file and from the environment", () => {
+  const files = { "a.conf": "LEAF { include b.conf }", "b.conf": "linger: 0.5s, max_pending: $SIZE" };
+  const { leafnodes } = loadConfig(memoryHost(files, { SIZE: "1.5M" }), "a.conf").options;
+  assert.deepEqual([leafnodes.linger, leafnodes.maxPending], [500, 1_500_000]);
 });

@@ -33,6 +33,8 @@ export interface Token {
 export class Cursor {
   /** Tokens not yet taken. */
   readonly tokens: Token[] = [];
+  /** Whether the current value may be a fraction with a unit, such as `1.5GB`. */
+  readonly allowsFraction: () => boolean;
   readonly #text: string;
   readonly #ascii: boolean;
   /** Finished pieces of a string with escapes: text, or single bytes. */
@@ -44,7 +46,8 @@ export class Cursor {
   #lineStart = 0;
   #tokenLineStart = 0;
 
-  constructor(text: string) {
+  constructor(text: string, allowsFraction: () => boolean) {
+    this.allowsFraction = allowsFraction;
     this.#text = text;
     // oxlint-disable-next-line no-control-regex
     this.#ascii = !/[^\u0000-\u007f]/.test(text);

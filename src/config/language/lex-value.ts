@@ -205,7 +205,7 @@ function float(cursor: Cursor): boolean {
   }
   while (isDigit(c)) c = cursor.next();
   // A syntax error in nats-server, but Frond's own options take `1.5GB` and `0.5s`.
-  if (/^[kmgtKMGTshdw]$/.test(glyph(c))) return bareString(cursor);
+  if (/^[kmgtKMGTshdw]$/.test(glyph(c)) && cursor.allowsFraction()) return bareString(cursor);
   if (c !== 0x2e) {
     cursor.backup();
     return done(cursor, "float");

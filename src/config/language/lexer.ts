@@ -43,8 +43,8 @@ export class Lexer {
   readonly #returnTo: State[] = [];
   #state: State = "top";
 
-  constructor(text: string) {
-    this.#cursor = new Cursor(text);
+  constructor(text: string, allowsFraction = (): boolean => false) {
+    this.#cursor = new Cursor(text, allowsFraction);
   }
 
   /** The next token; after `end` or `error` there is none. */

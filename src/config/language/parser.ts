@@ -33,21 +33,27 @@ const MAX_INCLUDE_DEPTH = 100;
 type Entries = Map<string, ConfigNode>;
 type Context = { readonly map: Entries } | { readonly items: ConfigNode[] };
 
+/** Whether the option at a path of keys takes an unquoted fraction with a unit, such as `0.5s`. */
+export type FractionRule = (keys: readonly string[]) => boolean;
+const NO_FRACTIONS: FractionRule = () => false;
+
 /** The top-level map of a file and of what it includes. */
-export function parseFile(host: ConfigHost, file: string, depth = 0): Entries {
+export function parseFile(host: ConfigHost, file: string, fractions = NO_FRACTIONS, depth = 0): Entries {
   if (depth > MAX_INCLUDE_DEPTH) throw new SyntaxFault(`includes nested too deeply: ${file}`);
-  return parseText(host, host.readFile(file), file, depth);
+  return parseText(host, host.readFile(file), file, fractions, depth);
 }
 
 /** The top-level map of a text; includes are found relative to `file`. */
-export function parseText(host: ConfigHost, text: string, file: string, depth = 0): Entries {
-  return new Parser(host, text, file, new Set(), depth).parse();
+export function parseText(host: ConfigHost, text: string, file: string, fractions = NO_FRACTIONS, depth = 0): Entries {
+  return new Parser(host, text, file, fractions, new Set(), depth).parse();
 }
 
 class Parser {
   readonly #host: ConfigHost;
   readonly #lexer: Lexer;
   readonly #file: string;
+  /** The rule for paths below the current key. */
+  readonly #fractions: FractionRule;
   /** Environment variables being resolved, outermost first. */
   readonly #resolving: Set<string>;
   readonly #depth: number;
@@ -55,9 +61,10 @@ class Parser {
   readonly #contexts: Context[] = [{ map: this.#root }];
   readonly #keys: Token[] = [];
 
-  constructor(host: ConfigHost, text: string, file: string, resolving: Set<string>, depth: number) {
+  constructor(host: ConfigHost, text: string, file: string, fractions: FractionRule, resolving: Set<string>, depth: number) {
     this.#host = host;
-    this.#lexer = new Lexer(text);
+    this.#fractions = (below) => fractions([...this.#keys.map((key) => key.text), ...below]);
+    this.#lexer = new Lexer(text, () => this.#fractions([]));
     this.#file = file;
     this.#resolving = resolving;
     this.#depth = depth;
@@ -159,7 +166,7 @@ class Parser {
     const path = this.#host.join(this.#host.dirname(this.#file), token.text);
     let entries: Entries;
     try {
-      entries = parseFile(this.#host, path, this.#depth + 1);
+      entries = parseFile(this.#host, path, this.#fractions, this.#depth + 1);
     } catch (e) {
       throw new SyntaxFault(`error parsing include file '${token.text}', ${messageOf(e)}`);
     }
@@ -199,7 +206,8 @@ class Parser {
     if (text === undefined) return null;
     this.#resolving.add(name);
     try {
-      const parser = new Parser(this.#host, `pk=${text}`, "", this.#resolving, this.#depth);
+      const fractions: FractionRule = (keys) => this.#fractions(keys.slice(1));
+      const parser = new Parser(this.#host, `pk=${text}`, "", fractions, this.#resolving, this.#depth);
       return parser.parse().get("pk")?.value ?? null;
     } finally {
       this.#resolving.delete(name);

@@ -4,17 +4,27 @@
  */
 import { type Millis, parseBytes, parseRate, parseTime } from "../../core/index.ts";
 import { type ConfigNode, display } from "../language/value.ts";
-import type { Kind } from "./rows.ts";
+import { type AnySchema, type Kind, snakeCase } from "./rows.ts";
 import { duration, programNumber } from "./value-readers.ts";
+
+/** Whether the option at a path of keys takes an unquoted fraction with a unit. */
+export function takesFractions(schema: AnySchema, [key = "", ...below]: readonly string[]): boolean {
+  for (const [member, { aliases, kind }] of schema.members) {
+    if (![snakeCase(member), ...aliases].includes(key.toLowerCase())) continue;
+    if (below.length === 0) return kind.takesFractions === true;
+    return kind.schema !== undefined && takesFractions(kind.schema, below);
+  }
+  return false;
+}
 
 /** The duration in a node; null if it has none, or is a number without a unit in a file. */
 export function timeOf(node: ConfigNode): Millis | null {
   const { value } = node;
   if (value.kind === "string") return parseTime(value.text);
   if (node.path !== null) return programNumber(node) ?? null;
-  // The language reads an unquoted 2m as two million.
+  // The language reads an unquoted 2m as two million. 2M is refused, as it could mean months.
   return value.kind === "integer"
-    ? parseTime(value.written?.toLowerCase() ?? String(value.value))
+    ? parseTime(value.written ?? String(value.value))
     : null;
 }
 
@@ -26,6 +36,7 @@ export function bytesOf({ value }: ConfigNode, parse = parseBytes): number | nul
 
 export const ownSize: Kind<number> = {
   label: "size or text",
+  takesFractions: true,
   read: (node, reading, key) =>
     bytesOf(node) ??
     reading.error(node, `${key} must be a size such as 100MB, got ${display(node)}`),
@@ -34,6 +45,7 @@ export const ownSize: Kind<number> = {
 /** As in the options of nats-server, a number without a unit in a file is seconds, with a warning. */
 export const ownDuration = (name: string): Kind<Millis> => ({
   label: "duration",
+  takesFractions: true,
   read: (node, reading, key) => timeOf(node) ?? duration(name).read(node, reading, key),
 });
 
@@ -44,6 +56,7 @@ const notNegative = (
 ): Kind<number> => ({
   label,
   keepsZero: true,
+  takesFractions: true,
   read(node, reading, key) {
     const value = valueOf(node) ?? -1;
     return value >= 0

@@ -21,6 +21,8 @@ export interface Kind<T> extends Labelled {
    * Keeps a 0 from a file, which would otherwise count as unset for an option without a default.
    */
   readonly keepsZero?: true;
+  /** Accepts an unquoted `1.5GB` or `0.5s`, which is a syntax error in nats-server. */
+  readonly takesFractions?: true;
   read(node: ConfigNode, reading: Reading, key: string): T | undefined;
 }
 

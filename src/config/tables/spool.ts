@@ -48,6 +48,7 @@ const choice = <T extends string>(...words: readonly T[]): Kind<T> => ({
 /** A duration, or one of `words`. Without words, 0 is allowed and means no limit. */
 const timeOr = <T extends string>(...words: readonly T[]): Kind<Millis | T> => ({
   label: ["duration", ...words.map((word) => `\`${word}\``)].join(" or "),
+  takesFractions: true,
   read(node, reading, key) {
     const word = wordOf(node, words);
     if (word !== undefined) return word;
