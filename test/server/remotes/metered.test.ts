@@ -1,9 +1,12 @@
 /** Slow and metered links on real sockets: options, reloads, byte counts and TLS resumption. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import type { LinkzReport } from "../../../src/monitoring/index.ts";
 import type { Server } from "../../../src/server/index.ts";
 import { FaultProxy } from "../../../src/testing/index.ts";
+import type { TlsState } from "../../../src/core/index.ts";
+import { TlsSessions } from "../../../src/transports/node/index.ts";
 import { samplesOf } from "../../support/prometheus.ts";
 import { makeCertificates } from "../../transports/certificates.ts";
 import { start, until } from "../peers.ts";
@@ -132,4 +135,35 @@ test("a remote resumes its TLS session, until a reload changes what it trusts", 
   await leaf.update({ leafnodes: { remotes: [{ ...remote, tls }] } });
   proxy.cut();
   await until("refusal", () => /unknown authority/.test(leaf.remotes.get(1)?.lastError ?? ""));
+});
+
+test("a hub that verifies client certificates runs a full handshake for each reconnect", async (t) => {
+  const verifying = { ...HUB_TLS, caFile: files.ca, verify: true };
+  const { server: hub } = await start(t, { leafnodes: { ...LISTENER, tls: verifying } });
+  const tls = { ...LEAF_TLS, certFile: files.clientCert, keyFile: files.clientKey };
+  const { leaf, proxy } = await leafOf(t, hub.leafUrl, { tls });
+  proxy.cut();
+  await until("link", () => leaf.remotes.get(1)?.flaps === 1 && leaf.remotes.get(1)?.state === "up");
+  assert.doesNotMatch(await get(leaf, "/linkz"), /"resumed"/);
+  assert.doesNotMatch(leaf.remotes.get(1)?.lastError ?? "", /tls/i);
+});
+
+test("a TLS session does not bypass a reloaded pin", async (t) => {
+  const { server: hub } = await start(t, { leafnodes: { ...LISTENER, tls: HUB_TLS } });
+  const { leaf, proxy, remote } = await leafOf(t, hub.leafUrl, { tls: LEAF_TLS });
+  const tls = { ...LEAF_TLS, pinnedCerts: ["ab".repeat(32)] };
+  await leaf.update({ leafnodes: { remotes: [{ ...remote, tls }] } });
+  proxy.cut();
+  await until("refusal", () => /not pinned/.test(leaf.remotes.get(1)?.lastError ?? ""));
+});
+
+test("new tickets do not extend a TLS session beyond a day after its full handshake", () => {
+  let hours = 0;
+  const sessions = new TlsSessions(() => hours * 3_600_000);
+  const certificate = { pem: readFileSync(files.serverCert, "utf8") } as TlsState["peerCertificates"][number];
+  const state = { version: "1.3", cipher: "", peerCertificates: [certificate] };
+  for (hours of [0, 12, 23, 25]) {
+    sessions.set("hub", { ticket: Buffer.of(hours), state });
+    assert.equal(sessions.get("hub") !== undefined, hours < 24);
+  }
 });

@@ -146,10 +146,8 @@ export function upgradeClientTls(
     const isResumed = earlier !== undefined && socket.isSessionReused();
     // TLS 1.2 issues no new ticket for a resumed session.
     if (isResumed) sessions?.set(peer, earlier);
-    const state = isResumed
-      ? { ...earlier.state, isResumed }
-      : checkPinned(socket, tls.pinnedCerts);
-    verified = state;
+    verified = isResumed ? earlier.state : checkPinned(socket, tls.pinnedCerts);
+    const state = isResumed ? { ...verified, isResumed } : verified;
     const { valid_to: end }: { valid_to?: string } = socket.getCertificate() ?? {};
     return end === undefined ? state : { ...state, ownNotAfter: Date.parse(end) };
   });
