@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LeafOptions, Shaping } from "../../src/core/index.js";
+import { SendWindow } from "../../src/core/model/flow/send-window.js";
 import { linkPair } from "../../src/testing/index.js";
 
 /** 64 kbit/s. */
@@ -205,6 +206,17 @@ test("s2_auto follows the line's latency by default, and not the time behind a b
   }
 });
 
+test("the round-trip time for s2_auto ignores single late PONGs, and follows a lasting change", () => {
+  const window = new SendWindow();
+  let now = 0;
+  const measured = [1, 80, 200, 1, 70, 60, 90, 2].map((time) => {
+    window.pinged(now, 0, 6);
+    window.ponged((now += time), 0);
+    return window.idleRtt;
+  });
+  assert.deepEqual(measured, [1, 1, 1, 1, 1, 1, 60, 2]);
+});
+
 test("a large batch does not wait", () => {
   const s = shaped({ linger: 60_000 });
   s.burst("data.bulk", 50);
@@ -354,6 +366,24 @@ test("a subject keeps its order and its messages while reloads change its queue"
   s.timeUntil(() => s.data.length === 175);
   assertOrdered(s.data);
   assert.equal(s.paced.shaper, null);
+});
+
+test("after a reload of urgent, an alarm overtakes the backlog of unchanged subjects", () => {
+  const s = shaped({}, { rate: SLOW });
+  s.burst("data.bulk", 200);
+  const sensor = s.sim.client(s.from);
+  for (const [i, urgent] of [["alarm.>"], ["alarm.>", "other"]].entries()) {
+    s.sim.run(5000);
+    s.from.shape({ urgent });
+    sensor.publish("alarm.fire", "1");
+    within(s.timeUntil(() => s.alarms.length > i), 0, 2500);
+  }
+  s.burst("data.image", 2, 70_000);
+  s.sim.run(100);
+  s.from.shape({ urgent: ["data.image"] });
+  s.burst("data.image", 1);
+  s.timeUntil(() => s.data.length === 203);
+  assertOrdered(s.data);
 });
 
 test("both ends find the costliest subjects among thousands, without any option", () => {

@@ -51,6 +51,8 @@ const SHORT_START_BYTES = 4 * 1024;
 const SHORT_MIN_BYTES = 2 * 1024;
 const SHORT_IDLE_BYTES = 8 * 1024;
 const SHORT_TIME: Millis = 500;
+/** A busy process delays single PONGs, so only this many late ones in a row raise `idleRtt`. */
+const IDLE_SAMPLES = 3;
 /** The most unanswered PINGs. */
 const MAX_PROBES = 256;
 
@@ -81,8 +83,10 @@ export class SendWindow {
   confirmedUrgent = -1;
   /** The number of PINGs that the peer has answered. */
   answered = 0;
-  /** The latest round-trip time without the time spent behind data. Infinity before any PONG. */
+  /** The recent round-trip time without the time spent behind data. Infinity before any PONG. */
   idleRtt: Millis = Number.POSITIVE_INFINITY;
+  /** The round trips of an idle line since `idleRtt` was last set. All of them exceed it. */
+  readonly #longerRtts: Millis[] = [];
   #sent = 0;
   #acknowledged = 0;
   #probed = 0;
@@ -186,8 +190,7 @@ export class SendWindow {
     if (probe.flight <= SMALL_FLIGHT) {
       this.#leastDelay = Math.min(this.#leastDelay, time, MAX_DELAY);
     }
-    const isIdle = probe.flight + received - probe.received < MIN_BYTES;
-    this.idleRtt = isIdle ? time : Math.min(this.idleRtt, time);
+    this.#updateIdleRtt(time, probe.flight + received - probe.received < MIN_BYTES);
     this.#follow(probe, now, received);
     return time;
   }
@@ -227,6 +230,14 @@ export class SendWindow {
   isOverdue(now: Millis): boolean {
     const oldest = this.#probes[0];
     return oldest === undefined || now - oldest.at > 2 * this.#timeout(oldest);
+  }
+
+  #updateIdleRtt(time: Millis, isIdle: boolean): void {
+    const longer = this.#longerRtts;
+    if (isIdle) longer.push(time);
+    if (time > this.idleRtt && longer.length < IDLE_SAMPLES) return;
+    this.idleRtt = Math.min(time, ...longer);
+    longer.length = 0;
   }
 
   #follow(probe: Probe, now: Millis, received: number): void {

@@ -24,10 +24,14 @@ const ORDINARY_SHARE = 1 / 4;
 const MIN_TURN_BYTES = 2048;
 /** The part of `max_pending` from which urgent messages do not evict ordinary ones. */
 const ORDINARY_RESERVE = 1 / 8;
+/** The length of `LMSG ` and `HMSG `. */
+const VERB_LENGTH = 5;
+const BLANK = 32;
+const TAB = 9;
 
 /**
- * The positions of both queues when `urgent` changed. Both are sent up to here before either
- * continues, so that a subject that changes its queue keeps its order.
+ * Positions after the messages whose subjects a reload may have moved to the other queue. Both
+ * queues are sent up to here before either continues, so that those subjects keep their order.
  */
 interface Fence {
   readonly urgent: number;
@@ -74,7 +78,7 @@ export class Queues {
     if (this.isEmpty) return;
     this.#fences.push({
       urgent: output.position(link, true),
-      ordinary: output.position(link, false),
+      ordinary: output.handedOver + this.#endOfNewlyUrgent(),
     });
   }
 
@@ -147,6 +151,27 @@ export class Queues {
     this.#fences.length = 0;
   }
 
+  /** The offset in the ordinary queue after its last message whose subject is now urgent. */
+  #endOfNewlyUrgent(): number {
+    const { out, leaf } = this.#link;
+    // A relay chooses the queue before a filter rewrites the subject.
+    if (leaf?.relay && leaf.filter) return out.bytes;
+    const walk = new FrameWalk();
+    let offset = 0;
+    let end = 0;
+    let isUrgent = false;
+    for (const piece of out.peek(out.bytes)) {
+      for (let at = 0; at < piece.length; ) {
+        const start = at + VERB_LENGTH;
+        if (walk.atBoundary) isUrgent = this.subjects.has(piece, start, endOfWord(piece, start));
+        at = walk.advance(piece, at, piece.length, 1);
+        if (isUrgent) end = offset + at;
+      }
+      offset += piece.length;
+    }
+    return end;
+  }
+
   /** Whether a frame may be queued. An urgent one evicts the oldest ordinary ones if it must. */
   #makeRoom(length: number, isUrgent: boolean): boolean {
     const engine = this.#engine;
@@ -165,4 +190,10 @@ export class Queues {
     }
     return true;
   }
+}
+
+function endOfWord(bytes: Uint8Array, start: number): number {
+  let end = start;
+  while (end < bytes.length && bytes[end] !== BLANK && bytes[end] !== TAB) end++;
+  return end;
 }
