@@ -69,12 +69,24 @@ test("a bad value is reported with its file and line", () => {
 });
 
 test("an unquoted fraction with a unit is a syntax error in the options of nats-server", () => {
-  for (const text of ["write_deadline: 1.5s", "max_pending: 1.5GB", "server_name: 2.4ghz", "jetstream { max_file: 1.5G }", config("first_info_timeout: 0.5s")])
-    assert.match(problemsOf(text).join(), /Parse error on line \d: 'Expected a (top-level|map) value/);
+  for (const text of [
+    "write_deadline: 1.5s",
+    "max_pending: 1.5GB",
+    "server_name: 2.4ghz",
+    "jetstream { max_file: 1.5G }",
+    config("first_info_timeout: 0.5s"),
+  ])
+    assert.match(
+      problemsOf(text).join(),
+      /Parse error on line \d: 'Expected a (top-level|map) value/,
+    );
 });
 
 test("Frond's options take a fraction from an included file and from the environment", () => {
-  const files = { "a.conf": "LEAF { include b.conf }", "b.conf": "linger: 0.5s, max_pending: $SIZE" };
+  const files = {
+    "a.conf": "LEAF { include b.conf }",
+    "b.conf": "linger: 0.5s, max_pending: $SIZE",
+  };
   const { leafnodes } = loadConfig(memoryHost(files, { SIZE: "1.5M" }), "a.conf").options;
   assert.deepEqual([leafnodes.linger, leafnodes.maxPending], [500, 1_500_000]);
 });

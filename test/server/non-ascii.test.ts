@@ -53,6 +53,8 @@ async function join(t: TestContext, server: Server, name: string): Promise<Peer>
 }
 
 const SPOOL = { subjects: ["W.>"], store: "memory" } as const;
+const LATEST = { ...SPOOL, latest: ["W.a"] } as const;
+const URGENT = { urgent: ["W.>"], linger: "1h" } as const;
 
 const RULES = {
   publish: { deny: ["W.>"] },
@@ -205,6 +207,14 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   "leafnodes.spool.subjects": spooling({ remotes: [{ url: "nats://127.0.0.1:1", spool: SPOOL }] }),
   "leafnodes.spools.subjects": spooling({ port: -1, spools: [{ name: "absent", ...SPOOL }] }),
+  "leafnodes.spool.latest": spooling(
+    { remotes: [{ url: "nats://127.0.0.1:1", spool: LATEST }] },
+    "W.a",
+  ),
+  "leafnodes.spools.latest": spooling({ port: -1, spools: [{ name: "absent", ...LATEST }] }, "W.a"),
+  "leafnodes.urgent": overtaking(URGENT),
+  "leafnodes.spools.urgent": overtaking({ spools: [{ name: "edge", ...URGENT }] }),
+  "leafnodes.remotes.urgent": overtaking({}, URGENT),
   ...Object.fromEntries(
     (["deny_imports", "deny_exports", "allow_imports", "allow_exports"] as const).map((name) => [
       `leafnodes.remotes.${name}`,
@@ -214,14 +224,33 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 
 /** A server whose spool has no link, so it keeps what matches. */
-function spooling(leafnodes: NonNullable<StartOptions["leafnodes"]>): Case {
+function spooling(leafnodes: NonNullable<StartOptions["leafnodes"]>, second = "other"): Case {
   return {
     options: { leafnodes },
     play: async (server, word, t) => {
-      await say(await join(t, server, ""), word, "PUB W.a 0", "", "PUB other 0", "");
+      await say(await join(t, server, ""), word, "PUB W.a 0", "", `PUB ${second} 0`, "");
       return `${server.spools[0]?.msgs} kept`;
     },
     expected: "1 kept",
+  };
+}
+
+/** A link on which only urgent messages do not linger. The leaf sends if it has options. */
+function overtaking(ofHub: object, ofRemote: object | null = null): Case {
+  return {
+    options: { leafnodes: { host: "127.0.0.1", port: -1, ...ofHub } },
+    play: async (hub, word, t) => {
+      const remotes = [{ url: hub.leafUrl, ...withWord(ofRemote, word) }];
+      const { server: leaf } = await start(t, { serverName: "edge", leafnodes: { remotes } });
+      const [from, to] = ofRemote === null ? [hub, leaf] : [leaf, hub];
+      const subscriber = await join(t, to, "");
+      await say(subscriber, word, "SUB *.a 1");
+      await until("interest", () => from.explain("other.a").links[0]?.out.crosses === true);
+      await say(await join(t, from, ""), word, "PUB other.a 0", "", "PUB W.a 0", "");
+      await subscriber.until(/\.a 1 0\r\n\r\n/);
+      return say(subscriber, word);
+    },
+    expected: "MSG W.a 1 0||",
   };
 }
 

@@ -376,7 +376,11 @@ test("after a reload of urgent, an alarm overtakes the backlog of unchanged subj
     s.sim.run(5000);
     s.from.shape({ urgent });
     sensor.publish("alarm.fire", "1");
-    within(s.timeUntil(() => s.alarms.length > i), 0, 2500);
+    within(
+      s.timeUntil(() => s.alarms.length > i),
+      0,
+      2500,
+    );
   }
   s.burst("data.image", 2, 70_000);
   s.sim.run(100);

@@ -38,13 +38,24 @@ export type FractionRule = (keys: readonly string[]) => boolean;
 const NO_FRACTIONS: FractionRule = () => false;
 
 /** The top-level map of a file and of what it includes. */
-export function parseFile(host: ConfigHost, file: string, fractions = NO_FRACTIONS, depth = 0): Entries {
+export function parseFile(
+  host: ConfigHost,
+  file: string,
+  fractions = NO_FRACTIONS,
+  depth = 0,
+): Entries {
   if (depth > MAX_INCLUDE_DEPTH) throw new SyntaxFault(`includes nested too deeply: ${file}`);
   return parseText(host, host.readFile(file), file, fractions, depth);
 }
 
 /** The top-level map of a text; includes are found relative to `file`. */
-export function parseText(host: ConfigHost, text: string, file: string, fractions = NO_FRACTIONS, depth = 0): Entries {
+export function parseText(
+  host: ConfigHost,
+  text: string,
+  file: string,
+  fractions = NO_FRACTIONS,
+  depth = 0,
+): Entries {
   return new Parser(host, text, file, fractions, new Set(), depth).parse();
 }
 
@@ -61,7 +72,14 @@ class Parser {
   readonly #contexts: Context[] = [{ map: this.#root }];
   readonly #keys: Token[] = [];
 
-  constructor(host: ConfigHost, text: string, file: string, fractions: FractionRule, resolving: Set<string>, depth: number) {
+  constructor(
+    host: ConfigHost,
+    text: string,
+    file: string,
+    fractions: FractionRule,
+    resolving: Set<string>,
+    depth: number,
+  ) {
     this.#host = host;
     this.#fractions = (below) => fractions([...this.#keys.map((key) => key.text), ...below]);
     this.#lexer = new Lexer(text, () => this.#fractions([]));
@@ -207,7 +225,14 @@ class Parser {
     this.#resolving.add(name);
     try {
       const fractions: FractionRule = (keys) => this.#fractions(keys.slice(1));
-      const parser = new Parser(this.#host, `pk=${text}`, "", fractions, this.#resolving, this.#depth);
+      const parser = new Parser(
+        this.#host,
+        `pk=${text}`,
+        "",
+        fractions,
+        this.#resolving,
+        this.#depth,
+      );
       return parser.parse().get("pk")?.value ?? null;
     } finally {
       this.#resolving.delete(name);

@@ -8,7 +8,10 @@ import { type AnySchema, type Kind, snakeCase } from "./rows.ts";
 import { duration, programNumber } from "./value-readers.ts";
 
 /** Whether the option at a path of keys takes an unquoted fraction with a unit. */
-export function takesFractions(schema: AnySchema, [key = "", ...below]: readonly string[]): boolean {
+export function takesFractions(
+  schema: AnySchema,
+  [key = "", ...below]: readonly string[],
+): boolean {
   for (const [member, { aliases, kind }] of schema.members) {
     if (![snakeCase(member), ...aliases].includes(key.toLowerCase())) continue;
     if (below.length === 0) return kind.takesFractions === true;
@@ -23,9 +26,7 @@ export function timeOf(node: ConfigNode): Millis | null {
   if (value.kind === "string") return parseTime(value.text);
   if (node.path !== null) return programNumber(node) ?? null;
   // The language reads an unquoted 2m as two million. 2M is refused, as it could mean months.
-  return value.kind === "integer"
-    ? parseTime(value.written ?? String(value.value))
-    : null;
+  return value.kind === "integer" ? parseTime(value.written ?? String(value.value)) : null;
 }
 
 /** The size in a node, or null. */

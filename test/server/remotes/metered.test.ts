@@ -143,7 +143,10 @@ test("a hub that verifies client certificates runs a full handshake for each rec
   const tls = { ...LEAF_TLS, certFile: files.clientCert, keyFile: files.clientKey };
   const { leaf, proxy } = await leafOf(t, hub.leafUrl, { tls });
   proxy.cut();
-  await until("link", () => leaf.remotes.get(1)?.flaps === 1 && leaf.remotes.get(1)?.state === "up");
+  await until(
+    "link",
+    () => leaf.remotes.get(1)?.flaps === 1 && leaf.remotes.get(1)?.state === "up",
+  );
   assert.doesNotMatch(await get(leaf, "/linkz"), /"resumed"/);
   assert.doesNotMatch(leaf.remotes.get(1)?.lastError ?? "", /tls/i);
 });
@@ -160,7 +163,9 @@ test("a TLS session does not bypass a reloaded pin", async (t) => {
 test("new tickets do not extend a TLS session beyond a day after its full handshake", () => {
   let hours = 0;
   const sessions = new TlsSessions(() => hours * 3_600_000);
-  const certificate = { pem: readFileSync(files.serverCert, "utf8") } as TlsState["peerCertificates"][number];
+  const certificate = {
+    pem: readFileSync(files.serverCert, "utf8"),
+  } as TlsState["peerCertificates"][number];
   const state = { version: "1.3", cipher: "", peerCertificates: [certificate] };
   for (hours of [0, 12, 23, 25]) {
     sessions.set("hub", { ticket: Buffer.of(hours), state });

@@ -161,7 +161,7 @@ export class Queues {
     let end = 0;
     let isUrgent = false;
     for (const piece of out.peek(out.bytes)) {
-      for (let at = 0; at < piece.length; ) {
+      for (let at = 0; at < piece.length;) {
         const start = at + VERB_LENGTH;
         if (walk.atBoundary) isUrgent = this.subjects.has(piece, start, endOfWord(piece, start));
         at = walk.advance(piece, at, piece.length, 1);
