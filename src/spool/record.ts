@@ -3,8 +3,8 @@
  * queue groups that already have it, and the message as it follows the verb on a leaf link.
  * docs/spool-files.md describes the format.
  */
-import { type Latin1, latin1, latin1Bytes, type Millis, putNumber } from "../core/index.ts";
-import { type ByteWriter, Copier, copyBytes, RecordView } from "../storage/index.ts";
+import { type Latin1, latin1, latin1Bytes, type Millis, putBytes, putNumber } from "../core/index.ts";
+import { type ByteWriter, Copier, RecordView } from "../storage/index.ts";
 
 const TIME = 0;
 const HEADER_LENGTH = 8;
@@ -169,7 +169,7 @@ export class RecordWriter {
     at = this.#copier.copy(m.bytes, m.subjectStart, m.subjectEnd, to, at);
     bytes[at++] = BLANK;
     if (m.replyEnd > m.replyStart) {
-      at = copyBytes(m.bytes, m.replyStart, m.replyEnd, bytes, at);
+      at = putBytes(bytes, at, m.bytes, m.replyStart, m.replyEnd);
       bytes[at++] = BLANK;
     }
     at = putNumber(bytes, at, m.headerLength + added);

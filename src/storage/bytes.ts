@@ -5,8 +5,6 @@ export { ByteWriter };
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Up to this length, a loop is faster than creating a subarray. */
-const MAX_LOOP_COPY = 40;
 const MIN_WORD_COPY = 16;
 const MAX_WORD_COPY = 256;
 
@@ -17,18 +15,6 @@ const NO_VIEW = viewOf(NO_BYTES);
 
 export const textOf = (utf8: Uint8Array): string => latin1ToUtf8(latin1(utf8, 0, utf8.length));
 
-/** Copies `from[start, end)` to `to[at]` and returns the position after it. */
-export function copyBytes(
-  from: Uint8Array,
-  start: number,
-  end: number,
-  to: Uint8Array,
-  at: number,
-): number {
-  if (end - start > MAX_LOOP_COPY) to.set(from.subarray(start, end), at);
-  else for (let i = start, j = at; i < end; i++, j++) to[j] = from[i] as number;
-  return at + end - start;
-}
 
 /**
  * HOT PATH. Copies short ranges word by word, without creating a subarray. This pays off when

@@ -3,7 +3,6 @@ export {
   ByteReader,
   ByteWriter,
   Copier,
-  copyBytes,
   MalformedError,
   textOf,
   viewOf,
