@@ -654,8 +654,8 @@ interface LeafOptions {
     /** The hubs to connect to. */
     readonly remotes?: readonly LeafRemoteInput[] | undefined;
     /**
-     * The name that hubs show; random by default. A hub keeps only one link for each name, so two
-     * tabs must not share one.
+     * The name that hubs show; random by default. A hub keeps only one link for each name, so
+     * further tabs with the same name get the suffixes `~2`, `~3` and so on.
      */
     readonly serverName?: string | undefined;
     /** The first delay between connection attempts; one second by default. */
@@ -740,7 +740,7 @@ declare class Leaf {
     }): Explanation;
     /** Connects an official client (`@nats-io/nats-core`) to this leaf node without a socket. */
     connect(options?: ConnectionOptions): Promise<NatsConnection>;
-    /** Stores what was published, and closes the links and the spools for another tab to open. */
+    /** Stores what was published, and closes the links. Another tab sends what is left in the spools. */
     stop(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
 }

@@ -1036,6 +1036,8 @@ interface UiOptions {
     readonly token: string | null;
     readonly maxPages: number;
     readonly keepHistory: boolean;
+    /** Whether NATS users may log in to see messages. */
+    readonly messages: boolean;
     readonly hosts: readonly string[];
 }
 

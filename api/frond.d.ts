@@ -346,6 +346,10 @@ interface UiInput {
      * Record events and detailed charts of all links also while no page is open. Default: `false`.
      */
     readonly keepHistory?: boolean | undefined;
+    /**
+     * Let NATS users log in to watch subjects and read spools, streams and buckets. Default: `false`.
+     */
+    readonly messages?: boolean | undefined;
     /** Host names under which a page without HTTPS may show other servers. */
     readonly hosts?: string | readonly string[] | undefined;
 }
