@@ -3,7 +3,14 @@
  * queue groups that already have it, and the message as it follows the verb on a leaf link.
  * docs/spool-files.md describes the format.
  */
-import { type Latin1, latin1, latin1Bytes, type Millis, putBytes, putNumber } from "../core/index.ts";
+import {
+  type Latin1,
+  latin1,
+  latin1Bytes,
+  type Millis,
+  putBytes,
+  putNumber,
+} from "../core/index.ts";
 import { type ByteWriter, Copier, RecordView } from "../storage/index.ts";
 
 const TIME = 0;

@@ -15,7 +15,6 @@ const NO_VIEW = viewOf(NO_BYTES);
 
 export const textOf = (utf8: Uint8Array): string => latin1ToUtf8(latin1(utf8, 0, utf8.length));
 
-
 /**
  * HOT PATH. Copies short ranges word by word, without creating a subarray. This pays off when
  * consecutive calls have the same source, such as the messages of one network read.

@@ -1,12 +1,5 @@
 /** A log store over a small disk interface. It knows no platform and no protocol. */
-export {
-  ByteReader,
-  ByteWriter,
-  Copier,
-  MalformedError,
-  textOf,
-  viewOf,
-} from "./bytes.ts";
+export { ByteReader, ByteWriter, Copier, MalformedError, textOf, viewOf } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
 export {
   StorageError,

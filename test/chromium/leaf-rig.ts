@@ -8,12 +8,14 @@ import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { connect, type ConnectionOptions, type NatsConnection } from "@nats-io/transport-node";
 import { build } from "esbuild";
+import type { Page } from "playwright-core";
 import type * as Frond from "../../src/browser/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { type Program, ServerUnderTest } from "../interop/servers.ts";
 
 declare global {
   var frond: typeof Frond;
+  var worker: Worker;
   var leaf: Frond.Leaf;
 }
 
@@ -44,7 +46,40 @@ export async function serve(
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** A site whose page and whose worker `/page.js` have the global `frond`, bundled by esbuild. */
+const WORKER = `import "/page.js";
+onmessage = async ({ data }) => {
+  try { postMessage({ value: await eval(data) }); } catch (error) { postMessage({ error }); }
+};`;
+
+/** Starts a worker of the blank site. Playwright's own handle on a worker does not work in Firefox. */
+export async function startWorker(page: Page): Promise<Pick<Page, "evaluate">> {
+  await page.evaluate(
+    () => void (globalThis.worker = new Worker("/worker.js", { type: "module" })),
+  );
+  const evaluate = (action: unknown, argument?: unknown) =>
+    page.evaluate(
+      (source) =>
+        new Promise((resolve, reject) => {
+          worker.addEventListener(
+            "message",
+            ({ data }) => ("error" in data ? reject(data.error) : resolve(data.value)),
+            { once: true },
+          );
+          worker.postMessage(source, []);
+        }),
+      `(${String(action)})(${JSON.stringify(argument)})`,
+    );
+  return { evaluate } as Pick<Page, "evaluate">;
+}
+
+/** Adds a page's uncaught errors to `errors`. Firefox also reports a lost WebSocket as one. */
+export function collectErrors(page: Page, errors: string[]): void {
+  page.on("pageerror", ({ message, stack = message }) => {
+    if (!/connection to (the server at )?wss?:/.test(stack)) errors.push(stack);
+  });
+}
+
+/** A site whose page and whose worker `/worker.js` have the global `frond`, bundled by esbuild. */
 export async function blankSite(t: TestContext): Promise<string> {
   const outdir = directory();
   const contents = 'import * as frond from "frond/browser"; globalThis.frond = frond;';
@@ -57,7 +92,10 @@ export async function blankSite(t: TestContext): Promise<string> {
     format: "esm",
     outdir,
   });
-  return serve(t, outdir, { "/index.html": '<script type="module" src="/page.js"></script>' });
+  return serve(t, outdir, {
+    "/index.html": '<script type="module" src="/page.js"></script>',
+    "/worker.js": WORKER,
+  });
 }
 
 export interface Hub {

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { credsAuthenticator, headers } from "@nats-io/transport-node";
-import type { Browser, Page, Worker } from "playwright-core";
+import type { Browser, Page } from "playwright-core";
 import { build } from "vite";
 import type { LeafRemoteInput } from "../../src/browser/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
@@ -14,7 +14,15 @@ import { frondServer, natsServer, skipWithout, until } from "../interop/servers.
 import { credsFile, Operator } from "../server/operators.ts";
 import { makeCertificates } from "../transports/certificates.ts";
 import { BROWSERS, HANG_TIMEOUT } from "./chromium.ts";
-import { blankSite, type Hub, ROOT, serve, startHub } from "./leaf-rig.ts";
+import {
+  blankSite,
+  collectErrors,
+  type Hub,
+  ROOT,
+  serve,
+  startHub,
+  startWorker,
+} from "./leaf-rig.ts";
 
 const arrived = (hub: Hub, count: number): Promise<boolean> =>
   until(
@@ -23,8 +31,8 @@ const arrived = (hub: Hub, count: number): Promise<boolean> =>
   );
 
 /** Starts a leaf node as the global `leaf`, and sends a request to its hub. */
-const ask = (scope: Page | Worker, remote: LeafRemoteInput): Promise<string> =>
-  (scope as Page).evaluate(async (json) => {
+const ask = (scope: Pick<Page, "evaluate">, remote: LeafRemoteInput): Promise<string> =>
+  scope.evaluate(async (json) => {
     await globalThis.leaf?.stop();
     globalThis.leaf = await frond.startLeaf({ remotes: [JSON.parse(json)] });
     await leaf.ready({ links: true, interest: "office.status", timeout: 60_000 });
@@ -64,7 +72,7 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
   });
   const open = async (url = site): Promise<Page> => {
     const page = await browser.newPage({ ignoreHTTPSErrors: true });
-    page.on("pageerror", (error) => errors.push(error.stack ?? error.message));
+    collectErrors(page, errors);
     await page.goto(url);
     return page;
   };
@@ -131,12 +139,7 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
       options,
       async (t) => {
         const page = await open();
-        const started = page.waitForEvent("worker");
-        await page.evaluate(
-          () => void Reflect.set(globalThis, "worker", new Worker("/page.js", { type: "module" })),
-        );
-        const worker = await started;
-        await worker.evaluate('import("/page.js").then(() => {})');
+        const worker = await startWorker(page);
         const key = new Key("user");
         const login = { user: "a", pass: "p@ss:/ w" };
         const users = `{ user: a, password: "${login.pass}" }, { nkey: ${key.public} }`;

@@ -9,7 +9,7 @@ import { startServer } from "../../src/server/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { until } from "../interop/servers.ts";
 import { BROWSERS, HANG_TIMEOUT } from "./chromium.ts";
-import { blankSite, ROOT } from "./leaf-rig.ts";
+import { blankSite, collectErrors, ROOT } from "./leaf-rig.ts";
 
 /** A hub that stores notes in a stream, and lists their first deliveries. */
 async function notesHub(t: TestContext) {
@@ -69,7 +69,7 @@ for (const { name, skip, launch } of BROWSERS) {
       t.after(() => context.close());
       return async (url = site): Promise<Page> => {
         const page = await context.newPage();
-        page.on("pageerror", (error) => errors.push(error.stack ?? error.message));
+        collectErrors(page, errors);
         await page.goto(url);
         return page;
       };
