@@ -63,36 +63,47 @@ test("dependencies point down only", () => {
   }
 });
 
-/** The folders of the core as ARCHITECTURE.md lists them, the lowest first. */
-const FOLDERS = [...textOf("ARCHITECTURE.md").matchAll(/^\| `(\w+)` +\|[^|\n]*\|$/gm)]
-  .map((row) => row[1] ?? "")
-  .toReversed();
+/** The folders that a section of ARCHITECTURE.md lists, the lowest first. */
+function foldersIn(heading: string): string[] {
+  const section =
+    textOf("ARCHITECTURE.md")
+      .split("\n### ")
+      .find((text) => text.startsWith(heading)) ?? "";
+  return [...section.matchAll(/^\| `(\w+)` +\|[^|\n]*\|$/gm)]
+    .map((row) => row[1] ?? "")
+    .toReversed();
+}
+
+const JETSTREAM = filesBelow(["src/jetstream"], [".ts"]);
 const CORE = filesBelow(["src/core"], [".ts"]);
 
-/** What a file imports of the core, types included. */
+/** What a file imports, types included. */
 function importsOf(file: string): string[] {
   return [...textOf(file).matchAll(/ from "(\.[^"]+)"/g)].map((match) =>
     join(dirname(file), match[1] ?? ""),
   );
 }
 
-test("the folders of the core import only those below them", () => {
-  const level = (file: string): number => {
-    const [, , folder = "", ...rest] = file.split("/");
-    return rest.length === 0 ? FOLDERS.length : FOLDERS.indexOf(folder);
-  };
-  deepEqual(
-    CORE.filter((file) => level(file) < 0),
-    [],
-    "every folder is in the table",
-  );
-  const upwards = CORE.flatMap((file) =>
-    importsOf(file)
-      .filter((target) => level(target) > level(file))
-      .map((target) => `${file} imports ${target}`),
-  );
-  deepEqual(upwards, []);
-});
+for (const [heading, files] of Object.entries({ Core: CORE, JetStream: JETSTREAM })) {
+  test(`${heading}: folders import only those below them`, () => {
+    const folders = foldersIn(heading);
+    const level = (file: string): number => {
+      const [, , folder = "", ...rest] = file.split("/");
+      return rest.length === 0 ? folders.length : folders.indexOf(folder);
+    };
+    deepEqual(
+      files.filter((file) => level(file) < 0),
+      [],
+      "every folder is in the table",
+    );
+    const upwards = files.flatMap((file) =>
+      importsOf(file)
+        .filter((target) => files.includes(target) && level(target) > level(file))
+        .map((target) => `${file} imports ${target}`),
+    );
+    deepEqual(upwards, []);
+  });
+}
 
 test("features use the core only through its index, and publish only through their port", () => {
   const folders = ["mqtt", "spool", "server/jetstream", "server/spool", "server/mqtt"];
@@ -126,6 +137,10 @@ function inCycles(files: readonly string[]): string[] {
 
 test("files of the core import each other in a circle inside model/ only", () => {
   deepEqual(inCycles(CORE.filter((file) => !file.startsWith("src/core/model/"))), []);
+});
+
+test("files of JetStream form an import cycle only through the consumer class", () => {
+  deepEqual(inCycles(JETSTREAM.filter((file) => !file.endsWith("/consumer/consumer.ts"))), []);
 });
 
 test("files of config form no import cycle, type imports included", () => {
