@@ -29,7 +29,7 @@ describe("a configured server", () => {
     assert.deepEqual([s.callout.pending, s.timers], [0, 0]);
   });
 
-  test("asks in its own name, with what the client sent", async () => {
+  test("the callout request is issued by the server and contains the client's login", async () => {
     const s = new Server(config(), (claims) => reply(claims));
     const user = new Key("user");
     const sig = user.sign(NONCE);
@@ -106,21 +106,21 @@ describe("a configured server", () => {
     ],
   ];
   for (const [name, options, request, expected] of asked) {
-    test(`${name} is ${expected ? "" : "not "}asked about`, async () => {
+    test(`${name} is ${expected ? "" : "not "}sent to the callout`, async () => {
       const s = new Server(config(options), (claims) => reply(claims, { error: "no" }));
       await s.ask(request);
       assert.equal(s.requests.length, expected ? 1 : 0);
     });
   }
 
-  test("an administrator who is not asked about reads no questions in its own account", async () => {
+  test("an administrator who bypasses the callout cannot read its requests", async () => {
     const s = new Server(config({ account: "SYS" }), () => null);
     const verdict = await s.ask(login({ user: "admin", pass: "p" }));
     const denied = verdict.ok && verdict.permissions?.subscribe.deny;
     assert.deepEqual(denied, ["$SYS.REQ.USER.AUTH", "$SYS._INBOX.>"]);
   });
 
-  test("an auth user keeps the verdict, and may not ask questions itself", async () => {
+  test("an auth user bypasses the callout and cannot publish callout requests", async () => {
     const s = new Server(config(), () => null);
     const verdict = await s.ask(login({ user: "auth", pass: "p" }));
     assert.deepEqual(verdict.ok && verdict.permissions?.publish, {
@@ -135,7 +135,7 @@ describe("a configured server", () => {
     assert.equal(other.ok && other.permissions, null);
   });
 
-  test("a user placed into the service's account may not ask either", async () => {
+  test("a user placed into the service's account cannot publish callout requests", async () => {
     const s = new Server(config(), (claims) =>
       reply(claims, { account: "AUTH", nats: { pub: { allow: [">"] } } }),
     );
@@ -148,7 +148,7 @@ describe("a configured server", () => {
     });
   });
 
-  test("addresses of the answered user hold", async () => {
+  test("the source networks in the callout's response are enforced", async () => {
     const nats = { src: "10.0.0.0/8,192.168.1.0/24" };
     const s = new Server(config(), (claims) => reply(claims, { nats }));
     assert.equal(await s.account(login(JOE)), "Authentication Failure");
@@ -165,7 +165,7 @@ describe("a configured server", () => {
     assert.equal((await verdict).ok, false);
   });
 
-  test("rights, limits, tags and name of the answered user hold", async () => {
+  test("permissions, limits, tags and name from the callout's response apply", async () => {
     const exp = SECONDS + 30;
     const nats = { pub: { deny: [">"] }, resp: { max: 1, ttl: 0 }, subs: 1, payload: 1 };
     const s = new Server(config(), (claims) =>
@@ -260,7 +260,7 @@ describe("a configured server", () => {
     ],
   ];
   for (const [name, answer, reason] of refusals) {
-    test(`${name} refuses`, async () => {
+    test(`the login is refused for ${name}`, async () => {
       const s = new Server(config(), answer);
       const verdict = await s.ask(login(JOE));
       assert.ok(!verdict.ok && "eventReason" in verdict);
@@ -270,7 +270,7 @@ describe("a configured server", () => {
     });
   }
 
-  test("questions about connections that are gone are not kept", () => {
+  test("callout requests of closed connections are released", () => {
     const s = new Server(config(), () => null);
     for (let i = 0; i < 200; i++)
       void s.ask(login(JOE, { isWaiting: () => i < 100 && i % 2 === 0 }));
@@ -278,7 +278,7 @@ describe("a configured server", () => {
     assert.equal(s.timers, s.callout.pending);
   });
 
-  test("silence refuses when the time is over", async () => {
+  test("a login is refused when the callout times out", async () => {
     const s = new Server(config(), () => null);
     const waiting = s.ask(login(JOE));
     assert.equal(s.callout.pending, 1);
@@ -291,13 +291,13 @@ describe("a configured server", () => {
     s.callout.onResponse("unknown", Buffer.from("?"));
   });
 
-  test("nobody is asked in an account that does not exist", async () => {
+  test("no callout request is sent to an account that does not exist", async () => {
     const s = new Server(config({ account: "NONE" }), () => null);
     assert.equal(await s.account(login(JOE)), "Authentication Failure");
     assert.equal(s.requests.length, 0);
   });
 
-  test("leaf links with credentials of their own block are not asked about", async () => {
+  test("leaf links with credentials from the leafnodes block bypass the callout", async () => {
     const leafnodes = { ...OPEN_SERVER.leafnodes, user: "l", pass: "p", account: "APP" };
     const s = new Server(config({}, { leafnodes }), () => null);
     assert.equal(await s.account(leafLogin({ user: "l", pass: "p" })), "APP");
@@ -305,14 +305,14 @@ describe("a configured server", () => {
     assert.equal(s.requests.length, 0);
   });
 
-  test("what a proxy without trust brings is not asked about", async () => {
+  test("logins through an untrusted proxy are not sent to the callout", async () => {
     const s = new Server(config({}, { trustedProxies: [issuer.public] }), () => null);
     assert.equal(await s.account(login({ ...JOE, proxySig: "AAAA" })), "Proxy Not Trusted");
     assert.equal(s.requests.length, 0);
   });
 });
 
-describe("sealed questions", () => {
+describe("encrypted callout requests", () => {
   const crypto = new TestCrypto();
   const seed = encodeSeed("curve", crypto.randomBytes(32));
   const service = fromCurveSeed(Buffer.from(seed));
@@ -332,14 +332,14 @@ describe("sealed questions", () => {
     return s;
   };
 
-  test("are answered sealed", async () => {
+  test("an encrypted request accepts an encrypted response", async () => {
     const s = sealedServer((c, server) => service.seal(Buffer.from(reply(c)), server));
     assert.equal(await s.account(login(JOE)), "APP");
     assert.equal(s.seen[0]?.nats.server_id["xkey"], s.requests[0]?.xkey);
     assert.equal(Buffer.from(s.requests[0]?.payload.subarray(0, 4) ?? []).toString(), "xkv1");
   });
 
-  test("never in clear; sealing stands for a known signer", async () => {
+  test("an unencrypted response is refused, and an encrypted one may have any signer", async () => {
     const clear = sealedServer((c) => reply(c));
     assert.equal(await clear.account(login(JOE)), "Authentication Failure");
     assert.match(
@@ -353,7 +353,7 @@ describe("sealed questions", () => {
     assert.equal(await sealed.account(login(JOE)), "APP");
   });
 
-  test("a response sealed by another key is nothing", async () => {
+  test("a response encrypted with another key is refused", async () => {
     const other = fromCurveSeed(Buffer.from(encodeSeed("curve", crypto.randomBytes(32))));
     for (const answer of [
       (c: RequestClaims, server: string) => other.seal(Buffer.from(reply(c)), server),
@@ -400,7 +400,7 @@ describe("an operator's server", () => {
   const place = (c: RequestClaims, target: Key, callout: Key): string =>
     respond(c, callout, userToken(target, c.nats.user_nkey, {}, { name: "placed" }));
 
-  test("asks in the account of the token, and places into allowed accounts", async () => {
+  test("the callout runs in the JWT's account and places users into allowed accounts", async () => {
     const { s, callout, target, request } = operatorServer(place);
     const verdict = await s.ask(request);
     assert.ok(verdict.ok, s.lines.join("\n"));
@@ -414,7 +414,7 @@ describe("an operator's server", () => {
     assert.deepEqual([name, tags], ["kiosk", ["site:7"]]);
   });
 
-  test("does not ask about auth users, nor for accounts without callout, nor with bad tokens", async () => {
+  test("auth users, accounts without a callout and invalid JWTs cause no callout request", async () => {
     const { s, o, callout, target } = operatorServer(place);
     const own = await s.ask(login(proof(userToken(callout, service.public), service)));
     assert.deepEqual(own.ok && own.permissions?.publish.deny, ["$SYS.REQ.USER.AUTH"]);
@@ -476,7 +476,7 @@ describe("an operator's server", () => {
     ],
   ];
   for (const [name, answer, authorization, line] of rows) {
-    test(`${name} refuses`, async () => {
+    test(`the login is refused for ${name}`, async () => {
       const { s, request } = operatorServer(answer, authorization);
       assert.equal(await s.account(request), "Authentication Failure");
       assert.match(s.lines.at(-1) ?? "", line);

@@ -175,7 +175,7 @@ describe("no_auth_user", () => {
       { noAuthUser: name },
     );
 
-  test("stands for clients that bring nothing", async () => {
+  test("no_auth_user applies to clients without credentials", async () => {
     const auth = authenticator(options("anon"));
     const verdict = await verdictOf(auth, login({}));
     assert.equal(verdict.ok && verdict.label, "user:anon");
@@ -212,7 +212,7 @@ describe("no_auth_user", () => {
     );
   });
 
-  test("is invented beside a lone system account, and survives a reload", async () => {
+  test("a default user is created if only a system account exists, and survives a reload", async () => {
     const sys = { name: "SYS", users: [user("s")], defaultPermissions: null };
     const lone = { ...OPEN_SERVER, accounts: [sys], systemAccount: "SYS" };
     const auth = authenticator(lone);
@@ -262,7 +262,7 @@ describe("trusted proxies", () => {
   const trusted = { trustedProxies: [new Key("user").public, proxy.public] };
   const options = server({ users: [user("a", required), user("b")] }, trusted);
 
-  test("a user may require one", async () => {
+  test("a user may require a trusted proxy", async () => {
     const auth = authenticator(options);
     assert.equal(auth.needsNonce(), true);
     assert.equal(await outcome(auth, login({ user: "a", pass: "p" })), 'Proxy Required - User "a"');
@@ -282,7 +282,7 @@ describe("trusted proxies", () => {
     }
   });
 
-  test("the authorization block may require one for single credentials", async () => {
+  test("the authorization block may require a trusted proxy for a single login", async () => {
     const auth = authenticator(server({ token: "t", ...required }, trusted));
     assert.equal(
       await outcome(auth, login({ authToken: "t" })),
@@ -332,7 +332,7 @@ describe("verify_and_map", () => {
     });
   }
 
-  test("says why not", async () => {
+  test("a certificate that maps to no user is refused with the reason", async () => {
     const failures: [TlsState | null, string][] = [
       [null, "debug User required in cert, no TLS connection state"],
       [

@@ -65,7 +65,7 @@ test("an unusable creds file is refused with the reason", () => {
   assert.equal(parseCredentials(CREDS.replace(user.seed, "SUX")), "has malformed seed");
 });
 
-test("plain files are their own content", () => {
+test("a file without sections is read whole", () => {
   assert.equal(decoratedJwt("eyJ0.x.y\n"), "eyJ0.x.y");
 });
 
@@ -75,7 +75,7 @@ test("a seed proves who holds it by signing a nonce", () => {
   assert.equal(signNonce(crypto, "SUX", NONCE), null);
 });
 
-test("half a section is none", () => {
+test("an incomplete section is not read as a section", () => {
   assert.deepEqual(sections(""), []);
   assert.deepEqual(sections(CREDS.slice(0, 120)), ["eyJ0.eyJq-_.c2ln="]);
   assert.deepEqual(sections(CREDS.replace("-----BEGIN USER NKEY SEED-----", "BEGIN")), [

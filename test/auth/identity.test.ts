@@ -56,14 +56,14 @@ const LOGINS: [how: string, judge: Judge, proven: Partial<Credentials>, identity
 ];
 
 for (const [how, judge, proven, identity] of LOGINS)
-  test(`with ${how} a user is who it proved to be, whatever else CONNECT claims`, async () => {
+  test(`with ${how} the identity comes from the verified login, not from other CONNECT fields`, async () => {
     for (const claim of [{}, { user: "mallory" }, { nkey: "mallory" }, { authToken: "mallory" }]) {
       const verdict = await judge(leafLogin({ ...claim, ...proven }));
       assert.equal(verdict.ok && verdict.identity, identity, JSON.stringify(claim));
     }
   });
 
-test("a user to whom an auth callout gives no name is nobody in particular", async () => {
+test("a user without a name from the auth callout is anonymous", async () => {
   const server = new Server(config(), (claims) => reply(claims, { name: "" }));
   const verdict = await server.ask(login(ALICE));
   assert.deepEqual(verdict.ok && [verdict.label, verdict.identity], ["user:alice", ""]);

@@ -14,7 +14,7 @@ import { Key, NONCE, TestCrypto } from "./fixtures.ts";
 
 const crypto = new TestCrypto();
 
-test("keys of every kind come back from their texts, and begin with their letter", () => {
+test("keys of every kind survive encoding and decoding, and start with their prefix", () => {
   const letters: [KeyKind, string][] = [
     ["operator", "O"],
     ["account", "A"],
@@ -50,7 +50,7 @@ test("texts and signatures agree with the client library", () => {
   }
 });
 
-test("malformed keys are none", () => {
+test("malformed keys are refused", () => {
   const { public: good, seed } = new Key("user");
   const broken = good.slice(0, 20) + (good.charAt(20) === "A" ? "B" : "A") + good.slice(21);
   for (const text of [

@@ -196,7 +196,7 @@ describe("a login is refused, and the debug log says why", () => {
     });
   }
 
-  test("a refused token names nobody", async () => {
+  test("a refused JWT yields no identity", async () => {
     const o = new TestOperator();
     assert.equal(
       await outcome(o.auth, login({ jwt: userToken(o.account(), user.public) })),
@@ -214,7 +214,7 @@ describe("a login is refused, and the debug log says why", () => {
     }
   });
 
-  test("a token stored under another account's key is none of that account", async () => {
+  test("a JWT stored under another account's key is not used for that account", async () => {
     const o = new TestOperator();
     const [a, b] = [o.account(), new Key("account")];
     o.tokens.set(b.public, o.tokens.get(a.public) ?? "");
@@ -229,7 +229,7 @@ describe("admitted by special terms", () => {
     assert.equal((await accepted(o, login({ jwt }))).jwt, "");
   });
 
-  test("networks and windows that fit", async () => {
+  test("a user is admitted from an allowed network within an allowed time window", async () => {
     const o = new TestOperator();
     const a = o.account();
     // 2023-11-14 22:13:20 UTC
@@ -391,7 +391,7 @@ describe("scoped signing keys", () => {
     }
   });
 
-  test("the template's other terms hold", async () => {
+  test("the template's other settings apply", async () => {
     assert.match(
       JSON.stringify(await enter({ allowed_connection_types: ["LEAFNODE"] })),
       /Connection type/,
@@ -418,7 +418,7 @@ describe("while the nonce's signature is checked in another thread", () => {
     return { o, a: o.account(), finish, waiting: () => ends.length };
   }
 
-  test("the login waits for it, and is let in or refused by it", async () => {
+  test("a login waits for the result of its signature check", async () => {
     const { o, a, finish, waiting } = slow();
     const good = outcome(o.auth, login(proof(userToken(a, user.public), user)));
     const sig = new Key("user").sign(NONCE);
@@ -430,7 +430,7 @@ describe("while the nonce's signature is checked in another thread", () => {
     assert.match(o.lines.join("\n"), /debug Signature not verified$/m);
   });
 
-  test("what the account says at the end of it counts", async () => {
+  test("a revocation during the signature check refuses the login", async () => {
     const { o, a, finish } = slow();
     o.auth.accounts.lookup(a.public, () => {});
     const revoked = outcome(o.auth, login(proof(userToken(a, user.public), user)));
@@ -446,7 +446,7 @@ describe("while the nonce's signature is checked in another thread", () => {
     assert.match(o.lines.join("\n"), /debug User authentication revoked$/m);
   });
 
-  test("what needs no signature does not wait, and strangers cost none", async () => {
+  test("bearer JWTs and JWTs of unknown issuers cause no signature check", async () => {
     const { o, a, waiting } = slow();
     const rogue = new Key("account");
     for (const jwt of [
@@ -491,7 +491,7 @@ describe("claims that change while users are connected", () => {
     signing_keys: [{ kind: "user_scope", key: signer.public, role, template: {} }],
   });
 
-  test("revocation, bearers and signing keys end a stay", async () => {
+  test("a revocation, a ban on bearers or a removed signing key disconnects a user", async () => {
     assert.equal(await claimsAfter({}, {}), null);
     assert.deepEqual(
       await claimsAfter({}, { revocations: { [user.public]: SECONDS } }),
@@ -509,7 +509,7 @@ describe("claims that change while users are connected", () => {
     assert.deepEqual(await claimsAfter(scoped("r"), scoped("other"), scopedUser), "authorization");
   });
 
-  test("changes are told, the same claims are not, bad ones change nothing", async () => {
+  test("changed claims are reported, and equal or invalid claims change nothing", async () => {
     const o = new TestOperator();
     const a = o.account();
     await accepted(o, login(proof(userToken(a, user.public), user)));
@@ -523,7 +523,7 @@ describe("claims that change while users are connected", () => {
     assert.equal(o.changes.length, 1);
   });
 
-  test("an expired account is asked for anew", async () => {
+  test("an expired account is fetched again", async () => {
     const o = new TestOperator();
     const a = o.account({}, { exp: SECONDS + 10 });
     const request = (): AuthRequest =>
@@ -573,7 +573,7 @@ describe("activations", () => {
   const nats = { subject: "priv.>" };
   const byKey = { ...nats, issuer_account: exporterKey.public };
 
-  test("hold, until they expire or are revoked", () => {
+  test("activations are valid until they expire or are revoked", () => {
     const good = activationToken(exporterKey, importer.public, nats);
     assert.equal(until(good), "always");
     assert.equal(
@@ -590,7 +590,7 @@ describe("activations", () => {
     assert.equal(until(good, { "*": SECONDS - 1 }), "always");
   });
 
-  test("of a key that does not sign for the exporter are nothing", () => {
+  test("activations are invalid unless a key of the exporter signed them", () => {
     const stranger = activationToken(new Key("account"), importer.public, byKey);
     assert.equal(until(stranger), null);
   });

@@ -117,7 +117,7 @@ describe("the store of tokens", () => {
     assert.equal(jwts.saveIfNewer(a, "junk"), "expected 3 chunks");
   });
 
-  test("is bounded: full, or forgetting the least used", () => {
+  test("at its limit a store refuses new JWTs or evicts the least used", () => {
     const full = store({ limit: 1 }).jwts;
     const [first, second, third] = [account(), account(), account()];
     assert.equal(full.save(...first), null);
@@ -149,7 +149,7 @@ describe("the store of tokens", () => {
     assert.deepEqual(cache.files.list(), [a[0]]);
   });
 
-  test("a clock that is wrong for a while costs no token", () => {
+  test("a temporarily wrong clock deletes no JWT", () => {
     const { jwts, crypto } = store({ limit: 2 });
     const DAY = 86_400_000;
     let elapsed = crypto.elapsed();
@@ -181,7 +181,7 @@ describe("the store of tokens", () => {
     );
   });
 
-  test("a token that is there is replaced also when the store is full: the new one may revoke", () => {
+  test("a full store still replaces an existing JWT", () => {
     const { jwts } = store({ limit: 1 });
     const key = new Key("account");
     jwts.save(...account({ exp: SECONDS - 10 }, key));
@@ -193,7 +193,7 @@ describe("the store of tokens", () => {
   });
 
   for (const evict of [false, true]) {
-    test(`expired files take nobody's place in a ${evict ? "cache" : "full"} store that has just read them`, () => {
+    test(`expired files do not count towards the limit of a ${evict ? "cache" : "full"} store`, () => {
       const files = new Files();
       const valid = [account(), account(), account()] as const;
       files.write(...valid[0]);
@@ -229,7 +229,7 @@ describe("the store of tokens", () => {
     assert.deepEqual([jwts.size, files.list()], [1, [bad[0], good[0]]]);
   });
 
-  test("a cache whose limit was lowered comes down to it in turns", () => {
+  test("a cache evicts in slices after its limit is lowered", () => {
     const { jwts } = store({ limit: 100, evict: true });
     for (let i = 0; i < 100; i++) jwts.save(...account());
     const lowering = jwts.setLimit(2);
@@ -262,7 +262,7 @@ describe("the store of tokens", () => {
     assert.match(two.merge("x|y") ?? "", /not a valid public account key/);
   });
 
-  test("deletes as it was told to", () => {
+  test("a store deletes according to its delete mode", () => {
     const [a, jwt] = account();
     const rename = store();
     rename.jwts.save(a, jwt);
@@ -324,7 +324,7 @@ describe("resolvers", () => {
     ]);
   });
 
-  test("what a store lacks the others are asked for, and it is kept", async () => {
+  test("a missing JWT is requested from other servers and stored", async () => {
     const [a, jwt] = account();
     const { jwts } = store();
     const remote: RemoteLookup = (_key, later) => setImmediate(() => later({ ok: true, jwt }));
@@ -337,7 +337,7 @@ describe("resolvers", () => {
     );
   });
 
-  test("the older token of another server does not stand in for one that only looks expired", async () => {
+  test("another server's older JWT does not replace one that only appears expired", async () => {
     const key = new Key("account");
     const [name, newer] = account({ iat: SECONDS, exp: SECONDS + 3600 }, key);
     const [, jwt] = account({ iat: SECONDS - 10 }, key);
@@ -353,7 +353,7 @@ describe("resolvers", () => {
     assert.deepEqual(fetched, { ok: true, jwt: newer });
   });
 
-  test("nor for one that is in use and has lost its file, be it looked up or merged", () => {
+  test("an older JWT does not replace one in use whose file is missing, by lookup or merge", () => {
     const key = new Key("account");
     const [name, newer] = account({ iat: SECONDS }, key);
     const [, jwt] = account({ iat: SECONDS - 10 }, key);
@@ -471,7 +471,7 @@ describe("the claims services", () => {
     assert.deepEqual(ask("$SYS.REQ.SOMETHING"), []);
   });
 
-  test("pushes that make no sense are refused with code 500", () => {
+  test("invalid pushes are refused with code 500", () => {
     const { ask, jwts, lines } = service("full", true);
     const [a, jwt] = account();
     const failure = (named: string, description: string): unknown => ({
@@ -521,7 +521,7 @@ describe("the claims services", () => {
     assert.deepEqual(ask("$SYS.REQ.CLAIMS.PACK", "x"), [`${a}|${jwt}`, ""]);
   });
 
-  test("deleting takes a word of the operator", () => {
+  test("a delete request must be signed by the operator", () => {
     const { ask, jwts } = service("full");
     const [a, jwt] = account();
     jwts.save(a, jwt);

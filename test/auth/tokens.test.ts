@@ -39,7 +39,7 @@ function errorOf(text: string): string {
   return decoded.ok ? "" : decoded.error;
 }
 
-test("a date that no clock reaches is no date", () => {
+test("a JWT with an out-of-range or fractional expiry is refused", () => {
   for (const exp of [1e300, 2 ** 63, -1e300, 1.5]) {
     const text = userToken(account, user.public, {}, { exp });
     assert.notEqual(errorOf(text), "", String(exp));
@@ -47,7 +47,7 @@ test("a date that no clock reaches is no date", () => {
   assert.equal(errorOf(userToken(account, user.public, {}, { exp: SECONDS + 10 })), "");
 });
 
-test("a token counts whenever it says that it was issued", async () => {
+test("a JWT with a zero or negative issue time is accepted", async () => {
   for (const iat of [0, -1, -1e12]) {
     const o = new TestOperator();
     const jwt = userToken(o.account(), user.public, {}, { iat });
@@ -75,7 +75,7 @@ function* withWrongTypes(value: unknown, path = ""): Generator<[string, object]>
   }
 }
 
-describe("a token that cannot be believed is refused with the reason", () => {
+describe("an invalid JWT is refused with the reason", () => {
   const good = userToken(account, user.public);
   const [header = "", payload = "", signature = ""] = good.split(".");
   const body = { iss: account.public, sub: user.public, nats: { type: "user", version: 2 } };
@@ -140,7 +140,7 @@ describe("a token that cannot be believed is refused with the reason", () => {
     test(name, () => assert.match(errorOf(text), error));
   }
 
-  test("every cut of a token is refused", () => {
+  test("a JWT that is truncated at any position is refused", () => {
     for (let i = 0; i < good.length; i++) assert.notEqual(errorOf(good.slice(0, i)), "");
   });
 });
@@ -361,7 +361,7 @@ describe("account claims", () => {
     assert.equal(decoded.ok && decoded.claims.limits.connections, 0);
   });
 
-  test("become the shape of configured accounts", () => {
+  test("account claims convert to the same structure as configured accounts", () => {
     const nats = {
       exports: [
         { ...stream, token_req: true },
@@ -440,7 +440,7 @@ test("an operator trusts itself and its signing keys, a strict one only these", 
   }
 });
 
-test("an activation is what it says", () => {
+test("an activation's claims are decoded", () => {
   const decoded = decodeAs(
     crypto,
     activationToken(account, user.public, { subject: "a.>" }),

@@ -57,7 +57,7 @@ slowTest("the doctor finds credentials that the hub refuses, and shows no secret
   }
 });
 
-test("the doctor does not hold a remote against another remote's hub", () => {
+test("the doctor does not compare a remote with another remote's hub", () => {
   const leaf = leafOf("tls://s3cr3t@one.example", "tls://ann:p%40ss@two.example");
   deepEqual(complaints(leaf, HUBS.token, HUBS.account), []);
   deepEqual(complaints(leaf, HUBS.token), []);

@@ -50,7 +50,7 @@ test("a misspelt block is explained", () => {
   assert.deepEqual([finding?.severity, finding?.fix], ["error", "write leafnodes"]);
 });
 
-slowTest("addresses of remotes that cannot be right", () => {
+slowTest("the doctor reports invalid remote addresses", () => {
   const cases: readonly (readonly [string, RegExp, string])[] = [
     ['url: "ws://hub.example"', /without a port means port 7422/, "error"],
     ['url: "ws://hub.example/leafnode"', /without a port means port 7422/, "error"],
@@ -72,12 +72,12 @@ slowTest("addresses of remotes that cannot be right", () => {
   }
 });
 
-test("a remote to the server's own leaf listener", () => {
+test("the doctor reports a remote that points to the server's own leaf listener", () => {
   const text = `leafnodes { listen: "127.0.0.1:7422", remotes: [ { url: "nats://localhost:7422" } ] }`;
   assert.equal(one(text, /own leaf listener/)?.[0], "error");
 });
 
-test("the account of a remote among several, and two remotes to one hub", () => {
+test("the doctor checks a remote's account, and finds two remotes to one hub", () => {
   const accounts = "accounts { A { users: [ {user: a, password: b} ] } }";
   const url = 'url: "tls://h:7422"';
   assert.deepEqual(one(remote(url, accounts), /joins \$G/), ["error", 6]);
@@ -89,7 +89,7 @@ test("the account of a remote among several, and two remotes to one hub", () => 
   assert.deepEqual(one(remote(url, accounts), /password in plain text/), ["note", 3]);
 });
 
-test("lists that hold back more than they say", () => {
+test("the doctor reports permission lists that block more than they name", () => {
   const url = 'url: "tls://h:7422"';
   assert.equal(
     one(remote(`${url}, deny_imports: "$JS.>"`), /overlaps JetStream's \$JS.API.>/)?.[0],
@@ -103,7 +103,7 @@ test("lists that hold back more than they say", () => {
   assert.equal(one(remote(url), /default_js_domain has no entry for account \$G/)?.[0], "note");
 });
 
-test("leaf listeners that are open, or tell the wrong address", () => {
+test("the doctor reports leaf listeners that are open or advertise a wrong address", () => {
   const open = 'leafnodes { listen: "0.0.0.0:7422" }';
   assert.equal(one(open, /anyone may join as a leaf/)?.[0], "warning");
   assert.equal(one('leafnodes { listen: "127.0.0.1:7422" }', /anyone may join/), undefined);
@@ -142,7 +142,7 @@ test("credentials files: missing, open to all, malformed, expired", () => {
   assert.equal(one(text, /creds/), undefined);
 });
 
-test("two configurations that are to be joined", () => {
+test("the doctor compares the configurations of a hub and its leaf", () => {
   const path = directory();
   const [hub, leaf] = [join(path, "hub.conf"), join(path, "leaf.conf")];
   writeFileSync(
@@ -161,7 +161,7 @@ test("two configurations that are to be joined", () => {
   );
 });
 
-test("members of a cluster are held against each other, all together", () => {
+test("the doctor compares the files of all cluster members", () => {
   const path = directory();
   const file = (n: number, members: string, more = ""): string => {
     const name = join(path, `${n}.conf`);

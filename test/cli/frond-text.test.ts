@@ -55,7 +55,7 @@ test("a command line is split as a POSIX shell quotes it, and nothing is expande
   assert.throws(() => splitWords('echo "a'), /unterminated/);
 });
 
-test("a word that is shown to be typed comes back as it was", () => {
+test("a shell-quoted word parses back to the original", () => {
   const words = ["plain/a-b.c", "my svc", "it's", "", "$x;`y`", "~", 'a"b', "t\u00fcr"];
   assert.deepEqual(splitWords(words.map(shellWord).join(" ")), words);
   assert.equal(shellWord("plain/a-b.c"), "plain/a-b.c");
@@ -82,7 +82,7 @@ test("templates call functions with arguments, fields and pipes", () => {
   assert.notEqual(renderText("{{ID}}", functions), renderText("{{ID}}", functions));
 });
 
-test("a fault in a template is told by its name", () => {
+test("a template error names its cause", () => {
   const functions = messageFunctions(1);
   assert.throws(() => renderText("{{Bad}}", functions), /function "Bad" not defined/);
   assert.throws(() => renderText("{{Request}}", functions), /function "Request" not defined/);

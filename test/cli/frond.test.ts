@@ -25,7 +25,7 @@ slowTest("without a server every verb that connects fails with one line", async 
   }
 });
 
-slowTest("help is an answer, a wrong flag is a failure", async (t) => {
+slowTest("help succeeds, and an unknown flag fails", async (t) => {
   const desk = new Desk(t);
   const [bare, help, flag, verb] = await Promise.all([
     desk.run([]),
@@ -40,7 +40,7 @@ slowTest("help is an answer, a wrong flag is a failure", async (t) => {
   assert.match(verb.err, /expected command but got "nosuch"/);
 });
 
-slowTest("a word too many is refused, not left out", async (t) => {
+slowTest("an extra argument is refused", async (t) => {
   const desk = new Desk(t);
   const calls = [
     ["pub", "subject", "two", "words"],
@@ -62,7 +62,7 @@ slowTest("a mistyped flag is named without its value, which may be a password", 
   assert.doesNotMatch(err, /secret/);
 });
 
-slowTest("a server that is named needs no home directory", async (t) => {
+slowTest("a command with an explicit server needs no home directory", async (t) => {
   const outcome = await new Desk(t).run(["-s", "nats://127.0.0.1:1", "pub", "a", "b"], {
     HOME: "",
   });
@@ -134,44 +134,30 @@ test("request prints what reply says, and fails where nobody answers", async (t)
   assert.equal((await reply.ended).code, 0);
 });
 
-slowTest(
-  "who one is: password, token in its place, the context's, and a refusal in one line",
-  async (t) => {
-    const binary = referenceServer(t);
-    if (binary === undefined) return;
-    const desk = new Desk(t);
-    const url = await desk.server(binary, ["--user", "u", "--pass", "p"]);
-    await desk.run([
-      "context",
-      "add",
-      "c",
-      "-s",
-      url,
-      "--user",
-      "u",
-      "--password",
-      "p",
-      "--select",
-    ]);
-    const [flags, env, selected, inUrl, wrong, none] = await Promise.all([
-      desk.run(["-s", url, "--user", "u", "--password", "p", "pub", "a", "x"]),
-      desk.run(["--no-context", "pub", "a", "x"], {
-        NATS_URL: url,
-        NATS_USER: "u",
-        NATS_PASSWORD: "p",
-      }),
-      desk.run(["pub", "a", "x"]),
-      desk.run(["--no-context", "-s", url.replace("//", "//u:p@"), "pub", "a", "x"]),
-      desk.run(["-s", url, "--user", "u", "--password", "bad", "sub", "a"]),
-      desk.run(["--no-context", "-s", url, "request", "a", "x"]),
-    ]);
-    assert.deepEqual([flags.code, env.code, selected.code, inUrl.code], [0, 0, 0, 0]);
-    for (const refused of [wrong, none]) {
-      assert.deepEqual([refused.code, refused.out], [1, ""]);
-      assert.equal(refused.err, "frond: error: nats: Authorization Violation\n");
-    }
-  },
-);
+slowTest("logins work by password, token or context, and a refusal is one line", async (t) => {
+  const binary = referenceServer(t);
+  if (binary === undefined) return;
+  const desk = new Desk(t);
+  const url = await desk.server(binary, ["--user", "u", "--pass", "p"]);
+  await desk.run(["context", "add", "c", "-s", url, "--user", "u", "--password", "p", "--select"]);
+  const [flags, env, selected, inUrl, wrong, none] = await Promise.all([
+    desk.run(["-s", url, "--user", "u", "--password", "p", "pub", "a", "x"]),
+    desk.run(["--no-context", "pub", "a", "x"], {
+      NATS_URL: url,
+      NATS_USER: "u",
+      NATS_PASSWORD: "p",
+    }),
+    desk.run(["pub", "a", "x"]),
+    desk.run(["--no-context", "-s", url.replace("//", "//u:p@"), "pub", "a", "x"]),
+    desk.run(["-s", url, "--user", "u", "--password", "bad", "sub", "a"]),
+    desk.run(["--no-context", "-s", url, "request", "a", "x"]),
+  ]);
+  assert.deepEqual([flags.code, env.code, selected.code, inUrl.code], [0, 0, 0, 0]);
+  for (const refused of [wrong, none]) {
+    assert.deepEqual([refused.code, refused.out], [1, ""]);
+    assert.equal(refused.err, "frond: error: nats: Authorization Violation\n");
+  }
+});
 
 /** However busy the machine is. */
 const PATIENT = ["connect", "rtt", "req"].flatMap((what) => [

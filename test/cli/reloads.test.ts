@@ -3,7 +3,7 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { sharedReloads } from "../../src/cli/server/reloads.ts";
 
-test("all who ask during a reload share the next one, and others have a turn before it", async () => {
+test("reload requests during a reload share the next one, and other work runs in between", async () => {
   const steps: string[] = [];
   let during: Promise<void>[] = [];
   const ask = sharedReloads(async () => {

@@ -83,7 +83,7 @@ function backups(dir: string): readonly string[] {
     .sort();
 }
 
-test("a file above its limit is put aside", () => {
+test("a log file is rotated when it exceeds its size limit", () => {
   const dir = directory();
   const path = join(dir, "x.log");
   writeFileSync(path, "older\n");
@@ -100,7 +100,7 @@ test("a file above its limit is put aside", () => {
   assert.equal(readFileSync(path, "utf8"), `${said}after\n`);
 });
 
-test("a file that is too long at the start is put aside at once", () => {
+test("an oversized log file is rotated at the start", () => {
   const dir = directory();
   const path = join(dir, "x.log");
   writeFileSync(path, "x".repeat(600));
@@ -109,7 +109,7 @@ test("a file that is too long at the start is put aside at once", () => {
   assert.match(readFileSync(join(dir, backup), "utf8"), /x\[7\] \[INF\] Rotating logfile\.\.\.\n$/);
 });
 
-test("only so many files are kept, the newest ones", () => {
+test("only the configured number of newest log files is kept", () => {
   const dir = directory();
   const file = new LogFile(join(dir, "x.log"), { sizeLimit: 300, maxFiles: 3, format: PLAIN });
   for (let i = 0; i < 5; i++) file.write(`${i}${"-".repeat(300)}\n`);

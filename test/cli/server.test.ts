@@ -473,7 +473,7 @@ slowTest("a port in use is fatal", async (t) => {
   );
 });
 
-slowTest("what a start refuses is said before any log line", () => {
+slowTest("option errors are printed before any log line", () => {
   const dir = directory();
   writeFileSync(join(dir, "t.conf"), "max_payload: 100\nmax_pending: 10");
   const { code, err } = run(["-c", "t.conf"], dir);

@@ -12,7 +12,7 @@ const faults = (bytes: string): string =>
 
 const RULE = "authorization { user: a, password: b, permissions: { publish: { deny: [W] } } }";
 
-test("text that is not UTF-8 is refused wherever it means something, and passes in comments", () => {
+test("invalid UTF-8 is refused except in comments", () => {
   for (const word of ["t\xfcr.>", "\xff", "\xed\xa0\x80.x", "\xe0\x80\xae", "a.\xe2\x82"])
     for (const text of [RULE, "accounts { W { } }", "server_name: 'W'", "server_name: W"])
       assert.match(faults(`port: 4222\n${text.replace("W", word)}`), NOT_UTF8, `${text} ${word}`);

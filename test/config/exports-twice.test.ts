@@ -17,7 +17,7 @@ const CASES: readonly [exports: readonly string[], subject: string, mayImport: b
   [[BY_TOKEN, TO_C], "a.B", false],
 ];
 
-test("a second export of a subject opens nothing that the first keeps to some accounts", () => {
+test("a second export of a subject does not lift the first one's account restriction", () => {
   for (const kind of ["service", "stream"])
     for (const [exports, subject, mayImport] of CASES) {
       const offers = exports.map((more) => `{${kind}: "a.*", ${more}}`).join(", ");

@@ -26,7 +26,7 @@ test("defaults are nats-server's", () => {
   assert.deepEqual(validateOptions(options), []);
 });
 
-test("options are frozen through and through", () => {
+test("options are deeply frozen", () => {
   const { options } = load("leafnodes { remotes: [ {url: 'nats://h'} ] }");
   assert.ok(Object.isFrozen(options.leafnodes.remotes[0]?.urls[0]));
 });
@@ -404,7 +404,7 @@ test("a command line overrides single members of a cluster block", () => {
   assert.equal(options.cluster?.noAdvertise, true);
 });
 
-test("what a template left empty was not given: a text without letters, a size or a time of 0", () => {
+test("empty strings, and sizes or durations of 0, count as unset", () => {
   const { options } = defaultOptions();
   const texts = "log_file pid_file client_advertise no_auth_user default_sentinel remote_syslog";
   const numbers =

@@ -191,7 +191,7 @@ test("a file that includes itself is refused", () => {
   assert.throws(() => parseFile(host, "a.conf"), SyntaxFault);
 });
 
-test("nesting without measure is refused, not a crash", () => {
+test("excessive nesting is refused without a crash", () => {
   const reason = "maps and arrays nested too deeply on line 1";
   assert.equal(faultOf(`a: ${"[".repeat(100_000)}`), reason);
 });

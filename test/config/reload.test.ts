@@ -193,7 +193,7 @@ const SAME: readonly (readonly [string, string])[] = [
   ["websocket {port: 5, no_tls: true}", "websocket {port: -1, no_tls: true}"],
 ];
 for (const [before, after] of SAME) {
-  test(`the same to a running server: ${before} and ${after}`, () => {
+  test(`a reload treats these as equal: ${before} and ${after}`, () => {
     const old = load(before).options;
     const next = keepPorts(load(after).options, old);
     assert.deepEqual(diffOptions(old, next).refusals, []);

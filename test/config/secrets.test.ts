@@ -40,7 +40,7 @@ slowTest("no error of a configuration shows a password, whatever option it was g
   assert.ok(problems > 1000);
 });
 
-test("nor does a user that is written as one string show its password", () => {
+test("the error for a user written as one string hides its password", () => {
   for (const text of [":", " ", "=", ",", ";", "/", "|"].map(
     (between) => `"ann${between}${SECRET}"`,
   ))
@@ -51,7 +51,7 @@ test("nor does a user that is written as one string show its password", () => {
       }
 });
 
-test("nor a token in front of a host, wherever URLs are expected", () => {
+test("errors hide the token of a URL in every option that takes URLs", () => {
   const url = `"${SECRET}@h:x"`;
   for (const config of [
     `leafnodes { remotes: [${url}] }`,

@@ -16,7 +16,7 @@ function sources(folder: string): string[] {
   return entries.filter((name) => name.endsWith(".ts")).map((name) => join(folder, name));
 }
 
-test("every method of the engine that the layers above call is guarded, or only answers a question", () => {
+test("every engine method that upper layers call is guarded or read-only", () => {
   const methods = new Set(Object.getOwnPropertyNames(BaseEngine.prototype));
   const known = new Set<string>([...DRIVER_CALLS, ...QUESTIONS]);
   const open: string[] = [];
@@ -29,7 +29,7 @@ test("every method of the engine that the layers above call is guarded, or only 
   for (const name of DRIVER_CALLS) assert.ok(methods.has(name), name);
 });
 
-test("what breaks again while the engine recovers does not reach the driver", () => {
+test("a second exception during recovery does not reach the driver", () => {
   const rig = new Rig();
   const link = rig.client();
   rig.engine.output.announcer.announceSoon = (): never => {
@@ -51,7 +51,7 @@ function joined(): { rig: Rig; leaf: Link } {
   return { rig, leaf };
 }
 
-test("subjects with thousands of tokens end nothing, on no kind of link and in no verb", () => {
+test("subjects with thousands of tokens crash nothing, for any link kind and operation", () => {
   const { rig, leaf } = joined();
   const { engine } = rig;
   defineAccounts(engine, [
@@ -79,7 +79,7 @@ test("subjects with thousands of tokens end nothing, on no kind of link and in n
   );
 });
 
-test("the longest subjects that are taken come and go", () => {
+test("the longest allowed subjects can be subscribed and unsubscribed", () => {
   const { rig, leaf } = joined();
   const longest = DEEP.slice(0, 2 * 2048 - 1);
   const before = rig.engine.global.sublist.count;
@@ -90,7 +90,7 @@ test("the longest subjects that are taken come and go", () => {
   assert.equal(rig.engine.global.sublist.count, 0);
 });
 
-test("a link whose closing meets what is broken leaves nothing behind", () => {
+test("a link is fully released even if closing it throws", () => {
   const { rig, leaf } = joined();
   const { engine } = rig;
   const { global } = engine;

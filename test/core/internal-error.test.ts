@@ -17,7 +17,7 @@ function broken(): Rig {
   return rig;
 }
 
-test("a service behind an import that throws costs the requester its connection, and others nothing", () => {
+test("an exception in an imported service closes only the requester's connection", () => {
   const rig = broken();
   const sub = rig.client("SUB foo 1\r\n");
   const bad = rig.client("PUB ask 1\r\nx\r\n");
@@ -27,7 +27,7 @@ test("a service behind an import that throws costs the requester its connection,
   assert.equal(rig.engine.router.rewriter.depth, 0);
 });
 
-test("the same for a message that the server published itself", () => {
+test("an exception while routing the server's own message is contained", () => {
   const rig = broken();
   const { engine } = rig;
   const sub = rig.client("SUB foo 1\r\n");
@@ -54,7 +54,7 @@ function faulty(): { rig: Rig; broken: Set<number> } {
   return { rig, broken };
 }
 
-test("a transport that throws costs its link, and receivers of the same message get it", () => {
+test("an exception in a transport closes its link, and other receivers still get the message", () => {
   const { rig, broken } = faulty();
   const before = rig.client("SUB foo 1\r\n");
   const bad = rig.client("SUB foo 2\r\n");
@@ -72,7 +72,7 @@ test("a transport that throws costs its link, and receivers of the same message 
   assert.match(rig.textOf(after.id), /ho/);
 });
 
-test("an observer that throws when time passes costs the link whose turn it was", () => {
+test("an exception in an observer during a tick closes only the link being processed", () => {
   const rig = new Rig({ pingInterval: 1000, pingMax: 1 });
   const bad = rig.client();
   const good = rig.client();
@@ -93,7 +93,7 @@ test("an observer that throws when time passes costs the link whose turn it was"
   assert.equal(good.state, "active");
 });
 
-test("a timer that throws costs nothing else", () => {
+test("an exception in a timer affects nothing else", () => {
   const rig = new Rig();
   const fired: string[] = [];
   for (const name of ["bad", "good"]) {
@@ -108,7 +108,7 @@ test("a timer that throws costs nothing else", () => {
   assert.equal(rig.engine.scheduler.timers.next, null);
 });
 
-test("what a closed slow consumer leaves is announced at once, not with the next input", () => {
+test("the lost interest of a closed slow consumer is announced at once", () => {
   const rig = new Rig(
     { maxPending: 1024, noStall: true },
     { write: () => 5000, writev: () => 5000 },

@@ -96,7 +96,7 @@ const SCRIPTS = {
 
 for (const kind of ["client", "leaf"] as const) {
   slowTest(
-    `wherever a ${kind}'s interest throws, the tables of all accounts are those without it`,
+    `an exception at any point of a ${kind}'s interest update leaves none of that interest in any account`,
     () => {
       const clean = tables(world());
       let call = 0;

@@ -15,7 +15,7 @@ test("an event that a link's state does not list throws", () => {
     assert.throws(() => link.enter(event), /a link that is closed/);
 });
 
-test("a buffer that was given back is neither held nor given back again", () => {
+test("a released buffer cannot be retained or released again", () => {
   const pool = new BufferPool(
     4096,
     (length) => new Uint8Array(length),

@@ -14,7 +14,7 @@ const COUNT = Number(process.env["FROND_DELIVERIES_COUNT"] ?? 8);
 const SEEDS = SEED === undefined ? Array.from({ length: COUNT }, (_, i) => i + 1) : [Number(SEED)];
 
 slowTest(
-  `${SEEDS.length} random systems deliver what they must, and let nobody see another's bytes`,
+  `${SEEDS.length} random systems deliver every message and leak no bytes between links`,
   () => {
     let wereDue = 0;
     for (const seed of SEEDS) {
@@ -30,7 +30,7 @@ slowTest(
 );
 
 slowTest(
-  "a new link does not overtake the last turns of the old one, at the hub or at the spoke",
+  "a new link does not overtake the deferred input of the old one, at the hub or at the spoke",
   () => {
     for (const seed of [17, 206, 980]) assert.deepEqual(runDeliveries({ seed }).faults, []);
   },
@@ -44,11 +44,11 @@ slowTest("the same seed gives the same run", () => {
   assert.deepEqual(runDeliveries({ seed: 5 }), runDeliveries({ seed: 5 }));
 });
 
-test("a canary that uses buffers again while transports hold them is found out", () => {
+test("the fuzzer detects buffers that are reused while transports hold them", () => {
   assert.match(runDeliveries({ seed: 1, canary: true }).faults.join(), /a held frame .* changed/);
 });
 
-test("a poisoned pool tells on those who use a buffer that is free", () => {
+test("a poisoned pool detects the use of a released buffer", () => {
   const faults: string[] = [];
   const pool = new BufferPool(
     4096,

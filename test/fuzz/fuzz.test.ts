@@ -17,7 +17,7 @@ slowTest(
   },
 );
 
-test("the fuzzer's own eyes are open", () => {
+test("the fuzzer's output check rejects malformed frames", () => {
   assert.equal(wrongOutput("MSG foo 1 2\r\nok\r\n+OK\r\n", "client"), null);
   for (const wrong of [
     "MSG foo 1 3\r\nok\r\n",

@@ -232,7 +232,7 @@ const LOGINS: readonly {
 ];
 
 for (const { name, authorization, right, wrong } of LOGINS) {
-  test(`${name} lets in, anything else does not`, async (t) => {
+  test(`${name} is accepted, and other credentials are refused`, async (t) => {
     const server = await start(t, { authorization });
     const servers = server.clientUrl;
     const client = await connect({ ...right, servers });

@@ -489,7 +489,7 @@ for (const kind of [frondServer, natsServer]) {
         await refused(t, server, sentinel);
       });
 
-      test("over WebSocket, to an operator with signing keys only: nothing is deleted, nothing of others' comes in", async (t) => {
+      test("nsc pushes over WebSocket with signing keys only, and deletions and foreign accounts are refused", async (t) => {
         const realm = await Realm.create();
         await realm.nsc("edit operator --require-signing-keys");
         for (const name of ["A", "B"]) {

@@ -189,7 +189,7 @@ async function patiently(what: string, holds: () => boolean | Promise<boolean>):
   }
 }
 
-test("50 kbit/s for 1 Mbit/s", { concurrency: true }, async (t) => {
+test("a 50 kbit/s link stays up under a load of 1 Mbit/s", { concurrency: true }, async (t) => {
   await Promise.all([
     ...[frondServer, natsServer].map((kind) =>
       t.test(

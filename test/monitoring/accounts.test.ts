@@ -31,7 +31,7 @@ test("subsz counts, lists on request, tests a subject, and leaves leaf interest 
   assert.equal(f.get("/subsz?acc=NOPE")["num_subscriptions"], 0);
 });
 
-test("subsz refuses a subject that cannot be published to, and what is no number", () => {
+test("subsz refuses an invalid test subject and non-numeric parameters", () => {
   const f = new Fixture();
   for (const subject of ["foo..bar", "foo.*"]) {
     const reply = f.ask(`/subsz?test=${subject}`);
@@ -93,7 +93,7 @@ test("accstatz tells what the server sent and received in each account in use", 
   );
 });
 
-test("what this server does not have is empty but well-formed", () => {
+test("endpoints of unused features return empty, well-formed responses", () => {
   const f = new Fixture();
   assert.deepEqual([f.get("/routez")["num_routes"], f.get("/routez")["routes"]], [0, []]);
   const gateways = f.get("/gatewayz?accs=1");

@@ -63,7 +63,7 @@ test("leaf links stand among the clients, with kind and without type", () => {
   assert.deepEqual(one?.["subscriptions_list"], ["a", "b"]);
 });
 
-test("pages: limit and offset, with usable values for those that are not", () => {
+test("connz pages by limit and offset, and replaces invalid values with defaults", () => {
   const f = new Fixture();
   const ids = Array.from({ length: 6 }, () => f.client().id);
   const z = f.get("/connz?limit=2&offset=1");
@@ -108,7 +108,7 @@ test("filters: account, user, cid; an unknown account is an empty answer", () =>
   assert.deepEqual([none["server_id"], none["connections"], none["total"]], ["", null, 0]);
 });
 
-test("closed connections come with when and why", () => {
+test("closed connections show their time and reason", () => {
   const f = new Fixture();
   const link = f.client(null);
   f.now += 2000;
@@ -125,7 +125,7 @@ test("closed connections come with when and why", () => {
   assert.deepEqual(cids(f, ""), [live.id]);
 });
 
-test("connections that take long to end have a bound for what is remembered of them", () => {
+test("the subscriptions that are recorded of closing connections have a memory limit", () => {
   const f = new Fixture();
   const subs = Array.from({ length: 1200 }, (_, i) => `SUB ${i}.${"x".repeat(4000)} ${i}\r\n`);
   const leave = (...texts: string[]): unknown[] => {
@@ -164,7 +164,7 @@ test("the ring keeps the latest closed connections, the totals count them all", 
   assert.equal(member(a, "sent")["msgs"], 5);
 });
 
-test("closed connections with long names weigh what they hold, within the bound of their account", () => {
+test("long names of closed connections count towards their account's memory limit", () => {
   const f = new Fixture();
   f.engine.options.maxCacheSize = 1024 * 1024;
   f.closed.max = 10_000;
@@ -180,7 +180,7 @@ test("closed connections with long names weigh what they hold, within the bound 
   assert.deepEqual([bound?.["bound"], bound?.["account"]], ["max_cache_size", "A"]);
 });
 
-test("another bound of closed connections keeps the latest", () => {
+test("changing max_closed_clients keeps the latest entries", () => {
   const f = new Fixture();
   const ids: number[] = [];
   const close = (count: number): void => {
@@ -206,7 +206,7 @@ test("another bound of closed connections keeps the latest", () => {
   }
 });
 
-test("what cannot be answered is a 400 with the reference's text", () => {
+test("an invalid query gets a 400 with the reference's text", () => {
   const f = new Fixture();
   for (const [query, text] of [
     ["sort=wibble", "invalid sorting option: wibble"],

@@ -6,7 +6,7 @@ import { encodeJson, type Json, jsonPieces } from "../../src/monitoring/index.ts
 const list = (length: number, item: (i: number) => Json): Json =>
   Array.from({ length }, (_, i) => item(i));
 
-test("a long answer is made in pieces that together are the answer", () => {
+test("the chunks of a long response join to the complete JSON", () => {
   const rows = list(1000, (i) => ({ cid: i, name: `<${i}>`, none: undefined, tags: [], all: {} }));
   const values: Json[] = [
     rows,

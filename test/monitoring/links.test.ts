@@ -91,7 +91,7 @@ test("linkz shows a link's round trips, interest both ways and accepted links", 
   assert.deepEqual([at["remote_server"], at["is_spoke"], at["tls"]], ["edge", false, null]);
 });
 
-test("healthz is well unless links are asked for and a required one is down", () => {
+test("healthz succeeds unless links are requested and a required one is down", () => {
   const f = new Fixture();
   f.remotes = [remote({ required: true, lastError: "connection refused" }), remote({ id: 2 })];
   assert.deepEqual([f.ask("/healthz").status, f.ask("/healthz").body], [200, '{"status":"ok"}']);

@@ -81,7 +81,7 @@ test("the monitor says where it listens and answers JSON with its headers", asyn
   assert.deepEqual([...monitor.state.requests], [["/varz", 1]]);
 });
 
-test("methods are alike; HEAD has no body", async (t) => {
+test("all methods get the same response, and HEAD has no body", async (t) => {
   const { port } = await start(t);
   assert.equal((await ask(port, "/healthz", "POST")).body, '{"status":"ok"}');
   const head = await ask(port, "/healthz", "HEAD");
@@ -102,7 +102,7 @@ test("what is unknown is a plain 404, what does not parse a plain 400", async (t
   assert.equal((await ask(port, "/%zz")).status, 404);
 });
 
-test("a host in the request line is left out, and parameters that are none count for nothing", async (t) => {
+test("a host in the request line and malformed parameters are ignored", async (t) => {
   const { port } = await start(t);
   assert.equal((await ask(port, "http://h:1/healthz")).body, '{"status":"ok"}');
   for (const query of ["limit=1;offset=x", "subs=%zz", "subs=%2", "a;b&limit=%"]) {
@@ -139,7 +139,7 @@ test("errors that Node answers by itself say nosniff too", async (t) => {
   }
 });
 
-test("with a base path, everything stands under it and nothing beside it", async (t) => {
+test("with a base path, endpoints are served only below it", async (t) => {
   const { port } = await start(t, { basePath: "/a//b/" });
   assert.equal((await ask(port, "/a/b/varz")).status, 200);
   assert.equal((await ask(port, "/a/b")).headers["content-type"], "text/html; charset=utf-8");
@@ -237,7 +237,7 @@ slowTest("over TLS it answers without a client certificate, and logs what is no 
 
 const AHEAD = "GET /varz HTTP/1.1\r\nHost: x\r\n\r\n";
 
-test("requests sent ahead share an answer that was made after all of them had come", async (t) => {
+test("pipelined requests share a response that was built after the last one arrived", async (t) => {
   let looks = 0;
   const { state: shared } = new Fixture();
   const monitor = await start(t, {
@@ -256,7 +256,7 @@ test("requests sent ahead share an answer that was made after all of them had co
   assert.equal(shared.requests.get("/varz"), 50);
 });
 
-test("who sends ever more requests ahead is closed", async (t) => {
+test("a connection with too many pipelined requests is closed", async (t) => {
   const monitor = await start(t);
   const socket = connect(monitor.port, "127.0.0.1");
   socket.on("error", () => {});
@@ -267,7 +267,7 @@ test("who sends ever more requests ahead is closed", async (t) => {
   assert.ok((monitor.state.requests.get("/varz") ?? 0) < 1000);
 });
 
-test("the answer to what is no request is not to be sniffed either", async (t) => {
+test("the response to a malformed request has the nosniff header", async (t) => {
   const socket = connect((await start(t)).port, "127.0.0.1");
   socket.write("NONSENSE\r\n\r\n");
   assert.match((await socket.toArray()).join(""), /^HTTP\/1.1 400 .*nosniff/s);

@@ -28,7 +28,7 @@ const QUERIES = [
   ...SORTS.map((sort) => `${sort}&limit=1`),
 ];
 
-slowTest("no endpoint looks at much between two turns, whatever it is asked", () => {
+slowTest("no endpoint exceeds the work limit of a slice, for any query", () => {
   const f = crowded();
   for (const path of ENDPOINT_PATHS) {
     for (const query of QUERIES) {
@@ -40,7 +40,7 @@ slowTest("no endpoint looks at much between two turns, whatever it is asked", ()
   }
 });
 
-slowTest("no service looks at much between two turns, whatever it is asked", () => {
+slowTest("no service exceeds the work limit of a slice, for any query", () => {
   const f = crowded();
   const detail = { subscriptions: true, subscriptions_detail: true, limit: 100_000, state: 2 };
   const one = { account: "A", acc: "A", subject: "many.7", test: "many.7" };
@@ -54,7 +54,7 @@ slowTest("no service looks at much between two turns, whatever it is asked", () 
   }
 });
 
-slowTest("no request on the system account looks at much at once, whoever asks", () => {
+slowTest("no system request exceeds the work limit of a slice, for any requester", () => {
   const f = crowded();
   const { engine } = f;
   const questions: SlicedRequest<unknown>[] = [];

@@ -29,7 +29,7 @@ test("embed.mjs: a server in this program", () => {
   });
 });
 
-slowTest("leaf-node.mjs: what crosses, what stays, and the hub gone", () => {
+slowTest("leaf-node.mjs: only some messages cross, and the leaf works without its hub", () => {
   const { code, lines } = run("examples/leaf-node.mjs");
   equal(code, 0);
   deepEqual(lines.toSorted(), [
@@ -69,7 +69,7 @@ slowTest("cluster.mjs: a service that goes on when its server stops", () => {
   deepEqual(run("examples/cluster.mjs"), { code: 0, lines: ["42", "42 from n2"] });
 });
 
-slowTest("global-service.mjs: an account that opens itself, and 42 through its leaf node", () => {
+slowTest("global-service.mjs: a new account gets an answer through its leaf node", () => {
   deepEqual(run("examples/global-service.mjs"), {
     code: 0,
     lines: ["plan Free: 10 connections, 1 leaf node, 1 GB of data a month", "42"],

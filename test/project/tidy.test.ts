@@ -129,7 +129,7 @@ test("servers take timers from transports/timers.ts, which no test's fake ones r
   deepEqual(findings, ["src/transports/timers.ts"]);
 });
 
-test("nothing is left to do without the number of an issue", () => {
+test("every to-do comment has an issue number", () => {
   const mark = /\b(TODO|FIXME|XXX)\b(?!.*#\d)/;
   const findings = [...SOURCES, ...SCRIPTS]
     .filter((file) => file !== "test/project/tidy.test.ts")

@@ -114,7 +114,7 @@ for (const [option, { low, inForce, isFrozen = false }] of Object.entries(BOUNDS
   });
 }
 
-test("connections that stand follow max_payload, down and up again", async (t) => {
+test("existing connections follow max_payload, down and up again", async (t) => {
   const options = (maxPayload: number): StartOptions => ({
     maxPayload,
     leafnodes: { host: "127.0.0.1", port: -1 },

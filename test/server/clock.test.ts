@@ -48,7 +48,7 @@ slowTest(
   },
 );
 
-test("what a user is told of the rest of its time follows the machine's clock", async (t) => {
+test("a user's reported time to expiry follows the machine's clock", async (t) => {
   const operator = new Operator();
   const account = operator.account();
   const { server } = await operator.start(t);
@@ -65,7 +65,7 @@ test("what a user is told of the rest of its time follows the machine's clock", 
   assert.ok(Math.abs(told.data.expires / 1e9 - 3600) < 600, String(told.data.expires));
 });
 
-test("no date of the past that monitoring shows stays behind when the clock is set", async (t) => {
+test("all past dates in monitoring are corrected when the clock is set", async (t) => {
   const operator = new Operator();
   const account = operator.account();
   const { server } = await operator.start(t, { httpPort: -1 });
@@ -88,7 +88,7 @@ for (const [what, corrected] of [
   ["outside of them", "2030-01-01T20:00:00Z"],
   ["at another date", "2030-01-01T10:00:00Z"],
 ] as const) {
-  test(`connect times hold by a clock that was set back: ${what}`, async (t) => {
+  test(`connect times are enforced after the clock is set back: ${what}`, async (t) => {
     const operator = new Operator();
     const account = operator.account();
     const { server } = await operator.start(t);

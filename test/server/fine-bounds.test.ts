@@ -225,14 +225,14 @@ test("the WebSocket listener follows http_headers, up as well", async (t) => {
   match(await ask(), / 400 /);
 });
 
-test("who leaves before its TLS handshake is gone at once", async (t) => {
+test("a peer that disconnects before its TLS handshake is released at once", async (t) => {
   const { server } = await start(t, { httpsPort: -1, tls: makeCertificate(), bounds: PATIENT });
   const socket = connectTcp(monitorPort(server), "127.0.0.1").resume().end();
   await until("the end", () => socket.destroyed);
 });
 
 for (const isSecure of [false, true]) {
-  test(`who has sent all it will gets a long answer${isSecure ? ", under TLS" : ""}`, async (t) => {
+  test(`a half-closed client receives a long response${isSecure ? ", under TLS" : ""}`, async (t) => {
     const options = isSecure ? { httpsPort: -1, tls: makeCertificate() } : { httpPort: -1 };
     const { server } = await start(t, { ...options, bounds: PATIENT });
     for (let i = 0; i < 20_000; i++) server.subscribe(`s${i}`, () => {});

@@ -156,7 +156,7 @@ async function sendTo(
   return log;
 }
 
-slowTest("clients: every member of CONNECT and every verb", async (t) => {
+slowTest("a client's CONNECT fields and operations are logged safely", async (t) => {
   const login = 'CONNECT {"user":"u","pass":"p"}';
   const texts = [
     ...connects(CLIENT_CONNECT),
@@ -170,7 +170,7 @@ slowTest("clients: every member of CONNECT and every verb", async (t) => {
   assert.ok(log.some((line) => line.includes('"pass":"[REDACTED]"')));
 });
 
-slowTest("leaf nodes: every member of CONNECT and every verb", async (t) => {
+slowTest("a leaf node's CONNECT fields and operations are logged safely", async (t) => {
   const login = 'CONNECT {"user":"u","pass":"p","version":"2.15.3","server_id":"NX","name":"x"}';
   const texts = [
     ...connects(LEAF_CONNECT),
@@ -186,7 +186,7 @@ slowTest("leaf nodes: every member of CONNECT and every verb", async (t) => {
 });
 
 slowTest(
-  "members of a cluster: every member of CONNECT and INFO, from those that dial and are dialled",
+  "the CONNECT and INFO fields of inbound and outbound routes are logged safely",
   async (t) => {
     const names = { server_id: "NX", server_name: "x", name: "NX", cluster: "c", headers: true };
     const good = { ...names, host: "127.0.0.1", port: 1 };
@@ -216,7 +216,7 @@ slowTest(
   },
 );
 
-test("WebSocket upgrades, monitoring and PROXY lines", async (t) => {
+test("WebSocket upgrades, monitoring requests and PROXY lines are logged safely", async (t) => {
   const upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13";
   const key = "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==";
   const requests = [
@@ -254,7 +254,7 @@ test("WebSocket upgrades, monitoring and PROXY lines", async (t) => {
 
 const SERVICES = ["VARZ", "CONNZ", "SUBSZ", "STATSZ", "HEALTHZ", "RELOAD", "KICK"];
 
-test("requests to the system account", async (t) => {
+test("requests to the system account are logged safely", async (t) => {
   const { server, log } = await start(t, {
     ...OPTIONS,
     authorization: undefined,
@@ -281,7 +281,7 @@ test("requests to the system account", async (t) => {
   checkLog(log);
 });
 
-slowTest("hubs: every member of INFO", async (t) => {
+slowTest("a hub's INFO fields are logged safely", async (t) => {
   const infos = Object.entries(INFO.members).flatMap(([name, type]) => {
     const value = valueWith(type, FORGED);
     const info = { server_id: "NX", server_name: "x", version: "2.15.3", headers: true, proto: 1 };

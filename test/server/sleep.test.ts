@@ -9,7 +9,7 @@ const { date, now, watchClock } = (await import(copy)) as typeof Clock;
 
 const NIGHT = 8 * 3_600_000;
 
-slowTest("what happened before the machine slept keeps its date", async (t) => {
+slowTest("events from before the machine slept keep their dates", async (t) => {
   const real = Date.now;
   const before = now();
   const then = date(before);
@@ -38,7 +38,7 @@ slowTest("what happened before the machine slept keeps its date", async (t) => {
   assert.ok(Math.abs(date(start) - Date.now()) < NIGHT / 10, "a server that starts after a sleep");
 });
 
-slowTest("so it does after two sleeps, one right behind the other", async (t) => {
+slowTest("events keep their dates after two consecutive sleeps", async (t) => {
   const real = Date.now;
   const awake = setInterval(() => {}, 1000);
   t.after(() => clearInterval(awake));

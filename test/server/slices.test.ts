@@ -20,7 +20,7 @@ function ask(slices: Slices, who: object, count: number, text: string | null = n
   });
 }
 
-test("a short answer comes at once, a long one in turns", async () => {
+test("a short response is built at once, and a long one in slices", async () => {
   const slices = new Slices(() => 1024 * 1024, fail);
   const answers: number[] = [];
   const question = { who: {}, text: null, bytes: 1 };
@@ -33,7 +33,7 @@ test("a short answer comes at once, a long one in turns", async () => {
   assert.deepEqual(answers, [3, 10_000]);
 });
 
-test("who asks for much holds up nobody else's answers", async () => {
+test("one requester's large requests do not delay the responses of others", async () => {
   const slices = new Slices(() => 1024 * 1024, fail);
   const [greedy, modest] = [{}, {}];
   const answers: number[] = [];
@@ -52,7 +52,7 @@ test("who asks for much holds up nobody else's answers", async () => {
   await Promise.all(ends);
 });
 
-test("the same question is answered once for all who asked before work on it began", async () => {
+test("identical requests that wait together share one response", async () => {
   const slices = new Slices(() => 1024 * 1024, fail);
   let times = 0;
   const who = {};
@@ -69,7 +69,7 @@ test("the same question is answered once for all who asked before work on it beg
   assert.equal(times, 6);
 });
 
-test("questions of one asker wait up to a bound, which leaves room for others", async () => {
+test("each requester's queue has a limit that leaves room for others", async () => {
   const slices = new Slices(() => 1024 * 1024, fail);
   const waits = (who: object): boolean =>
     slices.ask({ who, text: null, bytes: 1024, work: () => steps(100), answer: () => {} });
@@ -83,7 +83,7 @@ test("questions of one asker wait up to a bound, which leaves room for others", 
   slices.stop();
 });
 
-test("work that fails is told of, and what waits behind it goes on", async () => {
+test("a failed job is reported, and later jobs still run", async () => {
   const failures: unknown[] = [];
   const slices = new Slices(
     () => 1024 * 1024,

@@ -18,7 +18,7 @@ for (const [text, host, port] of READ) {
   test(`${text} is read`, () => assert.deepEqual(parseAdvertise(text, 4222), { host, port }));
 }
 
-test("what is no address is told as a text", () => {
+test("an invalid advertise address returns an error text", () => {
   assert.equal(parseAdvertise("a:b:c", 1), "address a:b:c: too many colons in address");
   assert.equal(parseAdvertise("a:b", 1), 'strconv.Atoi: parsing "b": invalid syntax');
 });
@@ -47,7 +47,7 @@ for (const [options, text] of REFUSED) {
   });
 }
 
-test("a remote whose credentials cannot be read is told of at once", async () => {
+test("a remote's unreadable credentials are reported at once", async () => {
   const log: string[] = [];
   const server = await startServer({
     port: -1,

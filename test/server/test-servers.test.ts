@@ -51,7 +51,7 @@ test("a cluster is complete when the tests begin, and its members stand for thei
   equal((await leaf.request("q", "", { timeout: 60_000 })).string(), "a");
 });
 
-test("a server that takes no routes cannot be one", async () => {
+test("a server without a cluster listener is refused as a route", async () => {
   const alone = await testServer(after);
   const wrong = { cluster: { port: -1, routes: [alone] } };
   await rejects(

@@ -50,7 +50,7 @@ test("another error of the block hides no missing file", () => {
   assert.throws(read, /missing 'key_file'[^]*open \/no\/c:[^]*open \/no\/ca:/);
 });
 
-test("half a pair keeps its number, and so do the others", () => {
+test("errors number the certificate pairs correctly when one is incomplete", () => {
   const text = '{"tls":{"certs":[{"cert_file":"/no/1"},{"cert_file":"/no/2","key_file":"/no/3"}]}}';
   assert.throws(
     () => optionsFromObject(JSON.parse(text), nodeHost()),

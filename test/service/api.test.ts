@@ -44,7 +44,7 @@ slowTest(
   },
 );
 
-slowTest("an account is told the limits of its token, also what it forbids itself", async (t) => {
+slowTest("an account sees the limits of its JWT, including those it set itself", async (t) => {
   const rig = await Rig.start(t);
   const a = await rig.account();
   const path = `/jwt/v1/accounts/${a.key}`;
@@ -95,7 +95,7 @@ slowTest(
   },
 );
 
-slowTest("no mail server, no hook's approval: no change", async (t) => {
+slowTest("a plan does not change if the mail or the hook's approval fails", async (t) => {
   const rig = await Rig.start(t);
   const a = await rig.account();
   const asked: unknown[] = [];
@@ -145,7 +145,7 @@ slowTest("no mail server, no hook's approval: no change", async (t) => {
   ok(![...rig.lines, String(fault)].join("\n").includes("secret"));
 });
 
-test("a broken configuration is told with its places, and changes nothing", async (t) => {
+test("an invalid configuration is reported with positions, and changes nothing", async (t) => {
   const rig = await Rig.start(t);
   const edit = (text: string): string =>
     text.replace("per_address: 10", "per_address: 0").replace("leafs: 0", "leaves: 0");
@@ -156,7 +156,7 @@ test("a broken configuration is told with its places, and changes nothing", asyn
   equal((await rig.ask("GET", "/api/v1/plans")).status, 200);
 });
 
-test("what has a wrong type in the service's own options is told in words", async (t) => {
+test("a service option of the wrong type gets a readable error", async (t) => {
   const rig = await Rig.start(t);
   const change = rig.reload((text) =>
     text.replace("conns: 10", "conns: ten").replace(/new_accounts .*/, "new_accounts: 5"),
@@ -190,7 +190,7 @@ slowTest("bodies that are too large or never end cost nothing and are refused", 
   equal((await rig.ask("GET", "/healthz")).status, 200);
 });
 
-test("wrong requests get words and a status, in JSON where programs ask", async (t) => {
+test("invalid requests get a message and a status, as JSON for API clients", async (t) => {
   const rig = await Rig.start(t);
   const a = await rig.account();
   const table: readonly (readonly [string, string, unknown, number])[] = [
@@ -282,7 +282,7 @@ slowTest(
   },
 );
 
-slowTest("nobody's mailbox is filled, however many accounts name its address", async (t) => {
+slowTest("mail to one address is limited across accounts", async (t) => {
   const rig = await Rig.start(t);
   const accounts = [await rig.account(), await rig.account(), await rig.account()];
   const answers: number[] = [];

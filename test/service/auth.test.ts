@@ -10,7 +10,7 @@ import { nsc, Person } from "./rig.ts";
 import { slowTest } from "../support/slow.ts";
 
 slowTest(
-  "what frond makes, nsc checks, edits and gives to a server",
+  "nsc validates, edits and deploys a store that frond created",
   { skip: skipWithout(nsc) },
   async (t) => {
     const person = new Person();
@@ -55,7 +55,7 @@ slowTest(
 );
 
 slowTest(
-  "what a signing key says about its users, and that there must be one, holds for both tools",
+  "signing key scopes and the requirement of a signing key apply in both tools",
   { skip: skipWithout(nsc) },
   async () => {
     const person = new Person();
@@ -83,7 +83,7 @@ slowTest(
 );
 
 slowTest(
-  "an operator that was just made is the one that both tools go on with",
+  "a new operator becomes the current one in both tools",
   { skip: skipWithout(nsc) },
   async () => {
     const person = new Person();

@@ -106,7 +106,7 @@ test("a full disk refuses pushes, changes nothing, and is no reason to start aga
   equal(await again.registry.served(account.key), await registry.served(account.key));
 });
 
-test("a store whose files can no longer be written ends all the same, and loses nothing", async () => {
+test("a store closes without loss when its files can no longer be written", async () => {
   const disk = new MemoryDisk();
   const { registry, store } = await openRegistry(disk);
   const account = newKey(crypto, "account");
@@ -144,7 +144,7 @@ test("an index of many accounts is never in the memory as a whole", async () => 
   await store.close();
 });
 
-slowTest("an index that is written leaves the disk to others in between", async () => {
+slowTest("writing an index lets other disk operations run in between", async () => {
   const disk = new MemoryDisk();
   const { registry, store } = await openRegistry(disk, {}, 10_000_000);
   const synced: number[] = [];
@@ -164,7 +164,7 @@ slowTest("an index that is written leaves the disk to others in between", async 
   await store.close();
 });
 
-test("a journal that was taken away goes on anew, and loses nothing either", async () => {
+test("a removed journal is started again without losing accounts", async () => {
   const disk = new MemoryDisk();
   const answered = await pushUntilCrash(disk);
   disk.journal = new Uint8Array();

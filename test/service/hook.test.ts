@@ -7,7 +7,7 @@ import { askHook } from "../../src/service/plans/approval-hook.ts";
 import type { PlanChange } from "../../src/service/plans/plan-changes.ts";
 import { slowTest } from "../support/slow.ts";
 
-slowTest("a refusal that never ends has its beginning shown", async (t) => {
+slowTest("a hook's endless refusal is shown truncated", async (t) => {
   const hook = createServer((_, response) =>
     response.writeHead(402, { "content-type": "text/plain" }).write("x".repeat(1000)),
   );

@@ -100,7 +100,7 @@ slowTest(
   },
 );
 
-test("hub: an answer that makes no sense spoils no other", async () => {
+test("a malformed response from the hub does not affect other responses", async () => {
   const count = { msgs: 1, bytes: 2 };
   const stat = { acc: "A", conns: 1, leafnodes: 0, sent: count, received: count };
   const good = { data: { server_id: "N", account_statz: [stat] } };
@@ -142,7 +142,7 @@ test("hub: an answer that makes no sense spoils no other", async () => {
 });
 
 slowTest(
-  "disk: a damaged file is named in one line, or costs nothing that was answered",
+  "disk: a damaged file is reported in one line, or loses no acknowledged change",
   async (t) => {
     const rig = await Rig.start(t);
     const account = await rig.account();

@@ -16,7 +16,7 @@ import { Person, TestService } from "./rig.ts";
 import { slowTest } from "../support/slow.ts";
 
 slowTest(
-  "a push that no server hears is kept and told, and reaches a hub that comes later",
+  "a push without a reachable hub is stored, reported, and forwarded later",
   { skip: skipWithout(natsServer) },
   async (t) => {
     const person = new Person();
@@ -80,7 +80,7 @@ slowTest("a renewed certificate is shown after a reload", async (t) => {
 });
 
 slowTest(
-  "whoever says nothing has no connection for long, with TLS as without",
+  "a silent connection is closed, with or without TLS",
   // Node's own patience is twice as long.
   { timeout: 60_000 },
   async (t) => {

@@ -41,7 +41,7 @@ async function listen(
   return { server, lines };
 }
 
-slowTest("a peer that takes no answer", { timeout: 180_000 }, async (t) => {
+slowTest("a peer that does not read its response is closed", { timeout: 180_000 }, async (t) => {
   const { server, lines } = await listen(t, "x".repeat(32 << 20), () => ({ answerTimeout: 50 }));
   await drip(t, server.port);
   deepEqual([...server.reached], [["answer_timeout", 1]]);
@@ -50,36 +50,36 @@ slowTest("a peer that takes no answer", { timeout: 180_000 }, async (t) => {
   ]);
 });
 
-test("a peer that sends empty lines in place of a request", { timeout: 180_000 }, async (t) => {
-  const { server } = await listen(t, "", () => ({ httpIdleTimeout: 50 }));
-  // On a busy machine a peer may stay silent for that long, which is not counted.
-  while (!server.reached.has("http_idle_timeout")) await drip(t, server.port);
-});
-
 test(
-  "a peer beyond the number of connections, as it is at that moment",
+  "a peer that sends only empty lines is closed at the idle timeout",
   { timeout: 180_000 },
   async (t) => {
-    let connections = 8192;
-    const { server } = await listen(t, "", () => ({ connections, httpIdleTimeout: 300_000 }));
-    const first = connectTcp(server.port, "127.0.0.1");
-    first.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
-    await once(first, "data");
-    const timer = setInterval(() => first.write("\r\n"), 5);
-    t.after(() => clearInterval(timer));
-    connections = 1;
-    await drip(t, server.port);
-    deepEqual([...server.reached], [["connections", 1]]);
-    first.destroy();
+    const { server } = await listen(t, "", () => ({ httpIdleTimeout: 50 }));
+    // On a busy machine a peer may stay silent for that long, which is not counted.
+    while (!server.reached.has("http_idle_timeout")) await drip(t, server.port);
   },
 );
+
+test("a peer beyond the current connection limit is closed", { timeout: 180_000 }, async (t) => {
+  let connections = 8192;
+  const { server } = await listen(t, "", () => ({ connections, httpIdleTimeout: 300_000 }));
+  const first = connectTcp(server.port, "127.0.0.1");
+  first.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+  await once(first, "data");
+  const timer = setInterval(() => first.write("\r\n"), 5);
+  t.after(() => clearInterval(timer));
+  connections = 1;
+  await drip(t, server.port);
+  deepEqual([...server.reached], [["connections", 1]]);
+  first.destroy();
+});
 
 for (const [bound, low, request, status] of [
   ["http_headers", { httpHeaders: 50 }, `A: ${"a".repeat(99)}\r\n\r\n`, 431],
   ["http_header_timeout", { httpHeaderTimeout: 50 }, "A", 408],
   ["body", { body: 5 }, "Content-Length: 6\r\n\r\n", 413],
 ] as const)
-  test(`a request beyond ${bound}, as it is at that moment`, { timeout: 180_000 }, async (t) => {
+  test(`a request beyond the current ${bound} is refused`, { timeout: 180_000 }, async (t) => {
     let limits: Partial<HttpLimits> = { httpHeaderTimeout: 300_000 };
     const { server } = await listen(t, "", () => ({ httpIdleTimeout: 300_000, ...limits }));
     limits = { ...limits, ...low };
@@ -149,7 +149,7 @@ test(
   },
 );
 
-test("a hub that says nothing", { timeout: 180_000 }, async (t) => {
+test("a connection to a silent hub is not left open", { timeout: 180_000 }, async (t) => {
   const closed: Promise<unknown>[] = [];
   const hub = createServer((socket: Socket) =>
     closed.push(new Promise((done) => socket.on("error", done).on("close", done).resume())),

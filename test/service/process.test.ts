@@ -159,15 +159,12 @@ slowTest("an init that cannot work says so in one line and leaves nothing behind
   deepEqual([code, /not a service folder/.test(err)], [1, true]);
 });
 
-slowTest(
-  "init writes down no port that the system may give to somebody else before the next start",
-  async () => {
-    const { dir } = await init();
-    const found = readFileSync(join(dir, "service.conf"), "utf8").matchAll(
-      /^[^#\n]*127\.0\.0\.1:(\d+)/gm,
-    );
-    const ports = new Set([...found].map(([, port]) => Number(port)));
-    equal(ports.size, 3);
-    for (const port of ports) ok(port > 1024 && port < 32_768, `port ${port}`);
-  },
-);
+slowTest("init saves no port from the ephemeral range", async () => {
+  const { dir } = await init();
+  const found = readFileSync(join(dir, "service.conf"), "utf8").matchAll(
+    /^[^#\n]*127\.0\.0\.1:(\d+)/gm,
+  );
+  const ports = new Set([...found].map(([, port]) => Number(port)));
+  equal(ports.size, 3);
+  for (const port of ports) ok(port > 1024 && port < 32_768, `port ${port}`);
+});

@@ -123,7 +123,7 @@ suite("a push is refused and changes nothing:", () => {
   }
 });
 
-test("the user's words stay, the limits are the plan's", async () => {
+test("a push keeps the user's claims and applies the plan's limits", async () => {
   const opened = await openRegistry();
   const signer = newKey(crypto, "account");
   const nats = {
@@ -165,7 +165,7 @@ test("a known signing key of the account may push, one that only the new token n
   await rejects(registry.push(account.key, own({ nats }, signer), ""), /account's key/);
 });
 
-test("an older token is a replay, an equal one is taken again, and ours never gets older", async () => {
+test("an older JWT is refused, an equal one is accepted, and the served issue time never decreases", async () => {
   const opened = await openRegistry();
   const { registry } = opened;
   const now = crypto.seconds;
@@ -178,7 +178,7 @@ test("an older token is a replay, an equal one is taken again, and ours never ge
   ok(token.issuedAt > issuedAt, "tools keep the newer token");
 });
 
-test("what was pulled may be pushed back, also after the plan changed, and brings back nothing", async () => {
+test("pushing back a pulled JWT does not restore an earlier plan", async () => {
   const opened = await openRegistry();
   const { registry } = opened;
   // The user's clock runs behind ours: our times must not count for it.
@@ -193,7 +193,7 @@ test("what was pulled may be pushed back, also after the plan changed, and bring
   equal((await served(opened)).nats["description"], "2");
 });
 
-test("one address opens so many accounts in a time, and known ones as often as it likes", async () => {
+test("new accounts are rate-limited per address, and pushes of known accounts are not", async () => {
   const { registry } = await openRegistry(undefined, {
     newAccounts: { perAddress: 2, every: 1000 },
   });

@@ -26,7 +26,7 @@ slowTest("a service that cannot start says why, and leaves its address free", as
 });
 
 slowTest(
-  "a hub lets in whom its service has signed, also after a start, and stores no token a second time",
+  "a hub admits the accounts that its service signed, also after a restart, and stores no JWT twice",
   async (t) => {
     const dir = join(directory(), "ngs");
     await initService(dir);

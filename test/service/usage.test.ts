@@ -39,7 +39,7 @@ test("a new start of the service or of a server neither loses nor repeats anythi
   equal(after.of("A", NOW).bytes, 650);
 });
 
-test("nothing is kept of servers that have gone, and those that are only away are not counted anew", () => {
+test("departed servers are forgotten, and returning servers are not counted twice", () => {
   let usage = new Usage(null, NOW);
   for (let day = 0; day < 100; day++) {
     const now = NOW + day * DAY;
@@ -61,7 +61,7 @@ test("what a hub counted before the service first saw it is not this month's", (
   equal(usage.of("A", NOW).bytes, 140);
 });
 
-test("a month begins with nothing", () => {
+test("usage resets at the start of a month", () => {
   const usage = new Usage(null, NOW);
   usage.take([said("N1", 5, 500)], NOW);
   usage.take([said("N1", 6, 600)], NOW + DAY);

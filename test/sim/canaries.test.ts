@@ -21,7 +21,7 @@ function said(canary: CanaryName, seed: number): string {
 }
 
 for (const [name, rule] of Object.entries(CANARIES)) {
-  slowTest(`the rule finds its canary: ${name}`, () => {
+  slowTest(`the simulator detects an injected fault: ${name}`, () => {
     const heard: string[] = [];
     for (let seed = 1; seed <= MAX_SEEDS; seed++) {
       const text = said(name as CanaryName, seed);

@@ -19,7 +19,7 @@ function limited() {
   return { sim, hub, client, remote };
 }
 
-test("credentials of live links end when the machine's clock says so, not when it was thought they would", () => {
+test("credentials of live links expire by the machine's clock after it is set", () => {
   const { sim, client, hub } = limited();
   sim.setClock(HOUR / 2);
   sim.run(1000);

@@ -83,7 +83,7 @@ for (const compression of ["off", "s2_fast"]) {
   });
 }
 
-test("a link that ends while it is told of interest is never called up, and is dialled anew", () => {
+test("a link that closes during the interest exchange is never reported as up, and is redialled", () => {
   const sim = new Simulation();
   const [hub, leaf] = [sim.server("hub"), sim.server("leaf")];
   const { announcer } = leaf.engine.output;

@@ -45,7 +45,7 @@ test("bytes go through, and are counted", async (t) => {
   assert.deepEqual([proxy.bytesUp, proxy.bytesDown, proxy.connections], [100_000, 100_000, 1]);
 });
 
-test("a throttled line takes its time", async (t) => {
+test("throttling limits the proxy's rate", async (t) => {
   const { echo } = await echoThrough(t, { up: 40_000 });
   assert.ok((await echo(20_000)) > 250);
 });

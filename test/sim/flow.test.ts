@@ -12,7 +12,7 @@ const SEED = process.env["FROND_FLOW_SEED"];
 const COUNT = Number(process.env["FROND_FLOW_COUNT"] ?? 20);
 const FIRST = Number(process.env["FROND_FLOW_FIRST"] ?? 1);
 
-slowTest("while lines and readers make progress, bursts cost nobody a message", () => {
+slowTest("bursts lose no message while links and readers make progress", () => {
   const seeds =
     SEED === undefined ? Array.from({ length: COUNT }, (_, i) => FIRST + i) : [Number(SEED)];
   const failed: string[] = [];
@@ -32,11 +32,11 @@ test("a link outlives the write deadline while its peer waits for slow readers o
   for (const seed of [575, 1921, 1969]) runFlow({ seed });
 });
 
-test("a publisher waits for all that it sent, also if a piece comes after it was paused", () => {
+test("backpressure covers input that arrives after a publisher was paused", () => {
   runFlow({ seed: 6780 });
 });
 
-slowTest("the time in which a link is not read does not prove its line slow", () => {
+slowTest("a pause in reading does not mark a link as slow", () => {
   runFlow({ seed: 381, large: true });
 });
 
@@ -76,7 +76,7 @@ for (const [bytesPerSecond, size] of [
     },
   );
 
-slowTest("servers that lose messages under pressure are found out", () => {
+slowTest("the simulator detects servers that lose messages under load", () => {
   const found = [1, 2, 3, 4, 5, 6, 7, 8].filter((seed) => {
     try {
       runFlow({ seed, noStall: true });

@@ -237,7 +237,7 @@ test("one account with links to two hubs passes requests on, and answers back", 
   sim.check();
 });
 
-test("a leaf cluster hears in one account what it said in another, where the hub's accounts share it", () => {
+test("a leaf cluster receives its own message in another account through the hub's import", () => {
   const sim = new Simulation();
   const hub = sim.server("hub", { users: USERS, clusterName: "upper" });
   const leaf = sim.server("leaf", { users: USERS, clusterName: "lower" });
@@ -266,7 +266,7 @@ test("a leaf cluster hears in one account what it said in another, where the hub
   sim.checkConverged();
 });
 
-test("an account with links to two accounts of a hub passes nothing between them, and hears itself once", () => {
+test("an account linked to two accounts of a hub forwards nothing between them, and gets its own message once", () => {
   for (const clusterName of ["", "lower"]) {
     const sim = new Simulation();
     const hub = sim.server("hub", { users: USERS });
@@ -350,7 +350,7 @@ test("a hub shares between two sites whose clusters merely have the same name", 
   assert.equal(news.received.length, 1);
 });
 
-test("a leaf cluster whose account has links to two accounts of a hub sends nothing round", () => {
+test("messages do not loop in a leaf cluster whose account is linked to two accounts of a hub", () => {
   const sim = new Simulation();
   const hub = sim.server("hub", { users: USERS });
   define(hub, { A: { imports: [stream("B", "s.>")] }, B: {} });

@@ -47,7 +47,7 @@ test("a request over the link is answered, and one that nobody serves gets a 503
   sim.check();
 });
 
-test("a request finds its way back though its inbox is as new as itself", () => {
+test("a response reaches an inbox that was subscribed just before the request", () => {
   const { sim, hub, leaf } = linkPair();
   const service = sim.client(hub);
   service.subscribe("svc");

@@ -43,7 +43,7 @@ const anyText = fc
     return [kind === 1 ? mutate(random, text) : text, role];
   });
 
-slowTest("where chunks end changes no answer", () => {
+slowTest("the output is the same however the input is split", () => {
   fc.assert(
     fc.property(anyText, fc.array(fc.nat(2000), { maxLength: 6 }), ([text, role], cuts) => {
       const inside = cuts.filter((cut) => cut < text.length);
@@ -53,7 +53,7 @@ slowTest("where chunks end changes no answer", () => {
   );
 });
 
-slowTest("bytes without sense get an -ERR, silence or a close", () => {
+slowTest("invalid input gets an -ERR, no response or a close", () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }),

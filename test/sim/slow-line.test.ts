@@ -145,39 +145,36 @@ for (const [name, bytesPerSecond, latency] of [
   ["1 Mbit/s", 20 * RATE, 50],
   ["10 Mbit/s by satellite", 200 * RATE, 300],
 ] as const) {
-  slowTest(
-    `${name}: a feed that is too much uses 85 % of the line, with 2 s of output under way at most`,
-    () => {
-      const leaf = { maxPending: 4 * 1024 * 1024, pendingPolicy: "drop" as const };
-      const line = { ...SLOW_LINE, bytesPerSecond, latency };
-      const {
-        sim,
-        hub,
-        leaf: spoke,
-        remote,
-      } = linkPair({ hub: { leaf }, leaf: {}, remote: { line } });
-      const sub = sim.client(spoke).subscribe("feed");
-      const publisher = sim.client(hub);
-      sim.run(2000);
-      const batch = Math.max(1, Math.ceil(bytesPerSecond / 25_000));
-      const every = (batch * SIZE * 1000) / (1.5 * bytesPerSecond);
-      const bytes = new Uint8Array(
-        Buffer.concat(Array.from({ length: batch }, () => frame(0, SIZE))),
-      );
-      let before = 0;
-      let mostBelow = 0;
-      const began = sim.clock.now;
-      for (let time = 0; time < 45_000; time = sim.clock.now - began) {
-        publisher.connection?.a.write(bytes);
-        sim.run(every);
-        if (time < 15_000) before = sub.received.length;
-        else mostBelow = Math.max(mostBelow, remote.connection?.b.unreadBytes ?? 0);
-      }
-      const used = ((sub.received.length - before) * SIZE) / (bytesPerSecond * 30);
-      assert.ok(used > 0.85, `${(used * 100).toFixed(1)} % of the line was used`);
-      assert.ok(mostBelow <= 2 * bytesPerSecond, `${mostBelow} bytes were below the sender`);
-    },
-  );
+  slowTest(`${name}: an overloaded link is 85 % used, with at most 2 s of output in flight`, () => {
+    const leaf = { maxPending: 4 * 1024 * 1024, pendingPolicy: "drop" as const };
+    const line = { ...SLOW_LINE, bytesPerSecond, latency };
+    const {
+      sim,
+      hub,
+      leaf: spoke,
+      remote,
+    } = linkPair({ hub: { leaf }, leaf: {}, remote: { line } });
+    const sub = sim.client(spoke).subscribe("feed");
+    const publisher = sim.client(hub);
+    sim.run(2000);
+    const batch = Math.max(1, Math.ceil(bytesPerSecond / 25_000));
+    const every = (batch * SIZE * 1000) / (1.5 * bytesPerSecond);
+    const bytes = new Uint8Array(
+      Buffer.concat(Array.from({ length: batch }, () => frame(0, SIZE))),
+    );
+    let before = 0;
+    let mostBelow = 0;
+    const began = sim.clock.now;
+    for (let time = 0; time < 45_000; time = sim.clock.now - began) {
+      publisher.connection?.a.write(bytes);
+      sim.run(every);
+      if (time < 15_000) before = sub.received.length;
+      else mostBelow = Math.max(mostBelow, remote.connection?.b.unreadBytes ?? 0);
+    }
+    const used = ((sub.received.length - before) * SIZE) / (bytesPerSecond * 30);
+    assert.ok(used > 0.85, `${(used * 100).toFixed(1)} % of the line was used`);
+    assert.ok(mostBelow <= 2 * bytesPerSecond, `${mostBelow} bytes were below the sender`);
+  });
 }
 
 slowTest("a policy of pausing loses nothing: producers send at the speed of the line", () => {
@@ -225,7 +222,7 @@ slowTest("interest crosses a full link at once, in front of the data that waits"
   assert.equal(remote.link?.subs?.has("answers"), false);
 });
 
-slowTest("interest that is told while the first of it still waits keeps its order", () => {
+slowTest("new interest keeps its order behind initial interest that is still queued", () => {
   const { sim, hub, remote } = linkPair({ remote: { line: SLOW_LINE }, hub: PINGS, leaf: PINGS });
   const client = sim.client(hub);
   const subs = Array.from({ length: 3000 }, (_, i) => client.subscribe(`interest.number.${i}`));
@@ -269,7 +266,7 @@ for (const upRate of [RATE, 10 * RATE]) {
   });
 }
 
-slowTest("a fast line that becomes slow is noticed before much is below the sender", () => {
+slowTest("a link that slows down is detected before much data is in flight", () => {
   const rule = { leaf: { maxPending: MAX_PENDING, pendingPolicy: "drop" as const }, ...PINGS };
   const fast = { ...SLOW_LINE, latency: 10, bytesPerSecond: 1_250_000 };
   const { sim, hub, leaf, remote } = linkPair({ hub: rule, leaf: rule, remote: { line: fast } });
@@ -296,7 +293,7 @@ slowTest("a fast line that becomes slow is noticed before much is below the send
   assert.ok(sub.received.length - received > 2000);
 });
 
-slowTest("a link that is full and then dead is still found out", () => {
+slowTest("a full link that dies is detected", () => {
   const { pair } = feed("hub to leaf", { policy: "drop", duration: 30_000 });
   const { sim, hub, remote } = pair;
   remote.connection?.stall(Number.POSITIVE_INFINITY);

@@ -44,7 +44,7 @@ slowTest("the same seed gives the same run", () => {
   assert.deepEqual(play(), play());
 });
 
-slowTest("a run that fails is made short, says what happened in it, and can be seen again", () => {
+slowTest("a failing run is shrunk, described and reproducible", () => {
   const input: SwarmInput = {
     seed: 1,
     shape: "star",

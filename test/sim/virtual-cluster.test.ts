@@ -30,7 +30,7 @@ test("a service behind one leaf node answers clients of all servers, also after 
   }
 });
 
-test("a seed gives the same run again, and another one another run", () => {
+test("the same seed repeats a run, and another seed changes it", () => {
   const play = (seed: number): string => {
     const { members, run } = virtualCluster({ seed });
     let who = "";
@@ -46,7 +46,7 @@ test("a seed gives the same run again, and another one another run", () => {
   equal(play(1) === play(2), false);
 });
 
-test("what a handler throws reaches the test that lets time pass", () => {
+test("a handler's exception is thrown from run()", () => {
   const { members, run } = virtualCluster({ size: 1 });
   const client = members[0]?.connect();
   client?.subscribe("a", ({ text }) => equal(text, "expected"));

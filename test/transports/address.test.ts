@@ -2,7 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { isWildcard } from "../../src/transports/address-format.ts";
 
-test("a wildcard is one in every spelling", () => {
+test("every spelling of a wildcard address is recognised", () => {
   const all = [
     "",
     "0.0.0.0",

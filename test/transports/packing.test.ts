@@ -8,7 +8,7 @@ import { socketPair } from "./wires.ts";
 
 const LARGE = new Uint8Array(1024 * 1024);
 
-test("beyond the budget of a round output goes out as it is, and is compressed again in the next", async (t) => {
+test("output beyond a round's compression budget is sent uncompressed until the next round", async (t) => {
   const { server } = await socketPair(t);
   server.write = (frame) => frame.length;
   server.writev = (frames) => Buffer.concat(frames).length;

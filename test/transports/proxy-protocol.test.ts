@@ -88,7 +88,7 @@ for (const [name, header, error] of bad) {
   });
 }
 
-test("what is no header is left alone", () => {
+test("input that is not a PROXY header is not consumed", () => {
   assert.deepEqual(parseProxyHeader(ascii("CONNECT {}\r\n")), { kind: "none" });
   assert.deepEqual(parseProxyHeader(ascii("PRO?")), { kind: "none" });
 });

@@ -123,7 +123,7 @@ test("an https proxy is spoken to over TLS", async (t) => {
   );
 });
 
-test("what goes wrong with a proxy is told in the reference's words", async (t) => {
+test("proxy errors have the reference's texts", async (t) => {
   const refusing = await start(
     t,
     createHttp().on("connect", (_request, socket) => {

@@ -11,7 +11,7 @@ const TIMES = 1;
 const LOOKS = 120;
 
 slowTest(
-  "who reads slowly is told from who does not read, while the kernel takes nothing",
+  "a slow reader is distinguished from a stalled one while the kernel's buffer is full",
   { skip },
   async (t) => {
     const slow = await socketPair(t);

@@ -256,7 +256,7 @@ test(
   },
 );
 
-test("what is read of sockets whose peers have left has one bound for all, and a loss is told", (t) => {
+test("input read from disconnected peers has one shared limit, and losses are reported", (t) => {
   const descriptor = openSync("LICENSE", "r");
   t.after(() => closeSync(descriptor));
   let told = 0;

@@ -87,7 +87,7 @@ test("a client that asks for a second handshake is closed", async (t) => {
   assert.match(String(await ended), /no renegotiation/);
 });
 
-test("so is a server", async (t) => {
+test("a server that asks for a second handshake is disconnected", async (t) => {
   const { serverCert, serverKey } = makeCertificates();
   const [cert, key] = [serverCert, serverKey].map((file) => readFileSync(file));
   const server = createServer({ cert, key, maxVersion: "TLSv1.2" }, (socket) => {

@@ -262,7 +262,7 @@ describe("tls", () => {
   });
 
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
-    test(`who dials sends the configured chain alone, and trusts ca_file alone each time (${maxVersion})`, async (t) => {
+    test(`a dialler sends only the configured chain and trusts only ca_file (${maxVersion})`, async (t) => {
       const { clientCert, clientKey: keyFile, serverCert, serverKey, ca } = certificates;
       const withAuthority = join(certificates.folder, "client-chain.pem");
       writeFileSync(withAuthority, Buffer.concat([readFileSync(clientCert), readFileSync(ca)]));

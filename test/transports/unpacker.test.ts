@@ -78,7 +78,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
 const letters = (letter: string, length: number): Uint8Array => Buffer.alloc(length, letter);
 
 for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
-  test(`${kind} wait, packed, while the link takes nothing, and none is lost`, async (t) => {
+  test(`${kind} stay compressed while the link is paused, and none is lost`, async (t) => {
     const pair = await socketPair(t);
     const saw = new Picky();
     pair.server.handler = saw;
@@ -117,7 +117,7 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
     assert.equal(await atEnd, 2_500_000);
   });
 
-  test(`${kind} that are larger than the link takes end it unseen`, async (t) => {
+  test(`${kind} above the size limit close the link without being delivered`, async (t) => {
     const pair = await socketPair(t);
     const saw = new Picky();
     saw.most = 4096;
@@ -130,7 +130,7 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
     assert.match(String(saw.closes[0]), /too large|maximum payload exceeded/);
   });
 
-  test(`${kind} leave the thread to others in between`, async (t) => {
+  test(`${kind} are decompressed in slices`, async (t) => {
     const pair = await socketPair(t);
     const saw = new Picky();
     pair.server.handler = saw;
@@ -143,7 +143,7 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
     assert.ok(turn.most <= 4_000_000, `${turn.most} bytes in one turn`);
   });
 
-  test(`${kind} of one byte leave the thread to others too`, async (t) => {
+  test(`${kind} of one byte are decompressed in slices too`, async (t) => {
     const pair = await socketPair(t);
     const saw = new Picky();
     pair.server.handler = saw;
@@ -168,7 +168,7 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
   });
 }
 
-slowTest("WebSocket messages that inflate to nothing leave the thread to others too", async (t) => {
+slowTest("WebSocket messages that inflate to nothing are processed in slices too", async (t) => {
   const pair = await socketPair(t);
   const saw = new Picky();
   pair.server.handler = saw;
@@ -213,7 +213,7 @@ for (const how of ["it ends", "it is reset", "the link pauses", "it is too large
     assert.ok(saw.text === (how === "it is too large" ? "a" : all), `${saw.bytes} bytes came`);
   });
 
-test("one party's messages that wait for another thread keep no other's waiting, and may be taken back", async () => {
+test("one peer's queued inflations do not delay another's, and can be cancelled", async () => {
   const begun: string[] = [];
   const ends: Promise<unknown>[] = [];
   // Node asks for the length of a message as it begins.
@@ -236,7 +236,7 @@ test("one party's messages that wait for another thread keep no other's waiting,
   assert.ok(!begun.includes("taken back"));
 });
 
-test("blocks that give nothing count as unpacked, so that a stranger cannot send them for ever", async (t) => {
+test("empty blocks count towards the decompression limit before authentication", async (t) => {
   const pair = await socketPair(t);
   const saw = new Recorder();
   pair.server.handler = Object.assign(saw, {
@@ -252,7 +252,7 @@ test("blocks that give nothing count as unpacked, so that a stranger cannot send
   assert.equal(saw.closes[0]?.message, "maximum payload exceeded");
 });
 
-test("the inflater that is kept for short messages keeps nothing of one, be it bad or large", () => {
+test("the shared inflater keeps no state from an invalid or large message", () => {
   const shown = (input: Uint8Array, limit = 100): string => {
     const inflated = inflateHere(input, limit);
     return typeof inflated === "string" ? inflated : Buffer.from(inflated).toString();

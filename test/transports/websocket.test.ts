@@ -141,7 +141,7 @@ test("a PING is answered before what comes after it", async (t) => {
   assert.deepEqual(order, ["answer", "data", "answer"]);
 });
 
-test("nothing counts that comes after a Close frame, also while output still waits", async (t) => {
+test("input after a Close frame is ignored, even while output is pending", async (t) => {
   const listener = await listen(t);
   const client = new WebSocket(`ws://127.0.0.1:${listener.port}`);
   t.after(() => client.terminate());
@@ -422,7 +422,7 @@ test("origins are compared by scheme, host and port", async (t) => {
   }
 });
 
-test("the path's end says what connects", async (t) => {
+test("the path's suffix selects the kind of connection", async (t) => {
   const rows: [string, string][] = [
     ["/leafnode", "leafnode"],
     ["/a/b/leafnode?x=1", "leafnode"],

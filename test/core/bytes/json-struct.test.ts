@@ -89,7 +89,7 @@ function merged(members: readonly Member[]): object {
 }
 
 slowTest(
-  "a name counts in any letter case, and what comes again is read over what was there",
+  "names match in any letter case, and a repeated member is decoded over the earlier one",
   () => {
     fc.assert(
       fc.property(fc.array(fc.oneof(plain, inner)), (members) => {
@@ -141,7 +141,7 @@ for (const [text, error] of REFUSED) {
   test(`${text.slice(0, 40)} is refused`, () => assert.match(String(read(text)), error));
 }
 
-test("names that objects have by birth are names like others", () => {
+test("names of Object.prototype members are ordinary JSON names", () => {
   const text = '{"__proto__":{"max":7},"constructor":1,"map":{"__proto__":5,"toString":6}}';
   const result = readStruct(text, TYPE);
   assert.ok(result.ok);
@@ -151,7 +151,7 @@ test("names that objects have by birth are names like others", () => {
   assert.equal(whole.ok && JSON.stringify(whole.value), text);
 });
 
-slowTest("only K and S have letters beside capitals that Go takes for them", () => {
+slowTest("only K and S have non-ASCII case variants, as in Go", () => {
   const folded: string[] = [];
   for (let code = 128; code < 0x110000; code++) {
     const character = String.fromCodePoint(code);

@@ -85,7 +85,7 @@ const BEGINNINGS = [
   "\\",
 ];
 
-slowTest("a stranger's text is shown in a time that grows with its length alone", () => {
+slowTest("untrusted text is sanitised in linear time", () => {
   const core = new URL("../../../src/core/index.js", import.meta.url).href;
   const program = `import { loggable } from ${JSON.stringify(core)};
     for (const text of ${JSON.stringify(BEGINNINGS)}) loggable(text.repeat(1e6 / text.length));`;
@@ -117,7 +117,7 @@ test("a password that looks like the end of a URL in a list is hidden too", () =
   );
 });
 
-test("so is one whose @ is escaped or missing", () => {
+test("a password is hidden even if its @ is escaped or missing", () => {
   for (const url of [
     "nats://u:sekret%40h:7422",
     "http://u:sekret",

@@ -7,7 +7,7 @@ import * as fc from "fast-check";
 import { IdMap } from "../../../src/core/index.ts";
 import { slowTest } from "../../support/slow.ts";
 
-test("a registry answers as a Map does, whatever comes and goes", () => {
+test("a registry behaves like a Map under insertions and deletions", () => {
   const step = fc.record({ add: fc.boolean(), id: fc.integer({ min: 1, max: 300 }) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 2000 }), (steps) => {
@@ -25,7 +25,7 @@ test("a registry answers as a Map does, whatever comes and goes", () => {
   );
 });
 
-test("those that leave while a registry is walked do not come up", () => {
+test("iteration skips entries that are deleted during it", () => {
   const registry = new IdMap<{ id: number }>();
   for (let id = 1; id <= 100; id++) registry.set(id, { id });
   const seen: number[] = [];
@@ -41,7 +41,7 @@ test("those that leave while a registry is walked do not come up", () => {
   );
 });
 
-slowTest("what came and went is freed by the next short collection", () => {
+slowTest("deleted entries are freed by the next minor garbage collection", () => {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as (how?: { type: "minor" }) => void;
   const registry = new IdMap<number[]>();

@@ -38,7 +38,7 @@ function failures(one: Dialler<DialUrl>, count: number): { pauses: number[]; hos
   return { pauses, hosts };
 }
 
-test("pauses grow after a few failures, up to a bound, and chance only adds to them", () => {
+test("the backoff grows after a few failures up to a limit, and jitter only lengthens it", () => {
   const most = failures(dialler(["a"]), 12).pauses;
   assert.deepEqual(
     most,
@@ -64,7 +64,7 @@ test("URLs are dialled in turn, after failures and after a link that was up", ()
   assert.equal(one.dial(at + 1005)?.host, "c");
 });
 
-test("what a refusal asks for is added to the pause, whether the link was up or not", () => {
+test("a refusal's extra delay is added to the backoff, whether or not the link was up", () => {
   const one = dialler(["a"], { random: 0 });
   one.dial(0);
   one.connected(0);
@@ -106,7 +106,7 @@ test("discovered servers come first, those configured stay, and nonsense is left
   assert.equal(one.urls.length, 3, "an empty list tells nothing");
 });
 
-test("asked to dial anew, it leaves out one pause, and that is neither an error nor a flap", () => {
+test("a redial skips one backoff and counts as neither an error nor a flap", () => {
   const one = dialler(["a"]);
   one.dial(0);
   one.connected(0);
@@ -145,7 +145,7 @@ test("a dialler that rests keeps its link and makes no attempt; one that was sto
   assert.equal(one.nextDeadline(), null);
 });
 
-test("what cannot follow is a programmer's error", () => {
+test("an invalid state transition throws", () => {
   const one = dialler(["a"]);
   assert.throws(() => one.up(0), /that is waiting cannot "up"/);
   one.end(0);

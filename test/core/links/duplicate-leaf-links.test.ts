@@ -8,7 +8,7 @@ const infoOf = (server: string): string =>
   `INFO {"server_id":"${server}","client_id":1,"cluster":"C","info_on_connect":true} \r\n`;
 const ANSWER = `INFO {"connect_info":true,"remote_account":"$G"} \r\n`;
 
-test("a link that is up stays when one that was dialled before it gets so far", () => {
+test("an established link stays when an older attempt completes its handshake", () => {
   const rig = new Rig();
   const [slow, quick] = [rig.remote(), rig.remote()];
   rig.send(quick, infoOf("H2") + ANSWER);

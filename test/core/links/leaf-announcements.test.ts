@@ -79,7 +79,7 @@ const ways: Record<string, (lists: Lists) => { rig: Rig; open: () => Link }> = {
 
 for (const [way, make] of Object.entries(ways)) {
   for (const when of ["before", "after"]) {
-    test(`no name has rights of its own: ${way}, subscribed ${when} the link was up`, () => {
+    test(`no subject bypasses permissions: ${way}, subscribed ${when} the link was up`, () => {
       for (const name of NAMES) {
         for (const deny of [[">"], [name]]) {
           const { rig, open } = make({ allow: null, deny });
@@ -96,7 +96,7 @@ for (const [way, make] of Object.entries(ways)) {
   }
 }
 
-test("an allow-list holds for every name", () => {
+test("an allow list applies to every subject", () => {
   for (const name of NAMES.filter((one) => !one.includes("*") && one !== ">")) {
     const rig = new Rig();
     rig.client(`SUB ${name} 1\r\nSUB ${name} q 2\r\nSUB ok 3\r\n`);
@@ -104,7 +104,7 @@ test("an allow-list holds for every name", () => {
   }
 });
 
-test("loops are found past every list", () => {
+test("loop detection works despite allow and deny lists", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: who({ allow: null, deny: [">"] }) });
   const low = accepted(rig, "low");
   const other = accepted(rig, "", "other");
@@ -129,7 +129,7 @@ test("a hub that changes its permissions is told of the difference", () => {
   assert.match(rig.textOf(listener.id), /MSG b 2 1\r\nx/);
 });
 
-test("interest of a leaf node that comes and goes in one read is told all the same", () => {
+test("a leaf node's interest that starts and ends within one read is still announced", () => {
   const rig = new Rig();
   const other = accepted(rig, "", "other");
   const link = accepted(rig, "", "third");
@@ -138,7 +138,7 @@ test("interest of a leaf node that comes and goes in one read is told all the sa
   assert.deepEqual(lines, ["LS+ a", "LS+ b q 3", "LS- a", "LS- b q"]);
 });
 
-test("interest ends whatever byte its subject or queue ends with", () => {
+test("LS- removes interest whose subject or queue ends in a non-ASCII byte", () => {
   const rig = new Rig();
   const link = accepted(rig, "", "other");
   for (let byte = 0x80; byte <= 0xff; byte++) {
@@ -148,7 +148,7 @@ test("interest ends whatever byte its subject or queue ends with", () => {
   }
 });
 
-test("a hub's interest that may not be served is logged once, but for the services that every hub asks for", () => {
+test("a hub's denied interest is logged once, except for the standard services", () => {
   const rig = new Rig();
   const link = spoke(rig, { denyExports: ["x.>", "$SYS.>"] });
   rig.send(link, "LS+ $SYS.REQ.USER.INFO\r\nLS+ x.1\r\nLS- x.1\r\nLS+ x.1\r\n");

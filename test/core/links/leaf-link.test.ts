@@ -28,7 +28,7 @@ function passed(header: string, user = "a"): string {
   return got;
 }
 
-test("a leaf link speaks for the account that it is bound to, whatever its headers say", () => {
+test("headers cannot make a leaf link act for another account", () => {
   for (const info of [
     `{"acc":"B"}`,
     `{ "acc" : "B" }`,
@@ -47,7 +47,7 @@ test("a leaf link speaks for the account that it is bound to, whatever its heade
   );
 });
 
-test("what is true, what says nothing of a requester, and the system account's word pass as they are", () => {
+test("request info passes unchanged if it is correct, names no requester or comes from the system account", () => {
   const honest = `Nats-Request-Info: { "user":"u", "acc":"A" }`;
   assert.equal(passed(honest), honest);
   assert.equal(passed("Nats-Request: x"), "Nats-Request: x");
@@ -55,7 +55,7 @@ test("what is true, what says nothing of a requester, and the system account's w
   assert.equal(passed(other, "s"), other);
 });
 
-test("leaf links have an interval of pings and a bound of unanswered ones of their own", () => {
+test("leaf links have their own ping_interval and ping_max", () => {
   const rig = new Rig({ leaf: { pingInterval: 1000, pingMax: 1 } }, {}, USERS);
   const leaf = accepted(rig);
   const client = rig.engine.open("client", PLACE, rig.now);
@@ -65,7 +65,7 @@ test("leaf links have an interval of pings and a bound of unanswered ones of the
   assert.equal(client.state, "active");
 });
 
-test("the answer to CONNECT leaves before the interest, however long that is", () => {
+test("the response to CONNECT is sent before the interest list", () => {
   const frames: string[] = [];
   const note = (_: number, frame: Uint8Array): number => {
     frames.push(Buffer.from(frame).toString("latin1"));
@@ -83,7 +83,7 @@ test("the answer to CONNECT leaves before the interest, however long that is", (
   assert.match(frames.slice(answer + 1).join(""), /LS\+ \$LDS/);
 });
 
-test("leaves that come together share their turns, a few at a time", () => {
+test("leaf nodes that connect together get their interest lists a few at a time", () => {
   const rig = new Rig({}, {}, USERS);
   const client = rig.engine.open("client", PLACE, rig.now);
   const subjects = Array.from({ length: 1500 }, (_, i) => `SUB many.${i} ${i}\r\n`).join("");
@@ -95,7 +95,7 @@ test("leaves that come together share their turns, a few at a time", () => {
   assert.ok(done() > 4 && done() < leaves.length, `${done()} in one turn`);
 });
 
-test("a turn tells a leaf of fewer subjects where they are long", () => {
+test("a slice announces fewer subjects if they are long", () => {
   const isToldAtOnce = (length: number): boolean => {
     const rig = new Rig({}, {}, USERS);
     const client = rig.engine.open("client", PLACE, rig.now);
@@ -106,7 +106,7 @@ test("a turn tells a leaf of fewer subjects where they are long", () => {
   assert.deepEqual([10, 4000].map(isToldAtOnce), [true, false]);
 });
 
-test("a hub with very much interest tells it in turns, and all of it before the first message", () => {
+test("a hub announces a large interest list in slices, before the first message", () => {
   const rig = new Rig({}, {}, USERS);
   const client = rig.engine.open("client", PLACE, rig.now);
   const subjects = Array.from({ length: 20_000 }, (_, i) => `SUB many.${i} ${i}\r\n`).join("");

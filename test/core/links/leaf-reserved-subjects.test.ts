@@ -93,7 +93,7 @@ test("an answer that an import waits for passes deny_imports, once", () => {
   assert.equal(rig.textOf(requester.id).split("MSG box 1 1\r\nr\r\n").length, 2);
 });
 
-test("what another server passes on as our answer reaches nobody unless we asked for it", () => {
+test("a forwarded response is dropped unless this server sent the request", () => {
   const rig = new Rig({}, {}, { g: { account: "$G" }, b: { account: "B" } });
   const imports = [
     { kind: "service", account: "$G", subject: "svc", to: "svc", share: false },
@@ -129,7 +129,7 @@ test("what another server passes on as our answer reaches nobody unless we asked
   assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )\S+/g), ["svc", reply, reply, "metric"]);
 });
 
-test("a request that is over lets few answers in, in its own account, and under no other name", () => {
+test("a finished request admits few late responses, only in its account and on its subject", () => {
   const rig = new Rig({}, {}, { g: { account: "$G" }, b: { account: "B" }, c: { account: "C" } });
   const imports = ["$G", "C"].map(
     (account) => ({ kind: "service", account, subject: "svc", to: account, share: false }) as const,
@@ -159,7 +159,7 @@ test("a request that is over lets few answers in, in its own account, and under 
   assert.equal(heard(own, 100), 16);
 });
 
-test("who announces the block of a nats-server 2.9 takes none of its answers away", () => {
+test("announcing the reply prefix of a nats-server 2.9 does not divert its responses", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const [old, other] = ["2.9.10", "2.15.3"].map((version) => {
     const up = rig.remote({});
@@ -173,7 +173,7 @@ test("who announces the block of a nats-server 2.9 takes none of its answers awa
   assert.match(rig.textOf(old.id), /LMSG _R_/);
 });
 
-test("who announces interest in answers opens no way for others without rights to anybody else", () => {
+test("announced interest in responses does not let unauthorised messages reach other subscribers", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const listener = rig.client("SUB > 1\r\nSUB *.*.* q 2\r\n");
   const other = acceptedLeaf(rig, "low");
@@ -187,7 +187,7 @@ test("who announces interest in answers opens no way for others without rights t
   assert.doesNotMatch(rig.textOf(listener.id), /_R_/);
 });
 
-test("answers to a hub's requests pass through, past the rights of the responder's link", () => {
+test("responses to a hub's requests bypass the permissions of the responder's link", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const up = spoke(rig, {});
   rig.send(up, "LS+ _R_.abcdef.>\r\n");
@@ -203,7 +203,7 @@ for (const [version, passed] of [
   ["2.9.10", ["LMSG _R_.abcdef.ghijkl"]],
   ["2.10.0", null],
 ] as const)
-  test(`answers one by one are awaited by nats-server 2.9 alone, and none by a queue group: ${version}`, () => {
+  test(`only nats-server 2.9 awaits responses by literal interest, and queue groups never do: ${version}`, () => {
     const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
     const up = rig.remote({});
     rig.send(up, HUB_INFO.replace("{", `{"version":"${version}",`) + ANSWER);
@@ -220,7 +220,7 @@ for (const [subject, ...announced] of [
   ["_GR_.>", "_GR_.*", "_GR_.*.>"],
   ["_R_.abcdef.> q", "_R_.abcdef.>"],
 ])
-  test(`no client makes its server seem to await answers: ${subject}`, () => {
+  test(`a client's subscription does not count as an awaited response: ${subject}`, () => {
     const rig = new Rig({ clusterName: "C", route: routeOptions() });
     const others = [spoke(rig, {}), memberOf(rig)];
     rig.send(rig.client(`SUB ${subject} 1\r\n`), "UNSUB 1\r\n");
@@ -231,7 +231,7 @@ for (const [subject, ...announced] of [
       ]);
   });
 
-test("an answer passes through however many requests came since, also to a link that is new", () => {
+test("a response passes after any number of later requests, also to a new link", () => {
   const users = { "": { account: "$G" }, low: restricted(["ok.>"]) };
   const rig = new Rig({ maxCacheSize: 100_000 }, {}, users);
   const [first, low] = [spoke(rig, {}), acceptedLeaf(rig, "low")];
@@ -268,7 +268,7 @@ test("answers to requests at another member of the cluster pass the rights of th
   assert.doesNotMatch(rig.textOf(member.id), /others/);
 });
 
-test("a gateway's prefix does not hide an answer from the rights to its subject", () => {
+test("permissions apply to a response's subject behind a gateway prefix", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const up = spoke(rig, {});
   rig.send(up, "LS+ _GR_.>\r\n");
@@ -286,7 +286,7 @@ test("a gateway's prefix before an allowed subject reaches nobody but gateways",
   assert.equal(low.state, "active");
 });
 
-test("no mapping brings to clients what may go to servers alone", () => {
+test("a mapping cannot deliver server-only messages to clients", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const destinations = [{ subject: "admin.>", weight: 100, cluster: "" }];
   const mappings = [{ source: "*.device.>", destinations }];
@@ -298,7 +298,7 @@ test("no mapping brings to clients what may go to servers alone", () => {
   assert.doesNotMatch(rig.textOf(listener.id), /MSG/);
 });
 
-test("a subject that begins like an awaited answer is none", () => {
+test("a subject that only starts with an awaited reply is not a response", () => {
   const rig = new Rig({}, {}, { b: { account: "B" }, low: restricted(["ok.>"]) });
   const names = { account: "$G", subject: "svc", to: "svc" };
   const imports = [{ kind: "service", ...names, share: false }] as const;
@@ -318,7 +318,7 @@ test("a subject that begins like an awaited answer is none", () => {
 });
 
 for (const prefix of ["_GR_.abcdef.ghijkl.", "_GR_.abcdefghijklm.", "_GR_.abcdef-ghijkl-"]) {
-  test(`what a gateway would take off (${prefix}) hides no subject from a deny entry`, () => {
+  test(`a gateway prefix (${prefix}) does not bypass a deny entry`, () => {
     const rules = { allow: null, deny: ["secret.>"] };
     const permissions = { publish: rules, subscribe: rules, responses: null };
     const low: TestUser = { account: "$G", permissions };
@@ -352,7 +352,7 @@ for (const [interest, isTold] of [
   });
 }
 
-test("a hub that grants a queue group alone is told of no interest in it, which would end the link", () => {
+test("interest is not announced to a hub that allows only a queue subscription to it", () => {
   const rig = new Rig();
   const link = rig.remote({});
   const rights = { import: { allow: ["ok", "foo q"], deny: ["no q"] } };
@@ -362,7 +362,7 @@ test("a hub that grants a queue group alone is told of no interest in it, which 
   assert.match(rig.textOf(link.id), /LS\+ ok\r\nLS\+ ok q 1\r\n/);
 });
 
-test("a right to a queue group is no right to messages", () => {
+test("a queue group permission does not allow plain messages", () => {
   const low: TestUser = {
     account: "$G",
     permissions: {
@@ -390,7 +390,7 @@ test("nothing crosses JetStream's border, at any stage of the handshake", () => 
   }
 });
 
-test("no password is taken from the addresses that a hub tells of", () => {
+test("passwords in URLs that a hub announces are ignored", () => {
   const rig = new Rig();
   const told: string[] = [];
   rig.engine.observer.gossip = (_, urls, more): void => void told.push(...urls, ...more);
@@ -399,7 +399,7 @@ test("no password is taken from the addresses that a hub tells of", () => {
   assert.deepEqual(told, ["one:1", "two:2"]);
 });
 
-test("a line that would be too long for a route stays here, and ends no link", () => {
+test("a line that is too long for a route is not sent, and closes no link", () => {
   for (const line of ["LS+ #", "LMSG # 0\r\n", "LMSG a # 0\r\n"])
     for (const length of [60_000, 65_400]) {
       const rig = new Rig({ clusterName: "C", route: routeOptions() });
@@ -413,7 +413,7 @@ test("a line that would be too long for a route stays here, and ends no link", (
     }
 });
 
-test("interest of a member that is beyond our bounds gets no error, which would end its route", () => {
+test("a member's interest beyond the limits is ignored without an error", () => {
   const rig = new Rig({ clusterName: "C", route: routeOptions() });
   const member = memberOf(rig);
   rig.send(member, `RS+ $G ${"a.".repeat(3000)}a\r\nRS+ $G a ${"q".repeat(20_000)} 1\r\n`);
@@ -422,7 +422,7 @@ test("interest of a member that is beyond our bounds gets no error, which would 
   assert.deepEqual(bounds, ["max_sub_tokens", "queue_name_length"]);
 });
 
-test("what looks like an answer costs the same however many clients subscribe to everything", () => {
+test("the cost of checking a response does not grow with wildcard subscribers", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const subs = Array.from({ length: 1000 }, (_, i) => `SUB > q ${i}\r\nSUB _R_.abcdef.> r${i}\r\n`);
   const many = rig.client(subs.join(""));

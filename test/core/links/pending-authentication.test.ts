@@ -7,7 +7,7 @@ import { slowTest } from "../../support/slow.ts";
 
 const USERS = { u: { account: "$G" } };
 
-test("who does not authenticate in time is told and closed", () => {
+test("a client that does not authenticate in time gets an error and is closed", () => {
   const rig = new Rig({ authTimeout: 2000 }, {}, USERS);
   const link = rig.engine.open("client", PLACE, rig.now);
   rig.engine.advance(rig.now + 1999);
@@ -17,7 +17,7 @@ test("who does not authenticate in time is told and closed", () => {
   assert.equal(link.state, "closed");
 });
 
-test("a megabyte is kept of what comes before the verdict, and no more", () => {
+test("at most 1 MiB of input is buffered while authentication is pending", () => {
   const rig = new Rig({}, {}, USERS);
   rig.engine.authenticator = Object.assign(new TableAuthenticator(USERS, false), {
     authenticate: () => null,
@@ -32,7 +32,7 @@ test("a megabyte is kept of what comes before the verdict, and no more", () => {
   assert.equal(link.state, "closed");
 });
 
-slowTest("all links together keep 64 megabytes", () => {
+slowTest("at most 64 MiB of input is buffered for all pending logins", () => {
   const rig = new Rig({}, {}, USERS);
   rig.engine.authenticator = Object.assign(new TableAuthenticator(USERS, false), {
     authenticate: () => null,
@@ -48,29 +48,33 @@ slowTest("all links together keep 64 megabytes", () => {
   assert.equal(links.at(-1)?.state, "closed");
 });
 
-slowTest("long CONNECTs that wait count too, and keep no usual login out", () => {
-  const rig = new Rig({ maxUnauthenticatedPending: 4_000_000 }, {}, USERS);
-  rig.engine.authenticator = Object.assign(new TableAuthenticator(USERS, false), {
-    authenticate: () => null,
-  });
-  const login = (length: number): string => {
-    const link = rig.engine.open("leaf", PLACE, rig.now);
-    rig.send(link, `CONNECT {"user":"u","name":"${"n".repeat(length)}"}\r\nPING\r\n`);
-    return link.state;
-  };
-  for (let round = 0; round < 2; round++) {
-    const states = Array.from({ length: 100 }, () => login(60_000));
-    assert.equal(states.filter((state) => state === "authenticating").length, 4);
-    for (const length of [10, 20_000, 20_000, 5000]) assert.equal(login(length), "authenticating");
-    assert.deepEqual(
-      [...rig.engine.limits.reached].map(({ bound }) => bound),
-      ["max_unauthenticated_pending"],
-    );
-    for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
-  }
-});
+slowTest(
+  "long pending CONNECTs count towards the limit, and do not lock out ordinary logins",
+  () => {
+    const rig = new Rig({ maxUnauthenticatedPending: 4_000_000 }, {}, USERS);
+    rig.engine.authenticator = Object.assign(new TableAuthenticator(USERS, false), {
+      authenticate: () => null,
+    });
+    const login = (length: number): string => {
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      rig.send(link, `CONNECT {"user":"u","name":"${"n".repeat(length)}"}\r\nPING\r\n`);
+      return link.state;
+    };
+    for (let round = 0; round < 2; round++) {
+      const states = Array.from({ length: 100 }, () => login(60_000));
+      assert.equal(states.filter((state) => state === "authenticating").length, 4);
+      for (const length of [10, 20_000, 20_000, 5000])
+        assert.equal(login(length), "authenticating");
+      assert.deepEqual(
+        [...rig.engine.limits.reached].map(({ bound }) => bound),
+        ["max_unauthenticated_pending"],
+      );
+      for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
+    }
+  },
+);
 
-test("long chains of certificates count until their user is in", () => {
+test("long certificate chains count as pending input until the login succeeds", () => {
   const rig = new Rig({ maxUnauthenticatedPending: 1_000_000 }, {}, USERS);
   const names = { subject: "", emails: [], dnsNames: [], uris: [], spkiSha256: "", certSha256: "" };
   const tls = {
@@ -103,7 +107,7 @@ test("cookies count again while a second CONNECT waits", () => {
   assert.equal(rig.engine.links.size, 8);
 });
 
-test("who leaves before the verdict has said what it said, and hears the answers", () => {
+test("input of a client that half-closes during authentication is processed and answered", () => {
   const users = { "": { account: "$G" }, ...USERS };
   const rig = new Rig({}, {}, users);
   const listener = rig.client("SUB a 1\r\n");
@@ -121,7 +125,7 @@ test("who leaves before the verdict has said what it said, and hears the answers
   assert.equal(link.state, "closed");
 });
 
-test("nobody is asked about who leaves and said nothing but PING", () => {
+test("a client that leaves after sending only PING is not authenticated", () => {
   const slow = new TableAuthenticator(USERS);
   slow.delay = () => {};
   const rig = new Rig({}, {}, USERS);

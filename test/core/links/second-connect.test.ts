@@ -20,7 +20,7 @@ function client(rig: Rig, user: string, text: string): Link {
   return link;
 }
 
-test("the right to answer a request stays with the user who got it", () => {
+test("a second CONNECT does not pass response permissions to the new user", () => {
   const rig = new Rig({}, {}, { a: responder("A"), b: responder("B") });
   const link = client(rig, "a", "SUB ask 1\r\nPUB ask admin 0\r\n\r\nPUB admin 0\r\n\r\n");
   assert.doesNotMatch(rig.textOf(link.id), /-ERR/);
@@ -28,7 +28,7 @@ test("the right to answer a request stays with the user who got it", () => {
   assert.match(rig.textOf(link.id), /Permissions Violation for Publish to "admin"/);
 });
 
-test("a service is told who asks now", () => {
+test("a service sees the new requester after a second CONNECT", () => {
   const rig = new Rig({}, {}, { g: { account: "$G" }, s: { account: "S" } });
   const imports = [
     { kind: "service", account: "S", subject: "ask", to: "ask", share: true },

@@ -7,7 +7,7 @@ import {
 } from "../../../src/core/model/interest/announced-weights.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 
-test("each link has the weight that it was told last, and nothing stays of what was taken back", () => {
+test("each link keeps its last announced weight, and withdrawn weights are released", () => {
   const random = new Random(1);
   const slots = [0, 1, 29, 30, 31, 32, 59, 60, 999];
   const plain = new Map<number, number>();
@@ -22,7 +22,7 @@ test("each link has the weight that it was told last, and nothing stays of what 
   assert.equal(list, null);
 });
 
-test("a thousand links that are told the same take a bit each", () => {
+test("a thousand links with the same announced weight use one bit each", () => {
   let list: AnnouncedWeights | null = null;
   for (const weight of [1, 2])
     for (let slot = 0; slot < 1000; slot++) list = withWeight(list, slot, weight);

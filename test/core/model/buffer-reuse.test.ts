@@ -85,7 +85,7 @@ test("a buffer that one of two receivers still holds is not written again before
   assert.equal(rig.allocated, before);
 });
 
-test("the same for payloads that came whole in a chunk", () => {
+test("the buffer of a payload that arrived in one chunk is not reused while a receiver holds it", () => {
   const holder = new Holder();
   const rig = new Rig({}, holder.outlet);
   const slow = rig.client("SUB foo 1\r\n");
@@ -107,7 +107,7 @@ test("the same for payloads that came whole in a chunk", () => {
   assert.ok((holder.text.get(slow.id) ?? "").endsWith(expected));
 });
 
-test("the same for a frame that receivers share", () => {
+test("the buffer of a shared frame is not reused while a receiver holds it", () => {
   const holder = new Holder();
   const rig = new Rig({}, holder.outlet);
   const slow = rig.client("SUB foo 1\r\n");
@@ -129,7 +129,7 @@ test("the same for a frame that receivers share", () => {
   assert.equal(rig.allocated, before);
 });
 
-test("what the transport of a closed link holds is left alone", () => {
+test("buffers that a closed link's transport holds are not reused", () => {
   const holder = new Holder();
   const rig = new Rig({}, holder.outlet);
   const slow = rig.client("SUB foo 1\r\n");
@@ -155,7 +155,7 @@ slowTest("buffers of sizes that are not asked for any more are not kept", () => 
 });
 
 slowTest(
-  "what a stalled receiver's backlog took serves the next one's, and is let go when none comes",
+  "a stalled receiver's buffers are reused for the next backlog, and released when idle",
   () => {
     const holder = new Holder();
     const rig = new Rig({ maxPending: 30 * BIG }, holder.outlet);

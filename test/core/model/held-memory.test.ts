@@ -164,7 +164,7 @@ for (const [what, flood] of Object.entries(FLOODS)) {
   });
 }
 
-slowTest("whoever keeps a closed link does not keep its rules", () => {
+slowTest("a reference to a closed link does not retain its permissions", () => {
   const rig = new Rig();
   const rules = JSON.stringify(Array.from({ length: 5000 }, (_, i) => `${i}.*`));
   const before = held();
@@ -307,18 +307,15 @@ for (const isChanged of [false, true])
     },
   );
 
-slowTest(
-  "max_waiting_messages: what finds no room to wait is delivered at once, and counted",
-  () => {
-    const rig = new Rig({ maxWaitingMessages: 10_000 });
-    const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
-    for (let i = 0; i < 5; i++)
-      rig.send(rig.engine.open("client", PLACE, rig.now), "CONNECT {}\r\nPUB t 0\r\n\r\n");
-    const reached = [...rig.engine.limits.reached].map(({ bound, times }) => [bound, times]);
-    assert.deepEqual(reached, [["max_waiting_messages", 3]]);
-    assert.ok(receiver.outMsgs >= 3 * 5000);
-  },
-);
+slowTest("a message beyond max_waiting_messages is delivered at once, and counted", () => {
+  const rig = new Rig({ maxWaitingMessages: 10_000 });
+  const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
+  for (let i = 0; i < 5; i++)
+    rig.send(rig.engine.open("client", PLACE, rig.now), "CONNECT {}\r\nPUB t 0\r\n\r\n");
+  const reached = [...rig.engine.limits.reached].map(({ bound, times }) => [bound, times]);
+  assert.deepEqual(reached, [["max_waiting_messages", 3]]);
+  assert.ok(receiver.outMsgs >= 3 * 5000);
+});
 
 function accounts(count: number): [Rig, string[]] {
   const names = Array.from({ length: count }, (_, i) => `a${i}`);
@@ -326,7 +323,7 @@ function accounts(count: number): [Rig, string[]] {
   return [new Rig({ maxCacheSize: LIMIT }, {}, users), names];
 }
 
-slowTest("accounts that had many subjects keep nothing for them that is not counted", () => {
+slowTest("accounts that had many subjects retain no uncounted memory", () => {
   const [rig, names] = accounts(40);
   const text = Array.from({ length: 8700 }, (_, i) => `PUB ${i} 0\r\n\r\n`).join("");
   const before = held();
@@ -335,15 +332,18 @@ slowTest("accounts that had many subjects keep nothing for them that is not coun
   assert.ok(grown < 3 * LIMIT && rig.engine.links.size > 0, `${grown} bytes are held`);
 });
 
-slowTest("nor for long wildcards that came and went, which still make its answers stale", () => {
-  const [rig, names] = accounts(100);
-  const publish = `PUB a.${LONG}.b 0\r\n\r\n`;
-  const text = `${publish}SUB a.${LONG}.* 1\r\n${publish}UNSUB 1\r\n`.repeat(32);
-  const before = held();
-  for (const name of names) assert.equal(client(rig, name, "", text).outMsgs, 32);
-  const grown = held() - before;
-  assert.ok(grown < 2 * LIMIT && rig.engine.links.size > 0, `${grown} bytes are held`);
-});
+slowTest(
+  "removed long wildcards retain no uncounted memory, and still invalidate cached results",
+  () => {
+    const [rig, names] = accounts(100);
+    const publish = `PUB a.${LONG}.b 0\r\n\r\n`;
+    const text = `${publish}SUB a.${LONG}.* 1\r\n${publish}UNSUB 1\r\n`.repeat(32);
+    const before = held();
+    for (const name of names) assert.equal(client(rig, name, "", text).outMsgs, 32);
+    const grown = held() - before;
+    assert.ok(grown < 2 * LIMIT && rig.engine.links.size > 0, `${grown} bytes are held`);
+  },
+);
 
 slowTest("traces that wait for thousands of receivers count with their steps", () => {
   const rig = new Rig({ maxSubscriptionMemory: 8 * LIMIT, maxCacheSize: MB });
@@ -462,7 +462,7 @@ slowTest("equal rules of connected users are kept once, however many users there
   assert.equal(rig.engine.limits.subscriptions.used, used);
 });
 
-slowTest("a leaf node that waits for a second verdict does not keep the rules of its first", () => {
+slowTest("a leaf node whose second login is pending does not retain its first permissions", () => {
   const rig = new Rig();
   const link = rig.engine.open("leaf", PLACE, rig.now);
   rig.send(link, `CONNECT {"deny_pub":["${"*.".repeat(400)}a"]}\r\n`);
@@ -472,7 +472,7 @@ slowTest("a leaf node that waits for a second verdict does not keep the rules of
   assert.deepEqual([link.state, link.ownFilterBytes < 100], ["authenticating", true]);
 });
 
-slowTest("leaf nodes that come and go leave no more work behind than two of them", () => {
+slowTest("reconnecting leaf nodes leave at most the cleanup work of two links", () => {
   const turnsAfter = (count: number): number => {
     const rig = new Rig();
     rig.client(Array.from({ length: 20_000 }, (_, i) => `SUB s.${i} ${i}\r\n`).join(""));

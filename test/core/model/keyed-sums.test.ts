@@ -4,7 +4,7 @@ import test from "node:test";
 import * as fc from "fast-check";
 import { KeyedSums } from "../../../src/core/model/keyed-sums.ts";
 
-test("sums are those of a map that forgets what is 0, whatever is added and taken off", () => {
+test("keyed sums behave like a Map that deletes entries at 0", () => {
   const step = fc.record({
     key: fc.constantFrom("a", "b", "c"),
     delta: fc.integer({ min: -2, max: 2 }),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isBeyond, leastOf, NO_LIMIT } from "../../../src/core/model/account/limit.ts";
 
-test("-1 alone is no limit: what is lower allows nothing", () => {
+test("-1 means unlimited, and lower values allow nothing", () => {
   assert.deepEqual(
     [NO_LIMIT, 0, 5, -7].map((limit) => isBeyond(limit, 1)),
     [false, true, false, true],

@@ -17,7 +17,7 @@ function leavesNothing(round: (i: number) => void): void {
   ok(grown < MAX, `${grown} bytes`);
 }
 
-slowTest("the look for requests whose wildcard has gone", () => {
+slowTest("a paused scan for requests whose wildcard was removed does not accumulate memory", () => {
   const rig = new Rig({}, {}, { s: { account: "S" }, a: { account: "A" } });
   const offer = { subject: "svc", responseType: "singleton", threshold: 120_000 } as const;
   defineAccounts(rig.engine, [
@@ -46,14 +46,17 @@ slowTest("the look for requests whose wildcard has gone", () => {
   ok(asking.state === "active");
 });
 
-slowTest("the count of a cluster's interest for a leaf node that has left", () => {
-  const [here] = Mesh.of(1) as [Member];
-  const client = here.client(Array.from({ length: 20_000 }, (_, i) => `SUB s ${i}\r\n`).join(""));
-  const leaf = here.engine.open("leaf", PLACE, 0);
-  here.feed(leaf, 'CONNECT {"name":"l"}\r\n');
-  ok(leaf.leaf?.unannounced, "the walk has begun");
-  here.engine.close(leaf, "Client Closed");
-  while (!here.engine.scheduler.jobs.isEmpty) here.engine.advance(here.engine.now);
-  leavesNothing(() => here.send(client, "SUB s x\r\nUNSUB x\r\n".repeat(20)));
-  ok(client.state === "active");
-});
+slowTest(
+  "a paused count of a cluster's interest for a closed leaf node does not accumulate memory",
+  () => {
+    const [here] = Mesh.of(1) as [Member];
+    const client = here.client(Array.from({ length: 20_000 }, (_, i) => `SUB s ${i}\r\n`).join(""));
+    const leaf = here.engine.open("leaf", PLACE, 0);
+    here.feed(leaf, 'CONNECT {"name":"l"}\r\n');
+    ok(leaf.leaf?.unannounced, "the walk has begun");
+    here.engine.close(leaf, "Client Closed");
+    while (!here.engine.scheduler.jobs.isEmpty) here.engine.advance(here.engine.now);
+    leavesNothing(() => here.send(client, "SUB s x\r\nUNSUB x\r\n".repeat(20)));
+    ok(client.state === "active");
+  },
+);

@@ -23,7 +23,7 @@ test("interest is announced if an allow entry shares a subject with it, and no d
   }
 });
 
-test("entries that have nothing to do with it are not looked at", () => {
+test("unrelated permission entries are not examined", () => {
   const list = Array.from({ length: 3000 }, (_, i) => `_INBOX.${i}.x`);
   const filter = new SubjectFilter({ allow: list, deny: list });
   const ask = (): boolean => filter.allowsAnnouncement(utf8ToLatin1("_INBOX.mine.*"));

@@ -46,14 +46,14 @@ for (const [name, bytesPerMs, delay, most] of [
   ["100 Mbit/s", 12_500, 5, 400],
   ["a local socket", 500_000, 0.1, 400],
 ] as const) {
-  test(`the window fits ${name}: the line is used, and little is under way`, () => {
+  test(`the window for ${name} fills the link with little data in flight`, () => {
     const { crossed, mostBelow } = overLine(new SendWindow(), { bytesPerMs, delay }, 60_000);
     assert.ok(crossed > 0.9, `${(crossed * 100).toFixed(1)} % of the line was used`);
     assert.ok(mostBelow < most, `${mostBelow.toFixed(0)} ms of output were under way`);
   });
 }
 
-test("a PONG acknowledges what was sent before its PING, and one that was not asked for nothing", () => {
+test("a PONG acknowledges the data before its PING, and an unsolicited PONG acknowledges nothing", () => {
   const window = new SendWindow();
   assert.equal(window.ponged(1, 0), -1);
   window.sent(1000);
@@ -63,7 +63,7 @@ test("a PONG acknowledges what was sent before its PING, and one that was not as
   assert.equal(window.inFlight, 500);
 });
 
-test("one late answer of a busy peer leaves as much room as a line of that rate has", () => {
+test("one late PONG from a busy peer does not shrink the window", () => {
   const window = new SendWindow();
   const { bytes } = window;
   for (const [sentAt, time] of [
@@ -77,7 +77,7 @@ test("one late answer of a busy peer leaves as much room as a line of that rate 
   assert.equal(window.bytes, bytes);
 });
 
-test("an answer that does not come stops the output, unless what arrives explains the delay", () => {
+test("a missing PONG stops output, unless incoming traffic explains the delay", () => {
   const window = new SendWindow();
   window.sent(1000);
   window.pinged(1, 0, PING);
@@ -89,7 +89,7 @@ test("an answer that does not come stops the output, unless what arrives explain
   assert.equal(window.room(5000, 50_000), Number.POSITIVE_INFINITY);
 });
 
-test("an answer is owed only after what is ahead of its PING had the time to cross", () => {
+test("a PONG is due only after the data ahead of its PING had time to cross", () => {
   const window = new SendWindow();
   window.sent(1_000_000);
   window.pinged(1, 0, PING);

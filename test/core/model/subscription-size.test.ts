@@ -7,7 +7,7 @@ import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/c
 import { slowTest } from "../../support/slow.ts";
 import { client, LIMIT, LONG, MB } from "./memory-fixtures.ts";
 
-slowTest("subscriptions that get no message take 400 bytes each, not 650", () => {
+slowTest("a subscription that gets no message uses about 400 bytes", () => {
   const rig = new Rig({}, {}, { a: { account: "A" } });
   const link = client(rig, "a", "", "PUB a 0\r\n\r\n");
   const before = held();

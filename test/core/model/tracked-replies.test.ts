@@ -11,7 +11,7 @@ const LONG = "n".repeat(3800);
 
 for (const isAnswered of [false, true])
   slowTest(
-    `a reply that is named again weighs what it holds${isAnswered ? ", also after its answer" : ""}`,
+    `a reused reply subject is charged for the memory it holds${isAnswered ? ", also after its answer" : ""}`,
     () => {
       const budget = new CacheBudget(
         () => 64 * MB,

@@ -5,7 +5,7 @@ import { isOpen } from "../../../src/core/index.ts";
 import { Rig } from "../rig.ts";
 
 for (const verb of ["CONNECT", "PUB", "SUB", "INFO"]) {
-  test(`blanks without end behind ${verb} are a control line too long`, () => {
+  test(`endless blanks after ${verb} exceed max_control_line`, () => {
     const rig = new Rig();
     const link = rig.client();
     const blanks = " ".repeat(32 * 1024);
@@ -15,7 +15,7 @@ for (const verb of ["CONNECT", "PUB", "SUB", "INFO"]) {
   });
 }
 
-test("blanks in front of an argument do not count while there are as many as a line may be long", () => {
+test("up to max_control_line blanks before an argument are not counted", () => {
   const rig = new Rig();
   const sub = rig.client("SUB foo 1\r\n");
   const link = rig.client("PUB");

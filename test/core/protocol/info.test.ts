@@ -21,7 +21,7 @@ const FIELDS: InfoFields = {
   connect_urls: [],
 };
 
-test("an INFO line says what is true now, whatever was kept of the one before", () => {
+test("a cached INFO line is updated when its values change", () => {
   const lines = new InfoLines();
   const changes: readonly Partial<InfoFields>[] = [
     {},

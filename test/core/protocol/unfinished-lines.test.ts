@@ -46,7 +46,7 @@ test("pieces of one byte take as much memory as one piece", () => {
   assert.equal(gathered.memory, 0);
 });
 
-test("a payload takes the memory of what has come, not of what was announced", () => {
+test("a partial payload uses memory for the received bytes, not the announced size", () => {
   const rig = new Rig({ maxPayload: 64 * 1024 * 1024 });
   const listener = rig.client("SUB large 1\r\n");
   const link = rig.client();

@@ -107,7 +107,7 @@ test("the members of a queue group that may not have a message do not each read 
   assert.equal(many.outMsgs, 1);
 });
 
-test("a lost wildcard does not have many open requests matched against many patterns at once", () => {
+test("removing a wildcard does not match all open requests against all patterns at once", () => {
   const rig = new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
   const imports = [{ kind: "service", account: "A", subject: "s", to: "s", share: false }] as const;
   defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
@@ -128,7 +128,7 @@ test("a lost wildcard does not have many open requests matched against many patt
   assert.ok(effort.steps - before < 100_000, `${effort.steps - before} steps`);
 });
 
-test("a message does not have all interest told at once after a hub's new permissions", () => {
+test("a message does not force all interest to be announced at once after a hub changes permissions", () => {
   const rig = new Rig();
   const hub = rig.remote();
   const info = 'INFO {"server_id":"H","client_id":1,"leafnode_urls":[],"info_on_connect":true}';
@@ -142,7 +142,7 @@ test("a message does not have all interest told at once after a hub's new permis
   assert.equal(hub.leaf?.announced, 1);
 });
 
-test("a leaf node that has its interest told again and again, and reads none, is a slow consumer", () => {
+test("a leaf node that does not read repeated interest announcements is a slow consumer", () => {
   let held = 0;
   const take = (link: number, frames: readonly Uint8Array[]): number =>
     rig.engine.links.get(link)?.leaf == null ? 0 : (held += Buffer.concat(frames).length);

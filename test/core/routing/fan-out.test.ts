@@ -26,7 +26,7 @@ test("messages of a thousand subjects in one chunk take no buffer for each subje
   assert.ok(taken < 32 * 1024 * 1024, `${taken} bytes of buffers`);
 });
 
-test("the same for two leaf links", () => {
+test("messages on many subjects to two leaf links need no buffer per subject", () => {
   const rig = new Rig();
   const leaves = [1, 2].map((n) => {
     const place = { host: "127.0.0.1", port: n, connectionType: "LEAFNODE" } as const;

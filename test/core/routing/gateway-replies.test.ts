@@ -28,7 +28,7 @@ test("a client answers a request that came through a gateway", () => {
   assert.doesNotMatch(rig.textOf(service.id), /-ERR/);
 });
 
-test("answers go back to a hub that has not asked for any", () => {
+test("responses return to a hub that announced no interest in them", () => {
   const rig = new Rig();
   const hub = asked(rig);
   const service = rig.client("SUB svc 1\r\n");
@@ -37,7 +37,7 @@ test("answers go back to a hub that has not asked for any", () => {
   assert.ok(rig.textOf(hub.id).endsWith(`LMSG ${REPLY} 1\r\nr\r\n`));
 });
 
-test("nobody publishes to a gateway's subject that was not asked there", () => {
+test("publishing to a gateway reply subject requires a request from that gateway", () => {
   const rig = new Rig();
   const hub = asked(rig);
   const client = rig.client(`SUB svc 1\r\nPUB ${REPLY} 1\r\nr\r\n`);
@@ -47,7 +47,7 @@ test("nobody publishes to a gateway's subject that was not asked there", () => {
   assert.equal(rig.textOf(client.id).split("-ERR").length, 5);
 });
 
-test("the responder's permissions speak of the subject behind the prefix", () => {
+test("the responder's permissions apply to the subject behind the prefix", () => {
   const rules = (allow: string[]): TestUser => ({
     account: "$G",
     permissions: {

@@ -25,7 +25,7 @@ for (const [what, lines] of Object.entries({
   "too long": `Nats-Request-Info: {"acc":"SYS","a":"${"a".repeat(40_000)}"}\r\n`,
   "there too often": 'Nats-Request-Info: {"acc":"SYS"}\r\n'.repeat(1000),
 })) {
-  test(`a requester's header that is ${what} goes, and the message arrives`, () => {
+  test(`a request info header that is ${what} is removed, and the message arrives`, () => {
     const text = delivered(`Mine: 1\r\n${lines}`);
     assert.match(text, /Mine: 1/);
     assert.ok(!text.includes("SYS") && text.length < 200);

@@ -32,7 +32,7 @@ test("others are answered while the copies are made, and each subscription gets 
   assert.equal(new Set(sids).size, MANY);
 });
 
-slowTest("what a publisher says next comes after them, also if it leaves", () => {
+slowTest("a publisher's next message follows its sliced delivery, even if it disconnects", () => {
   for (const leaves of [false, true]) {
     const { rig, many, publisher } = rigWithMany();
     rig.send(many, "SUB a.> all\r\n");
@@ -47,20 +47,23 @@ slowTest("what a publisher says next comes after them, also if it leaves", () =>
   }
 });
 
-slowTest("who unsubscribes or leaves in between gets no more", () => {
-  const { rig, many, publisher } = rigWithMany();
-  rig.send(publisher, "PUB a.b 5\r\nfirst\r\n");
-  const last = MANY - 1;
-  rig.send(many, `UNSUB ${last}\r\nPING\r\n`);
-  rig.takeTurns();
-  assert.equal(copies(rig.textOf(many.id)), MANY - 1);
-  rig.send(publisher, "PUB a.b 5\r\nfirst\r\n");
-  rig.engine.closed(many.id, "Client Closed", rig.now);
-  rig.takeTurns();
-  assert.equal(rig.engine.links.size, 1);
-  rig.send(publisher, "PING\r\n");
-  assert.match(rig.textOf(publisher.id), /PONG/);
-});
+slowTest(
+  "a client that unsubscribes or disconnects during a sliced delivery gets no more messages",
+  () => {
+    const { rig, many, publisher } = rigWithMany();
+    rig.send(publisher, "PUB a.b 5\r\nfirst\r\n");
+    const last = MANY - 1;
+    rig.send(many, `UNSUB ${last}\r\nPING\r\n`);
+    rig.takeTurns();
+    assert.equal(copies(rig.textOf(many.id)), MANY - 1);
+    rig.send(publisher, "PUB a.b 5\r\nfirst\r\n");
+    rig.engine.closed(many.id, "Client Closed", rig.now);
+    rig.takeTurns();
+    assert.equal(rig.engine.links.size, 1);
+    rig.send(publisher, "PING\r\n");
+    assert.match(rig.textOf(publisher.id), /PONG/);
+  },
+);
 
 slowTest(
   "a message to thousands of clients leaves in turns, and each gets all of them in order",
@@ -84,7 +87,7 @@ slowTest(
   },
 );
 
-slowTest("a client that sends no more gets what has not had its turn, and closes", () => {
+slowTest("a half-closed client receives its queued deliveries before it is closed", () => {
   const rig = new Rig();
   const clients = Array.from({ length: 3000 }, () => rig.client("SUB a.b 1\r\n"));
   const last = clients.at(-1) as Link;
@@ -96,7 +99,7 @@ slowTest("a client that sends no more gets what has not had its turn, and closes
   assert.equal(last.state, "closed");
 });
 
-slowTest("who publishes to thousands of clients waits for a slow one of them", () => {
+slowTest("a publisher to thousands of clients waits for a slow one", () => {
   const slow = new Set<number>();
   const paused: number[] = [];
   const queued = (link: number, bytes: number): number => (slow.has(link) ? bytes : 0);
@@ -121,7 +124,7 @@ slowTest("who publishes to thousands of clients waits for a slow one of them", (
   assert.equal(clients.at(-1)?.state, "active");
 });
 
-slowTest("who publishes to thousands of subscriptions of one slow client waits for it", () => {
+slowTest("a publisher to thousands of subscriptions of one slow client waits for it", () => {
   let slow = 0;
   let held = 0;
   const queued = (link: number, bytes: number): number => (link === slow ? (held += bytes) : 0);
@@ -252,7 +255,7 @@ for (const [what, user, sub, verb] of [
   });
 }
 
-test("a stored subject does not have all queue groups taken apart for each message", () => {
+test("queue groups are not regrouped for each message with a stored subject", () => {
   const rig = new Importing();
   const many = rig.join("client", "a", lines(100, "SUB a.b q# #"));
   const leaf = rig.join("leaf", "a");
@@ -298,7 +301,7 @@ test("one of thousands of queue groups loses nothing when its member hands over"
   assert.equal(copies(rig.textOf(worker.id)), 1);
 });
 
-test("thousands that import a stream are no responders of a service", () => {
+test("thousands of stream importers do not count as responders of a service", () => {
   const rig = new Importing();
   rig.join("client", "b", lines(6000, "SUB in.* #"));
   const asking = rig.join("client", "b", "SUB box 1\r\nPUB svc box 0\r\n\r\n");

@@ -112,7 +112,7 @@ test("a header that asks for a trace is found wherever it stands", () => {
   assert.equal(traces.length, sent);
 });
 
-test("messages that ask in another way are not traced", () => {
+test("messages without a valid trace header are not traced", () => {
   const { rig: one, traces, link } = rig();
   const other = one.client("SUB foo 1\r\n");
   const headers = [
@@ -131,7 +131,7 @@ test("messages that ask in another way are not traced", () => {
   assert.equal(one.textOf(other.id).match(/HMSG foo/g)?.length, headers.length);
 });
 
-test("what is traced only reaches nobody, and counts as delivered", () => {
+test("a trace-only message reaches no subscriber, and counts as delivered", () => {
   const { rig: one, traces } = rig();
   const link = one.client(
     `CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\nSUB box 1\r\n`,
@@ -152,7 +152,7 @@ test("what is traced only reaches nobody, and counts as delivered", () => {
   assert.match(one.textOf(other.id), /HMSG foo/);
 });
 
-test("a destination that is none keeps the trace back, and the message if it was to be traced only", () => {
+test("an invalid trace destination suppresses the trace, and a trace-only message is not delivered", () => {
   const { rig: one, traces, link } = rig();
   const other = one.client("SUB foo 1\r\n");
   one.send(link, hpub("foo", block("Nats-Trace-Dest: a.*")));
@@ -176,7 +176,7 @@ test("the old header Nats-Trace-Origin-Account switches tracing off on the whole
   assert.match(one.log.join("\n"), /because of header "Nats-Trace-Origin-Account" with value="A"/);
 });
 
-test("no echo and deny lists stand in the trace", () => {
+test("a trace reports no-echo and deny lists", () => {
   const deny = {
     publish: { allow: null, deny: ["no.>"] },
     subscribe: { allow: null, deny: ["foo.x"] },
@@ -280,7 +280,7 @@ test("a leaf link gets the hop, and the next server traces with it", () => {
   sim.checkConverged();
 });
 
-test("a leaf of an older protocol is said not to trace, and does not get what is to be traced only", () => {
+test("a leaf with an older protocol is reported as unable to trace, and gets no trace-only message", () => {
   const made = new Rig();
   const traces = collect(made);
   const sender = made.client();
@@ -448,7 +448,7 @@ for (const [asker, hop] of [
   });
 }
 
-test("header blocks are read as far as they are whole", () => {
+test("a truncated header block is read up to its last complete header", () => {
   const entries = headerEntries(
     utf8ToLatin1("NATS/1.0\r\nA: 1 \r\nB:\r\n: x\r\nC:\t2\r\nD: cut"),
     9,
@@ -460,7 +460,7 @@ test("header blocks are read as far as they are whole", () => {
   assert.equal(headerEntries(utf8ToLatin1("NATS/1.0 404\r\nA: 1\r\n\r\n"), 9), null);
 });
 
-test("a header that is set stands last, once", () => {
+test("setting a header appends it and removes earlier copies", () => {
   const set = (text: string): string =>
     Buffer.from(setLenient(utf8ToLatin1(text), "K", "new")).toString();
   assert.equal(set(""), "NATS/1.0\r\nK: new\r\n\r\n");

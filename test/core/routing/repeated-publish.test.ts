@@ -60,7 +60,7 @@ function play(
   };
 }
 
-slowTest("a run delivers and counts what its messages would alone", () => {
+slowTest("repeated publishes are delivered and counted like single ones", () => {
   fc.assert(
     fc.property(script, receivers, fc.integer({ min: 40, max: 5000 }), (lines, subs, cut) => {
       let n = 0;
@@ -82,7 +82,7 @@ slowTest("a run delivers and counts what its messages would alone", () => {
   );
 });
 
-test("a run to another member of the cluster says what its messages would alone", () => {
+test("repeated publishes reach a route exactly as single ones would", () => {
   const hello =
     'CONNECT {"name":"NB","cluster":"C"}\r\nINFO {"server_id":"NB","server_name":"b","cluster":"C"';
   const told = (account: string, messages: string, cut: number): unknown => {
@@ -107,7 +107,7 @@ test("a run to another member of the cluster says what its messages would alone"
   }
 });
 
-test("an operation between two messages of a run comes between them", () => {
+test("an operation between repeated publishes keeps its position", () => {
   const rig = new Rig();
   const sub = rig.client("SUB a 1\r\n");
   const pub = rig.client();
@@ -120,7 +120,7 @@ test("an operation between two messages of a run comes between them", () => {
   assert.equal(sub.outMsgs, 10, "what stood before the error was delivered");
 });
 
-test("a publisher without echo is left out of a fan that it belongs to", () => {
+test("a publisher without echo is excluded from its own fan-out", () => {
   const rig = new Rig();
   const other = rig.client("SUB a 1\r\n");
   const third = rig.client("SUB a 1\r\n");

@@ -95,7 +95,7 @@ test("the only producer of a slow reader waits early, goes on when there is room
   assert.ok(slow.outMsgs > 190);
 });
 
-test("a producer that others read from waits only when much is held for the slow one", () => {
+test("a producer with other subscribers waits only when the slow one has a large backlog", () => {
   const rig = new Readers();
   rig.reader(false);
   const slow = rig.reader(true);
@@ -176,28 +176,31 @@ for (const [beside, subjects] of [
     ["a little all the time", 16 * 1024, 100],
     ["much, and then rests", 4 * MB, 8000],
   ] as const) {
-    slowTest(`whoever reads ${beside} waits never long for one who reads ${pace}`, () => {
-      const rig = new Readers({ writeDeadline: 10_000, pingInterval: 3_600_000 });
-      rig.client(`SUB ${subjects.at(-1)} 1\r\n`);
-      const slow = rig.reader(true);
-      const source = rig.client();
-      let [longest, since, sent] = [0, 0, 0];
-      for (let time = 0; time < 60_000; time += 10) {
-        for (let i = 0; i < 2 && !rig.paused.has(source.id); i++) {
-          longest = Math.max(longest, time - since);
-          since = time;
-          rig.send(source, chunkFor(subjects[sent++ % subjects.length] ?? ""));
+    slowTest(
+      `a subscriber that reads ${beside} is never delayed long by one that reads ${pace}`,
+      () => {
+        const rig = new Readers({ writeDeadline: 10_000, pingInterval: 3_600_000 });
+        rig.client(`SUB ${subjects.at(-1)} 1\r\n`);
+        const slow = rig.reader(true);
+        const source = rig.client();
+        let [longest, since, sent] = [0, 0, 0];
+        for (let time = 0; time < 60_000; time += 10) {
+          for (let i = 0; i < 2 && !rig.paused.has(source.id); i++) {
+            longest = Math.max(longest, time - since);
+            since = time;
+            rig.send(source, chunkFor(subjects[sent++ % subjects.length] ?? ""));
+          }
+          rig.pass(10);
+          if (slow.shutdown.reason === null && time % rest === 0) rig.take(slow, bytes);
         }
-        rig.pass(10);
-        if (slow.shutdown.reason === null && time % rest === 0) rig.take(slow, bytes);
-      }
-      assert.ok(longest <= 100, `${longest} ms`);
-      assert.ok(sent > 1000, `${sent} chunks`);
-    });
+        assert.ok(longest <= 100, `${longest} ms`);
+        assert.ok(sent > 1000, `${sent} chunks`);
+      },
+    );
   }
 }
 
-slowTest("a slow reader that comes back does not hold others back anew", () => {
+slowTest("reconnecting does not reset a slow reader's stall time", () => {
   const rig = new Readers({ maxProducerStall: 5000 });
   rig.reader(false);
   const source = rig.client();
@@ -230,7 +233,7 @@ test("a client that reads its own messages slowly sends them slowly", () => {
   assert.equal(client.outMsgs, client.inMsgs);
 });
 
-test("a client is not taken for dead while its PINGs wait behind what it is taking", () => {
+test("a client is not stale while its PINGs wait behind output that it is reading", () => {
   const rig = new Readers({ pingInterval: 1000, pingMax: 2 });
   const slow = rig.reader(true);
   rig.fill(rig.client());
@@ -243,7 +246,7 @@ test("a client is not taken for dead while its PINGs wait behind what it is taki
   assert.equal(slow.shutdown.reason, "Stale Connection");
 });
 
-test("a client that sends no more has as long as any other for what waits, and closes then", () => {
+test("a half-closed client gets the usual write deadline for its pending output, and is then closed", () => {
   const rig = new Readers({ writeDeadline: 10_000, pingInterval: 1000, pingMax: 2 });
   const slow = rig.reader(true);
   const source = rig.client();
@@ -265,7 +268,7 @@ test("a client that sends no more has as long as any other for what waits, and c
   assert.notEqual(stuck.shutdown.reason, null);
 });
 
-test("what a kernel took at first makes no reader of one who never read, however late one looks", () => {
+test("output that only the kernel buffered does not make a client count as reading", () => {
   const rig = new Readers();
   rig.reader(false);
   const source = rig.client();
@@ -282,7 +285,7 @@ test("what a kernel took at first makes no reader of one who never read, however
   assert.ok(paused < 600, `held back for ${paused} ms`);
 });
 
-test("a client that takes nothing does not stop its only producer for ever", () => {
+test("a client that reads nothing does not block its only producer indefinitely", () => {
   const rig = new Readers();
   const stuck = rig.reader(true);
   const source = rig.client();
@@ -296,7 +299,7 @@ test("a client that takes nothing does not stop its only producer for ever", () 
   assert.equal(rig.paused.has(source.id), false);
 });
 
-test("with no_fast_producer_stall nobody waits, and a slow client goes without", () => {
+test("with no_fast_producer_stall producers never wait, and a slow client misses messages", () => {
   const rig = new Readers({ noStall: true });
   const slow = rig.reader(true);
   const source = rig.client();

@@ -147,7 +147,7 @@ slowTest("a client whose last message very many receive is read again", () => {
   }
 });
 
-test("those whose turn was over go on one after the other, in order, with what came in the meantime", () => {
+test("links whose time slice ended resume in order, including their newer input", () => {
   const rig = new Turns();
   const receiver = rig.client("SUB > 1\r\n");
   const links = [rig.client(), rig.client()];
@@ -171,7 +171,7 @@ test("those whose turn was over go on one after the other, in order, with what c
   assert.ok(second < first, "neither waits for the end of the other");
 });
 
-test("a link that is gone leaves none of the subscriptions that waited", () => {
+test("a closed link's deferred input leaves no subscriptions behind", () => {
   const rig = new Turns();
   const link = rig.client();
   rig.send(
@@ -183,7 +183,7 @@ test("a link that is gone leaves none of the subscriptions that waited", () => {
   assert.equal(rig.engine.global.sublist.count, 0);
 });
 
-test("a link that subscribed to much leaves in turns, and gets nothing meanwhile", () => {
+test("a closing link's many subscriptions are removed in slices, and receive nothing meanwhile", () => {
   const rig = new Turns();
   rig.isOver = false;
   for (const kind of ["client", "leaf"] as const) {
@@ -203,7 +203,7 @@ test("a link that subscribed to much leaves in turns, and gets nothing meanwhile
   }
 });
 
-test("a link whose turn is not over is taken whole", () => {
+test("input that fits a time slice is processed at once", () => {
   const rig = new Turns();
   rig.isOver = false;
   const link = rig.client();
@@ -212,7 +212,7 @@ test("a link whose turn is not over is taken whole", () => {
   assert.equal(rig.paused.size, 0);
 });
 
-test("of many that send much at once one has a long turn, the others a short one", () => {
+test("of many busy links, one gets a long time slice and the others a short one", () => {
   let now = 0;
   const rounds: (() => void)[] = [];
   const isOver = turnLimiter(
@@ -270,7 +270,7 @@ test("a member of a queue group that is gone is not chosen while its last input 
   assert.equal((rig.textOf(stays.id) + rig.textOf(goes.id)).match(/MSG/g)?.length, COUNT);
 });
 
-test("who is gone is sent nothing for a last turn that ends in an error", () => {
+test("a closed link is sent no error for its deferred input", () => {
   const rig = new Turns();
   const busy = rig.client();
   rig.send(busy, `${many((i) => `PUB b.${i} 1\r\nx\r\n`)}NONSENSE\r\n`);
@@ -280,7 +280,7 @@ test("who is gone is sent nothing for a last turn that ends in an error", () => 
   assert.equal(rig.textOf(busy.id), before);
 });
 
-test("what comes in two pieces is not lost, whatever others have cost in between", () => {
+test("input split into two reads survives expensive work of other links in between", () => {
   const rig = new Turns();
   const receiver = rig.client("SUB c c\r\n");
   rig.send(receiver, Array.from({ length: 3000 }, (_, i) => `SUB b ${i}\r\n`).join(""));
@@ -297,7 +297,7 @@ test("what comes in two pieces is not lost, whatever others have cost in between
   assert.equal(rig.textOf(receiver.id).match(/hello/g)?.length, message.length - 1);
 });
 
-test("a leaf that is back does not overtake what it sent before it was gone", () => {
+test("a reconnected leaf's messages do not overtake those of its previous link", () => {
   const rig = new Turns();
   const receiver = rig.client("SUB b.* 1\r\n");
   const sent: string[] = [];
@@ -314,7 +314,7 @@ test("a leaf that is back does not overtake what it sent before it was gone", ()
   assert.deepEqual(isRead, [true]);
 });
 
-test("a CONNECT in the last turns of a leaf neither replaces the next link nor waits for it", () => {
+test("a CONNECT in a closed leaf link's deferred input neither replaces nor waits for the next link", () => {
   for (const isNextGone of [false, true]) {
     const rig = new Turns();
     const first = rig.leaf();
@@ -329,7 +329,7 @@ test("a CONNECT in the last turns of a leaf neither replaces the next link nor w
   }
 });
 
-test("a turn does not begin anew when the server answers a request", () => {
+test("a time slice does not restart when the server answers a request", () => {
   const rig = new Turns();
   const { engine } = rig;
   let clock = rig.now;
@@ -347,7 +347,7 @@ test("a turn does not begin anew when the server answers a request", () => {
 });
 
 for (const kind of ["client", "leaf"] as const)
-  slowTest(`what waits of connections that are gone has a bound: ${kind}`, () => {
+  slowTest(`the deferred input of closed connections has a limit: ${kind}`, () => {
     const rig = new Turns();
     const input =
       many((i) => `${kind === "leaf" ? "LS+" : "SUB a"} b.${i}\r\n`) + "?".repeat(2 ** 20);
@@ -366,63 +366,63 @@ for (const kind of ["client", "leaf"] as const)
     assert.match(rig.log.join("\n"), /reached max_closing_pending/);
   });
 
+slowTest("hundreds of links with one expensive message each do not starve another account", () => {
+  const rig = new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
+  const client = (user: string, text = ""): Link => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.send(link, `CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`);
+    return link;
+  };
+  const groups = client(
+    "a",
+    Array.from({ length: 5000 }, (_, i) => `SUB t q${i} ${i}\r\n`).join(""),
+  );
+  const senders = Array.from({ length: 100 }, () => client("a"));
+  const other = client("b", "SUB b 1\r\n");
+  const { engine, now } = rig;
+  engine.world.isTurnOver = (): boolean => true;
+  for (const { id } of senders) engine.receive(id, Buffer.from("PUB t 0\r\n\r\n"), now);
+  assert.equal(groups.outMsgs, 5000, "one is taken in a round of the event loop");
+  engine.receive(
+    other.id,
+    Buffer.from(`${many((i) => `SUB x.${i} x${i}\r\n`)}PUB b 0\r\n\r\n`),
+    now,
+  );
+  assert.ok(engine.scheduler.deferredInput.has(other));
+  while (other.outMsgs === 0) engine.advance(now);
+  assert.ok(groups.outMsgs < 50 * 5000, `${groups.outMsgs} went first`);
+  rig.takeTurns();
+  assert.equal(groups.outMsgs, 100 * 5000);
+});
+
 slowTest(
-  "hundreds of links whose one message takes a turn do not take them all before another account",
+  "logins with a message that a very large queue group refuses do not starve another account",
   () => {
-    const rig = new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
-    const client = (user: string, text = ""): Link => {
-      const link = rig.engine.open("client", PLACE, rig.now);
-      rig.send(link, `CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`);
+    const rules = { allow: null, deny: ["t.no"] };
+    const permissions = { publish: rules, subscribe: rules, responses: null };
+    const rig = new Rig({}, {}, { a: { account: "A" }, group: { account: "A", permissions } });
+    const { engine, now } = rig;
+    const login = (user: string, text: string): Link => {
+      const link = engine.open("client", PLACE, now);
+      engine.receive(
+        link.id,
+        Buffer.from(`CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`),
+        now,
+      );
       return link;
     };
-    const groups = client(
-      "a",
-      Array.from({ length: 5000 }, (_, i) => `SUB t q${i} ${i}\r\n`).join(""),
-    );
-    const senders = Array.from({ length: 100 }, () => client("a"));
-    const other = client("b", "SUB b 1\r\n");
-    const { engine, now } = rig;
-    engine.world.isTurnOver = (): boolean => true;
-    for (const { id } of senders) engine.receive(id, Buffer.from("PUB t 0\r\n\r\n"), now);
-    assert.equal(groups.outMsgs, 5000, "one is taken in a round of the event loop");
-    engine.receive(
-      other.id,
-      Buffer.from(`${many((i) => `SUB x.${i} x${i}\r\n`)}PUB b 0\r\n\r\n`),
-      now,
-    );
-    assert.ok(engine.scheduler.deferredInput.has(other));
-    while (other.outMsgs === 0) engine.advance(now);
-    assert.ok(groups.outMsgs < 50 * 5000, `${groups.outMsgs} went first`);
+    login("group", Array.from({ length: 20_000 }, (_, i) => `SUB t.* q ${i}\r\n`).join(""));
+    const taken = (subject: string): number =>
+      Array.from({ length: 20 }, () => login("a", `PUB ${subject} 0\r\n\r\n`)).filter(
+        ({ inMsgs }) => inMsgs > 0,
+      ).length;
+    assert.deepEqual([taken("t.yes"), taken("t.no")], [20, 1]);
     rig.takeTurns();
-    assert.equal(groups.outMsgs, 100 * 5000);
+    assert.equal([...engine.links.values()].filter(({ inMsgs }) => inMsgs === 1).length, 40);
   },
 );
 
-slowTest("nor do logins that bring a message along which a very large queue group refuses", () => {
-  const rules = { allow: null, deny: ["t.no"] };
-  const permissions = { publish: rules, subscribe: rules, responses: null };
-  const rig = new Rig({}, {}, { a: { account: "A" }, group: { account: "A", permissions } });
-  const { engine, now } = rig;
-  const login = (user: string, text: string): Link => {
-    const link = engine.open("client", PLACE, now);
-    engine.receive(
-      link.id,
-      Buffer.from(`CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`),
-      now,
-    );
-    return link;
-  };
-  login("group", Array.from({ length: 20_000 }, (_, i) => `SUB t.* q ${i}\r\n`).join(""));
-  const taken = (subject: string): number =>
-    Array.from({ length: 20 }, () => login("a", `PUB ${subject} 0\r\n\r\n`)).filter(
-      ({ inMsgs }) => inMsgs > 0,
-    ).length;
-  assert.deepEqual([taken("t.yes"), taken("t.no")], [20, 1]);
-  rig.takeTurns();
-  assert.equal([...engine.links.values()].filter(({ inMsgs }) => inMsgs === 1).length, 40);
-});
-
-test("a route does not wait behind the links of the account that it last spoke of", () => {
+test("a route does not queue behind the links of its last message's account", () => {
   const mesh = new Mesh();
   const [here, there] = [mesh.member("here"), mesh.member("there")];
   mesh.dial(here, there);
@@ -451,7 +451,7 @@ test("a link whose driver still holds its last input leaves its queue groups at 
   assert.equal(rig.engine.closing(member.id, "Read Error", 2 ** 30, rig.now), false);
 });
 
-test("what such a link unpacks counts when it waits, and not before", () => {
+test("a closing link's decompressed input counts towards max_closing_pending once it is deferred", () => {
   const rig = new Turns();
   rig.engine.options.maxClosingPending = 1_000_000;
   const links = Array.from({ length: 20 }, () => rig.client());
@@ -463,7 +463,7 @@ test("what such a link unpacks counts when it waits, and not before", () => {
   assert.match(rig.log.join(), /reached max_closing_pending/);
 });
 
-test("so does its unfinished message", () => {
+test("a closing link's unfinished message counts towards max_closing_pending", () => {
   const rig = new Turns();
   rig.engine.options.maxClosingPending = 1_000_000;
   const links = [1, 2, 3].map(() => rig.client(`PUB a 400000\r\n${"x".repeat(399_990)}`));

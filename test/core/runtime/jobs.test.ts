@@ -71,41 +71,44 @@ const imports = (name: string, ...accounts: string[]): AccountSpec => ({
   })),
 });
 
-slowTest("whoever joins, leaves or is defined anew, no call looks at all subscriptions", () => {
-  const crowd = new Crowd();
-  const { here, there, mesh, client, other } = crowd;
-  const { engine } = here;
-  const define = (spec: AccountSpec) => (): void =>
-    engine.at(mesh.now, () => defineAccounts(engine, [spec]));
-  let leaf: Link | null = null;
-  const wants = Array.from({ length: MANY }, (_, i) => `LS+ far.${i}\r\n`).join("");
-  const big = here.leaf("B", wants);
-  crowd.during(() => {});
-  const steps: Record<string, () => void> = {
-    "a leaf becomes one of another cluster": () =>
-      here.send(big, 'CONNECT {"cluster":"other"}\r\n'),
-    "a member joins": () => mesh.dial(here, there),
-    "the member leaves": () => mesh.cut(there, here),
-    "a leaf joins": () => (leaf = here.leaf("L", "LS+ wanted\r\n")),
-    "a leaf leaves": () => engine.closed(leaf?.id ?? 0, "Client Closed", mesh.now),
-    "the account imports": define(imports("$G", "A")),
-    "the account imports something else": define(imports("$G", "A", "B")),
-    "the account imports nothing": define(imports("$G")),
-    "a client becomes another user": () => here.send(other, 'CONNECT {"user":"a"}\r\n'),
-    "the client leaves": () => engine.closed(client.id, "Client Closed", mesh.now),
-  };
-  for (const [what, step] of Object.entries(steps)) {
-    const most = crowd.during(step);
-    // Subscriptions of whoever goes are marked at once, so that nothing is delivered there; all else comes later.
-    const marked = what === "the member leaves" ? 2 * MANY : MANY;
-    const allowed = /(client|member) leaves|becomes/.test(what) ? marked * 1.1 : MAX;
-    assert.ok(most < allowed, `${what}: ${most} looks in one call`);
-  }
-  assert.equal(engine.global.sublist.count, 0);
-  assert.deepEqual([big.state, big.leaf?.remoteCluster], ["active", "other"]);
-});
+slowTest(
+  "no single call scans all subscriptions when a link opens or closes, or an account changes",
+  () => {
+    const crowd = new Crowd();
+    const { here, there, mesh, client, other } = crowd;
+    const { engine } = here;
+    const define = (spec: AccountSpec) => (): void =>
+      engine.at(mesh.now, () => defineAccounts(engine, [spec]));
+    let leaf: Link | null = null;
+    const wants = Array.from({ length: MANY }, (_, i) => `LS+ far.${i}\r\n`).join("");
+    const big = here.leaf("B", wants);
+    crowd.during(() => {});
+    const steps: Record<string, () => void> = {
+      "a leaf becomes one of another cluster": () =>
+        here.send(big, 'CONNECT {"cluster":"other"}\r\n'),
+      "a member joins": () => mesh.dial(here, there),
+      "the member leaves": () => mesh.cut(there, here),
+      "a leaf joins": () => (leaf = here.leaf("L", "LS+ wanted\r\n")),
+      "a leaf leaves": () => engine.closed(leaf?.id ?? 0, "Client Closed", mesh.now),
+      "the account imports": define(imports("$G", "A")),
+      "the account imports something else": define(imports("$G", "A", "B")),
+      "the account imports nothing": define(imports("$G")),
+      "a client becomes another user": () => here.send(other, 'CONNECT {"user":"a"}\r\n'),
+      "the client leaves": () => engine.closed(client.id, "Client Closed", mesh.now),
+    };
+    for (const [what, step] of Object.entries(steps)) {
+      const most = crowd.during(step);
+      // Subscriptions of whoever goes are marked at once, so that nothing is delivered there; all else comes later.
+      const marked = what === "the member leaves" ? 2 * MANY : MANY;
+      const allowed = /(client|member) leaves|becomes/.test(what) ? marked * 1.1 : MAX;
+      assert.ok(most < allowed, `${what}: ${most} looks in one call`);
+    }
+    assert.equal(engine.global.sublist.count, 0);
+    assert.deepEqual([big.state, big.leaf?.remoteCluster], ["active", "other"]);
+  },
+);
 
-test("few subscriptions with many shadows go in as many turns as many subscriptions", () => {
+test("removing subscriptions is sliced by the number of their import shadows", () => {
   const rig = new Rig();
   const exporters = Array.from({ length: 200 }, () => "S");
   defineAccounts(rig.engine, [imports("$G", ...exporters)]);
@@ -118,7 +121,7 @@ test("few subscriptions with many shadows go in as many turns as many subscripti
   assert.equal(sublist.count, 0);
 });
 
-test("an account's long work waits for no more steps of another, however much work that has", () => {
+test("an account's job is not delayed more when another account has more jobs", () => {
   const { engine, now } = new Rig();
   const steps = { busy: 0, other: 0 };
   function* work(of: keyof typeof steps): Task {

@@ -35,7 +35,7 @@ function opened(rig: Rig, kind: "client" | "leaf"): Link {
 
 for (const kind of ["client", "leaf"] as const) {
   for (const text of REPEATED[kind]) {
-    test(`whatever a peer repeats, the log hears a bounded number of lines: ${JSON.stringify(text.slice(0, 60))}`, () => {
+    test(`repeated input from a peer causes a limited number of log lines: ${JSON.stringify(text.slice(0, 60))}`, () => {
       const rig = new Rig({ maxSubscriptions: 2, maxSubTokens: 20 });
       const link = opened(rig, kind);
       const loud = (): number =>
@@ -54,7 +54,7 @@ for (const kind of ["client", "leaf"] as const) {
   }
 }
 
-test("a link's end is logged, however much was said of it", () => {
+test("a link's close is logged even after its log limit is reached", () => {
   const rig = new Rig();
   const link = opened(rig, "leaf");
   for (let i = 0; i < TIMES; i++) rig.send(link, "-ERR 'no'\r\n");

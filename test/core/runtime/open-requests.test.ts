@@ -81,7 +81,7 @@ slowTest("permissions to answer many importers do not crowd out those to answer 
 });
 
 for (const account of ["X", "E"])
-  test(`silent listeners in ${account} cost nobody in X an answer through an import`, () => {
+  test(`subscribers in ${account} that never reply do not evict X's requests through an import`, () => {
     const rules = { allow: null, deny: [] };
     const permissions = {
       publish: rules,
@@ -120,7 +120,7 @@ for (const account of ["X", "E"])
     assert.equal(engine.account("S").responses?.size, 2000);
   });
 
-test("permissions to answer expire also in a sender's account that holds too many for new ones", () => {
+test("response permissions expire even if the sender's account is over its share", () => {
   const budget = new CacheBudget(
     () => 1024 * 1024,
     () => {},
@@ -135,7 +135,7 @@ test("permissions to answer expire also in a sender's account that holds too man
   assert.ok(share.requestBytes < 1000, `${share.requestBytes} bytes`);
 });
 
-test("a user counts by its open requests of both kinds together", () => {
+test("both kinds of open request count towards a user's share", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
   const inX = { account: "X" };
@@ -166,7 +166,7 @@ for (const [flooder, honest] of [
   ["E", "M"],
   ["M", "E"],
 ] as const)
-  test(`a crowd of users in ${flooder} takes no answer from ${honest}, though they share an exporter's room`, () => {
+  test(`many users in ${flooder} do not evict the requests of ${honest} at a shared exporter`, () => {
     const rules = { allow: null, deny: [">"] };
     const permissions = {
       publish: rules,
@@ -197,7 +197,7 @@ for (const [flooder, honest] of [
     assert.equal(rig.textOf(asker.id).match(/\r\nok\r\n/g)?.length, 200);
   });
 
-test("permissions to answer that have expired go before any request through an import", () => {
+test("expired response permissions are evicted before requests through an import", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 1000 } };
   const names = Array.from({ length: 50 }, (_, i) => `u${i}`);
@@ -218,7 +218,7 @@ test("permissions to answer that have expired go before any request through an i
   assert.equal(engine.account("S").responses?.size, 1500);
 });
 
-test("one account's many connections do not make another's light users give way", () => {
+test("one account's many connections do not evict the requests of another's light users", () => {
   const requesters = new Requesters<string>();
   const claims = new Map<string, Claim<string>>();
   const add = (asker: RequesterId, name: string): unknown =>
@@ -240,7 +240,7 @@ test("one account's many connections do not make another's light users give way"
   assert.equal(left("light"), 1);
 });
 
-test("what has expired in other accounts goes before anything that may be answered", () => {
+test("expired requests of other accounts are evicted before open ones", () => {
   let now = 1;
   const budget = new CacheBudget(
     () => 4 * 1024 * 1024,
@@ -257,7 +257,7 @@ test("what has expired in other accounts goes before anything that may be answer
   assert.equal(fill("live", 2000).size, 2000);
 });
 
-test("the heaviest account comes down to what others hold, and no further", () => {
+test("eviction reduces the largest account only to the level of the others", () => {
   const requesters = new Requesters<number>();
   const claims: Claim<number>[] = [];
   const add = (asker: RequesterId, count: number): void => {
@@ -275,7 +275,7 @@ test("the heaviest account comes down to what others hold, and no further", () =
   assert.ok(left >= 10 && left <= 14, `${left} are left`);
 });
 
-test("no queue is looked at for what has expired before its time", (t) => {
+test("a queue is not scanned before its first entry expires", (t) => {
   const budget = new CacheBudget(
     () => 64 * 1024 * 1024,
     () => {},
@@ -288,7 +288,7 @@ test("no queue is looked at for what has expired before its time", (t) => {
   assert.deepEqual([share.dropExpired(), mock.callCount()], [false, 0]);
 });
 
-test("each claim to a shared reply expires where it weighs, and the reply with the last", () => {
+test("each account's charge for a shared reply expires separately, and the reply ends with the last", () => {
   let now = 1;
   const budget = new CacheBudget(
     () => 64 * 1024 * 1024,

@@ -13,7 +13,7 @@ const UNKNOWN: readonly [sent: string, shown: string][] = [
   ["\u0010\u001b\u0000\u0004MQTT hunter2", '"\\x10"'],
 ];
 
-test("of what is no operation the log shows a verb, or the byte that tells another protocol", () => {
+test("the log shows only the verb of an unknown operation, or the byte that identifies another protocol", () => {
   for (const [sent, shown] of UNKNOWN) {
     const bytes = Buffer.from(`xx${sent}`, "latin1");
     assert.equal(describeUnknown(bytes, 2, bytes.length), shown, sent);

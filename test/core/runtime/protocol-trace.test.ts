@@ -100,7 +100,7 @@ test("several receivers of one message have a line each", () => {
   assert.equal(rig.log.filter((line) => line === "trace ->> [MSG a 1 1]").length, 3);
 });
 
-test("where nobody has to log in, labels still name who CONNECT says it is", () => {
+test("without authentication, log labels show the user from CONNECT", () => {
   const rig = new Rig();
   const label = (json: string): string => {
     const link = rig.client();

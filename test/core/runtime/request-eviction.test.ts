@@ -64,29 +64,26 @@ slowTest("requests that have expired under allow_responses make room for new one
   assert.equal(service.replies?.size, 51);
 });
 
-slowTest(
-  "what has expired at any responder goes before an open request, whichever cache needs the room",
-  () => {
-    let now = 0;
-    const share = new CacheBudget(
-      () => 1_000_000,
-      () => {},
-      () => now,
-    ).share("A");
-    const slow = new TrackedReplies(share);
-    slow.add(utf8ToLatin1("slow"), requester(0), now, 120_000);
-    for (let turn = 0; turn < 50; turn++, now += 200) {
-      const quiet = new TrackedReplies(share);
-      for (let i = 0; i < 200; i++) quiet.add(utf8ToLatin1(`${i}`), requester(0), now, 50 + turn);
-    }
-    assert.ok(share.evictions > 0 && share.used <= 500_000);
-    // No request has come since the last ones expired.
-    while (share.used > slow.weight) share.evict(true);
-    assert.equal(slow.size, 1);
-  },
-);
+slowTest("expired requests at any responder are evicted before an open one, for any cache", () => {
+  let now = 0;
+  const share = new CacheBudget(
+    () => 1_000_000,
+    () => {},
+    () => now,
+  ).share("A");
+  const slow = new TrackedReplies(share);
+  slow.add(utf8ToLatin1("slow"), requester(0), now, 120_000);
+  for (let turn = 0; turn < 50; turn++, now += 200) {
+    const quiet = new TrackedReplies(share);
+    for (let i = 0; i < 200; i++) quiet.add(utf8ToLatin1(`${i}`), requester(0), now, 50 + turn);
+  }
+  assert.ok(share.evictions > 0 && share.used <= 500_000);
+  // No request has come since the last ones expired.
+  while (share.used > slow.weight) share.evict(true);
+  assert.equal(slow.size, 1);
+});
 
-slowTest("a few open requests are not all looked at for each wildcard that goes either", () => {
+slowTest("removing a wildcard does not scan all open requests, even if they are few", () => {
   const rig = new Rig();
   const { engine } = rig;
   defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
@@ -104,7 +101,7 @@ slowTest("a few open requests are not all looked at for each wildcard that goes 
 
 for (const order of ["fh", "hf", "fhf", "hfh"])
   slowTest(
-    `a flooder that names an honest requester's reply does not take it along (${order})`,
+    `a flooder that reuses another requester's reply subject does not get it evicted (${order})`,
     () => {
       const budget = new CacheBudget(
         () => 1_000_000,
@@ -120,7 +117,7 @@ for (const order of ["fh", "hf", "fhf", "hfh"])
     },
   );
 
-slowTest("whoever names which replies when, all that they weighed is given back", () => {
+slowTest("all memory charged for replies is released, in any order of reuse", () => {
   const random = new Random(3);
   let now = 0;
   const budget = new CacheBudget(
@@ -144,23 +141,26 @@ slowTest("whoever names which replies when, all that they weighed is given back"
   assert.equal(budget.used, 0);
 });
 
-slowTest("copies at listeners that never answer go before a requester's one slow request", () => {
-  const share = new CacheBudget(
-    () => 4_000_000,
-    () => {},
-  ).share("A");
-  const slow = new TrackedReplies(share);
-  slow.add(utf8ToLatin1("slow"), requester(0), 0);
-  // Others keep the slow service busy.
-  for (let i = 0; i < 600; i++) slow.add(utf8ToLatin1(`other.${i}`), { user: `${i}` }, 0);
-  const listeners = Array.from({ length: 100 }, () => new TrackedReplies(share));
-  for (let i = 0; i < 300; i++)
-    for (const one of listeners) one.add(utf8ToLatin1(`${i}`), requester(0), 0);
-  assert.ok(share.evictions > 0 && share.used <= 2_000_000);
-  assert.equal(slow.size, 601);
-});
+slowTest(
+  "copies at subscribers that never reply are evicted before a requester's one slow request",
+  () => {
+    const share = new CacheBudget(
+      () => 4_000_000,
+      () => {},
+    ).share("A");
+    const slow = new TrackedReplies(share);
+    slow.add(utf8ToLatin1("slow"), requester(0), 0);
+    // Others keep the slow service busy.
+    for (let i = 0; i < 600; i++) slow.add(utf8ToLatin1(`other.${i}`), { user: `${i}` }, 0);
+    const listeners = Array.from({ length: 100 }, () => new TrackedReplies(share));
+    for (let i = 0; i < 300; i++)
+      for (const one of listeners) one.add(utf8ToLatin1(`${i}`), requester(0), 0);
+    assert.ok(share.evictions > 0 && share.used <= 2_000_000);
+    assert.equal(slow.size, 601);
+  },
+);
 
-slowTest("a request that is delivered in later turns is still its sender's", () => {
+slowTest("a request that is delivered in later slices is still charged to its sender", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
   const users = { service: { account: "A", permissions }, asking: { account: "A" } };
@@ -178,7 +178,7 @@ slowTest("a request that is delivered in later turns is still its sender's", () 
   assert.notEqual(asking.requester, null);
 });
 
-slowTest("nobody gives way while another holds more, whoever came first", () => {
+slowTest("eviction starts with the largest holder, whatever the order of arrival", () => {
   const replies = new TrackedReplies(
     new CacheBudget(
       () => 8_000_000,
@@ -195,7 +195,7 @@ slowTest("nobody gives way while another holds more, whoever came first", () => 
 
 for (const wildcards of [1, 100])
   slowTest(
-    `${wildcards} wildcards of others that go cancel no request whose sender does not listen yet`,
+    `removing ${wildcards} unrelated wildcards cancels no request whose sender has not subscribed yet`,
     () => {
       const rig = new Rig();
       const { engine } = rig;
@@ -218,7 +218,7 @@ for (const wildcards of [1, 100])
   );
 
 slowTest(
-  "a user's hundreds of listeners give way before a service that holds more than each of them",
+  "a user's hundreds of subscribers are evicted before a service that holds more than each of them",
   () => {
     const rules = { allow: null, deny: [] };
     const permissions = {
@@ -246,7 +246,7 @@ slowTest(
 );
 
 for (const spread of ["its account", "other accounts"])
-  slowTest(`what can be worked out again goes before open requests, spread over ${spread}`, () => {
+  slowTest(`cache entries are evicted before open requests, spread over ${spread}`, () => {
     const budget = new CacheBudget(
       () => 8_000_000,
       () => {},

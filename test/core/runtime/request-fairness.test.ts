@@ -32,7 +32,7 @@ slowTest("the end of a wildcard subscription looks at a bounded number of awaite
 });
 
 slowTest(
-  "whoever asks most loses its own oldest request, and an honest requester keeps its one",
+  "the largest requester loses its oldest request, and a small requester keeps its own",
   () => {
     const budget = new CacheBudget(
       () => 4 * 1024 * 1024,
@@ -53,53 +53,43 @@ slowTest(
   },
 );
 
-slowTest(
-  "making room takes as many steps as there are requesters, not one round for each request that goes",
-  (t) => {
-    const budget = new CacheBudget(
-      () => 4 * 1024 * 1024,
-      () => {},
-    );
-    const replies = new TrackedReplies(budget.share("A"));
-    for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`one.${i}`), requester(i), 0);
-    const values = t.mock.method(Map.prototype, "values");
-    for (let i = 0; i < 50_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), requester(500), 0);
-    const rounds = values.mock.callCount();
-    assert.ok(rounds > 0 && rounds < 1000, `${rounds} rounds`);
-    assert.ok(replies.size < 10_000);
-    assert.equal(replies.get(utf8ToLatin1("one.0"))?.claim.by.id, requester(0));
-  },
-);
+slowTest("eviction work grows with the number of requesters, not of evicted requests", (t) => {
+  const budget = new CacheBudget(
+    () => 4 * 1024 * 1024,
+    () => {},
+  );
+  const replies = new TrackedReplies(budget.share("A"));
+  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`one.${i}`), requester(i), 0);
+  const values = t.mock.method(Map.prototype, "values");
+  for (let i = 0; i < 50_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), requester(500), 0);
+  const rounds = values.mock.callCount();
+  assert.ok(rounds > 0 && rounds < 1000, `${rounds} rounds`);
+  assert.ok(replies.size < 10_000);
+  assert.equal(replies.get(utf8ToLatin1("one.0"))?.claim.by.id, requester(0));
+});
 
-slowTest(
-  "answers that are awaited have a bound, and a flood of requests takes none from an honest requester",
-  () => {
-    const rig = new Rig({ maxCacheSize: 4 * 1024 * 1024 });
-    const { engine } = rig;
-    defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
-    const replies: string[] = [];
-    engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", ({ reply }) => {
-      replies.push(reply);
-    });
-    const honest = rig.client("SUB mine 1\r\nPUB ask mine 0\r\n\r\n");
-    const flood = rig.client("SUB box.> 1\r\n");
-    for (let i = 0; i < 20_000; i++)
-      rig.send(flood, `PUB ask box.${"x".repeat(500)}.${i} 0\r\n\r\n`);
-    assert.ok(
-      engine.accounts.caches.used <= 4 * 1024 * 1024,
-      `${engine.accounts.caches.used} bytes`,
-    );
-    assert.ok(awaitedOf(engine.global).size > 100);
-    const answer = { reply: utf8ToLatin1(""), header: null, source: null, queues: null };
-    const subject = utf8ToLatin1(replies[0] ?? "");
-    const payload = Buffer.from("ok");
-    engine.publish({ ...answer, account: engine.account("S"), subject, payload }, rig.now);
-    assert.match(rig.textOf(honest.id), /MSG mine 1 2\r\nok/);
-    const [bound] = [...engine.limits.reached];
-    assert.deepEqual([bound?.bound, bound?.account], ["max_cache_size", "$G"]);
-    assert.equal(rig.log.filter((line) => line.includes("reached max_cache_size")).length, 1);
-  },
-);
+slowTest("open requests have a limit, and a flood evicts none of a small requester", () => {
+  const rig = new Rig({ maxCacheSize: 4 * 1024 * 1024 });
+  const { engine } = rig;
+  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
+  const replies: string[] = [];
+  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", ({ reply }) => {
+    replies.push(reply);
+  });
+  const honest = rig.client("SUB mine 1\r\nPUB ask mine 0\r\n\r\n");
+  const flood = rig.client("SUB box.> 1\r\n");
+  for (let i = 0; i < 20_000; i++) rig.send(flood, `PUB ask box.${"x".repeat(500)}.${i} 0\r\n\r\n`);
+  assert.ok(engine.accounts.caches.used <= 4 * 1024 * 1024, `${engine.accounts.caches.used} bytes`);
+  assert.ok(awaitedOf(engine.global).size > 100);
+  const answer = { reply: utf8ToLatin1(""), header: null, source: null, queues: null };
+  const subject = utf8ToLatin1(replies[0] ?? "");
+  const payload = Buffer.from("ok");
+  engine.publish({ ...answer, account: engine.account("S"), subject, payload }, rig.now);
+  assert.match(rig.textOf(honest.id), /MSG mine 1 2\r\nok/);
+  const [bound] = [...engine.limits.reached];
+  assert.deepEqual([bound?.bound, bound?.account], ["max_cache_size", "$G"]);
+  assert.equal(rig.log.filter((line) => line.includes("reached max_cache_size")).length, 1);
+});
 
 const BOUNDED = 600;
 
@@ -221,30 +211,27 @@ slowTest(
 );
 
 for (const crowd of ["accounts", "responders", "users", "links of one user"] as const) {
-  slowTest(
-    `hundreds of ${crowd} that hold next to nothing do not make an honest one look heavy`,
-    () => {
-      const budget = new CacheBudget(
-        () => 8_000_000,
-        () => {},
-      );
-      const shared = new TrackedReplies(budget.share("A"));
-      const holder = (name: string): [TrackedReplies, RequesterId] => {
-        const from = { user: crowd === "links of one user" ? "u" : name };
-        if (crowd === "responders") return [new TrackedReplies(budget.share("A")), from];
-        return [crowd === "accounts" ? new TrackedReplies(budget.share(name)) : shared, from];
-      };
-      const ask = (name: string, count: number): TrackedReplies => {
-        const [replies, from] = holder(name);
-        for (let i = 0; i < count; i++) replies.add(utf8ToLatin1(`${name}.${i}`), from, 0);
-        return replies;
-      };
-      for (let i = 0; i < 300; i++) ask(`idle${i}`, 1);
-      const honest = ask("honest", 500);
-      for (let i = 0; i < 5; i++) ask(`flood${i}`, 20_000);
-      assert.ok(honest.get(utf8ToLatin1("honest.0")) !== undefined);
-    },
-  );
+  slowTest(`hundreds of small ${crowd} do not get an ordinary requester evicted`, () => {
+    const budget = new CacheBudget(
+      () => 8_000_000,
+      () => {},
+    );
+    const shared = new TrackedReplies(budget.share("A"));
+    const holder = (name: string): [TrackedReplies, RequesterId] => {
+      const from = { user: crowd === "links of one user" ? "u" : name };
+      if (crowd === "responders") return [new TrackedReplies(budget.share("A")), from];
+      return [crowd === "accounts" ? new TrackedReplies(budget.share(name)) : shared, from];
+    };
+    const ask = (name: string, count: number): TrackedReplies => {
+      const [replies, from] = holder(name);
+      for (let i = 0; i < count; i++) replies.add(utf8ToLatin1(`${name}.${i}`), from, 0);
+      return replies;
+    };
+    for (let i = 0; i < 300; i++) ask(`idle${i}`, 1);
+    const honest = ask("honest", 500);
+    for (let i = 0; i < 5; i++) ask(`flood${i}`, 20_000);
+    assert.ok(honest.get(utf8ToLatin1("honest.0")) !== undefined);
+  });
 }
 
 slowTest(
@@ -277,7 +264,7 @@ slowTest("thousands of requesters are not all looked at for every few requests",
   assert.ok(share.evictions > 0 && share.evictions < 60, `${share.evictions} times`);
 });
 
-slowTest("thousands of small links of a heavy user give way before a lighter user does", () => {
+slowTest("thousands of small links of a heavy user are evicted before a lighter user", () => {
   const share = new CacheBudget(
     () => 8_000_000,
     () => {},
@@ -313,7 +300,7 @@ const DISGUISES: Record<string, (i: number) => RequesterId> = {
 };
 
 for (const [what, flooder] of Object.entries(DISGUISES))
-  slowTest(`a flood that is spread over ${what} is one flood, and costs no more for that`, () => {
+  slowTest(`a flood that is spread over ${what} counts as one, and costs no more work`, () => {
     const share = new CacheBudget(
       () => 64_000_000,
       () => {},

@@ -53,7 +53,7 @@ test("without the option the bound is a third of the heap", () => {
   assert.ok(used > 1.5 * MB && used < 2 * MB, `${used} bytes`);
 });
 
-test("imports that come later count too, and all is given back", () => {
+test("later imports count towards subscription memory, and all of it is released", () => {
   const rig = new Rig({ maxSubscriptionMemory: MB }, {}, USERS);
   const { engine } = rig;
   const usedWith = (imports: number): number => {
@@ -71,7 +71,7 @@ test("imports that come later count too, and all is given back", () => {
   assert.equal(usedWith(2), 0);
 });
 
-test("a member of the cluster that tells of too much keeps its routes", () => {
+test("a cluster member that exceeds the subscription memory keeps its routes", () => {
   const mesh = new Mesh();
   const [small, large] = [mesh.member("small"), mesh.member("large")];
   small.engine.options.maxSubscriptionMemory = MB;
@@ -85,7 +85,7 @@ test("a member of the cluster that tells of too much keeps its routes", () => {
   assert.equal(small.engine.links.size, routes);
 });
 
-test("who comes back is not refused for what its last link is still giving back", () => {
+test("a reconnecting peer is not refused for memory that its old link is still releasing", () => {
   const rig = new Rig({ maxSubscriptionMemory: 10 * MB }, {}, USERS);
   for (let times = 0; times < 3; times++) {
     const link = client(rig, "a", subs(12_000));

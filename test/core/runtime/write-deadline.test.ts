@@ -86,7 +86,7 @@ test("the deadline counts from the last bytes that went out", () => {
   assert.equal(bench.closed, "Slow Consumer (Write Deadline)");
 });
 
-test("what is taken in time leaves no deadline behind", () => {
+test("output that is read in time clears the write deadline", () => {
   const bench = new Bench();
   stall(bench);
   const link = bench.stuck;
@@ -98,7 +98,7 @@ test("what is taken in time leaves no deadline behind", () => {
   assert.deepEqual(bench.notices(), []);
 });
 
-test("a deadline that a reload takes away ends nobody", () => {
+test("a write deadline that a reload removes closes no connection", () => {
   const bench = new Bench();
   stall(bench);
   Object.assign(bench.engine.options, { writeDeadline: 0 });
@@ -116,7 +116,7 @@ test("with write_timeout close a client must take all of it by the deadline", ()
   assert.equal(bench.closed, "Slow Consumer (Write Deadline)");
 });
 
-test("with write_timeout retry a link stays while some of it goes, and recovers", () => {
+test("with write_timeout retry a link stays open while writes progress, and recovers", () => {
   const bench = new Bench({ writeTimeout: "retry" });
   stall(bench);
   const link = bench.stuck;
@@ -147,7 +147,7 @@ test("a client that has not authenticated is closed without being counted", () =
   assert.deepEqual(bench.notices(), []);
 });
 
-test("a leaf link is kept while some of it goes, and closed when none does", () => {
+test("a leaf link stays open while writes progress, and is closed when they stop", () => {
   const bench = new Bench({ leaf: { writeDeadline: 500 } });
   const link = bench.engine.open("leaf", { ...PLACE, connectionType: "LEAFNODE" }, START);
   bench.stuck = link;

@@ -59,7 +59,7 @@ test("imports that branch and meet again make a bounded number of copies", () =>
   equal(bounds[0], "max_import_crossings");
 });
 
-test("so do imports of everybody from everybody", () => {
+test("accounts that all import from each other make a limited number of copies", () => {
   const names = Array.from({ length: 9 }, (_, i) => `a${i}`);
   const { counts } = copies([
     passingTo("$G", names),
@@ -88,7 +88,7 @@ test("a chain of imports ends after 32, and that is counted", () => {
   deepEqual(copies(chain), { counts: [32, 32], bounds: ["import_depth"] });
 });
 
-test("a message of the server itself has fewer crossings, since each of a request's may cause one", () => {
+test("the server's own messages have a lower limit of import crossings", () => {
   const names = Array.from({ length: 100 }, (_, i) => `a${i}`);
   const rig = new Rig();
   defineAccounts(rig.engine, [passingTo("$G", names), ...names.map((name) => passingTo(name, []))]);

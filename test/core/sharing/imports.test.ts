@@ -108,7 +108,7 @@ test("a request that nobody serves gets a 503 on its own subject and leaves noth
   assert.equal(server.engine.account("A").responses?.size, 0);
 });
 
-test("what a requester that left was waiting for is given up", () => {
+test("a requester's open requests are removed when it disconnects", () => {
   const { sim, server, a, b } = trio(SERVICE);
   a.subscribe("svc.x");
   const literal = b.subscribe("box.1");
@@ -221,7 +221,7 @@ test("the exporter's mappings are applied to requests", () => {
   );
 });
 
-test("the latency of a service is told in the exporting account", () => {
+test("a service's latency is published in the exporting account", () => {
   const { sim, a, b } = trio({
     A: { exports: [service("svc.>", { latency: { subject: "lat", sampling: 100 } })] },
     B: SERVICE.B,
@@ -487,7 +487,7 @@ test("leaf links hear of mapping sources, imported services, shadows and replies
   sim.check();
 });
 
-test("an answer is no request to whoever gave it", () => {
+test("a response is not imported back to its responder as a request", () => {
   const { sim, a, b } = trio({
     A: { exports: [service("svc.>")] },
     B: {
@@ -511,7 +511,7 @@ test("an answer is no request to whoever gave it", () => {
   sim.check();
 });
 
-test("an answer that asks back gets no 503, whoever listens", () => {
+test("a response with a reply subject gets no 503", () => {
   const { sim, a, b } = trio({
     A: { exports: [service("svc.>")] },
     B: {
@@ -556,7 +556,7 @@ test("the requester's mappings hold for its answers", () => {
   sim.check();
 });
 
-test("an answer reaches JetStream under no local name, a request does", () => {
+test("a request reaches JetStream through an import, but a response does not", () => {
   const jetstream = { kind: "service", account: "A", share: false } as const;
   const { sim, server, a, b } = trio({
     A: { exports: [service("$JS.API.>")] },

@@ -85,7 +85,7 @@ for (const [before, after] of [
   ["s.*", "s.>"],
   ["s.>", "s.last"],
 ] as const)
-  test(`what both allow goes on, once, while an import of ${before} becomes one of ${after}`, () => {
+  test(`subjects in both imports arrive once while an import of ${before} changes to ${after}`, () => {
     const rig = world();
     importing(rig, before);
     const leaf = join(rig, "leaf", "b", "LS+ s.last\r\nLS+ s.*\r\n");
@@ -110,7 +110,7 @@ for (const what of ["import", "right"])
     assert.deepEqual([worker.outMsgs, revoked.outMsgs], [100, 0]);
   });
 
-slowTest("a queue member that refuses what is revoked goes on getting what is not", () => {
+slowTest("a queue member still gets the allowed subjects after others are revoked", () => {
   const rig = world();
   importing(rig, "s.*");
   const member = join(rig, "client", "b", `${MANY}SUB s.* q x\r\n`);
@@ -120,7 +120,7 @@ slowTest("a queue member that refuses what is revoked goes on getting what is no
   assert.equal(meanwhile(rig, publisher), member.outMsgs);
 });
 
-test("a subscription that ends while the walk is near it leaves no shadow", () => {
+test("a subscription that ends during an import update leaves no shadow", () => {
   const rig = world();
   importing(rig, "s.>");
   const before = rig.engine.account("A").sublist.count;
@@ -133,7 +133,7 @@ test("a subscription that ends while the walk is near it leaves no shadow", () =
   assert.equal(rig.engine.account("A").sublist.count, before);
 });
 
-slowTest("of any number of changes that overtake each other, the last one holds", () => {
+slowTest("the last of several overlapping changes applies", () => {
   const rig = world();
   importing(rig, "s.>");
   const client = join(rig, "client", "b", MANY);
@@ -146,7 +146,7 @@ slowTest("of any number of changes that overtake each other, the last one holds"
   assert.deepEqual([client.state, client.outMsgs], ["active", 1]);
 });
 
-slowTest("changes that keep coming keep no subscription from a new import", () => {
+slowTest("continuous changes do not keep a new import from reaching any subscription", () => {
   const rig = world();
   importing(rig, "s.>");
   const client = join(rig, "client", "b", `${MANY}SUB z.last x\r\n`);
@@ -159,7 +159,7 @@ slowTest("changes that keep coming keep no subscription from a new import", () =
   assert.equal(client.outMsgs, 1);
 });
 
-test("a change of services alone costs subscriptions nothing", () => {
+test("changing only service imports does no work per subscription", () => {
   const rig = world();
   importing(rig, "s.>");
   join(rig, "client", "b", MANY);

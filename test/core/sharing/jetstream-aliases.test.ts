@@ -77,7 +77,7 @@ test("a delivery that is mapped keeps its stored subject, and can be acknowledge
   assert.ok(rig.textOf(b.id).includes("MSG o.x 1 $JS.ACK.S.C.1.1.1.1.0 0\r\n"));
 });
 
-test("a requester's account that is named twice is named once", () => {
+test("a duplicated account in the request info is reduced to one", () => {
   for (const name of ["acc", "a\\u0063c"]) {
     const rig = new Aliases();
     const b = rig.join("client", "b", "SUB x 1\r\n");
@@ -127,7 +127,7 @@ test("a subject that only begins with an awaited reply does not use up the answe
   assert.deepEqual(rig.textOf(asking.id).match(/(?<=MSG box 1 1\r\n)./g), ["r"]);
 });
 
-test("JetStream is told where a requester of another account waits for what it pulls", () => {
+test("JetStream learns the original reply subject of a pull from another account", () => {
   const rig = new Aliases();
   const jetStream = rig.join("client", "a", "SUB $JS.> 1\r\n");
   rig.join("client", "c", "PUB K.CONSUMER.MSG.NEXT.S.C box 0\r\n\r\nPUB K.INFO other 0\r\n\r\n");

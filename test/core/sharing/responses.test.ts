@@ -35,7 +35,7 @@ slowTest(
   },
 );
 
-test("a request that is answered while others are given up is not told of as given up", () => {
+test("a request that is answered while others expire is not reported as expired", () => {
   const rig = new Rig();
   const { engine } = rig;
   const [a, b] = [engine.accounts.of("A"), engine.accounts.of("B")];

@@ -40,7 +40,7 @@ test("a leaf link's copy through an import names all queue groups behind it, wha
   }
 });
 
-test("what an account is asked through a service import is no part of a stream, for clients and leaf links", () => {
+test("requests through a service import are not delivered through a stream import", () => {
   const accounts = { a: { account: "A" }, b: { account: "B" }, c: { account: "C" } };
   const rig = new Rig({}, {}, accounts);
   const names = { account: "A", subject: "ev.*", to: "ev.*" };
@@ -68,7 +68,7 @@ test("what an account is asked through a service import is no part of a stream, 
   for (const link of listeners) assert.match(rig.textOf(link.id), /told/);
 });
 
-test("a leaf link gets like messages of two publishers that stood in the same buffer", () => {
+test("a leaf link gets similar messages from two publishers that used the same buffer", () => {
   const { sim, hub, leaf } = linkPair({
     hub: { users: { a: { account: "A" }, "": { account: "B" } } },
     leaf: { users: { "": { account: "$G" } } },
@@ -87,7 +87,7 @@ test("a leaf link gets like messages of two publishers that stood in the same bu
   assert.equal(got.received.length, 2);
 });
 
-test("a definition that comes as the last subscription of the one before was seen to stays in force", () => {
+test("an account update that arrives as the previous one finishes stays in force", () => {
   const rig = new Rig();
   const subject = "a.>";
   const stream = { kind: "stream", account: "S", subject, to: subject, allowTrace: false } as const;

@@ -35,19 +35,19 @@ for (const [what, subject] of [
   ["partitions", times("{{partition(3)}}")],
   ["one partition's arguments", `{{partition(3${",1".repeat(1000)})}}`],
 ] as const)
-  test(`a mapping that repeats ${what} makes no subject without a bound`, () => {
+  test(`a mapping that repeats ${what} cannot grow a subject without limit`, () => {
     const mappings = [{ source: "m.*", destinations: [{ subject, weight: 100, cluster: "" }] }];
     assert.deepEqual(heard({ mappings }, "g", LONG, "m.b"), [1, ["$G renamed_subject"]]);
   });
 
-test("nor does a stream import", () => {
+test("a stream import cannot grow a subject without limit", () => {
   const imports = [
     { kind: "stream", account: "A", subject: "m.*", to: times("$1"), allowTrace: false },
   ] as const;
   assert.deepEqual(heard({ imports }, "a", LONG, "m.b"), [1, ["$G renamed_subject"]]);
 });
 
-test("whatever renames a message once too often says so", () => {
+test("every kind of renaming reports when it exceeds the limit", () => {
   const mappings = [{ source: "m", destinations: [{ subject: "n", weight: 100, cluster: "" }] }];
   const imports = [
     { kind: "stream", account: "$G", subject: "n", to: "o", allowTrace: false },
@@ -71,12 +71,12 @@ for (const [from, copies, one] of [
   ["a", 0, { kind: "stream", subject: `${HUGE}.*`, to: "x.$1", allowTrace: false }],
   ["a", 0, { kind: "stream", subject: "m.b", to: HUGE, allowTrace: false }],
 ] as const)
-  test(`nor does a ${one.kind} import with a long name of its own (${one.subject.slice(-3)})`, () => {
+  test(`a ${one.kind} import with a long subject cannot grow a subject without limit (${one.subject.slice(-3)})`, () => {
     const imports = [{ ...one, account: "A" }];
     assert.deepEqual(heard({ imports }, from, "m.b"), [copies, ["$G renamed_subject"]]);
   });
 
-test("a service import renames more tokens than a stack holds", () => {
+test("a service import renames very many tokens without a stack overflow", () => {
   const imports = [
     { kind: "service", account: "A", subject: "svc.>", to: "x.>", share: false },
   ] as const;

@@ -38,7 +38,7 @@ test("each function becomes the hash of its account, other functions stay", () =
   }
 });
 
-test("arguments, and accounts that there are none of, are faults; the hub's account may come later", () => {
+test("bad arguments and unknown accounts are errors, but the hub's account may be resolved later", () => {
   const fault = (subject: string): unknown => withAccountHashes(subject, { account: "A" });
   const where = "invalid mapping destination:";
   assert.deepEqual(fault("x.{{account-hash(a,b)}}"), {

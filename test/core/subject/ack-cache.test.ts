@@ -18,7 +18,7 @@ function offered(sublist: Sublist<number>): AckCache<string> {
   return cache;
 }
 
-test("one value serves all acknowledgements of a consumer, and nothing else", () => {
+test("one cache entry serves exactly the acknowledgements of one consumer", () => {
   const sublist = new Sublist<number>();
   for (const pattern of ["$JS.ACK.S.C.*.*.*.*.*", ">", "$JS.ACK.S.D.1.>"]) {
     sublist.insert(pattern as Latin1, 1);
@@ -39,7 +39,7 @@ test("one value serves all acknowledgements of a consumer, and nothing else", ()
   equal(cache.get(bytesOf(ACK)), null);
 });
 
-test("nothing is kept while a subscription names one of the numbers", () => {
+test("nothing is cached while a subscription names a numeric token of the ack subject", () => {
   for (const subject of ["$JS.ACK.S.C.2.>", "*.*.*.*.*.*.*.*.0", "$JS.ACK.S.C.9.9.9.9.9"]) {
     const sublist = new Sublist<number>();
     sublist.insert(subject as Latin1, 1);

@@ -33,7 +33,7 @@ class Answer {
   }
 }
 
-slowTest("subjects that collide for one key do not for a key that begins alike", () => {
+slowTest("subjects that collide under one hash key do not collide under a similar key", () => {
   const key = randomKey(1);
   const other = randomKey(2);
   other[0] = key[0] as number;
@@ -81,7 +81,7 @@ for (const [what, hashOf] of [
   });
 }
 
-slowTest("what is kept for a subject is right after any changes, and never another's", () => {
+slowTest("a subject's cached result stays correct after any changes", () => {
   const key = randomKey(3);
   const random = new Random(3);
   const tokens = ["a", "b", "tür", "a-token-of-more-than-a-few-words"];
@@ -121,35 +121,32 @@ slowTest("what is kept for a subject is right after any changes, and never anoth
   }
 });
 
-slowTest(
-  "of subjects that come once hardly any is kept, of those that come in turn every one",
-  () => {
-    const key = randomKey(4);
-    const budget = new CacheBudget(
-      () => 256 * MB,
-      () => {},
-    );
-    const cache = new MatchCache<Answer>(key, budget.share("A"));
-    const answer = new Answer("any");
-    /** Looks subjects up; returns how many were not known. */
-    const misses = (prefix: string, count: number): number => {
-      const before = cache.misses;
-      for (let i = 0; i < count; i++) {
-        const bytes = latin1Bytes(utf8ToLatin1(`${prefix}.${i}`));
-        const hash = hashBytes(key, bytes, 0, bytes.length);
-        const at = { hash, bytes, subjectStart: 0, subjectEnd: bytes.length };
-        if (cache.get(at) === null) cache.set(at, answer);
-      }
-      return cache.misses - before;
-    };
-    misses("first", 10_000);
-    const { count } = cache;
-    misses("once", 500_000);
-    assert.ok(cache.count - count < 2500, `${cache.count - count} are kept`);
-    for (let round = 0; round < 4; round++) misses("again", 100_000);
-    assert.ok(misses("again", 100_000) < 100);
-  },
-);
+slowTest("the cache keeps few one-off subjects, and all recurring ones", () => {
+  const key = randomKey(4);
+  const budget = new CacheBudget(
+    () => 256 * MB,
+    () => {},
+  );
+  const cache = new MatchCache<Answer>(key, budget.share("A"));
+  const answer = new Answer("any");
+  /** Looks subjects up; returns how many were not known. */
+  const misses = (prefix: string, count: number): number => {
+    const before = cache.misses;
+    for (let i = 0; i < count; i++) {
+      const bytes = latin1Bytes(utf8ToLatin1(`${prefix}.${i}`));
+      const hash = hashBytes(key, bytes, 0, bytes.length);
+      const at = { hash, bytes, subjectStart: 0, subjectEnd: bytes.length };
+      if (cache.get(at) === null) cache.set(at, answer);
+    }
+    return cache.misses - before;
+  };
+  misses("first", 10_000);
+  const { count } = cache;
+  misses("once", 500_000);
+  assert.ok(cache.count - count < 2500, `${cache.count - count} are kept`);
+  for (let round = 0; round < 4; round++) misses("again", 100_000);
+  assert.ok(misses("again", 100_000) < 100);
+});
 
 /** Publishes each subject twice, since a cache that is large takes only what comes again. */
 function publish(rig: Rig, link: Link, subjects: Iterable<string>): void {

@@ -18,7 +18,7 @@ function afterReplies(subscriptions: string[], prefix = "_INBOX.a."): InboxCache
   return cache;
 }
 
-test("one value serves all replies to an inbox, and nothing else", () => {
+test("one cache entry serves exactly the replies to one inbox", () => {
   const cache = afterReplies(["_INBOX.a.*", ">", "_INBOX.b.x", "_INBOX.a.x.y", "_INBOX.a"]);
   equal(cache.get(bytesOf("_INBOX.a.another")), "kept");
   for (const subject of ["_INBOX.b.1", "_INBOX.a", "_INBOX.a.", "_INBOX.a.x.y", "_INBOX.a..1"]) {

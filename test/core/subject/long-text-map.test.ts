@@ -5,7 +5,7 @@ import { MAX_HASHED, LongTextMap } from "../../../src/core/subject/long-text-map
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { PLACE, Rig } from "../rig.ts";
 
-test("it answers as a Map does, also for texts that begin with each other", () => {
+test("a long-text map behaves like a Map, also for keys that are prefixes of each other", () => {
   const random = new Random(1);
   const pieces = ["", "1", "a".repeat(16_000), "b".repeat(16_000)];
   const [ours, theirs] = [new LongTextMap<number>(), new Map<string, number>()];
@@ -30,7 +30,7 @@ test("no long name of a peer becomes the key of a Map", (t) => {
   assert.ok(!keys.some((key) => typeof key === "string" && key.length > MAX_HASHED));
 });
 
-test("it answers as a Map does while it grows and shrinks", () => {
+test("the map behaves like a Map while it grows and shrinks", () => {
   const random = new Random(2);
   const [ours, theirs] = [new LongTextMap<number>(), new Map<string, number>()];
   for (let i = 0; i < 40_000; i++) {
@@ -44,7 +44,7 @@ test("it answers as a Map does while it grows and shrinks", () => {
   }
 });
 
-test("a text that comes and goes beside thousands leaves no trail of deleted entries", (t) => {
+test("repeatedly adding and deleting a key does not accumulate deleted entries", (t) => {
   const map = new LongTextMap<number>();
   for (let i = 0; i < 5000; i++) map.set(`reply.${i}`, i);
   const { mock } = t.mock.method(Map.prototype, "delete");

@@ -32,7 +32,7 @@ const pattern = fc
   .tuple(fc.array(fc.oneof(token, fc.constant("*")), { minLength: 0, maxLength: 4 }), fc.boolean())
   .map(([tokens, full]) => (full || tokens.length === 0 ? [...tokens, ">"] : tokens).join("."));
 
-test("a sublist finds what a naive matcher finds, whatever came and went", () => {
+test("a sublist agrees with a naive matcher under insertions and removals", () => {
   const step = fc.record({
     pattern,
     remove: fc.boolean(),
@@ -83,7 +83,7 @@ test("values of one subject keep their order, however many there are and whichev
   assert.equal(list.count, 6);
 });
 
-test("the stamp of what matches stays as long as that does, and is another one after every change", () => {
+test("a match result's stamp changes exactly when the result does", () => {
   for (const pattern of ["a.b", "a.*"]) {
     const list = new Sublist<number>();
     const seen = new Set<number>();
@@ -174,7 +174,7 @@ function compare(a: number, b: number): number {
   return a - b;
 }
 
-test("isSubset says of all short patterns what comparing their tokens says", () => {
+test("isSubset agrees with a token comparison for all short patterns", () => {
   const tokens = ["a", "ab", "ü", "*", ">", "*a", ""];
   const longer = (some: string[]): string[] =>
     some.flatMap((one) => tokens.map((token) => `${one}.${token}`));
@@ -185,7 +185,7 @@ test("isSubset says of all short patterns what comparing their tokens says", () 
         assert.fail(`${narrow} within ${wide}`);
 });
 
-test("in steps it finds what it finds at once", () => {
+test("a sliced match gives the same result as a match in one step", () => {
   const longer = (some: string[], tokens: string[]): string[] =>
     some.flatMap((one) => tokens.map((token) => `${one}.${token}`));
   const first = ["a", "ü", "*"];

@@ -9,7 +9,7 @@ import { TextMap } from "../../../src/core/subject/text-map.ts";
 
 const text = fc.nat({ max: 30 }).map((n) => "foo.".repeat(n % 3) + String(n));
 
-test("a text map holds what a map holds, whatever came and went", () => {
+test("a text map behaves like a Map under insertions and deletions", () => {
   const step = fc.record({ text, verb: fc.constantFrom("get", "set", "delete", "clear") });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
@@ -36,7 +36,7 @@ test("a text map finds its keys among hundreds whose hashes collide", () => {
   assert.equal(map.get(last ?? ""), Number(last?.slice(1)));
 });
 
-test("who walks through a text map meets all that stay and nobody who has gone, whatever comes meanwhile", () => {
+test("iterating a changing text map yields all remaining entries and no deleted one", () => {
   for (const many of [3, 30, 300])
     for (const others of [0, 1, 1000]) {
       const map = new TextMap<number>();

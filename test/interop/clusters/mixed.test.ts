@@ -63,7 +63,7 @@ const concurrency = 3;
 
 test("mixed clusters", { skip: skipWithout(natsServer), concurrency }, async (t) => {
   let expected: Observation = {};
-  await t.test("what nats-server shows", async (one) => {
+  await t.test("a cluster of nats-server members gives the expected results", async (one) => {
     expected = await seen(one, { members: members([n, n, n]), leaf: n });
   });
   const mixes = Object.entries(MIXES).map(([name, input]) =>
@@ -73,7 +73,7 @@ test("mixed clusters", { skip: skipWithout(natsServer), concurrency }, async (t)
 });
 
 test(
-  "a member of 2.9.10 serves those of Frond as it does newer ones of its own kind",
+  "a nats-server 2.9.10 member treats Frond members like newer nats-server members",
   {
     skip: skipWithout(natsServer, oldNatsServer),
   },

@@ -76,7 +76,7 @@ test("creating a stream again succeeds only with the same config", () => {
   equal(h.api("STREAM.CREATE.S", { ...config, max_msgs: 1 }).error.err_code, 10058);
 });
 
-test("an update cannot undo a promise", () => {
+test("an update cannot lift a stream's permanent restrictions", () => {
   const h = new Harness();
   h.addStream({ deny_delete: true, allow_msg_ttl: true });
   const changes = [
@@ -110,8 +110,15 @@ test("a sealed stream can only be read", () => {
   h.publish("s.a");
   h.updateStream({ sealed: true });
   h.advance(300_000);
-  const errors = [h.publish("s.a"), h.api("STREAM.PURGE.S"), h.api("STREAM.MSG.DELETE.S", { seq: 1 })];
-  deepEqual(errors.map(({ error }) => error.err_code), [10109, 10109, 10109]);
+  const errors = [
+    h.publish("s.a"),
+    h.api("STREAM.PURGE.S"),
+    h.api("STREAM.MSG.DELETE.S", { seq: 1 }),
+  ];
+  deepEqual(
+    errors.map(({ error }) => error.err_code),
+    [10109, 10109, 10109],
+  );
   deepEqual(h.seqs(), [1]);
 });
 
@@ -149,21 +156,37 @@ test("info lists deleted sequences and pages through subjects", () => {
   for (const subject of ["s.c", "s.x", "s.a", "s.b", "s.b"]) h.publish(subject);
   equal(h.api("STREAM.MSG.DELETE.S", { seq: 2 }).success, true);
   equal(h.api("STREAM.MSG.DELETE.S", { seq: 2 }).error.err_code, 10043);
-  const { total, state } = h.api("STREAM.INFO.S", { deleted_details: true, subjects_filter: "s.*", offset: 1 });
+  const { total, state } = h.api("STREAM.INFO.S", {
+    deleted_details: true,
+    subjects_filter: "s.*",
+    offset: 1,
+  });
   deepEqual([total, state.deleted, state.subjects], [3, [2], { "s.b": 2, "s.c": 1 }]);
 });
 
-test("a stream announces its life, and leaves no subscription, timer or file", () => {
+test("a stream publishes its life cycle advisories, and leaves no subscription, timer or file", () => {
   const h = new Harness();
   const advisories = h.subscribe("$JS.EVENT.ADVISORY.STREAM.>");
   const subscriptions = h.bus().subscriptionCount;
-  h.addStream({ allow_direct: true, allow_atomic: true, allow_msg_schedules: true, max_age: 900 * SECOND });
-  h.publish("s.a", "", { "Nats-Msg-Id": "1", "Nats-Schedule": "@hourly", "Nats-Schedule-Target": "s.b" });
+  h.addStream({
+    allow_direct: true,
+    allow_atomic: true,
+    allow_msg_schedules: true,
+    max_age: 900 * SECOND,
+  });
+  h.publish("s.a", "", {
+    "Nats-Msg-Id": "1",
+    "Nats-Schedule": "@hourly",
+    "Nats-Schedule-Target": "s.b",
+  });
   h.request("s.a", "", { "Nats-Batch-Id": "b", "Nats-Batch-Sequence": 1 });
   h.updateStream({});
   h.api("STREAM.DELETE.S");
   h.advance(100);
-  deepEqual(advisories.map(({ json }) => json.action), ["create", "modify", "delete"]);
+  deepEqual(
+    advisories.map(({ json }) => json.action),
+    ["create", "modify", "delete"],
+  );
   deepEqual([h.bus().subscriptionCount, h.clock.timers, h.disk.paths()], [subscriptions, 0, []]);
 });
 

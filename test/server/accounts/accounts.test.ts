@@ -124,7 +124,7 @@ test("limits of an account hold, and are looked at again after a reload", async 
   await first.close();
 });
 
-test("no answer about a user is made of a connection that has closed since it asked", async (t) => {
+test("a user info request gets no response after its connection has closed", async (t) => {
   const { server } = await start(t, BASE);
   const a = await as(server, "a");
   const users = new Set<string>();
@@ -141,7 +141,7 @@ test("no answer about a user is made of a connection that has closed since it as
   assert.deepEqual([...users.add("a")], ["a"]);
 });
 
-test("every user may ask about himself, his account's connections and their traffic", async (t) => {
+test("every user can request its own info and its account's connections and traffic", async (t) => {
   const { server } = await start(t, BASE);
   const a = await as(server, "a");
   const info = await json(a, "$SYS.REQ.USER.INFO");
@@ -254,7 +254,7 @@ test("connections are announced, and can be warned and kicked", async (t) => {
   await s.close();
 });
 
-test("a server that ends says so", async (t) => {
+test("a server announces its shutdown", async (t) => {
   const { server } = await start(t, BASE);
   const s = await as(server, "s");
   let said = false;

@@ -40,7 +40,7 @@ for (const hub of [false, true]) {
   });
 }
 
-test("a remote whose account is not to be had tells so, and asks again", async (t) => {
+test("a remote whose account cannot be resolved reports that and retries", async (t) => {
   const [above, below] = [new Operator(), new Operator()];
   const there = above.account();
   const upper = await above.start(t, { leafnodes });
@@ -64,7 +64,7 @@ test("an account that allows no leaf nodes refuses them", async (t) => {
   await logged(log, /Leafnode Error 'maximum account active connections exceeded'/);
 });
 
-test("leaf nodes are connections of their account: they use them up, and go with the last one", async (t) => {
+test("leaf nodes count towards their account's connection limit, and are closed when it allows none", async (t) => {
   const [above, below] = [new Operator(), new Operator()];
   const there = above.account();
   const upper = await above.startFull(t, directory(), { leafnodes });
@@ -87,7 +87,7 @@ test("leaf nodes are connections of their account: they use them up, and go with
   await logged(log, /Leafnode Error 'maximum account active connections exceeded'/);
 });
 
-test("whoever was there before an auth callout began reads none of its questions", async (t) => {
+test("connections from before an auth callout was enabled cannot read its requests", async (t) => {
   const [above, below] = [new Operator(), new Operator()];
   const there = above.account();
   const { server } = await above.start(t, { leafnodes });

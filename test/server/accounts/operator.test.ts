@@ -201,7 +201,7 @@ test("new claims reach live connections: revocations, signing keys, limits, perm
   assert.match(plain.received, /-ERR 'maximum subscriptions exceeded'/);
 });
 
-test("fewer connections allowed: the youngest go", async (t) => {
+test("lowering the connection limit closes the newest connections", async (t) => {
   const operator = new Operator();
   const account = new Key("account");
   const { server } = await operator.startFull(t);
@@ -279,7 +279,7 @@ slowTest("an import by activation token holds while the token does", async (t) =
 });
 
 slowTest(
-  "without its system account, a server lets that account's users in to bring it",
+  "a server without its system account's JWT admits that account's users so that they can push it",
   async (t) => {
     const operator = new Operator();
     const { server, log } = await operator.start(t, {

@@ -116,7 +116,7 @@ test("a file that imports a service under two spellings is refused", () => {
   assert.throws(() => optionsFromObject({ accounts }), /duplicate service import subject/);
 });
 
-slowTest("an import that held is checked anew when it leads elsewhere", async (t) => {
+slowTest("an accepted import is checked again when its target changes", async (t) => {
   const { a, b, define, copies } = await world(t);
   const exports = ["u", "v"].map((subject) => ({ subject, type: "service" }));
   const importing = ({ public: account }: Key, subject: string): Json => ({
@@ -146,14 +146,17 @@ slowTest(
   },
 );
 
-slowTest("no circle closes with an import whose export is gone for a while", async (t) => {
-  const { a, b, define, copies } = await world(t);
-  const exports = [{ subject: "u", type: "service" }];
-  const from = ({ public: account }: Key): Json[] => [{ ...exports[0], account }];
-  await define(a, { exports });
-  await define(b, { exports, imports: from(a) });
-  assert.equal(await copies(b, a, "u"), 1);
-  for (const nats of [{}, { imports: from(b) }, { exports, imports: from(b) }])
-    await define(a, nats);
-  assert.deepEqual([await copies(b, a, "u"), await copies(a, a, "u")], [1, 1]);
-});
+slowTest(
+  "an import whose export is temporarily missing still counts in cycle detection",
+  async (t) => {
+    const { a, b, define, copies } = await world(t);
+    const exports = [{ subject: "u", type: "service" }];
+    const from = ({ public: account }: Key): Json[] => [{ ...exports[0], account }];
+    await define(a, { exports });
+    await define(b, { exports, imports: from(a) });
+    assert.equal(await copies(b, a, "u"), 1);
+    for (const nats of [{}, { imports: from(b) }, { exports, imports: from(b) }])
+      await define(a, nats);
+    assert.deepEqual([await copies(b, a, "u"), await copies(a, a, "u")], [1, 1]);
+  },
+);

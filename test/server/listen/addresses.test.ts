@@ -59,7 +59,7 @@ test("a wildcard of either family answers on both; each URL of it does", async (
   }
 });
 
-test("an address or a name answers there and nowhere else", async (t) => {
+test("a listener binds only to its configured address or name", async (t) => {
   for (const host of ["127.0.0.1", "localhost"]) {
     const server = await listening(t, host);
     const ports = server.inner.ports();
@@ -72,7 +72,7 @@ test("an address or a name answers there and nowhere else", async (t) => {
   }
 });
 
-test("an address that is still being tried, or that a neighbour has, is not named", () => {
+test("tentative and duplicate addresses are not advertised", () => {
   const table = ["80", "c0", "c8", "c4"].map(
     (flags, i) => `fd01000000000000000000000000000${i + 1} 03 40 00 ${flags}       v0\n`,
   );

@@ -36,7 +36,7 @@ const endsOthers = (request: IncomingMessage, socket: Socket): void => {
 };
 
 for (const order of ["before", "after"] as const) {
-  test(`handlers that end what is not theirs, attached ${order} NATS, hear nothing of it`, async (t) => {
+  test(`other upgrade handlers, attached ${order} NATS, do not see its requests`, async (t) => {
     const http = createServer();
     const { server } = await start(t, { port: null });
     const address = await listen(t, http);
@@ -110,7 +110,7 @@ test("clients and leaf nodes come over https, below a path of the proxy's", asyn
   equal((await leaf.request("q", "", { timeout: 60_000 })).string(), "a");
 });
 
-test("a check that throws, says no, or says nothing in time refuses the upgrade", async (t) => {
+test("an upgrade is refused if its check throws, rejects or times out", async (t) => {
   const http = createServer();
   const address = await listen(t, http);
   const { server, log } = await start(t, { port: null, authorization: { timeout: 100 } });
@@ -133,7 +133,7 @@ test("a check that throws, says no, or says nothing in time refuses the upgrade"
     await logged(log, line);
 });
 
-test("64 upgrades are asked about at a time, and none whose client has left", async (t) => {
+test("64 upgrades are checked at a time, and those of disconnected clients are skipped", async (t) => {
   const http = createServer();
   const address = await listen(t, http);
   const { server } = await start(t, { port: null, authorization: { timeout: 120_000 } });

@@ -90,7 +90,7 @@ test("the host's own check of the upgrade request decides, and may name the user
   await client.close();
 });
 
-test("authenticate() is asked about those whom no configured user lets in", async (t) => {
+test("authenticate() is called for logins that match no configured user", async (t) => {
   const asked: Partial<ConnectRequest>[] = [];
   const log: string[] = [];
   const server = await startServer({

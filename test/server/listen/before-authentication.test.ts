@@ -111,38 +111,41 @@ slowTest(
   },
 );
 
-slowTest("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {
-  const { server, log } = await start(t, {
-    authorization: { ...authorization, timeout: 600_000 },
-    maxUnauthenticated: 2,
-  });
-  const { clientPort } = server.inner;
-  const user = dialPlain(t, clientPort);
-  user.send('CONNECT {"verbose":false,"user":"a","pass":"b"}\r\nPING\r\n');
-  await user.until(/PONG/);
-  const strangers: Peer[] = [];
-  for (let i = 0; i < 3; i++) {
-    const stranger = dialPlain(t, clientPort);
-    await stranger.until(/INFO/);
-    strangers.push(stranger);
-  }
-  await strangers[0]?.end();
-  assert.match(strangers[0]?.received ?? "", /Authentication Timeout/);
-  assert.equal(server.inner.unauthenticated.size, 2);
-  user.send("PING\r\n");
-  await user.until(/PONG[^]*PONG/);
-  await logged(
-    log,
-    /warn Closed 1 connections that had not authenticated: max_unauthenticated is 2/,
-  );
-  const reached = [...server.inner.engine.limits.reached];
-  assert.deepEqual(
-    reached.map(({ bound, times }) => [bound, times]),
-    [["max_unauthenticated", 1]],
-  );
-});
+slowTest(
+  "beyond max_unauthenticated the oldest unauthenticated connection is closed",
+  async (t) => {
+    const { server, log } = await start(t, {
+      authorization: { ...authorization, timeout: 600_000 },
+      maxUnauthenticated: 2,
+    });
+    const { clientPort } = server.inner;
+    const user = dialPlain(t, clientPort);
+    user.send('CONNECT {"verbose":false,"user":"a","pass":"b"}\r\nPING\r\n');
+    await user.until(/PONG/);
+    const strangers: Peer[] = [];
+    for (let i = 0; i < 3; i++) {
+      const stranger = dialPlain(t, clientPort);
+      await stranger.until(/INFO/);
+      strangers.push(stranger);
+    }
+    await strangers[0]?.end();
+    assert.match(strangers[0]?.received ?? "", /Authentication Timeout/);
+    assert.equal(server.inner.unauthenticated.size, 2);
+    user.send("PING\r\n");
+    await user.until(/PONG[^]*PONG/);
+    await logged(
+      log,
+      /warn Closed 1 connections that had not authenticated: max_unauthenticated is 2/,
+    );
+    const reached = [...server.inner.engine.limits.reached];
+    assert.deepEqual(
+      reached.map(({ bound, times }) => [bound, times]),
+      [["max_unauthenticated", 1]],
+    );
+  },
+);
 
-test("a closed stranger is not counted any more", async (t) => {
+test("a closed connection no longer counts as unauthenticated", async (t) => {
   const { server } = await start(t, { authorization });
   const socket = connectTcp(server.inner.clientPort, "127.0.0.1");
   await until("counted", () => server.inner.unauthenticated.size === 1);
@@ -223,7 +226,7 @@ test("a reload closes clients whose certificate is not pinned any more", async (
   await until("the end", () => closed);
 });
 
-test("who is one too many for its account is told of under that account", async (t) => {
+test("a connection beyond its account's limit is reported under that account", async (t) => {
   const users = [{ user: "a", password: "b" }];
   const accounts = { A: { users, limits: { maxConnections: 1, maxLeafnodes: 0 } } };
   const { server, log } = await start(t, { accounts, leafnodes: { port: -1 } });

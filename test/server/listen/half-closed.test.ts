@@ -84,37 +84,41 @@ const WAYS = [
 ];
 
 for (const { name, skip, options, dial } of WAYS) {
-  test(`over ${name}, who sends no more still gets all that waits`, { skip }, async (t) => {
-    const { server } = await start(t, { port: -1, writeDeadline: LONG, ...options() });
-    let bytes = 0;
-    let last = "";
-    const half = dial(server.inner, (chunk) => {
-      bytes += chunk.length;
-      last = (last + chunk.toString("latin1")).slice(-"PONG\r\nPING\r\n".length);
-    });
-    half.send("CONNECT {}\r\nSUB a 1\r\nPING\r\n");
-    await until("the first PONG", () => last.includes("PONG\r\n"));
-    half.pause();
-    const before = bytes;
-    last = "";
-    let answer = "";
-    const publisher = dial(server.inner, (chunk) => (answer += chunk.toString("latin1")));
-    publisher.send("CONNECT {}\r\n");
-    publisher.send(`PUB a ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`.repeat(MESSAGES));
-    publisher.send("PING\r\n");
-    await until("the publisher's PONG", () => answer.includes("PONG\r\n"));
-    half.send("PING\r\n");
-    half.end();
-    // The server knows of the end while most still waits.
-    await until("the server's word", () =>
-      [...server.inner.engine.links.values()].some(
-        ({ shutdown }) => shutdown.transport === "flushing",
-      ),
-    );
-    half.resume();
-    await until("the last PONG", () => last.includes("PONG\r\n"));
-    const surplus = bytes - before - (MESSAGES * MESSAGE_BYTES + "PONG\r\n".length);
-    // On a busy machine the server's first PING comes in between, or right behind a PONG.
-    assert.ok(surplus === 0 || surplus === "PING\r\n".length, `${surplus} bytes too many`);
-  });
+  test(
+    `over ${name}, a half-closed client still receives its pending messages`,
+    { skip },
+    async (t) => {
+      const { server } = await start(t, { port: -1, writeDeadline: LONG, ...options() });
+      let bytes = 0;
+      let last = "";
+      const half = dial(server.inner, (chunk) => {
+        bytes += chunk.length;
+        last = (last + chunk.toString("latin1")).slice(-"PONG\r\nPING\r\n".length);
+      });
+      half.send("CONNECT {}\r\nSUB a 1\r\nPING\r\n");
+      await until("the first PONG", () => last.includes("PONG\r\n"));
+      half.pause();
+      const before = bytes;
+      last = "";
+      let answer = "";
+      const publisher = dial(server.inner, (chunk) => (answer += chunk.toString("latin1")));
+      publisher.send("CONNECT {}\r\n");
+      publisher.send(`PUB a ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`.repeat(MESSAGES));
+      publisher.send("PING\r\n");
+      await until("the publisher's PONG", () => answer.includes("PONG\r\n"));
+      half.send("PING\r\n");
+      half.end();
+      // The server knows of the end while most still waits.
+      await until("the server's word", () =>
+        [...server.inner.engine.links.values()].some(
+          ({ shutdown }) => shutdown.transport === "flushing",
+        ),
+      );
+      half.resume();
+      await until("the last PONG", () => last.includes("PONG\r\n"));
+      const surplus = bytes - before - (MESSAGES * MESSAGE_BYTES + "PONG\r\n".length);
+      // On a busy machine the server's first PING comes in between, or right behind a PONG.
+      assert.ok(surplus === 0 || surplus === "PING\r\n".length, `${surplus} bytes too many`);
+    },
+  );
 }

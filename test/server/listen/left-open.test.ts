@@ -26,7 +26,7 @@ for (const [path, status] of [
   ["/nats", / 401 /],
   ["/other", / 404 /],
 ] as const)
-  test(`an upgrade of ${path} that is refused`, async (t) => {
+  test(`a refused upgrade of ${path} closes its socket`, async (t) => {
     const { http, port, sockets } = await listen(t, () => {});
     const { server } = await start(t);
     server.attach(http, { authenticate: () => false });
@@ -39,13 +39,13 @@ for (const [path, status] of [
     await until("the close", () => sockets[0]?.destroyed === true);
   });
 
-test("an error of an account server whose body does not end", async (t) => {
+test("an account server's endless error response leaves no socket open", async (t) => {
   const { port, sockets } = await listen(t, (_, response) => response.writeHead(404).write("more"));
   await new Promise((done) => accountGet(buildClientTls(null))(`http://127.0.0.1:${port}/A`, done));
   await until("the close", () => sockets.every(({ destroyed }) => destroyed));
 });
 
-test("an upgrade that fails inside the server", async (t) => {
+test("an upgrade that fails inside the server closes its socket", async (t) => {
   const { http, port, sockets } = await listen(t, () => {});
   const { server, log } = await start(t);
   server.attach(http);

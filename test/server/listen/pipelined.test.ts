@@ -72,7 +72,7 @@ for (const [port, what, before, end] of [
     await logged(log, /reached http_open_requests/);
   });
 
-test("a connection that asks the monitor again and again does not grow heavy", async (t) => {
+test("completed requests on one connection do not count towards http_open_requests", async (t) => {
   const { server, log } = await start(t, { http: "127.0.0.1:-1" });
   const socket = connect(Number(new URL(server.monitoringUrl ?? "").port), "127.0.0.1");
   t.after(() => socket.destroy());

@@ -80,7 +80,7 @@ test("a WebSocket that has not authenticated has no large message inflated", asy
   await logged(log, /reached max_control_line/);
 });
 
-test("before authentication little is unpacked in all, also where it never ends a line", async (t) => {
+test("decompression before authentication is limited, even without a line end", async (t) => {
   const websocket = { host: "127.0.0.1", port: -1, noTls: true };
   const patient = { ...authorization, timeout: 600_000 };
   const leafnodes = { host: "127.0.0.1", port: -1, authorization: patient };
@@ -122,7 +122,7 @@ test("PINGs of a WebSocket that never reads: one answer waits, and the write dea
   await logged(log, /Slow Consumer Detected: WriteDeadline of 500ms exceeded/);
 });
 
-test("requests sent ahead to the monitor are answered one after the other", async (t) => {
+test("pipelined monitoring requests are answered in order", async (t) => {
   const { server } = await start(t, { host: "127.0.0.1", port: -1, httpPort: -1 });
   const [url = ""] = server.inner.ports().monitoring;
   const answers = (): number => server.inner.monitorState().requests.get("/varz") ?? 0;
@@ -140,7 +140,7 @@ test("requests sent ahead to the monitor are answered one after the other", asyn
   assert.ok(answers() < 10_000, `${answers()} answers before five of another peer`);
 });
 
-test("a request that Node's parser takes for no upgrade is refused: the parser would keep it for ever", async (t) => {
+test("a request that Node's parser does not treat as an upgrade is refused", async (t) => {
   const { server } = await start(t, { websocket: { host: "127.0.0.1", port: -1, noTls: true } });
   for (const [blank, status] of [
     ["\u00a0", 400],

@@ -43,7 +43,7 @@ slowTest("an honest login does not wait behind the wrong ones of another address
   await Promise.all(wrong);
 });
 
-test("an honest login from a new address waits behind no crowd of addresses", async (t) => {
+test("a valid login from a new address does not wait behind a flood from many addresses", async (t) => {
   const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
   t.after(() => pool.close());
   let failed = 0;
@@ -63,7 +63,7 @@ test("an honest login from a new address waits behind no crowd of addresses", as
   assert.equal(failed, 120);
 });
 
-test("a right password that comes again waits for nobody, not even at the attacker's own address", async (t) => {
+test("a repeated correct password skips the queue, even from a flooding address", async (t) => {
   const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
   t.after(() => pool.close());
   assert.equal(await login(pool, "right", "proxy"), true);
@@ -77,7 +77,7 @@ test("a right password that comes again waits for nobody, not even at the attack
   await Promise.all(wrong);
 });
 
-test("members of a cluster wait as clients do: with their own address, and not once they have gone", async (t) => {
+test("route logins queue by address like clients, and leave the queue when they close", async (t) => {
   const authorization = { user: "route", password: HASH };
   const { server } = await start(t, {
     port: -1,
@@ -107,7 +107,7 @@ test("all addresses of one IPv6 network have one share", async (t) => {
   await Promise.all(wrong);
 });
 
-test("nothing is hashed for who has gone", async (t) => {
+test("no password is hashed for a closed connection", async (t) => {
   const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
   t.after(() => pool.close());
   const first = login(pool, "wrong", "a");
@@ -193,7 +193,7 @@ for (const addresses of [5, 50])
     assert.ok(!(await Promise.all(wrong)).includes(true));
   });
 
-test("an honest login from a new address is overtaken by no crowd that comes after it", async (t) => {
+test("a valid login from a new address is not overtaken by a later flood", async (t) => {
   const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
   t.after(() => pool.close());
   let failed = 0;
@@ -229,7 +229,7 @@ test("a reload closes no client for want of room in the queue, and hashes each p
   assert.equal(hashed.mock.callCount(), 2);
 });
 
-test("between two hashes in the main thread others have the event loop", async () => {
+test("hashing on the main thread yields to the event loop between passwords", async () => {
   let wake = (): void => assert.fail("it does not rest");
   const later = (work: () => void): unknown => (wake = work);
   const spawn = (): never => assert.fail("no threads here");

@@ -102,7 +102,7 @@ async function login(t: TestContext, server: Server, name: string): Promise<Peer
 }
 
 for (const xkey of [false, true]) {
-  test(`a service decides who gets in and where to (sealed: ${xkey})`, async (t) => {
+  test(`a callout service decides the login and its account (encrypted: ${xkey})`, async (t) => {
     const service = new Service();
     const { server, log } = await start(t, service.options(xkey));
     await service.join(t, server);
@@ -126,7 +126,7 @@ for (const xkey of [false, true]) {
   });
 }
 
-slowTest("without an answer in time nobody gets in", async (t) => {
+slowTest("a login is refused when the callout times out", async (t) => {
   const service = new Service();
   const { server, log } = await start(t, service.options(false, 2000));
   const alone = await login(t, server, "alice");
@@ -141,7 +141,7 @@ slowTest("without an answer in time nobody gets in", async (t) => {
   assert.equal(log.filter((line) => line === text).length, 2);
 });
 
-test("users placed into the service's account see neither questions nor answers", async (t) => {
+test("users placed into the service's account see neither callout requests nor responses", async (t) => {
   const service = new Service();
   const { server } = await start(t, service.options(false));
   await service.join(t, server);
@@ -157,7 +157,7 @@ test("users placed into the service's account see neither questions nor answers"
   assert.doesNotMatch(spy.received, /\r\nMSG /);
 });
 
-test("the reply subjects of questions cannot be guessed from those before", async (t) => {
+test("the reply subjects of callout requests are unpredictable", async (t) => {
   const service = new Service();
   const { server } = await start(t, service.options(false));
   const peer = await service.join(t, server);
@@ -168,7 +168,7 @@ test("the reply subjects of questions cannot be guessed from those before", asyn
   assert.ok(differing.length >= 8, `${first} ${second}`);
 });
 
-test("a reload keeps whom the service let in, unless it could decide otherwise now", async (t) => {
+test("a reload keeps callout users unless the change could affect their login", async (t) => {
   const service = new Service();
   const options = { host: "127.0.0.1", port: -1, ...service.options(false) };
   const { server } = await start(t, options);
@@ -197,7 +197,7 @@ test("the callout account hears why its service refused somebody", async (t) => 
   await watcher.until(/"reason":"[^"]*not you"/);
 });
 
-test("an answer to a question from before a reload lets nobody in: the service is asked again", async (t) => {
+test("a callout response from before a reload is ignored, and the request is repeated", async (t) => {
   const service = new Service();
   const { server } = await start(t, service.options(false));
   const asked = await service.join(t, server);

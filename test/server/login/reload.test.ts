@@ -88,7 +88,7 @@ for (const [who, { before, after, login, stays }] of Object.entries(CASES)) {
 }
 
 for (const kind of ["a client", "a client of this process"]) {
-  test(`after a reload ${kind} hears its user's new account, and the old one no more`, async (t) => {
+  test(`after a reload ${kind} receives messages only from its user's new account`, async (t) => {
     const { server } = await start(t, inAccounts([ALICE], [BOB]));
     const alice =
       kind === "a client"

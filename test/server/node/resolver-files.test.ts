@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { JwtDirectory } from "../../../src/server/node/files/resolver-files.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 
-test("what the other directory holds is read there and not written again, what differs is kept here", () => {
+test("JWTs in the shared directory are not copied, and differing ones are stored in the resolver's own", () => {
   const root = directory();
   const own = join(root, "own");
   const shared = join(root, "shared");
@@ -37,7 +37,7 @@ test("what the other directory holds is read there and not written again, what d
   equal(new JwtDirectory(own).read("A"), null);
 });
 
-test("a directory that is both a resolver's own and somebody else's keeps what is written there", () => {
+test("writes persist when the resolver's own directory is also the shared one", () => {
   const dir = directory();
   const files = new JwtDirectory(dir, dir);
   files.write("A", "1");

@@ -14,7 +14,7 @@ function login(t: TestContext, url: string, user: string): Peer {
   return peer;
 }
 
-test("64 questions at a time, the others in turn, and none about those who have left", async (t) => {
+test("authenticate runs for 64 logins at a time, and skips closed connections", async (t) => {
   const answers: ((isIn: boolean) => void)[] = [];
   const asked: string[] = [];
   const { server } = await start(t, {
@@ -42,7 +42,7 @@ test("64 questions at a time, the others in turn, and none about those who have 
   match(await patient.until(/PONG|-ERR /), /PONG/);
 });
 
-test("a question without an answer refuses the connection in time, and its place is free again", async (t) => {
+test("an authenticate call that times out refuses the connection and frees its slot", async (t) => {
   const authenticate = ({ user }: ConnectRequest): true | Promise<never> =>
     user === "known" || new Promise<never>(() => {});
   const { server, log } = await start(t, { authorization: { timeout: 50 }, authenticate });
@@ -88,7 +88,7 @@ test("only an identity or true lets somebody in; all else is refused, and said i
   ]);
 });
 
-test("leaf nodes are asked about too: refused, or put into an account with permissions", async (t) => {
+test("authenticate can refuse a leaf node, or give it an account and permissions", async (t) => {
   const { server: hub } = await start(t, {
     accounts: ["EDGE"],
     leafnodes: { port: -1 },
@@ -113,7 +113,7 @@ test("leaf nodes are asked about too: refused, or put into an account with permi
   deepEqual(heard, ["plain", "end"]);
 });
 
-test("a WebSocket's upgrade headers are in the question, and null where there was none", async (t) => {
+test("authenticate receives a WebSocket's upgrade headers, and null for other connections", async (t) => {
   const asked: ConnectRequest[] = [];
   const { server } = await start(t, {
     websocket: { port: -1, noTls: true },
@@ -158,7 +158,7 @@ test("a reload that is refused does not touch authenticate, whatever reloads it 
   }
 });
 
-test("whom the program let in stays through a reload", async (t) => {
+test("a client that authenticate admitted survives a reload", async (t) => {
   const options = { port: -1, authenticate: ({ user }: ConnectRequest) => user === "a" };
   const { server } = await start(t, options);
   const peer = login(t, server.clientUrl, "a");

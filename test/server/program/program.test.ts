@@ -53,7 +53,7 @@ test("a program that publishes without a pause loses nothing and holds little", 
   equal(got, 50_000);
 });
 
-test("requests: an answer, nobody there, nobody who answers, the end of the server", async (t) => {
+test("a request ends with a response, no responders, a timeout or the server's stop", async (t) => {
   const server = await start(t);
   server.subscribe("sum", (message) => {
     const numbers = message.json<number[]>();
@@ -70,7 +70,7 @@ test("requests: an answer, nobody there, nobody who answers, the end of the serv
   throws(() => server.publish("a"), { code: "STOPPED" });
 });
 
-test("accounts keep to themselves, and members of a queue share", async (t) => {
+test("accounts are isolated, and queue members share messages", async (t) => {
   const server = await start(t, { accounts: ["A", "B"] });
   const heard: string[] = [];
   server.subscribe("x", () => void heard.push("A"), { account: "A" });
@@ -84,7 +84,7 @@ test("accounts keep to themselves, and members of a queue share", async (t) => {
   await rejects(server.request("x", "", { timeout: 60_000 }), { code: "NO_RESPONDERS" });
 });
 
-test("what could break out of its line, or is no subject, is refused", async (t) => {
+test("invalid subjects and text that could inject protocol lines are refused", async (t) => {
   const server = await start(t, { maxPayload: 100 });
   for (const subject of ["", "a b", "a.>", "*", "a..b", "a\r\nPUB b 0", "ü".repeat(2100)]) {
     throws(() => server.publish(subject), { code: "BAD_SUBJECT" }, subject);
@@ -111,7 +111,7 @@ test("no reply subject of a requester makes respond() throw, or ends the program
   deepEqual(answered, [false, false, false, false, false, true]);
 });
 
-test("nor does what a request holds, if it is sent back", async (t) => {
+test("echoing a request's content never makes respond() throw", async (t) => {
   const server = await start(t, { port: -1, maxPayload: 100 });
   const answered: boolean[] = [];
   server.subscribe(
@@ -135,7 +135,7 @@ test("a burst beyond max_pending reaches all subscriptions of the program, and e
   equal(heard, 30);
 });
 
-test("arguments of programs without types are refused by name", async (t) => {
+test("arguments of the wrong type are refused by name", async (t) => {
   const server = await start(t);
   const untyped = server as unknown as Record<string, (...args: unknown[]) => unknown>;
   for (const data of [{ a: 1 }, 5, new ArrayBuffer(1)]) {
@@ -152,7 +152,7 @@ test("arguments of programs without types are refused by name", async (t) => {
   }
 });
 
-test("events tell who came, went and was denied, and end with the server", async (t) => {
+test("events report connects, disconnects and denials, and end with the server", async (t) => {
   const hub = await start(t, {
     leafnodes: { port: -1 },
     authorization: {

@@ -43,7 +43,7 @@ test("a wrong value is named by its path, with what was expected", async () => {
   }
 });
 
-test("a remote's URL that nothing can be reached by is an error", async () => {
+test("an unusable remote URL is an error", async () => {
   for (const url of ["http://hub", "nats://:7422", "nats://hub:99999", "hub"]) {
     await rejects(startServer({ leafnodes: { remotes: [{ url }] } }), (error) => {
       match((error as Error).message, /^leafnodes\.remotes\[0\]\.url: /);
@@ -140,7 +140,7 @@ test("reload takes what startServer took, and refuses with a code what needs a r
   await server.stop();
 });
 
-test("servers live in real time while a test has replaced the timers", async (t) => {
+test("servers use real time while a test has replaced the timers", async (t) => {
   t.mock.timers.enable();
   const hub = await startServer({ leafnodes: { port: -1 } });
   const leaf = await startServer({ leafnodes: { remotes: [{ url: hub.leafUrl }] } });

@@ -52,7 +52,7 @@ test("a remote that is stopped while its account is looked up opens no link", as
   assert.equal(remote.state, "stopped");
 });
 
-test("a defect costs a remote the attempt at hand, and the next one comes after the usual pause", async (t) => {
+test("an exception fails only a remote's current attempt, and the usual backoff follows", async (t) => {
   const options = await listener(t);
   const lines: string[] = [];
   let asked = 0;

@@ -29,7 +29,7 @@ async function fetchJson(url: string): Promise<{ status: number; body: Record<st
   return { status: response.status, body: (await response.json()) as Record<string, unknown> };
 }
 
-test("a program adds a link, sees its truth, and removes it, while others stay", async (t) => {
+test("a program adds, inspects and removes a link while others stay up", async (t) => {
   const hub = await server(t, hubOptions);
   const leaf = await server(t, {
     serverName: "leaf",
@@ -208,7 +208,7 @@ test("a link that breaks counts as a flap, with why, and waits before it dials a
   assert.equal(down?.link, null);
 });
 
-test("a rule of a user here is placed in the configuration", async (t) => {
+test("explain gives the position of a local user's rule in the configuration", async (t) => {
   const folder = directory();
   const file = join(folder, "hub.conf");
   writeFileSync(

@@ -54,7 +54,7 @@ test("an account's connections count at all members, also after one has ended", 
   assert.match((await login(t, other)).received, REFUSED);
 });
 
-test("of connections that come to two members at once, the youngest go", async (t) => {
+test("when simultaneous connections to two members exceed the limit, the newest are closed", async (t) => {
   const [one, other] = await pair(t);
   const peers = await Promise.all([one, one, other, other].map(async (at) => login(t, at)));
   const open = (): number => peers.filter(({ closed }) => !closed).length;

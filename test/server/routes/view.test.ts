@@ -14,7 +14,7 @@ interface View {
   };
 }
 
-test("linkz shows the members, and routes that are dialled in vain", async (t) => {
+test("linkz shows the members and the routes that fail to connect", async (t) => {
   const lost = { route: "nats-route://127.0.0.1:1" };
   const one = await member(t, "n1", [], options);
   const { server } = await member(t, "n2", [one, { ...one, ...lost }], options);

@@ -32,7 +32,7 @@ for (const cluster of ORDERS) {
   });
 }
 
-test("a hub's cluster name is looked at as well", () => {
+test("a hub's cluster name is validated too", () => {
   const [member] = Mesh.of(1);
   if (member === undefined) return;
   for (const cluster of ORDERS) {

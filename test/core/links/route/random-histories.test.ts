@@ -253,7 +253,7 @@ function matches(pattern: string, subject: string): boolean {
 const count = Number(process.env["HISTORIES"] ?? FEW);
 const first = Number(process.env["FIRST"] ?? 1);
 for (let seed = first; seed < first + count; seed++)
-  slowTest(`a cluster's life leaves it as a new one would be (seed ${seed})`, () =>
+  slowTest(`after a random history a cluster has the same state as a new one (seed ${seed})`, () =>
     new History(seed).play(120),
   );
 

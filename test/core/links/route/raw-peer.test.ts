@@ -45,7 +45,7 @@ test("repeated messages with headers do not return to the leaf cluster they came
   );
 });
 
-slowTest("what a member says means the same however its bytes are cut", () => {
+slowTest("route input gives the same result however it is split", () => {
   for (let cut = 1; cut < TALK.length; cut++) {
     const member = new Mesh().member("S1");
     const client = member.client("SUB in 1\r\nSUB in q 2\r\n");
@@ -65,7 +65,7 @@ slowTest("what a member says means the same however its bytes are cut", () => {
   }
 });
 
-test("what is told of one subject for several accounts, groups and leaf nodes ends one by one", () => {
+test("interest in one subject is removed separately for each account, group and leaf node", () => {
   const names = ["RS? $G one", "RS? A one", "RS? $G one q", "RS? A one q", "LS? LC $G one"];
   const line = (name: string, sign: string): string =>
     `${name.replace("?", sign)}${sign === "+" && name.endsWith(" q") ? " 1" : ""}\r\n`;
@@ -157,7 +157,7 @@ test("a second connection without pools is a duplicate, and the first one stays"
   deepEqual([first.state, second.shutdown.reason], ["active", "Duplicate Route"]);
 });
 
-test("a name that was made up gives way to a configured one, and routes to others end", () => {
+test("a configured cluster name replaces a generated one, and routes to other clusters close", () => {
   const member = new Mesh().member("S1", { clusterName: "zzz", route: { isNameDynamic: true } });
   const old = accept(member);
   const made = HELLO.replaceAll('"cluster":"C"', '"cluster":"zzz","cluster_dynamic":true');
@@ -171,7 +171,7 @@ test("a name that was made up gives way to a configured one, and routes to other
   );
 });
 
-test("permissions say what members are told, and what is taken from them", () => {
+test("route permissions filter announced interest and accepted messages", () => {
   const rules = (subject: string): { allow: string[]; deny: string[] } => ({
     allow: [subject],
     deny: [],
@@ -231,7 +231,7 @@ test("an account gets a connection of its own once every member has agreed", () 
   );
 });
 
-test("what one member begins to say of an unknown account takes nothing from another one", () => {
+test("a partial message for an unknown account does not affect another route", () => {
   const member = new Mesh().member("S1");
   const client = member.client("SUB in 1\r\n");
   const [one, other] = [accept(member), accept(member)];
@@ -243,7 +243,7 @@ test("what one member begins to say of an unknown account takes nothing from ano
   equal(member.taken(client), "MSG in 1 2\r\nhi\r\nMSG in 1 2\r\nho\r\n");
 });
 
-test("a member that speaks of a pool without end gets a bounded one", () => {
+test("a member's excessive pool size is capped", () => {
   const member = new Mesh().member("S1", { route: { poolSize: 3 } });
   const route = accept(member);
   member.feed(route, HELLO.replace('"port":1', '"port":1,"route_pool_size":1000000000000'));
@@ -251,7 +251,7 @@ test("a member that speaks of a pool without end gets a bounded one", () => {
   ok((member.engine.cluster.members.get("NPEER")?.pool.length ?? 0) <= 256);
 });
 
-test("a member whose turn ends in the middle of its introduction is read again", () => {
+test("reading resumes when a member's time slice ends during its handshake", () => {
   const member = new Mesh().member("S1");
   const { engine } = member;
   const paused = new Set<number>();

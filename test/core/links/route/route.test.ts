@@ -18,7 +18,7 @@ test("a message reaches subscribers at every member once", () => {
   }
 });
 
-test("accounts are apart, and share the routes", () => {
+test("accounts share routes but stay isolated", () => {
   const [one, two] = Mesh.of(2);
   if (one === undefined || two === undefined) return;
   const [a, b] = [one.client("SUB foo 1\r\n", "a"), one.client("SUB foo 1\r\n", "b")];
@@ -75,7 +75,7 @@ test("members of a queue group that leave after one message do not lose those un
   deepEqual(count(groups), [40, 0]);
 });
 
-test("a message that nobody in a group may have does not go round between members", () => {
+test("a message that no queue member may receive does not loop between servers", () => {
   const members = Mesh.of(3);
   const [first] = members;
   for (const member of members) member.client("SUB > q 1\r\n", "denied");
@@ -112,7 +112,7 @@ test("an account that only one of two members gives a connection of its own cros
   deepEqual([one.taken(subscriber), own.inMsgs], ["MSG foo 1 1\r\nc\r\n", 1]);
 });
 
-test("a leaf node hears what members want, whether it came before or after they said so", () => {
+test("a leaf node learns the members' interest, whether it connects before or after it", () => {
   const [one, two] = Mesh.of(2) as [Member, Member];
   const told = (leaf: Link): string[] => one.taken(leaf).match(/LS. foo\S*/g) ?? [];
   const client = two.client("SUB foo.1 1\r\nSUB foo.2 2\r\nUNSUB 2\r\n");
@@ -183,7 +183,7 @@ test("the trace log shows lines of routes as they are, at both ends", () => {
 });
 
 slowTest(
-  "a member that wants much joins and leaves in turns, and is heard though its old route is still there",
+  "a member's large interest is added and removed in slices, and it can rejoin before its old route is gone",
   () => {
     const mesh = new Mesh();
     const input = { route: { poolSize: 1 } };
@@ -222,7 +222,7 @@ slowTest(
   },
 );
 
-test("what a member wants in an account counts, also if that account is made here later", () => {
+test("a member's interest applies to an account that is created later", () => {
   for (const accountsComeLater of [true, false]) {
     const mesh = new Mesh();
     const [one, two] = ["S1", "S2"].map((name) =>
