@@ -46,6 +46,7 @@ export class Mark {
   extent: Extent = [0, 0, 0];
   backup = NO_BACKUP;
   isWriting = false;
+  readonly isUnreadable: boolean;
   readonly #state: LogState;
   readonly #waiters: (() => void)[] = [];
   #size: number;
@@ -54,7 +55,9 @@ export class Mark {
 
   constructor(state: LogState) {
     this.#state = state;
-    const bytes = readHint(state.disk, state.pathOf(MARK_FILE)) ?? NO_BYTES;
+    const path = state.pathOf(MARK_FILE);
+    const bytes = readHint(state.disk, path) ?? NO_BYTES;
+    this.isUnreadable = bytes.length === 0 && state.disk.size(path) > 0;
     const view = viewOf(bytes);
     this.#size = bytes.length;
     if (bytes.length < SEQ_BYTES || view.getInt32(8, true) !== xxh32(view, 0, 8, 0)) return;

@@ -48,7 +48,19 @@ export function recover(state: LogState, names: readonly string[], mark: Mark): 
     state.reportLoss(unreadable.from, unreadable.to, 0, unreadable.cause);
     state.lastSeq = unreadable.to;
   }
+  checkNotesAreKnown(state, mark);
   return completeFromMark(state, mark) && tail === "complete" ? "incomplete" : tail;
+}
+
+/**
+ * The mark may be the only file of a log that was emptied on a full disk. Without it, that log would
+ * look like an unfinished one, which its owner deletes. An empty queue has nothing to lose.
+ */
+function checkNotesAreKnown(state: LogState, mark: Mark): void {
+  const { options, notes, disk } = state;
+  if (!mark.isUnreadable || options.isQueue === true) return;
+  if (options.vitalNotes?.some((key) => notes.has(key)) !== false) return;
+  throw new StorageError("unreadable", `${disk.describe(state.pathOf(MARK_FILE))} is unreadable`);
 }
 
 /** Adds the notes and sequences that only the mark has, and returns whether there were any. */

@@ -45,6 +45,8 @@ export class WriteQueue {
   pendingBytes = 0;
 
   #chunks: Chunk[] = [];
+  /** The chunk that was written last. Its buffer is the next spare one, and is valid until reused. */
+  #lastWritten: Chunk | undefined;
   readonly #spare: ByteWriter[] = [];
   readonly #options: WriteQueueOptions;
   readonly #beforeSync: () => void;
@@ -92,24 +94,23 @@ export class WriteQueue {
       return;
     }
     const data = this.#spare.pop() ?? new ByteWriter();
+    this.#lastWritten = undefined;
+    data.length = 0;
     data.swap(from);
     this.#chunks.push({ number: ++this.queued, segment, position, data, seq });
     this.#pump();
   }
 
-  /** The queued chunk that holds a position of a file. */
+  /** The queued or last written chunk that holds a position of a file. */
   find(segment: Segment, position: number): Chunk | undefined {
-    return this.#chunks.find(
-      (chunk) =>
-        chunk.segment === segment &&
-        chunk.position <= position &&
-        position < chunk.position + chunk.data.length,
-    );
+    if (position >= segment.written) return this.#chunks.find((chunk) => holds(chunk, segment, position));
+    return holds(this.#lastWritten, segment, position) ? this.#lastWritten : undefined;
   }
 
   /** Frees the spare buffers. */
   trim(): void {
     this.#spare.length = 0;
+    this.#lastWritten = undefined;
     // Setting the length also frees the capacity of an empty array.
     if (this.#chunks.length === 0) this.#chunks.length = 0;
   }
@@ -209,12 +210,12 @@ export class WriteQueue {
       return this.#pump();
     }
     if (error !== null) return this.#fail(error);
-    const { number, segment, position, data, seq } = this.#chunks.shift() as Chunk;
+    this.#lastWritten = this.#chunks.shift() as Chunk;
+    const { number, segment, position, data, seq } = this.#lastWritten;
     segment.written = Math.max(segment.written, position + data.length);
     this.written = number;
     this.writtenSeq = seq;
     this.pendingBytes -= data.length;
-    data.length = 0;
     if (this.#spare.length < MAX_SPARE_BUFFERS) this.#spare.push(data);
     if (this.#dirty.lastIndexOf(segment) < 0) this.#dirty = this.#dirty.concat(segment);
     if (position === 0) this.#isFolderDirty = true;
@@ -316,4 +317,9 @@ export class WriteQueue {
       else done(error);
     });
   }
+}
+
+function holds(chunk: Chunk | undefined, segment: Segment, position: number): boolean {
+  if (chunk?.segment !== segment) return false;
+  return chunk.position <= position && position < chunk.position + chunk.data.length;
 }

@@ -294,3 +294,32 @@ test("the data key opens if one of its files is unreadable, or has no room", () 
     equal(Buffer.from(open()?.open("test", sealed) ?? []).toString(), "text");
   }
 });
+
+test("a log whose only file is an unreadable mark does not open as a new one", () => {
+  const it = filled();
+  fillDisk(it);
+  it.disk.maxFiles = 1;
+  it.log.removeBelow(Infinity);
+  it.host.run(5000);
+  deepEqual(it.disk.paths(), ["log/mark"]);
+  throws(() => it.crash(() => (it.disk.failsReads = true)), /mark is unreadable/);
+  it.crash(() => (it.disk.failsReads = false));
+  deepEqual([it.log.getNote("config"), it.log.lastSeq], ["value", 201]);
+});
+
+test("a record whose replacement is damaged survives a crash at any step of a merge", () => {
+  for (let steps = 0; steps < 40; steps++) {
+    const it = setUp({ segmentBytes: 1000 });
+    it.append("old", "a".repeat(1000), "new");
+    it.log.remove(1);
+    it.log.flush();
+    it.append("kept", "b".repeat(1000), "last");
+    it.log.flush();
+    it.crash(() => it.disk.flipBit(...(it.find("new") ?? ["", 0]), 0));
+    for (const seq of [2, 5]) it.log.remove(seq);
+    it.log.flush();
+    it.host.run(5000, steps);
+    it.crash();
+    deepEqual(it.texts(), ["old", "kept", "last"], `after ${steps} steps`);
+  }
+});

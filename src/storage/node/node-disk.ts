@@ -305,8 +305,9 @@ export class NodeDisk implements Disk {
 
   /** Forgets the file or folder at `path` and everything in it. */
   #evictWithin(path: string): void {
+    const prefix = `${path}/`;
     const isWithin = (other: string): boolean =>
-      path === "" || other === path || other.startsWith(`${path}/`);
+      path === "" || other === path || other.startsWith(prefix);
     this.#files.evictAll(isWithin);
     this.#writes.cancel(isWithin);
     for (const other of this.#durableFolders)

@@ -66,12 +66,12 @@ export class LogReader implements ReadSource {
   }
 
   wouldBlock(segment: Segment, position: number): boolean {
-    return this.#canWait && position < segment.written && this.#state.disk.mayBlockOnRead();
+    return this.#canWait && this.#isOnlyInFile(segment, position) && this.#state.disk.mayBlockOnRead();
   }
 
-  /** Reads from the file, or from the buffer that still waits to be written there. */
+  /** Reads from the file, or from a write buffer that has the same bytes. */
   read(segment: Segment, position: number, into: Uint8Array): number {
-    if (position < segment.written) {
+    if (this.#isOnlyInFile(segment, position)) {
       const length = Math.min(into.length, segment.written - position);
       return this.#readFile(
         segment,
@@ -83,6 +83,11 @@ export class LogReader implements ReadSource {
     const bytes = (chunk?.data ?? this.#encoder.out).written();
     const start = position - (chunk?.position ?? segment.size - bytes.length);
     return putBytes(into, 0, bytes, start, Math.min(bytes.length, start + into.length));
+  }
+
+  /** A reader that follows the writer needs no disk, so a record is not replaced while it waits. */
+  #isOnlyInFile(segment: Segment, position: number): boolean {
+    return position < segment.written && this.#writes.find(segment, position) === undefined;
   }
 
   get #background(): ReadQueue {

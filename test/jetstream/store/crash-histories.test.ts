@@ -104,8 +104,7 @@ class History {
     else if (kind < 4) disk.maxFiles = disk.paths().length;
     else if (kind < 5) disk.isReadOnly = true;
     else if (kind < 7 && this.mayBreakSectors && !this.hasBadSector) {
-      // The mark is spared, because on a full disk it may be the only file of an empty stream.
-      const paths = disk.paths().filter((one) => !/consumers|mark/.test(one));
+      const paths = disk.paths().filter((one) => !one.includes("consumers"));
       if (paths.length === 0) return;
       const path = random.pick(paths);
       disk.breakSector(path, random.below(disk.size(path)));
