@@ -156,6 +156,7 @@ function* deleteStream(call: ApiCall): Task<JsonObject> {
 
 function* info(call: ApiCall): Work<JsonObject> {
   const request = call.decodeOptional(INFO_REQUEST);
+  yield* call.stream().removals.finished();
   const { store } = call.stream();
   const { clusterName, serverName } = call.js.options;
   const all =

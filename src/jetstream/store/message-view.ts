@@ -1,5 +1,5 @@
 /** A stream message as offsets into byte arrays. Callers reuse one view for many messages. */
-import { latin1, wallTime, type Latin1, type WallTime } from "../../core/index.ts";
+import { copyOf, latin1, wallTime, type Latin1, type WallTime } from "../../core/index.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -54,6 +54,16 @@ export class MessageView {
   }
 
   // The following methods allocate, so they are not for the hot path.
+
+  /** A view with bytes of its own, which keeps no buffer of the store in memory. */
+  copy(): MessageView {
+    const { seq, time, nanos } = this;
+    return Object.assign(new MessageView(), { seq, time, nanos }).set(
+      copyOf(this.subjectBytes, this.subjectStart, this.subjectEnd),
+      copyOf(this.headerBytes, this.headerStart, this.headerEnd),
+      copyOf(this.payloadBytes, this.payloadStart, this.payloadEnd),
+    );
+  }
 
   subject(): Latin1 {
     return latin1(this.subjectBytes, this.subjectStart, this.subjectEnd);

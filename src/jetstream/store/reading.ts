@@ -102,7 +102,11 @@ export function* findByTime({ store, clock }: DatedStore, rfc3339 = ""): Work<nu
   return seq;
 }
 
-/** Loads the nearest match. One that is removed while it is being read is passed over. */
+/**
+ * Loads the nearest match. One that is removed while it is being read is passed over. A match that
+ * was stored meanwhile is still in the page cache and is read at once, so that a frequently updated
+ * key cannot delay the result for ever.
+ */
 export function* loadNearest(
   store: MessageStore,
   filter: StoreFilter | null,
@@ -110,6 +114,7 @@ export function* loadNearest(
   direction: 1 | -1,
   into: MessageView,
 ): Work<boolean> {
+  const { lastSeq } = store;
   for (;;) {
     const seq = yield* findMessage(
       store,
@@ -118,7 +123,7 @@ export function* loadNearest(
       direction,
     );
     if (seq === 0) return false;
-    if (yield* loadMessage(store, seq, into)) return true;
+    if (seq > lastSeq ? store.load(seq, into) : yield* loadMessage(store, seq, into)) return true;
     if (store.has(seq)) return false;
   }
 }

@@ -4,6 +4,7 @@
  */
 import { atOnce, type Latin1, LinkedQueue, type Task } from "../../core/index.ts";
 import { MAX_FIRST_SEQ } from "../base/constants.ts";
+import type { Work } from "../base/worker.ts";
 import { StepMeter, type StoreFilter } from "../store/index.ts";
 import type { RemovalReason, StreamConsumer } from "./attachments.ts";
 import type { StreamContext } from "./context.ts";
@@ -43,6 +44,11 @@ export class BulkRemovals {
   /** Calls back after the removals that were added so far, or when the stream is deleted. */
   whenDone(done: () => void): void {
     this.add(atOnce(done));
+  }
+
+  /** Waits for the removals that were added so far. */
+  *finished(): Work {
+    if (this.#current !== undefined) yield (resume) => this.whenDone(resume);
   }
 
   /** Messages that are stored after this call stay. `done` receives the number of removed ones. */

@@ -18,7 +18,7 @@ import { type Closable, type Inbound, Outbound } from "../base/host.ts";
 import { jsonSizeFault } from "../base/json-size.ts";
 import { bodyTextOf, waitingSize } from "../base/messaging.ts";
 import type { Work } from "../base/worker.ts";
-import { findByTime, loadMessage, loadNearest, MessageView } from "../store/index.ts";
+import { findByTime, finishBlocking, loadMessage, loadNearest, MessageView } from "../store/index.ts";
 import type { StreamContext } from "./context.ts";
 import {
   filterOf,
@@ -29,6 +29,7 @@ import {
   loadRequested,
   startSeqOf,
 } from "./get-request.ts";
+import { HeldMessages } from "./held-messages.ts";
 import { OriginHeaders } from "./location-headers.ts";
 
 const QUEUE_GROUP = utf8ToLatin1("_sys_");
@@ -56,6 +57,13 @@ const OUT_OF_MEMORY = status("429 Too Many Requests For max_feature_memory");
 interface Requester {
   readonly reply: Uint8Array;
   uncheckedBytes: number;
+}
+
+/** The messages that answer `multi_last`. `total` also counts those beyond its `batch`. */
+interface Selection {
+  readonly seqs: readonly number[];
+  readonly total: number;
+  readonly upTo: number;
 }
 
 /** A read that misses the cache is repeated as work, which does the waiting. */
@@ -260,6 +268,25 @@ export class DirectGet {
   }
 
   *#sendMultiLast(to: Requester, request: GetRequest): Work<Uint8Array> {
+    const held = new HeldMessages(this.#stream);
+    const maxBytes = Math.min(this.#maxBytes(request), MULTI_LAST_BYTES_PER_CHECK);
+    try {
+      let selection = yield* this.#selectLast(request);
+      if (selection instanceof Uint8Array) return selection;
+      if (!(yield* held.load(selection.seqs, maxBytes))) {
+        selection = yield* this.#selectLast(request);
+        if (selection instanceof Uint8Array) return selection;
+        // The replacements were just written, so they are in the page cache.
+        finishBlocking(held.load(selection.seqs, maxBytes));
+      }
+      return yield* this.#sendSelection(to, request, selection, held);
+    } finally {
+      held.release();
+    }
+  }
+
+  /** Returns a status if there is nothing to send. */
+  *#selectLast(request: GetRequest): Work<Selection | Uint8Array> {
     const { store } = this.#stream;
     let upTo = request.up_to_seq === 0 ? store.lastSeq : request.up_to_seq;
     if (request.up_to_time !== undefined) {
@@ -271,13 +298,19 @@ export class DirectGet {
     if (seqs.length === 0) return NO_RESULTS;
     if (seqs.length > MAX_MULTI_LAST_SUBJECTS) return TOO_MANY_RESULTS;
     const wanted = seqs.filter((seq) => seq >= request.seq);
-    let pending = wanted.length;
+    return { seqs: request.batch > 0 ? wanted.slice(0, request.batch) : wanted, total: wanted.length, upTo };
+  }
+
+  *#sendSelection(to: Requester, request: GetRequest, { seqs, total, upTo }: Selection, held: HeldMessages): Work<Uint8Array> {
+    const { store } = this.#stream;
+    let pending = total;
     let room = this.#maxBytes(request);
     let last = 0;
-    for (const seq of request.batch > 0 ? wanted.slice(0, request.batch) : wanted) {
-      if (!(yield* loadMessage(store, seq, this.#view))) return NOT_FOUND;
+    for (const seq of seqs) {
+      const copy = held.get(seq);
+      if (copy === undefined && !(yield* loadMessage(store, seq, this.#view))) return NOT_FOUND;
       this.#response.setSubject(to.reply);
-      const size = this.#sendMember(--pending, last);
+      const size = this.#sendMember(--pending, last, copy);
       room -= size;
       last = seq;
       // A message that is replaced during a pause ends the response, so small responses have none.
@@ -305,24 +338,23 @@ export class DirectGet {
     return max_bytes === 0 ? maxPending : Math.min(max_bytes, maxPending);
   }
 
-  #sendMember(pending: number, last: number): number {
+  #sendMember(pending: number, last: number, view = this.#view): number {
     this.#headers
-      .begin(this.#view)
+      .begin(view)
       .add("Nats-Num-Pending", pending)
       .add("Nats-Last-Sequence", last)
       .finish(this.#response);
-    return this.#sendBody();
+    return this.#sendBody(view);
   }
 
   #sendLoaded(isBare: boolean): number {
     if (isBare) this.#response.setHeader();
     else this.#headers.begin(this.#view).finish(this.#response);
-    return this.#sendBody();
+    return this.#sendBody(this.#view);
   }
 
   /** Returns the size that counts towards `max_bytes`. */
-  #sendBody(): number {
-    const view = this.#view;
+  #sendBody(view: MessageView): number {
     const { payloadStart, payloadEnd } = view;
     this.#stream.bus.publish(this.#response.setBody(view.payloadBytes, payloadStart, payloadEnd));
     const envelope = view.subjectEnd - view.subjectStart + view.headerEnd - view.headerStart;

@@ -83,3 +83,18 @@ test("an orderly stop completes a purge, and a deletion ends it", () => {
     deepEqual([counts.length, h.state()?.messages], [1, isDeleted ? undefined : 0]);
   }
 });
+
+test("stream info waits for a rollup in progress", () => {
+  const h = filled(CONFIG, COUNT);
+  h.send("s.1", "", { "Nats-Rollup": "all" });
+  equal(h.state().messages, 1);
+});
+
+test("a waiting rollup removes all older messages even if its own has been replaced", () => {
+  const h = filled(CONFIG, COUNT);
+  h.send("s.a", "", { "Nats-Rollup": "all" });
+  h.send("s.b", "", { "Nats-Rollup": "all" });
+  h.send("s.b", "", { "Nats-Rollup": "sub" });
+  h.advance(100);
+  deepEqual(h.seqs(), [COUNT + 3]);
+});

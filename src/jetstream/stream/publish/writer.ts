@@ -143,7 +143,7 @@ export class Writer {
     if (pub.origin !== "mirror") this.#stamp(view);
     stream.store.skipTo(view.seq, view);
     this.dedupe.add(pub.headers.msgId, view.seq, view.time);
-    this.#rollUp(pub, 0);
+    this.#rollUp(pub);
     return true;
   }
 
@@ -169,7 +169,7 @@ export class Writer {
     if (replaced !== 0) stream.remove(replaced, "limits");
     enforceTotals(stream);
     if (pub.headers !== NO_HEADERS) {
-      this.#rollUp(pub, 1);
+      this.#rollUp(pub);
       if (pub.headers.schedule !== "" && config.allow_msg_schedules) this.scheduler.add(view);
     }
     this.#republisher?.publish(view, previousSeq);
@@ -227,14 +227,14 @@ export class Writer {
   }
 
   /** Applies `Nats-Rollup`, and removes the schedule that the message ends. */
-  #rollUp({ view, headers }: Publication, keep: number): void {
+  #rollUp({ view, headers }: Publication): void {
     const stream = this.#stream;
     if (!stream.config.allow_rollup_hdrs || stream.config.deny_purge) return;
     const rollup = headers.rollup.toLowerCase();
-    if (rollup === "all") stream.removals.purge({ keep });
+    if (rollup === "all") stream.removals.purge({ below: view.seq });
     if (rollup === "sub" && hasWildcard(view.subject())) {
       // Clients purge several keys at once by publishing to a subject with wildcards.
-      stream.removals.purge({ filter: view.subject(), keep });
+      stream.removals.purge({ filter: view.subject(), below: view.seq });
     } else if (rollup === "sub") {
       const subject = view.subjectBytes.subarray(view.subjectStart, view.subjectEnd);
       rollUpSubject(stream, subject, view.seq);

@@ -11,7 +11,7 @@ import {
 import { ApiError } from "../../base/errors.ts";
 import type { Timer } from "../../base/host.ts";
 import type { Work } from "../../base/worker.ts";
-import { loadMessage, MessageView, StepMeter } from "../../store/index.ts";
+import { loadMessage, loadNearest, MessageView, StepMeter } from "../../store/index.ts";
 import type { SelfWritingStream } from "../context.ts";
 import { DeadlineHeap } from "../deadline-heap.ts";
 import { lastSeqOn } from "../publish/checks.ts";
@@ -174,10 +174,10 @@ export class ScheduleRunner {
 
   /** The last message of the schedule's source, or else the schedule itself. */
   *#contentOf(schedule: MessageView): Work<MessageView> {
-    const stream = this.#stream;
+    const { store } = this.#stream;
     const source = getHeader(headerText(schedule), "Nats-Schedule-Source") ?? "";
     const sampled = new MessageView();
-    return source !== "" && (yield* loadMessage(stream.store, stream.lastSeqOf(source), sampled))
+    return source !== "" && (yield* loadNearest(store, store.filter([source]), Infinity, -1, sampled))
       ? sampled
       : schedule;
   }
