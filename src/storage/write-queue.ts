@@ -103,7 +103,8 @@ export class WriteQueue {
 
   /** The queued or last written chunk that holds a position of a file. */
   find(segment: Segment, position: number): Chunk | undefined {
-    if (position >= segment.written) return this.#chunks.find((chunk) => holds(chunk, segment, position));
+    if (position >= segment.written)
+      return this.#chunks.find((chunk) => holds(chunk, segment, position));
     return holds(this.#lastWritten, segment, position) ? this.#lastWritten : undefined;
   }
 

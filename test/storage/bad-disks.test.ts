@@ -323,3 +323,18 @@ test("a record whose replacement is damaged survives a crash at any step of a me
     deepEqual(it.texts(), ["old", "kept", "last"], `after ${steps} steps`);
   }
 });
+
+test("an unreadable end is counted as lost if only an empty segment follows it", () => {
+  const it = filled();
+  const seqs = it.append("newer than the mark");
+  it.log.flush();
+  const [path = ""] = it.segments();
+  it.crash(() => {
+    it.disk.breakSector(path, it.disk.size(path) - 1);
+    it.disk.write(path.replace("1-", "2-"), 0, new Uint8Array(0), () => {});
+  });
+  deepEqual(
+    [it.segments().length, it.log.lost.seqs.filter((seq) => seq > 200).slice(0, 1)],
+    [2, seqs],
+  );
+});

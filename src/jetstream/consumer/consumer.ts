@@ -234,11 +234,9 @@ export class Consumer implements StreamConsumer {
     }
     this.#endpoints.close();
     this.outlet.close(isDeleted);
-    if (!isDeleted) {
-      this.journal.flush();
-      return;
-    }
+    if (!isDeleted) this.journal.flush();
     this.journal.cancel();
+    if (!isDeleted) return;
     // A deleted stream removes the files of all its consumers in one operation.
     if (this.stream.isStopped) this.#store?.retire();
     else this.#store?.destroy();

@@ -18,7 +18,13 @@ import { type Closable, type Inbound, Outbound } from "../base/host.ts";
 import { jsonSizeFault } from "../base/json-size.ts";
 import { bodyTextOf, waitingSize } from "../base/messaging.ts";
 import type { Work } from "../base/worker.ts";
-import { findByTime, finishBlocking, loadMessage, loadNearest, MessageView } from "../store/index.ts";
+import {
+  findByTime,
+  finishBlocking,
+  loadMessage,
+  loadNearest,
+  MessageView,
+} from "../store/index.ts";
 import type { StreamContext } from "./context.ts";
 import {
   filterOf,
@@ -298,10 +304,19 @@ export class DirectGet {
     if (seqs.length === 0) return NO_RESULTS;
     if (seqs.length > MAX_MULTI_LAST_SUBJECTS) return TOO_MANY_RESULTS;
     const wanted = seqs.filter((seq) => seq >= request.seq);
-    return { seqs: request.batch > 0 ? wanted.slice(0, request.batch) : wanted, total: wanted.length, upTo };
+    return {
+      seqs: request.batch > 0 ? wanted.slice(0, request.batch) : wanted,
+      total: wanted.length,
+      upTo,
+    };
   }
 
-  *#sendSelection(to: Requester, request: GetRequest, { seqs, total, upTo }: Selection, held: HeldMessages): Work<Uint8Array> {
+  *#sendSelection(
+    to: Requester,
+    request: GetRequest,
+    { seqs, total, upTo }: Selection,
+    held: HeldMessages,
+  ): Work<Uint8Array> {
     const { store } = this.#stream;
     let pending = total;
     let room = this.#maxBytes(request);

@@ -66,7 +66,9 @@ export class LogReader implements ReadSource {
   }
 
   wouldBlock(segment: Segment, position: number): boolean {
-    return this.#canWait && this.#isOnlyInFile(segment, position) && this.#state.disk.mayBlockOnRead();
+    return (
+      this.#canWait && this.#isOnlyInFile(segment, position) && this.#state.disk.mayBlockOnRead()
+    );
   }
 
   /** Reads from the file, or from a write buffer that has the same bytes. */

@@ -152,3 +152,17 @@ test("on a read-only disk a stream starts and delivers, and a purge reports the 
   equal(fetch(h).length, 10);
   equal(h.api("STREAM.PURGE.S").error.description, "read-only file system");
 });
+
+test("a consumer queues no changes for a read-only disk, and saves its state afterwards", () => {
+  const h = filled({}, 200);
+  addConsumer(h);
+  h.advance(5000);
+  const before = h.disk.usedBytes;
+  h.disk.isReadOnly = true;
+  for (let i = 0; i < 199; i++) for (const { reply } of fetch(h, 1)) h.send(reply);
+  h.disk.isReadOnly = false;
+  h.advance(2000);
+  ok(h.disk.usedBytes - before < 1000);
+  h.restart({ kill: true });
+  deepEqual(fetch(h).map(seqOf), [200]);
+});

@@ -33,7 +33,10 @@ test("multi_last returns every key while some of them change", () => {
   const answers = h.subscribe("answer");
   h.send("$JS.API.DIRECT.GET.S", '{"multi_last":["s.1","s.2","s.3"]}', "", "answer");
   keepUpdating(h);
-  deepEqual(answers.map(({ body, status }) => body || status), ["<3>", "new", "new", "204 EOB"]);
+  deepEqual(
+    answers.map(({ body, status }) => body || status),
+    ["<3>", "new", "new", "204 EOB"],
+  );
 });
 
 test("a consumer that is up to date receives every update without reading the disk", () => {

@@ -12,6 +12,8 @@ import { NO_SLOT } from "./pending-table.ts";
 
 /** How long a change that nobody waits for stays unwritten. */
 const WRITE_DELAY: Millis = 50;
+/** While the store cannot write, it is checked this often. */
+const RETRY_DELAY: Millis = 250;
 /** A journal is replaced by a snapshot when it exceeds both of these sizes. */
 const MIN_COMPACTED_SIZE = 256 * 1024;
 const COMPACTED_SIZE_PER_ENTRY = 128;
@@ -24,6 +26,8 @@ export class Journal {
   readonly #timer: Timer;
   /** Made when the first pending message is written or read. */
   #clock: LogClock | null = null;
+  /** Changes were left out while the store could not write. */
+  #needsSnapshot = false;
 
   constructor(host: Host, state: ConsumerState, store: ConsumerStore | null) {
     this.#host = host;
@@ -56,6 +60,7 @@ export class Journal {
     if (this.#store === null) return;
     this.#saveDate(this.#store);
     this.#store.replace(this.#snapshot());
+    this.#needsSnapshot = false;
     this.#markSaved();
   }
 
@@ -104,6 +109,7 @@ export class Journal {
   #append(): void {
     const store = this.#store;
     if (store === null) return;
+    if (store.failure !== null) return this.#postpone();
     const state = this.#state;
     const entries = state.pending.size + state.exhausted.size;
     this.#saveDate(store);
@@ -111,6 +117,7 @@ export class Journal {
     const hasJumped = (this.#clock?.shiftOf(store.lastSeq) ?? 0) !== 0;
     if (
       hasJumped ||
+      this.#needsSnapshot ||
       store.journalBytes > Math.max(MIN_COMPACTED_SIZE, entries * COMPACTED_SIZE_PER_ENTRY)
     ) {
       this.writeSnapshot();
@@ -127,6 +134,13 @@ export class Journal {
     const bytes = writer.finish();
     store.append(bytes, 0, bytes.length);
     this.#markSaved();
+  }
+
+  /** The store would queue every change in memory, and a disk can stay read-only for months. */
+  #postpone(): void {
+    this.#needsSnapshot = true;
+    this.#markSaved();
+    this.#timer.set(RETRY_DELAY);
   }
 
   #snapshot(): Uint8Array {

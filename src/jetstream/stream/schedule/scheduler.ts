@@ -177,7 +177,8 @@ export class ScheduleRunner {
     const { store } = this.#stream;
     const source = getHeader(headerText(schedule), "Nats-Schedule-Source") ?? "";
     const sampled = new MessageView();
-    return source !== "" && (yield* loadNearest(store, store.filter([source]), Infinity, -1, sampled))
+    return source !== "" &&
+      (yield* loadNearest(store, store.filter([source]), Infinity, -1, sampled))
       ? sampled
       : schedule;
   }
