@@ -236,7 +236,7 @@ export class SendWindow {
     const longer = this.#longerRtts;
     if (isIdle) longer.push(time);
     if (time > this.idleRtt && longer.length < IDLE_SAMPLES) return;
-    this.idleRtt = Math.min(time, ...longer);
+    this.idleRtt = longer.reduce((least, one) => Math.min(least, one), time);
     longer.length = 0;
   }
 
