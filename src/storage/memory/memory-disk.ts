@@ -3,6 +3,11 @@ import { NO_BYTES } from "../bytes.ts";
 import { StorageError, type Completion, type Disk, type ReadCompletion } from "../disk.ts";
 
 const PAGE_BYTES = 64 * 1024;
+/** Enough for two segments of a memory stream. */
+const MAX_SPARE_PAGES = 64;
+
+/** Zeroed pages of removed files, for all disks. New buffers would cause full garbage collections. */
+const sparePages: Uint8Array[] = [];
 
 /** The content of a file as pages, so that growing it never copies much. */
 export class MemoryFile {
@@ -37,12 +42,22 @@ export class MemoryFile {
     this.size = size;
   }
 
+  /** Empties the file, and offers its pages to other files. */
+  release(): void {
+    this.#pages.splice(0).forEach((page) => {
+      if (page.length === PAGE_BYTES && sparePages.length < MAX_SPARE_PAGES)
+        sparePages.push(page.fill(0));
+    });
+    this.size = 0;
+  }
+
   /** The page that holds `position`, with at least `length` bytes. The first page starts small. */
   #page(position: number, length: number): Uint8Array {
     const number = Math.floor(position / PAGE_BYTES);
     const page = this.#pages[number] ?? NO_BYTES;
     if (page.length >= length) return page;
-    const larger = new Uint8Array(number > 0 ? PAGE_BYTES : Math.min(PAGE_BYTES, 2 * length));
+    const size = number > 0 ? PAGE_BYTES : Math.min(PAGE_BYTES, 2 * length);
+    const larger = (size === PAGE_BYTES ? sparePages.pop() : undefined) ?? new Uint8Array(size);
     larger.set(page);
     return (this.#pages[number] = larger);
   }
@@ -118,7 +133,11 @@ export class MemoryDisk implements Disk {
   }
 
   remove(path: string, done: Completion): void {
-    for (const inner of this.within(path)) this.files.delete(inner);
+    for (const inner of this.within(path)) {
+      // On a simulated disk, a power cut may bring the file back.
+      if (this.isVolatile) this.existing(inner).release();
+      this.files.delete(inner);
+    }
     done(null);
   }
 
