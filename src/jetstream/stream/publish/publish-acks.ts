@@ -10,11 +10,13 @@ import {
   utf8ToLatin1,
   writeJson,
 } from "../../../core/index.ts";
-import type { Completion } from "../../../storage/index.ts";
+import { type Completion, Copier } from "../../../storage/index.ts";
 import { adviseOutOfSpace } from "../../base/advisories.ts";
 import type { ApiError } from "../../base/errors.ts";
 import { type Inbound, Outbound } from "../../base/host.ts";
 import type { StreamContext } from "../context.ts";
+
+const CLOSING_BRACE = 125;
 
 export interface AckingStream extends StreamContext {
   readonly isCopied: boolean;
@@ -35,6 +37,8 @@ export class PublishAcks {
   readonly #stream: AckingStream;
   /** `{"stream":"S","seq":` */
   readonly #ackPrefix: Uint8Array;
+  readonly #prefixCopier = new Copier();
+  readonly #replyCopier = new Copier();
   readonly #message = new Outbound();
   #open = new AckBatch();
   #spare: AckBatch | null = null;
@@ -63,7 +67,11 @@ export class PublishAcks {
   ack(request: Inbound, seq: number, rest = ""): void {
     const buffer = this.#begin(request);
     if (buffer === null) return;
-    buffer.put(this.#ackPrefix).decimal(seq).text(rest).byte(125);
+    const { length } = this.#ackPrefix;
+    this.#prefixCopier.copy(this.#ackPrefix, 0, length, buffer, buffer.extend(length));
+    buffer.decimal(seq);
+    if (rest !== "") buffer.text(rest);
+    buffer.byte(CLOSING_BRACE);
     this.#end();
   }
 
@@ -132,9 +140,10 @@ export class PublishAcks {
 
   #begin({ bytes, replyStart, replyEnd }: Inbound): ByteWriter | null {
     if (replyStart === replyEnd || this.#stream.config.no_ack) return null;
-    const batch = this.#open;
-    batch.ends[batch.length] = batch.buffer.put(bytes, replyStart, replyEnd).length;
-    return batch.buffer;
+    const { buffer, ends, length } = this.#open;
+    const at = buffer.extend(replyEnd - replyStart);
+    ends[length] = this.#replyCopier.copy(bytes, replyStart, replyEnd, buffer, at);
+    return buffer;
   }
 
   #end(): void {
