@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { headers, type MsgHdrs } from "@nats-io/transport-node";
-import { latin1Bytes, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { Outbound } from "../../../src/jetstream/index.ts";
+import { ByteWriter, latin1Bytes, S2Encoder, S2Workspace, wallTime } from "../../../src/core/index.ts";
+import * as archive from "../../../src/jetstream/migration/archive.ts";
+import { MessageView } from "../../../src/jetstream/store/index.ts";
 import { bytes, Client as Device, field, packet, sized, userProperty } from "../mqtt/client.ts";
 import { start } from "../peers.ts";
 import { Inbox } from "../spool/site.ts";
@@ -17,6 +18,22 @@ function forged(): MsgHdrs {
   const block = headers();
   for (const name of SPELLINGS) block.append(name, FORGED);
   return block;
+}
+
+/** A backup with one message on the subject `S`. */
+function forgedBackup(): Uint8Array {
+  const lines = SPELLINGS.map((name) => `${name}: ${FORGED}\r\n`).join("");
+  const header = latin1Bytes(`NATS/1.0\r\n${lines}\r\n`);
+  const message = new MessageView().set(latin1Bytes("S"), header, latin1Bytes("x"));
+  message.seq = 1;
+  const out = new ByteWriter();
+  archive.writeMagic(out);
+  archive.writeTextEntry(out, "state.json", '{"messages":1,"first_seq":1,"last_seq":1}', 0);
+  archive.writeEntry(out, message.setTime(wallTime(Date.now())));
+  archive.writeEnd(out);
+  const pieces: Uint8Array[] = [];
+  new S2Encoder("s2_fast", new S2Workspace()).encode([out.written()], pieces);
+  return Buffer.concat(pieces);
 }
 
 async function accounts(t: TestContext) {
@@ -70,18 +87,17 @@ for (const [way, send] of Object.entries(WAYS)) {
     await send(a);
     assert.deepEqual(await identity(), JETSTREAM);
   });
-}
 
-test("an identity that a restored backup has put into a message is replaced", async (t) => {
-  const { server, identity } = await accounts(t);
-  const { jetstream, engine } = server.inner;
-  const lines = SPELLINGS.map((name) => `${name}: ${FORGED}\r\n`).join("");
-  const stored = new Outbound()
-    .setSubject(latin1Bytes("S"))
-    .setHeader(latin1Bytes(`NATS/1.0\r\n${lines}\r\n`));
-  jetstream.service?.host.busOf(engine.account("A")).target(utf8ToLatin1("svc")).deliver(stored);
-  assert.deepEqual(await identity(), JETSTREAM);
-});
+  test(`${way} replaces the forged identity in a restored backup`, async (t) => {
+    const { a, identity } = await accounts(t);
+    const config = { name: "S", storage: "file", allow_direct: true };
+    const { deliver_subject: upload } = await a.ok("STREAM.RESTORE.S", { config, state: {} });
+    await a.nc.request(upload as string, forgedBackup(), { timeout: 120_000 });
+    assert.equal((await a.put(upload as string, "")).state.messages, 1);
+    await send(a);
+    assert.deepEqual(await identity(), JETSTREAM);
+  });
+}
 
 test("an answer on an MQTT response topic has the identity of the requester", async (t) => {
   const { server, a, identity } = await accounts(t);
