@@ -18,7 +18,7 @@ export interface AccountMemory {
   readonly pulls: MemoryShare;
   /** Open batches, backups and restores. */
   readonly transfers: MemoryShare;
-  /** API requests, direct gets and publishes that wait for their turn. */
+  /** API requests, direct gets, publishes and rollups that wait for their turn. */
   readonly requests: MemoryShare;
 }
 

@@ -16,10 +16,23 @@ interface PurgedStream extends StreamContext {
 /** Set if the stream was purged before it had a message. */
 export const PURGED_NOTE = "purged";
 
+/** The sender of a further removal is paused until that removal is done. */
+const MAX_WAITING = 64;
+/** The memory of a waiting task, without its subject. */
+const TASK_BYTES = 1024;
+
 interface PurgeOptions {
   readonly filter?: Latin1;
   readonly below?: number;
   readonly keep?: number;
+}
+
+function* followedBy(task: Task, ended: () => void): Task {
+  try {
+    yield* task;
+  } finally {
+    ended();
+  }
 }
 
 export class BulkRemovals {
@@ -35,8 +48,9 @@ export class BulkRemovals {
     this.#stream = stream;
   }
 
-  add(task: Task): void {
-    if (this.#current !== undefined) return void this.#waiting.add(task);
+  /** `subjectBytes` is the size of the subject or filter that the task keeps. */
+  add(task: Task, subjectBytes = 0): void {
+    if (this.#current !== undefined) return this.#enqueue(task, TASK_BYTES + subjectBytes);
     this.#current = task;
     if (this.#step()) this.#stream.bus.job(this.run());
   }
@@ -62,7 +76,7 @@ export class BulkRemovals {
     if ((filter === "" || filter === ">") && below > end && below <= MAX_FIRST_SEQ)
       store.skipTo(below - 1);
     if (filter === "" && below === 0 && keep === 0 && end === 1) store.setNote(PURGED_NOTE, "1");
-    this.add(this.#purge({ filter, below: end, keep }, done));
+    this.add(this.#purge({ filter, below: end, keep }, done), filter.length);
   }
 
   /** Removes the present messages that match the filter and pass the test. */
@@ -82,11 +96,27 @@ export class BulkRemovals {
     }
   }
 
+  #enqueue(task: Task, bytes: number): void {
+    const { bus, memory } = this.#stream;
+    const resume = this.#waiting.size >= MAX_WAITING ? bus.pauseSender() : null;
+    memory.requests.charge(bytes);
+    const ended = (): void => {
+      memory.requests.release(bytes);
+      resume?.();
+    };
+    this.#waiting.add(followedBy(task, ended));
+  }
+
   /** Returns whether work is left. */
   #step(): boolean {
     let isDone = true;
     try {
       isDone = this.#current?.next().done !== false;
+    } catch (error) {
+      // Consumers and later removals must not wait for a task that has failed.
+      this.isPurging = this.isTrimming = false;
+      this.#stream.bus.job(this.run());
+      throw error;
     } finally {
       if (isDone) this.#current = this.#waiting.shift();
     }

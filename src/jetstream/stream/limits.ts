@@ -60,7 +60,7 @@ export function rollUpSubject(stream: LimitedStream, subject: Uint8Array, end: n
   for (let i = 0; i < MAX_DIRECT_REMOVALS; i++) {
     if (!removeOldest(stream, subject, 0, end, "rollup")) return;
   }
-  stream.removals.add(rollUpRest(stream, new Uint8Array(subject), end));
+  stream.removals.add(rollUpRest(stream, new Uint8Array(subject), end), subject.length);
 }
 
 function* rollUpRest(stream: LimitedStream, subject: Uint8Array, end: number): Task {

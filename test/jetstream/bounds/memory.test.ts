@@ -1,6 +1,7 @@
 /** What clients make JetStream keep is counted in bytes, refused beyond the budget, and released. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { test } from "node:test";
+import { deepEqual, equal, fail, match, ok, throws } from "node:assert/strict";
+import { mock, test } from "node:test";
+import { finish } from "../../../src/core/index.ts";
 import { Fixture } from "../consumer/fixture.ts";
 import type { Loose } from "../harness.ts";
 import { backupWith, restore } from "../migration/transfers.ts";
@@ -60,6 +61,49 @@ test("a batch is abandoned when it exceeds the budget or max_buffered_size", () 
   f.js.options = { ...f.js.options, maxBufferedSize: 1000 };
   match(member(f, "b", 1, 2000), /max_buffered_size/);
   equal(f.js.openBatches.atomic, 0);
+});
+
+/** Keeps the stream's removals busy until the returned function is called with the task's last step. */
+function blockRemovals(f: Fixture): (last?: () => void) => void {
+  const removals = f.js.accounts.get("A")?.streams.get("S")?.removals;
+  ok(removals);
+  const steps: (() => void)[] = [];
+  function* task(): Generator<void, void, void> {
+    while (steps.length === 0) yield;
+    steps[0]?.();
+  }
+  // The test runs this task, because a job that never ends would stop virtual time.
+  const job = mock.method(f.bus(), "job", () => {});
+  removals.add(task());
+  job.mock.restore();
+  return (last = () => {}) => {
+    steps.push(last);
+    finish(removals.run());
+  };
+}
+
+test("rollups that wait for a long removal pause their sender and count towards the budget", () => {
+  const f = limited({ allow_rollup_hdrs: true });
+  const unblock = blockRemovals(f);
+  const rollUp = (): Loose => f.publish("s.x", "", { "Nats-Rollup": "all" });
+  for (let i = 1; i <= 65; i++) equal(rollUp().seq, i);
+  equal(f.bus().paused, 1);
+  f.bus().canPause = false;
+  for (let i = 0; i < 1500; i++) rollUp();
+  match(rollUp().error.description, NAMED);
+  unblock();
+  deepEqual([f.bus().paused, f.state().messages, rollUp().error], [0, 1, undefined]);
+  assertReleased(f);
+});
+
+test("the removals behind one that fails still run and release their memory", () => {
+  const f = limited({ allow_rollup_hdrs: true });
+  const unblock = blockRemovals(f);
+  for (let i = 0; i < 3; i++) f.publish("s.x", "", { "Nats-Rollup": "all" });
+  throws(() => unblock(() => fail("broken")), /broken/);
+  f.advance();
+  equal(f.state().messages, 1);
+  assertReleased(f);
 });
 
 test("long message ids take no more memory than short ones, and still detect duplicates", () => {

@@ -309,12 +309,14 @@ function checkDuplicate(
   return pub.duplicateOf > 0 || (staged.count > 0 && staged.ids.has(msgId)) ? DUPLICATE : null;
 }
 
-function checkRollup({ config }: CheckedStream, pub: Publication, staged: Staged): ApiError | null {
+function checkRollup({ config, memory }: CheckedStream, pub: Publication, staged: Staged): ApiError | null {
   if (pub.headers.rollup === "") return null;
   const refuse = (reason: string): ApiError => apiError("streamRollupFailed", reason);
   if (pub.origin === "client" && (!config.allow_rollup_hdrs || config.deny_purge)) {
     return refuse("rollup not permitted");
   }
+  // A leaf link is not paused, so its rollups may arrive faster than they are applied.
+  if (pub.origin === "client" && !memory.requests.admits(0)) return OUT_OF_MEMORY;
   const rollup = pub.headers.rollup.toLowerCase() as Latin1;
   if (rollup === "all") return staged.count > 0 ? refuse("batch rollup all invalid") : null;
   if (rollup !== "sub") return refuse(`rollup value invalid: ${goQuote(rollup)}`);
