@@ -2,7 +2,13 @@
  * The reply subject of a delivery:
  * `<prefix>.<deliveries>.<stream sequence>.<consumer sequence>.<nanoseconds>.<pending>`.
  */
-import { accountHash, type Latin1, latin1Bytes, putNumber, utf8ToLatin1 } from "../../core/index.ts";
+import {
+  accountHash,
+  type Latin1,
+  latin1Bytes,
+  putNumber,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import type { Inbound, Outbound } from "../base/host.ts";
 import type { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";

@@ -2,7 +2,13 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { headers, type MsgHdrs } from "@nats-io/transport-node";
-import { ByteWriter, latin1Bytes, S2Encoder, S2Workspace, wallTime } from "../../../src/core/index.ts";
+import {
+  ByteWriter,
+  latin1Bytes,
+  S2Encoder,
+  S2Workspace,
+  wallTime,
+} from "../../../src/core/index.ts";
 import * as archive from "../../../src/jetstream/migration/archive.ts";
 import { MessageView } from "../../../src/jetstream/store/index.ts";
 import { bytes, Client as Device, field, packet, sized, userProperty } from "../mqtt/client.ts";

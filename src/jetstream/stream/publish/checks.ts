@@ -309,7 +309,11 @@ function checkDuplicate(
   return pub.duplicateOf > 0 || (staged.count > 0 && staged.ids.has(msgId)) ? DUPLICATE : null;
 }
 
-function checkRollup({ config, memory }: CheckedStream, pub: Publication, staged: Staged): ApiError | null {
+function checkRollup(
+  { config, memory }: CheckedStream,
+  pub: Publication,
+  staged: Staged,
+): ApiError | null {
   if (pub.headers.rollup === "") return null;
   const refuse = (reason: string): ApiError => apiError("streamRollupFailed", reason);
   if (pub.origin === "client" && (!config.allow_rollup_hdrs || config.deny_purge)) {

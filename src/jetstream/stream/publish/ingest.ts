@@ -134,8 +134,9 @@ export class Ingest {
     const { writer } = this.#stream;
     const responses = this.#responses;
     const fastReply = fastBatchReply(message, pub.headers.requestInfo);
-    if (pub.headerSize > 0) cleanHeader(pub);
-    if (pub.headers.msgId.startsWith("q2-")) qualifyMqttId(pub, message);
+    const hasHeaders = pub.headerSize > 0;
+    if (hasHeaders) cleanHeader(pub);
+    if (hasHeaders && pub.headers.msgId.startsWith("q2-")) qualifyMqttId(pub, message);
     writer.transformSubject(pub);
     const { traced } = message;
     const report = traced === undefined ? null : this.#reporter(traced, pub.view.subject());
@@ -144,7 +145,7 @@ export class Ingest {
     responses.schedule();
     if (this.#stream.config.allow_direct && this.#stream.bus.isSenderLeaf())
       responses.followCopies();
-    const denial = checkSchedulePermissions(this.#stream, pub);
+    const denial = hasHeaders ? checkSchedulePermissions(this.#stream, pub) : null;
     if (denial !== null) {
       responses.error(message, denial);
       return report?.(denial);
