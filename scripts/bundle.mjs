@@ -59,6 +59,22 @@ const whenUsed = {
   },
 };
 
+/**
+ * Reads each import from the base chunk once, as a constant. Otherwise each use calls a getter, which
+ * slows the hot paths of JetStream, MQTT and the spool. The base chunk never reassigns an export.
+ */
+const constantImports = {
+  name: "constant-imports",
+  renderChunk(/** @type {string} */ code) {
+    const [line, base] = /^const (\S+) = require\(.\.\/base-.*$/m.exec(code) ?? [];
+    if (line === undefined) return null;
+    const uses = new RegExp(`\\b${base}\\.([\\w$]+)`, "g");
+    const names = new Set(Array.from(code.matchAll(uses), ([, name]) => name));
+    const constants = [...names].map((name) => `const ${base}_${name} = ${base}.${name};`);
+    return code.replace(uses, `${base}_$1`).replace(line, () => line + constants.join(""));
+  },
+};
+
 /** V8 keeps each file's source in memory, and one character beyond Latin-1 doubles its size. */
 const asciiOnly = {
   name: "ascii-only",
@@ -116,7 +132,7 @@ async function bundle(entries, external, output, input = {}) {
     // No file of ours is imported for its effects alone: a module need not load one that it takes nothing from.
     treeshake: output.format === "cjs" || { moduleSideEffects: false },
     checks: { ineffectiveDynamicImport: false },
-    plugins: output.format === "cjs" ? [whenUsed, asciiOnly] : [inLines],
+    plugins: output.format === "cjs" ? [whenUsed, constantImports, asciiOnly] : [inLines],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
     ...input,
   });
