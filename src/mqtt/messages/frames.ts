@@ -19,6 +19,7 @@ import { MAX_STRING } from "../packets/codes.ts";
 import { MAX_GROWTH, writeSubject } from "./topic.ts";
 
 const MAX_ID_DIGITS = 10;
+const MAX_REPEATED = 64;
 const NOTHING = new Slab(new Uint8Array(0));
 
 /** A range of bytes that is valid during the current call. */
@@ -47,22 +48,34 @@ export class Range {
   }
 }
 
+/** Keeps the bytes of a short text that most messages repeat, because bytes are faster to copy. */
+class RepeatedText {
+  readonly #slab = new Slab(new Uint8Array(MAX_REPEATED));
+  #text = "";
+
+  put(to: Slab, at: number, text: string): number {
+    if (text !== this.#text) {
+      if (text.length > MAX_REPEATED) return putText(to.bytes, at, text);
+      putText(this.#slab.bytes, 0, (this.#text = text));
+    }
+    return copyBytes(to, at, this.#slab, 0, text.length);
+  }
+}
+
 export class Frames {
   /** The subject of the next frame. `setTopic` and `setSubject` write it. */
   subject = new Slab(new Uint8Array(MAX_GROWTH * MAX_STRING));
   subjectLength = 0;
   /** Whether the frame is a PUBLISH with the retain flag, which MQTT 3.1.1 puts in no header. */
   isRetained = false;
-  readonly message: Message;
   readonly #engine: Engine;
   readonly #port: FeaturePort;
-  /** The bytes of the last header, which most messages share. */
-  readonly #header = new Slab(new Uint8Array(64));
-  #headerText = "";
+  readonly #prefix = new RepeatedText();
+  readonly #reply = new RepeatedText();
+  readonly #header = new RepeatedText();
 
   constructor(engine: Engine, port: FeaturePort) {
     this.#port = port;
-    this.message = port.builder.frame;
     this.#engine = engine;
   }
 
@@ -93,17 +106,12 @@ export class Frames {
     const names = prefix.length + this.subjectLength + reply.length + MAX_ID_DIGITS;
     const slab = builder.begin(names, header.length, header.length + payload.length);
     const { bytes } = slab;
-    let at = copyBytes(slab, putText(bytes, 0, prefix), this.subject, 0, this.subjectLength);
+    let at = prefix.length === 0 ? 0 : this.#prefix.put(slab, 0, prefix);
+    at = copyBytes(slab, at, this.subject, 0, this.subjectLength);
     at = builder.endSubject(at, hashBytes(this.#engine.accounts.hashKey, bytes, 0, at));
-    at = putText(bytes, at, reply);
+    if (reply.length > 0) at = this.#reply.put(slab, at, reply);
     at = builder.endLine(replyId === 0 ? at : putNumber(bytes, at, replyId));
-    at = this.#putHeader(slab, at, header);
+    at = this.#header.put(slab, at, header);
     return builder.end(copyBytes(slab, at, payload.source, payload.start, payload.end));
-  }
-
-  #putHeader(slab: Slab, at: number, header: string): number {
-    if (header.length > this.#header.bytes.length) return putText(slab.bytes, at, header);
-    if (header !== this.#headerText) putText(this.#header.bytes, 0, (this.#headerText = header));
-    return copyBytes(slab, at, this.#header, 0, header.length);
   }
 }
