@@ -82,7 +82,8 @@ export class SubjectTree<V extends Named> {
 
   /**
    * Yields the values that a pattern matches, and null for every other node that it visits, so that
-   * the caller can pause. Values that are added meanwhile may be skipped.
+   * the caller can pause. A subject comes before those below it. Values that are added meanwhile may
+   * be skipped.
    */
   *match(pattern: string): Generator<V | null, void, void> {
     const tokens = pattern.split(".");
@@ -113,9 +114,16 @@ interface Level<V> {
 function levelOf<V>(branch: Branch<V>, tokens: readonly string[], depth: number): Level<V> {
   const { children, next: at } = branch;
   const token = depth === Infinity ? ">" : (tokens[depth] ?? END);
+  if (token === ">" && children.has(END)) return { nodes: parentFirst(branch), at, depth };
   if (token === "*" || token === ">") return { nodes: children.values(), at, depth };
   const child = children.get(token);
   return { nodes: (child === undefined ? [] : [child]).values(), at, depth };
+}
+
+function* parentFirst<V>({ children }: Branch<V>): Generator<Branch<V> | V> {
+  const parent = children.get(END);
+  if (parent !== undefined) yield parent;
+  for (const [key, child] of children) if (key !== END) yield child;
 }
 
 /**

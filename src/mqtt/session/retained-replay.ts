@@ -116,7 +116,8 @@ export class RetainedReplay {
   *#find(): Generator<Found | null, void> {
     for (const filter of this.#filters) {
       this.#filters.delete(filter);
-      for (const { subject } of filter.subs) {
+      // For `a/#`, the parent topic `a` comes first.
+      for (const { subject } of filter.subs.toReversed()) {
         yield null;
         for (const entry of this.#retained.match(subject)) {
           if (filter.isRemoved) break;

@@ -1,4 +1,4 @@
-/** The order of one topic's messages when their QoS differs. */
+/** The order of retained messages, and of one topic's messages when their QoS differs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytes, Client, field, packet, PUBACK, start, u16 } from "./client.ts";
@@ -48,4 +48,14 @@ test("QoS 0 stays behind the queue of a resumed session", async (t) => {
   const watcher = await Client.connect(server, login);
   await device.publish("state", "online");
   assert.deepEqual(await receive(watcher, 3), ["starting", "offline", "online"]);
+});
+
+test("the retained message of a topic comes before those below it", async (t) => {
+  const client = await Client.connect(await start(t, { mqtt: true }));
+  const topics = ["1", "1/2/3", "1/2/3/4/5"];
+  for (const topic of topics.toReversed()) await client.publish(topic, topic, 1, true);
+  for (const filter of ["#", "1/#"]) {
+    await client.subscribe(filter);
+    assert.deepEqual(await receive(client, 3), topics);
+  }
 });
