@@ -10,6 +10,7 @@ import {
   latin1Bytes,
   latin1ToUtf8,
   type Link,
+  type MemoryShare,
   type Message,
   type Millis,
   type Procedure,
@@ -28,7 +29,7 @@ import { BrokerStatus } from "./status.ts";
 import { CONSUMER_NOT_FOUND } from "./store/feed.ts";
 import { RetainedMessages } from "./store/retained.ts";
 import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
-import { MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
+import { ITEM_BYTES, MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
 import { UnsavedMessages } from "./store/unsaved.ts";
 
 const RESYNC_RETRY: Millis = 1000;
@@ -60,6 +61,7 @@ export class AccountBroker implements Waiter {
   readonly holders = new Map<string, Holder>();
   readonly #turns = new Map<string, (() => void)[]>();
   readonly #expiries = new Map<string, Timer>();
+  readonly #expiryMemory: MemoryShare;
   /** Marks this server's takeover notices. */
   readonly #name: string;
   #responses: ResponseTopics | null = null;
@@ -73,6 +75,7 @@ export class AccountBroker implements Waiter {
   constructor(context: Context, account: Account) {
     this.context = context;
     this.store = new Store(context, account);
+    this.#expiryMemory = this.store.memoryShare();
     this.retained = new RetainedMessages(this.store);
     this.publisher = new Publisher(context, account, this.store, this.retained);
     this.status = new BrokerStatus(this);
@@ -189,12 +192,17 @@ export class AccountBroker implements Waiter {
       yield* store.call(`STREAM.PURGE.${SESSIONS.name}`, { filter });
   }
 
-  /** Erases a disconnected session when it expires, unless it has connected elsewhere meanwhile. */
+  /**
+   * Erases a disconnected session when it expires, unless it has connected elsewhere meanwhile. If
+   * the timer does not fit, the record and the consumer expire in the store, as after a restart.
+   */
   expireLater({ key, expiry, consumer }: Session, recordSeq: number): void {
-    if (expiry === NEVER) return;
+    this.#cancelExpiry(key);
+    if (expiry === NEVER || !this.#expiryMemory.admits(ITEM_BYTES)) return;
+    this.#expiryMemory.charge(ITEM_BYTES);
     const { engine, port } = this.context;
     const timer = engine.scheduler.timers.create("MQTT session", () => {
-      this.#expiries.delete(key);
+      this.#cancelExpiry(key);
       const expire = this.#expire(key, consumer, recordSeq);
       port.start(this.inTurn(key, expire), (error) => this.store.warn(error));
     });
@@ -250,8 +258,12 @@ export class AccountBroker implements Waiter {
 
   #cancelTimers(key: string): void {
     this.wills.cancel(key);
+    this.#cancelExpiry(key);
+  }
+
+  #cancelExpiry(key: string): void {
     this.#expiries.get(key)?.cancel();
-    this.#expiries.delete(key);
+    if (this.#expiries.delete(key)) this.#expiryMemory.release(ITEM_BYTES);
   }
 
   /** Another server that uses the same store has a new connection for a session. */

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { logged, start } from "../peers.ts";
+import { logged, start, until } from "../peers.ts";
 import {
   bytes,
   Client,
@@ -18,6 +18,7 @@ import {
   packet,
   sized,
   u16,
+  u32,
   userProperty,
 } from "./client.ts";
 
@@ -148,4 +149,16 @@ test("consecutive messages to hundreds of filters each keep their own topic", as
   for (const last of "xy") await client.publish("a/".repeat(9) + last, last);
   const seen = (await client.drain()).map(({ topic, payload }) => topic.slice(-1) + payload);
   assert.equal(seen.join(""), "xx".repeat(512) + "yy".repeat(512));
+});
+
+test("a session's expiry timer counts against the budget until the client returns", async (t) => {
+  const { server } = await start(t, MQTT);
+  const { features } = server.inner.engine.limits;
+  const login = { ...V5, id: "device", resume: true, properties: bytes(0x11) + u32(3600) };
+  const device = await Client.connect(server, login);
+  const connected = features.used;
+  device.drop();
+  await until("the timer's charge", () => features.used === connected + 512);
+  assert.ok((await Client.connect(server, login)).isPresent);
+  assert.equal(features.used, connected);
 });
