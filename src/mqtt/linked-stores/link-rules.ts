@@ -6,31 +6,18 @@
  * the hub can write this server's name into a copy, so the copy also has a keyed hash. This server
  * has no store for the key, and so accepts the name alone in copies from before its start.
  */
-import {
-  type Account,
-  accountHash,
-  collide,
-  encodeBase64,
-  type Engine,
-  goQuote,
-  latin1,
-  type Latin1,
-  latin1Bytes,
-  type Link,
-  type Message,
-  parseRule,
-  sha256,
-  type SubjectFilter,
-} from "../../core/index.ts";
+import { type Account, accountHash, collide, encodeBase64, goQuote, latin1, type Latin1, latin1Bytes, type Link, type Message, parseRule, sha256, type SubjectFilter } from "../../core/index.ts";
+import type { MqttHost } from "../host.ts";
 import type { Frames, Range } from "../messages/frames.ts";
 import { headerValue } from "../messages/headers.ts";
+import { RepeatedCopies, STAMPS_PER_MILLI } from "./repeated-copies.ts";
 
 const KEY_BYTES = 16;
 const PROOF_BYTES = 12;
 /** JetStream may add `Nats-` headers, which no MQTT client sees. */
 const UNPROVEN_LINE = /(?<=\r\n)(nats-|nmqtt-proof:).*\r\n/gi;
 /** An upper bound of what `mark` adds. */
-const MARK_SIZE = 56;
+const MARK_SIZE = 88;
 
 /** A message in `$MQTT_msgs` or `$MQTT_rmsgs`. */
 interface Copy {
@@ -50,7 +37,7 @@ const overlaps = (filter: SubjectFilter | null, pattern: Latin1): boolean =>
 export class LinkRules {
   /** Identifies this server in the messages that it stores. */
   readonly origin: string;
-  readonly #engine: Engine;
+  readonly #host: MqttHost;
   readonly #account: Account;
   #link: Link | null = null;
   /** The link's filters if they deny something. They still apply while the link is down. */
@@ -59,10 +46,13 @@ export class LinkRules {
   readonly #key: Uint8Array;
   /** The last copies that need no proof, and the store and the rules that they were noted for. */
   #unproven = { messages: 0, retained: 0, scope: "" };
+  #repeats: Partial<Record<keyof Sequences, RepeatedCopies>> = {};
+  #lastStamp = 0;
   #hasWarned = false;
 
-  constructor(engine: Engine, account: Account) {
-    this.#engine = engine;
+  constructor(host: MqttHost, account: Account) {
+    const { engine } = host;
+    this.#host = host;
     this.#account = account;
     this.#key = engine.world.randomBytes(KEY_BYTES);
     this.origin = accountHash(engine.options.serverName);
@@ -74,7 +64,9 @@ export class LinkRules {
     this.#link = links.find(({ subs }) => subs?.has(subject) === true) ?? null;
     this.#refresh();
     const scope = [identity, this.#imports?.rules.deny].join(" ");
-    if (scope !== this.#unproven.scope) this.#unproven = { ...last, scope };
+    if (scope === this.#unproven.scope) return;
+    this.#unproven = { ...last, scope };
+    this.#repeats = {};
   }
 
   /** HOT PATH. Whether the message in `frames` must not be sent to the store. */
@@ -83,7 +75,7 @@ export class LinkRules {
     if (this.#exports?.denies(frames.subjectText, "") !== true) return false;
     if (!this.#hasWarned) {
       const text = `MQTT messages on ${goQuote(frames.subjectText)} and other denied subjects are not stored, because the store is behind this link: they are kept in memory only`;
-      this.#engine.log("warn", this.#link, text);
+      this.#host.engine.log("warn", this.#link, text);
     }
     return (this.#hasWarned = true);
   }
@@ -97,7 +89,9 @@ export class LinkRules {
   /** HOT PATH. Adds the headers by which a copy of the message in `frames` may return. */
   mark(frames: Frames, header: string, payload: Range): string {
     if (this.markSize(frames) === 0) return header;
-    const named = `${header.slice(0, -2)}Nmqtt-Origin:${this.origin}\r\n`;
+    const time = Math.floor(this.#host.engine.now * STAMPS_PER_MILLI);
+    const stamp = (this.#lastStamp = Math.max(time, this.#lastStamp + 1));
+    const named = `${header.slice(0, -2)}Nmqtt-Origin:${this.origin}\r\nNmqtt-Stamp:${stamp}\r\n`;
     const proof = this.#proofOf(frames.subjectText, `${named}\r\n`, payload.copy());
     return `${named}Nmqtt-Proof:${proof}\r\n\r\n`;
   }
@@ -121,7 +115,12 @@ export class LinkRules {
     const origin = headerValue(header, "Nmqtt-Origin") || headerValue(header, "Nmqtt-ROrigin");
     if (origin !== this.origin) return true;
     if (seq <= this.#unproven[stream]) return false;
-    return headerValue(header, "Nmqtt-Proof") !== this.#proofOf(subject, header, payload);
+    // The proof covers this header, so a copy cannot be moved to the other stream.
+    if ((headerValue(header, "Nmqtt-ROrigin") !== "") !== (stream === "retained")) return true;
+    if (headerValue(header, "Nmqtt-Proof") !== this.#proofOf(subject, header, payload)) return true;
+    const repeats = (this.#repeats[stream] ??= new RepeatedCopies());
+    const stamp = Number(headerValue(header, "Nmqtt-Stamp"));
+    return repeats.isRepeat(stamp, seq, this.#host.settings.jsApiTimeout);
   }
 
   /** Whether this server discards some of the stored messages that a pattern matches. */

@@ -16,7 +16,7 @@ import { subjectOfTopic, topicOfSubject } from "./topic.ts";
 const PLAIN_NAME = /^(?!nmqtt-|nats-(trace-|request-info$|last-sequence$))[!-9;-~]+$/i;
 /** A value that keeps its bytes in a header. Clients trim blanks at both ends. */
 const UNSAFE_VALUE = /[\r\n]|^[ \t]|[ \t]$/;
-const INTERNAL_LINE = /^nmqtt-(origin|proof|rorigin|rsource|from)[ \t]*:|[\r\n]/i;
+const INTERNAL_LINE = /^nmqtt-(origin|stamp|proof|rorigin|rsource|from)[ \t]*:|[\r\n]/i;
 
 export const headerBlock = (lines: string): string => `${VERSION_LINE}${lines}\r\n`;
 

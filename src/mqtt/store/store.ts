@@ -140,7 +140,7 @@ export class Store {
     this.origin = context.port.own(account);
     this.location = host.locate(account.name);
     this.#requestMemory = this.memoryShare(MIN_REQUEST_BYTES);
-    this.rules = new LinkRules(engine, account);
+    this.rules = new LinkRules(host, account);
     const { isLocal, domain } = this.location;
     this.#api = isLocal || domain === "" ? "$JS.API." : `$JS.${utf8ToLatin1(domain)}.API.`;
     this.#domainMember = isLocal || domain === "" ? "" : utf8ToLatin1(JSON.stringify(domain));

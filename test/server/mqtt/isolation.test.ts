@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dialPlain } from "../peers.ts";
 import { Client, hpub, natsClient, PUBCOMP, PUBREL, start, withDelayedWill } from "./client.ts";
+import { RepeatedCopies } from "../../../src/mqtt/linked-stores/repeated-copies.ts";
 
 const MQTT = { mqtt: { port: -1 } };
 const HUB = { ...MQTT, jetstream: { domain: "hub" }, leafnodes: { port: -1 } };
@@ -114,7 +115,7 @@ test("the broker's internal headers are removed from the messages of NATS client
   assert.doesNotMatch(await send(), /FORGED/);
 });
 
-test("a copied origin does not pass deny_imports, also if the hub does not remove it", async (t) => {
+test("a forged or repeated copy does not pass deny_imports, also if the hub does not remove its origin", async (t) => {
   const hub = await start(t, { jetstream: HUB.jetstream, leafnodes: HUB.leafnodes });
   const leafnodes = { remotes: [{ url: hub.leafUrl, denyImports: ["t.local"] }] };
   const options = { serverName: "site", mqtt: { port: -1, jsDomain: "hub" }, leafnodes };
@@ -130,12 +131,21 @@ test("a copied origin does not pass deny_imports, also if the hub does not remov
   const [lines = ""] = /Nmqtt-Pub[^]*Nmqtt-Proof.*/.exec(await send()) ?? [];
   assert.match(lines, /Nmqtt-Origin/);
   for (const stream of ["rmsgs", "msgs"])
-    await send(hpub(`$MQTT.${stream}.t.local`, lines, "FORGED"));
+    for (const payload of ["FORGED", "own"])
+      await send(hpub(`$MQTT.${stream}.t.local`, lines, payload));
   await send(hpub("$MQTT.msgs.t.open", "Nmqtt-Pub:1", "end"));
   for (const payload of ["own", "end"])
     assert.equal((await device.acknowledged()).payload, payload);
   await device.subscribe("t/local");
-  assert.ok(!(await device.payloads()).includes("FORGED"));
+  assert.doesNotMatch((await device.payloads()).join(), /FORGED|own/);
+});
+
+test("an evicted copy can be read again, but not stored again", () => {
+  const copies = new RepeatedCopies();
+  const isRepeat = (second: number, seq: number) => copies.isRepeat(second * 1e6, seq, 5000);
+  for (let pass = 0; pass < 2; pass++)
+    for (let n = 1; n <= 10_000; n++) assert.equal(isRepeat(n, n), false);
+  assert.deepEqual([isRepeat(1, 10_001), isRepeat(9999, 10_002)], [true, true]);
 });
 
 test("a delayed will needs the rights that its user has when it is due", async (t) => {
