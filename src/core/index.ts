@@ -95,6 +95,7 @@ export {
 } from "./routing/explain/explain-rules.ts";
 export { formatDuration, rfc3339, wallTime } from "./bytes/time.ts";
 export { WIRE_ERRORS, type WireErrorName } from "./protocol/errors.ts";
+export { MIN_SLICE_SIZE } from "./protocol/frame-builder.ts";
 export { asyncInfo } from "./links/client/client-info.ts";
 export { anonymousUser } from "./links/client/anonymous-user.ts";
 export {

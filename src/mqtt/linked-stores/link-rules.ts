@@ -6,7 +6,21 @@
  * the hub can write this server's name into a copy, so the copy also has a keyed hash. This server
  * has no store for the key, and so accepts the name alone in copies from before its start.
  */
-import { type Account, accountHash, collide, encodeBase64, goQuote, latin1, type Latin1, latin1Bytes, type Link, type Message, parseRule, sha256, type SubjectFilter } from "../../core/index.ts";
+import {
+  type Account,
+  accountHash,
+  collide,
+  encodeBase64,
+  goQuote,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  type Link,
+  type Message,
+  parseRule,
+  sha256,
+  type SubjectFilter,
+} from "../../core/index.ts";
 import type { MqttHost } from "../host.ts";
 import type { Frames, Range } from "../messages/frames.ts";
 import { headerValue } from "../messages/headers.ts";

@@ -1,6 +1,7 @@
 /**
  * Encodes PUBLISH packets. The caller loads a message, and then writes it to an outbox at QoS 0 or
  * keeps it until it is acknowledged. HOT PATH for QoS 0 without properties or the retain flag.
+ * Outboxes refer to a large payload instead of copying it.
  */
 import {
   copyBytes,
@@ -12,7 +13,8 @@ import {
   latin1,
   latin1Bytes,
   type Link,
-  type Message,
+  Message,
+  MIN_SLICE_SIZE,
   putText,
   Slab,
 } from "../../core/index.ts";
@@ -141,11 +143,13 @@ export class PublishEncoder {
     const length = 2 + this.#topicLength + listSize + size;
     if (!fits(to, length)) return;
     const { out } = to.link;
-    const slab = out.reserve(length + 5);
+    const isShared = size >= MIN_SLICE_SIZE && source instanceof Message && source.owned;
+    const slab = out.reserve(5 + length - (isShared ? size : 0));
     let at = putHead(slab, out.position, flags, length, this.#topicLength);
     at = copyBytes(slab, at, this.#topic, 0, this.#topicLength);
     if (to.isV5) at = putText(slab.bytes, putVarint(slab.bytes, at, properties.length), properties);
-    out.advance(copyBytes(slab, at, source, start, end));
+    out.advance(isShared ? at : copyBytes(slab, at, source, start, end));
+    if (isShared) out.appendPiece(source.bytes.subarray(start, end), source.slab);
     countOut(this.#engine, to.link, size);
   }
 
@@ -185,7 +189,9 @@ export class PublishEncoder {
     const length = 2 + topicEnd - start + (id === 0 ? 0 : 2) + listSize + end - payloadStart;
     if (!fits(to, length)) return false;
     const { out } = to.link;
-    const slab = out.reserve(length + 5);
+    const size = end - payloadStart;
+    const isShared = size >= MIN_SLICE_SIZE;
+    const slab = out.reserve(5 + length - (isShared ? size : 0));
     let at = putHead(slab, out.position, flags, length, topicEnd - start);
     at = copyBytes(slab, at, from, start, topicEnd);
     if (id !== 0) {
@@ -196,8 +202,9 @@ export class PublishEncoder {
       at = copyBytes(slab, putVarint(slab.bytes, at, propertiesSize), from, topicEnd, payloadStart);
       at = putText(slab.bytes, at, last);
     }
-    out.advance(copyBytes(slab, at, from, payloadStart, end));
-    countOut(this.#engine, to.link, end - payloadStart);
+    out.advance(isShared ? at : copyBytes(slab, at, from, payloadStart, end));
+    if (isShared) out.appendPiece(from.bytes.subarray(payloadStart, end), null);
+    countOut(this.#engine, to.link, size);
     return true;
   }
 

@@ -5,6 +5,7 @@
 import {
   accountHash,
   collide,
+  effort,
   latin1,
   type Latin1,
   latin1ToUtf8,
@@ -24,7 +25,13 @@ import {
   READ_AHEAD_SHARE,
   type Receipt,
 } from "../store/feed.ts";
-import { CONSUMER_NOT_SAVED, MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
+import {
+  BYTES_PER_STEP,
+  CONSUMER_NOT_SAVED,
+  MESSAGES,
+  NANOS_PER_MILLI,
+  type Store,
+} from "../store/store.ts";
 import type { Filter } from "./filter.ts";
 
 /** How long a group's queue is kept while no member is connected: at least and at most. */
@@ -153,6 +160,8 @@ export class Share {
     if (this.#open.has(seq)) return 1;
     const subject = latin1(m.bytes, m.replyStart, ackEnd);
     const size = deliveredSize(m, 1);
+    // Each group's consumer has copied the message, even if it is skipped here.
+    effort.steps += (size / BYTES_PER_STEP) | 0;
     if (!this.#memory.admits(size, consumer, seq, subject)) return 1;
     this.#open.set(seq, subject);
     this.#openBytes += size;

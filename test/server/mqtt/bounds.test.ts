@@ -142,3 +142,21 @@ for (const seed of process.env["SEED"] === undefined ? [1, 2] : [Number(process.
     assert.doesNotMatch(log.join("\n"), /internal error/i);
   });
 }
+
+for (const [name, filters, qos] of [
+  ["overlapping filters at QoS 0", overlapping(5), 0],
+  ["overlapping filters at QoS 1", overlapping(5), 1],
+  ["shared groups", times(32, (i) => `$share/g${i}/a/#`), 1],
+] as const) {
+  test(`one round does not copy a large message for all ${name}`, async (t) => {
+    const { server } = await start(t, { mqtt: true });
+    const client = await Client.connect(server, { v5: true });
+    await client.process(subscribe(filters, qos));
+    const peak = meter(t, server.inner.engine);
+    const payload = "0123".repeat(100 * KIB);
+    await client.publish("a/a/a/a/a", payload, qos);
+    for (const filter of filters) assert.ok((await client.message()).payload === payload, filter);
+    await new Promise(setImmediate);
+    assert.ok(peak.allocated < 20 * payload.length, `${peak.allocated} bytes`);
+  });
+}

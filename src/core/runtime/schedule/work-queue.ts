@@ -2,6 +2,7 @@
  * The work of features that runs after input has been routed and before output is flushed, so that
  * one write carries the answers to a whole chunk.
  */
+import { effort, MUCH_EFFORT } from "../../contract/effort.ts";
 
 const TASKS_PER_CHECK = 32;
 
@@ -71,10 +72,12 @@ export class WorkQueue {
     const host = this.#host;
     do {
       while (this.length > 0) {
+        const until = effort.steps + MUCH_EFFORT;
         // The tasks that these add wait until the clock has been read.
         for (let left = Math.min(this.length, TASKS_PER_CHECK); left > 0; left--) {
           const { owner, task } = this.#queued[this.#next++] as Work;
           owner.run(task);
+          if (effort.steps > until) break;
         }
         if (this.length > 0 && host.isTurnOver()) break;
       }
