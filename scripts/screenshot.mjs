@@ -26,6 +26,7 @@ await site.expire("billing");
 await sleep(27_000);
 const browser = await chromium.launch({
   executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium",
+  args: ["--disable-background-networking", "--disable-component-update"],
 });
 const page = await browser.newPage({ viewport: { width: 1200, height: 600 } });
 await page.goto(site.url);

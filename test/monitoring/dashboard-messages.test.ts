@@ -5,6 +5,11 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import type { MessageRow, MessageViews } from "../../src/monitoring/dashboard/message-views.ts";
 import { type Server, type StartOptions, startServer } from "../../src/server/index.ts";
+import { Key } from "../auth/fixtures.ts";
+import { userToken } from "../auth/tokens.ts";
+import { Operator } from "../server/operators.ts";
+import { until } from "../server/peers.ts";
+import { makeCertificates } from "../transports/certificates.ts";
 
 type Fields = Record<string, string>;
 
@@ -91,6 +96,43 @@ test("only the login of a user opens a session", async (t) => {
   await rejects(post(server, "open", { long: "x".repeat(40_000) }), /413/);
   await rejects(logIn(await start(t, { accounts: {} }), "anyone"), /does not identify a user/);
   await logIn(await start(t, { accounts: {}, authorization: { token: "t" } }), { auth_token: "t" });
+});
+
+test("an invalid JWT does not log in as the default sentinel", async (t) => {
+  const operator = new Operator();
+  const account = operator.account();
+  const bearer = () => userToken(account, new Key("user").public, { bearer_token: true });
+  const options = { httpPort: -1, ui: { messages: true }, defaultSentinel: bearer() };
+  const { server } = await operator.start(t, options);
+  for (const jwt of ["", "x"]) await rejects(logIn(server, { jwt }), /does not identify a user/);
+  const ask = await logIn(server, { jwt: bearer() });
+  await rejects(ask("login", { jwt: bearer() }), /409/);
+});
+
+test("a password is not enough on a server that requires client certificates", async (t) => {
+  const { serverCert: certFile, serverKey: keyFile, ca: caFile } = makeCertificates();
+  const server = await start(t, { tls: { certFile, keyFile, caFile } });
+  const ask = await logIn(server, "admin");
+  await server.update({ tls: { certFile, keyFile, caFile, verify: true } });
+  await rejects(ask("spools"), /403 .*requires a client certificate/);
+  await rejects(logIn(server, "admin"), /403 .*requires a client certificate/);
+});
+
+test("the live view takes another server's spooled messages only on request", async (t) => {
+  const hub = await start(t, { leafnodes: { port: -1 } });
+  const spool = { subjects: "a.>", store: "memory", noInterest: "keep" } as const;
+  const remotes = [{ url: hub.leafUrl, user: "admin", password: "pw", spool }];
+  const leaf = await startServer({ leafnodes: { remotes } });
+  t.after(() => leaf.stop());
+  const ask = await logIn(hub, "admin");
+  await ask("watch", { subject: "a.>" });
+  const arrived = new Promise((resolve) => hub.subscribe("a.wanted", resolve, IN_A));
+  for (const subject of ["a.kept", "a.wanted"]) leaf.publish(subject, "x");
+  await arrived;
+  const announced = { subject: "a.>", announce: "true" };
+  deepEqual(texts(await ask("watch", announced)), ["a.wanted=x"]);
+  await until("an empty spool", () => leaf.spools[0]?.msgs === 0);
+  deepEqual(texts(await ask("watch", announced)), ["a.kept=x"]);
 });
 
 test("a session ends with a logout or its user, but not through strangers", async (t) => {

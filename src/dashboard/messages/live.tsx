@@ -10,9 +10,17 @@ const POLL_INTERVAL = 1000;
 const MAX_ROWS = 100;
 
 export function LiveSubject(): VNode {
-  const [{ subject, round }, setWatched] = useState({ subject: "", round: 0 });
+  const [{ subject, announce, round }, setWatched] = useState({
+    subject: "",
+    announce: false,
+    round: 0,
+  });
   const submit = submitted((input) =>
-    setWatched({ subject: input("subject").value.trim(), round: round + 1 }),
+    setWatched({
+      subject: input("subject").value.trim(),
+      announce: input("announce").checked,
+      round: round + 1,
+    }),
   );
   return (
     <>
@@ -20,18 +28,23 @@ export function LiveSubject(): VNode {
         <form class="question" onSubmit={submit}>
           <Field label="Subject" name="subject" placeholder="orders.>" required />
           <button class="primary">Watch</button>
+          <label class="choice">
+            <input type="checkbox" name="announce" />
+            Also subscribe on other servers
+          </label>
         </form>
         <p class="muted">
-          This page subscribes like any client. If another server's spool is waiting for a
-          subscriber to this subject, it sends those messages here and no longer keeps them.
+          You see the messages that pass through this server. If you also subscribe on other
+          servers, a spool there that is waiting for a subscriber sends its messages here and no
+          longer keeps them.
         </p>
       </section>
-      {subject && <Watch key={round} subject={subject} />}
+      {subject && <Watch key={round} subject={subject} announce={announce} />}
     </>
   );
 }
 
-function Watch({ subject }: { subject: string }): VNode {
+function Watch({ subject, announce }: { subject: string; announce: boolean }): VNode {
   const [isPaused, setPaused] = useState(false);
   const [seen, setSeen] = useState<Partial<MessageViews["watch"]> & { failure?: Failure }>({});
   useEffect(() => {
@@ -39,7 +52,9 @@ function Watch({ subject }: { subject: string }): VNode {
     let timer = 0;
     let isCurrent = true;
     const poll = async (): Promise<void> => {
-      const result = document.hidden ? null : await ask("watch", { subject });
+      const result = document.hidden
+        ? null
+        : await ask("watch", { subject, announce: `${announce}` });
       if (!isCurrent) return;
       if (result !== null && "failure" in result) {
         setSeen((before) => ({ ...before, ...result }));

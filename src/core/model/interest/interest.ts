@@ -146,7 +146,7 @@ export class InterestTable {
   count(sub: Subscription, weight: number, from: Link = sub.link): void {
     const before = Math.abs(sub.counted);
     const delta = weight - before;
-    if (delta === 0) return;
+    if (delta === 0 || (before === 0 && from.isPassive)) return;
     const patterns = equivalentPatterns(sub, from);
     if (patterns === null) this.#count(sub, sub.subject, weight, delta, from);
     else for (const subject of patterns) this.#count(sub, subject, weight, delta, from);

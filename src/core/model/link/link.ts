@@ -257,6 +257,8 @@ export class Link {
   slow = false;
   /** An in-process client takes all output within one event loop turn, so it is never slow. */
   readsAtOnce = false;
+  /** Its new subscriptions get the messages that pass this server, but no other server learns of them. */
+  isPassive = false;
 
   // Identity.
   /** The peer's address; a PROXY header may replace it. */

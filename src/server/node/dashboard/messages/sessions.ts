@@ -47,6 +47,12 @@ export class MessageSessions {
         403,
         "the dashboard shows no messages, because ui { messages } is off",
       );
+    const { tls } = this.#host.options;
+    if (tls !== null && (tls.verify === true || tls.pinnedCerts.length > 0))
+      throw new MonitorError(
+        403,
+        "this server requires a client certificate, which a dashboard login cannot present",
+      );
     if (name === "open") return this.#open(request);
     const id = queryText(form, "session");
     const session = this.#sessions.get(id);
@@ -119,7 +125,7 @@ export class MessageSessions {
       case "login":
         return this.#logIn(viewer, text);
       case "watch":
-        return viewer.watch(text("subject"));
+        return viewer.watch(text("subject"), text("announce") === "true");
       case "unwatch":
         viewer.unwatch();
         return null;

@@ -2,6 +2,7 @@
  * The NATS connection of a person who looks at messages. It is an ordinary client link from that
  * person's address, so every kind of authentication, the permissions, expiry and reloads apply.
  */
+import { decodeAs, readUser } from "../../../../auth/index.ts";
 import {
   isValidSubject,
   type Link,
@@ -71,7 +72,10 @@ export class Viewer {
   }
 
   async logIn(login: Login): Promise<void> {
-    this.#login = login;
+    if (this.#login !== null) throw new MonitorError(409, "a session can log in only once");
+    // An invalid JWT counts as none, because `default_sentinel` replaces both.
+    const hasJwt = decodeAs(this.#host.platform.crypto, login.jwt, readUser).ok;
+    this.#login = hasJwt ? login : { ...login, jwt: "" };
     if (!this.#client.isClosed) {
       this.#client.connect({ ...login, name: "dashboard" });
       await this.#client.flush();
@@ -87,14 +91,16 @@ export class Viewer {
   }
 
   maySubscribe(subject: string): boolean {
-    return this.link.permissions?.subscribe.allowsSubscription(utf8ToLatin1(subject), "") ?? true;
+    const [rules, name] = [this.link.permissions?.subscribe, utf8ToLatin1(subject)];
+    return rules === undefined || (rules.allowsSubscription(name, "") && !rules.denies(name, ""));
   }
 
   /**
    * Returns the messages since the last call. The engine ends the subscription after one page of
    * messages and the next call renews it, so a busy subject or a slow page causes no further work.
+   * An announced subscription also takes the backlog of another server's spool that waits for one.
    */
-  async watch(subject: string): Promise<MessageViews["watch"]> {
+  async watch(subject: string, isAnnounced: boolean): Promise<MessageViews["watch"]> {
     if (!isValidSubject(subject))
       throw new MonitorError(400, `"${subject}" is not a valid subject`);
     const rows = this.#subscription?.subject === subject ? this.#received : [];
@@ -102,6 +108,7 @@ export class Viewer {
     this.unwatch();
     const client = this.#client;
     client.lastError = "";
+    this.link.isPassive = !isAnnounced;
     this.#subscription = client.subscribe(subject, (message) => this.#take(message), "", PAGE_SIZE);
     this.#watchTimer.after(WATCH_TIMEOUT);
     await client.flush();
@@ -121,6 +128,9 @@ export class Viewer {
   request(subject: string, body: object): Promise<Message> {
     if (this.link.permissions?.publish.allows(utf8ToLatin1(subject)) === false)
       throw new MonitorError(403, `this user may not publish to ${subject}`);
+    // The answer may come from another server, which must learn of the inbox but not of a watch.
+    this.unwatch();
+    this.link.isPassive = false;
     return this.#client.requests.send(subject, JSON.stringify(body), { timeout: REQUEST_TIMEOUT });
   }
 
