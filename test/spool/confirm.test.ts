@@ -199,17 +199,32 @@ test("a run of forbidden rollups blocks no other message on their subject", () =
   deepEqual([hub.stored, h.spool.state.msgs], [numbers(21, 50), 20]);
 });
 
-test("a replay continues unpaced if a subscriber's buffer never drains", () => {
-  const [h, hub] = site(0);
-  Object.assign(hub, { streamSubject: "", hasJetStream: false, pending: 50_000_000 });
-  hub.subscribe("t.>");
-  for (let i = 0; i < 120; i++) h.publish("t.a", "x".repeat(50_000));
+test("a replay continues unpaced if a subscriber's buffer never drains or cannot be seen", () => {
+  for (const [change, cause] of [
+    [{ pending: 50_000_000 }, /a subscriber does not catch up/],
+    [{ answersConnz: false }, /CONNZ does not answer/],
+    [{ hasInbox: false }, /the link may not request/],
+  ] as const) {
+    const [h, hub] = site(0);
+    Object.assign(hub, { streamSubject: "", hasJetStream: false }, change);
+    hub.subscribe("t.>");
+    for (let i = 0; i < 100; i++) h.publish("t.a", "x".repeat(50_000));
+    hub.connect();
+    hub.run(40_000, 200);
+    deepEqual([hub.arrived.length, h.spool.state.msgs], [100, 0]);
+    match(h.host.lines.join(), cause);
+  }
+});
+
+test("messages are kept and stored later when refusals have more causes than the spool tracks", () => {
+  const [h, hub] = site(100);
+  hub.refuse = ({ body }) => ({ code: 400, err_code: Number(body), description: "refused" });
   hub.connect();
-  hub.run(25_000);
-  ok(h.spool.state.msgs > 0);
-  hub.run(10_000);
-  deepEqual([hub.arrived.length, h.spool.state.msgs], [120, 0]);
-  match(h.host.lines.join(), /a subscriber does not catch up/);
+  hub.run(1000);
+  equal(h.spool.state.msgs, 100);
+  hub.refuse = () => null;
+  hub.run(5000);
+  deepEqual([hub.stored.length, h.spool.state.msgs], [100, 0]);
 });
 
 test("an acknowledgement that comes after its timeout still removes the message", () => {

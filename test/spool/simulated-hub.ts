@@ -49,6 +49,7 @@ export class SimulatedHub {
   onArrival: (message: Arrival) => void = () => {};
   /** What `CONNZ` reports of the slowest subscriber. */
   pending = 0;
+  answersConnz = true;
   readonly subscribed = new Set<string>();
   readonly arrived: Arrival[] = [];
   readonly requests: string[] = [];
@@ -130,6 +131,7 @@ export class SimulatedHub {
 
   serve(subject: string): object | null {
     this.requests.push(subject);
+    if (subject.endsWith("CONNZ") && !this.answersConnz) return null;
     if (subject.endsWith("CONNZ"))
       return { data: { server_id: "hub", connections: [{ pending_bytes: this.pending }] } };
     if (this.api === "silent") return null;
