@@ -41,11 +41,12 @@ export class Log {
   readonly #state: LogState;
   readonly #queue: WriteQueue;
   readonly #encoder: Encoder;
-  readonly #reader: LogReader;
   readonly #mark: Mark;
-  readonly #unwritten: UnwrittenRemovals;
-  readonly #compactor: Compactor;
-  readonly #removals = new Removals();
+  /** These parts are created on first use, because the log of an idle consumer needs none of them. */
+  #readerIfUsed: LogReader | null = null;
+  #unwrittenIfUsed: UnwrittenRemovals | null = null;
+  #compactorIfUsed: Compactor | null = null;
+  #removals: Removals | null = null;
   #changedNotes: Set<string> | null = null;
   /** The last sequence at the end of the previous batch. */
   #batchAfter = 0;
@@ -84,17 +85,10 @@ export class Log {
       last === undefined || tail === "unusable" ? this.#addSegment((last?.id ?? 0) + 1) : last;
     this.#maxLiveBytes = state.maxLiveBytes();
     this.#encoder = new Encoder(active, state.codec, !disk.isVolatile);
-    this.#reader = new LogReader(state, this.#queue, this.#encoder);
-    this.#unwritten = new UnwrittenRemovals(this.#queue, this.#mark);
-    this.#compactor = new Compactor(state, this.#queue, {
-      unwritten: this.#unwritten,
-      sync: (done) => this.sync(done),
-      lose: (seq, segment) => this.#lose(seq, segment),
-    });
     if (isIncomplete || active.size === 0) this.#writePreamble();
     for (const [from, to] of this.#mark.backup.removed) this.#removeRange(from, to);
     // In a batch with new records, they would count as replacements.
-    if (this.#removals.lowest < Infinity) this.#endBatch();
+    if (this.#removals !== null) this.#endBatch();
     this.#touch();
   }
 
@@ -125,12 +119,12 @@ export class Log {
 
   /** Whether the device has failed the last read in the background. */
   get isReadFailing(): boolean {
-    return this.#reader.isFailing;
+    return this.#readerIfUsed?.isFailing === true;
   }
 
   /** The disk is nearly full and compaction is making room, so writers should wait for `whenRoom`. */
   get isMakingRoom(): boolean {
-    return this.#compactor.isUrgent;
+    return this.#compactorIfUsed?.isUrgent === true;
   }
 
   get pendingBytes(): number {
@@ -203,7 +197,7 @@ export class Log {
   read(seq: number, into: RecordView, wake: Wake | null = null): boolean {
     if (this.#isClosed || !this.index.seek(seq)) return false;
     this.#touch();
-    const result = this.#reader.readCurrent(seq, into, wake);
+    const result = this.#reader().readCurrent(seq, into, wake);
     if (result === "damaged") this.#lose(seq, this.index.segment);
     return result === "read";
   }
@@ -228,7 +222,7 @@ export class Log {
     if (!this.index.seek(seq)) return false;
     const { segment, table, at, length } = this.index;
     const position = table[at + OFFSET] as number;
-    if (this.#reader.isStandalone(seq) && !segment.isRewriting) {
+    if (this.#reader().isStandalone(seq) && !segment.isRewriting) {
       const zeros = new ByteWriter();
       zeros.extend(frame.HEADER_BYTES + length);
       frame.writeHeader(zeros.view, 0, frame.ERASED, seq, length);
@@ -284,7 +278,7 @@ export class Log {
 
   /** Calls back when `isMakingRoom` is cleared. It must be set. */
   whenRoom(done: () => void): void {
-    this.#compactor.whenRelieved(done);
+    this.#compactor().whenRelieved(done);
   }
 
   /** Calls back when all changes so far are durable. */
@@ -315,21 +309,37 @@ export class Log {
   abandon(done: () => void): void {
     this.#isClosed = true;
     this.#cancelUpkeep?.();
-    this.#reader.stop();
+    this.#readerIfUsed?.stop();
     const afterMark = (): void => {
       if (this.#mark.isWriting) this.#mark.afterWrite(afterMark);
       else done();
     };
-    this.#queue.stop(() => this.#compactor.stop(afterMark));
+    this.#queue.stop(() => this.#compactor().stop(afterMark));
+  }
+
+  #reader(): LogReader {
+    return (this.#readerIfUsed ??= new LogReader(this.#state, this.#queue, this.#encoder));
+  }
+
+  #unwritten(): UnwrittenRemovals {
+    return (this.#unwrittenIfUsed ??= new UnwrittenRemovals(this.#queue, this.#mark));
+  }
+
+  #compactor(): Compactor {
+    return (this.#compactorIfUsed ??= new Compactor(this.#state, this.#queue, {
+      unwritten: this.#unwritten(),
+      sync: (done) => this.sync(done),
+      lose: (seq, segment) => this.#lose(seq, segment),
+    }));
   }
 
   *#close(): Steps {
-    yield (done) => this.#compactor.stop(() => done(null));
+    yield (done) => this.#compactor().stop(() => done(null));
     try {
       yield (done) => this.sync(done);
     } catch (error) {
-      if (this.failure?.code === "full" && this.#unwritten.hasChanged)
-        yield* this.#unwritten.save();
+      if (this.failure?.code === "full" && this.#unwritten().hasChanged)
+        yield* this.#unwritten().save();
       throw error;
     }
     if (this.#isClosed) return;
@@ -338,8 +348,8 @@ export class Log {
   }
 
   *#commitRemovals(): Steps {
-    yield* this.#unwritten.save();
-    if (this.#unwritten.areSaved) return;
+    yield* this.#unwritten().save();
+    if (this.#unwritten().areSaved) return;
     // Compaction may still make room for them.
     yield (done) => void this.#state.host.after(2 * UPKEEP_DELAY, () => done(null));
     yield (done) => this.whenCommitted(done);
@@ -372,7 +382,7 @@ export class Log {
   };
 
   #recordRemoval(from: number, to: number): void {
-    if (!this.#state.disk.isVolatile) this.#removals.add(from, to);
+    if (!this.#state.disk.isVolatile) (this.#removals ??= new Removals()).add(from, to);
     this.#changed();
   }
 
@@ -395,7 +405,7 @@ export class Log {
     const { lastSeq, notes } = this.#state;
     if (this.#isSkipUnwritten) this.#state.options.owner?.noteLastRecord();
     let removals: Uint8Array | null = null;
-    if (this.#removals.lowest < Infinity) {
+    if (this.#removals !== null && this.#removals.lowest < Infinity) {
       segment.lowestRemoved = Math.min(segment.lowestRemoved, this.#removals.lowest);
       removals = this.#removals.take(lastSeq - this.#batchAfter);
       this.#control(frame.REMOVE, removals);
@@ -411,7 +421,7 @@ export class Log {
     this.#encoder.closePack();
     this.#drain();
     if (removals !== null && this.#queue.pendingBytes > 0) {
-      this.#unwritten.add(removals, this.index.count === 0 ? lastSeq : this.#floor);
+      this.#unwritten().add(removals, this.index.count === 0 ? lastSeq : this.#floor);
     }
     this.#floor = 0;
   }
@@ -456,7 +466,7 @@ export class Log {
     if (hasRoom && !hasBadSector) return;
     this.#roll();
     this.#state.prepareTable(this.#encoder.segment);
-    this.#state.host.defer(() => this.#compactor.start());
+    this.#state.host.defer(() => this.#compactor().start());
   }
 
   #roll(): void {
@@ -478,10 +488,10 @@ export class Log {
   #relocateIfPinned(): void {
     const state = this.#state;
     this.#endBatch();
-    if (!isPinned(state, this.#queue, this.#unwritten.savedFloor)) return;
+    if (!isPinned(state, this.#queue, this.#unwritten().savedFloor)) return;
     const floor = this.firstSeq - 1;
     state.options.owner?.noteLastRecord();
-    const records = takeRecords(state, this.#queue, this.#reader);
+    const records = takeRecords(state, this.#queue, this.#reader());
     this.#encoder.segment = this.#addSegment(this.#encoder.segment.id + 1);
     this.#writePreamble(floor);
     putRecords(this.#encoder, records, this.lastSeq);
@@ -505,10 +515,11 @@ export class Log {
     if (this.failure === null ? isStale || isWasteful || hasBadSector : isUnused) this.#roll();
     else if (this.failure?.code === "full") this.#relocateIfPinned();
     this.#mark.update(this.#queue.writtenSeq);
-    this.#compactor.start();
+    if (this.index.segments.length > 1 || this.failure !== null) this.#compactor().start();
+    else this.#compactorIfUsed?.start();
     const isIdle = !this.#wasUsed && this.failure === null;
     if (isIdle) {
-      this.#reader.trim();
+      this.#readerIfUsed?.trim();
       this.#encoder.trim();
       this.#queue.trim();
     } else this.#touch();

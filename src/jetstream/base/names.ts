@@ -33,12 +33,15 @@ export function metadataMemory(metadata: Metadata): number {
   return 96 * metadata.size + 4 * metadataSize(metadata);
 }
 
+/** Most assets have only this metadata, so they share one map. */
+const DEFAULT_METADATA: Metadata = new Map([[REQUIRED_LEVEL, "0"]]);
+
 /** Metadata as it is stored: the API level that the asset needs replaces the server's keys. */
 export function storedMetadata(metadata: Metadata, requiredLevel: number): Metadata {
   const stored = new Map(metadata).set(REQUIRED_LEVEL, String(requiredLevel));
   stored.delete(VERSION);
   stored.delete(LEVEL);
-  return stored;
+  return stored.size === 1 && requiredLevel === 0 ? DEFAULT_METADATA : stored;
 }
 
 /** Metadata as create, update and info responses show it. */

@@ -18,8 +18,13 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
   constructor(context: StoreContext, place: Place) {
     super(context, place);
     const { host, syncInterval } = context;
+    const { disk, folder, cipher, label } = place;
+    // With a spread, V8 would give the options of each journal a hidden class of their own.
     this.log = new Log({
-      ...place,
+      disk,
+      folder,
+      cipher,
+      label,
       host,
       syncInterval,
       segmentBytes: SEGMENT_BYTES,

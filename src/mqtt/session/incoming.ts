@@ -64,7 +64,7 @@ export class Incoming {
   readonly #acks: PublishAcks;
   #aliases: Map<number, Uint8Array> | null = null;
   /** By packet identifier. Null while a released message is being removed from the store. */
-  readonly #held = new Map<number, HeldMessage | null>();
+  #held: Map<number, HeldMessage | null> | null = null;
   /** Counts the held messages and the topic aliases. */
   readonly #memory: QueueMemory;
 
@@ -116,7 +116,7 @@ export class Incoming {
   /** Handles PUBREL. */
   release(id: number): void {
     const ack = this.#acks.add(PUBCOMP, id);
-    const held = this.#held.get(id);
+    const held = this.#held?.get(id);
     if (held === undefined && this.#session.isPresent)
       return this.#client.exclusively(this.#releaseStored(id, ack));
     if (held === undefined) ack.reason = REASON.unknownPacketId;
@@ -184,8 +184,8 @@ export class Incoming {
     const { context, publisher, store } = this.#account;
     const { link } = this.#client;
     const ack = this.#acks.add(PUBREC, id);
-    if (this.#held.get(id)) return ack.done();
-    if (this.#client.isV5 && this.#held.size >= RECEIVE_MAXIMUM)
+    if (this.#held?.get(id)) return ack.done();
+    if (this.#client.isV5 && (this.#held?.size ?? 0) >= RECEIVE_MAXIMUM)
       throw new PacketError(
         REASON.receiveMaximum,
         `more than ${RECEIVE_MAXIMUM} QoS 2 messages wait for PUBREL`,
@@ -207,7 +207,7 @@ export class Incoming {
       payload: payload.copy(),
     };
     this.#charge(heldSize(held, held.payload.length));
-    this.#held.set(id, held);
+    (this.#held ??= new Map()).set(id, held);
     if (!this.#session.isStored) return ack.done();
     const save = store.save(this.#heldSubject(id), heldHeader(held), Range.of(held.payload));
     this.#finish(ack, save);
@@ -229,12 +229,12 @@ export class Incoming {
     const { publisher } = this.#account;
     const { link } = this.#client;
     if (!this.#session.isStored) {
-      this.#held.delete(id);
+      this.#held?.delete(id);
       publisher.publishHeld(link, held, ack);
       this.#acks.awaitSpools(ack);
       return ack.done();
     }
-    this.#held.set(id, null);
+    (this.#held ??= new Map()).set(id, null);
     const writes = new Writes();
     publisher.publishHeld(link, held, writes);
     this.#acks.awaitSpools(ack);
@@ -246,7 +246,7 @@ export class Incoming {
     yield* writes.all();
     const filter = latin1ToUtf8(this.#heldSubject(id) as Latin1);
     yield* this.#account.store.call(`STREAM.PURGE.${SESSIONS.name}`, { filter });
-    if (this.#held.get(id) === null) this.#held.delete(id);
+    if (this.#held?.get(id) === null) this.#held.delete(id);
   }
 
   #finish(ack: Ack, procedure: Procedure<unknown>): void {

@@ -45,7 +45,7 @@ export class TopicOrder {
   /** The deliveries that wait for the client's window. */
   readonly #waiting: { readonly size: number };
   /** By hash. Topics that collide only wait for each other. */
-  readonly #topics = new Map<number, Topic>();
+  #topics: Map<number, Topic> | null = null;
   /** Stands for all topics while a resumed session reads its queue. */
   #backlog: Topic | null = null;
   readonly #memory: QueueMemory;
@@ -75,6 +75,7 @@ export class TopicOrder {
   expect(hash: number): void {
     let topic = this.#find(hash);
     if (topic === undefined) {
+      this.#topics ??= new Map();
       if (this.#topics.size >= MAX_TOPICS) return;
       this.#topics.set(hash, (topic = this.#newTopic()));
     }
@@ -88,8 +89,8 @@ export class TopicOrder {
     if (topic === undefined || topic.sent === topic.expected) return;
     if (topic !== this.#backlog) topic.deadline = this.#lastSent + STORE_TIMEOUT;
     this.#advance(topic, topic.sent + 1);
-    if (topic.sent === topic.expected && this.#topics.size > REUSED_TOPICS)
-      this.#topics.delete(hash);
+    if (topic.sent === topic.expected && (this.#topics?.size ?? 0) > REUSED_TOPICS)
+      this.#topics?.delete(hash);
   }
 
   /** Whether a QoS 0 message would overtake a delivery. The hash is only read if necessary. */
@@ -113,7 +114,7 @@ export class TopicOrder {
   }
 
   #find(hash: number): Topic | undefined {
-    return this.#backlog ?? this.#topics.get(hash);
+    return this.#backlog ?? this.#topics?.get(hash);
   }
 
   #newTopic(): Topic {
@@ -142,7 +143,7 @@ export class TopicOrder {
   #check(now: Millis): void {
     const isStalled = this.#waiting.size > 0 && now >= this.#lastSent + WINDOW_TIMEOUT;
     this.#expire(isStalled ? Infinity : now);
-    if (this.#backlog === null && this.#topics.size === 0) this.#timer = null;
+    if (this.#backlog === null && (this.#topics?.size ?? 0) === 0) this.#timer = null;
     else this.#timer?.set(now + CHECK_INTERVAL);
   }
 
@@ -150,9 +151,9 @@ export class TopicOrder {
   #expire(now: Millis): void {
     const backlog = this.#backlog;
     if (backlog !== null && backlog.deadline <= now) this.#advance(backlog, backlog.expected);
-    for (const [hash, topic] of this.#topics) {
+    for (const [hash, topic] of this.#topics ?? []) {
       if (topic.deadline <= now) this.#advance(topic, topic.expected);
-      if (topic.sent === topic.expected) this.#topics.delete(hash);
+      if (topic.sent === topic.expected) this.#topics?.delete(hash);
     }
   }
 }
