@@ -2,13 +2,7 @@
  * The reply subject of a delivery:
  * `<prefix>.<deliveries>.<stream sequence>.<consumer sequence>.<nanoseconds>.<pending>`.
  */
-import {
-  accountHash,
-  type Latin1,
-  latin1Bytes,
-  putNumber,
-  utf8ToLatin1,
-} from "../../core/index.ts";
+import { accountHash, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../core/index.ts";
 import type { Inbound, Outbound } from "../base/host.ts";
 import type { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";
@@ -73,7 +67,7 @@ export class AckSubjectWriter {
     at = putDecimal(bytes, at + 1, consumerSequence);
     bytes[at++] = DOT;
     for (let i = 0; i < this.#millisLength; i++) bytes[at++] = digits[i] as number;
-    at = putNumber(bytes, at, stored.nanos, NANOS_DIGITS);
+    at = putDigits(bytes, at, stored.nanos, NANOS_DIGITS);
     bytes[at] = DOT;
     into.setReply(bytes, 0, putDecimal(bytes, at + 1, pending));
   }
@@ -81,9 +75,23 @@ export class AckSubjectWriter {
 
 /** Writes a non-negative integer and returns where it ends. */
 function putDecimal(bytes: Uint8Array, at: number, value: number): number {
-  if (value <= MAX_INT32) return putNumber(bytes, at, value);
-  const low = value % 1e9;
-  return putNumber(bytes, putDecimal(bytes, at, (value - low) / 1e9), low, 9);
+  if (value > MAX_INT32) {
+    const low = value % 1e9;
+    return putDigits(bytes, putDecimal(bytes, at, (value - low) / 1e9), low, 9);
+  }
+  let count = 1;
+  for (let power = 10; power <= value; power *= 10) count++;
+  return putDigits(bytes, at, value, count);
+}
+
+/** In the profile of a pull consumer, this is faster than the shared `putNumber`. */
+function putDigits(bytes: Uint8Array, at: number, value: number, count: number): number {
+  for (let i = at + count - 1, rest = value | 0; i >= at; i--) {
+    const next = (rest / 10) | 0;
+    bytes[i] = ZERO + rest - next * 10;
+    rest = next;
+  }
+  return at + count;
 }
 
 /** The numbers of a received acknowledgement. One instance is reused. */
