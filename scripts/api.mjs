@@ -2,7 +2,7 @@
  * Writes api/: the declarations that the package ships, each with all that it refers to. They are in the repository so that
  * a change of what users may rely on is seen in review. With --check it only says whether they are current.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rollup } from "rollup";
 import { dts } from "rollup-plugin-dts";
@@ -70,10 +70,6 @@ function withTypesApart(/** @type {string} */ code, /** @type {string[]} */ valu
 }
 
 const isCheck = process.argv.includes("--check");
-if (!isCheck) {
-  mkdirSync(`${root}/api`, { recursive: true });
-  for (const name of readdirSync(`${root}/api`)) rmSync(`${root}/api/${name}`);
-}
 for (const [name, entry] of Object.entries(ENTRIES)) {
   const text = await declarations(entry);
   const path = `${root}/api/${name}.d.ts`;
