@@ -277,7 +277,11 @@ slowTest("explain asks a server over its system account", async (t) => {
     );
   const admin = await explain("admin", "s3cret", "3m");
   assert.match(admin.out, /^"orders\.new" in account APP at /, admin.err);
-  const other = await explain("app", "app", "1s");
+  // The timeout also limits the login, which takes longer on a busy machine.
+  let other = await explain("app", "app", "1s");
+  for (let seconds = 4; other.err.includes("nats: timeout") && seconds <= 64; seconds *= 4) {
+    other = await explain("app", "app", `${seconds}s`);
+  }
   assert.match(other.err, /no server answers: the user must belong to the system account/);
 });
 
