@@ -95,7 +95,7 @@ function writeCodeCache(arch, folder) {
     return;
   }
   const script = join(root, "scripts/package/code-cache.mjs");
-  const [program = "", ...args] = [...emulator, pinnedNode(`linux-${arch}`), script, folder];
+  const [program, ...args] = [...emulator, pinnedNode(`linux-${arch}`), script, folder];
   // V8 rejects code that was compiled under other flags.
   execFileSync(program, args, {
     cwd: folder,
