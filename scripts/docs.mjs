@@ -48,7 +48,7 @@ const intro = `# Configuration
 
 Generated from the tables in \`src/config\` by \`npm run docs\`; do not edit.
 
-Frond reads the configuration files of \`nats-server\`. Options that are not built yet are refused by name.
+Frond reads the configuration files of \`nats-server\`. Unsupported options are refused by name.
 A program may give the same options to \`startServer\`, in camelCase (\`maxPayload\`), with durations in
 milliseconds. _hot_: a reload changes the option in a running server; _restart_: a reload that would change
 it is refused.
