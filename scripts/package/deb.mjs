@@ -36,7 +36,7 @@ Version: ${version}
 Architecture: ${DEBIAN_ARCHITECTURES[arch]}
 Maintainer: The Frond project
 Installed-Size: ${Math.ceil(files.reduce((sum, { body }) => sum + body.length, 0) / 1024)}
-Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd
+Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd, procps
 Recommends: ca-certificates
 Section: net
 Priority: optional

@@ -101,6 +101,7 @@ function writeCodeCache(arch, folder) {
     cwd: folder,
     stdio: "pipe",
     encoding: "utf8",
+    timeout: 300_000,
     env: { ...process.env, NODE_OPTIONS: "" },
   });
 }
