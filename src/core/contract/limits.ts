@@ -123,7 +123,7 @@ export const LIMITS = {
     min: 0,
     zero: "means a third of the JavaScript heap",
     description: "Memory for all subscriptions.",
-    effect: "The largest users get no new subscriptions.",
+    effect: "The accounts that use the most get no new subscriptions.",
     notice: "those who hold much get no more subscriptions",
   },
   max_feature_memory: {
@@ -133,7 +133,7 @@ export const LIMITS = {
     zero: "means a third of the JavaScript heap",
     description:
       "Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.",
-    effect: "The largest users are refused more, and their oldest message ids are evicted.",
+    effect: "The accounts that use the most can add no state, and their oldest message ids are evicted.",
     notice: "JetStream and MQTT refuse what needs more memory, and evict the oldest message ids",
   },
   max_closed_clients: {
