@@ -199,7 +199,7 @@ declare const LIMITS: {
         readonly min: 0;
         readonly zero: "means a third of the JavaScript heap";
         readonly description: "Memory for all subscriptions.";
-        readonly effect: "The largest users get no new subscriptions.";
+        readonly effect: "The accounts that use the most get no new subscriptions.";
         readonly notice: "those who hold much get no more subscriptions";
     };
     readonly max_feature_memory: {
@@ -208,7 +208,7 @@ declare const LIMITS: {
         readonly min: 0;
         readonly zero: "means a third of the JavaScript heap";
         readonly description: "Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.";
-        readonly effect: "The largest users are refused more, and their oldest message ids are evicted.";
+        readonly effect: "The accounts that use the most can add no state, and their oldest message ids are evicted.";
         readonly notice: "JetStream and MQTT refuse what needs more memory, and evict the oldest message ids";
     };
     readonly max_closed_clients: {

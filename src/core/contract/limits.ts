@@ -133,7 +133,8 @@ export const LIMITS = {
     zero: "means a third of the JavaScript heap",
     description:
       "Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.",
-    effect: "The accounts that use the most can add no state, and their oldest message ids are evicted.",
+    effect:
+      "The accounts that use the most can add no state, and their oldest message ids are evicted.",
     notice: "JetStream and MQTT refuse what needs more memory, and evict the oldest message ids",
   },
   max_closed_clients: {

@@ -143,15 +143,29 @@ slowTest("mutated requests get a response and never an internal error", () => {
   const { config } = h.addStream({ storage: "memory", allow_direct: true });
   const transform = () => ({ src: pick(values), dest: pick(values) });
   const reads = ["seq", "batch", "keep", "filter", "offset", "multi_last", "next_by_subj"];
-  const verbs = ["STREAM.INFO", "STREAM.PURGE", "STREAM.MSG.GET", "STREAM.MSG.DELETE", "DIRECT.GET"];
+  const verbs = [
+    "STREAM.INFO",
+    "STREAM.PURGE",
+    "STREAM.MSG.GET",
+    "STREAM.MSG.DELETE",
+    "DIRECT.GET",
+  ];
   for (let i = 0; i < 300; i++) {
-    const member = pick(Object.keys(config).filter((name) => !/sealed|no_ack|direct|subjects/.test(name)));
+    const member = pick(
+      Object.keys(config).filter((name) => !/sealed|no_ack|direct|subjects/.test(name)),
+    );
     const change = random.chance(0.7)
       ? { [member]: pick(shapes) }
       : { [pick(["subject_transform", "republish"])]: transform() };
     h.api("STREAM.UPDATE.S", { ...config, ...change });
     h.request("s.a", "x");
-    h.request(`$JS.API.${pick(verbs)}.S`, { [pick(reads)]: pick(shapes), [pick(reads)]: pick(values) });
+    h.request(`$JS.API.${pick(verbs)}.S`, {
+      [pick(reads)]: pick(shapes),
+      [pick(reads)]: pick(values),
+    });
   }
-  deepEqual(h.clock.lines.filter((line) => line.startsWith("error")), []);
+  deepEqual(
+    h.clock.lines.filter((line) => line.startsWith("error")),
+    [],
+  );
 });
