@@ -199,7 +199,7 @@ declare const LIMITS: {
         readonly min: 0;
         readonly zero: "means a third of the JavaScript heap";
         readonly description: "Memory for all subscriptions.";
-        readonly effect: "The accounts that use the most get no new subscriptions.";
+        readonly effect: "The largest users get no new subscriptions.";
         readonly notice: "those who hold much get no more subscriptions";
     };
     readonly max_feature_memory: {

@@ -83,7 +83,6 @@ export class TabStore {
     const channel = new BroadcastChannel(this.#base);
     signal.addEventListener("abort", () => channel.close());
     channel.addEventListener("message", () => void this.collect());
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has no target
     channel.postMessage("opened");
     const stalled = new Promise<void>((resolve) => (this.#stalled = resolve));
     const taken = (await this.#others()).map((name) => this.#watch(name, { ifAvailable: true }));

@@ -69,7 +69,7 @@ export async function startWorker(page: Page): Promise<Pick<Page, "evaluate">> {
         }),
       `(${String(action)})(${JSON.stringify(argument)})`,
     );
-  return { evaluate } as Pick<Page, "evaluate">;
+  return { evaluate };
 }
 
 /** Adds a page's uncaught errors to `errors`. Firefox also reports a lost WebSocket as one. */

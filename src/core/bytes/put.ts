@@ -3,7 +3,7 @@
 const [LF, CR] = [10, 13];
 /** Up to here a loop over bytes beats `set`. */
 const MAX_LOOP_COPY = 48;
-/** Up to here copying by words beats `set(subarray())`, which allocates a view (bench/copy.mjs). */
+/** Up to here copying by words beats `set(subarray())`, which allocates a view. */
 const MAX_WORD_COPY = 192;
 
 /** Bytes with a view of the same memory, such as a `Slab` or the incoming frame. */

@@ -123,7 +123,7 @@ export const LIMITS = {
     min: 0,
     zero: "means a third of the JavaScript heap",
     description: "Memory for all subscriptions.",
-    effect: "The accounts that use the most get no new subscriptions.",
+    effect: "The largest users get no new subscriptions.",
     notice: "those who hold much get no more subscriptions",
   },
   max_feature_memory: {
