@@ -161,12 +161,14 @@ for (const { name, skip, launch } of BROWSERS) {
         await write(first, ["new"], "notes.state");
         for (const tab of [first, second]) await tab.evaluate(() => leaf.stop());
         equal(await start(first, url, settings), 2);
-        const [state, note] = await first.evaluate(() =>
+        const kept = await first.evaluate(() =>
           (leaf.spools[0]?.peek() ?? []).map(({ age, payload }) => ({
             age,
             text: new TextDecoder().decode(payload),
           })),
         );
+        // Either tab may have taken over the other's messages, so the two subjects come in any order.
+        const [state, note] = kept.toSorted((a, b) => a.text.localeCompare(b.text));
         deepEqual([state?.text, note?.text], ["new", "note"]);
         ok(Number(note?.age) > Number(state?.age));
       },
