@@ -117,8 +117,9 @@ export class RequestInfo {
   }
 
   #blockOf(link: Identity): Uint8Array {
-    const requester = link instanceof Link ? requesterOf(link) : link;
-    const rtt = link instanceof Link ? link.rtt : 0;
+    const isLink = link instanceof Link;
+    const requester = isLink ? requesterOf(link) : link;
+    const rtt = isLink ? link.rtt : 0;
     if (requester === this.#requester && rtt === this.#rtt) return this.#block;
     this.#known ??= new WeakMap();
     let known = this.#known.get(requester);

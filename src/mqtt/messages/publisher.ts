@@ -85,7 +85,8 @@ export class Publisher {
     const { port, frames } = this.#context;
     let m = this.layOutLive(message, payload);
     // The subject of a will was mapped by `admit`.
-    const mapped = origin instanceof Link ? (this.#account.mappings?.choose(m) ?? null) : null;
+    const { mappings } = this.#account;
+    const mapped = mappings !== null && origin instanceof Link ? mappings.choose(m) : null;
     if (mapped !== null) {
       if (mapped.text === "") return true;
       frames.setSubject(mapped.text);
