@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import test, { type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { FaultProxy, type FaultProxyOptions } from "../../src/testing/servers/fault-proxy.ts";
 
 /** A client of an echo server behind a proxy. */
@@ -48,6 +49,18 @@ test("bytes go through, and are counted", async (t) => {
 test("throttling limits the proxy's rate", async (t) => {
   const { echo } = await echoThrough(t, { up: 40_000 });
   assert.ok((await echo(20_000)) > 250);
+});
+
+test("a new limit applies to the bytes that directly follow it", async (t) => {
+  const { proxy, echo } = await echoThrough(t);
+  await echo(10);
+  // The proxy's timer must have run without a limit.
+  await sleep(50);
+  const { segments } = proxy;
+  proxy.throttle(0, 0);
+  echo(10_000).catch(() => {});
+  while (proxy.segments === segments) await sleep(1);
+  assert.ok(proxy.bytesUp < 100, `${proxy.bytesUp} bytes passed`);
 });
 
 test("a delay counts each way", async (t) => {

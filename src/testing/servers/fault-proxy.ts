@@ -76,12 +76,13 @@ class Lane {
   }
 
   tick(): void {
-    const maxCredit = Math.max(this.bytesPerSecond / 5, 1);
-    this.#credit = Math.min(this.#credit + (this.bytesPerSecond * TICK_MS) / 1000, maxCredit);
+    this.#credit += (this.bytesPerSecond * TICK_MS) / 1000;
     this.#forward();
   }
 
   #forward(): void {
+    // The rate may have been lowered since the credit was earned.
+    this.#credit = Math.min(this.#credit, Math.max(this.bytesPerSecond / 5, 1));
     if (this.isStalled || this.#to.destroyed) return;
     const isFree = this.bytesPerSecond === Number.POSITIVE_INFINITY;
     let left = isFree ? this.#heldBytes : Math.min(Math.floor(this.#credit), this.#heldBytes);
