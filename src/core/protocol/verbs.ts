@@ -26,6 +26,8 @@ export type Verb =
 export interface VerbForm {
   readonly verb: Verb;
   readonly upper: Uint8Array;
+  /** `upper[0]`, which rules out most verbs. */
+  readonly initial: number;
   /** At least one SP or TAB must follow. */
   readonly spaced: boolean;
   /** Has no arguments: the rest of its line is ignored. */
@@ -36,7 +38,13 @@ function form(verb: Verb): VerbForm {
   const upper = new Uint8Array(verb.length);
   for (let i = 0; i < verb.length; i++) upper[i] = verb.charCodeAt(i);
   const bare = verb === "PING" || verb === "PONG" || verb === "+OK";
-  return { verb, upper, bare, spaced: !bare && verb !== "CONNECT" && verb !== "INFO" };
+  return {
+    verb,
+    upper,
+    initial: verb.charCodeAt(0),
+    bare,
+    spaced: !bare && verb !== "CONNECT" && verb !== "INFO",
+  };
 }
 
 const COMMON: readonly Verb[] = ["PING", "PONG", "CONNECT", "INFO", "+OK", "-ERR"];
@@ -66,10 +74,13 @@ export function matchVerb(
   at: number,
   end: number,
 ): number {
+  if (at >= end) return VERB_NEEDS_MORE;
+  const first = upperCase(bytes[at] as number);
   let possible = false;
   for (let f = 0; f < forms.length; f++) {
-    const { upper, spaced } = forms[f] as VerbForm;
-    let k = 0;
+    const { upper, initial, spaced } = forms[f] as VerbForm;
+    if (initial !== first) continue;
+    let k = 1;
     while (k < upper.length && at + k < end && upperCase(bytes[at + k] ?? 0) === upper[k]) k++;
     if (k < upper.length) {
       if (at + k >= end) possible = true;
