@@ -6,13 +6,22 @@ export function memberOf(handle: unknown, name: string): unknown {
 
 /** The native handle of a socket, a server or a zlib stream. */
 export function handleOf(owner: object): unknown {
-  return Reflect.get(owner, "_handle");
+  return (owner as { _handle?: unknown })._handle;
 }
 
-/** The TCP handle of a socket. Under TLS it is the parent of the socket's own handle. */
-export function tcpHandleOf(socket: object): unknown {
-  const handle = handleOf(socket);
-  return memberOf(handle, "_parent") ?? handle;
+interface StreamHandle {
+  readonly _parent?: StreamHandle;
+  readonly bytesRead?: unknown;
+  readonly writeQueueSize?: unknown;
+}
+
+/**
+ * HOT PATH. The TCP handle of a socket. Under TLS it is the parent of the socket's own handle.
+ * V8 caches the lookup of these members, but not that of `memberOf`.
+ */
+export function tcpHandleOf(socket: object): StreamHandle | null | undefined {
+  const handle = handleOf(socket) as StreamHandle | null | undefined;
+  return handle?._parent ?? handle;
 }
 
 /** Takes the handle away from a socket, so that destroying the socket leaves it open. */

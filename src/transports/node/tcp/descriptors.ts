@@ -4,11 +4,13 @@
  */
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
-import { clearInterval, performanceNow, setImmediate, setInterval, unref } from "../../timers.ts";
+import { clearInterval, performanceNow, setInterval, setTimeout, unref } from "../../timers.ts";
 import type { Timer } from "../../timers.ts";
 
 /** Other code of the process can use up the descriptors too, without any accept. */
 const CHECK_INTERVAL_MS = 1000;
+/** A check takes two system calls, and libuv accepts one connection per event loop iteration. */
+const ACCEPT_DELAY_MS = 10;
 const REPORT_INTERVAL_MS = 10_000;
 
 interface Watcher {
@@ -34,11 +36,11 @@ export function watchDescriptors(report: (error: Error) => void): () => void {
   };
 }
 
-/** Call after an accept. All accepts of one event loop iteration share one check. */
+/** Call after an accept. The accepts of a short time share one check. */
 export function checkDescriptorsSoon(): void {
   if (isCheckQueued) return;
   isCheckQueued = true;
-  setImmediate(check);
+  unref(setTimeout(check, ACCEPT_DELAY_MS));
 }
 
 function check(): void {

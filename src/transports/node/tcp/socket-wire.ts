@@ -130,11 +130,11 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
   }
 
   get taken(): number {
-    return kernelTook(this.#handle);
+    return kernelTook(tcpHandleOf(this.#socket));
   }
 
   get descriptor(): number {
-    return Number(memberOf(this.#handle, "fd") ?? -1);
+    return Number(memberOf(tcpHandleOf(this.#socket), "fd") ?? -1);
   }
 
   get meter(): TransportMeter {
@@ -262,10 +262,6 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
     if (this.#state === "ending") socket.resume();
   }
 
-  get #handle(): unknown {
-    return tcpHandleOf(this.#socket);
-  }
-
   #enter(event: SocketEvent): void {
     this.#state = nextState(SOCKET_LIFE, this.#state, event, "socket");
   }
@@ -330,7 +326,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
     const isAtOnce =
       this.#hasTls && frame.length <= SMALL_WRITE && this.#socket.writableLength === 0;
     this.#send(frame);
-    if (isAtOnce && memberOf(this.#handle, "writeQueueSize") === 0) return (this.#queued = 0);
+    if (isAtOnce && tcpHandleOf(this.#socket)?.writeQueueSize === 0) return (this.#queued = 0);
     return this.#sent();
   }
 
@@ -387,7 +383,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
   /** @internal */
   decrypted(record: Uint8Array): void {
     const before = this.#encryptedBytes;
-    this.#encryptedBytes = Number(memberOf(this.#handle, "bytesRead") ?? 0);
+    this.#encryptedBytes = Number(tcpHandleOf(this.#socket)?.bytesRead ?? 0);
     addRecord(this, record, this.#encryptedBytes - before);
   }
 
