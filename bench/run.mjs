@@ -1,33 +1,39 @@
 /**
  * Measures Frond and nats-server side by side and prints the table; with `--against`, Frond now and at a commit.
  *
- * For each row, round after round, one side then the other (who begins alternates): fresh servers, a fresh load
- * generator, a warm-up, a measurement. What counts is the median of the rounds and the ratio of the medians.
+ * A round goes through all rows, so that a slow period of the machine cannot cover all rounds of one row. The two
+ * sides of a row follow each other, with fresh servers and a fresh load generator, and the first side alternates.
  *
  *   node bench/run.mjs [--rounds 5] [--only NAME,…] [--side frond|nats-server] [--node PATH]
- *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--record] [--list]
+ *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--published] [--record] [--list]
  *
  * `--only` takes parts of row names; a part that is a whole name means that row alone. `--quick` is a smoke
  * test: one short round. The exit code tells whether everything ran, not whether the targets were met; with
  * `--against` also whether nothing got slower.
  */
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { newestNode } from "../scripts/newest-node.mjs";
 import { generate } from "./lib/generator.mjs";
-import { asText, machine, record } from "./lib/report.mjs";
+import { stealMeter } from "./lib/processes.mjs";
+import { asText, machine, RECORDED } from "./lib/report.mjs";
 import { commitSide, frondSide, natsSide, startServer } from "./lib/servers.mjs";
 import { compare, compareCommits, summarize } from "./lib/statistics.mjs";
 import { rows } from "./rows/index.mjs";
+import { FIGURES } from "./published.mjs";
 
 /**
  * @typedef {import("./lib/servers.mjs").Side} Side
  * @typedef {import("./lib/report.mjs").RowResult} RowResult
  * @typedef {import("./rows/row.mjs").Row} Row
+ * @typedef {{ row: Row, taken: Record<Side["name"], Record<string, number>[]>, errors: Set<string> }} Samples
  */
 
+const MEASURE_TIMEOUT_MS = 300_000;
 const QUICK = { seconds: 0.3, warmupSeconds: 0.2 };
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -42,6 +48,7 @@ const { values: options } = parseArgs({
     quick: { type: "boolean", default: false },
     json: { type: "string" },
     record: { type: "boolean", default: false },
+    published: { type: "boolean", default: false },
     list: { type: "boolean", default: false },
   },
 });
@@ -51,18 +58,44 @@ const newest = newestNode({ install: !options.quick }) ?? process.execPath;
 const frondNode = options.node ?? newest;
 const nodeArgs = options["node-args"].split(" ").filter((arg) => arg !== "");
 
+/** @param {Pick<Row, "metrics">} row */
+const isPublished = ({ metrics }) =>
+  Object.values(metrics).some(({ label }) => FIGURES.some(({ line }) => line === label));
+
+/** The docs show one run, so a record must hold all rows and enough rounds. */
+function checkRecordable() {
+  const isComplete = options.only === undefined && !options.published;
+  const hasOtherSides =
+    (options.side ?? options.against ?? process.env["FROND_SERVER_CMD"]) !== undefined;
+  if (!isComplete || hasOtherSides || rounds < 5)
+    throw new Error("--record needs five rounds of all rows, of Frond beside nats-server");
+}
+
 /** @returns {Row[]} */
 function chosenRows() {
-  if (options.only === undefined) return rows;
+  if (options.only === undefined) return options.published ? rows.filter(isPublished) : rows;
   const parts = options.only.split(/,(?! )(?!\d{3})/).map((part) => part.trim());
-  const chosen = rows.filter(({ name }) =>
-    parts.some((part) => {
-      const exact = rows.some((row) => row.name === part);
-      return exact ? name === part : name.includes(part);
-    }),
+  const chosen = rows.filter(
+    ({ name, metrics }) =>
+      (options.published && isPublished({ metrics })) ||
+      parts.some((part) => {
+        const exact = rows.some((row) => row.name === part);
+        return exact ? name === part : name.includes(part);
+      }),
   );
   if (chosen.length === 0) throw new Error(`no row's name holds ${parts.join(" or ")}`);
   return chosen;
+}
+
+/**
+ * Rejects after a timeout or an uncaught error, so that either costs one measurement and not the run.
+ * @param {AbortSignal} signal
+ * @returns {Promise<never>}
+ */
+async function failure(signal) {
+  const late = sleep(MEASURE_TIMEOUT_MS, [new Error("the measurement timed out")], { signal });
+  const [error] = await Promise.race([late, once(process, "uncaughtException", { signal })]);
+  throw error;
 }
 
 /**
@@ -74,9 +107,10 @@ function chosenRows() {
 async function measure(row, side) {
   /** @type {import("./lib/servers.mjs").Server[]} */
   const servers = [];
+  const ended = new AbortController();
   const shorten = options.quick ? QUICK : {};
   try {
-    return await row.run({
+    const measured = row.run({
       side,
       quick: options.quick,
       start: async (config) => {
@@ -87,31 +121,39 @@ async function measure(row, side) {
       load: (name, job) => generate(newest, name, { ...job, ...shorten }),
       loadInFrondsNode: (name, job) => generate(frondNode, name, job),
     });
+    return await Promise.race([measured, failure(ended.signal)]);
   } finally {
+    ended.abort();
     await Promise.all(servers.map((server) => server.stop()));
   }
 }
 
 /**
- * @param {Row} row
+ * Adds a round to a row. A failed measurement is repeated once, so that a long run keeps its
+ * number of rounds. The failure is still reported.
+ * @param {Samples} samples
  * @param {Side[]} sides
- * @returns {Promise<RowResult>}
  */
-async function measureRow(row, sides) {
-  /** @type {Record<Side["name"], Record<string, number>[]>} */
-  const taken = { frond: [], "nats-server": [], before: [] };
-  /** @type {Set<string>} */
-  const errors = new Set();
-  for (let round = 0; round < rounds; round++) {
-    for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
-      if (row.frondOnly === true && (side.name === "nats-server" || side.overridden)) continue;
+async function addRound({ row, taken, errors }, sides) {
+  for (const side of sides) {
+    if (row.frondOnly === true && (side.name === "nats-server" || side.overridden)) continue;
+    for (let attempts = options.quick ? 1 : 2; attempts > 0; attempts--) {
       try {
         taken[side.name].push(await measure(row, side));
+        break;
       } catch (error) {
         errors.add(`${side.name}: ${error instanceof Error ? error.message : String(error)}`);
       }
     }
   }
+}
+
+/**
+ * @param {Samples} samples
+ * @param {Side[]} sides
+ * @returns {RowResult}
+ */
+function resultOf({ row, taken, errors }, sides) {
   const pick = (/** @type {Side["name"]} */ name, /** @type {string} */ key) =>
     taken[name].map((result) => result[key] ?? Number.NaN);
   const lines = Object.entries(row.metrics).map(([key, metric]) =>
@@ -129,8 +171,38 @@ async function measureRow(row, sides) {
   return { row: row.name, lines, details, errors: [...errors] };
 }
 
+/**
+ * Prints each row after each of its rounds, with the medians so far. Only the last round goes to
+ * standard output.
+ * @param {Side[]} sides
+ * @param {string} otherName
+ */
+async function measureAll(sides, otherName) {
+  /** @type {Samples[]} */
+  const all = chosenRows().map((row) => ({
+    row,
+    taken: { frond: [], "nats-server": [], before: [] },
+    errors: new Set(),
+  }));
+  // The smoke test may share the machine, where so many servers at once would start too slowly.
+  const together = all.filter(({ row }) => row.mostlyWaits && !options.quick);
+  const head = asText([], otherName);
+  for (let round = 1; round <= rounds; round++) {
+    const print = round === rounds ? console.log : console.error;
+    print(round === rounds ? head : `Round ${round} of ${rounds}`);
+    const measureAndPrint = async (/** @type {Samples} */ samples) => {
+      await addRound(samples, round % 2 === 1 ? sides : sides.toReversed());
+      print(asText([resultOf(samples, sides)], otherName).slice(head.length + 1));
+    };
+    for (const samples of all) if (!together.includes(samples)) await measureAndPrint(samples);
+    await Promise.all(together.map(measureAndPrint));
+  }
+  return all.map((samples) => resultOf(samples, sides));
+}
+
 async function main() {
   if (options.list) return console.log(rows.map(({ name }) => name).join("\n"));
+  if (options.record) checkRecordable();
   const { against } = options;
   const otherName = against === undefined ? "nats-server" : "before";
   // With one side only, the other need not be there.
@@ -148,13 +220,8 @@ async function main() {
   console.log(
     `Frond ${frond?.version ?? "not run"}; ${otherName} ${other?.version ?? "not run"}; ${machine()}`,
   );
-  /** @type {RowResult[]} */
-  const results = [];
-  for (const [i, row] of chosenRows().entries()) {
-    results.push(await measureRow(row, sides));
-    const text = asText(results.slice(-1), otherName);
-    console.log(i === 0 ? text : text.slice(text.indexOf("\n") + 1));
-  }
+  const steal = stealMeter();
+  const results = await measureAll(sides, otherName);
   const report = {
     date: new Date().toISOString().slice(0, 10),
     machine: machine(),
@@ -163,22 +230,15 @@ async function main() {
     other: other?.version ?? "not run",
     generatorNode: nodeVersion,
     rounds,
+    steal: steal(),
     rows: results,
   };
   const major = /Node (\d+)/.exec(report.frond)?.[1] ?? "none";
   mkdirSync(here("results"), { recursive: true });
   const raw = options.json ?? here(`results/tmp-node-${major}.json`);
   writeFileSync(raw, JSON.stringify(report, null, 2));
-  if (options.record) {
-    if (options.quick || frond?.overridden !== false || other === null || against !== undefined)
-      throw new Error("--record takes only full-length runs of Frond beside nats-server");
-    record(
-      here(`results/node-${major}.json`),
-      report,
-      rows.map(({ name }) => name),
-    );
-  }
   const failed = results.filter(({ errors }) => errors.length > 0);
+  if (options.record) writeFileSync(RECORDED, `${JSON.stringify(report)}\n`);
   const missed = results.flatMap(({ lines }) => lines.filter(({ pass }) => pass === false));
   const verdict = against === undefined ? "targets missed" : "lines slower";
   console.log(`\n${missed.length} ${verdict}, ${failed.length} rows did not run as a whole`);
@@ -189,3 +249,5 @@ async function main() {
 }
 
 await main();
+// A measurement that failed may have left sockets open.
+process.stdout.write("", () => process.exit());

@@ -6,6 +6,10 @@ import { delimiter, join } from "node:path";
 
 const START_TIMEOUT_MS = 15_000;
 
+/** @type {Set<() => void>} */
+const running = new Set();
+process.on("exit", () => running.forEach((kill) => kill()));
+
 function findMosquitto() {
   const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin"];
   const path = folders.map((folder) => join(folder, "mosquitto")).find((file) => existsSync(file));
@@ -39,7 +43,7 @@ export async function withMosquitto(port, folder, use, more = []) {
   writeFileSync(file, `${config.join("\n")}\n`);
   const child = spawn(findMosquitto(), ["-c", file], { stdio: ["ignore", "ignore", "pipe"] });
   const kill = () => void child.kill("SIGKILL");
-  process.once("exit", kill);
+  running.add(kill);
   const closed = new Promise((resolve) => child.once("close", resolve));
   const timer = setTimeout(kill, START_TIMEOUT_MS);
   try {
@@ -56,6 +60,6 @@ export async function withMosquitto(port, folder, use, more = []) {
   } finally {
     kill();
     await closed;
-    process.off("exit", kill);
+    running.delete(kill);
   }
 }

@@ -34,3 +34,21 @@ export function memory(pid) {
     return { residentBytes: Number.NaN, peakBytes: Number.NaN };
   }
 }
+
+/** Starts to count. The result gives the share of all CPU time that a hypervisor has withheld since. */
+export function stealMeter() {
+  const began = machineTicks();
+  return () => {
+    const ticks = machineTicks().map((now, i) => now - Number(began[i]));
+    return Number(ticks.at(-1)) / ticks.reduce((sum, part) => sum + part, 0);
+  };
+}
+
+/** The machine's CPU time by kind. The last kind is steal time. */
+function machineTicks() {
+  try {
+    return readFileSync("/proc/stat", "latin1").split(/\s+/).slice(1, 9).map(Number);
+  } catch {
+    return [];
+  }
+}

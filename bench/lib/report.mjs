@@ -1,5 +1,4 @@
-/** Prints benchmark results as a table, and records them with the machine they were measured on. */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+/** Prints benchmark results as a table. */
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 
 /**
@@ -7,10 +6,12 @@ import { availableParallelism, cpus, release, totalmem, type } from "node:os";
  * @typedef {import("./statistics.mjs").Summary} Summary
  * @typedef {{ row: string, lines: Line[], details: Record<string, Record<string, number>>, errors: string[] }} RowResult
  * @typedef {{ date: string, machine: string, frond: string, otherName: string, other: string,
- *   generatorNode: string, rounds: number, rows: RowResult[] }} Report
+ *   generatorNode: string, rounds: number, steal: number | null, rows: RowResult[] }} Report
  *   `otherName`: what Frond is compared with, `nats-server` or `before`
- * @typedef {RowResult & { run: Omit<Report, "rows"> }} RecordedRow
  */
+
+/** The run that the manual shows. */
+export const RECORDED = new URL("../results/run.json", import.meta.url);
 
 /**
  * @param {string} other
@@ -97,18 +98,4 @@ export function asText(rows, other) {
     .map((line) => line.map((text, i) => text.padEnd(widths[i] ?? 0)).join(" "))
     .map((line) => line.trimEnd())
     .join("\n");
-}
-
-/**
- * Replaces the rows that `report` measured in a results file, and keeps the file's other rows.
- * @param {string} file
- * @param {Report} report
- * @param {string[]} order the names of all rows
- */
-export function record(file, { rows, ...run }, order) {
-  /** @type {RecordedRow[]} */
-  const old = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : [];
-  const measured = rows.filter(({ errors }) => errors.length === 0).map((row) => ({ ...row, run }));
-  const all = order.flatMap((name) => [...measured, ...old].find(({ row }) => row === name) ?? []);
-  writeFileSync(file, `${JSON.stringify(all, null, 2)}\n`);
 }

@@ -117,9 +117,14 @@ export function natsSide() {
   return { name: "nats-server", command, args: [], version, overridden: false, root: "" };
 }
 
+/** A server may not have bound its port yet when the next one is chosen. @type {number[]} */
+const issuedPorts = [];
+
 /** @returns {Promise<number>} a port nobody listens on now. */
 export async function freePort() {
   const [port = 0] = await freePorts(1);
+  if (issuedPorts.includes(port, -200)) return freePort();
+  issuedPorts.push(port);
   return port;
 }
 

@@ -12,18 +12,20 @@ const START_TIMEOUT = 120_000;
 
 export class BenchService {
   #dir = mkdtempSync(join(tmpdir(), "frond-bench-service-"));
+  #node;
   #frond;
   /** @type {import("node:child_process").ChildProcess | null} */
   #child = null;
   #agent = new Agent({ keepAlive: true, maxSockets: 64 });
   url = "";
 
-  /** @param {string} root the build to run */
-  constructor(root) {
+  /** @param {import("./servers.mjs").Side} side the build to run, and its Node */
+  constructor({ root, command }) {
+    this.#node = command;
     this.#frond = join(root, "dist/bin/frond.js");
     const ports = ["--nats", "-1", "--leafnodes", "-1", "--http", "-1"];
     const init = [this.#frond, "service", "init", this.folder, ...ports];
-    const { status, stderr } = spawnSync(process.execPath, init, { encoding: "utf8" });
+    const { status, stderr } = spawnSync(this.#node, init, { encoding: "utf8" });
     if (status !== 0) throw new Error(stderr);
     const conf = join(this.folder, "service.conf");
     const text = readFileSync(conf, "utf8").replace("per_address: 10", "per_address: 1000000");
@@ -63,7 +65,7 @@ export class BenchService {
   async start() {
     const began = performance.now();
     const args = [this.#frond, "service", "start", this.folder];
-    this.#child = spawn(process.execPath, args, { stdio: "ignore" });
+    this.#child = spawn(this.#node, args, { stdio: "ignore" });
     while (performance.now() - began < START_TIMEOUT) {
       const status = await this.ask("GET", "/jwt/v1/operator").catch(() => 0);
       if (status === 200) return performance.now() - began;

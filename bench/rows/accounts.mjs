@@ -147,7 +147,7 @@ const accountUpdate = {
 };
 
 /** @type {Row[]} */
-export const accountRows = [
+export const ruleRows = [
   throughput("1:1, 128 B with permissions", undefined, AS, PERMISSIONS),
   throughput(
     "1:1, 128 B through a mapping",
@@ -156,6 +156,7 @@ export const accountRows = [
     MAPPING,
   ),
   throughput("1:1, 128 B through a service import", undefined, IMPORT_AS, SERVICE_IMPORT),
-  jwtStorm,
-  accountUpdate,
 ];
+
+/** @type {Row[]} */
+export const accountRows = [jwtStorm, accountUpdate];

@@ -1,7 +1,8 @@
 /** All rows, in the table's order. */
-import { accountRows } from "./accounts.mjs";
+import { accountRows, ruleRows } from "./accounts.mjs";
 import { browserRows } from "./browser.mjs";
 import { burstRows } from "./bursts.mjs";
+import { deviceRows } from "./device.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
 import { latencyRows } from "./latency.mjs";
@@ -17,6 +18,8 @@ import { spoolRows } from "./spool.mjs";
 
 /** @type {import("./row.mjs").Row[]} */
 export const rows = [
+  // These are compared with "1:1, 128 B", so they run close to it.
+  ...ruleRows,
   ...messageRows,
   ...leafRows,
   ...spoolRows,
@@ -28,6 +31,7 @@ export const rows = [
   ...jetStreamRows,
   ...mqttRows,
   ...processRows,
+  ...deviceRows,
   ...browserRows,
   ...monitoringRows,
   ...accountRows,

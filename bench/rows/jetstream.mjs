@@ -163,18 +163,18 @@ const besideStream = {
 
 /** @type {Row[]} */
 export const jetStreamRows = [
-  ...bothStorages("publish, 16 B", 2, { work: "publish", messages: MILLION, payloadBytes: 16 }),
+  ...bothStorages("publish, 16 B", 2, { work: "publish", messages: 500_000, payloadBytes: 16 }),
   ...bothStorages("publish, 128 B", 2, { work: "publish", messages: MILLION }),
   ...bothStorages("publish, 4 KB", 1.2, { work: "publish", messages: 100_000, payloadBytes: 4096 }),
-  ...bothStorages("pull and ack, 128 B", 2, { work: "pull", messages: MILLION }),
-  ...bothStorages("ordered consume, 128 B", 2, { work: "ordered", messages: MILLION }),
+  ...bothStorages("pull and ack, 128 B", 2, { work: "pull", messages: 500_000 }),
+  ...bothStorages("ordered consume, 128 B", 2, { work: "ordered", messages: 500_000 }),
   ...bothStorages("work queue, 128 B", 1.5, { work: "workQueue", messages: 300_000 }),
   ...bothStorages("KV put, 128 B", 1.5, { work: "put", messages: 300_000 }),
   ...bothStorages("KV get, 128 B", 1.5, { work: "get", messages: 300_000 }),
-  ...bothStorages("publish one at a time", 1, { work: "publish", messages: 50_000, window: 1 }),
-  ...bothStorages("KV get one at a time", 1, { work: "get", messages: 50_000, window: 1 }),
+  ...bothStorages("publish one at a time", 1, { work: "publish", messages: 20_000, window: 1 }),
+  ...bothStorages("KV get one at a time", 1, { work: "get", messages: 20_000, window: 1 }),
   recovery,
   residentMemory("a million", 1),
-  residentMemory("ten million", 10),
+  { ...residentMemory("ten million", 10), frondOnly: true },
   besideStream,
 ];

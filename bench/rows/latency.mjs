@@ -3,7 +3,7 @@ import { percentiles, startLeafPair } from "./row.mjs";
 
 /** @typedef {import("./row.mjs").Row} Row */
 
-const SHAPE = { payloadBytes: 16, seconds: 5, warmupSeconds: 8 };
+const SHAPE = { payloadBytes: 16, seconds: 3, warmupSeconds: 8 };
 
 /**
  * @param {string} name

@@ -42,15 +42,20 @@ export const processRows = [
         atLeast: 1,
       },
       megabytes: {
-        label: "the same: memory of the process after a minute",
+        label: "clients that come and go: memory of the process after a minute",
         unit: "MB",
         better: "lower",
         below: 120,
       },
     },
-    run: async ({ start, load, quick }) => {
+    run: async ({ side, start, load, quick }) => {
       const { port, pid } = await start("");
-      return load("visitors", { port, pid, seconds: quick ? 0.3 : 60, atATime: 16 });
+      const visit = (/** @type {number} */ seconds) =>
+        load("visitors", { port, pid, seconds: quick ? 0.3 : seconds, atATime: 16 });
+      const first = await visit(10);
+      // With the two warm-ups, this completes the minute of Frond's memory target.
+      const later = side.name === "nats-server" ? {} : await visit(44);
+      return { ...first, megabytes: Number(later["megabytes"]) };
     },
   },
   {
@@ -67,12 +72,14 @@ export const processRows = [
     run: async ({ side, start }) => {
       const { msToInfo } = await start("");
       const began = performance.now();
-      if (side.name !== "nats-server") spawnSync(side.command, ["-e", "0"]);
+      if (side.name === "nats-server") return { ms: msToInfo };
+      spawnSync(side.command, ["-e", "0"]);
       return { ms: msToInfo, ownMs: msToInfo - (performance.now() - began) };
     },
   },
   {
     name: "idle with a leaf link",
+    mostlyWaits: true,
     metrics: {
       megabytes: {
         label: "a server with a leaf link, idle: memory",
@@ -97,10 +104,11 @@ export const processRows = [
         atLeast: 1,
       },
     },
-    run: async ({ start, load, quick }) => {
+    run: async ({ side, start, load, quick }) => {
       const { port, pid } = await start("");
-      // V8 compiles what is used until then.
-      const time = quick ? { warmupSeconds: 0.2, seconds: 1 } : { warmupSeconds: 15, seconds: 10 };
+      // Only the server's CPU time counts, and only V8 compiles code while it runs.
+      const warmupSeconds = side.name === "nats-server" ? 1 : 15;
+      const time = quick ? { warmupSeconds: 0.2, seconds: 1 } : { warmupSeconds, seconds: 10 };
       return load("trickle", { port, pid, perSecond: 100, ...time });
     },
   },

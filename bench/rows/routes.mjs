@@ -67,7 +67,7 @@ export function roundTripAcross(name, startPair) {
     metrics: percentiles(name),
     run: async (context) => {
       const [one, two] = await startPair(context);
-      const shape = { payloadBytes: 16, seconds: 5, warmupSeconds: 8 };
+      const shape = { payloadBytes: 16, seconds: 3, warmupSeconds: 8 };
       const ports = { requestPort: one.port, respondPort: two.port };
       return context.load("latency", { ...ports, pids: [one.pid, two.pid], ...shape });
     },

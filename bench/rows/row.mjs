@@ -14,8 +14,9 @@ import { freePort } from "../lib/servers.mjs";
  *   start: (config: string) => Promise<Server>,
  *   load: (name: string, job: object) => Promise<Record<string, number>>,
  *   loadInFrondsNode: (name: string, job: object) => Promise<Record<string, number>> }} Context
- * @typedef {{ name: string, metrics: Record<string, Metric>, frondOnly?: boolean,
+ * @typedef {{ name: string, metrics: Record<string, Metric>, frondOnly?: boolean, mostlyWaits?: boolean,
  *   run: (context: Context) => Promise<Record<string, number>> }} Row
+ *   Rows that mostly wait run at the same time, after all others.
  */
 
 /**
@@ -42,11 +43,12 @@ export function percentiles(name, atLeast = 1) {
 }
 
 /** @type {ReturnType<typeof makeCertificates> | undefined} */
-let certificates;
+let made;
+export const certificates = () => (made ??= makeCertificates());
 
 /** The `tls` blocks of a hub and of a leaf that verifies the hub's certificate. */
-function tlsBlocks() {
-  const { ca, serverCert, serverKey } = (certificates ??= makeCertificates());
+export function tlsBlocks() {
+  const { ca, serverCert, serverKey } = certificates();
   return [
     `tls { cert_file: "${serverCert}", key_file: "${serverKey}" }`,
     `tls { ca_file: "${ca}" }`,

@@ -91,7 +91,7 @@ const pushes = {
     },
   },
   run: async ({ side, quick }) => {
-    const service = new BenchService(side.root);
+    const service = new BenchService(side);
     try {
       const posts = Array.from({ length: quick ? 300 : PUSHES }, selfSigned);
       await service.start();
@@ -139,7 +139,7 @@ const beside = (messages, load, targets = {}) => ({
     },
   },
   run: async ({ side, quick, load: generate }) => {
-    const service = new BenchService(side.root);
+    const service = new BenchService(side);
     try {
       const seconds = quick ? 0.3 : 6;
       const posts = Array.from({ length: quick ? 300 : PUSHES }, selfSigned);
@@ -206,7 +206,7 @@ const many = {
     memory: { label: "service: 100,000 accounts: memory", unit: "MB", better: "lower", below: 300 },
   },
   run: async ({ side, quick }) => {
-    const service = new BenchService(side.root);
+    const service = new BenchService(side);
     try {
       const ids = service.fill(quick ? 1000 : ACCOUNTS);
       const start = await service.start();

@@ -132,6 +132,7 @@ function row(title, scenario, target, { against = ["nats-server", "mosquitto"], 
   return {
     name,
     metrics,
+    mostlyWaits: true,
     async run({ side, quick }) {
       const play = (/** @type {Line} */ line) => scenario(line, quick);
       const below = (/** @type {typeof side} */ hub) => overLeafLink(side, hub, setup, play);

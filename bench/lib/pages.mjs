@@ -1,0 +1,111 @@
+/** Turns the recorded run into the tables and the chart of the manual. */
+import { readFileSync } from "node:fs";
+import { FIGURES, SLOW_LINKS, TOPICS } from "../published.mjs";
+import { RECORDED, short } from "./report.mjs";
+
+/**
+ * @typedef {import("./statistics.mjs").Line} Line
+ * @typedef {import("../published.mjs").Figure} Figure
+ */
+
+/** @type {import("./report.mjs").Report} */
+const run = JSON.parse(readFileSync(RECORDED, "utf8"));
+const lines = run.rows.flatMap((row) => row.lines);
+
+/** @param {Line["frond"]} side */
+const hasAllRounds = (side) => side === null || side.rounds.length === run.rounds;
+
+/** @param {string} label */
+function lineOf(label) {
+  const line = lines.find((one) => one.label === label);
+  if (line === undefined) throw new Error(`the recorded run has no line "${label}"`);
+  if (line.frond === null || !hasAllRounds(line.frond) || !hasAllRounds(line.other))
+    throw new Error(`the recorded line "${label}" lacks rounds`);
+  return line;
+}
+
+/** @param {Line["frond"]} side @param {string} unit */
+const median = (side, unit) =>
+  side ? `${short(side.median)} ${unit === "us" ? "µs" : unit}` : "-";
+/** @param {Line["frond"]} side @param {string} unit */
+const withRange = (side, unit) =>
+  side ? `${median(side, unit)} (${short(side.least)} to ${short(side.most)})` : "-";
+/** @param {Line} line */
+const ratioOf = ({ ratio }) => (ratio === null ? "" : `${ratio.toFixed(2)}x`);
+
+/** The cells of a table, its head first. @param {Figure[]} figures */
+function cells(figures, show = withRange) {
+  const hasMosquitto = figures.some(({ mosquitto }) => mosquitto !== undefined);
+  const rows = figures.map(({ title, line: label, mosquitto }) => {
+    const line = lineOf(label);
+    const { frond, other, unit } = line;
+    const nats = label === mosquitto ? ["-", ""] : [show(other, unit), ratioOf(line)];
+    return [
+      title,
+      show(frond, unit),
+      ...nats,
+      show(mosquitto ? lineOf(mosquitto).other : null, unit),
+    ];
+  });
+  const head = ["Work", "Frond", "nats-server", "Ratio", "Mosquitto"];
+  return [head, ...rows].map((row) => (hasMosquitto ? row : row.slice(0, -1)));
+}
+
+export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better.`;
+export const conditionsText = [
+  `The run is from ${run.date}.`,
+  run.steal
+    ? `The machine is virtual, and its host withheld ${(100 * run.steal).toFixed(1)} % of the CPU time.`
+    : "",
+].join(" ");
+export const failures = run.rows.flatMap(({ row, errors }) =>
+  errors.map((error) => `- A measurement of "${row}" failed: \`${error.split("\n")[0]}\``),
+);
+const headlines = FIGURES.filter(({ headline }) => headline);
+export const headlineCells = cells(headlines, median);
+export const slowLinkCells = cells(SLOW_LINKS, median);
+export const topicCells = Object.entries(TOPICS).map(([name, figures]) => ({
+  name,
+  cells: cells(figures),
+}));
+export const allCells = [
+  ["Work", "Frond", "Peer", "Peer's figure", "Ratio", "Target"],
+  ...lines.map((line) => [
+    hasAllRounds(line.frond) && hasAllRounds(line.other)
+      ? line.label
+      : `${line.label} (fewer rounds)`,
+    withRange(line.frond, line.unit),
+    line.other
+      ? (/against (mosquitto|the faster of both)/.exec(line.label)?.[1] ?? "nats-server")
+      : "",
+    withRange(line.other, line.unit),
+    ratioOf(line),
+    line.pass === false ? `${line.target}, **missed**` : line.target,
+  ]),
+];
+
+/** A bar for each headline ratio. The scale is logarithmic, so 2x and 0.5x have the same length. */
+export function chart() {
+  const [middle, reach, top, step] = [530, 170, 40, 28];
+  const logs = headlines.map(({ line }) => Math.log(Number(lineOf(line).ratio)));
+  if (!logs.every(Number.isFinite)) throw new Error("a headline figure has no ratio");
+  const scale = reach / Math.max(...logs.map(Math.abs));
+  const bars = headlines.map(({ title, line }, i) => {
+    const [y, length] = [top + i * step, Math.round(Number(logs[i]) * scale)];
+    const [fill, anchor, gap] = length >= 0 ? ["#2e7d32", "start", 6] : ["#b45309", "end", -6];
+    return (
+      `<text x="12" y="${y + 14}">${title}</text>` +
+      `<rect x="${middle + Math.min(0, length)}" y="${y}" width="${Math.abs(length)}" height="18" fill="${fill}"/>` +
+      `<text x="${middle + length + gap}" y="${y + 14}" text-anchor="${anchor}">${ratioOf(lineOf(line))}</text>`
+    );
+  });
+  const height = top + headlines.length * step + 4;
+  return `<svg xmlns="http://www.w3.org/2000/svg" width="760" height="${height}" viewBox="0 0 760 ${height}" font-family="sans-serif" font-size="13">
+<rect width="100%" height="100%" fill="#fff"/>
+<text x="${middle - 10}" y="24" text-anchor="end" font-weight="bold">nats-server is better</text>
+<text x="${middle + 10}" y="24" font-weight="bold">Frond is better</text>
+${bars.join("\n")}
+<path d="M${middle} 10V${height - 6}" stroke="#555"/>
+</svg>
+`;
+}

@@ -1,0 +1,136 @@
+/** Rows for the single executable on a device: its idle memory and its start, each beside plain Node. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createServer } from "node:tls";
+import { OWN_TARGET, pinnedNode } from "../../scripts/newest-node.mjs";
+import { buildExecutables } from "../../scripts/package/executables.mjs";
+import { memory } from "../lib/processes.mjs";
+import { freePort, startServer } from "../lib/servers.mjs";
+import { certificates, tlsBlocks } from "./row.mjs";
+import { summarize } from "../lib/statistics.mjs";
+
+/** @typedef {import("../lib/servers.mjs").Side} Side */
+
+const CONNECT_TIMEOUT_MS = 30_000;
+const STARTS_PER_ROUND = 5;
+
+/** @type {Promise<string> | undefined} */
+let built;
+
+/** Builds `frond-server` and two executables without Frond into a temporary folder. */
+async function build() {
+  const folder = mkdtempSync(join(tmpdir(), "frond-bench-executables-"));
+  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+  await buildExecutables(process.arch, folder);
+  const programs = {
+    empty: "",
+    socket: `require("tls").connect(+process.argv[2], "127.0.0.1", { ca: process.argv[3] }).resume();`,
+  };
+  for (const [output, code] of Object.entries(programs)) {
+    writeFileSync(join(folder, "main.js"), code);
+    const config = { main: "main.js", output, disableExperimentalSEAWarning: true };
+    writeFileSync(join(folder, "sea.json"), JSON.stringify(config));
+    execFileSync(pinnedNode(OWN_TARGET), ["--build-sea", "sea.json"], {
+      cwd: folder,
+      stdio: "pipe",
+    });
+  }
+  // Linux maps a file that was just written in large pieces, which inflates the resident set.
+  for (const name of ["frond-server", ...Object.keys(programs)]) {
+    const args = [
+      `of=${name}`,
+      "oflag=nocache",
+      "conv=notrunc,fdatasync",
+      "count=0",
+      "status=none",
+    ];
+    execFileSync("dd", args, { cwd: folder });
+  }
+  return folder;
+}
+
+/** Only this checkout runs as an executable. @param {Side} side @param {string} folder */
+const packaged = (side, folder) =>
+  side.name === "frond" && !side.overridden
+    ? { ...side, command: join(folder, "frond-server"), args: [] }
+    : side;
+
+/** @param {import("./row.mjs").Context} context */
+async function idleLeaf({ side, start, quick }) {
+  const folder = await (built ??= build());
+  const [hubTls, leafTls] = tlsBlocks();
+  const [leafPort, tlsPort] = [await freePort(), await freePort()];
+  const httpPort = await freePort();
+  await start(
+    `http: "127.0.0.1:${httpPort}"\nleafnodes { listen: "127.0.0.1:${leafPort}", ${hubTls} }`,
+  );
+  const dir = JSON.stringify(mkdtempSync(join(folder, "spool-")));
+  const spool = side.name === "nats-server" ? "" : `spool { subjects: "telemetry.>", dir: ${dir} }`;
+  const remote = `url: "tls://127.0.0.1:${leafPort}"\n${leafTls}\n${spool}`;
+  const leaf = await startServer(packaged(side, folder), `leafnodes { remotes: [{ ${remote} }] }`);
+  const { ca, serverCert, serverKey } = certificates();
+  const peer = createServer({ cert: readFileSync(serverCert), key: readFileSync(serverKey) });
+  peer.on("secureConnection", (socket) => socket.on("error", () => {}).resume());
+  await once(peer.listen(tlsPort, "127.0.0.1"), "listening");
+  const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
+  const node = spawn(join(folder, "socket"), [String(tlsPort), readFileSync(ca, "utf8")]);
+  try {
+    await Promise.all([once(node, "spawn"), once(peer, "secureConnection", { signal })]);
+    const leafz = async () =>
+      (await fetch(`http://127.0.0.1:${httpPort}/leafz`, { signal })).text();
+    while (JSON.parse(await leafz()).leafnodes === 0) await sleep(50);
+    await sleep(quick ? 300 : 4000);
+    const megabytes = memory(leaf.pid).residentBytes / 1e6;
+    const aboveNode = megabytes - memory(Number(node.pid)).residentBytes / 1e6;
+    return side.name === "nats-server" ? { megabytes } : { megabytes, aboveNode };
+  } finally {
+    node.kill();
+    peer.close();
+    await leaf.stop();
+  }
+}
+
+/** @param {import("./row.mjs").Context} context */
+async function startTime({ side }) {
+  const folder = await (built ??= build());
+  const [own, empty] = /** @type {[number[], number[]]} */ ([[], []]);
+  for (let i = 0; i < STARTS_PER_ROUND; i++) {
+    const server = await startServer(packaged(side, folder), "");
+    own.push(server.msToInfo);
+    await server.stop();
+    const began = performance.now();
+    execFileSync(join(folder, "empty"));
+    empty.push(performance.now() - began);
+  }
+  const ms = Number(summarize(own)?.median);
+  return side.name === "nats-server"
+    ? { ms }
+    : { ms, aboveNode: ms - Number(summarize(empty)?.median) };
+}
+
+const MB = /** @type {const} */ ({ unit: "MB", better: "lower" });
+const MS = /** @type {const} */ ({ unit: "ms", better: "lower" });
+
+/** @type {import("./row.mjs").Row[]} */
+export const deviceRows = [
+  {
+    name: "executable, idle leaf",
+    metrics: {
+      megabytes: { label: "executable, idle leaf with TLS and a spool", ...MB },
+      aboveNode: { label: "executable, idle leaf: above Node with a TLS socket", ...MB, below: 12 },
+    },
+    run: idleLeaf,
+  },
+  {
+    name: "executable, start",
+    metrics: {
+      ms: { label: "executable, start to INFO", ...MS },
+      aboveNode: { label: "executable, start: above an empty executable", ...MS, below: 20 },
+    },
+    run: startTime,
+  },
+];
