@@ -12,9 +12,9 @@ const HEADLINE = { headline: true };
 /** By the name of the page's section. */
 export const TOPICS = {
   messages: [
-    figure("One to one, official JavaScript client", "burst to a JavaScript client", HEADLINE),
-    figure("One to one, official Go client (`nats bench`)", "nats bench"),
-    figure("One to one, official Python client", "burst to a Python client"),
+    figure("To the official JavaScript client, 128 B", "burst to a JavaScript client", HEADLINE),
+    figure("Between Go clients (`nats bench`), 128 B", "nats bench"),
+    figure("To the official Python client, 128 B", "burst to a Python client"),
     figure("One to one, load generator, 128 B", "1:1, 128 B", HEADLINE),
     figure("One to one, load generator, 4 KB", "1:1, 4 KB"),
     figure("One to four, load generator, 128 B", "1:4, 128 B"),
@@ -52,11 +52,11 @@ export const TOPICS = {
     ),
   ],
   jetstream: [
-    figure("Publish to a file stream, 128 B", "JetStream publish, 128 B, file", HEADLINE),
-    figure("Publish to a memory stream, 128 B", "JetStream publish, 128 B, memory"),
+    figure("Pipelined publish to a file stream, 128 B", "JetStream publish, 128 B, file", HEADLINE),
+    figure("Pipelined publish to a memory stream, 128 B", "JetStream publish, 128 B, memory"),
     figure("Publish to a file stream, one at a time", "JetStream publish one at a time, file"),
     figure("Pull and acknowledge from a file stream", "JetStream pull and ack, 128 B, file"),
-    figure("Key-value put to memory", "JetStream KV put, 128 B, memory"),
+    figure("Pipelined key-value put to memory", "JetStream KV put, 128 B, memory"),
   ],
   mqtt: [
     figure("QoS 0, 128 B", "MQTT QoS 0, 128 B", {
@@ -78,7 +78,11 @@ export const TOPICS = {
     ),
     figure("Share of a core at 100 messages a second", "100 messages a second: of a core"),
     figure("Start of the executable", "executable, start to INFO", HEADLINE),
-    figure("Start inside a running program", "start in-process"),
+    figure(
+      "First start inside a program, after the import",
+      "start in-process: the first of a process",
+    ),
+    figure("Each later start inside that program", "start in-process"),
   ],
 };
 
@@ -101,7 +105,7 @@ export const SLOW_LINKS = [
     "nats-server",
   ),
   slow("An alarm behind 200 KB, at 64 kbit/s", "alarm behind a burst", "both"),
-  slow("An alarm behind the 200 KB backlog of an outage", "alarm behind a backlog", "mosquitto"),
+  slow("The same behind the backlog of an outage", "alarm behind a backlog", "mosquitto"),
   slow("Messages sent after 5,000 changes of 10 values", "5,000 changes of 10 values", "mosquitto"),
   slow("An idle day, with the default pings every 2 min", "idle day", "nats-server"),
   slow("A reconnect", "reconnect", "nats-server"),

@@ -88,7 +88,7 @@ function chosenRows() {
 }
 
 /**
- * Rejects after a timeout or an uncaught error, so that either costs one measurement and not the run.
+ * Rejects after a timeout or an uncaught error, which then fails the current measurements and not the run.
  * @param {AbortSignal} signal
  * @returns {Promise<never>}
  */

@@ -23,7 +23,7 @@ const columns = (other) => ["work", "unit", "Frond", other, "ratio", "target", "
 export function machine() {
   const model = cpus()[0]?.model ?? "unknown CPU";
   const gigabytes = Math.round(totalmem() / 1024 ** 3);
-  return `${availableParallelism()} x ${model}, ${gigabytes} GB, ${type()} ${release()}`;
+  return `${availableParallelism()} cores of ${model}, ${gigabytes} GB, ${type()} ${release()}`;
 }
 
 /**
