@@ -2,6 +2,7 @@
 import { equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { credsAuthenticator, type NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { Key } from "../auth/fixtures.ts";
@@ -72,7 +73,19 @@ for (const [first, second, link] of [
     });
     while (servers.size < 2) {
       system.publish("$SYS.REQ.SERVER.PING", "", { reply: "servers" });
-      await system.flush();
+      await sleep(20);
+    }
+    // A server asks only once for an account, so the interest in lookups must have crossed too.
+    const asker = await realm.login(two, operator.system);
+    const found = new Set<string>();
+    asker.subscribe("found", {
+      callback: (_error, message) => {
+        if (message.data.length > 0) found.add(message.string());
+      },
+    });
+    while (found.size === 0) {
+      asker.publish(`$SYS.REQ.ACCOUNT.${early.public}.CLAIMS.LOOKUP`, "", { reply: "found" });
+      await sleep(20);
     }
     await push(operator.token(late));
     for (const account of [early, late])
@@ -81,7 +94,7 @@ for (const [first, second, link] of [
     const guest = await realm.login(two, early);
     let answer = "";
     for (let tries = 0; answer === "" && tries < 100; tries++) {
-      await new Promise((resolve) => setTimeout(resolve, tries));
+      await sleep(tries);
       answer = (await guest.request("price").catch(() => null))?.string() ?? "";
     }
     equal(answer, "42");
