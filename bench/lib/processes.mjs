@@ -35,7 +35,7 @@ export function memory(pid) {
   }
 }
 
-/** Starts to count. The result gives the share of all CPU time that a hypervisor has withheld since. */
+/** Returns a function that reports the share of CPU time withheld by the hypervisor since this call. */
 export function stealMeter() {
   const began = machineTicks();
   return () => {

@@ -119,12 +119,13 @@ export function natsSide() {
 
 /** A server may not have bound its port yet when the next one is chosen. @type {number[]} */
 const issuedPorts = [];
+const MAX_ISSUED_PORTS = 200;
 
 /** @returns {Promise<number>} a port nobody listens on now. */
 export async function freePort() {
   const [port = 0] = await freePorts(1);
-  if (issuedPorts.includes(port, -200)) return freePort();
-  issuedPorts.push(port);
+  if (issuedPorts.includes(port)) return freePort();
+  if (issuedPorts.push(port) > MAX_ISSUED_PORTS) issuedPorts.shift();
   return port;
 }
 

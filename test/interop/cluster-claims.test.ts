@@ -8,7 +8,7 @@ import { connect } from "@nats-io/transport-node";
 import { Key } from "../auth/fixtures.ts";
 import { credsFile, Operator } from "../server/operators.ts";
 import { gatewayProcess, type MemberProcess, memberProcess } from "./cluster.ts";
-import { frondServer, natsServer, type Program, skipWithout } from "./servers.ts";
+import { frondServer, natsServer, type Program, skipWithout, until } from "./servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 
 class Realm {
@@ -83,10 +83,13 @@ for (const [first, second, link] of [
         if (message.data.length > 0) found.add(message.string());
       },
     });
-    while (found.size === 0) {
-      asker.publish(`$SYS.REQ.ACCOUNT.${early.public}.CLAIMS.LOOKUP`, "", { reply: "found" });
-      await sleep(20);
-    }
+    await until(
+      () => "the answer to a lookup",
+      () => {
+        asker.publish(`$SYS.REQ.ACCOUNT.${early.public}.CLAIMS.LOOKUP`, "", { reply: "found" });
+        return found.size > 0;
+      },
+    );
     await push(operator.token(late));
     for (const account of [early, late])
       for (const member of [one, two]) await (await realm.login(member, account)).flush();

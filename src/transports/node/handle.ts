@@ -17,7 +17,7 @@ interface StreamHandle {
 
 /**
  * HOT PATH. The TCP handle of a socket. Under TLS it is the parent of the socket's own handle.
- * V8 caches the lookup of these members, but not that of `memberOf`.
+ * It avoids `memberOf`, because `Reflect.get` is slower than a plain property access.
  */
 export function tcpHandleOf(socket: object): StreamHandle | null | undefined {
   const handle = handleOf(socket) as StreamHandle | null | undefined;
