@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { startServer } from "../../src/server/index.ts";
 import { Rig } from "../service/service-rig.ts";
-import { recorded, RELEASES } from "./releases.ts";
+import { filesIn, recorded, RELEASES, ROOT } from "./releases.ts";
 import { SURFACE } from "./surface.ts";
 
 for (const [list, names] of Object.entries(SURFACE)) {
@@ -19,6 +19,14 @@ for (const [list, names] of Object.entries(SURFACE)) {
     );
   });
 }
+
+test("recorded paths are short enough for Git for Windows", () => {
+  const paths = filesIn(join(ROOT, "test")).map((path) => `test/${path}`);
+  deepEqual(
+    paths.filter((path) => path.length >= 180),
+    [],
+  );
+});
 
 for (const release of RELEASES) {
   test(`${release}: functions and classes can be imported and required`, async () => {

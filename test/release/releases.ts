@@ -1,17 +1,33 @@
-/** Locates what was recorded of each release: a folder named after its version. */
-import { cpSync, existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+/**
+ * Locates what was recorded of each release: a folder named after its version. A sample store is
+ * packed into one file, because its paths are too long for Git for Windows.
+ */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const RECORDS = join(ROOT, "test/release");
+/** A packed folder is a JSON object of paths and their content in base64. */
+const PACKED = ".files.json";
 
 export const RELEASES: readonly string[] = readdirSync(RECORDS).filter((name) => /^\d/.test(name));
 
 /** The releases that have a sample of this name. */
 export function releasesWith(sample: string): string[] {
-  return RELEASES.filter((release) => existsSync(join(RECORDS, release, sample)));
+  return RELEASES.filter((release) =>
+    [sample, sample + PACKED].some((name) => existsSync(join(RECORDS, release, name))),
+  );
 }
 
 /** The lines of one recorded list. */
@@ -24,6 +40,30 @@ export function recorded(release: string, list: string): string[] {
 /** A writable copy of a folder that a release has stored. */
 export function copyOf(release: string, folder: string): string {
   const copy = join(directory(), folder);
-  cpSync(join(RECORDS, release, folder), copy, { recursive: true });
+  const source = join(RECORDS, release, folder);
+  if (existsSync(source)) {
+    cpSync(source, copy, { recursive: true });
+    return copy;
+  }
+  const files: Record<string, string> = JSON.parse(readFileSync(source + PACKED, "utf8"));
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(copy, path)), { recursive: true });
+    writeFileSync(join(copy, path), content, "base64");
+  }
   return copy;
+}
+
+/** The relative paths of all files below a folder, sorted. */
+export function filesIn(folder: string): string[] {
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((path) => statSync(join(folder, path)).isFile())
+    .map((path) => path.replaceAll("\\", "/"))
+    .toSorted();
+}
+
+/** Replaces a folder by the one file that `copyOf` unpacks. */
+export function pack(folder: string): void {
+  const files = filesIn(folder).map((path) => [path, readFileSync(join(folder, path), "base64")]);
+  writeFileSync(folder + PACKED, `${JSON.stringify(Object.fromEntries(files), null, 1)}\n`);
+  rmSync(folder, { recursive: true });
 }

@@ -1,11 +1,13 @@
 /** Writes sample streams, a spool and MQTT state for the record of a release, and reads streams back. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import { headers } from "@nats-io/nats-core";
 import { connectAsync } from "mqtt";
 import { type Server, startServer } from "../../src/server/index.ts";
+import { pack } from "./releases.ts";
 
 /** The folders with streams, and the JetStream options that open each. */
 export const STREAM_FOLDERS = { streams: {}, "encrypted-streams": { key: "protects nothing" } };
@@ -20,8 +22,13 @@ export const PERSISTENT = {
   },
 } as const;
 
-export function spoolingLeaf(dir: string, url: string): Promise<Server> {
-  const spool = { subjects: ["telemetry.>"], dir, maxAge: 0 };
+/** A message stamped in 1970 is older than this, unless the store knows that the date was wrong. */
+export const FIFTY_YEARS = 50 * 365 * 86_400;
+/** The spool learned these from the hub's JetStream API and from an acknowledgement. */
+export const LEARNED = { listed: "telemetry.listed", acked: "telemetry.acked" };
+
+export function spoolingLeaf(dir: string, url: string, maxAgeSeconds = 0): Promise<Server> {
+  const spool = { subjects: ["telemetry.>"], dir, maxAge: `${maxAgeSeconds}s` };
   return startServer({ serverName: "edge", leafnodes: { remotes: [{ url, spool }] } });
 }
 
@@ -34,6 +41,54 @@ export async function writeSampleStores(folder: string): Promise<void> {
   }
   await writeSpool(join(folder, "spool"));
   await writeMqtt(join(folder, "mqtt"));
+  await writeClockJump(join(folder, "clock-jump"));
+  await writeLearnedStreams(join(folder, "learned-streams"));
+  const others = ["spool", "mqtt", "clock-jump", "learned-streams"];
+  for (const name of [...Object.keys(STREAM_FOLDERS), ...others]) pack(join(folder, name));
+}
+
+/** A stream and a spool, each with a message from before and after the clock was set from 1970. */
+async function writeClockJump(dir: string): Promise<void> {
+  const realNow = Date.now;
+  const behind = realNow() - 86_400_000;
+  Date.now = () => realNow() - behind;
+  const server = await startServer({ jetstream: { storeDir: dir } });
+  const leaf = await spoolingLeaf(join(dir, "spool"), await unusedLeafUrl(), FIFTY_YEARS);
+  const stream = { subjects: ["telemetry.>"], max_age: FIFTY_YEARS * 1e9 };
+  await server.request("$JS.API.STREAM.CREATE.AGED", JSON.stringify({ name: "AGED", ...stream }));
+  const client = await leaf.connect();
+  for (const text of ["before", "after"]) {
+    await server.request("telemetry.1", text);
+    client.publish("telemetry.1", text);
+    await client.flush();
+    Date.now = realNow;
+  }
+  await Promise.all([client.close(), leaf.stop(), server.stop()]);
+}
+
+async function writeLearnedStreams(dir: string): Promise<void> {
+  const hub = await startServer({ leafnodes: { port: -1 }, jetstream: true });
+  const stream = { name: "LISTED", subjects: [LEARNED.listed], storage: "memory" };
+  await hub.request("$JS.API.STREAM.CREATE.LISTED", JSON.stringify(stream));
+  const unlisted = await hub.connect();
+  unlisted.subscribe(LEARNED.acked, {
+    callback: (_error, message) => void message.respond('{"stream":"UNLISTED","seq":1}'),
+  });
+  await unlisted.flush();
+  const leaf = await spoolingLeaf(dir, hub.leafUrl);
+  const client = await leaf.connect();
+  for (const subject of Object.values(LEARNED)) client.publish(subject, "first");
+  await client.drain();
+  while (leaf.spools[0]?.msgs !== 0) await sleep(50);
+  await leaf.stop();
+  await Promise.all([unlisted.close(), hub.stop()]);
+}
+
+async function unusedLeafUrl(): Promise<string> {
+  const hub = await startServer({ leafnodes: { port: -1 } });
+  const url = hub.leafUrl;
+  await hub.stop();
+  return url;
 }
 
 async function writeStreams(store: { storeDir: string }): Promise<void> {
@@ -91,10 +146,7 @@ export async function readStreams(store: { storeDir: string }): Promise<unknown[
 }
 
 async function writeSpool(dir: string): Promise<void> {
-  const hub = await startServer({ leafnodes: { port: -1 } });
-  const url = hub.leafUrl;
-  await hub.stop();
-  const leaf = await spoolingLeaf(dir, url);
+  const leaf = await spoolingLeaf(dir, await unusedLeafUrl());
   const client = await leaf.connect();
   const unit = headers();
   unit.set("Unit", "bar");

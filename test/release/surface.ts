@@ -53,6 +53,7 @@ function apiNames(): string[] {
       const isAlias = (exported.flags & ts.SymbolFlags.Alias) !== 0;
       const symbol = isAlias ? checker.getAliasedSymbol(exported) : exported;
       const path = `${file.replace(".d.ts", "")} ${exported.name}`;
+      if (exported.name === "FROND_VERSION") return [path];
       const types = [checker.getDeclaredTypeOfSymbol(symbol), checker.getTypeOfSymbol(symbol)];
       return [path, ...types.flatMap((type) => [...describe(path, type, true)])];
     });
