@@ -691,7 +691,7 @@ declare class StartError extends Error {
     constructor(code: StartErrorCode, message: string, cause?: unknown);
 }
 
-declare const FROND_VERSION = "0.1.0";
+declare const FROND_VERSION: string;
 
 interface LeafReadyOptions {
     /** Wait until every leaf link that is not disabled is up. */

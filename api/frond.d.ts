@@ -1749,7 +1749,7 @@ declare class StartError extends Error {
 
 /** The version constants: the nats-server version that peers and tools see, and Frond's own. */
 declare const NATS_VERSION = "2.15.3";
-declare const FROND_VERSION = "0.1.0";
+declare const FROND_VERSION: string;
 
 interface ReadyOptions {
     /** Wait until every leaf link that is not disabled is up. */

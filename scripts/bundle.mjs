@@ -31,7 +31,7 @@ const SERVICE_WORKER = "service/service-worker";
 const WORKERS = [BCRYPT_WORKER, SERVICE_WORKER];
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-/** @type {{ dependencies: Record<string, string> }} */
+/** @type {{ version: string, dependencies: Record<string, string> }} */
 const manifest = JSON.parse(readFileSync(`${root}/package.json`, "utf8"));
 const installed = Object.keys(manifest.dependencies);
 
@@ -73,6 +73,15 @@ const constantImports = {
     const constants = [...names].map((name) => `const ${base}_${name} = ${base}.${name};`);
     return code.replace(uses, `${base}_$1`).replace(line, () => line + constants.join(""));
   },
+};
+
+/** `server/version.ts` imports package.json, of which a bundle needs only the version. */
+const onlyVersion = {
+  name: "only-version",
+  resolveId: (/** @type {string} */ id) =>
+    id === "frond/package.json" ? `${root}dist/src/manifest.js` : null,
+  load: (/** @type {string} */ id) =>
+    /dist.src.manifest\.js$/.test(id) ? `export default { version: "${manifest.version}" };` : null,
 };
 
 /** V8 keeps each file's source in memory, and one character beyond Latin-1 doubles its size. */
@@ -132,7 +141,10 @@ async function bundle(entries, external, output, input = {}) {
     // No file of ours is imported for its effects alone: a module need not load one that it takes nothing from.
     treeshake: output.format === "cjs" || { moduleSideEffects: false },
     checks: { ineffectiveDynamicImport: false },
-    plugins: output.format === "cjs" ? [whenUsed, constantImports, asciiOnly] : [inLines],
+    plugins: [
+      onlyVersion,
+      output.format === "cjs" ? [whenUsed, constantImports, asciiOnly] : [inLines],
+    ],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
     ...input,
   });

@@ -23,7 +23,7 @@ config:
 container:
   image:
     # Build it from the Dockerfile at the root of the repository.
-    fullImageName: registry.example.com/frond:0.1.0
+    fullImageName: registry.example.com/frond:0.2.0
   merge:
     securityContext:
       allowPrivilegeEscalation: false

@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { ROOT, textOf } from "./tree.ts";
@@ -93,6 +94,9 @@ test("nothing runs at install", () => {
   ok(!Object.keys(manifest.scripts).some((name) => /^(pre|post)?install$/.test(name)));
 });
 
-test("the server says the version of the package", () => {
-  match(textOf("src/server/version.ts"), RegExp(`FROND_VERSION = "${manifest.version}"`));
+test("the built library and the changelog have the version of the package", async () => {
+  const entry = "frond";
+  const builds = [await import(entry), createRequire(import.meta.url)(entry)];
+  for (const { FROND_VERSION } of builds) deepEqual(FROND_VERSION, manifest.version);
+  match(textOf("CHANGELOG.md"), RegExp(`^## ${manifest.version}$`, "m"));
 });

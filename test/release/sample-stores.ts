@@ -118,8 +118,10 @@ async function writeStreams(store: { storeDir: string }): Promise<void> {
   await server.stop();
 }
 
+export type StoredStream = Record<string, unknown> & { state: { last_seq: number } };
+
 /** The state, messages and consumer positions of every stream in a store. */
-export async function readStreams(store: { storeDir: string }): Promise<unknown[]> {
+export async function readStreams(store: { storeDir: string }): Promise<StoredStream[]> {
   const server = await startServer({ jetstream: store });
   const api = async (route: string, body = {}) =>
     JSON.parse((await server.request(`$JS.API.${route}`, JSON.stringify(body))).string());

@@ -15,6 +15,7 @@ import {
   SPOOLED,
   spoolingLeaf,
   STREAM_FOLDERS,
+  type StoredStream,
 } from "./sample-stores.ts";
 
 const LIMIT = { timeout: 120_000 };
@@ -111,7 +112,7 @@ for (const release of releasesWith("clock-jump")) {
       for (const path of filesIn(storeDir)) {
         if (path.endsWith(".log")) rmSync(join(storeDir, path));
       }
-      const outline = (streams: any[]) =>
+      const outline = (streams: StoredStream[]) =>
         streams.map(({ config, created, state }) => [config, created, state.last_seq]);
       deepEqual(outline(await readStreams({ ...options, storeDir })), outline(expectedOf(folder)));
     });
