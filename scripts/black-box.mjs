@@ -1,4 +1,5 @@
-/** The command line that `conformance.mjs` and `reports.mjs` share. */
+/** Starts the Python runner of the conformance cases or of the scenarios against this build. */
+import { spawnSync } from "node:child_process";
 import { delimiter, dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -6,8 +7,8 @@ import { referenceCli, referenceServer } from "./reference.mjs";
 
 const quoted = (/** @type {string} */ text) => `'${text.replaceAll("'", `'"'"'`)}'`;
 
-/** @param {number} defaultJobs */
-export function blackBoxRun(defaultJobs) {
+/** @param {"conformance" | "reports"} folder @param {number} defaultJobs */
+export function runBlackBox(folder, defaultJobs) {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: { jobs: { type: "string" }, executable: { type: "string" } },
@@ -19,11 +20,16 @@ export function blackBoxRun(defaultJobs) {
     : [process.execPath, built];
   // Some cases call `nats` by its name.
   const path = `${dirname(String(referenceCli({ install: true })))}${delimiter}${process.env["PATH"]}`;
-  return {
-    words: positionals,
-    jobs: Number(values.jobs ?? defaultJobs),
-    server: server.map(quoted).join(" "),
-    reference: quoted(String(referenceServer({ install: true }))),
-    env: { ...process.env, PATH: path, PYTHONDONTWRITEBYTECODE: "1" },
-  };
+  const args = [
+    fileURLToPath(new URL(`../test/${folder}/run.py`, import.meta.url)),
+    `--sut=${server.map(quoted).join(" ")}`,
+    `--ref=${quoted(String(referenceServer({ install: true })))}`,
+    `-j${values.jobs ?? defaultJobs}`,
+    "--retry",
+    ...positionals.flatMap((word) => ["-k", word]),
+  ];
+  const env = { ...process.env, PATH: path, PYTHONDONTWRITEBYTECODE: "1" };
+  const { status, error } = spawnSync("python3", args, { env, stdio: "inherit" });
+  if (error) console.error(`cannot run python3: ${error.message}`);
+  process.exitCode = status ?? 1;
 }

@@ -14,6 +14,7 @@ export const NATS_SERVER_VERSION = "2.15.3";
 export const NATS_CLI_VERSION = "0.5.1";
 const NSC_VERSION = "2.15.0";
 const NATS_PY_VERSION = "2.17.0";
+const RUFF_VERSION = "0.17.8";
 const DEBIAN_VERSION = "2.9.10";
 
 const root = fileURLToPath(new URL("../.reference", import.meta.url));
@@ -94,16 +95,29 @@ export function referenceNsc({ install }) {
 }
 
 /**
- * A folder with the official Python client, for PYTHONPATH; installed by pip at the first call.
- * @returns {string}
+ * Installs a Python package into a folder below `.reference`, unless `proof` exists there.
+ * @param {string} folder
+ * @param {string} requirement
+ * @param {string} proof
  */
-export function pythonPackages() {
-  const dir = join(root, "python");
-  if (existsSync(join(dir, "nats"))) return dir;
-  const args = ["-m", "pip", "install", "--quiet", "--target", dir, `nats-py==${NATS_PY_VERSION}`];
+function pipInstall(folder, requirement, proof) {
+  const dir = join(root, folder);
+  if (existsSync(join(dir, proof))) return dir;
+  const args = ["-m", "pip", "install", "--quiet", "--target", dir, requirement];
   const run = spawnSync("python3", args, { stdio: ["ignore", "inherit", "inherit"] });
-  if (run.status !== 0) throw new Error("pip could not install nats-py");
+  if (run.status !== 0) throw new Error(`pip could not install ${requirement}`);
   return dir;
+}
+
+/** A folder with the official Python client, for PYTHONPATH; installed at the first call. */
+export function pythonPackages() {
+  return pipInstall("python", `nats-py==${NATS_PY_VERSION}`, "nats");
+}
+
+/** The pinned Ruff, which lints Python; installed at the first call. */
+export function ruff() {
+  const program = join("bin", `ruff${exe}`);
+  return join(pipInstall(`ruff-${RUFF_VERSION}`, `ruff==${RUFF_VERSION}`, program), program);
 }
 
 /**
