@@ -3,7 +3,7 @@
  *
  *     npm run package [-- x64|arm64]
  */
-import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { DEBIAN_ARCHITECTURES, writeDeb } from "./package/deb.mjs";
@@ -24,6 +24,7 @@ for (const arch of wanted) {
   mkdirSync(folder, { recursive: true });
   const { files, licences } = await buildExecutables(arch, folder);
   writeFileSync(join(folder, "LICENSES.txt"), licences);
+  copyFileSync(new URL("../NOTICE", import.meta.url), join(folder, "NOTICE"));
   for (const file of [...files, await writeDeb(arch, folder, build)]) {
     console.log(`${relative(".", file)} (${Math.round(statSync(file).size / 1e6)} MB)`);
   }

@@ -25,6 +25,7 @@ export async function writeDeb(arch, from, into) {
   const files = [
     { path: "usr/bin/frond-server", body: readFileSync(join(from, "frond-server")), mode: 0o755 },
     { path: "usr/share/doc/frond/copyright", body: readFileSync(join(from, "LICENSES.txt")) },
+    { path: "usr/share/doc/frond/NOTICE", body: readFileSync(join(from, "NOTICE")) },
     {
       path: "usr/lib/systemd/system/frond.service",
       body: Buffer.from(unit.replace(/# `env`.*\n(ExecStart=\/usr\/bin\/)env /, "$1")),

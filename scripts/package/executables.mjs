@@ -139,7 +139,8 @@ export async function buildExecutables(arch, into) {
       return output;
     });
     const ofNode = `Node.js ${NODE_VERSION}\n\n${read(executable, "../../LICENSE")}`;
-    const texts = [read(root, "LICENSE"), read(folder, "cjs/LICENSES.txt"), ofPackages, ofNode];
+    const ofFrond = [read(root, "NOTICE"), read(root, "LICENSE")];
+    const texts = [...ofFrond, read(folder, "cjs/LICENSES.txt"), ofPackages, ofNode];
     return { files, licences: texts.join(`\n${"-".repeat(80)}\n\n`) };
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -48,14 +48,14 @@ testErrors([
   },
   {
     config:
-      "authorization { users: [ {nkey: UCNGL4W5QX66CFX6A6DCBVDH5VOHMI7B2UZZU7TXAUQQSI2JPHULCKBR, user: y} ] }",
+      "authorization { users: [ {nkey: UBPJMBPP7QMIOF6JYNDY76WVDSLCX572IXBTUJ67Z6J7XWCY6JV6ZRQE, user: y} ] }",
     error: "2:91: Nkey users do not take usernames or passwords",
   },
   {
     config:
-      "authorization { users: [ {nkey: UCNGL4W5QX66CFX6A6DCBVDH5VOHMI7B2UZZU7TXAUQQSI2JPHULCKBR},{nkey: UCNGL4W5QX66CFX6A6DCBVDH5VOHMI7B2UZZU7TXAUQQSI2JPHULCKBR} ] }",
+      "authorization { users: [ {nkey: UBPJMBPP7QMIOF6JYNDY76WVDSLCX572IXBTUJ67Z6J7XWCY6JV6ZRQE},{nkey: UBPJMBPP7QMIOF6JYNDY76WVDSLCX572IXBTUJ67Z6J7XWCY6JV6ZRQE} ] }",
     error:
-      '2:1: Duplicate nkey "UCNGL4W5QX66CFX6A6DCBVDH5VOHMI7B2UZZU7TXAUQQSI2JPHULCKBR" detected',
+      '2:1: Duplicate nkey "UBPJMBPP7QMIOF6JYNDY76WVDSLCX572IXBTUJ67Z6J7XWCY6JV6ZRQE" detected',
   },
   {
     config:
@@ -147,27 +147,27 @@ testErrors([
   },
   {
     config:
-      "authorization { auth_callout { issuer: ABJHLOVMPA4CI6R5KLNGOB4GSLNIY7IOUPAJC4YFNDLQVIOBYQGUWVLA } }",
+      "authorization { auth_callout { issuer: AB3PZUGKTAUFBQSCULEN7JIEN42RGCQD7QMLW44CXQ7QZJXSCUEH4OLK } }",
     error: "2:32: Authorization callouts require authorized users to be specified",
   },
   {
     config:
-      "authorization { auth_callout { issuer: ABJHLOVMPA4CI6R5KLNGOB4GSLNIY7IOUPAJC4YFNDLQVIOBYQGUWVLA, auth_users: a } }",
+      "authorization { auth_callout { issuer: AB3PZUGKTAUFBQSCULEN7JIEN42RGCQD7QMLW44CXQ7QZJXSCUEH4OLK, auth_users: a } }",
     error: "2:98: Expected auth_users field to be an array, got *conf.token",
   },
   {
     config:
-      "authorization { auth_callout { issuer: ABJHLOVMPA4CI6R5KLNGOB4GSLNIY7IOUPAJC4YFNDLQVIOBYQGUWVLA, auth_users: [a], allowed_accounts: [X] } }",
+      "authorization { auth_callout { issuer: AB3PZUGKTAUFBQSCULEN7JIEN42RGCQD7QMLW44CXQ7QZJXSCUEH4OLK, auth_users: [a], allowed_accounts: [X] } }",
     error: 'auth_callout allowed account "X" not found in configured accounts',
   },
   {
     config:
-      "authorization { auth_callout { issuer: ABJHLOVMPA4CI6R5KLNGOB4GSLNIY7IOUPAJC4YFNDLQVIOBYQGUWVLA, auth_users: [a], xkey: x } }",
+      "authorization { auth_callout { issuer: AB3PZUGKTAUFBQSCULEN7JIEN42RGCQD7QMLW44CXQ7QZJXSCUEH4OLK, auth_users: [a], xkey: x } }",
     error: '2:115: Expected callout xkey to be a valid public xkey, got "x"',
   },
   {
     config:
-      "authorization { auth_callout { issuer: ABJHLOVMPA4CI6R5KLNGOB4GSLNIY7IOUPAJC4YFNDLQVIOBYQGUWVLA, auth_users: [a], foo: x } }",
+      "authorization { auth_callout { issuer: AB3PZUGKTAUFBQSCULEN7JIEN42RGCQD7QMLW44CXQ7QZJXSCUEH4OLK, auth_users: [a], foo: x } }",
     error: '2:115: Unknown field "foo" parsing authorization callout',
   },
 ]);

@@ -46,7 +46,7 @@ const files = packed.files.map(({ path }) => path);
 
 test("the package holds what runs, its declarations and the documents of the root", () => {
   const atRoot = files.filter((file) => !file.includes("/")).sort();
-  deepEqual(atRoot, ["CHANGELOG.md", "LICENSE", "README.md", "package.json"]);
+  deepEqual(atRoot, ["CHANGELOG.md", "LICENSE", "NOTICE", "README.md", "package.json"]);
   const folders = new Set(files.filter((file) => file.includes("/")).map((file) => dirname(file)));
   const tops = [...folders].map((folder) => folder.split("/").slice(0, 2).join("/"));
   deepEqual([...new Set(tops)].toSorted(), ["dist/bin", "dist/cjs", "dist/esm"]);

@@ -47,23 +47,70 @@ interface Row {
 }
 
 const ROWS: readonly Row[] = [
-  { to: "server", flag: "-s, --server <url>", env: "NATS_URL", doc: "NATS server urls" },
-  { to: "user", flag: "--user <user>", env: "NATS_USER", doc: "Username or Token" },
-  { to: "password", flag: "--password <password>", env: "NATS_PASSWORD", doc: "Password" },
-  { to: "token", flag: "--token <token>", env: "NATS_TOKEN", doc: "Token" },
+  {
+    to: "server",
+    flag: "-s, --server <url>",
+    env: "NATS_URL",
+    doc: "The server's URL, or several with commas between them",
+  },
+  {
+    to: "user",
+    flag: "--user <user>",
+    env: "NATS_USER",
+    doc: "Log in with this user name; without a password it is sent as a token",
+  },
+  {
+    to: "password",
+    flag: "--password <password>",
+    env: "NATS_PASSWORD",
+    doc: "The password of --user",
+  },
+  { to: "token", flag: "--token <token>", env: "NATS_TOKEN", doc: "Log in with this token" },
   { to: "connectionName", flag: "--connection-name <name>", doc: "Name of the connection" },
-  { to: "creds", flag: "--creds <location>", env: "NATS_CREDS", doc: "User credentials" },
-  { to: "nkey", flag: "--nkey <location>", env: "NATS_NKEY", doc: "User NKEY" },
-  { to: "jwt", flag: "--jwt <location>", env: "NATS_JWT", doc: "User JWT" },
-  { to: "seed", flag: "--seed <location>", env: "NATS_SEED", doc: "User seed" },
-  { to: "tlscert", flag: "--tlscert <file>", env: "NATS_CERT", file: true, doc: "TLS certificate" },
-  { to: "tlskey", flag: "--tlskey <file>", env: "NATS_KEY", file: true, doc: "TLS private key" },
+  {
+    to: "creds",
+    flag: "--creds <location>",
+    env: "NATS_CREDS",
+    doc: "Log in with this .creds file",
+  },
+  {
+    to: "nkey",
+    flag: "--nkey <location>",
+    env: "NATS_NKEY",
+    doc: "Log in with the nkey seed in this file",
+  },
+  {
+    to: "jwt",
+    flag: "--jwt <location>",
+    env: "NATS_JWT",
+    doc: "Log in with this JWT, together with --seed",
+  },
+  {
+    to: "seed",
+    flag: "--seed <location>",
+    env: "NATS_SEED",
+    doc: "The seed that belongs to --jwt",
+  },
+  {
+    to: "tlscert",
+    flag: "--tlscert <file>",
+    env: "NATS_CERT",
+    file: true,
+    doc: "Present this client certificate",
+  },
+  {
+    to: "tlskey",
+    flag: "--tlskey <file>",
+    env: "NATS_KEY",
+    file: true,
+    doc: "The key of --tlscert",
+  },
   {
     to: "tlsca",
     flag: "--tlsca <file>",
     env: "NATS_CA",
     file: true,
-    doc: "TLS certificate authority chain",
+    doc: "Trust the CA certificates in this file",
   },
   {
     to: "socksProxy",
@@ -97,7 +144,7 @@ const ROWS: readonly Row[] = [
     to: "contextName",
     flag: "--context <name>",
     env: "NATS_CONTEXT",
-    doc: "Configuration context",
+    doc: "Use this saved context instead of the selected one",
   },
 ];
 
@@ -107,12 +154,15 @@ export function addGlobalFlags(program: Command): void {
     program.option(row.flag, row.env === undefined ? row.doc : `${row.doc} ($${row.env})`);
   }
   program
-    .option("--tlsfirst", "Perform TLS handshake before expecting the server greeting")
+    .option("--tlsfirst", "Start TLS at once, for a server with handshake_first")
     .option("--no-tlsfirst")
     .addOption(new Option("--tls-first").hideHelp())
-    .option("--timeout <duration>", "Time to wait on responses from NATS ($NATS_TIMEOUT)")
+    .option(
+      "--timeout <duration>",
+      "How long the server or a service may take to answer ($NATS_TIMEOUT)",
+    )
     .option("--trace", "Log connection events")
-    .option("--no-context", "Disable the selected context");
+    .option("--no-context", "Ignore saved contexts");
 }
 
 /** Reads the global settings from the parsed flags and the environment. */

@@ -12,13 +12,13 @@ import { FROND_VERSION } from "../../server/version.ts";
 export function createProgram(): Command {
   const program = new Command("frond")
     .description(
-      "NATS Utility\n\nPublishes, subscribes, sends and answers requests, and runs benchmarks on any NATS server.",
+      "A command line client for NATS\n\nPublishes, subscribes, sends and answers requests, and runs benchmarks on any NATS server.",
     )
-    .version(FROND_VERSION, "--version", "Show application version.")
-    .helpOption("-h, --help", "Show context-sensitive help")
+    .version(FROND_VERSION, "--version", "Print Frond's version")
+    .helpOption("-h, --help", "Print the help of this command")
     .helpCommand("help [command]", "Show help of a command")
     .configureOutput({ outputError: (text, write) => write(withoutValues(text)) })
-    .showHelpAfterError("(use --help for full help including flags and arguments)");
+    .showHelpAfterError("(--help lists the arguments and flags)");
   addGlobalFlags(program);
   for (const add of VERBS) add(program);
   nameExtraArguments(program);

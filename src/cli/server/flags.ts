@@ -108,7 +108,7 @@ export const FLAGS: readonly Flag[] = [
       "text",
       "",
       "<signal>[=<pid>]",
-      "Signal a running server: ldm, stop, quit, term, reopen, reload; <pid> may also be the name of a pid file",
+      "Send reload, reopen, ldm, term, quit or stop to a running server; <pid> may also name a pid file",
     ),
     row(
       "client_advertise",

@@ -28,12 +28,15 @@ export function addLatency(program: Command): void {
   const command = program
     .command("latency")
     .alias("lat")
-    .description("Perform latency tests between two NATS servers")
-    .requiredOption("--server-b <server>", "The second server to subscribe on")
-    .option("--size <bytes>", "Message size", countOf, 8)
-    .option("--rate <count>", "Rate of messages per second", countOf, 1000)
-    .option("--duration <duration>", "Test duration", duration, 5000)
-    .option("--histogram <file>", "Output file to store the histogram in");
+    .description("Measure how long messages take from --server to --server-b")
+    .requiredOption("--server-b <server>", "URL of the server at which the messages are received")
+    .option("--size <bytes>", "Bytes in each payload, at least 8", countOf, 8)
+    .option("--rate <count>", "How many messages to send each second", countOf, 1000)
+    .option("--duration <duration>", "How long to send", duration, 5000)
+    .option(
+      "--histogram <file>",
+      "Write the percentiles into <file>.histogram, and all times into <file>.raw",
+    );
   command.action(async () => {
     const options = command.opts<LatencyOptions>();
     if (options.size < STAMP_BYTES) {

@@ -23,24 +23,14 @@ export function addPub(program: Command): void {
   const command = program
     .command("publish")
     .alias("pub")
-    .description("Generic data publish utility")
-    .argument("<subject>", "Subject to publish to")
+    .description("Send a message, a series of messages, or the lines of standard input")
+    .argument("<subject>", "The message's subject")
     .argument("[body]", "Message body, read from standard input if there is none")
-    .option("--reply <subject>", "Sets a custom reply to subject")
-    .option("-H, --header <K:V>", "Adds headers to the message using K:V format", collect)
-    .option("--count <count>", "Publish multiple messages", countOf, 1)
-    .option(
-      "--sleep <duration>",
-      "When publishing multiple messages, sleep between publishes",
-      duration,
-      0,
-    )
-    .option(
-      "--jitter <duration>",
-      "Adds a random delay of up to this duration between publishes",
-      duration,
-      0,
-    )
+    .option("--reply <subject>", "Ask receivers to answer on this subject")
+    .option("-H, --header <K:V>", "Add a header, written as name:value; may be repeated", collect)
+    .option("--count <count>", "How many times to send the message", countOf, 1)
+    .option("--sleep <duration>", "Time from one message to the next", duration, 0)
+    .option("--jitter <duration>", "Lengthen each --sleep by a random time below this", duration, 0)
     .option("-q, --quiet", "Show only errors");
   addBodyFlags(command)
     .addHelpText("after", TEMPLATE_HELP)

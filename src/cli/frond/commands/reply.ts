@@ -28,20 +28,22 @@ interface ReplyOptions {
 export function addReply(program: Command): void {
   const command = program
     .command("reply")
-    .description("Generic service reply utility")
-    .argument("<subject>", "Subject to subscribe to")
-    .argument("[body]", "Reply body")
-    .option("--echo", "Echo back what is received")
-    .option("--command <command>", "Runs a command and responds with the output")
-    .option("-q, --queue <name>", "Queue group name", "NATS-RPLY-22")
+    .description("Answer requests with a text, an echo or a command's output")
+    .argument("<subject>", "The subject of the requests, which may have wildcards")
+    .argument("[body]", "The text of each answer")
+    .option("--echo", "Answer with the request's own body and headers")
     .option(
-      "--sleep <max>",
-      "Inject a random sleep delay between replies up to this duration max",
-      duration,
-      0,
+      "--command <command>",
+      "Start this program for each request, and answer with what it prints",
     )
-    .option("-H, --header <K:V>", "Adds headers to the message using K:V format", collect)
-    .option("--count <count>", "Quit after receiving this many messages", countOf, 0)
+    .option(
+      "-q, --queue <name>",
+      "Share the requests with the other members of this queue group",
+      "NATS-RPLY-22",
+    )
+    .option("--sleep <max>", "Delay each answer by a random time below this", duration, 0)
+    .option("-H, --header <K:V>", "Add a header, written as name:value; may be repeated", collect)
+    .option("--count <count>", "Exit after this number of messages; 0 for never", countOf, 0)
     .addHelpText("after", REPLY_HELP);
   command.action(async (subject: string, body = "") => {
     await withLink(target(command), (link) => answerAll(link, subject, body, command.opts()));

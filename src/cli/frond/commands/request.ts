@@ -32,27 +32,32 @@ export function addRequest(program: Command): void {
   const command = program
     .command("request")
     .alias("req")
-    .description("Generic request-reply request utility")
-    .argument("<subject>", "Subject to send the request to")
+    .description("Send a request and print the replies")
+    .argument("<subject>", "The request's subject")
     .argument("[body]", "Message body, read from standard input if there is none")
-    .option("-r, --raw", "Show just the output received")
-    .option("-H, --header <K:V>", "Adds headers to the message using K:V format", collect)
-    .option("--count <count>", "Send multiple requests", countOf, 1)
+    .option("-r, --raw", "Print only the body of each reply")
+    .option("-H, --header <K:V>", "Add a header, written as name:value; may be repeated", collect)
+    .option("--count <count>", "How many times to send the request", countOf, 1)
     .option(
       "--replies <count>",
-      "Wait for multiple replies from services. 0 waits until timeout",
+      "How many replies to collect; 0 for all that arrive within --timeout",
       countOf,
       1,
     )
     .option(
       "--reply-timeout <duration>",
-      "Maximum time between replies when waiting for more than one",
+      "How long to wait for each further reply, beyond the average round trip",
       duration,
       300,
     )
-    .option("--wait-for-empty", "Wait for multiple replies until a empty message is received")
-    .option("--translate <command>", "Run the message data through this command before output")
-    .addOption(new Option("-w, --wait", "Wait for a reply from a service").hideHelp());
+    .option("--wait-for-empty", "Collect replies, and stop at the first one without a body")
+    .option(
+      "--translate <command>",
+      "Pipe each body into this program, and print its output instead",
+    )
+    .addOption(
+      new Option("-w, --wait", "Accepted for compatibility; a request always waits").hideHelp(),
+    );
   addBodyFlags(command)
     .addHelpText("after", TEMPLATE_HELP)
     .action(async (subject: string, body: string | undefined) => {

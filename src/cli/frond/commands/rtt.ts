@@ -37,9 +37,9 @@ interface RttTarget {
 export function addRtt(program: Command): void {
   const command = program
     .command("rtt")
-    .description("Compute round-trip time to NATS server")
-    .argument("[iterations]", "How many round trips to do when testing", countOf, 5)
-    .option("-j, --json", "Produce JSON output");
+    .description("Time a PING to each address of the server")
+    .argument("[iterations]", "The number of PINGs to average", countOf, 5)
+    .option("-j, --json", "Print the result as JSON");
   command.action(async (iterations: number, options: { json?: boolean }) => {
     if (iterations === 0) throw new CliError("at least one round trip is needed");
     const to = target(command);

@@ -25,13 +25,17 @@ export interface BodyOptions {
 /** Declares the flags of `BodyOptions`, except `--header` and `--count`. */
 export function addBodyFlags(command: Command): Command {
   return command
-    .option("--force-stdin", "Force reading from stdin")
+    .option("--force-stdin", "Read the body from standard input, even if that is a terminal")
     .addOption(
-      new Option("--send-on <when>", "When to send data from stdin: 'eof' (default) or 'newline'")
+      new Option("--send-on <when>", "Send standard input line by line, or whole as one message")
         .choices(["newline", "eof"])
         .default("eof"),
     )
-    .option("--templates", "Enables template functions in the body and subject", true)
+    .option(
+      "--templates",
+      "Expand {{...}} in the subject and body; --no-templates sends them as typed",
+      true,
+    )
     .option("--no-templates");
 }
 

@@ -2,29 +2,26 @@
 
 /** The help for templates in bodies, subjects and headers. */
 export const TEMPLATE_HELP = `
-Body and Header values of the messages may use templates to create unique messages.
+A function in {{ and }} is replaced anew in each message's body and headers:
 
-  frond pub test --count 10 "Message {{Count}} @ {{Time}}"
-  frond pub test --count 10 "Message {{Count}}: {{ Random 10 100 }}"
+  frond pub readings.boiler --count 5 '{"n": {{Count}}, "at": "{{TimeStamp}}"}'
+  frond pub orders.new -H 'Nats-Msg-Id:{{ID}}' '{{Random 20 40}}'
 
-Available template functions are:
-
-  Count            the message number
-  TimeStamp        RFC3339 format current time
-  Unix             seconds since 1970 in UTC
-  UnixNano         nano seconds since 1970 in UTC
-  Time             the current time
-  ID               an unique ID
-  Random min max   random string at least min long, at most max`;
+  Count            a counter that grows by 1 with each message
+  ID               22 letters and digits that differ in every message
+  Random A B       between A and B random letters and digits
+  Time             the time of day, such as 3:04PM
+  TimeStamp        the date and time, as RFC 3339 writes them
+  Unix             the Unix time in seconds
+  UnixNano         the Unix time in nanoseconds`;
 
 /** The help for `frond reply`. */
 export const REPLY_HELP = `
-The "command" may use parts of the subject the request came in on. When the subject listened on
-is "weather.>", a request on "weather.london" can use the "london" part:
+In --command, {{0}}, {{1}} and so on stand for the tokens of the request's subject. This answers
+a request on disk.home with the size of /home:
 
-  frond reply 'weather.>' --command "curl -s wttr.in/{{1}}?format=3"
+  frond reply 'disk.*' --command 'du -sh /{{1}}'
 
-Use {{.Request}} for the request's body. The command also gets it in its environment, as
-NATS_REQUEST_BODY, with the subject in NATS_REQUEST_SUBJECT.
+The program finds the request in the variables NATS_REQUEST_SUBJECT and NATS_REQUEST_BODY.
 ${TEMPLATE_HELP}
-  Request          the request payload`;
+  Request          the body of the request, also as {{.Request}}`;

@@ -18,12 +18,12 @@ import { outLine, renderColumns, renderTable, toJson } from "../../text/output.t
 
 /** The limit flags, each with its claim name and help text. */
 const LIMITS = [
-  ["connections", "conn", "Maximum allowed connections"],
-  ["leafnodes", "leaf", "Maximum allowed Leafnode connections"],
-  ["subscriptions", "subs", "Maximum allowed subscriptions"],
-  ["payload", "payload", "Maximum allowed payload"],
-  ["imports", "imports", "Maximum allowed imports"],
-  ["exports", "exports", "Maximum allowed exports"],
+  ["connections", "conn", "Limit on client connections"],
+  ["leafnodes", "leaf", "Limit on leaf links"],
+  ["subscriptions", "subs", "Limit on subscriptions"],
+  ["payload", "payload", "Limit on a message's payload in bytes"],
+  ["imports", "imports", "Limit on imports"],
+  ["exports", "exports", "Limit on exports"],
 ] as const;
 
 type LimitFlags = { readonly [name in (typeof LIMITS)[number][0]]?: number };
@@ -33,10 +33,10 @@ export function addAuthAccount(auth: Command): void {
   const account = auth
     .command("account")
     .aliases(["a", "acct", "act"])
-    .description("Manage NATS Accounts");
+    .description("Create and change the accounts of an operator");
   const add = withLimits(account.command("add").aliases(["create", "new"]))
-    .description("Adds a new Account")
-    .argument("<account>", "Unique name for this Account");
+    .description("Create an account with its key, signed by the operator")
+    .argument("<account>", "A name that no other account of the operator has");
   add.action((name: string) => {
     const store = new NscStore();
     const operator = store.operator(add.opts<Flags>().operator);
@@ -52,8 +52,8 @@ export function addAuthAccount(auth: Command): void {
     outLine(accountText(store, operator, store.account(operator.name, name)));
   });
   const edit = withLimits(account.command("edit").aliases(["update"]))
-    .description("Edit Account settings")
-    .argument("[account]", "Account to edit");
+    .description("Change an account's limits and sign it again")
+    .argument("[account]", "The account's name");
   edit.action((name: string | undefined) => {
     const store = new NscStore();
     const operator = store.operator(edit.opts<Flags>().operator);
@@ -63,8 +63,8 @@ export function addAuthAccount(auth: Command): void {
     outLine(accountText(store, operator, store.account(operator.name, entry.name)));
   });
   const list = ofOperator(account.command("ls").aliases(["list"]))
-    .description("List Accounts")
-    .option("-j, --json", "Produce JSON output");
+    .description("Print the operator's accounts")
+    .option("-j, --json", "Print the result as JSON");
   list.action(() => {
     const store = new NscStore();
     const { operator: name, json } = list.opts<Flags & { json?: boolean }>();
@@ -75,17 +75,17 @@ export function addAuthAccount(auth: Command): void {
     );
   });
   const info = ofOperator(account.command("info").aliases(["i", "show", "view"]))
-    .description("Show Account information")
-    .argument("[account]", "Account to view");
+    .description("Print an account's key and limits")
+    .argument("[account]", "The account's name");
   info.action((name: string | undefined) => {
     const store = new NscStore();
     const operator = store.operator(info.opts<Flags>().operator);
     outLine(accountText(store, operator, store.account(operator.name, name)));
   });
   const remove = ofOperator(account.command("rm"))
-    .description("Removes an Account and its users; keys stay")
-    .argument("<account>", "Account to remove")
-    .requiredOption("-f, --force", "Remove without prompting");
+    .description("Delete an account and its users, but keep their keys")
+    .argument("<account>", "The account's name")
+    .requiredOption("-f, --force", "Do not ask for confirmation");
   remove.action((name: string) => {
     const store = new NscStore();
     const operator = store.operator(remove.opts<Flags>().operator);
@@ -108,7 +108,7 @@ export function changeAccount(
 }
 
 export function ofOperator(command: Command): Command {
-  return command.option("--operator <name>", "Operator hosting the account");
+  return command.option("--operator <name>", "The operator that the account belongs to");
 }
 
 function withLimits(command: Command): Command {

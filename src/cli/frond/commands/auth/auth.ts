@@ -8,7 +8,9 @@ import { addAuthOperator } from "./operator.ts";
 import { addAuthUser } from "./user.ts";
 
 export function addAuth(program: Command): void {
-  const auth = program.command("auth").description("NATS Decentralized Authentication");
+  const auth = program
+    .command("auth")
+    .description("Create operators, accounts and users in nsc's store");
   addAuthOperator(auth);
   addAuthAccount(auth);
   addAuthUser(auth);

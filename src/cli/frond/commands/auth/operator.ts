@@ -14,12 +14,12 @@ export function addAuthOperator(auth: Command): void {
   const operator = auth
     .command("operator")
     .aliases(["o", "op"])
-    .description("Manage NATS Operators");
+    .description("Create and change operators");
   operator
     .command("add")
     .aliases(["create", "new"])
-    .description("Adds a new Operator, with a signing key and a system account")
-    .argument("<name>", "Unique name for this Operator")
+    .description("Create an operator with a signing key and a system account")
+    .argument("<name>", "A name that no other operator in the store has")
     .action((name: string) => {
       const store = new NscStore();
       if (store.operators().some((each) => each.name === checkName(name))) {
@@ -31,10 +31,10 @@ export function addAuthOperator(auth: Command): void {
   const edit = operator
     .command("edit")
     .aliases(["update"])
-    .description("Edit an Operator")
-    .argument("[name]", "Operator to edit")
-    .option("--account-server <url>", "URL for the Account Server")
-    .option("--service <url...>", "URLs for the Operator Services");
+    .description("Change the URLs in an operator's JWT")
+    .argument("[name]", "The operator's name")
+    .option("--account-server <url>", "Where tools push and fetch this operator's account JWTs")
+    .option("--service <url...>", "Client URLs of this operator's servers");
   edit.action((name: string | undefined) => {
     const store = new NscStore();
     const entry = store.operator(name);
@@ -51,8 +51,8 @@ export function addAuthOperator(auth: Command): void {
   const list = operator
     .command("ls")
     .aliases(["list"])
-    .description("List Operators")
-    .option("-j, --json", "Produce JSON output");
+    .description("Print the operators in the store")
+    .option("-j, --json", "Print the result as JSON");
   list.action(() => {
     const store = new NscStore();
     const all = store.operators();
@@ -62,17 +62,17 @@ export function addAuthOperator(auth: Command): void {
   operator
     .command("info")
     .aliases(["i", "show", "view"])
-    .description("Show Operator information")
-    .argument("[name]", "Operator to view")
+    .description("Print an operator's keys and URLs")
+    .argument("[name]", "The operator's name")
     .action((name: string | undefined) => {
       const store = new NscStore();
       outLine(operatorText(store, store.operator(name)));
     });
   operator
     .command("rm")
-    .description("Removes an Operator and its accounts; keys stay")
-    .argument("<name>", "Operator to remove")
-    .requiredOption("-f, --force", "Remove without prompting")
+    .description("Delete an operator and its accounts, but keep their keys")
+    .argument("<name>", "The operator's name")
+    .requiredOption("-f, --force", "Do not ask for confirmation")
     .action((name: string) => {
       const store = new NscStore();
       store.remove(store.operator(name).name);

@@ -41,8 +41,8 @@ export function addAuthUser(auth: Command): void {
   const user = auth
     .command("user")
     .aliases(["u", "usr", "users"])
-    .description("Manage Account Users");
-  const add = withRights(verb(user, "add", "Adds a new User", "Unique name for this User"));
+    .description("Create and change the users of an account");
+  const add = withRights(verb(user, "add", "Create a user and its key", "The new user's name"));
   add.action((name: string, account?: string) => {
     const place = placeOf(add, account);
     const { store, operator } = place;
@@ -57,7 +57,7 @@ export function addAuthUser(auth: Command): void {
     const jwt = sign(signerOf(store, place.account, operator), { subject: key.key, name, nats });
     save(place, name, jwt, key.seed);
   });
-  const edit = withRights(verb(user, "edit", "Edits User settings", "User to edit"));
+  const edit = withRights(verb(user, "edit", "Change a user's rights", "The user's name"));
   edit.action((name: string, account?: string) => {
     const place = placeOf(edit, account);
     const { token } = place.store.user(place.operator.name, place.account.name, name);
@@ -71,15 +71,15 @@ export function addAuthUser(auth: Command): void {
     save(place, name, jwt, place.store.seed(token.subject));
   });
   const list = ofOperator(user.command("ls").aliases(["list"]))
-    .description("List users")
-    .argument("[account]", "Account to query")
-    .option("-j, --json", "Produce JSON output");
+    .description("Print the users of an account")
+    .argument("[account]", "The account's name")
+    .option("-j, --json", "Print the result as JSON");
   list.action((account: string | undefined, { json }: { json?: boolean }) => {
     const place = placeOf(list, account);
     const users = place.store.users(place.operator.name, place.account.name);
     outLine(json === true ? toJson(users.map((each) => each.name)) : usersTable(place, users));
   });
-  const info = verb(user, "info", "Show User information", "User to view");
+  const info = verb(user, "info", "Print a user's key, limits and permissions", "The user's name");
   info.action((name: string, account?: string) => {
     const place = placeOf(info, account);
     outLine(userText(place, place.store.user(place.operator.name, place.account.name, name)));
@@ -87,10 +87,10 @@ export function addAuthUser(auth: Command): void {
   const remove = verb(
     user,
     "rm",
-    "Removes a user; its credentials stay valid until revoked",
-    "User to remove",
+    "Delete a user; its credentials stay valid until revoked",
+    "The user's name",
   );
-  remove.requiredOption("-f, --force", "Remove without prompting");
+  remove.requiredOption("-f, --force", "Do not ask for confirmation");
   remove.action((name: string, account?: string) => {
     const { store, operator, account: of } = placeOf(remove, account);
     store.remove(operator.name, of.name, store.user(operator.name, of.name, name).name);
@@ -104,7 +104,7 @@ function addRevoke(user: Command): void {
   const revoke = verb(
     user,
     "revoke",
-    "Revokes all credentials issued to a user so far",
+    "Revoke all credentials issued to a user so far",
     "User to revoke",
   );
   revoke.action((name: string, account?: string) => {
@@ -119,11 +119,11 @@ function addRevoke(user: Command): void {
 
 function addCreds(user: Command): void {
   const creds = ofOperator(user.command("creds").aliases(["cred", "credential"]))
-    .description("Creates a credential file for a user")
-    .argument("<file>", "The file to create")
-    .argument("<name>", "User to generate a credential for")
-    .argument("[account]", "Account to query")
-    .option("-f, --force", "Overwrite existing files");
+    .description("Write a user's JWT and seed into a .creds file")
+    .argument("<file>", "Path of the .creds file")
+    .argument("<name>", "The user's name")
+    .argument("[account]", "The account's name")
+    .option("-f, --force", "Replace the file if it exists");
   creds.action((file: string, name: string, account?: string) => {
     const { store, operator, account: of } = placeOf(creds, account);
     const { jwt, token } = store.user(operator.name, of.name, name);
@@ -144,14 +144,18 @@ function verb(user: Command, name: string, description: string, which: string): 
 
 function withRights(command: Command): Command {
   return command
-    .option("--payload <bytes>", "Maximum payload size to allow", wholeNumber)
-    .option("--subscriptions <number>", "Maximum subscription count to allow", wholeNumber)
-    .option("--bearer", "Enables the use of bearer tokens")
-    .option("--no-bearer", "Requires a signed nonce at login")
-    .option("--pub-allow <subject...>", "Allow publishing to a subject")
-    .option("--pub-deny <subject...>", "Deny publishing to a subject")
-    .option("--sub-allow <subject...>", "Allow subscribing to a subject")
-    .option("--sub-deny <subject...>", "Deny subscribing to a subject");
+    .option("--payload <bytes>", "Limit on the payloads that the user publishes", wholeNumber)
+    .option(
+      "--subscriptions <number>",
+      "Limit on the subscriptions of each connection",
+      wholeNumber,
+    )
+    .option("--bearer", "Let the JWT alone log in, without the seed")
+    .option("--no-bearer", "Require a signed nonce at login")
+    .option("--pub-allow <subject...>", "Subjects that the user may publish on")
+    .option("--pub-deny <subject...>", "Subjects that the user must not publish on")
+    .option("--sub-allow <subject...>", "Subjects that the user may receive")
+    .option("--sub-deny <subject...>", "Subjects that the user must not receive");
 }
 
 function placeOf(command: Command, account: string | undefined): Place {

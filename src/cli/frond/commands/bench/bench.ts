@@ -52,22 +52,32 @@ const REQUEST: BenchKind = {
 };
 
 export function addBench(program: Command): void {
-  const bench = program.command("bench").description("Benchmark utility");
-  const pub = subject(bench.command("pub").description("Publish Core NATS messages"));
+  const bench = program
+    .command("bench")
+    .description("Measure how many messages or requests a server carries");
+  const pub = subject(bench.command("pub").description("Measure the rate of publishing"));
   measured(common(sending(pub)), PUB, [pub]);
-  const sub = subject(bench.command("sub").description("Subscribe to Core NATS messages"));
+  const sub = subject(
+    bench.command("sub").description("Measure the rate at which messages arrive"),
+  );
   measured(
     common(sub.option("--multisubject", "Subscribe to the subjects below the given one")),
     SUB,
     [sub],
   );
 
-  const service = common(bench.command("service").description("Micro-service mode"));
+  const service = common(
+    bench.command("service").description("Measure requests and their replies"),
+  );
   const request = subject(
-    service.command("request").description("Send a request and wait for a reply"),
+    service
+      .command("request")
+      .description("Send requests one after another, and measure their rate"),
   );
   measured(sending(request), REQUEST, [service, request]);
-  const serve = subject(service.command("serve").description("Service requests"));
+  const serve = subject(
+    service.command("serve").description("Answer the requests of 'bench service request'"),
+  );
   served(serve, [service, serve]);
 
   const plainRequest = subject(
@@ -81,28 +91,28 @@ export function addBench(program: Command): void {
 }
 
 function subject(command: Command): Command {
-  return command.argument("<subject>", "Subject to use for the benchmark");
+  return command.argument("<subject>", "The subject of the measured messages");
 }
 
 function common(command: Command): Command {
   return command
-    .option("--clients <count>", "Number of concurrent clients", countOf, 1)
-    .option("--msgs <count>", "Number of messages to publish or subscribe to", countOf, 100_000)
-    .option("--size <size>", "Size of the test messages", byteSize, 128)
+    .option("--clients <count>", "How many connections work at the same time", countOf, 1)
+    .option("--msgs <count>", "How many messages the run sends or expects", countOf, 100_000)
+    .option("--size <size>", "Bytes in each payload, such as 128 or 4KB", byteSize, 128)
     .option("--sleep <duration>", "Sleep between messages or before a reply", duration, 0)
     .option("--progress", "Show a progress bar", true)
     .option("--no-progress")
-    .option("--csv <file>", "Save benchmark data to CSV file");
+    .option("--csv <file>", "Also write the results into this file, as CSV");
 }
 
 function sending(command: Command): Command {
   return command
-    .option("--payload <file>", "File containing a message payload to send")
-    .option("-H, --header <K:V>", "Adds headers to the message using K:V format", collect)
+    .option("--payload <file>", "Use this file's content as each payload")
+    .option("-H, --header <K:V>", "Add a header, written as name:value; may be repeated", collect)
     .option("--multisubject", "Publish each message on a different subject")
     .option(
       "--multisubjectmax <count>",
-      "The maximum number of subjects, 0 for no maximum",
+      "How many subjects --multisubject uses; 0 for no limit",
       countOf,
       100_000,
     )

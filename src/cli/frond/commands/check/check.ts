@@ -32,39 +32,43 @@ export function addCheck(program: Command): void {
   const server = program
     .command("server")
     .aliases(["srv", "sys", "system"])
-    .description("Server information");
+    .description("Commands that examine a server");
   const check = server
     .command("check")
-    .description("Health check for NATS servers")
+    .description("Test a server, and report the result to a monitoring system")
     .addOption(
-      new Option("--format <format>", "Render the check in a specific format")
+      new Option("--format <format>", "The format of the report")
         .choices(["nagios", "json", "prometheus", "text"])
         .default("nagios"),
     )
-    .option("--namespace <name>", "The prometheus namespace to use in output", "nats_server_check")
-    .option("--outfile <file>", "Save output to a file rather than STDOUT");
+    .option(
+      "--namespace <name>",
+      "Prefix of the metric names, with --format prometheus",
+      "nats_server_check",
+    )
+    .option("--outfile <file>", "Write the report into this file instead of printing it");
   const connection = check
     .command("connection")
     .alias("conn")
-    .description("Checks basic server connection")
-    .option(
-      "--connect-warn <duration>",
-      "Warning threshold for establishing connections",
-      duration,
-      500,
-    )
+    .description("Time a connect, a PING and a message through the server")
+    .option("--connect-warn <duration>", "Warn if connecting takes this long", duration, 500)
     .option(
       "--connect-critical <duration>",
-      "Critical threshold for establishing connections",
+      "Report critical if connecting takes this long",
       duration,
       1000,
     )
-    .option("--rtt-warn <duration>", "Warning threshold for server RTT", duration, 500)
-    .option("--rtt-critical <duration>", "Critical threshold for server RTT", duration, 1000)
-    .option("--req-warn <duration>", "Warning threshold for full round trip test", duration, 500)
+    .option("--rtt-warn <duration>", "Warn if a PING takes this long", duration, 500)
+    .option(
+      "--rtt-critical <duration>",
+      "Report critical if a PING takes this long",
+      duration,
+      1000,
+    )
+    .option("--req-warn <duration>", "Warn if the test message takes this long", duration, 500)
     .option(
       "--req-critical <duration>",
-      "Critical threshold for full round trip test",
+      "Report critical if the test message takes this long",
       duration,
       1000,
     );

@@ -22,7 +22,7 @@ export function addContext(program: Command): void {
   const context = program
     .command("context")
     .alias("ctx")
-    .description("Manage nats configuration contexts");
+    .description("Save connection settings under a name, shared with the nats command");
   addSaving(context);
   addEditing(context);
   addListing(context);
@@ -33,15 +33,15 @@ export function addContext(program: Command): void {
 function addSaving(context: Command): void {
   const withFlags = (command: Command): Command =>
     command
-      .option("--description <text>", "Set a friendly description for this context")
-      .option("--select", "Select the saved context as the default one")
-      .option("--embed", "Embeds credential content in the body of the context");
+      .option("--description <text>", "A note that 'context ls' shows beside the name")
+      .option("--select", "Also use this context from now on")
+      .option("--embed", "Store the credentials themselves, instead of the paths of their files");
   const add = withFlags(
     context
       .command("add")
       .aliases(["create", "save"])
-      .description("Update or create a context")
-      .argument("<name>", "The context name to act on"),
+      .description("Save the given connection flags in a new or existing context")
+      .argument("<name>", "The context's name"),
   );
   add.action(async (name: string) => {
     const store = new ContextStore();
@@ -52,9 +52,9 @@ function addSaving(context: Command): void {
     context
       .command("copy")
       .alias("cp")
-      .description("Copies an existing context")
-      .argument("<source>", "The name of the context to copy from")
-      .argument("<name>", "The name of the context to create"),
+      .description("Save a context under a second name, with the given flags applied")
+      .argument("<source>", "The existing context")
+      .argument("<name>", "The copy's name"),
   );
   copy.action(async (source: string, name: string) => {
     const store = new ContextStore();
@@ -80,8 +80,8 @@ function addEditing(context: Command): void {
   const edit = context
     .command("edit")
     .alias("vi")
-    .description("Edit a context in your EDITOR")
-    .argument("<name>", "The context name to edit");
+    .description("Open a context's file in the program that $EDITOR names")
+    .argument("<name>", "The context's name");
   edit.action(async (name: string) => {
     editContext(new ContextStore(), name);
     await show(edit, name);
@@ -92,9 +92,9 @@ function addListing(context: Command): void {
   context
     .command("ls")
     .aliases(["list", "l"])
-    .description("List known contexts")
-    .option("-j, --json", "Show the list in JSON format")
-    .option("--names", "List just the names of known contexts")
+    .description("Print the saved contexts")
+    .option("-j, --json", "Print the result as JSON")
+    .option("--names", "Print one name per line, and nothing else")
     .action((options: { json?: boolean; names?: boolean }) => {
       const store = new ContextStore();
       const known = store.names().flatMap((name) => {
@@ -119,9 +119,9 @@ function addListing(context: Command): void {
   context
     .command("rm")
     .alias("remove")
-    .description("Remove a context")
-    .argument("<name>", "The context name to remove")
-    .option("-f, --force", "Force remove without prompting")
+    .description("Delete a saved context")
+    .argument("<name>", "The context's name")
+    .option("-f, --force", "Do not ask for confirmation")
     .action(async (name: string, options: { force?: boolean }) => {
       const store = new ContextStore();
       if (store.selected() === name) {
@@ -140,15 +140,15 @@ function addSelecting(context: Command): void {
   const select = context
     .command("select")
     .aliases(["switch", "set"])
-    .description("Select the default context")
-    .argument("<name>", "The context name to select");
+    .description("Use a context for all commands that have no --context")
+    .argument("<name>", "The context's name");
   select.action(async (name: string) => {
     new ContextStore().select(name);
     await show(select, name);
   });
   context
     .command("unselect")
-    .description("Ensures that no context is the default context")
+    .description("Stop using the selected context")
     .action(() => {
       const store = new ContextStore();
       const selected = store.selected();
@@ -162,7 +162,7 @@ function addSelecting(context: Command): void {
   const previous = context
     .command("previous")
     .alias("-")
-    .description("Switch to the previous context");
+    .description("Return to the context that was selected before this one");
   previous.action(async () => {
     const store = new ContextStore();
     const name = store.previous();
@@ -175,18 +175,18 @@ function addShowing(context: Command): void {
   const info = context
     .command("info")
     .aliases(["show", "v", "view"])
-    .description("Display information on the current or named context")
-    .argument("[name]", "The context name to show")
-    .option("-j, --json", "Show the context in JSON format")
-    .option("--connect", "Attempts to connect to NATS using the context while validating");
+    .description("Print a context's settings")
+    .argument("[name]", "The context's name (default: the selected one)")
+    .option("-j, --json", "Print the result as JSON")
+    .option("--connect", "Also test the settings by connecting to the server");
   info.action(async (name: string | undefined) => {
     await show(info, name, info.opts());
   });
   const validate = context
     .command("validate")
-    .description("Validate one or all contexts")
-    .argument("[name]", "Validate a specific context, validates all when not supplied")
-    .option("--connect", "Attempts to connect to NATS using the context while validating");
+    .description("Check saved contexts for errors")
+    .argument("[name]", "The context's name (default: every context)")
+    .option("--connect", "Also test the settings by connecting to the server");
   validate.action(async (name: string | undefined) => {
     let faults = 0;
     for (const each of name === undefined ? new ContextStore().names() : [name]) {

@@ -18,7 +18,7 @@ export function addDoctor(program: Command): void {
       "The server's file; add its hub's and cluster members' files to check them together",
     )
     .option("-q, --quiet", "Leave out notes")
-    .option("-j, --json", "Produce JSON output");
+    .option("-j, --json", "Print the result as JSON");
   command.action(async (options: { config: string[]; quiet?: boolean; json?: boolean }) => {
     // Imported lazily, so that other commands do not load the server's code.
     const { examine } = await import("./run-checks.ts");

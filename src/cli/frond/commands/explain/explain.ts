@@ -25,7 +25,7 @@ export function addExplain(program: Command): void {
       "-A, --account <name>",
       "The account it would be published in (default: $G; with -c, that of the first remote)",
     )
-    .option("-j, --json", "Produce JSON output")
+    .option("-j, --json", "Print the result as JSON")
     .addHelpText(
       "after",
       `

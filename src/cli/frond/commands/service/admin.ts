@@ -147,7 +147,7 @@ function addAccounts(service: Command): void {
     .command("ls")
     .description("List accounts")
     .argument("<dir>", "The service's folder")
-    .option("-j, --json", "Produce JSON output");
+    .option("-j, --json", "Print the result as JSON");
   list.action(async (dir: string, { json }: { json?: boolean }) => {
     const found = await (await Admin.of(dir)).accounts();
     outLine(json === true ? toJson(found) : accountsTable(found));

@@ -138,7 +138,7 @@ function common(command: Command): Command {
   return command
     .option("--service <url>", "The account service (default: that of the operator in nsc's store)")
     .option("--operator <name>", "The operator in nsc's store")
-    .option("-j, --json", "Produce JSON output");
+    .option("-j, --json", "Print the result as JSON");
 }
 
 function ofAccount(command: Command): Command {

@@ -24,7 +24,7 @@ export function addSpool(program: Command): void {
       .argument("[dir]", "A spool directory, or the folder of one spool (default: ./spool)")
       .option("-c, --config <file>", "Use the spool directories of this configuration file")
       .option("--peer <text>", "Only the spool of this remote address, leaf user or leaf name")
-      .option("-j, --json", "Produce JSON output");
+      .option("-j, --json", "Print the result as JSON");
   verb("ls", "List spools with their size and oldest message").alias("list").action(list);
   verb("peek", "Show the oldest messages without removing them")
     .option("--subject <subject>", "Only messages on this subject, which may have wildcards")

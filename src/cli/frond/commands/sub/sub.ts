@@ -34,29 +34,34 @@ export function addSub(program: Command): void {
   const command = program
     .command("subscribe")
     .alias("sub")
-    .description("Generic subscription client")
-    .argument("[subjects...]", "Subjects to subscribe to")
-    .option("--queue <queue>", "Subscribe to a named queue group")
-    .option("-r, --raw", "Show the raw data received")
-    .option("--translate <command>", "Run the message data through this command before output")
-    .option("--match-replies", "Match replies to requests")
-    .option("-i, --inbox", "Subscribes to a generated inbox")
-    .option("--count <count>", "Quit after receiving this many messages", countOf, 0)
-    .option("--dump <directory>", "Dump messages to files, one each; - for null terminated output")
-    .option("--headers-only", "Do not render any data, shows only headers")
-    .option("--subjects-only", "Prints only the messages' subjects")
-    .option("-I, --ignore-subject <subject>", "Subjects whose messages are ignored", collect)
+    .description("Print the messages that arrive on some subjects")
+    .argument("[subjects...]", "The subjects, which may have wildcards")
+    .option("--queue <queue>", "Share the messages with the other members of this queue group")
+    .option("-r, --raw", "Print only the body of each message")
     .option(
-      "--wait <duration>",
-      "Unsubscribe after this amount of time without any traffic",
-      duration,
-      0,
+      "--translate <command>",
+      "Pipe each body into this program, and print its output instead",
     )
-    .option("--report-subjects", "Reports the subjects that receive data")
-    .option("--report-subscriptions", "Reports the subscriptions that receive data")
-    .option("--report-top <count>", "Number of subjects to show in a report", countOf, 10)
-    .option("-t, --timestamp", "Show timestamps in output")
-    .option("-d, --delta-time", "Show time since start in output");
+    .option("--match-replies", "Print each request together with its reply")
+    .option("-i, --inbox", "Listen on a new, unique reply subject")
+    .option("--count <count>", "Exit after this number of messages; 0 for never", countOf, 0)
+    .option(
+      "--dump <directory>",
+      "Save each message as a file here; with -, print them separated by NUL bytes",
+    )
+    .option("--headers-only", "Leave out the bodies")
+    .option("--subjects-only", "Leave out the headers and bodies")
+    .option(
+      "-I, --ignore-subject <subject>",
+      "Skip messages on this subject; may be repeated",
+      collect,
+    )
+    .option("--wait <duration>", "Exit when no message has arrived for this long", duration, 0)
+    .option("--report-subjects", "Show a table of messages and bytes per subject")
+    .option("--report-subscriptions", "Show a table of messages and bytes per subscription")
+    .option("--report-top <count>", "How many rows that table has", countOf, 10)
+    .option("-t, --timestamp", "Print when each message arrived")
+    .option("-d, --delta-time", "Print how long after the start each message arrived");
   command.action(async (subjects: string[]) => {
     const options = command.opts<SubOptions>();
     checkOptions(subjects, options);
