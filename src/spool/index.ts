@@ -12,6 +12,7 @@ export {
 export { Hub } from "./hub/hub.ts";
 export { hasAt } from "./hub/publish-ack.ts";
 export type { HubLink } from "./hub/requests.ts";
+export { withRemainingExpiry } from "./mqtt-expiry.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
 export { SpoolRecord } from "./record.ts";
 export { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./sending/peer.ts";

@@ -55,6 +55,8 @@ export interface EngineHooks {
   holdsPong: ((link: Link, send: () => void) => boolean) | null;
   /** A permitted message has headers. If this returns true, the feature has routed it. */
   takesMessage: ((link: Link, m: Message) => boolean) | null;
+  /** A new leaf link is about to get the account's interest. */
+  leafOpening?: (link: Link) => void;
   /** A leaf link has announced or withdrawn interest in a subject. */
   leafInterest: ((link: Link, subject: string) => void) | null;
 }

@@ -23,6 +23,7 @@ import {
   type Spool,
   type SpoolRecord,
   type Verdict,
+  withRemainingExpiry,
 } from "../../spool/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
 import type { SpoolLink } from "./spool-link.ts";
@@ -109,7 +110,7 @@ export class LinkPeer implements Peer {
 
   judge(record: SpoolRecord): Verdict {
     const hub = this.#hub;
-    const verdict = this.#judgeByLink(record);
+    const verdict = this.#judgeByLink(withRemainingExpiry(record, this.#spool.queue));
     if (verdict === "blocked" || verdict === "unneeded") return verdict;
     hub.now = this.#engine.now;
     this.#needsAck = hub.needsAck(record);
@@ -176,6 +177,7 @@ export class LinkPeer implements Peer {
       (sendFilter === null || match.allows(sendFilter, this.#subject)) &&
       (quietSend === null || !record.isReserved || quietSend.allows(record.subject));
     if (!isPermitted) {
+      if (record.isReserved && this.#policy.isUnneeded(link, record.subject)) return "unneeded";
       this.#shared.denials.add(record, "subject", this.#engine.now);
       return this.#blocked("error", "the link's permissions do not allow it");
     }

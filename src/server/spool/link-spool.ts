@@ -220,6 +220,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.spool.reconsider(subject);
   }
 
+  reconsider(pattern: Latin1): void {
+    this.spool.reconsider(pattern);
+  }
+
   #take(source: Link | null, m: Message, index: number): number {
     // Of overlapping subjects, only the first stores the message.
     if (this.#selection.indexOf(m) !== index) return 0;

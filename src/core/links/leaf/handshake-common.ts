@@ -67,6 +67,7 @@ export function register(engine: LinksHost, link: Link): void {
   if (!isOpen(link)) return;
   link.enter("register");
   logDomainBorder(engine, link, leaf);
+  engine.hooks.leafOpening?.(link);
   engine.output.announcer.announceNow();
   engine.output.announcer.open(link);
   // Announcing the interest may have closed the link, which must then not be reported as ready.

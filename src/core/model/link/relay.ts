@@ -15,4 +15,6 @@ export interface Relay {
   incoming(m: Message): Message | null;
   /** The peer subscribed to a subject. */
   subscribed(subject: Latin1, queue: Latin1): void;
+  /** A feature's rules for these subjects have changed, so their waiting messages are judged again. */
+  reconsider?(pattern: Latin1): void;
 }
