@@ -2,8 +2,6 @@
 
 /** The closest of `names`, or null if none is close. Letter case, `-` and `_` do not count. */
 export function nearestName(typed: string, names: Iterable<string>): string | null {
-  // A byte order mark is no typing mistake, and the name already looks right in an editor.
-  if (typed.startsWith("\ufeff")) return null;
   const word = folded(typed);
   // One mistake for every three letters, so that short words do not match everything.
   let allowed = Math.min(3, Math.floor(word.length / 3));

@@ -7,7 +7,16 @@ import { decodeUtf8, latin1 } from "../../core/index.ts";
 
 export const END = 0;
 
-export const isBlank = (c: number): boolean => c === 0x20 || c === 0x09;
+export const isPlainBlank = (c: number): boolean => c === 0x20 || c === 0x09;
+
+/**
+ * A space outside ASCII, such as the no-break space in text copied from a web page, or the byte
+ * order mark of a file that was appended to another.
+ */
+export const isUnicodeBlank = (c: number): boolean =>
+  c > 0x7f && /^[\p{Zs}\uFEFF]$/u.test(String.fromCodePoint(c));
+
+export const isBlank = (c: number): boolean => isPlainBlank(c) || isUnicodeBlank(c);
 
 export const isNewline = (c: number): boolean => c === 0x0a || c === 0x0d;
 
@@ -15,7 +24,7 @@ export const isKeySeparator = (c: number): boolean => c === 0x3d || c === 0x3a;
 
 export function isSpace(c: number): boolean {
   if (c === 0x20 || (c >= 0x09 && c <= 0x0d)) return true;
-  return c > 0x7f && (c === 0x85 || /^\p{Z}$/u.test(String.fromCodePoint(c)));
+  return c > 0x7f && /^[\p{Z}\u0085\uFEFF]$/u.test(String.fromCodePoint(c));
 }
 
 export function isDigit(c: number): boolean {

@@ -5,7 +5,14 @@
  * peeking at a newline moves the line start. A token's column is measured from the line start that
  * was current when the previous token ended.
  */
-import { END, textOfBytes, hasBrokenBytes, utf8Length } from "./characters.ts";
+import {
+  END,
+  textOfBytes,
+  hasBrokenBytes,
+  isPlainBlank,
+  isUnicodeBlank,
+  utf8Length,
+} from "./characters.ts";
 
 export type TokenKind =
   | "error"
@@ -29,6 +36,9 @@ export interface Token {
   readonly line: number;
   readonly column: number;
 }
+
+/** Unicode spaces, and then a comment or anything else that ends an unquoted value. */
+const TRAILING_BLANKS = /[\p{Zs}\uFEFF]{1,256}(?:[ \t\r\n;,}\]#]|\/\/|$)/uy;
 
 export class Cursor {
   /** Tokens not yet taken. */
@@ -83,6 +93,16 @@ export class Cursor {
   /** The character before the one just read. */
   before(): number {
     return this.#text.codePointAt(this.#at - 2) ?? END;
+  }
+
+  /**
+   * Whether `c`, which was just read, is a space that ends an unquoted value. A Unicode space in
+   * the middle of a word belongs to it, as in nats-server.
+   */
+  endsAtBlank(c: number): boolean {
+    if (!isUnicodeBlank(c)) return isPlainBlank(c);
+    TRAILING_BLANKS.lastIndex = this.#at - this.#width;
+    return TRAILING_BLANKS.test(this.#text);
   }
 
   consumed(): boolean {

@@ -5,7 +5,7 @@
  * Numbers have quirks that files in the wild depend on: an integer is not ended by `]`, a suffixed
  * one before `]` is a string, and digits followed by anything unexpected turn into a bare string.
  */
-import { END, glyph, isBlank, isDigit, isNewline, isScale, shown } from "./characters.ts";
+import { END, glyph, isDigit, isNewline, isScale, shown } from "./characters.ts";
 import type { Cursor, TokenKind } from "./cursor.ts";
 
 const BOOLEANS = new Set(["true", "false", "on", "off", "yes", "no"]);
@@ -90,19 +90,21 @@ function bareString(cursor: Cursor): boolean {
       if (!escape(cursor)) return false;
     } else if (c === 0x27) {
       return closeQuote(cursor);
-    } else if (endsBareWord(c)) {
+    } else if (endsBareWord(cursor, c)) {
       cursor.backup();
       return bareWord(cursor);
     }
   }
 }
 
-function endsBareWord(c: number): boolean {
-  return endsNumber(c) || c === 0x5d;
+function endsBareWord(cursor: Cursor, c: number): boolean {
+  return endsNumber(cursor, c) || c === 0x5d;
 }
 
-function endsNumber(c: number): boolean {
-  return isNewline(c) || isBlank(c) || c === END || c === 0x3b || c === 0x2c || c === 0x7d;
+function endsNumber(cursor: Cursor, c: number): boolean {
+  return (
+    isNewline(c) || cursor.endsAtBlank(c) || c === END || c === 0x3b || c === 0x2c || c === 0x7d
+  );
 }
 
 function bareWord(cursor: Cursor): true {
@@ -169,7 +171,7 @@ function number(cursor: Cursor): boolean {
     }
     if (c === 0x2e) return float(cursor);
     if (isScale(c)) return scaledInteger(cursor);
-    if (!endsNumber(c)) return bareString(cursor);
+    if (!endsNumber(cursor, c)) return bareString(cursor);
     cursor.backup();
     return done(cursor, "integer");
   }
@@ -193,8 +195,9 @@ function negativeNumber(cursor: Cursor): boolean {
 function scaledInteger(cursor: Cursor): boolean {
   let c = cursor.next();
   while (c !== END && "bBiI".includes(glyph(c))) c = cursor.next();
+  const ends = endsNumber(cursor, c);
   cursor.backup();
-  return endsNumber(c) ? done(cursor, "integer") : bareString(cursor);
+  return ends ? done(cursor, "integer") : bareString(cursor);
 }
 
 /** Lexes the digits after a decimal point. A second dot makes the value an IP address string. */

@@ -269,7 +269,8 @@ export class Lexer {
     cursor.backup();
     for (;;) {
       const next = cursor.next();
-      const ends = isNewline(next) || isBlank(next) || next === END || next === SEMICOLON;
+      const ends =
+        isNewline(next) || cursor.endsAtBlank(next) || next === END || next === SEMICOLON;
       if (!ends && next !== CLOSE_BRACE && next !== SINGLE_QUOTE) continue;
       cursor.backup();
       cursor.emit("include");

@@ -56,7 +56,8 @@ export function parseText(
   fractions = NO_FRACTIONS,
   depth = 0,
 ): Entries {
-  return new Parser(host, text, file, fractions, new Set(), depth).parse();
+  const withoutMark = text.replace(/^\uFEFF/, "");
+  return new Parser(host, withoutMark, file, fractions, new Set(), depth).parse();
 }
 
 class Parser {

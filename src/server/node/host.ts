@@ -26,13 +26,20 @@ export function includePaths(platform: PlatformPath): Pick<ConfigHost, "join" | 
   return { join: (a, b) => platform.join(a, b), dirname: (file) => platform.dirname(file) };
 }
 
+/** Decodes UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell's `>` writes. */
+function textOfFile(bytes: Buffer): string {
+  const mark = bytes.length >= 2 && bytes.length % 2 === 0 ? bytes.readUInt16BE() : 0;
+  if (mark === 0xfffe) return bytes.toString("utf16le", 2);
+  if (mark === 0xfeff) return bytes.swap16().toString("utf16le", 2);
+  const text = bytes.toString("utf8");
+  // U+FFFD may mean invalid UTF-8 or be in the file itself, so decode the bytes exactly.
+  return text.includes("\uFFFD") ? textOfBytes(bytes) : text;
+}
+
 const HOST: ConfigHost = {
   readFile(path) {
     try {
-      const bytes = readFileSync(path);
-      const text = bytes.toString("utf8");
-      // U+FFFD may mean invalid UTF-8 or be in the file itself, so decode the bytes exactly.
-      return text.includes("\uFFFD") ? textOfBytes(bytes) : text;
+      return textOfFile(readFileSync(path));
     } catch (error) {
       const operation = error instanceof Error && "syscall" in error ? error.syscall : "open";
       throw new Error(fileErrorText(String(operation), path, error), { cause: error });
