@@ -98,6 +98,11 @@ class ScenarioRunner(RetryRules, unittest.TestCase):
         self.assertEqual(self.run_case("rep.skip('no namespaces')"), (0, 1))
         self.assertEqual(self.lines, ["skip test_case: no namespaces", "0 passed, 0 failed, 1 skipped, 0 retried"])
 
+    def test_a_line_scenario_is_skipped_where_network_namespaces_are_unavailable(self):
+        without_unshare = "import os, packet_line; os.environ['PATH'] = ''; packet_line.enter_own_network()"
+        self.assertEqual(self.run_case(without_unshare), (0, 1))
+        self.assertRegex(self.lines[0], "^skip test_case: a network namespace .* is not available")
+
     def test_a_script_that_dies_without_output_fails(self):
         self.assertEqual(self.run_case("import os; os._exit(3)"), (1, 1))
 

@@ -15,6 +15,11 @@ TIMEOUT_SECONDS = 400
 ERROR_OF_EXIT_CODE = {rep.EXIT_TRANSIENT: Transient, rep.EXIT_SKIP: Skip}
 
 
+def mostly_waits(path):
+    """Scenarios on an emulated line spend their time waiting for it, each in its own network namespace."""
+    return "from linekit import" in path.read_text()
+
+
 def run_script(path, sut, ref):
     process = subprocess.Popen(
         [sys.executable, path.name, sut, ref],
@@ -49,7 +54,7 @@ def main():
     parser.add_argument("files", nargs="*", type=Path)
     args = parser.parse_args()
     cases = [
-        Case(path.stem, partial(run_script, path, args.sut, args.ref))
+        Case(path.stem, partial(run_script, path, args.sut, args.ref), mostly_waits(path))
         for path in args.files or sorted(Path(__file__).parent.glob("[0-9]*.py"))
         if not args.k or any(word in path.name for word in args.k)
     ]
