@@ -149,16 +149,12 @@ declare class ConfigError extends Error {
     constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
 }
 
-interface CertificateInput {
-    readonly certFile?: string | undefined;
-    readonly keyFile?: string | undefined;
-}
-interface CompressionInput {
-    readonly mode?: string | undefined;
-    readonly rttThresholds?: readonly (number | string)[] | undefined;
-}
-interface MigrateInput {
-    readonly leaderMigrateDelay?: number | string | undefined;
+/** A server in the same process, which a program may pass in place of its URL. */
+interface ServerAddress {
+    /** Where other members of the cluster connect. */
+    readonly routeUrl: string;
+    /** Where leaf nodes connect. */
+    readonly leafUrl: string;
 }
 
 interface TlsInput {
@@ -204,27 +200,6 @@ interface TlsInput {
      */
     readonly handshakeFirst?: boolean | string | undefined;
 }
-interface ProxyInput {
-    /** The proxy's `http://` or `https://` URL. */
-    readonly url?: string | undefined;
-    /** The user name for the proxy. Requires `password`. */
-    readonly username?: string | undefined;
-    /** The password for the proxy. Requires `username`. */
-    readonly password?: string | undefined;
-    /** Timeout for connecting through the proxy. Default: `0s`. */
-    readonly timeout?: number | string | undefined;
-    /** TLS settings for the connection to an `https` proxy. */
-    readonly tls?: TlsInput | null | undefined;
-}
-
-/** A server in the same process, which a program may pass in place of its URL. */
-interface ServerAddress {
-    /** Where other members of the cluster connect. */
-    readonly routeUrl: string;
-    /** Where leaf nodes connect. */
-    readonly leafUrl: string;
-}
-
 interface RemoteOptionsInput {
     /**
      * The token, or a function that returns it before each connection attempt. Not available in
@@ -340,6 +315,18 @@ interface RemoteOptionsInput {
      */
     readonly filter?: LinkFilter | null | undefined;
 }
+interface ProxyInput {
+    /** The proxy's `http://` or `https://` URL. */
+    readonly url?: string | undefined;
+    /** The user name for the proxy. Requires `password`. */
+    readonly username?: string | undefined;
+    /** The password for the proxy. Requires `username`. */
+    readonly password?: string | undefined;
+    /** Timeout for connecting through the proxy. Default: `0s`. */
+    readonly timeout?: number | string | undefined;
+    /** TLS settings for the connection to an `https` proxy. */
+    readonly tls?: TlsInput | null | undefined;
+}
 interface LeafnodesSpoolInput {
     /** The subjects to store and forward. Required. */
     readonly subjects?: string | readonly string[] | undefined;
@@ -379,6 +366,17 @@ interface LeafnodesSpoolInput {
     readonly confirm?: "auto" | "stream" | "hub" | undefined;
     /** Spooled subjects of which only the newest message waits. */
     readonly latest?: string | readonly string[] | undefined;
+}
+interface CertificateInput {
+    readonly certFile?: string | undefined;
+    readonly keyFile?: string | undefined;
+}
+interface CompressionInput {
+    readonly mode?: string | undefined;
+    readonly rttThresholds?: readonly (number | string)[] | undefined;
+}
+interface MigrateInput {
+    readonly leaderMigrateDelay?: number | string | undefined;
 }
 
 /** A message payload. A string is sent as UTF-8. */

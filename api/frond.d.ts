@@ -149,975 +149,12 @@ declare class ConfigError extends Error {
     constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
 }
 
-interface JetstreamInput {
-    /** `false` turns JetStream off and keeps the domain. Default: `true`. */
-    readonly enabled?: boolean | undefined;
-    /**
-     * Streams are stored in the folder `jetstream` below this one. Without it, a command uses the
-     * temporary folder and a program's server writes no files.
-     */
-    readonly storeDir?: string | null | undefined;
-    /**
-     * Total size of memory streams; 75 % of the machine's memory by default. A reload may raise it.
-     */
-    readonly maxMemoryStore?: number | string | null | undefined;
-    /**
-     * Total size of file streams; 75 % of the available disk space by default. A reload may raise it.
-     */
-    readonly maxFileStore?: number | string | null | undefined;
-    /** The name by which other servers reach this JetStream. */
-    readonly domain?: string | undefined;
-    /**
-     * How often files are synced to disk; `always` syncs before each acknowledgement. Default:
-     * `2m0s`.
-     */
-    readonly syncInterval?: number | string | undefined;
-    /** Refuse API requests with unknown JSON members. Default: `true`. */
-    readonly strict?: boolean | undefined;
-    /** Encrypts stored data with this secret. */
-    readonly key?: string | undefined;
-    /** The previous `key`, while it is being replaced. */
-    readonly prevKey?: string | undefined;
-    /** The cipher used with `key`. Default: `chacha`. */
-    readonly cipher?: "chacha" | "aes" | undefined;
-    /** Limits for all streams and consumers. */
-    readonly limits?: JetstreamLimitsInput | undefined;
-    /** Maximum number of messages queued for one stream. Default: `100000`. */
-    readonly maxBufferedMsgs?: number | undefined;
-    /** Maximum size of the messages queued for one stream. Default: `134217728`. */
-    readonly maxBufferedSize?: number | string | undefined;
-    /** Maximum number of queued API requests. Default: `10000`. */
-    readonly requestQueueLimit?: number | undefined;
-    /** Maximum number of queued INFO, NAMES and LIST requests. Defaults to `request_queue_limit`. */
-    readonly infoQueueLimit?: number | null | undefined;
-    /** `will_extend` is refused; see the JetStream guide. */
-    readonly extensionHint?: string | undefined;
-    /** Has no effect: only JetStream clusters use it. */
-    readonly uniqueTag?: string | undefined;
-    /** Has no effect: only JetStream clusters use it. */
-    readonly maxOutstandingCatchup?: number | string | null | undefined;
-    /** Has no effect: Node's thread pool limits concurrent disk operations. Default: `4096`. */
-    readonly maxConcurrentIo?: number | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `0`. */
-    readonly metaCompact?: number | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `0`. */
-    readonly metaCompactSize?: number | string | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `false`. */
-    readonly metaCompactSync?: boolean | undefined;
-    /** Not supported; use `key`. */
-    readonly tpm?: false | Readonly<Record<string, never>> | null | undefined;
-}
-interface AccountJetstreamInput {
-    /** Total size of memory streams; -1 is unlimited. Default: `-1`. */
-    readonly maxMemory?: number | undefined;
-    /** Total size of file streams; -1 is unlimited. Default: `-1`. */
-    readonly maxStore?: number | undefined;
-    /** Streams; -1 is unlimited. Default: `-1`. */
-    readonly maxStreams?: number | undefined;
-    /** Consumers per stream; -1 is unlimited. Default: `-1`. */
-    readonly maxConsumers?: number | undefined;
-    /** Largest `max_ack_pending` of a consumer; -1 is unlimited. Default: `-1`. */
-    readonly maxAckPending?: number | undefined;
-    /** Largest `max_bytes` of a memory stream; -1 is unlimited. Default: `-1`. */
-    readonly memoryMaxStreamBytes?: number | undefined;
-    /** Largest `max_bytes` of a file stream; -1 is unlimited. Default: `-1`. */
-    readonly storeMaxStreamBytes?: number | undefined;
-    /** Every stream must set `max_bytes`. Default: `false`. */
-    readonly maxBytesRequired?: boolean | undefined;
-    /** Has no effect: only JetStream clusters use it. */
-    readonly clusterTraffic?: string | undefined;
-}
-interface JetstreamLimitsInput {
-    /** Largest `max_ack_pending` of a consumer; 0 is unlimited. Default: `0`. */
-    readonly maxAckPending?: number | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `0`. */
-    readonly maxHaAssets?: number | undefined;
-    /** Largest batch of a pull request; 0 is unlimited. Default: `0`. */
-    readonly maxRequestBatch?: number | undefined;
-    /** Longest `duplicate_window`; 0 is unlimited. Default: `0s`. */
-    readonly duplicateWindow?: number | string | undefined;
-    /**
-     * Consumers per stream when neither stream nor account sets a limit; -1 is unlimited. Default:
-     * `1000`.
-     */
-    readonly defaultMaxConsumers?: number | undefined;
-    /** Limits of atomic batches. */
-    readonly batch?: JetstreamLimitsBatchInput | undefined;
-}
-interface JetstreamLimitsBatchInput {
-    /** Open atomic batches per stream; 0 means 50. Default: `0`. */
-    readonly maxInflightPerStream?: number | undefined;
-    /** Open atomic batches per server; 0 means 1000. Default: `0`. */
-    readonly maxInflightTotal?: number | undefined;
-    /** Messages per atomic batch; 0 means 1000. Default: `0`. */
-    readonly maxMsgs?: number | undefined;
-    /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
-    readonly timeout?: number | string | undefined;
-}
-
-interface MappingInput {
-    readonly destination?: string | undefined;
-    readonly weight?: number | string | undefined;
-    readonly cluster?: string | undefined;
-}
-interface ResolverInput {
-    readonly type?: string | undefined;
-    readonly dir?: string | undefined;
-    readonly allowDelete?: boolean | undefined;
-    readonly hardDelete?: boolean | undefined;
-    readonly interval?: number | string | undefined;
-    readonly limit?: number | undefined;
-    readonly ttl?: number | string | undefined;
-    readonly timeout?: number | string | undefined;
-}
-interface PermissionsInput {
-    readonly publish?: string | readonly string[] | SubjectRulesInput | undefined;
-    readonly subscribe?: string | readonly string[] | SubjectRulesInput | undefined;
-    readonly allowResponses?: boolean | ResponsesInput | undefined;
-}
-interface ExportInput {
-    readonly stream?: string | undefined;
-    readonly service?: string | undefined;
-    readonly accounts?: readonly string[] | undefined;
-    readonly accountTokenPosition?: number | undefined;
-    readonly responseType?: string | undefined;
-    readonly responseThreshold?: number | string | undefined;
-    readonly latency?: string | LatencyInput | undefined;
-    readonly allowTrace?: boolean | undefined;
-}
-interface ImportInput {
-    readonly stream?: ImportSourceInput | undefined;
-    readonly service?: ImportSourceInput | undefined;
-    readonly prefix?: string | undefined;
-    readonly to?: string | undefined;
-    readonly share?: boolean | undefined;
-    readonly allowTrace?: boolean | undefined;
-}
-interface MsgTraceInput {
-    readonly dest?: string | undefined;
-    readonly sampling?: number | string | undefined;
-}
-interface CertificateInput {
-    readonly certFile?: string | undefined;
-    readonly keyFile?: string | undefined;
-}
-interface TrustedProxyInput {
-    readonly key?: string | undefined;
-}
-interface CompressionInput {
-    readonly mode?: string | undefined;
-    readonly rttThresholds?: readonly (number | string)[] | undefined;
-}
-interface RoutePermissionsInput {
-    readonly import?: string | readonly string[] | SubjectRulesInput | undefined;
-    readonly export?: string | readonly string[] | SubjectRulesInput | undefined;
-}
-interface MigrateInput {
-    readonly leaderMigrateDelay?: number | string | undefined;
-}
-interface SubjectRulesInput {
-    readonly allow?: string | readonly string[] | undefined;
-    readonly deny?: string | readonly string[] | undefined;
-}
-interface ResponsesInput {
-    readonly max?: number | undefined;
-    readonly expires?: number | string | undefined;
-}
-interface LatencyInput {
-    readonly subject?: string | undefined;
-    readonly sampling?: number | string | undefined;
-}
-interface ImportSourceInput {
-    readonly account?: string | undefined;
-    readonly subject?: string | undefined;
-}
-
-interface UiInput {
-    /**
-     * The secret for disabling, enabling and reconnecting remotes. Without it the dashboard is
-     * read-only.
-     */
-    readonly token?: string | null | undefined;
-    /**
-     * The most dashboard pages that may be open at once. 0 turns the dashboard off. Default: `16`.
-     */
-    readonly maxPages?: number | undefined;
-    /**
-     * Record events and detailed charts of all links also while no page is open. Default: `false`.
-     */
-    readonly keepHistory?: boolean | undefined;
-    /**
-     * Let NATS users log in to watch subjects and read spools, streams and buckets. Default: `false`.
-     */
-    readonly messages?: boolean | undefined;
-    /** Host names under which a page without HTTPS may show other servers. */
-    readonly hosts?: string | readonly string[] | undefined;
-}
-interface AuthorizationInput {
-    /** Users of the global account `$G`, each with a name and password or with an nkey. */
-    readonly users?: readonly UserInput[] | undefined;
-    /** The user name, if there is only a single user. */
-    readonly user?: string | undefined;
-    /** The single user's password, as plain text or a bcrypt hash. */
-    readonly password?: string | undefined;
-    /** A shared secret that clients send instead of a user name, as plain text or a bcrypt hash. */
-    readonly token?: string | undefined;
-    /**
-     * Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
-     */
-    readonly timeout?: number | string | null | undefined;
-    /** Permissions for users that have none of their own. */
-    readonly defaultPermissions?: PermissionsInput | null | undefined;
-    /** Permissions for users that have none of their own. */
-    readonly defaultPermission?: PermissionsInput | null | undefined;
-    /** Delegate authentication to a NATS service. */
-    readonly authCallout?: AuthCalloutInput | null | undefined;
-    /** Accept only clients that connect through a trusted proxy. Default: `false`. */
-    readonly proxyRequired?: boolean | undefined;
-}
-interface AccountInput {
-    /** The account's users, in the same format as in `authorization`. */
-    readonly users?: readonly UserInput[] | undefined;
-    /** The account's public key. */
-    readonly nkey?: string | null | undefined;
-    /** Permissions for users that have none of their own. */
-    readonly defaultPermissions?: PermissionsInput | null | undefined;
-    /** Streams and services that other accounts may import. */
-    readonly exports?: readonly ExportInput[] | undefined;
-    /** Streams and services imported from other accounts. */
-    readonly imports?: readonly ImportInput[] | undefined;
-    /** Subject mappings of the account. */
-    readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
-    /** Limits on the account's connections, subscriptions and message size. */
-    readonly limits?: LimitsInput | undefined;
-    /** Enable JetStream for the account. A block also sets its limits. */
-    readonly jetstream?: boolean | "enabled" | "disabled" | AccountJetstreamInput | null | undefined;
-    /** The subject that receives traces of messages with a sampled `traceparent` header. */
-    readonly msgTrace?: string | MsgTraceInput | null | undefined;
-}
-interface TlsInput {
-    /** The certificate file, in PEM format. */
-    readonly certFile?: string | null | undefined;
-    /** The certificate's private key file, in PEM format. */
-    readonly keyFile?: string | null | undefined;
-    /** A PEM file with the certificate authorities that verify peers' certificates. */
-    readonly caFile?: string | null | undefined;
-    /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
-    readonly certs?: readonly CertificateInput[] | undefined;
-    /**
-     * Require a valid client certificate. With `optional`, a client may also send none. Default:
-     * `false`.
-     */
-    readonly verify?: boolean | "optional" | undefined;
-    /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
-    readonly verifyAndMap?: boolean | undefined;
-    /**
-     * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
-     * Default: `false`.
-     */
-    readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
-    /** Skip certificate verification on outgoing connections. Default: `false`. */
-    readonly insecure?: boolean | undefined;
-    /** Timeout for the TLS handshake. Defaults to 2 s. */
-    readonly timeout?: number | string | null | undefined;
-    /** IANA names of the cipher suites to offer. */
-    readonly cipherSuites?: readonly string[] | undefined;
-    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
-    readonly allowInsecureCipherSuites?: boolean | undefined;
-    /** Curves for the key exchange, in order of preference. */
-    readonly curvePreferences?: readonly string[] | undefined;
-    /** Minimum TLS version. Defaults to 1.2. */
-    readonly minVersion?: "1.2" | "1.3" | null | undefined;
-    /** Maximum new TLS handshakes per second. 0 means no limit. Default: `0`. */
-    readonly connectionRateLimit?: number | undefined;
-    /** Accept only peers whose public key has one of these SHA-256 hashes. */
-    readonly pinnedCerts?: readonly string[] | undefined;
-    /**
-     * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
-     * to a client that has not started it by then.
-     */
-    readonly handshakeFirst?: boolean | string | undefined;
-}
-interface ProxiesInput {
-    /** Public keys of the trusted proxies. */
-    readonly trusted?: readonly (string | TrustedProxyInput)[] | undefined;
-}
-interface WebSocketInput {
-    /** The address to listen on. Sets both `host` and `port`. */
-    readonly listen?: number | string | undefined;
-    /** The interface that accepts WebSocket connections. Default: `127.0.0.1`. */
-    readonly host?: string | undefined;
-    /** The port for WebSocket connections. -1 picks a free port, and 0 disables it. Default: `0`. */
-    readonly port?: number | undefined;
-    /** The `host[:port]` advertised to WebSocket clients. */
-    readonly advertise?: string | null | undefined;
-    /** Allow WebSocket without TLS. Default: `false`. */
-    readonly noTls?: boolean | undefined;
-    /** TLS settings for WebSocket connections. Required unless `no_tls` is set. */
-    readonly tls?: TlsInput | null | undefined;
-    /** Reject requests whose `Origin` header names another server. Default: `false`. */
-    readonly sameOrigin?: boolean | undefined;
-    /** If set, reject requests whose `Origin` header is not in this list. */
-    readonly allowedOrigins?: string | readonly string[] | undefined;
-    /** If set, reject requests whose `Origin` header is not in this list. */
-    readonly allowedOrigin?: string | readonly string[] | undefined;
-    /** Timeout for the HTTP upgrade request. 0 means 10 s. Default: `0s`. */
-    readonly handshakeTimeout?: number | string | undefined;
-    /** Allow per-message compression. Default: `false`. */
-    readonly compression?: boolean | undefined;
-    /** Credentials for WebSocket clients, replacing the top-level ones. */
-    readonly authorization?: WebSocketAuthorizationInput | null | undefined;
-    /** The cookie that holds the user JWT. */
-    readonly jwtCookie?: string | null | undefined;
-    /** The cookie that holds the user name. */
-    readonly userCookie?: string | null | undefined;
-    /** The cookie that holds the password. */
-    readonly passCookie?: string | null | undefined;
-    /** The cookie that holds the token. */
-    readonly tokenCookie?: string | null | undefined;
-    /** The user assumed for WebSocket clients that send no credentials. */
-    readonly noAuthUser?: string | null | undefined;
-    /** Extra HTTP headers for the upgrade response. */
-    readonly headers?: Readonly<Record<string, string>> | undefined;
-    /** Interval between pings to WebSocket clients. Defaults to the top-level value. */
-    readonly pingInterval?: number | string | null | undefined;
-}
-interface MqttInput {
-    /** The address to listen on. Sets both `host` and `port`. */
-    readonly listen?: number | string | undefined;
-    /** The interface that accepts MQTT connections. Default: `127.0.0.1`. */
-    readonly host?: string | undefined;
-    /** The port for MQTT. -1 picks a free port, and 0 disables MQTT. Default: `0`. */
-    readonly port?: number | undefined;
-    /** TLS settings for MQTT connections. */
-    readonly tls?: TlsInput | null | undefined;
-    /** Credentials for MQTT clients, replacing the top-level ones. */
-    readonly authorization?: MqttAuthorizationInput | null | undefined;
-    /** The user assumed for MQTT clients that send no credentials. */
-    readonly noAuthUser?: string | null | undefined;
-    /** Time until an unacknowledged delivery is repeated. 0 means 30 s. Default: `0s`. */
-    readonly ackWait?: number | string | undefined;
-    /** Maximum unacknowledged deliveries per client. 0 means 1024. Default: `0`. */
-    readonly maxAckPending?: number | undefined;
-    /** The JetStream domain that holds the MQTT state. */
-    readonly jsDomain?: string | undefined;
-    /** Timeout for requests to that JetStream. 0 means 5 s. Default: `0s`. */
-    readonly jsApiTimeout?: number | string | undefined;
-    /** Replicas of new MQTT streams. 0 means 1. Default: `0`. */
-    readonly streamReplicas?: number | undefined;
-    /** Ignored, with a warning. Default: `0`. */
-    readonly consumerReplicas?: number | undefined;
-    /** Keep the state of new sessions' consumers in memory only. Default: `false`. */
-    readonly consumerMemoryStorage?: boolean | undefined;
-    /** Drop the queued messages of a client that is away this long. 0 means never. Default: `0s`. */
-    readonly consumerInactiveThreshold?: number | string | undefined;
-    /** Close a client that publishes at QoS 2. Default: `false`. */
-    readonly rejectQos2Publish?: boolean | undefined;
-    /** Grant QoS 1 to subscriptions that ask for QoS 2. Default: `false`. */
-    readonly downgradeQos2Subscribe?: boolean | undefined;
-}
-interface BoundsInput {
-    /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
-    readonly httpHeaders?: number | string | undefined;
-    /** Memory for large unfinished HTTP requests on one port. Default: `33554432`. */
-    readonly httpOpenRequests?: number | string | undefined;
-    /** Pipelined requests on one monitoring connection. Default: `64`. */
-    readonly httpRequestsAhead?: number | undefined;
-    /**
-     * Time for the TLS handshake, and for each request's headers, on the monitoring port. Default:
-     * `5s`.
-     */
-    readonly httpHeaderTimeout?: number | string | undefined;
-    /** How long a monitoring connection may stay open without a request. Default: `20s`. */
-    readonly httpIdleTimeout?: number | string | undefined;
-    /** How long a monitoring client may read nothing of a response. Default: `10s`. */
-    readonly monitorWriteDeadline?: number | string | undefined;
-    /** Time for a PROXY protocol header. The authentication timeout runs meanwhile. Default: `5s`. */
-    readonly proxyHeaderTimeout?: number | string | undefined;
-    /** Key updates and session tickets that a TLS peer may send per second. Default: `64`. */
-    readonly tlsRecords?: number | undefined;
-    /** Imports and mappings that a message may pass in a row. Default: `32`. */
-    readonly importDepth?: number | undefined;
-    /**
-     * Maximum subject length after a mapping or import. A longer subject may still grow by a quarter
-     * of this. A reload does not affect cached results. Default: `16384`.
-     */
-    readonly renamedSubject?: number | string | undefined;
-    /**
-     * Finished requests through service imports that are remembered, in all accounts. Default:
-     * `16384`.
-     */
-    readonly endedRequests?: number | undefined;
-    /** Responses to a finished request that still reach the exporting account. Default: `16`. */
-    readonly lateAnswers?: number | undefined;
-    /** Subjects logged per hour as blocked by the rules of one leaf link. Default: `64`. */
-    readonly loggedRefusals?: number | undefined;
-    /**
-     * Maximum JSON nesting in CONNECT, INFO and system requests. It can only be lowered. Default:
-     * `1000`.
-     */
-    readonly jsonLevels?: number | undefined;
-    /**
-     * Maximum length of a queue group name or a subscription id, in bytes. It can only be lowered.
-     * Default: `16383`.
-     */
-    readonly queueNameLength?: number | undefined;
-    /** Maximum number of headers in a traced message. Default: `1024`. */
-    readonly tracedHeaders?: number | undefined;
-    /**
-     * JSON values in one JetStream request, such as filters. An object counts as three more. Default:
-     * `50000`.
-     */
-    readonly requestValues?: number | undefined;
-    /** Subjects, sources and source transforms of one stream together. Default: `10000`. */
-    readonly streamInputs?: number | undefined;
-    /**
-     * Waiting pull requests of one consumer, even if its `max_waiting` is higher. Default: `32768`.
-     */
-    readonly waitingPulls?: number | undefined;
-    /** Maximum length of a `Nats-Schedule` header. Default: `1024`. */
-    readonly schedulePattern?: number | string | undefined;
-    /**
-     * Size of the stream's state or of one consumer in a backup. An unacknowledged message takes
-     * about 60 bytes. Default: `8388608`.
-     */
-    readonly backupEntry?: number | string | undefined;
-    /**
-     * Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`.
-     */
-    readonly endingSubscriptions?: number | string | undefined;
-}
-interface AuthCalloutInput {
-    /** The public account key that signs the service's responses. Required. */
-    readonly issuer?: string | undefined;
-    /** The account in which the service runs. Default: `$G`. */
-    readonly account?: string | undefined;
-    /** Users that bypass the callout, such as the service's own user and administrators. Required. */
-    readonly authUsers?: string | readonly string[] | undefined;
-    /** The service's public curve key. If set, requests are encrypted. */
-    readonly xkey?: string | null | undefined;
-    /** If set, only users of these accounts and unknown users go through the callout. */
-    readonly allowedAccounts?: string | readonly string[] | undefined;
-}
-interface UserInput {
-    /** The user name. With `verify_and_map`, a certificate's e-mail address, DNS name or subject. */
-    readonly user?: string | undefined;
-    /** The password, as plain text or a bcrypt hash. */
-    readonly password?: string | undefined;
-    /** The user's public nkey, instead of a name and password. */
-    readonly nkey?: string | undefined;
-    /** The subjects that the user may publish and subscribe to. */
-    readonly permissions?: PermissionsInput | null | undefined;
-    /** The subjects that the user may publish and subscribe to. */
-    readonly permission?: PermissionsInput | null | undefined;
-    /** The connection types that the user may use. An empty list allows all. */
-    readonly allowedConnectionTypes?: readonly ("STANDARD" | "WEBSOCKET" | "LEAFNODE" | "LEAFNODE_WS" | "MQTT" | "MQTT_WS" | "IN_PROCESS")[] | undefined;
-    /** Require the user to connect through a trusted proxy. Default: `false`. */
-    readonly proxyRequired?: boolean | undefined;
-}
-interface LimitsInput {
-    /** Maximum client connections of the account. -1 means no limit. Default: `-1`. */
-    readonly maxConnections?: number | undefined;
-    /** Maximum subscriptions of the account. -1 means no limit. Default: `-1`. */
-    readonly maxSubscriptions?: number | undefined;
-    /** Maximum message size. -1 means no limit. Default: `-1`. */
-    readonly maxPayload?: number | undefined;
-    /** Maximum leaf links of the account. -1 means no limit. Default: `-1`. */
-    readonly maxLeafnodes?: number | undefined;
-}
-interface WebSocketAuthorizationInput {
-    /** The user name, if there is only a single user. */
-    readonly user?: string | undefined;
-    /** The single user's password, as plain text or a bcrypt hash. */
-    readonly password?: string | undefined;
-    /** A shared secret that clients send instead of a user name. */
-    readonly token?: string | undefined;
-    /** Time for a WebSocket client to authenticate. */
-    readonly timeout?: number | null | undefined;
-}
-interface MqttAuthorizationInput {
-    /** The user name, if there is only a single user. */
-    readonly user?: string | undefined;
-    /** The single user's password, as plain text or a bcrypt hash. */
-    readonly password?: string | undefined;
-    /** A shared secret that clients send instead of a user name. */
-    readonly token?: string | undefined;
-    /** Time for an MQTT client to authenticate. */
-    readonly timeout?: number | null | undefined;
-}
-interface ProxyInput {
-    /** The proxy's `http://` or `https://` URL. */
-    readonly url?: string | undefined;
-    /** The user name for the proxy. Requires `password`. */
-    readonly username?: string | undefined;
-    /** The password for the proxy. Requires `username`. */
-    readonly password?: string | undefined;
-    /** Timeout for connecting through the proxy. Default: `0s`. */
-    readonly timeout?: number | string | undefined;
-    /** TLS settings for the connection to an `https` proxy. */
-    readonly tls?: TlsInput | null | undefined;
-}
-
 /** A server in the same process, which a program may pass in place of its URL. */
 interface ServerAddress {
     /** Where other members of the cluster connect. */
     readonly routeUrl: string;
     /** Where leaf nodes connect. */
     readonly leafUrl: string;
-}
-
-interface ClusterInput {
-    /** The address to listen on. Sets both `host` and `port`. */
-    readonly listen?: number | string | undefined;
-    /** The name of the cluster. */
-    readonly name?: string | null | undefined;
-    /** The interface that accepts routes. Default: `127.0.0.1`. */
-    readonly host?: string | undefined;
-    /**
-     * The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default:
-     * `0`.
-     */
-    readonly port?: number | undefined;
-    /** The user name and password that routes authenticate with. */
-    readonly authorization?: AuthorizationInput | null | undefined;
-    /** The old route password, which stays valid while the members switch to a new one. */
-    readonly previousPassword?: string | undefined;
-    /**
-     * Subjects allowed on routes: `import` limits what this server receives, and `export` what it
-     * sends.
-     */
-    readonly permissions?: RoutePermissionsInput | null | undefined;
-    /** TLS settings for routes. Both sides verify the other's certificate. */
-    readonly tls?: ClusterTlsInput | null | undefined;
-    /** URLs of cluster members to connect to. One is enough, as the others are discovered. */
-    readonly routes?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** The `host[:port]` advertised to other cluster members. */
-    readonly advertise?: string | null | undefined;
-    /** Do not advertise the cluster's client URLs to clients. Default: `false`. */
-    readonly noAdvertise?: boolean | undefined;
-    /** Number of retries when connecting to a discovered server. Default: `0`. */
-    readonly connectRetries?: number | undefined;
-    /** Double the delay after each failed connection attempt, up to 30 s. Default: `false`. */
-    readonly connectBackoff?: boolean | undefined;
-    /**
-     * Number of route connections between two servers, over which accounts are spread. -1 disables
-     * pooling. Default: `3`.
-     */
-    readonly poolSize?: number | undefined;
-    /** Accounts that get a dedicated route connection. */
-    readonly accounts?: string | readonly string[] | undefined;
-    /**
-     * Compression of routes. `accept` uses the mode that the other server asks for. Default:
-     * `accept`.
-     */
-    readonly compression?: boolean | string | CompressionInput | undefined;
-    /** Interval between pings on routes, at most 30 s. */
-    readonly pingInterval?: number | string | null | undefined;
-    /** Unanswered pings after which a route is closed. */
-    readonly pingMax?: number | null | undefined;
-    /** Timeout for a write to a route. */
-    readonly writeDeadline?: number | string | null | undefined;
-    /**
-     * Whether to close a route or retry when a write exceeds `write_deadline`. Default: `default`.
-     */
-    readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-}
-interface GatewayInput {
-    /** The address to listen on. Sets both `host` and `port`. */
-    readonly listen?: number | string | undefined;
-    /** The name of this cluster. It must equal `cluster.name`, if set. */
-    readonly name?: string | null | undefined;
-    /** The interface that accepts gateways. Default: `127.0.0.1`. */
-    readonly host?: string | undefined;
-    /** The port for gateways, usually 7222. -1 picks a free port. Default: `0`. */
-    readonly port?: number | undefined;
-    /**
-     * The user name and password that other clusters must send. They are also sent to URLs that have
-     * none.
-     */
-    readonly authorization?: AuthorizationInput | null | undefined;
-    /** TLS settings for gateways. Both sides verify the other's certificate. */
-    readonly tls?: ClusterTlsInput | null | undefined;
-    /** The `host[:port]` advertised to other clusters. */
-    readonly advertise?: string | null | undefined;
-    /** Number of retries when connecting to a discovered cluster. Default: `0`. */
-    readonly connectRetries?: number | undefined;
-    /** Double the delay after each failed attempt, up to 30 s. Default: `false`. */
-    readonly connectBackoff?: boolean | undefined;
-    /** The clusters to connect to. An entry for this cluster is ignored. */
-    readonly gateways?: readonly RemoteGatewayInput[] | undefined;
-    /** Refuse clusters that are not in `gateways`. Default: `false`. */
-    readonly rejectUnknownCluster?: boolean | undefined;
-    /** Timeout for a write to a gateway. */
-    readonly writeDeadline?: number | string | null | undefined;
-    /**
-     * Whether to close a gateway or retry when a write exceeds `write_deadline`. Default: `default`.
-     */
-    readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-}
-interface ClusterTlsInput {
-    /** The certificate file, in PEM format. */
-    readonly certFile?: string | null | undefined;
-    /** The certificate's private key file, in PEM format. */
-    readonly keyFile?: string | null | undefined;
-    /** A PEM file with the certificate authorities that verify peers' certificates. */
-    readonly caFile?: string | null | undefined;
-    /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
-    readonly certs?: readonly CertificateInput[] | undefined;
-    /**
-     * Require a valid client certificate. With `optional`, a client may also send none. Default:
-     * `false`.
-     */
-    readonly verify?: boolean | "optional" | undefined;
-    /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
-    readonly verifyAndMap?: boolean | undefined;
-    /**
-     * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
-     * Default: `false`.
-     */
-    readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
-    /** Skip certificate verification on outgoing connections. Default: `false`. */
-    readonly insecure?: boolean | undefined;
-    /** Timeout for the TLS handshake. Defaults to 2 s. */
-    readonly timeout?: number | string | null | undefined;
-    /** IANA names of the cipher suites to offer. */
-    readonly cipherSuites?: readonly string[] | undefined;
-    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
-    readonly allowInsecureCipherSuites?: boolean | undefined;
-    /** Curves for the key exchange, in order of preference. */
-    readonly curvePreferences?: readonly string[] | undefined;
-    /** Minimum TLS version. Defaults to 1.2. */
-    readonly minVersion?: "1.2" | "1.3" | null | undefined;
-    /** Maximum new TLS handshakes per second. 0 means no limit. Default: `0`. */
-    readonly connectionRateLimit?: number | undefined;
-    /** Accept only peers whose public key has one of these SHA-256 hashes. */
-    readonly pinnedCerts?: readonly string[] | undefined;
-    /**
-     * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
-     * to a client that has not started it by then.
-     */
-    readonly handshakeFirst?: boolean | string | undefined;
-}
-interface RemoteGatewayInput {
-    /** One more URL of that cluster. */
-    readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** The name of the other cluster. */
-    readonly name?: string | undefined;
-    /** Gateway URLs of its servers. One is enough, as the others are discovered. */
-    readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** TLS settings for connections to it, in place of those of the `gateway` block. */
-    readonly tls?: ClusterTlsInput | null | undefined;
-}
-
-interface LeafNodesInput {
-    /** The address to listen on. Sets both `host` and `port`. */
-    readonly listen?: number | string | undefined;
-    /** The interface that accepts leaf node connections. Default: `127.0.0.1`. */
-    readonly host?: string | undefined;
-    /**
-     * The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it.
-     * Default: `0`.
-     */
-    readonly port?: number | undefined;
-    /** Credentials for incoming leaf nodes. By default they authenticate like clients. */
-    readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
-    /** The servers to which this server connects as a leaf node. */
-    readonly remotes?: readonly RemoteOptionsInput[] | undefined;
-    /** Spools for incoming leaf nodes, which store messages while those are away. Only Frond. */
-    readonly spools?: readonly LeafnodesSpoolsInput[] | undefined;
-    /** The initial delay between attempts to connect to a remote. Default: `1s`. */
-    readonly reconnect?: number | string | undefined;
-    /** Timeout for connecting to a remote. Default: `1s`. */
-    readonly dialTimeout?: number | string | undefined;
-    /** TLS settings for incoming leaf node connections. */
-    readonly tls?: TlsInput | null | undefined;
-    /** The `host[:port]` advertised to leaf nodes. */
-    readonly advertise?: string | null | undefined;
-    /** Do not advertise this server's leaf node address to other servers. Default: `false`. */
-    readonly noAdvertise?: boolean | undefined;
-    /** Reject leaf nodes older than this version. */
-    readonly minVersion?: string | null | undefined;
-    /** Compression of incoming leaf links. Default: `s2_auto`. */
-    readonly compression?: boolean | string | CompressionInput | undefined;
-    /** Do not forward one leaf node's subscriptions to other leaf nodes. Default: `false`. */
-    readonly isolateLeafnodeInterest?: boolean | undefined;
-    /** Interval between pings on leaf links. Defaults to the top-level value. */
-    readonly pingInterval?: number | string | null | undefined;
-    /** Unanswered pings after which a leaf link is closed. Defaults to the top-level value. */
-    readonly pingMax?: number | null | undefined;
-    /** Timeout for a write to a leaf link. Defaults to the top-level value. */
-    readonly writeDeadline?: number | string | null | undefined;
-    /**
-     * Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default:
-     * `default`.
-     */
-    readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-    /**
-     * Subjects whose messages overtake all others that wait for an incoming leaf node. Only Frond.
-     */
-    readonly urgent?: string | readonly string[] | undefined;
-    /**
-     * How long messages for an incoming leaf node are collected, to be compressed together. Only
-     * Frond. Default: `0s`.
-     */
-    readonly linger?: number | string | undefined;
-    /**
-     * Bytes per second sent to an incoming leaf node, after compression. 0 means no limit. Only
-     * Frond. Default: `0`.
-     */
-    readonly maxBandwidth?: number | string | undefined;
-    /** Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond. */
-    readonly maxPending?: number | string | null | undefined;
-    /**
-     * What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close
-     * the link. Only Frond. Default: `drop`.
-     */
-    readonly pendingPolicy?: "drop" | "pause" | "close" | undefined;
-    /**
-     * A link that needs longer than this to send its backlog counts as slow. Producers then stop
-     * waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`.
-     */
-    readonly maxLag?: number | string | undefined;
-}
-interface LeafnodesAuthorizationInput {
-    /** The user name, if there is only a single user. */
-    readonly user?: string | undefined;
-    /** The single user's password, as plain text or a bcrypt hash. */
-    readonly password?: string | undefined;
-    /** The public nkey, if there is only a single user. */
-    readonly nkey?: string | null | undefined;
-    /**
-     * The account for the single user, the nkey, or links that need no authentication. Default: `$G`.
-     */
-    readonly account?: string | undefined;
-    /**
-     * Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
-     */
-    readonly timeout?: number | string | null | undefined;
-    /** Several users, each bound to an account. */
-    readonly users?: readonly LeafnodesUserInput[] | undefined;
-    /** Accept only leaf nodes that connect through a trusted proxy. Default: `false`. */
-    readonly proxyRequired?: boolean | undefined;
-}
-interface RemoteOptionsInput {
-    /**
-     * The token, or a function that returns it before each connection attempt. Not available in
-     * configuration files.
-     */
-    readonly token?: string | SecretFunction | undefined;
-    /** The user name. Requires `password`. Not available in configuration files. */
-    readonly user?: string | undefined;
-    /**
-     * The password, or a function that returns it before each connection attempt. Not available in
-     * configuration files.
-     */
-    readonly password?: string | SecretFunction | undefined;
-    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
-    readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
-    readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** The local account that the link binds to. Default: `$G`. */
-    readonly account?: string | undefined;
-    /**
-     * The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that
-     * returns the file's text or path.
-     */
-    readonly credentials?: string | SecretFunction | null | undefined;
-    /** The seed of a user nkey. Excludes `credentials`. */
-    readonly nkey?: string | null | undefined;
-    /** TLS settings for the connection to the remote. */
-    readonly tls?: TlsInput | null | undefined;
-    /** Act as the hub of this link, although this server opens the connection. Default: `false`. */
-    readonly hub?: boolean | undefined;
-    /** Subjects that this server does not receive over the link. */
-    readonly denyImports?: string | readonly string[] | undefined;
-    /** Subjects that this server does not receive over the link. */
-    readonly denyImport?: string | readonly string[] | undefined;
-    /** Subjects that this server does not send over the link. */
-    readonly denyExports?: string | readonly string[] | undefined;
-    /** Subjects that this server does not send over the link. */
-    readonly denyExport?: string | readonly string[] | undefined;
-    /** If set, this server receives only these subjects over the link. Only Frond. */
-    readonly allowImports?: string | readonly string[] | null | undefined;
-    /** If set, this server receives only these subjects over the link. Only Frond. */
-    readonly allowImport?: string | readonly string[] | null | undefined;
-    /** If set, this server sends only these subjects over the link. Only Frond. */
-    readonly allowExports?: string | readonly string[] | null | undefined;
-    /** If set, this server sends only these subjects over the link. Only Frond. */
-    readonly allowExport?: string | readonly string[] | null | undefined;
-    /** Try the URLs in the order listed. Default: `false`. */
-    readonly noRandomize?: boolean | undefined;
-    /** Offer per-message compression on WebSocket links. Default: `false`. */
-    readonly wsCompression?: boolean | undefined;
-    /** Ask the remote to accept unmasked WebSocket frames. Default: `false`. */
-    readonly wsNoMasking?: boolean | undefined;
-    /** Has no effect: only JetStream clusters use it. */
-    readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
-    /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
-    readonly isolateLeafnodeInterest?: boolean | undefined;
-    /**
-     * Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`.
-     */
-    readonly requestIsolation?: boolean | undefined;
-    /** Compression of this link. Default: `s2_auto`. */
-    readonly compression?: boolean | string | CompressionInput | undefined;
-    /** Timeout for the remote's first INFO. Default: `1s`. */
-    readonly firstInfoTimeout?: number | string | undefined;
-    /** Timeout for connecting. Defaults to the value in `leafnodes`. */
-    readonly dialTimeout?: number | string | null | undefined;
-    /** Do not connect to this remote. Default: `false`. */
-    readonly disabled?: boolean | undefined;
-    /** An HTTP proxy for connecting to a WebSocket remote. */
-    readonly proxy?: ProxyInput | null | undefined;
-    /**
-     * Use only the configured URLs, and ignore those that the remote advertises. Default: `false`.
-     */
-    readonly ignoreDiscoveredServers?: boolean | undefined;
-    /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
-    readonly required?: boolean | undefined;
-    /**
-     * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
-     * Default: `30s`.
-     */
-    readonly reconnectMax?: number | string | undefined;
-    /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
-    readonly urgent?: string | readonly string[] | undefined;
-    /**
-     * How long messages for the remote are collected, to be compressed together. Only Frond. Default:
-     * `0s`.
-     */
-    readonly linger?: number | string | undefined;
-    /**
-     * Bytes per second sent to the remote, after compression. 0 means no limit. Only Frond. Default:
-     * `0`.
-     */
-    readonly maxBandwidth?: number | string | undefined;
-    /** Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond. */
-    readonly maxPending?: number | string | null | undefined;
-    /**
-     * What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.
-     */
-    readonly pendingPolicy?: "drop" | "pause" | "close" | null | undefined;
-    /**
-     * The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`.
-     * Only Frond.
-     */
-    readonly maxLag?: number | string | null | undefined;
-    /**
-     * Stores messages on some subjects until the remote has them, also while the link is down. Only
-     * Frond.
-     */
-    readonly spool?: LeafnodesSpoolInput | null | undefined;
-    /**
-     * A function that keeps, drops or changes each message on the link. Not available in
-     * configuration files.
-     */
-    readonly filter?: LinkFilter | null | undefined;
-}
-interface LeafnodesSpoolsInput {
-    /** The user name or public nkey of the leaf node's login. */
-    readonly user?: string | null | undefined;
-    /** The leaf node's `server_name`. */
-    readonly name?: string | null | undefined;
-    /**
-     * The account that the leaf node binds to. Defaults to that of `user`, or else to the default
-     * account of leaf nodes.
-     */
-    readonly account?: string | null | undefined;
-    /** The subjects to store and forward. Required. */
-    readonly subjects?: string | readonly string[] | undefined;
-    /** Where the messages are kept. Default: `file`. */
-    readonly store?: "file" | "memory" | undefined;
-    /**
-     * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
-     * working directory.
-     */
-    readonly dir?: string | null | undefined;
-    /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
-    readonly maxBytes?: number | string | undefined;
-    /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
-    readonly maxMsgs?: number | undefined;
-    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
-    readonly maxAge?: number | string | undefined;
-    /** Which messages a full spool discards. Default: `old`. */
-    readonly discard?: "old" | "new" | undefined;
-    /**
-     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
-     * `2m0s`.
-     */
-    readonly sync?: number | string | undefined;
-    /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
-    readonly rate?: number | undefined;
-    /**
-     * How long a message waits for a subscriber at the other end while the link is up. Default:
-     * `keep`.
-     */
-    readonly noInterest?: number | string | undefined;
-    /** Also spool messages that have a reply subject. Default: `false`. */
-    readonly requests?: boolean | undefined;
-    /**
-     * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
-     * acknowledgement where a stream is known to store the subject. Default: `auto`.
-     */
-    readonly confirm?: "auto" | "stream" | "hub" | undefined;
-    /** Spooled subjects of which only the newest message waits. */
-    readonly latest?: string | readonly string[] | undefined;
-    /** Replaces the value in `leafnodes` for this leaf node. */
-    readonly urgent?: string | readonly string[] | null | undefined;
-    /** Replaces the value in `leafnodes` for this leaf node. */
-    readonly linger?: number | string | null | undefined;
-    /** Replaces the value in `leafnodes` for this leaf node. */
-    readonly maxBandwidth?: number | string | null | undefined;
-}
-interface LeafnodesUserInput {
-    /** The user name. */
-    readonly user?: string | undefined;
-    /** The password, as plain text or a bcrypt hash. */
-    readonly password?: string | undefined;
-    /** The account that the link binds to. Default: `$G`. */
-    readonly account?: string | undefined;
-    /** Require the user to connect through a trusted proxy. Default: `false`. */
-    readonly proxyRequired?: boolean | undefined;
-}
-interface LeafnodesSpoolInput {
-    /** The subjects to store and forward. Required. */
-    readonly subjects?: string | readonly string[] | undefined;
-    /** Where the messages are kept. Default: `file`. */
-    readonly store?: "file" | "memory" | undefined;
-    /**
-     * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
-     * working directory.
-     */
-    readonly dir?: string | null | undefined;
-    /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
-    readonly maxBytes?: number | string | undefined;
-    /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
-    readonly maxMsgs?: number | undefined;
-    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
-    readonly maxAge?: number | string | undefined;
-    /** Which messages a full spool discards. Default: `old`. */
-    readonly discard?: "old" | "new" | undefined;
-    /**
-     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
-     * `2m0s`.
-     */
-    readonly sync?: number | string | undefined;
-    /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
-    readonly rate?: number | undefined;
-    /**
-     * How long a message waits for a subscriber at the other end while the link is up. Default:
-     * `keep`.
-     */
-    readonly noInterest?: number | string | undefined;
-    /** Also spool messages that have a reply subject. Default: `false`. */
-    readonly requests?: boolean | undefined;
-    /**
-     * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
-     * acknowledgement where a stream is known to store the subject. Default: `auto`.
-     */
-    readonly confirm?: "auto" | "stream" | "hub" | undefined;
-    /** Spooled subjects of which only the newest message waits. */
-    readonly latest?: string | readonly string[] | undefined;
 }
 
 interface OptionsInput {
@@ -1368,6 +405,964 @@ interface OptionsInput {
     readonly connectErrorReports?: number | undefined;
     /** Log every n-th failed attempt to reconnect to another server. Default: `1`. */
     readonly reconnectErrorReports?: number | undefined;
+}
+interface UiInput {
+    /**
+     * The secret for disabling, enabling and reconnecting remotes. Without it the dashboard is
+     * read-only.
+     */
+    readonly token?: string | null | undefined;
+    /**
+     * The most dashboard pages that may be open at once. 0 turns the dashboard off. Default: `16`.
+     */
+    readonly maxPages?: number | undefined;
+    /**
+     * Record events and detailed charts of all links also while no page is open. Default: `false`.
+     */
+    readonly keepHistory?: boolean | undefined;
+    /**
+     * Let NATS users log in to watch subjects and read spools, streams and buckets. Default: `false`.
+     */
+    readonly messages?: boolean | undefined;
+    /** Host names under which a page without HTTPS may show other servers. */
+    readonly hosts?: string | readonly string[] | undefined;
+}
+interface AuthorizationInput {
+    /** Users of the global account `$G`, each with a name and password or with an nkey. */
+    readonly users?: readonly UserInput[] | undefined;
+    /** The user name, if there is only a single user. */
+    readonly user?: string | undefined;
+    /** The single user's password, as plain text or a bcrypt hash. */
+    readonly password?: string | undefined;
+    /** A shared secret that clients send instead of a user name, as plain text or a bcrypt hash. */
+    readonly token?: string | undefined;
+    /**
+     * Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
+     */
+    readonly timeout?: number | string | null | undefined;
+    /** Permissions for users that have none of their own. */
+    readonly defaultPermissions?: PermissionsInput | null | undefined;
+    /** Permissions for users that have none of their own. */
+    readonly defaultPermission?: PermissionsInput | null | undefined;
+    /** Delegate authentication to a NATS service. */
+    readonly authCallout?: AuthCalloutInput | null | undefined;
+    /** Accept only clients that connect through a trusted proxy. Default: `false`. */
+    readonly proxyRequired?: boolean | undefined;
+}
+interface AccountInput {
+    /** The account's users, in the same format as in `authorization`. */
+    readonly users?: readonly UserInput[] | undefined;
+    /** The account's public key. */
+    readonly nkey?: string | null | undefined;
+    /** Permissions for users that have none of their own. */
+    readonly defaultPermissions?: PermissionsInput | null | undefined;
+    /** Streams and services that other accounts may import. */
+    readonly exports?: readonly ExportInput[] | undefined;
+    /** Streams and services imported from other accounts. */
+    readonly imports?: readonly ImportInput[] | undefined;
+    /** Subject mappings of the account. */
+    readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
+    /** Limits on the account's connections, subscriptions and message size. */
+    readonly limits?: LimitsInput | undefined;
+    /** Enable JetStream for the account. A block also sets its limits. */
+    readonly jetstream?: boolean | "enabled" | "disabled" | AccountJetstreamInput | null | undefined;
+    /** The subject that receives traces of messages with a sampled `traceparent` header. */
+    readonly msgTrace?: string | MsgTraceInput | null | undefined;
+}
+interface TlsInput {
+    /** The certificate file, in PEM format. */
+    readonly certFile?: string | null | undefined;
+    /** The certificate's private key file, in PEM format. */
+    readonly keyFile?: string | null | undefined;
+    /** A PEM file with the certificate authorities that verify peers' certificates. */
+    readonly caFile?: string | null | undefined;
+    /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
+    readonly certs?: readonly CertificateInput[] | undefined;
+    /**
+     * Require a valid client certificate. With `optional`, a client may also send none. Default:
+     * `false`.
+     */
+    readonly verify?: boolean | "optional" | undefined;
+    /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
+    readonly verifyAndMap?: boolean | undefined;
+    /**
+     * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
+     * Default: `false`.
+     */
+    readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
+    /** Skip certificate verification on outgoing connections. Default: `false`. */
+    readonly insecure?: boolean | undefined;
+    /** Timeout for the TLS handshake. Defaults to 2 s. */
+    readonly timeout?: number | string | null | undefined;
+    /** IANA names of the cipher suites to offer. */
+    readonly cipherSuites?: readonly string[] | undefined;
+    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
+    readonly allowInsecureCipherSuites?: boolean | undefined;
+    /** Curves for the key exchange, in order of preference. */
+    readonly curvePreferences?: readonly string[] | undefined;
+    /** Minimum TLS version. Defaults to 1.2. */
+    readonly minVersion?: "1.2" | "1.3" | null | undefined;
+    /** Maximum new TLS handshakes per second. 0 means no limit. Default: `0`. */
+    readonly connectionRateLimit?: number | undefined;
+    /** Accept only peers whose public key has one of these SHA-256 hashes. */
+    readonly pinnedCerts?: readonly string[] | undefined;
+    /**
+     * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
+     * to a client that has not started it by then.
+     */
+    readonly handshakeFirst?: boolean | string | undefined;
+}
+interface ProxiesInput {
+    /** Public keys of the trusted proxies. */
+    readonly trusted?: readonly (string | TrustedProxyInput)[] | undefined;
+}
+interface LeafNodesInput {
+    /** The address to listen on. Sets both `host` and `port`. */
+    readonly listen?: number | string | undefined;
+    /** The interface that accepts leaf node connections. Default: `127.0.0.1`. */
+    readonly host?: string | undefined;
+    /**
+     * The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it.
+     * Default: `0`.
+     */
+    readonly port?: number | undefined;
+    /** Credentials for incoming leaf nodes. By default they authenticate like clients. */
+    readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
+    /** The servers to which this server connects as a leaf node. */
+    readonly remotes?: readonly RemoteOptionsInput[] | undefined;
+    /** Spools for incoming leaf nodes, which store messages while those are away. Only Frond. */
+    readonly spools?: readonly LeafnodesSpoolsInput[] | undefined;
+    /** The initial delay between attempts to connect to a remote. Default: `1s`. */
+    readonly reconnect?: number | string | undefined;
+    /** Timeout for connecting to a remote. Default: `1s`. */
+    readonly dialTimeout?: number | string | undefined;
+    /** TLS settings for incoming leaf node connections. */
+    readonly tls?: TlsInput | null | undefined;
+    /** The `host[:port]` advertised to leaf nodes. */
+    readonly advertise?: string | null | undefined;
+    /** Do not advertise this server's leaf node address to other servers. Default: `false`. */
+    readonly noAdvertise?: boolean | undefined;
+    /** Reject leaf nodes older than this version. */
+    readonly minVersion?: string | null | undefined;
+    /** Compression of incoming leaf links. Default: `s2_auto`. */
+    readonly compression?: boolean | string | CompressionInput | undefined;
+    /** Do not forward one leaf node's subscriptions to other leaf nodes. Default: `false`. */
+    readonly isolateLeafnodeInterest?: boolean | undefined;
+    /** Interval between pings on leaf links. Defaults to the top-level value. */
+    readonly pingInterval?: number | string | null | undefined;
+    /** Unanswered pings after which a leaf link is closed. Defaults to the top-level value. */
+    readonly pingMax?: number | null | undefined;
+    /** Timeout for a write to a leaf link. Defaults to the top-level value. */
+    readonly writeDeadline?: number | string | null | undefined;
+    /**
+     * Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default:
+     * `default`.
+     */
+    readonly writeTimeout?: "default" | "close" | "retry" | undefined;
+    /**
+     * Subjects whose messages overtake all others that wait for an incoming leaf node. Only Frond.
+     */
+    readonly urgent?: string | readonly string[] | undefined;
+    /**
+     * How long messages for an incoming leaf node are collected, to be compressed together. Only
+     * Frond. Default: `0s`.
+     */
+    readonly linger?: number | string | undefined;
+    /**
+     * Bytes per second sent to an incoming leaf node, after compression. 0 means no limit. Only
+     * Frond. Default: `0`.
+     */
+    readonly maxBandwidth?: number | string | undefined;
+    /** Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond. */
+    readonly maxPending?: number | string | null | undefined;
+    /**
+     * What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close
+     * the link. Only Frond. Default: `drop`.
+     */
+    readonly pendingPolicy?: "drop" | "pause" | "close" | undefined;
+    /**
+     * A link that needs longer than this to send its backlog counts as slow. Producers then stop
+     * waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`.
+     */
+    readonly maxLag?: number | string | undefined;
+}
+interface WebSocketInput {
+    /** The address to listen on. Sets both `host` and `port`. */
+    readonly listen?: number | string | undefined;
+    /** The interface that accepts WebSocket connections. Default: `127.0.0.1`. */
+    readonly host?: string | undefined;
+    /** The port for WebSocket connections. -1 picks a free port, and 0 disables it. Default: `0`. */
+    readonly port?: number | undefined;
+    /** The `host[:port]` advertised to WebSocket clients. */
+    readonly advertise?: string | null | undefined;
+    /** Allow WebSocket without TLS. Default: `false`. */
+    readonly noTls?: boolean | undefined;
+    /** TLS settings for WebSocket connections. Required unless `no_tls` is set. */
+    readonly tls?: TlsInput | null | undefined;
+    /** Reject requests whose `Origin` header names another server. Default: `false`. */
+    readonly sameOrigin?: boolean | undefined;
+    /** If set, reject requests whose `Origin` header is not in this list. */
+    readonly allowedOrigins?: string | readonly string[] | undefined;
+    /** If set, reject requests whose `Origin` header is not in this list. */
+    readonly allowedOrigin?: string | readonly string[] | undefined;
+    /** Timeout for the HTTP upgrade request. 0 means 10 s. Default: `0s`. */
+    readonly handshakeTimeout?: number | string | undefined;
+    /** Allow per-message compression. Default: `false`. */
+    readonly compression?: boolean | undefined;
+    /** Credentials for WebSocket clients, replacing the top-level ones. */
+    readonly authorization?: WebSocketAuthorizationInput | null | undefined;
+    /** The cookie that holds the user JWT. */
+    readonly jwtCookie?: string | null | undefined;
+    /** The cookie that holds the user name. */
+    readonly userCookie?: string | null | undefined;
+    /** The cookie that holds the password. */
+    readonly passCookie?: string | null | undefined;
+    /** The cookie that holds the token. */
+    readonly tokenCookie?: string | null | undefined;
+    /** The user assumed for WebSocket clients that send no credentials. */
+    readonly noAuthUser?: string | null | undefined;
+    /** Extra HTTP headers for the upgrade response. */
+    readonly headers?: Readonly<Record<string, string>> | undefined;
+    /** Interval between pings to WebSocket clients. Defaults to the top-level value. */
+    readonly pingInterval?: number | string | null | undefined;
+}
+interface ClusterInput {
+    /** The address to listen on. Sets both `host` and `port`. */
+    readonly listen?: number | string | undefined;
+    /** The name of the cluster. */
+    readonly name?: string | null | undefined;
+    /** The interface that accepts routes. Default: `127.0.0.1`. */
+    readonly host?: string | undefined;
+    /**
+     * The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default:
+     * `0`.
+     */
+    readonly port?: number | undefined;
+    /** The user name and password that routes authenticate with. */
+    readonly authorization?: AuthorizationInput | null | undefined;
+    /** The old route password, which stays valid while the members switch to a new one. */
+    readonly previousPassword?: string | undefined;
+    /**
+     * Subjects allowed on routes: `import` limits what this server receives, and `export` what it
+     * sends.
+     */
+    readonly permissions?: RoutePermissionsInput | null | undefined;
+    /** TLS settings for routes. Both sides verify the other's certificate. */
+    readonly tls?: ClusterTlsInput | null | undefined;
+    /** URLs of cluster members to connect to. One is enough, as the others are discovered. */
+    readonly routes?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** The `host[:port]` advertised to other cluster members. */
+    readonly advertise?: string | null | undefined;
+    /** Do not advertise the cluster's client URLs to clients. Default: `false`. */
+    readonly noAdvertise?: boolean | undefined;
+    /** Number of retries when connecting to a discovered server. Default: `0`. */
+    readonly connectRetries?: number | undefined;
+    /** Double the delay after each failed connection attempt, up to 30 s. Default: `false`. */
+    readonly connectBackoff?: boolean | undefined;
+    /**
+     * Number of route connections between two servers, over which accounts are spread. -1 disables
+     * pooling. Default: `3`.
+     */
+    readonly poolSize?: number | undefined;
+    /** Accounts that get a dedicated route connection. */
+    readonly accounts?: string | readonly string[] | undefined;
+    /**
+     * Compression of routes. `accept` uses the mode that the other server asks for. Default:
+     * `accept`.
+     */
+    readonly compression?: boolean | string | CompressionInput | undefined;
+    /** Interval between pings on routes, at most 30 s. */
+    readonly pingInterval?: number | string | null | undefined;
+    /** Unanswered pings after which a route is closed. */
+    readonly pingMax?: number | null | undefined;
+    /** Timeout for a write to a route. */
+    readonly writeDeadline?: number | string | null | undefined;
+    /**
+     * Whether to close a route or retry when a write exceeds `write_deadline`. Default: `default`.
+     */
+    readonly writeTimeout?: "default" | "close" | "retry" | undefined;
+}
+interface GatewayInput {
+    /** The address to listen on. Sets both `host` and `port`. */
+    readonly listen?: number | string | undefined;
+    /** The name of this cluster. It must equal `cluster.name`, if set. */
+    readonly name?: string | null | undefined;
+    /** The interface that accepts gateways. Default: `127.0.0.1`. */
+    readonly host?: string | undefined;
+    /** The port for gateways, usually 7222. -1 picks a free port. Default: `0`. */
+    readonly port?: number | undefined;
+    /**
+     * The user name and password that other clusters must send. They are also sent to URLs that have
+     * none.
+     */
+    readonly authorization?: AuthorizationInput | null | undefined;
+    /** TLS settings for gateways. Both sides verify the other's certificate. */
+    readonly tls?: ClusterTlsInput | null | undefined;
+    /** The `host[:port]` advertised to other clusters. */
+    readonly advertise?: string | null | undefined;
+    /** Number of retries when connecting to a discovered cluster. Default: `0`. */
+    readonly connectRetries?: number | undefined;
+    /** Double the delay after each failed attempt, up to 30 s. Default: `false`. */
+    readonly connectBackoff?: boolean | undefined;
+    /** The clusters to connect to. An entry for this cluster is ignored. */
+    readonly gateways?: readonly RemoteGatewayInput[] | undefined;
+    /** Refuse clusters that are not in `gateways`. Default: `false`. */
+    readonly rejectUnknownCluster?: boolean | undefined;
+    /** Timeout for a write to a gateway. */
+    readonly writeDeadline?: number | string | null | undefined;
+    /**
+     * Whether to close a gateway or retry when a write exceeds `write_deadline`. Default: `default`.
+     */
+    readonly writeTimeout?: "default" | "close" | "retry" | undefined;
+}
+interface JetstreamInput {
+    /** `false` turns JetStream off and keeps the domain. Default: `true`. */
+    readonly enabled?: boolean | undefined;
+    /**
+     * Streams are stored in the folder `jetstream` below this one. Without it, a command uses the
+     * temporary folder and a program's server writes no files.
+     */
+    readonly storeDir?: string | null | undefined;
+    /**
+     * Total size of memory streams; 75 % of the machine's memory by default. A reload may raise it.
+     */
+    readonly maxMemoryStore?: number | string | null | undefined;
+    /**
+     * Total size of file streams; 75 % of the available disk space by default. A reload may raise it.
+     */
+    readonly maxFileStore?: number | string | null | undefined;
+    /** The name by which other servers reach this JetStream. */
+    readonly domain?: string | undefined;
+    /**
+     * How often files are synced to disk; `always` syncs before each acknowledgement. Default:
+     * `2m0s`.
+     */
+    readonly syncInterval?: number | string | undefined;
+    /** Refuse API requests with unknown JSON members. Default: `true`. */
+    readonly strict?: boolean | undefined;
+    /** Encrypts stored data with this secret. */
+    readonly key?: string | undefined;
+    /** The previous `key`, while it is being replaced. */
+    readonly prevKey?: string | undefined;
+    /** The cipher used with `key`. Default: `chacha`. */
+    readonly cipher?: "chacha" | "aes" | undefined;
+    /** Limits for all streams and consumers. */
+    readonly limits?: JetstreamLimitsInput | undefined;
+    /** Maximum number of messages queued for one stream. Default: `100000`. */
+    readonly maxBufferedMsgs?: number | undefined;
+    /** Maximum size of the messages queued for one stream. Default: `134217728`. */
+    readonly maxBufferedSize?: number | string | undefined;
+    /** Maximum number of queued API requests. Default: `10000`. */
+    readonly requestQueueLimit?: number | undefined;
+    /** Maximum number of queued INFO, NAMES and LIST requests. Defaults to `request_queue_limit`. */
+    readonly infoQueueLimit?: number | null | undefined;
+    /** `will_extend` is refused; see the JetStream guide. */
+    readonly extensionHint?: string | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly uniqueTag?: string | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly maxOutstandingCatchup?: number | string | null | undefined;
+    /** Has no effect: Node's thread pool limits concurrent disk operations. Default: `4096`. */
+    readonly maxConcurrentIo?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly metaCompact?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly metaCompactSize?: number | string | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `false`. */
+    readonly metaCompactSync?: boolean | undefined;
+    /** Not supported; use `key`. */
+    readonly tpm?: false | Readonly<Record<string, never>> | null | undefined;
+}
+interface MqttInput {
+    /** The address to listen on. Sets both `host` and `port`. */
+    readonly listen?: number | string | undefined;
+    /** The interface that accepts MQTT connections. Default: `127.0.0.1`. */
+    readonly host?: string | undefined;
+    /** The port for MQTT. -1 picks a free port, and 0 disables MQTT. Default: `0`. */
+    readonly port?: number | undefined;
+    /** TLS settings for MQTT connections. */
+    readonly tls?: TlsInput | null | undefined;
+    /** Credentials for MQTT clients, replacing the top-level ones. */
+    readonly authorization?: MqttAuthorizationInput | null | undefined;
+    /** The user assumed for MQTT clients that send no credentials. */
+    readonly noAuthUser?: string | null | undefined;
+    /** Time until an unacknowledged delivery is repeated. 0 means 30 s. Default: `0s`. */
+    readonly ackWait?: number | string | undefined;
+    /** Maximum unacknowledged deliveries per client. 0 means 1024. Default: `0`. */
+    readonly maxAckPending?: number | undefined;
+    /** The JetStream domain that holds the MQTT state. */
+    readonly jsDomain?: string | undefined;
+    /** Timeout for requests to that JetStream. 0 means 5 s. Default: `0s`. */
+    readonly jsApiTimeout?: number | string | undefined;
+    /** Replicas of new MQTT streams. 0 means 1. Default: `0`. */
+    readonly streamReplicas?: number | undefined;
+    /** Ignored, with a warning. Default: `0`. */
+    readonly consumerReplicas?: number | undefined;
+    /** Keep the state of new sessions' consumers in memory only. Default: `false`. */
+    readonly consumerMemoryStorage?: boolean | undefined;
+    /** Drop the queued messages of a client that is away this long. 0 means never. Default: `0s`. */
+    readonly consumerInactiveThreshold?: number | string | undefined;
+    /** Close a client that publishes at QoS 2. Default: `false`. */
+    readonly rejectQos2Publish?: boolean | undefined;
+    /** Grant QoS 1 to subscriptions that ask for QoS 2. Default: `false`. */
+    readonly downgradeQos2Subscribe?: boolean | undefined;
+}
+interface BoundsInput {
+    /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
+    readonly httpHeaders?: number | string | undefined;
+    /** Memory for large unfinished HTTP requests on one port. Default: `33554432`. */
+    readonly httpOpenRequests?: number | string | undefined;
+    /** Pipelined requests on one monitoring connection. Default: `64`. */
+    readonly httpRequestsAhead?: number | undefined;
+    /**
+     * Time for the TLS handshake, and for each request's headers, on the monitoring port. Default:
+     * `5s`.
+     */
+    readonly httpHeaderTimeout?: number | string | undefined;
+    /** How long a monitoring connection may stay open without a request. Default: `20s`. */
+    readonly httpIdleTimeout?: number | string | undefined;
+    /** How long a monitoring client may read nothing of a response. Default: `10s`. */
+    readonly monitorWriteDeadline?: number | string | undefined;
+    /** Time for a PROXY protocol header. The authentication timeout runs meanwhile. Default: `5s`. */
+    readonly proxyHeaderTimeout?: number | string | undefined;
+    /** Key updates and session tickets that a TLS peer may send per second. Default: `64`. */
+    readonly tlsRecords?: number | undefined;
+    /** Imports and mappings that a message may pass in a row. Default: `32`. */
+    readonly importDepth?: number | undefined;
+    /**
+     * Maximum subject length after a mapping or import. A longer subject may still grow by a quarter
+     * of this. A reload does not affect cached results. Default: `16384`.
+     */
+    readonly renamedSubject?: number | string | undefined;
+    /**
+     * Finished requests through service imports that are remembered, in all accounts. Default:
+     * `16384`.
+     */
+    readonly endedRequests?: number | undefined;
+    /** Responses to a finished request that still reach the exporting account. Default: `16`. */
+    readonly lateAnswers?: number | undefined;
+    /** Subjects logged per hour as blocked by the rules of one leaf link. Default: `64`. */
+    readonly loggedRefusals?: number | undefined;
+    /**
+     * Maximum JSON nesting in CONNECT, INFO and system requests. It can only be lowered. Default:
+     * `1000`.
+     */
+    readonly jsonLevels?: number | undefined;
+    /**
+     * Maximum length of a queue group name or a subscription id, in bytes. It can only be lowered.
+     * Default: `16383`.
+     */
+    readonly queueNameLength?: number | undefined;
+    /** Maximum number of headers in a traced message. Default: `1024`. */
+    readonly tracedHeaders?: number | undefined;
+    /**
+     * JSON values in one JetStream request, such as filters. An object counts as three more. Default:
+     * `50000`.
+     */
+    readonly requestValues?: number | undefined;
+    /** Subjects, sources and source transforms of one stream together. Default: `10000`. */
+    readonly streamInputs?: number | undefined;
+    /**
+     * Waiting pull requests of one consumer, even if its `max_waiting` is higher. Default: `32768`.
+     */
+    readonly waitingPulls?: number | undefined;
+    /** Maximum length of a `Nats-Schedule` header. Default: `1024`. */
+    readonly schedulePattern?: number | string | undefined;
+    /**
+     * Size of the stream's state or of one consumer in a backup. An unacknowledged message takes
+     * about 60 bytes. Default: `8388608`.
+     */
+    readonly backupEntry?: number | string | undefined;
+    /**
+     * Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`.
+     */
+    readonly endingSubscriptions?: number | string | undefined;
+}
+interface AuthCalloutInput {
+    /** The public account key that signs the service's responses. Required. */
+    readonly issuer?: string | undefined;
+    /** The account in which the service runs. Default: `$G`. */
+    readonly account?: string | undefined;
+    /** Users that bypass the callout, such as the service's own user and administrators. Required. */
+    readonly authUsers?: string | readonly string[] | undefined;
+    /** The service's public curve key. If set, requests are encrypted. */
+    readonly xkey?: string | null | undefined;
+    /** If set, only users of these accounts and unknown users go through the callout. */
+    readonly allowedAccounts?: string | readonly string[] | undefined;
+}
+interface UserInput {
+    /** The user name. With `verify_and_map`, a certificate's e-mail address, DNS name or subject. */
+    readonly user?: string | undefined;
+    /** The password, as plain text or a bcrypt hash. */
+    readonly password?: string | undefined;
+    /** The user's public nkey, instead of a name and password. */
+    readonly nkey?: string | undefined;
+    /** The subjects that the user may publish and subscribe to. */
+    readonly permissions?: PermissionsInput | null | undefined;
+    /** The subjects that the user may publish and subscribe to. */
+    readonly permission?: PermissionsInput | null | undefined;
+    /** The connection types that the user may use. An empty list allows all. */
+    readonly allowedConnectionTypes?: readonly ("STANDARD" | "WEBSOCKET" | "LEAFNODE" | "LEAFNODE_WS" | "MQTT" | "MQTT_WS" | "IN_PROCESS")[] | undefined;
+    /** Require the user to connect through a trusted proxy. Default: `false`. */
+    readonly proxyRequired?: boolean | undefined;
+}
+interface LimitsInput {
+    /** Maximum client connections of the account. -1 means no limit. Default: `-1`. */
+    readonly maxConnections?: number | undefined;
+    /** Maximum subscriptions of the account. -1 means no limit. Default: `-1`. */
+    readonly maxSubscriptions?: number | undefined;
+    /** Maximum message size. -1 means no limit. Default: `-1`. */
+    readonly maxPayload?: number | undefined;
+    /** Maximum leaf links of the account. -1 means no limit. Default: `-1`. */
+    readonly maxLeafnodes?: number | undefined;
+}
+interface AccountJetstreamInput {
+    /** Total size of memory streams; -1 is unlimited. Default: `-1`. */
+    readonly maxMemory?: number | undefined;
+    /** Total size of file streams; -1 is unlimited. Default: `-1`. */
+    readonly maxStore?: number | undefined;
+    /** Streams; -1 is unlimited. Default: `-1`. */
+    readonly maxStreams?: number | undefined;
+    /** Consumers per stream; -1 is unlimited. Default: `-1`. */
+    readonly maxConsumers?: number | undefined;
+    /** Largest `max_ack_pending` of a consumer; -1 is unlimited. Default: `-1`. */
+    readonly maxAckPending?: number | undefined;
+    /** Largest `max_bytes` of a memory stream; -1 is unlimited. Default: `-1`. */
+    readonly memoryMaxStreamBytes?: number | undefined;
+    /** Largest `max_bytes` of a file stream; -1 is unlimited. Default: `-1`. */
+    readonly storeMaxStreamBytes?: number | undefined;
+    /** Every stream must set `max_bytes`. Default: `false`. */
+    readonly maxBytesRequired?: boolean | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly clusterTraffic?: string | undefined;
+}
+interface LeafnodesAuthorizationInput {
+    /** The user name, if there is only a single user. */
+    readonly user?: string | undefined;
+    /** The single user's password, as plain text or a bcrypt hash. */
+    readonly password?: string | undefined;
+    /** The public nkey, if there is only a single user. */
+    readonly nkey?: string | null | undefined;
+    /**
+     * The account for the single user, the nkey, or links that need no authentication. Default: `$G`.
+     */
+    readonly account?: string | undefined;
+    /**
+     * Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
+     */
+    readonly timeout?: number | string | null | undefined;
+    /** Several users, each bound to an account. */
+    readonly users?: readonly LeafnodesUserInput[] | undefined;
+    /** Accept only leaf nodes that connect through a trusted proxy. Default: `false`. */
+    readonly proxyRequired?: boolean | undefined;
+}
+interface RemoteOptionsInput {
+    /**
+     * The token, or a function that returns it before each connection attempt. Not available in
+     * configuration files.
+     */
+    readonly token?: string | SecretFunction | undefined;
+    /** The user name. Requires `password`. Not available in configuration files. */
+    readonly user?: string | undefined;
+    /**
+     * The password, or a function that returns it before each connection attempt. Not available in
+     * configuration files.
+     */
+    readonly password?: string | SecretFunction | undefined;
+    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
+    readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
+    readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** The local account that the link binds to. Default: `$G`. */
+    readonly account?: string | undefined;
+    /**
+     * The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that
+     * returns the file's text or path.
+     */
+    readonly credentials?: string | SecretFunction | null | undefined;
+    /** The seed of a user nkey. Excludes `credentials`. */
+    readonly nkey?: string | null | undefined;
+    /** TLS settings for the connection to the remote. */
+    readonly tls?: TlsInput | null | undefined;
+    /** Act as the hub of this link, although this server opens the connection. Default: `false`. */
+    readonly hub?: boolean | undefined;
+    /** Subjects that this server does not receive over the link. */
+    readonly denyImports?: string | readonly string[] | undefined;
+    /** Subjects that this server does not receive over the link. */
+    readonly denyImport?: string | readonly string[] | undefined;
+    /** Subjects that this server does not send over the link. */
+    readonly denyExports?: string | readonly string[] | undefined;
+    /** Subjects that this server does not send over the link. */
+    readonly denyExport?: string | readonly string[] | undefined;
+    /** If set, this server receives only these subjects over the link. Only Frond. */
+    readonly allowImports?: string | readonly string[] | null | undefined;
+    /** If set, this server receives only these subjects over the link. Only Frond. */
+    readonly allowImport?: string | readonly string[] | null | undefined;
+    /** If set, this server sends only these subjects over the link. Only Frond. */
+    readonly allowExports?: string | readonly string[] | null | undefined;
+    /** If set, this server sends only these subjects over the link. Only Frond. */
+    readonly allowExport?: string | readonly string[] | null | undefined;
+    /** Try the URLs in the order listed. Default: `false`. */
+    readonly noRandomize?: boolean | undefined;
+    /** Offer per-message compression on WebSocket links. Default: `false`. */
+    readonly wsCompression?: boolean | undefined;
+    /** Ask the remote to accept unmasked WebSocket frames. Default: `false`. */
+    readonly wsNoMasking?: boolean | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
+    /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
+    readonly isolateLeafnodeInterest?: boolean | undefined;
+    /**
+     * Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`.
+     */
+    readonly requestIsolation?: boolean | undefined;
+    /** Compression of this link. Default: `s2_auto`. */
+    readonly compression?: boolean | string | CompressionInput | undefined;
+    /** Timeout for the remote's first INFO. Default: `1s`. */
+    readonly firstInfoTimeout?: number | string | undefined;
+    /** Timeout for connecting. Defaults to the value in `leafnodes`. */
+    readonly dialTimeout?: number | string | null | undefined;
+    /** Do not connect to this remote. Default: `false`. */
+    readonly disabled?: boolean | undefined;
+    /** An HTTP proxy for connecting to a WebSocket remote. */
+    readonly proxy?: ProxyInput | null | undefined;
+    /**
+     * Use only the configured URLs, and ignore those that the remote advertises. Default: `false`.
+     */
+    readonly ignoreDiscoveredServers?: boolean | undefined;
+    /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
+    readonly required?: boolean | undefined;
+    /**
+     * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
+     * Default: `30s`.
+     */
+    readonly reconnectMax?: number | string | undefined;
+    /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
+    readonly urgent?: string | readonly string[] | undefined;
+    /**
+     * How long messages for the remote are collected, to be compressed together. Only Frond. Default:
+     * `0s`.
+     */
+    readonly linger?: number | string | undefined;
+    /**
+     * Bytes per second sent to the remote, after compression. 0 means no limit. Only Frond. Default:
+     * `0`.
+     */
+    readonly maxBandwidth?: number | string | undefined;
+    /** Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond. */
+    readonly maxPending?: number | string | null | undefined;
+    /**
+     * What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.
+     */
+    readonly pendingPolicy?: "drop" | "pause" | "close" | null | undefined;
+    /**
+     * The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`.
+     * Only Frond.
+     */
+    readonly maxLag?: number | string | null | undefined;
+    /**
+     * Stores messages on some subjects until the remote has them, also while the link is down. Only
+     * Frond.
+     */
+    readonly spool?: LeafnodesSpoolInput | null | undefined;
+    /**
+     * A function that keeps, drops or changes each message on the link. Not available in
+     * configuration files.
+     */
+    readonly filter?: LinkFilter | null | undefined;
+}
+interface LeafnodesSpoolsInput {
+    /** The user name or public nkey of the leaf node's login. */
+    readonly user?: string | null | undefined;
+    /** The leaf node's `server_name`. */
+    readonly name?: string | null | undefined;
+    /**
+     * The account that the leaf node binds to. Defaults to that of `user`, or else to the default
+     * account of leaf nodes.
+     */
+    readonly account?: string | null | undefined;
+    /** The subjects to store and forward. Required. */
+    readonly subjects?: string | readonly string[] | undefined;
+    /** Where the messages are kept. Default: `file`. */
+    readonly store?: "file" | "memory" | undefined;
+    /**
+     * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
+     * working directory.
+     */
+    readonly dir?: string | null | undefined;
+    /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
+    readonly maxBytes?: number | string | undefined;
+    /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+    readonly maxAge?: number | string | undefined;
+    /** Which messages a full spool discards. Default: `old`. */
+    readonly discard?: "old" | "new" | undefined;
+    /**
+     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
+     * `2m0s`.
+     */
+    readonly sync?: number | string | undefined;
+    /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
+    readonly rate?: number | undefined;
+    /**
+     * How long a message waits for a subscriber at the other end while the link is up. Default:
+     * `keep`.
+     */
+    readonly noInterest?: number | string | undefined;
+    /** Also spool messages that have a reply subject. Default: `false`. */
+    readonly requests?: boolean | undefined;
+    /**
+     * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
+     * acknowledgement where a stream is known to store the subject. Default: `auto`.
+     */
+    readonly confirm?: "auto" | "stream" | "hub" | undefined;
+    /** Spooled subjects of which only the newest message waits. */
+    readonly latest?: string | readonly string[] | undefined;
+    /** Replaces the value in `leafnodes` for this leaf node. */
+    readonly urgent?: string | readonly string[] | null | undefined;
+    /** Replaces the value in `leafnodes` for this leaf node. */
+    readonly linger?: number | string | null | undefined;
+    /** Replaces the value in `leafnodes` for this leaf node. */
+    readonly maxBandwidth?: number | string | null | undefined;
+}
+interface WebSocketAuthorizationInput {
+    /** The user name, if there is only a single user. */
+    readonly user?: string | undefined;
+    /** The single user's password, as plain text or a bcrypt hash. */
+    readonly password?: string | undefined;
+    /** A shared secret that clients send instead of a user name. */
+    readonly token?: string | undefined;
+    /** Time for a WebSocket client to authenticate. */
+    readonly timeout?: number | null | undefined;
+}
+interface ClusterTlsInput {
+    /** The certificate file, in PEM format. */
+    readonly certFile?: string | null | undefined;
+    /** The certificate's private key file, in PEM format. */
+    readonly keyFile?: string | null | undefined;
+    /** A PEM file with the certificate authorities that verify peers' certificates. */
+    readonly caFile?: string | null | undefined;
+    /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
+    readonly certs?: readonly CertificateInput[] | undefined;
+    /**
+     * Require a valid client certificate. With `optional`, a client may also send none. Default:
+     * `false`.
+     */
+    readonly verify?: boolean | "optional" | undefined;
+    /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
+    readonly verifyAndMap?: boolean | undefined;
+    /**
+     * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
+     * Default: `false`.
+     */
+    readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
+    /** Skip certificate verification on outgoing connections. Default: `false`. */
+    readonly insecure?: boolean | undefined;
+    /** Timeout for the TLS handshake. Defaults to 2 s. */
+    readonly timeout?: number | string | null | undefined;
+    /** IANA names of the cipher suites to offer. */
+    readonly cipherSuites?: readonly string[] | undefined;
+    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
+    readonly allowInsecureCipherSuites?: boolean | undefined;
+    /** Curves for the key exchange, in order of preference. */
+    readonly curvePreferences?: readonly string[] | undefined;
+    /** Minimum TLS version. Defaults to 1.2. */
+    readonly minVersion?: "1.2" | "1.3" | null | undefined;
+    /** Maximum new TLS handshakes per second. 0 means no limit. Default: `0`. */
+    readonly connectionRateLimit?: number | undefined;
+    /** Accept only peers whose public key has one of these SHA-256 hashes. */
+    readonly pinnedCerts?: readonly string[] | undefined;
+    /**
+     * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
+     * to a client that has not started it by then.
+     */
+    readonly handshakeFirst?: boolean | string | undefined;
+}
+interface RemoteGatewayInput {
+    /** One more URL of that cluster. */
+    readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** The name of the other cluster. */
+    readonly name?: string | undefined;
+    /** Gateway URLs of its servers. One is enough, as the others are discovered. */
+    readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** TLS settings for connections to it, in place of those of the `gateway` block. */
+    readonly tls?: ClusterTlsInput | null | undefined;
+}
+interface JetstreamLimitsInput {
+    /** Largest `max_ack_pending` of a consumer; 0 is unlimited. Default: `0`. */
+    readonly maxAckPending?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly maxHaAssets?: number | undefined;
+    /** Largest batch of a pull request; 0 is unlimited. Default: `0`. */
+    readonly maxRequestBatch?: number | undefined;
+    /** Longest `duplicate_window`; 0 is unlimited. Default: `0s`. */
+    readonly duplicateWindow?: number | string | undefined;
+    /**
+     * Consumers per stream when neither stream nor account sets a limit; -1 is unlimited. Default:
+     * `1000`.
+     */
+    readonly defaultMaxConsumers?: number | undefined;
+    /** Limits of atomic batches. */
+    readonly batch?: JetstreamLimitsBatchInput | undefined;
+}
+interface MqttAuthorizationInput {
+    /** The user name, if there is only a single user. */
+    readonly user?: string | undefined;
+    /** The single user's password, as plain text or a bcrypt hash. */
+    readonly password?: string | undefined;
+    /** A shared secret that clients send instead of a user name. */
+    readonly token?: string | undefined;
+    /** Time for an MQTT client to authenticate. */
+    readonly timeout?: number | null | undefined;
+}
+interface LeafnodesUserInput {
+    /** The user name. */
+    readonly user?: string | undefined;
+    /** The password, as plain text or a bcrypt hash. */
+    readonly password?: string | undefined;
+    /** The account that the link binds to. Default: `$G`. */
+    readonly account?: string | undefined;
+    /** Require the user to connect through a trusted proxy. Default: `false`. */
+    readonly proxyRequired?: boolean | undefined;
+}
+interface ProxyInput {
+    /** The proxy's `http://` or `https://` URL. */
+    readonly url?: string | undefined;
+    /** The user name for the proxy. Requires `password`. */
+    readonly username?: string | undefined;
+    /** The password for the proxy. Requires `username`. */
+    readonly password?: string | undefined;
+    /** Timeout for connecting through the proxy. Default: `0s`. */
+    readonly timeout?: number | string | undefined;
+    /** TLS settings for the connection to an `https` proxy. */
+    readonly tls?: TlsInput | null | undefined;
+}
+interface LeafnodesSpoolInput {
+    /** The subjects to store and forward. Required. */
+    readonly subjects?: string | readonly string[] | undefined;
+    /** Where the messages are kept. Default: `file`. */
+    readonly store?: "file" | "memory" | undefined;
+    /**
+     * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
+     * working directory.
+     */
+    readonly dir?: string | null | undefined;
+    /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
+    readonly maxBytes?: number | string | undefined;
+    /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+    readonly maxAge?: number | string | undefined;
+    /** Which messages a full spool discards. Default: `old`. */
+    readonly discard?: "old" | "new" | undefined;
+    /**
+     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
+     * `2m0s`.
+     */
+    readonly sync?: number | string | undefined;
+    /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
+    readonly rate?: number | undefined;
+    /**
+     * How long a message waits for a subscriber at the other end while the link is up. Default:
+     * `keep`.
+     */
+    readonly noInterest?: number | string | undefined;
+    /** Also spool messages that have a reply subject. Default: `false`. */
+    readonly requests?: boolean | undefined;
+    /**
+     * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
+     * acknowledgement where a stream is known to store the subject. Default: `auto`.
+     */
+    readonly confirm?: "auto" | "stream" | "hub" | undefined;
+    /** Spooled subjects of which only the newest message waits. */
+    readonly latest?: string | readonly string[] | undefined;
+}
+interface JetstreamLimitsBatchInput {
+    /** Open atomic batches per stream; 0 means 50. Default: `0`. */
+    readonly maxInflightPerStream?: number | undefined;
+    /** Open atomic batches per server; 0 means 1000. Default: `0`. */
+    readonly maxInflightTotal?: number | undefined;
+    /** Messages per atomic batch; 0 means 1000. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
+    readonly timeout?: number | string | undefined;
+}
+interface MappingInput {
+    readonly destination?: string | undefined;
+    readonly weight?: number | string | undefined;
+    readonly cluster?: string | undefined;
+}
+interface ResolverInput {
+    readonly type?: string | undefined;
+    readonly dir?: string | undefined;
+    readonly allowDelete?: boolean | undefined;
+    readonly hardDelete?: boolean | undefined;
+    readonly interval?: number | string | undefined;
+    readonly limit?: number | undefined;
+    readonly ttl?: number | string | undefined;
+    readonly timeout?: number | string | undefined;
+}
+interface PermissionsInput {
+    readonly publish?: string | readonly string[] | SubjectRulesInput | undefined;
+    readonly subscribe?: string | readonly string[] | SubjectRulesInput | undefined;
+    readonly allowResponses?: boolean | ResponsesInput | undefined;
+}
+interface ExportInput {
+    readonly stream?: string | undefined;
+    readonly service?: string | undefined;
+    readonly accounts?: readonly string[] | undefined;
+    readonly accountTokenPosition?: number | undefined;
+    readonly responseType?: string | undefined;
+    readonly responseThreshold?: number | string | undefined;
+    readonly latency?: string | LatencyInput | undefined;
+    readonly allowTrace?: boolean | undefined;
+}
+interface ImportInput {
+    readonly stream?: ImportSourceInput | undefined;
+    readonly service?: ImportSourceInput | undefined;
+    readonly prefix?: string | undefined;
+    readonly to?: string | undefined;
+    readonly share?: boolean | undefined;
+    readonly allowTrace?: boolean | undefined;
+}
+interface MsgTraceInput {
+    readonly dest?: string | undefined;
+    readonly sampling?: number | string | undefined;
+}
+interface CertificateInput {
+    readonly certFile?: string | undefined;
+    readonly keyFile?: string | undefined;
+}
+interface TrustedProxyInput {
+    readonly key?: string | undefined;
+}
+interface CompressionInput {
+    readonly mode?: string | undefined;
+    readonly rttThresholds?: readonly (number | string)[] | undefined;
+}
+interface RoutePermissionsInput {
+    readonly import?: string | readonly string[] | SubjectRulesInput | undefined;
+    readonly export?: string | readonly string[] | SubjectRulesInput | undefined;
+}
+interface MigrateInput {
+    readonly leaderMigrateDelay?: number | string | undefined;
+}
+interface SubjectRulesInput {
+    readonly allow?: string | readonly string[] | undefined;
+    readonly deny?: string | readonly string[] | undefined;
+}
+interface ResponsesInput {
+    readonly max?: number | undefined;
+    readonly expires?: number | string | undefined;
+}
+interface LatencyInput {
+    readonly subject?: string | undefined;
+    readonly sampling?: number | string | undefined;
+}
+interface ImportSourceInput {
+    readonly account?: string | undefined;
+    readonly subject?: string | undefined;
 }
 
 type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
@@ -1747,7 +1742,6 @@ declare class StartError extends Error {
     constructor(code: StartErrorCode, message: string, cause?: unknown);
 }
 
-/** The version constants: the nats-server version that peers and tools see, and Frond's own. */
 declare const NATS_VERSION = "2.15.3";
 declare const FROND_VERSION: string;
 

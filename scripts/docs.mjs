@@ -173,9 +173,7 @@ const files = {
   "docs/limits.md": limits,
   "docs/config.md": text,
   "docs/lifecycle.md": lifecycle,
-  ...Object.fromEntries(
-    Object.entries(optionsInput()).map(([name, text]) => [`src/config/${name}`, text]),
-  ),
+  "src/config/options-input.ts": optionsInput(),
 };
 for (const [name, wanted] of Object.entries(files)) {
   const file = new URL(`../${name}`, import.meta.url);

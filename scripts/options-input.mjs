@@ -1,4 +1,4 @@
-/** The types of the options that a program gives, from the tables of options: src/config/options-*.ts. */
+/** The types of the options that a program gives, from the tables of options: src/config/options-input.ts. */
 import { describeOptions, SHAPES } from "../dist/src/config/index.js";
 
 /** @typedef {import("../src/config/index.ts").Shape} Shape */
@@ -83,91 +83,26 @@ function interfaceOf({ name, options }) {
   return `export interface ${typeName(name)} {\n${members.join("\n")}\n}\n`;
 }
 
-/** @param {string} block */
-const isJetStream = (block) => /^export interface \w*Jetstream/.test(block);
-
-/** @param {string} block */
-const isOfCluster = (block) => /^export interface \w*(Cluster|Gateway)/.test(block);
-
-/** @param {string} block */
-const isOfLeaves = (block) =>
-  /^export interface \w*(Leaf|Remote|Spool)/.test(block) && !isOfCluster(block);
-
-const OWN = {
-  LinkFilter: "link-filter.ts",
-  SecretFunction: "secret-function.ts",
-  ServerAddress: "server-address.ts",
-};
-
-/**
- * The files by name: the options themselves, their blocks, and the smaller shapes in these.
- * @returns {Record<string, string>}
- */
-export function optionsInput() {
-  const [first = "", ...blocks] = describeOptions().map(interfaceOf);
-  const parts = [];
-  // Writing one may name others, which the map then brings too.
-  for (const [name, shape] of named) {
-    const members = Object.entries(shape.fields).map(
-      ([key, inner]) => `  readonly ${key}?: ${typeOf(inner, null)} | undefined;`,
-    );
-    parts.push(`export interface ${name} {\n${members.join("\n")}\n}\n`);
-  }
-  const bodies = {
-    "options-input.ts": first,
-    "options-blocks.ts": blocks
-      .filter((block) => !isJetStream(block) && !isOfCluster(block) && !isOfLeaves(block))
-      .join("\n"),
-    "options-blocks-jetstream.ts": blocks.filter(isJetStream).join("\n"),
-    "options-blocks-cluster.ts": blocks.filter(isOfCluster).join("\n"),
-    "options-blocks-leaf.ts": blocks.filter(isOfLeaves).join("\n"),
-    "options-parts.ts": parts.join("\n"),
-  };
-  /** @type {Record<string, string>} */
-  const homes = { ...OWN };
-  for (const [file, body] of Object.entries(bodies))
-    for (const [, name = ""] of body.matchAll(/^export interface (\w+)/gm)) homes[name] = file;
-  return Object.fromEntries(
-    Object.entries(bodies).map(([file, body]) => [
-      file,
-      `${file === "options-input.ts" ? HEAD : SHORT_HEAD}${importsOf(file, body, homes)}${body}`,
-    ]),
-  );
-}
-
 const HEAD = `/**
  * The options that a program passes to a server: the names of the configuration file, in camelCase.
  * Durations are milliseconds or strings such as "2s".
  *
  * Generated from the option tables by \`npm run docs\`; do not edit.
  */
+import type { LinkFilter } from "./link-filter.ts";
+import type { SecretFunction } from "./secret-function.ts";
+import type { ServerAddress } from "./server-address.ts";
 `;
 
-/** A line comment, so that it does not become the documentation of the first type. */
-const SHORT_HEAD =
-  "// Types of nested options, generated from the option tables by `npm run docs`; do not edit.\n";
-
-/** @param {string} file @param {string} body @param {Record<string, string>} homes */
-function importsOf(file, body, homes) {
-  const code = body.replaceAll(/\/\*\*.*?\*\//gs, "");
-  /** @type {Map<string, string[]>} */
-  const wanted = new Map();
-  for (const name of Object.keys(homes).toSorted()) {
-    const home = homes[name] ?? "";
-    if (home === file || !new RegExp(`\\b${name}\\b`).test(code)) continue;
-    wanted.set(home, [...(wanted.get(home) ?? []), name]);
-  }
-  const lines = [...wanted].map(
-    ([home, names]) =>
-      `import type {\n${names.map((name) => `  ${name},\n`).join("")}} from "./${home}";\n`,
-  );
-  if (file === "options-input.ts")
-    lines.push(
-      '\nexport type * from "./options-blocks.ts";\n',
-      'export type * from "./options-blocks-jetstream.ts";\n',
-      'export type * from "./options-blocks-cluster.ts";\n',
-      'export type * from "./options-blocks-leaf.ts";\n',
-      'export type * from "./options-parts.ts";\n',
+/** The text of the file: the options themselves, their blocks, and the smaller shapes in these. */
+export function optionsInput() {
+  const interfaces = describeOptions().map(interfaceOf);
+  // Writing one may name others, which the map then brings too.
+  for (const [name, shape] of named) {
+    const members = Object.entries(shape.fields).map(
+      ([key, inner]) => `  readonly ${key}?: ${typeOf(inner, null)} | undefined;`,
     );
-  return lines.length === 0 ? "\n" : `${lines.join("")}\n`;
+    interfaces.push(`export interface ${name} {\n${members.join("\n")}\n}\n`);
+  }
+  return [HEAD, ...interfaces].join("\n");
 }

@@ -82,8 +82,9 @@ const BANS: readonly Ban[] = [
   { where: /^test\/.*\.test\.ts$/, what: /\b(test|it|describe)\.only\(/, instead: "left behind" },
 ];
 
-test("no file is longer than 600 lines", () => {
+test("no hand-written file is longer than 600 lines", () => {
   const tooLong = [...SOURCES, ...SCRIPTS]
+    .filter((file) => file !== "src/config/options-input.ts")
     .map((file) => ({ file, lines: textOf(file).split("\n").length - 1 }))
     .filter(({ lines }) => lines > MAX_LINES);
   deepEqual(
