@@ -547,6 +547,10 @@ type ServerEvent = At & ({
     readonly count: number;
 });
 
+interface DrainOptions {
+    /** Ends the wait, which then rejects with the signal's reason. The messages stay in the spools. */
+    readonly signal?: AbortSignal | undefined;
+}
 /** A spool, with its state at the moment when it was listed. */
 interface ProgramSpool extends EventSpool, SpoolState {
     /** The spool's folder, or "" in memory. */
@@ -730,6 +734,11 @@ declare class Leaf {
      * storage refuses a spool's messages. They then wait in memory, so do not publish them again.
      */
     flush(options?: InAccount): Promise<void>;
+    /**
+     * Resolves when every spool is empty, including what this program has published so far. It waits
+     * through outages, so pass a `signal` to limit the wait. Rejects with `STOPPED` at a stop.
+     */
+    drainSpools(options?: DrainOptions): Promise<void>;
     /** Yields the leaf node's events from now until it stops. */
     events(): AsyncIterableIterator<ServerEvent>;
     /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */
@@ -754,6 +763,7 @@ export type {
   ConfigProblem,
   Data,
   DiscardReason,
+  DrainOptions,
   EventConnection,
   EventSpool,
   ExplainedLink,

@@ -1718,6 +1718,10 @@ type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown)
 /** What `server.update` takes. */
 type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
 
+interface DrainOptions {
+    /** Ends the wait, which then rejects with the signal's reason. The messages stay in the spools. */
+    readonly signal?: AbortSignal | undefined;
+}
 /** A spool, with its state at the moment when it was listed. */
 interface ProgramSpool extends EventSpool, SpoolState {
     /** The spool's folder, or "" in memory. */
@@ -1786,6 +1790,11 @@ declare class Server {
     get serverId(): string;
     /** Resolves when the server accepts connections and all conditions in `options` are met. */
     ready(options?: ReadyOptions): Promise<void>;
+    /**
+     * Resolves when every spool is empty, including what this program has published so far. It waits
+     * through outages, so pass a `signal` to limit the wait. Rejects with `STOPPED` at a stop.
+     */
+    drainSpools(options?: DrainOptions): Promise<void>;
     /**
      * Serves NATS on the port of your `node:http` or `node:https` server, including those of Express,
      * Fastify, Hono and Next. WebSocket clients connect at `path`, and leaf nodes at `path/leafnode`.
@@ -1882,6 +1891,7 @@ export type {
   ConnectRequest,
   Data,
   DiscardReason,
+  DrainOptions,
   EventConnection,
   EventSpool,
   ExplainedGateway,

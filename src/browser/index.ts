@@ -15,7 +15,12 @@ import { explainNow } from "../server/program/explain.ts";
 import type { Data, Message } from "../server/program/message.ts";
 import { interestReady, linksReady } from "../server/program/ready.ts";
 import type { RequestOptions } from "../server/program/requests.ts";
-import { type ProgramSpool, programSpools } from "../server/program/spools.ts";
+import {
+  type DrainOptions,
+  type ProgramSpool,
+  programSpools,
+  spoolsDrained,
+} from "../server/program/spools.ts";
 import { StartError } from "../server/start-error.ts";
 import { Remotes } from "../server/remotes/remotes.ts";
 import type { LeafOptions, LeafRemoteInput } from "./input.ts";
@@ -42,7 +47,7 @@ export type {
 export type { EventConnection, EventSpool, ServerEvent } from "../server/program/events.ts";
 export type { Data, Message } from "../server/program/message.ts";
 export type { RequestOptions } from "../server/program/requests.ts";
-export type { ProgramSpool } from "../server/program/spools.ts";
+export type { DrainOptions, ProgramSpool } from "../server/program/spools.ts";
 export type {
   RemoteCredentials,
   RemoteLink,
@@ -59,6 +64,8 @@ export interface LeafReadyOptions {
   /** The timeout in milliseconds; 10,000 by default. */
   readonly timeout?: number | undefined;
 }
+
+const loadOfficialClient = () => import("./official-client.ts");
 
 /** A running leaf node. Its methods work like those of `Server` in Node. Its only account is `$G`. */
 export class Leaf {
@@ -136,6 +143,14 @@ export class Leaf {
     }
   }
 
+  /**
+   * Resolves when every spool is empty, including what this program has published so far. It waits
+   * through outages, so pass a `signal` to limit the wait. Rejects with `STOPPED` at a stop.
+   */
+  drainSpools(options: DrainOptions = {}): Promise<void> {
+    return spoolsDrained(this.#node, () => this.#clients.flush(), options);
+  }
+
   /** Yields the leaf node's events from now until it stops. */
   events(): AsyncIterableIterator<ServerEvent> {
     this.#node.checkRunning();
@@ -150,7 +165,7 @@ export class Leaf {
 
   /** Connects an official client (`@nats-io/nats-core`) to this leaf node without a socket. */
   async connect(options: ConnectionOptions = {}): Promise<NatsConnection> {
-    const { connect } = await import("./official-client.ts");
+    const { connect } = await loadOfficialClient();
     this.#node.checkRunning();
     return connect(this.#node, options);
   }
@@ -173,6 +188,8 @@ export class Leaf {
  */
 export async function startLeaf(options: LeafOptions = {}): Promise<Leaf> {
   const node = new LeafNode(options);
+  // The page may be offline at its first `connect()`, which reports a failure to load.
+  loadOfficialClient().catch(() => {});
   await node.start();
   return new Leaf(node);
 }

@@ -1,4 +1,4 @@
-/** Connects the official client for browsers. A bundler loads this file at the first `connect()`. */
+/** Connects the official client for browsers. `startLeaf` loads this file in the background. */
 import {
   type ConnectionOptions,
   type NatsConnection,

@@ -18,7 +18,12 @@ import { ProgramLog } from "./program/log.ts";
 import type { Data, Message } from "./program/message.ts";
 import type { RequestOptions } from "./program/requests.ts";
 import { clustersReady, interestReady, linksReady, membersReady } from "./program/ready.ts";
-import { type ProgramSpool, programSpools } from "./program/spools.ts";
+import {
+  type DrainOptions,
+  type ProgramSpool,
+  programSpools,
+  spoolsDrained,
+} from "./program/spools.ts";
 import { StartError } from "./start-error.ts";
 import { Reconfiguration } from "./program/reconfigure.ts";
 import { checkStart, type OptionChanges, type StartOptions } from "./program/start-options.ts";
@@ -35,7 +40,7 @@ export type { Authenticate, ConnectRequest, Identity } from "./program/authentic
 export { MessageError, type MessageErrorCode } from "./program/errors.ts";
 export type { EventConnection, EventSpool, ServerEvent } from "./program/events.ts";
 export type { InAccount } from "./program/clients.ts";
-export type { ProgramSpool } from "./program/spools.ts";
+export type { DrainOptions, ProgramSpool } from "./program/spools.ts";
 export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
 export type * from "../config/link-filter.ts";
 export type { SecretFunction } from "../config/secret-function.ts";
@@ -149,6 +154,14 @@ export class Server {
     if (interest !== undefined) {
       await interestReady(this.inner, { account, subject: interest }, timeout);
     }
+  }
+
+  /**
+   * Resolves when every spool is empty, including what this program has published so far. It waits
+   * through outages, so pass a `signal` to limit the wait. Rejects with `STOPPED` at a stop.
+   */
+  drainSpools(options: DrainOptions = {}): Promise<void> {
+    return spoolsDrained(this.inner, () => this.#clients.flush(), options);
   }
 
   /**

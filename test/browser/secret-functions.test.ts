@@ -3,10 +3,11 @@ import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/stri
 import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { WebSocket } from "ws";
-import { type LeafRemoteInput, startLeaf } from "../../src/browser/index.ts";
+import { type LeafRemoteInput, type RemoteSnapshot, startLeaf } from "../../src/browser/index.ts";
 import { type StartOptions, startServer } from "../../src/server/index.ts";
 import type { LeafPlatform } from "../../src/server/platform.ts";
 import { fetchSecrets } from "../../src/server/remotes/credentials.ts";
+import { Key } from "../auth/fixtures.ts";
 import { credsFile, Operator } from "../server/operators.ts";
 import { until } from "../server/peers.ts";
 
@@ -14,10 +15,17 @@ Object.assign(globalThis, { WebSocket });
 
 const LINKED = { links: true, timeout: 120_000 };
 const PLATFORMS = {
-  Node: (remote: LeafRemoteInput) =>
-    startServer({ leafnodes: { reconnect: 5, remotes: [remote] } }),
-  browser: (remote: LeafRemoteInput) => startLeaf({ reconnect: 5, remotes: [remote] }),
+  Node: (remote: LeafRemoteInput, reconnect: number | string = 5) =>
+    startServer({ leafnodes: { reconnect, remotes: [remote] } }),
+  browser: (remote: LeafRemoteInput, reconnect: number | string = 5) =>
+    startLeaf({ reconnect, remotes: [remote] }),
 };
+
+/** An unsigned JWT that claims to expire in so many seconds. */
+function jwtFor(seconds: number): string {
+  const iat = Date.now() / 1000;
+  return `e30.${Buffer.from(JSON.stringify({ iat, exp: iat + seconds })).toString("base64url")}.e30`;
+}
 
 async function hubUrl(t: TestContext, options: StartOptions): Promise<string> {
   const hub = await startServer({
@@ -30,8 +38,8 @@ async function hubUrl(t: TestContext, options: StartOptions): Promise<string> {
 }
 
 for (const [platform, startOne] of Object.entries(PLATFORMS)) {
-  const start = async (t: TestContext, remote: LeafRemoteInput) => {
-    const leaf = await startOne(remote);
+  const start = async (t: TestContext, remote: LeafRemoteInput, reconnect?: string) => {
+    const leaf = await startOne(remote, reconnect);
     t.after(() => leaf.stop());
     return leaf;
   };
@@ -74,6 +82,39 @@ for (const [platform, startOne] of Object.entries(PLATFORMS)) {
     match(lastError, /^The credentials function failed: .*\.creds file/);
     doesNotMatch(lastError, /s3cret/);
     if (platform === "Node") await (await start(t, { url, credentials: () => path })).ready(LINKED);
+  });
+
+  test(`${platform}: an expired login is replaced at once, and later JWTs early`, async (t) => {
+    const seen: string[] = [];
+    // Only the first login ends, so the third can only come from an early renewal.
+    const authenticate = ({ token = "" }: { token?: string | undefined }) => ({
+      name: "page",
+      ...(seen.push(token) === 1 && { expires: Date.now() + 1500 }),
+    });
+    const urls = [await hubUrl(t, { authenticate }), "ws://127.0.0.1:1"];
+    const token = () => jwtFor(seen.length === 1 ? 4 : 3600);
+    const leaf = await start(t, { urls, noRandomize: true, token }, "1h");
+    await until("three logins", () => seen.length === 3);
+    await leaf.ready(LINKED);
+    const { flaps, lastError } = leaf.remotes.get(1) ?? {};
+    deepEqual([flaps, lastError], [1, "User Authentication Expired"]);
+  });
+
+  test(`${platform}: the link stays up until its credentials are renewed`, async (t) => {
+    const url = await hubUrl(t, {});
+    const { seed } = new Key("user");
+    const creds = (seconds: number) =>
+      `-----BEGIN NATS USER JWT-----\n${jwtFor(seconds)}\n------END NATS USER JWT------\n${seed}\n`;
+    const states: (string | undefined)[] = [];
+    let remote = (): RemoteSnapshot | null => null;
+    const credentials = () => creds(states.push(remote()?.state) === 1 ? 4 : 3600);
+    const leaf = await start(t, { url, credentials }, "1h");
+    remote = () => leaf.remotes.get(1);
+    const events = [];
+    await leaf.ready(LINKED);
+    for await (const { type } of leaf.events()) if (events.push(type) === 2) break;
+    deepEqual(events, ["link.down", "link.up"]);
+    deepEqual([states.slice(1), remote()?.flaps, remote()?.lastError], [["up"], 0, ""]);
   });
 
   test(`${platform}: logins that conflict are refused`, async () => {

@@ -278,6 +278,23 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
     },
   );
 
+  await all.test("the first connect() works offline", devtoolsOnly, async () => {
+    const page = await open();
+    await start(page);
+    await page.waitForFunction(() =>
+      performance.getEntriesByType("resource").some(({ name }) => /official-client/.test(name)),
+    );
+    await page.waitForLoadState("networkidle");
+    await page.context().setOffline(true);
+    const answer = await page.evaluate(async () => {
+      leaf.subscribe("time", (message) => void message.respond("noon"));
+      return (await (await leaf.connect()).request("time", "", { timeout: 60_000 })).string();
+    });
+    await page.context().setOffline(false);
+    equal(answer, "noon");
+    await page.close();
+  });
+
   await all.test("the official client, events and explain work as in Node", async () => {
     const page = await open();
     const seen = await page.evaluate(async () => {

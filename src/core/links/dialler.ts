@@ -75,6 +75,8 @@ export class Dialler<Url extends DialUrl> {
   wasEverUp = false;
   /** The peer has required TLS before, so later connections use it. */
   needsTls = false;
+  /** The next attempt dials `currentUrl` again, because its server is known to be reachable. */
+  keepsUrl = false;
   /** The URL in use, or the one tried last. */
   currentUrl: Url;
   readonly #host: DialHost<Url>;
@@ -125,8 +127,11 @@ export class Dialler<Url extends DialUrl> {
     if (deadline === null || deadline > now) return null;
     const urls = this.#urls;
     const wasTried = this.wasEverUp || this.attempts > 0;
-    if (wasTried && urls[0] === this.currentUrl) urls.push(urls.shift() as Url);
-    this.currentUrl = urls[0] ?? this.currentUrl;
+    if (!this.keepsUrl) {
+      if (wasTried && urls[0] === this.currentUrl) urls.push(urls.shift() as Url);
+      this.currentUrl = urls[0] ?? this.currentUrl;
+    }
+    this.keepsUrl = false;
     this.#skipsDelay = false;
     this.#enter("dial", now);
     return this.currentUrl;
@@ -197,6 +202,7 @@ export class Dialler<Url extends DialUrl> {
   setUrls(urls: readonly Url[], shuffle: boolean): void {
     this.#configured = shuffle ? shuffled(urls, () => this.#host.random()) : urls;
     this.#urls = [...this.#configured];
+    this.keepsUrl = false;
     this.#tlsName = this.#configured.find(({ host }) => !isAddress(host))?.host ?? "";
   }
 

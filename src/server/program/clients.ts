@@ -36,6 +36,12 @@ export class ProgramClients {
     for (const client of this.#clients.values()) client.sendNow();
   }
 
+  /** Resolves when the server has processed everything that was published so far. */
+  async flush(): Promise<void> {
+    const open = [...this.#clients.values()].filter((client) => !client.isClosed);
+    await Promise.all(open.map((client) => client.flush()));
+  }
+
   /** Returns the account's client, creating it on first use. */
   of(account = "$G"): ProgramClient {
     const server = this.#server;

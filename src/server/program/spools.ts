@@ -3,7 +3,15 @@ import { isValidSubject, utf8ToLatin1 } from "../../core/index.ts";
 import type { SpooledMessage, SpoolState } from "../../spool/types.ts";
 import type { SpoolSlot } from "../spool/slot.ts";
 import { StartError } from "../start-error.ts";
+import { Timer } from "../timer.ts";
 import type { EventSpool } from "./events.ts";
+
+const DRAIN_POLL_INTERVAL = 25;
+
+export interface DrainOptions {
+  /** Ends the wait, which then rejects with the signal's reason. The messages stay in the spools. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 /** A spool, with its state at the moment when it was listed. */
 export interface ProgramSpool extends EventSpool, SpoolState {
@@ -36,4 +44,27 @@ export function programSpools(server: { readonly spools: SpoolSlot }): ProgramSp
       purge: ({ subject = ">" } = {}) => spool.purge(checked(subject)),
     };
   });
+}
+
+/** @internal Resolves when `flush` has resolved and every spool is empty. */
+export async function spoolsDrained(
+  server: { readonly spools: SpoolSlot; checkRunning(): void },
+  flush: () => Promise<void>,
+  { signal }: DrainOptions,
+): Promise<void> {
+  signal?.throwIfAborted();
+  server.checkRunning();
+  let abort = (): void => {};
+  const aborted = new Promise<never>((_, reject) => (abort = () => reject(signal?.reason)));
+  signal?.addEventListener("abort", abort);
+  await Promise.race([aborted, server.spools.settled.then(flush)]).finally(() =>
+    signal?.removeEventListener("abort", abort),
+  );
+  for (;;) {
+    // A stopped server has no spools, although their messages were not sent.
+    server.checkRunning();
+    if (!server.spools.service?.active.some(({ state }) => state.msgs > 0)) return;
+    await new Promise<void>((wake) => void new Timer(wake).after(DRAIN_POLL_INTERVAL));
+    signal?.throwIfAborted();
+  }
 }

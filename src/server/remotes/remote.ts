@@ -16,6 +16,7 @@ import {
   type DialUrl,
   type BaseEngine,
   type Link,
+  messageOf,
   type Millis,
   redactedUrl,
   type RemoteSpec,
@@ -30,6 +31,8 @@ import type { Connector, Outgoing, LeafPlatform } from "../platform.ts";
 import { crossingFilter } from "../program/link-filter.ts";
 import { fetchSecrets, remoteCredentials, type Secrets } from "./credentials.ts";
 import { Handshake, type HandshakeHost, isWebSocketUrl, wantsTls } from "./handshake.ts";
+import { Renewal } from "./renewal.ts";
+import { queueMicrotask } from "../../transports/timers.ts";
 import { addWireTraffic, NO_WIRE_TRAFFIC } from "../../monitoring/link-bytes.ts";
 
 /** The server's options that apply to all its remotes. */
@@ -68,6 +71,7 @@ export class Remote {
   readonly #host: RemoteHost;
   readonly #loop: DialLoop<ServerUrl>;
   readonly #linkOpened: (link: Link) => void;
+  readonly #renewal: Renewal;
   #connector: Connector;
   #secrets: Secrets = {};
   #handshake: Handshake | null = null;
@@ -99,6 +103,15 @@ export class Remote {
       discovered: discoveredUrl,
     };
     this.#loop = new DialLoop(host.platform, [first, ...others], owner, !options.noRandomize);
+    this.#renewal = new Renewal(
+      {
+        fetchSecrets: (signal) => fetchSecrets(this.options.secrets ?? {}, host.platform, signal),
+        connect: (signal) => this.#openConnection(this.currentUrl, signal),
+        closeLink: () => this.redial(),
+        failed: (error) => host.log("warn", "", `Cannot renew the login yet: ${messageOf(error)}`),
+      },
+      host.platform.clock,
+    );
   }
 
   get dialler(): Dialler<ServerUrl> {
@@ -252,6 +265,7 @@ export class Remote {
   /** This remote's link has completed its handshake. */
   ready(): void {
     this.#loop.up();
+    if (this.options.secrets !== undefined) this.#renewal.linkUp(this.#secrets);
     this.shapeLink();
     const text = `Connected leafnode to "${this.currentUrl.host}"`;
     this.#host.log("notice", this.link?.label ?? "", text);
@@ -281,12 +295,23 @@ export class Remote {
     const error = stated || rejection || (link.shutdown.reason ?? "");
     this.#handshake = null;
     this.#loop.down(error, link.leaf?.connectDelay ?? 0);
+    if (this.#renewal.linkClosed(error) && this.options.secrets !== undefined) this.#logInAgain();
   }
 
   otherLinkClosed(link: Link): void {
     if (this.#standbyFor !== link) return;
     this.#standbyFor = null;
     if (this.link === null) this.redial();
+  }
+
+  /** Dials the same hub without a timer, which a hidden tab would delay. */
+  #logInAgain(): void {
+    this.dialler.keepsUrl = true;
+    this.#loop.redial();
+    queueMicrotask(() => {
+      this.#loop.dial();
+      this.#renewal.take()?.outgoing.wire.destroy();
+    });
   }
 
   #policy(): DialPolicy {
@@ -354,11 +379,20 @@ export class Remote {
 
   /** Fetches the secrets first, because the hub's timeout for the login starts when it accepts. */
   async #dial(url: ServerUrl, signal: AbortSignal): Promise<Outgoing | null> {
-    const { secrets, dialTimeout } = this.options;
-    const { platform, options } = this.#host;
+    const renewed = this.#renewal.take();
+    if (renewed !== null) {
+      this.#secrets = renewed.secrets;
+      return renewed.outgoing;
+    }
+    const { secrets } = this.options;
+    const { platform } = this.#host;
     if (secrets !== undefined) this.#secrets = await fetchSecrets(secrets, platform, signal);
     signal.throwIfAborted();
-    const timeoutMs = dialTimeout ?? options.leafnodes.dialTimeout;
+    return this.#openConnection(url, signal);
+  }
+
+  #openConnection(url: ServerUrl, signal: AbortSignal): Promise<Outgoing | null> {
+    const timeoutMs = this.options.dialTimeout ?? this.#host.options.leafnodes.dialTimeout;
     return this.#connector.connect(url, { signal, timeoutMs });
   }
 
