@@ -117,6 +117,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this,
     async (directory) => (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
     () => (this.origin?.file ? resolve(this.origin.file) : ""),
+    () => import("./node/spool/moved-spools.ts"),
   );
   readonly mqtt: MqttSlot = new MqttSlot(this);
   /** In the order in which they learn of links and reloads. */

@@ -13,6 +13,10 @@ const samePeers: Rule = (a, b) => a.peers.toSorted().join() === b.peers.toSorted
 const sharePeer: Rule = (a, b) => a.kind === "remote" && a.peers.some((p) => b.peers.includes(p));
 const sameLink: Rule = (a, b) => (samePeers(a, b) || sharePeer(a, b)) && a.login === b.login;
 
+/** Whether both have the same account, peer and login. */
+export const isSameLink: Rule = (a, b) =>
+  a.kind === b.kind && a.account === b.account && sameLink(a, b);
+
 /** Whether both have the same `server_name`, or else the same configuration file. */
 export const isSameServer: Rule = (a, b) =>
   (a.server !== "" && a.server === b.server) || (a.config !== "" && a.config === b.config);

@@ -1,5 +1,5 @@
 /** Store and forward for one link: a durable queue, and the sender that empties it. */
-export { assign, isSameServer } from "./assign.ts";
+export { assign, isSameLink, isSameServer } from "./assign.ts";
 export {
   type FolderEntry,
   loginChecksum,
@@ -16,6 +16,7 @@ export { withRemainingExpiry } from "./mqtt-expiry.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
 export { SpoolRecord } from "./record.ts";
 export { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./sending/peer.ts";
+export { readSnapshot } from "./snapshot.ts";
 export { copyOldest } from "./transfer.ts";
 export type * from "./types.ts";
 export { Spool } from "./spool.ts";

@@ -17,6 +17,7 @@ export { MemoryDisk } from "./memory/memory-disk.ts";
 export { folderName, isFolderName, nameOfFolder } from "./folder-names.ts";
 export type { Cipher, Encryption } from "./pack.ts";
 export type { Wake } from "./read/read-queue.ts";
+export { readOnly } from "./read-only-disk.ts";
 export { RecordView } from "./read/segment-reader.ts";
 export { OWNER_COLUMN } from "./segment.ts";
 export { pause, readFile, readHint, replaceFile, runSteps, type Steps } from "./steps.ts";

@@ -6,6 +6,7 @@ import {
   isSameServer,
   newFolderName,
   readFolders,
+  readSnapshot,
   Spool,
   type SpoolEvent,
   type SpoolOwner,
@@ -214,8 +215,12 @@ export class SpoolService {
     const owned = folders.flatMap(({ folder, owner }) => (owner ? [{ folder, owner }] : []));
     for (const { folder, owner } of this.#server.sharesSpools ? [] : owned) {
       if (owner.server === "" || owner.server === wanted[0]?.owner.server) continue;
+      // A clone of a device image has the empty spools of its original.
+      const { count } = readSnapshot(this.#host, disk, folder);
+      if (count === 0) continue;
       const whose = `${disk.describe(folder)} belongs to another server, ${quoteText(owner.server)}`;
-      throw new Error(`${whose}; use that server_name, or another dir`);
+      const advice = `use that server_name or another dir, or run "frond spool purge" on that folder`;
+      throw new Error(`${whose}, and holds ${count} messages; ${advice}`);
     }
     const found = assign(wanted, owned);
     const isTaken = (name: string): boolean =>

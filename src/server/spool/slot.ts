@@ -34,6 +34,16 @@ export interface LockedDisk extends Disk {
 /** Creates and locks a directory. Rejects with an error whose message is fit for the log. */
 export type OpenDisk = (directory: string) => Promise<LockedDisk>;
 
+/** Follows spools to a new directory, on a platform that has several. */
+export interface SpoolMover {
+  adoptMovedSpools(
+    server: SpoolServer,
+    wanted: readonly WantedSpool[],
+    configFile: string,
+  ): Promise<void>;
+  rememberSpools(wanted: readonly WantedSpool[], configFile: string): void;
+}
+
 export class SpoolSlot extends FeatureSlot {
   service: SpoolService | null = null;
   /** False until the spools of the first configuration take messages. */
@@ -41,13 +51,15 @@ export class SpoolSlot extends FeatureSlot {
   readonly #server: SpoolServer;
   readonly #openDisk: OpenDisk;
   readonly #configFile: () => string;
+  readonly #loadMover: (() => Promise<SpoolMover>) | undefined;
 
   /** `configFile` returns an absolute path, or "" if the options come from no file. */
-  constructor(server: SpoolServer, openDisk: OpenDisk, configFile: () => string) {
+  constructor(server: SpoolServer, openDisk: OpenDisk, configFile: () => string, loadMover?: () => Promise<SpoolMover>) {
     super();
     this.#server = server;
     this.#openDisk = openDisk;
     this.#configFile = configFile;
+    this.#loadMover = loadMover;
   }
 
   start(): Promise<void> {
@@ -96,6 +108,8 @@ export class SpoolSlot extends FeatureSlot {
   async #switchTo(wanted: readonly WantedSpool[], apply: () => void): Promise<void> {
     if (this.isStopped || (wanted.length === 0 && this.service === null)) return apply();
     const { SpoolService } = await import("./service.ts");
+    const mover = await this.#loadMover?.();
+    if (this.service === null) await mover?.adoptMovedSpools(this.#server, wanted, this.#configFile());
     const service = (this.service ??= new SpoolService(this.#server, this.#openDisk));
     try {
       const plan = await service.prepare(wanted, this.#configFile()).catch((error: unknown) => {
@@ -103,6 +117,7 @@ export class SpoolSlot extends FeatureSlot {
       });
       apply();
       service.commit(plan);
+      mover?.rememberSpools(wanted, this.#configFile());
     } finally {
       await service.closeUnused();
     }

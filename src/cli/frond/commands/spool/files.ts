@@ -9,10 +9,10 @@ import {
   type FolderEntry,
   PURGE_FILE,
   readFolders,
-  type SpoolHost,
+  readSnapshot,
   SpoolQueue,
 } from "../../../../spool/index.ts";
-import { type Completion, isFolderName, StorageError } from "../../../../storage/index.ts";
+import { isFolderName, StorageError } from "../../../../storage/index.ts";
 import { NodeDisk, nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
 import { CliError } from "../../errors.ts";
 import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
@@ -28,25 +28,6 @@ export interface Place {
 
 const ignore = (): void => {};
 const CLOCKS = { now: () => performance.now(), date: Date.now };
-/** A reader runs no tasks. A running server's last write may look torn, so it logs nothing. */
-const READER_HOST: SpoolHost = {
-  ...CLOCKS,
-  defer: ignore,
-  after: () => ignore,
-  random: Math.random,
-  log: ignore,
-};
-
-/** Drops all changes, such as the repairs that opening a log makes. */
-class ReadOnlyDisk extends NodeDisk {
-  override write(): void {}
-  override truncate(): void {}
-  override syncBlocking(): void {}
-  override rename(): void {}
-  override remove(_path: string, done: Completion): void {
-    done(null);
-  }
-}
 
 export class StoredSpool {
   readonly peer: string;
@@ -66,9 +47,8 @@ export class StoredSpool {
   /** A snapshot. A running server may delete a file while it is read, so that is tried again. */
   read(): SpoolQueue {
     for (let attempt = 1; ; attempt++) {
-      const disk = new ReadOnlyDisk(this.#directory, ignore);
       try {
-        return new SpoolQueue(READER_HOST, { disk, folder: this.#folder, label: this.path });
+        return readSnapshot(CLOCKS, new NodeDisk(this.#directory, ignore), this.#folder);
       } catch (error) {
         if (!(error instanceof StorageError) || attempt === READ_ATTEMPTS) throw error;
       }
@@ -123,7 +103,7 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
         const hint = "name the spool's dir, or the server's configuration with -c";
         throw new CliError(`there is no spool directory ${directory}; ${hint}`);
       }
-      return readFolders(new ReadOnlyDisk(directory, ignore))
+      return readFolders(new NodeDisk(directory, ignore))
         .filter(({ folder }) => only === null || folder === only)
         .map((entry) => new StoredSpool(directory, entry));
     })

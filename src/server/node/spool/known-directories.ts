@@ -1,0 +1,55 @@
+/**
+ * Remembers the spool directories that configuration files have used. An edited file no longer
+ * says where the old directory is. These records are only hints, so failures are ignored.
+ */
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import { parseJson } from "../../../core/index.ts";
+
+const VERSION = 1;
+
+const hashOf = (path: string): string =>
+  createHash("sha256").update(path).digest("hex").slice(0, 16);
+
+/** The directories that were used by a configuration file in the same folder as this one. */
+export function knownDirectories(configFile: string): string[] {
+  const prefix = hashOf(dirname(configFile));
+  try {
+    const names = readdirSync(recordsFolder()).filter((name) => name.startsWith(prefix));
+    return names.flatMap((name) => directoryIn(name) ?? []);
+  } catch {
+    return [];
+  }
+}
+
+export function rememberDirectory(configFile: string, directory: string): void {
+  const name = `${hashOf(dirname(configFile))}-${hashOf(directory)}.json`;
+  try {
+    const folder = recordsFolder();
+    if (directoryIn(name) === directory) return;
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    for (const other of readdirSync(folder)) {
+      const old = directoryIn(other);
+      if (old !== null && !existsSync(old)) rmSync(join(folder, other), { force: true });
+    }
+    writeFileSync(join(folder, name), `${JSON.stringify({ version: VERSION, directory })}\n`);
+  } catch {
+    // A server may have no writable home. Its default directories are searched regardless.
+  }
+}
+
+/** systemd sets `STATE_DIRECTORY` for a unit that has `StateDirectory`. */
+function recordsFolder(): string {
+  const { STATE_DIRECTORY, XDG_STATE_HOME } = process.env;
+  const ofUser = (): string => join(XDG_STATE_HOME || join(homedir(), ".local", "state"), "frond");
+  return join(STATE_DIRECTORY?.split(":")[0] || ofUser(), "spool-dirs");
+}
+
+function directoryIn(name: string): string | null {
+  const path = join(recordsFolder(), name);
+  const parsed = parseJson(existsSync(path) ? readFileSync(path, "utf8") : "");
+  const { version, directory } = (parsed.ok ? (parsed.value ?? {}) : {}) as Record<string, unknown>;
+  return version === VERSION && typeof directory === "string" ? directory : null;
+}

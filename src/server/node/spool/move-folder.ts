@@ -1,0 +1,39 @@
+/** Moves a folder of files, also to another file system. After a crash, one whole copy exists. */
+import { copyFile, mkdir, open, readdir, rename, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+
+export async function moveFolder(from: string, to: string): Promise<void> {
+  try {
+    return await rename(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
+  }
+  const partial = `${to}.partial`;
+  await rm(partial, { recursive: true, force: true });
+  try {
+    await mkdir(partial, { mode: 0o700 });
+    for (const name of await readdir(from)) {
+      await copyFile(join(from, name), join(partial, name));
+      await sync(join(partial, name), "r+");
+    }
+    await syncFolder(partial);
+    await rename(partial, to);
+  } finally {
+    await rm(partial, { recursive: true, force: true });
+  }
+  await syncFolder(dirname(to));
+  // An original that remains, as on a read-only card, is reported at the next start.
+  await rm(from, { recursive: true }).catch(() => {});
+}
+
+async function sync(path: string, flags: string): Promise<void> {
+  const file = await open(path, flags);
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Windows and some file systems cannot sync a folder. */
+const syncFolder = (path: string): Promise<void> => sync(path, "r").catch(() => {});
