@@ -50,6 +50,7 @@ export type { RouteState } from "./model/link/route-state.ts";
 export { GOSSIP, type GossipMode, type MemberInfo, type RouteSpec } from "./contract/route-spec.ts";
 export { LeafState, mayAnnounceTo } from "./model/link/leaf-state.ts";
 export { hasShaping, NO_SHAPING, type Shaping, UrgentSubjects } from "./model/flow/shaper.ts";
+export { forAnyName, isNameTemplate, NAME_RULE, withName } from "./subject/name-template.ts";
 export { withMqttCopies } from "./subject/mqtt-subjects.ts";
 export { isInbox } from "./runtime/output/shaping/awaited-replies.ts";
 export type { CrossingFilter, CrossingMessage, RemoteSpec } from "./contract/remote-spec.ts";

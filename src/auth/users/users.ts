@@ -3,6 +3,7 @@
  * websocket and leafnodes blocks, and trusted proxies. An unset string is "".
  */
 import type { ConnectionType, Permissions } from "../../core/index.ts";
+import { permissionsFor } from "./named-permissions.ts";
 
 /** The account of all users that have no other account. */
 export const GLOBAL_ACCOUNT = "$G";
@@ -151,7 +152,9 @@ export function collectUsers(options: ConfigAuthOptions): UserTable {
     const bound = {
       ...entry,
       account,
-      permissions: normalizePermissions(entry.permissions ?? defaults),
+      permissions: normalizePermissions(
+        permissionsFor(entry.nkey || entry.user, entry.permissions ?? defaults),
+      ),
     };
     if (entry.nkey === "") users.set(entry.user, bound);
     else nkeys.set(entry.nkey, bound);

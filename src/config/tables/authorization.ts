@@ -12,7 +12,7 @@ import type {
   NkeyUserOptions,
   UserOptions,
 } from "../options.ts";
-import { permissions } from "./permissions.ts";
+import { permissions, warnOfUnusableNames } from "./permissions.ts";
 import { type Kind, type Reading, block, defineSchema, readBlock } from "./rows.ts";
 import { type ConfigNode, display, displayUser, quote } from "../language/value.ts";
 
@@ -287,8 +287,9 @@ export const AUTHORIZATION = defineSchema<AuthorizationOptions, "users" | "nkeys
       },
     },
   },
-  finish(draft) {
+  finish(draft, node, reading) {
     const filled = withDefaultPermissions(draft, draft.defaultPermissions);
+    warnOfUnusableNames(filled.users, node, reading);
     draft.users = filled.users;
     draft.nkeys = filled.nkeys;
   },

@@ -3,7 +3,13 @@
  *
  * An empty allow list means no restriction. With `allow_responses`, it permits only responses.
  */
-import { type Permissions, type SubjectRules, isValidSubject } from "../../core/index.ts";
+import {
+  type Permissions,
+  type SubjectRules,
+  isValidSubject,
+  NAME_RULE,
+  withName,
+} from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
 import { integer } from "./value-readers.ts";
 import type { Kind, Reading } from "./rows.ts";
@@ -40,6 +46,24 @@ export const permissions: Kind<Permissions> = {
     return result;
   },
 };
+
+/** Such a user can still log in, with permissions that are narrower than the template's. */
+export function warnOfUnusableNames(
+  users: readonly { readonly user: string; readonly permissions: Permissions | null }[],
+  node: ConfigNode,
+  reading: Reading,
+): void {
+  const unusable = users.filter(({ user, permissions: own }) =>
+    (own === null ? [] : [own.publish, own.subscribe])
+      .flatMap(({ allow, deny }) => [...(allow ?? []), ...deny])
+      .some((entry) => withName(entry, user) === null),
+  );
+  if (unusable[0] === undefined) return;
+  const name = quote(unusable[0].user);
+  const who = unusable.length === 1 ? `user ${name}` : `${unusable.length} users, such as ${name}`;
+  const effect = "Such allow entries are ignored, and such deny entries cover all names";
+  reading.plainWarning(node, `{{name()}} cannot stand for ${who}: ${NAME_RULE}. ${effect}`);
+}
 
 function readDirection(
   key: string,

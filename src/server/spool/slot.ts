@@ -54,7 +54,12 @@ export class SpoolSlot extends FeatureSlot {
   readonly #loadMover: (() => Promise<SpoolMover>) | undefined;
 
   /** `configFile` returns an absolute path, or "" if the options come from no file. */
-  constructor(server: SpoolServer, openDisk: OpenDisk, configFile: () => string, loadMover?: () => Promise<SpoolMover>) {
+  constructor(
+    server: SpoolServer,
+    openDisk: OpenDisk,
+    configFile: () => string,
+    loadMover?: () => Promise<SpoolMover>,
+  ) {
     super();
     this.#server = server;
     this.#openDisk = openDisk;
@@ -109,7 +114,8 @@ export class SpoolSlot extends FeatureSlot {
     if (this.isStopped || (wanted.length === 0 && this.service === null)) return apply();
     const { SpoolService } = await import("./service.ts");
     const mover = await this.#loadMover?.();
-    if (this.service === null) await mover?.adoptMovedSpools(this.#server, wanted, this.#configFile());
+    if (this.service === null)
+      await mover?.adoptMovedSpools(this.#server, wanted, this.#configFile());
     const service = (this.service ??= new SpoolService(this.#server, this.#openDisk));
     try {
       const plan = await service.prepare(wanted, this.#configFile()).catch((error: unknown) => {

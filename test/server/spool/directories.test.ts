@@ -59,7 +59,9 @@ test("a backlog is copied to another file system", async (t) => {
   const { path } = await run(t, { count: 3 });
   const { rename } = fs.promises;
   const mocked = t.mock.method(fs.promises, "rename", (from: string, to: string) =>
-    from === path ? Promise.reject(Object.assign(new Error(), { code: "EXDEV" })) : rename(from, to),
+    from === path
+      ? Promise.reject(Object.assign(new Error(), { code: "EXDEV" }))
+      : rename(from, to),
   );
   syncBuiltinESMExports();
   const { msgs } = await run(t, { top: "store_dir: data" });

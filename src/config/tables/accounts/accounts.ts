@@ -6,7 +6,7 @@ import { accountJetStream } from "../jetstream.ts";
 import { mappings } from "./mappings.ts";
 import { isPublicNkey } from "../../checks/nkey-format.ts";
 import type { AccountLimits, AccountOptions } from "../../options.ts";
-import { permissions } from "../permissions.ts";
+import { permissions, warnOfUnusableNames } from "../permissions.ts";
 import { type Kind, type Reading, block, defaultsOf, defineSchema, readInto } from "../rows.ts";
 import { GLOBAL_ACCOUNT, USER, readUsers, withDefaultPermissions } from "../authorization.ts";
 import { type ConfigNode, display, quote, typeName } from "../../language/value.ts";
@@ -174,8 +174,9 @@ const ACCOUNT = defineSchema<AccountOptions, "name" | "users" | "nkeys">({
       doc: "The subject that receives traces of messages with a sampled `traceparent` header.",
     },
   },
-  finish(draft) {
+  finish(draft, node, reading) {
     const filled = withDefaultPermissions(draft, draft.defaultPermissions);
+    warnOfUnusableNames(filled.users, node, reading);
     draft.users = filled.users;
     draft.nkeys = filled.nkeys;
   },
