@@ -300,8 +300,8 @@ interface OptionsInput {
      */
     readonly maxCacheSize?: number | string | undefined;
     /**
-     * Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means
-     * a third of the JavaScript heap. Only Frond. Default: `0`.
+     * Memory for all authenticated clients and leaf nodes. 0 means a third of the JavaScript heap.
+     * Only Frond. Default: `0`.
      */
     readonly maxConnectionMemory?: number | string | undefined;
     /**
@@ -309,8 +309,8 @@ interface OptionsInput {
      */
     readonly maxSubscriptionMemory?: number | string | undefined;
     /**
-     * Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.
-     * 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
+     * Memory that JetStream and MQTT keep besides stored messages. 0 means a third of the JavaScript
+     * heap. Only Frond. Default: `0`.
      */
     readonly maxFeatureMemory?: number | string | undefined;
     /** Number of closed connections that monitoring keeps. Default: `10000`. */
@@ -1081,7 +1081,10 @@ interface LeafnodesSpoolsInput {
      * account of leaf nodes.
      */
     readonly account?: string | null | undefined;
-    /** The subjects to store and forward. Required. */
+    /**
+     * The subjects to store and forward. May be omitted if the entry only sets `urgent`, `linger` or
+     * `max_bandwidth`; it then stores nothing.
+     */
     readonly subjects?: string | readonly string[] | undefined;
     /** Where the messages are kept. Default: `file`. */
     readonly store?: "file" | "memory" | undefined;

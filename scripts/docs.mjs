@@ -18,9 +18,25 @@ const cell = (text) => text.replaceAll("|", "\\|");
 /** @param {string} text */
 const code = (text) => (text === "" ? "" : `\`${cell(text)}\``);
 
-/** @param {ReturnType<typeof describeOptions>[number]} block */
+/** @typedef {ReturnType<typeof describeOptions>[number]} Block */
+
+/** Limits are described in docs/limits.md, and only named here. @param {Block} block */
 function blockText({ name, options }) {
   const title = name === "options" ? "Top level" : `\`${name}\``;
+  const inLimits = { options: LIMITS, bounds: ADVANCED_LIMITS }[name] ?? {};
+  const named = options.filter((option) => option.name in inLimits);
+  const described = options.filter((option) => !named.includes(option));
+  const names = named.map((option) => code(option.name)).join(", ");
+  const parts = [
+    `## ${title}`,
+    ...(named.length > 0 ? [`[Limits](limits.md#all-limits) describes ${names}.`] : []),
+    ...(described.length > 0 ? [optionTable(described)] : []),
+  ];
+  return `${parts.join("\n\n")}\n`;
+}
+
+/** @param {Block["options"]} options */
+function optionTable(options) {
   const rows = options.map((option) => [
     [option.name, ...option.aliases].map(code).join(", "),
     cell(option.kind),
@@ -28,7 +44,7 @@ function blockText({ name, options }) {
     option.unsupported ? "-" : option.reload,
     cell(option.doc),
   ]);
-  return `## ${title}\n\n${table(["option", "type", "default", "reload", "meaning"], rows)}\n`;
+  return table(["option", "type", "default", "reload", "meaning"], rows);
 }
 
 /**
@@ -150,7 +166,13 @@ function limitCells(name, { unit, min, max, zero, description, effect, ...limit 
   ];
   const meaning = zero === undefined ? description : `${description} 0 ${zero}.`;
   const shownRange = range.join(" ").trim() || "any";
-  return [code(name), amount(limit.default, unit), shownRange, cell(meaning), cell(effect)];
+  return [
+    [name, ...(limit.aliases ?? [])].map(code).join(", "),
+    amount(limit.default, unit),
+    shownRange,
+    cell(limit.standard ? `${meaning} Also in \`nats-server\`.` : meaning),
+    cell(effect),
+  ];
 }
 
 const limitsTable = table(

@@ -125,6 +125,10 @@ const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
       "The account that the leaf node binds to. Defaults to that of `user`, or else to the default account of leaf nodes.",
     ),
     ...ROWS,
+    subjects: {
+      ...ROWS.subjects,
+      doc: "The subjects to store and forward. May be omitted if the entry only sets `urgent`, `linger` or `max_bandwidth`; it then stores nothing.",
+    },
     ...SHAPING_OVERRIDES,
   },
   finish(draft, node, reading) {
