@@ -7,6 +7,9 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { until } from "../support/until.ts";
+
+export { until };
 
 const PROGRAM = fileURLToPath(new URL("../../bin/frond-server.js", import.meta.url));
 
@@ -24,17 +27,6 @@ export function run(args: readonly string[], cwd = tmpdir()): Outcome {
   const options = { cwd, encoding: "utf8", timeout: PATIENCE } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, [PROGRAM, ...args], options);
   return { code: status, out: stdout, err: stderr };
-}
-
-/** Calls again and again until the answer is neither null nor false. */
-export async function until<T>(what: string, look: () => T | null | false): Promise<T> {
-  const end = Date.now() + PATIENCE;
-  for (;;) {
-    const found = look();
-    if (found !== null && found !== false) return found;
-    if (Date.now() > end) throw new Error(`still waiting for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
 }
 
 /** A server that runs beside the test. */

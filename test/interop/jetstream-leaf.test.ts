@@ -3,9 +3,10 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { connect, type ConnectionOptions } from "@nats-io/transport-node";
 import { freePorts } from "../../src/server/node/free-ports.ts";
-import { Client, eventually, external, numbers } from "../server/jetstream/client.ts";
+import { Client, external, numbers } from "../server/jetstream/client.ts";
 import { start } from "../server/peers.ts";
 import { natsServer, oldNatsServer, ServerUnderTest, skipWithout } from "./servers.ts";
+import { until } from "../support/until.ts";
 
 const HOSTING = `listen: "127.0.0.1:-1", server_name: other
 jetstream { store_dir: "./js", domain: other }`;
@@ -152,7 +153,7 @@ test(
 
 async function storesAndReads(client: Client, config = {}): Promise<void> {
   // Requests are lost while the members elect a leader.
-  await eventually("a stream", async () => {
+  await until("a stream", async () => {
     const request = client.nc.request(
       "$JS.API.STREAM.CREATE.S",
       JSON.stringify({ name: "S", ...config }),
@@ -162,7 +163,7 @@ async function storesAndReads(client: Client, config = {}): Promise<void> {
       () => false,
     );
   });
-  await eventually("the stream's interest", () => client.put("S", "1").catch(() => false as const));
+  await until("the stream's interest", () => client.put("S", "1").catch(() => false as const));
   // A pull gets a 503 until the new consumer's interest has crossed the route.
-  await eventually("the stored message", async () => (await client.texts("S")).join() === "1");
+  await until("the stored message", async () => (await client.texts("S")).join() === "1");
 }

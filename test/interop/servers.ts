@@ -5,10 +5,12 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { until } from "../support/until.ts";
+
+export { until };
 
 /** How long anything may take before a test fails. */
 const PATIENCE = 180_000;
-const LOOK_EVERY = 10;
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const FROND_SERVER = here("../../bin/frond-server.js");
@@ -63,16 +65,6 @@ export const nsc = program("nsc", reference.referenceNsc({ install: false }));
 export function skipWithout(...programs: readonly Program[]): string | false {
   const missing = programs.map((one) => one.missing).filter((reason) => reason !== "");
   return missing.length === 0 ? false : missing.join("; ");
-}
-
-export async function until<T>(what: () => string, look: () => T | null | false): Promise<T> {
-  // Looks are counted, not time: a machine that stood still has kept nobody waiting.
-  for (let looks = 0; looks * LOOK_EVERY < PATIENCE; looks++) {
-    const found = look();
-    if (found !== null && found !== false) return found;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY));
-  }
-  throw new Error(`still waiting for ${what()}`);
 }
 
 /** A process that runs beside the test and ends with it. */

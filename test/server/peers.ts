@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { createServer as createHttp } from "node:http";
 import { connect as connectTcp, type Socket } from "node:net";
 import type { TestContext } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { type ClientOptions, WebSocket } from "ws";
 import { type Server, startServer, type StartOptions } from "../../src/server/index.ts";
 import { issue, saved } from "../transports/x509.ts";
+import { until } from "../support/until.ts";
+
+export { until };
 
 /** A server that ends with the test, and the lines it logged. */
 export async function start(
@@ -25,14 +27,6 @@ export async function start(
 
 /** A limit for what must come, however busy the machine is. */
 const PATIENCE = 120_000;
-
-export async function until(what: string, holds: () => boolean): Promise<void> {
-  const end = Date.now() + PATIENCE;
-  while (!holds()) {
-    if (Date.now() > end) throw new Error(`not within ${PATIENCE} ms: ${what}`);
-    await sleep(10);
-  }
-}
 
 /** Waits for a line of a log. */
 export async function logged(log: readonly string[], pattern: RegExp): Promise<string> {

@@ -1,7 +1,6 @@
 /** A minimal JetStream client on the wire protocol, and servers joined by a link that can break. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   type ConnectionOptions,
   createInbox,
@@ -11,6 +10,7 @@ import {
 } from "@nats-io/transport-node";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { testLeaf } from "../../../src/testing/public.ts";
+import { until } from "../../support/until.ts";
 
 /** A limit for what must happen, however busy the machine is. */
 const PATIENCE = 120_000;
@@ -23,17 +23,6 @@ export interface Answer {
     readonly first_seq: number;
     readonly last_seq: number;
   };
-}
-
-export async function eventually<T>(
-  what: string,
-  look: () => Promise<T | false> | T | false,
-): Promise<T> {
-  for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(5)) {
-    const found = await look();
-    if (found !== false) return found;
-  }
-  throw new Error(`still waiting for ${what}`);
 }
 
 export class Client {
@@ -81,7 +70,7 @@ export class Client {
   /** Waits until somebody answers, as after a link has come up. */
   async reachable(): Promise<void> {
     const info = (): Promise<Msg> => this.nc.request(`${this.#prefix}.INFO`);
-    await eventually(this.#prefix, () => info().catch(() => false));
+    await until(this.#prefix, () => info().catch(() => false));
   }
 
   stream(name: string, config: object = {}): Promise<Answer> {
@@ -117,10 +106,7 @@ export class Client {
   }
 
   async holds(stream: string, count: number): Promise<void> {
-    await eventually(
-      `${count} in ${stream}`,
-      async () => (await this.state(stream)).messages === count,
-    );
+    await until(`${count} in ${stream}`, async () => (await this.state(stream)).messages === count);
   }
 
   async get(

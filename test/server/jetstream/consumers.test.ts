@@ -5,7 +5,8 @@ import { connect } from "node:net";
 import { test } from "node:test";
 import { testServer } from "../../../src/testing/public.ts";
 import { slowTest } from "../../support/slow.ts";
-import { Client, eventually } from "./client.ts";
+import { Client } from "./client.ts";
+import { until } from "../../support/until.ts";
 
 test("a wildcard subscriber does not start a push consumer, and sees later acks", async (t) => {
   const client = await Client.of(t, await testServer((done) => t.after(done), { jetstream: true }));
@@ -40,11 +41,11 @@ slowTest("a client that stops reading is waited for and gets every message", asy
   socket.write(`PUB $JS.API.CONSUMER.MSG.NEXT.S.C in 3\r\n${count}\r\n`);
   const left = async (): Promise<number> =>
     Number((await client.ok("CONSUMER.INFO.S.C"))["num_pending"]);
-  await eventually("the first deliveries", async () => (await left()) < count);
+  await until("the first deliveries", async () => (await left()) < count);
   for (let i = 0; i < 200; i++) ok((await left()) > 0);
 
   let received = 0;
   socket.on("data", (chunk: Buffer) => (received += chunk.length)).resume();
-  await eventually("every message", () => received > count * size);
+  await until("every message", () => received > count * size);
   deepEqual([await left(), socket.destroyed], [0, false]);
 });

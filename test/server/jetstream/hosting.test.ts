@@ -9,7 +9,8 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { slowTest } from "../../support/slow.ts";
 import { Operator, push, request, user } from "../operators.ts";
 import { dialPlain, start } from "../peers.ts";
-import { Client, eventually, monitor, numbers } from "./client.ts";
+import { Client, monitor, numbers } from "./client.ts";
+import { until } from "../../support/until.ts";
 
 const login = (name: string) => ({ user: name, pass: "p" });
 const account = (name: string, more: object = {}) => ({
@@ -324,7 +325,7 @@ slowTest(
     peer.send(
       'CONNECT {"verbose":false}\r\nSUB in 1\r\nPUB $JS.API.CONSUMER.MSG.NEXT.S.C in 3\r\n400\r\n',
     );
-    await eventually(
+    await until(
       "the last message",
       () => peer.closed || peer.received.length > 400 * payload.length,
     );

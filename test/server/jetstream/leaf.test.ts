@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { slowTest } from "../../support/slow.ts";
 import { logged, start } from "../peers.ts";
-import { Client, eventually, external, monitor, numbers, pair } from "./client.ts";
+import { Client, external, monitor, numbers, pair } from "./client.ts";
+import { until } from "../../support/until.ts";
 
 test("each end has its own API, and reaches the other's by its domain", async (t) => {
   const { atHub, atLeaf } = await pair(t);
@@ -39,7 +40,7 @@ slowTest("a work queue at the leaf keeps its messages until the hub has them", a
 test("a mirror at the leaf continues after an outage, and /linkz tells its state", async (t) => {
   const { atHub, atLeaf, leaf, link } = await pair(t, { httpPort: -1 });
   const entry = async (state: string) =>
-    eventually(state, async () => {
+    until(state, async () => {
       const [one] = (await monitor(leaf, "/linkz")).json.sourcing;
       return one.state === state && one;
     });
@@ -97,7 +98,7 @@ test("a wrong domain is explained", async (t) => {
   assert.match(notes("$JS.leaf.API.INFO"), /own domain/);
   assert.doesNotMatch(notes("$JS.hub.API.INFO"), /domain/);
   await atLeaf.stream("COPY", { mirror: { name: "S", ...external("cloud") } });
-  const hint = await eventually(
+  const hint = await until(
     "a hint",
     async () => (await monitor(leaf, "/linkz")).json.sourcing[0].hint ?? false,
   );

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { setTimeout as sleep } from "node:timers/promises";
 import { linkStatus, type LinkzReport } from "../../../src/monitoring/index.ts";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
 import { RuntimeMeter } from "../../../src/server/node/diagnostics/runtime-meter.ts";
@@ -20,13 +19,6 @@ const SYSTEM = {
 const get = (server: Server, path: string) => fetch(`${server.monitoringUrl}${path}`);
 const scrape = async (server: Server) => samplesOf(await (await get(server, "/metrics")).text());
 const linkz = async (server: Server) => (await (await get(server, "/linkz")).json()) as LinkzReport;
-
-async function eventually(holds: () => Promise<boolean>): Promise<void> {
-  for (let tries = 0; !(await holds()); tries++) {
-    assert.ok(tries < 3000, `never true: ${String(holds)}`);
-    await sleep(10);
-  }
-}
 
 function leafOf(t: TestContext, hub: Server, options: StartOptions = {}, remote = {}) {
   const leafnodes = { reconnect: 20, remotes: [{ url: hub.leafUrl, ...remote }] };
@@ -47,9 +39,11 @@ test("metrics follow a link through an outage", async (t) => {
   await nc.request("o", "x");
   const there = await hub.connect();
   there.subscribe("ping", { callback: (_, message) => void message.respond("pong") });
-  await eventually(() => nc.request("ping", "12345").then(Boolean, () => false));
+  await until("a reply across the link", () =>
+    nc.request("ping", "12345").then(Boolean, () => false),
+  );
   const sometimes = ["sourcing_lag_messages", "link_rtt_seconds", "event_loop_delay_max_seconds"];
-  await eventually(async () => {
+  await until("every metric", async () => {
     const { names } = await scrape(leaf);
     return sometimes.every((name) => names.includes(`frond_${name}`));
   });
@@ -87,10 +81,19 @@ test("two leaf nodes with one name are reported at both ends", async (t) => {
   await logged(hubLog, /Two leaf nodes are named "edge" and keep replacing each other/);
   for (const { server, log } of [one, two]) {
     await logged(log, /The hub replaced this link with another server named "edge"/);
-    await eventually(async () => (await linkz(server)).remotes[0]?.duplicate_name === true);
+    await until(
+      "the duplicate name at the leaf",
+      async () => (await linkz(server)).remotes[0]?.duplicate_name === true,
+    );
   }
-  await eventually(async () => (await linkz(hub)).accepted[0]?.duplicate_name?.ip === "127.0.0.1");
-  await eventually(async () => (await scrape(hub)).value("frond_leaf_duplicate_names") === 1);
+  await until(
+    "the duplicate name at the hub",
+    async () => (await linkz(hub)).accepted[0]?.duplicate_name?.ip === "127.0.0.1",
+  );
+  await until(
+    "the metric of duplicate names",
+    async () => (await scrape(hub)).value("frond_leaf_duplicate_names") === 1,
+  );
 });
 
 test("a leaf node that restarts is not a duplicate", async (t) => {
@@ -113,7 +116,7 @@ test("active_servers counts the servers behind leaf links of the system account"
   await leafOf(t, hub, SYSTEM, { url, account: "SYS" });
   const nc = await hub.connect({ user: "s", pass: "s" });
   t.after(() => nc.close());
-  await eventually(async () => {
+  await until("two active servers", async () => {
     const reply = await nc.request("$SYS.REQ.SERVER.PING", '{"server_name":"hub"}');
     return reply.json<{ statsz: { active_servers: number } }>().statsz.active_servers === 2;
   });
@@ -143,7 +146,7 @@ test("PROFILEZ records one profile of a kind at a time, and names what it cannot
   const allocateGarbage = () => Array.from({ length: 50_000 }, Math.random);
   const garbage = setInterval(allocateGarbage, 1);
   t.after(() => clearInterval(garbage));
-  await eventually(async () => {
+  await until("an allocation profile", async () => {
     const allocs = gunzipSync(Buffer.from((await memory("allocs")).profile, "base64"));
     return allocs.includes("alloc_space") && allocs.includes("allocateGarbage");
   });
@@ -178,7 +181,7 @@ test("a link's state says whose certificate is at fault", async (t) => {
     const leafnodes = { ...HUB.leafnodes, tls: { ...atHub, verify: true } };
     const { server: hub } = await start(t, { leafnodes });
     const { server: leaf } = await leafOf(t, hub, {}, { tls: atLeaf });
-    await eventually(async () => {
+    await until("the link's status", async () => {
       const { remotes, now } = await linkz(leaf);
       return remotes.some((remote) => expected.test(linkStatus(remote, now).text));
     });

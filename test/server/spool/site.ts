@@ -15,7 +15,7 @@ export function spoolOf(server: Server): ProgramSpool {
   return spool;
 }
 
-export const drained = (server: Server, left = 0): Promise<void> =>
+export const drained = (server: Server, left = 0): Promise<unknown> =>
   until(`${left} messages in the spool`, () => spoolOf(server).msgs === left);
 
 export class Inbox {
