@@ -17,6 +17,7 @@ import { parseAst } from "rolldown/parseAst";
 import { buildDashboard } from "./dashboard.mjs";
 import { licences } from "./licences.mjs";
 import { COMMANDS, launcher } from "./launchers.mjs";
+import { buildServicePage } from "./service-page.mjs";
 
 const LIBRARY = {
   frond: "server/index",
@@ -155,6 +156,7 @@ async function bundle(entries, external, output, input = {}) {
 }
 
 const dashboardFiles = await buildDashboard();
+await buildServicePage();
 /** @type {import("rolldown").OutputOptions} */
 const ESM = {
   format: "esm",

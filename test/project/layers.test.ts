@@ -18,7 +18,7 @@ interface Layer {
 
 /** The rows of the table of layers: name, what it may import, platform. */
 function documentedLayers(): Layer[] {
-  const rows = textOf("ARCHITECTURE.md").matchAll(/^\| `([a-z/]+)` +\|([^|\n]*)\|([^|\n]*)\|/gm);
+  const rows = textOf("ARCHITECTURE.md").matchAll(/^\| `([a-z/-]+)` +\|([^|\n]*)\|([^|\n]*)\|/gm);
   const words = (cell: string | undefined): string[] =>
     [...(cell ?? "").matchAll(/`([^`]+)`/g)].map((match) => match[1] ?? "").sort();
   return [...rows].map((row) => ({

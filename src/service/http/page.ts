@@ -19,9 +19,9 @@ const BODY = `<header>
   <section aria-labelledby="join">
     <h2 id="join">Join with three commands</h2>
     <ol class="steps">
-      <li><p>Add this service to nsc</p><code data-command="operator"></code></li>
-      <li><p>Open an account</p><code data-command="account"></code></li>
-      <li><p>Make a user; its credentials let clients and leaf nodes in</p><code data-command="user"></code></li>
+      <li><p>Add this service to nsc</p><code id="operator-command"></code></li>
+      <li><p>Open an account</p><code id="account-command"></code></li>
+      <li><p>Make a user; its credentials let clients and leaf nodes in</p><code id="user-command"></code></li>
     </ol>
   </section>
 
@@ -39,7 +39,7 @@ const BODY = `<header>
     <h2 id="plans-title">Plans</h2>
     <ul id="plans" class="plans"></ul>
     <p>Change your plan with</p>
-    <code data-command="edit"></code>
+    <code id="edit-command"></code>
     <p class="note" id="install-hint"></p>
   </section>
 

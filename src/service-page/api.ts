@@ -1,0 +1,53 @@
+/** Requests to the service's API, and the parts of its answers that the page shows. */
+
+export interface Plan {
+  readonly name: string;
+  readonly price: string;
+  readonly default: boolean;
+  readonly email: string;
+  readonly limits: Readonly<Record<"conn" | "leaf" | "data" | "payload", number>>;
+}
+
+export interface Account {
+  readonly account: string;
+  readonly name: string;
+  readonly plan: string;
+  readonly state: string;
+  readonly reason?: string;
+  readonly pending?: { readonly plan: string; readonly email: string };
+}
+
+export interface Usage extends Readonly<
+  Record<"connections" | "leafnodes" | "messages" | "bytes" | "limit", number>
+> {
+  readonly month: string;
+}
+
+export type Service = Readonly<Record<"client_url" | "leaf_url" | "install_hint", string>>;
+
+/** Sends a GET, or a POST if there is a body. Throws the service's message if it refuses. */
+export async function request<T>(
+  path: string,
+  { body, proof }: { body?: object; proof?: string } = {},
+): Promise<T> {
+  const answer = await fetch(`api/v1/${path}`, {
+    method: body ? "POST" : "GET",
+    headers: {
+      ...(body && { "content-type": "application/json" }),
+      ...(proof && { authorization: `Nkey ${proof}` }),
+    },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  const json: unknown = await answer.json();
+  if (!answer.ok) throw new Error((json as { error: { message: string } }).error.message);
+  return json as T;
+}
+
+export const OPERATOR_URL = new URL("jwt/v1/operator", location.href).href;
+
+export async function operatorName(): Promise<string> {
+  const [, claims = ""] = (await (await fetch(OPERATOR_URL)).text()).split(".");
+  const binary = atob(claims.replaceAll("-", "+").replaceAll("_", "/"));
+  const text = new TextDecoder().decode(Uint8Array.from(binary, (c) => c.charCodeAt(0)));
+  return (JSON.parse(text) as { name: string }).name;
+}

@@ -1,0 +1,191 @@
+/** The script of the account service's page. `src/service/http/page.ts` has the markup. */
+import {
+  type Account,
+  OPERATOR_URL,
+  operatorName,
+  type Plan,
+  request,
+  type Service,
+  type Usage,
+} from "./api.ts";
+import { byId, facts, make, paragraph, showCopyable } from "./elements.ts";
+
+const COMMANDS = {
+  operator: `nsc add operator -u ${OPERATOR_URL}`,
+  account: "nsc add account my-account",
+  user: "nsc add user --account my-account my-user",
+  edit: "frond plan edit --account my-account",
+};
+
+const STATES: Readonly<Record<string, string>> = {
+  suspended: "suspended by the operator",
+  blocked: "closed until the month ends",
+};
+
+const capitalised = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+function bytes(count: number): string {
+  const units = ["B", "kB", "MB", "GB", "TB"];
+  let unit = 0;
+  while (count >= 1000 ** (unit + 1) && unit < units.length - 1) unit++;
+  return `${Number((count / 1000 ** unit).toFixed(1))} ${units[unit]}`;
+}
+
+function limit(value: number, show: (value: number) => string = String): string {
+  if (value < 0) return "unlimited";
+  return value === 0 ? "none" : show(value);
+}
+
+function say(text: string, className = ""): void {
+  Object.assign(byId("message"), { textContent: capitalised(text), className });
+}
+
+const sayError = (error: unknown): void => say((error as Error).message, "bad");
+
+/** Runs a button's work with the button disabled, and shows its error. */
+async function attempt(button: HTMLElement | null, work: () => Promise<void>): Promise<void> {
+  button?.toggleAttribute("disabled", true);
+  say("");
+  try {
+    await work().finally(() => button?.toggleAttribute("disabled", false));
+  } catch (error) {
+    sayError(error);
+    // Return the focus to the button for keyboard users.
+    button?.focus();
+  }
+}
+
+function onSubmit(id: string, work: () => Promise<void>): void {
+  byId(id).addEventListener("submit", (event) => {
+    event.preventDefault();
+    void attempt(event.submitter, work);
+  });
+}
+
+function planItem({ name, price, limits, ...plan }: Plan): HTMLElement {
+  const allowed = facts([
+    ["Connections", limit(limits.conn)],
+    ["Leaf nodes", limit(limits.leaf)],
+    ["Data a month", limit(limits.data, bytes)],
+    ["Largest message", limit(limits.payload, bytes)],
+  ]);
+  const item = make("li", make("h3", name), paragraph("price", price), allowed);
+  const notes = [];
+  if (plan.default) notes.push("New accounts start here.");
+  if (plan.email === "required") notes.push("Needs a verified e-mail address.");
+  if (notes.length > 0) item.append(paragraph("note", notes.join(" ")));
+  return item;
+}
+
+async function showPlans(): Promise<void> {
+  const { plans } = await request<{ plans: Plan[] }>("plans");
+  byId("plans").replaceChildren(...plans.map(planItem));
+}
+
+async function showOperatorName(): Promise<string> {
+  const name = await operatorName();
+  byId("name").textContent = name;
+  document.title = `${name}: accounts and plans`;
+  return name;
+}
+
+const leafConf = (url: string, operator: string): string => `listen: "127.0.0.1:4111"
+leafnodes {
+  remotes = [ {
+    url: ${JSON.stringify(url)}
+    credentials: ${JSON.stringify(`~/.local/share/nats/nsc/keys/creds/${operator}/my-account/my-user.creds`)}
+  } ]
+}`;
+
+async function showService(operator: Promise<string>): Promise<void> {
+  const service = await request<Service>("service");
+  byId("install-hint").textContent = service.install_hint;
+  byId("client-part").hidden = !service.client_url;
+  byId("leaf-part").hidden = !service.leaf_url;
+  byId("connect").hidden = !service.client_url && !service.leaf_url;
+  showCopyable(byId("client-url"), service.client_url);
+  showCopyable(byId("leaf-url"), service.leaf_url);
+  showCopyable(byId("leaf-conf"), leafConf(service.leaf_url, await operator));
+}
+
+function showAccount({ pending, reason, ...account }: Account, usage: Usage): void {
+  const ofLimit = usage.limit < 0 ? "" : ` of ${bytes(usage.limit)}`;
+  const rows: [string, string][] = [
+    ["Plan", account.plan],
+    ["State", STATES[account.state] ?? account.state],
+    ["Connections now", String(usage.connections)],
+    ["Leaf nodes now", String(usage.leafnodes)],
+    [`Messages in ${usage.month}`, usage.messages.toLocaleString("en")],
+    [`Data in ${usage.month}`, bytes(usage.bytes) + ofLimit],
+  ];
+  if (pending)
+    rows.splice(1, 0, ["Next plan", `${pending.plan}, once ${pending.email} is confirmed`]);
+  const place = byId("account");
+  place.replaceChildren(make("h3", account.name || account.account));
+  if (reason) {
+    const sentence = capitalised(reason).replace(/[^.!?]$/, "$&.");
+    const effect =
+      'Servers refuse its connections with "maximum account active connections exceeded".';
+    place.append(paragraph("reason", `${sentence} ${effect}`));
+  }
+  place.append(facts(rows));
+  if (usage.limit > 0) {
+    const bar = Object.assign(make("progress"), { max: usage.limit, value: usage.bytes });
+    bar.setAttribute("aria-label", "Data used this month");
+    place.append(bar);
+  }
+  place.hidden = false;
+  place.focus();
+}
+
+/** The first form fetches two challenges for an account. The second takes their signatures. */
+function offerLogin(): void {
+  const proofs = byId("proof") as HTMLTextAreaElement;
+  let account = "";
+  onSubmit("ask", async () => {
+    account = (byId("id") as HTMLInputElement).value.trim();
+    const answers = await Promise.all(
+      ["show", "usage"].map((action) =>
+        request<{ challenge: string }>("challenges", { body: { account, action } }),
+      ),
+    );
+    const challenges = answers.map(({ challenge }) => challenge).join(" ");
+    showCopyable(byId("sign"), `frond plan sign --account ${account} ${challenges}`);
+    byId("prove").hidden = false;
+    proofs.value = "";
+    proofs.focus();
+  });
+  onSubmit("prove", async () => {
+    const [show = "", usage = "none"] = proofs.value.trim().split(/\s+/);
+    const path = `accounts/${encodeURIComponent(account)}`;
+    showAccount(
+      await request<Account>(path, { proof: show }),
+      await request<Usage>(`${path}/usage`, { proof: usage }),
+    );
+    byId("prove").hidden = true;
+  });
+}
+
+function offerConfirmation(): void {
+  const token = new URLSearchParams(location.search).get("token");
+  // Remove the secret from the address bar, where others could read it.
+  history.replaceState(null, "", location.pathname);
+  byId("home").hidden = byId("lead").hidden = true;
+  byId("verify").hidden = false;
+  const confirm = async (): Promise<void> => {
+    const { name, account, plan } = await request<Account>("verify", { body: { token } });
+    byId("verify").hidden = true;
+    say(`The plan of ${name || account} is now ${plan}. Run nsc pull to get its limits.`);
+  };
+  byId("confirm").addEventListener("click", () => void attempt(byId("confirm"), confirm));
+}
+
+const operator = showOperatorName().catch(() => "OPERATOR");
+if (location.pathname.endsWith("/verify")) {
+  offerConfirmation();
+} else {
+  for (const [name, command] of Object.entries(COMMANDS))
+    showCopyable(byId(`${name}-command`), command);
+  offerLogin();
+  Promise.all([showPlans(), showService(operator)]).catch(sayError);
+}

@@ -1,0 +1,2 @@
+/** The page's script. `scripts/service-page.mjs` builds this module from `src/service-page`. */
+export declare const SCRIPT: string;
