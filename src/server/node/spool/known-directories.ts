@@ -6,9 +6,9 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { parseJson } from "../../../core/index.ts";
 
-const VERSION = 1;
+/** A record is this line, followed by the path. */
+const HEADER = "version 1\n";
 
 const hashOf = (path: string): string =>
   createHash("sha256").update(path).digest("hex").slice(0, 16);
@@ -25,7 +25,7 @@ export function knownDirectories(configFile: string): string[] {
 }
 
 export function rememberDirectory(configFile: string, directory: string): void {
-  const name = `${hashOf(dirname(configFile))}-${hashOf(directory)}.json`;
+  const name = `${hashOf(dirname(configFile))}-${hashOf(directory)}`;
   try {
     const folder = recordsFolder();
     if (directoryIn(name) === directory) return;
@@ -34,7 +34,7 @@ export function rememberDirectory(configFile: string, directory: string): void {
       const old = directoryIn(other);
       if (old !== null && !existsSync(old)) rmSync(join(folder, other), { force: true });
     }
-    writeFileSync(join(folder, name), `${JSON.stringify({ version: VERSION, directory })}\n`);
+    writeFileSync(join(folder, name), HEADER + directory);
   } catch {
     // A server may have no writable home. Its default directories are searched regardless.
   }
@@ -49,7 +49,6 @@ function recordsFolder(): string {
 
 function directoryIn(name: string): string | null {
   const path = join(recordsFolder(), name);
-  const parsed = parseJson(existsSync(path) ? readFileSync(path, "utf8") : "");
-  const { version, directory } = (parsed.ok ? (parsed.value ?? {}) : {}) as Record<string, unknown>;
-  return version === VERSION && typeof directory === "string" ? directory : null;
+  const text = existsSync(path) ? readFileSync(path, "utf8") : "";
+  return text.startsWith(HEADER) ? text.slice(HEADER.length) : null;
 }

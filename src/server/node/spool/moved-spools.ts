@@ -22,7 +22,6 @@ import { knownDirectories, rememberDirectory } from "./known-directories.ts";
 import { moveFolder } from "./move-folder.ts";
 
 const MAX_LOGGED_FOLDERS = 10;
-const CLOCKS = { now: () => performance.now(), date: () => Date.now() };
 
 /** A folder in a directory that the configuration does not use. */
 interface Stray {
@@ -126,9 +125,11 @@ class Search {
 
   #name(reader: NodeDisk, { folder }: Stray, obstacle: string): void {
     const path = reader.describe(folder);
+    const { engine } = this.#server;
+    const clocks = { now: () => engine.now, date: () => engine.world.date(engine.now) };
     let content: string;
     try {
-      const { count, bytes } = readSnapshot(CLOCKS, reader, folder);
+      const { count, bytes } = readSnapshot(clocks, reader, folder);
       if (count === 0) return;
       content = `holds ${count} messages (${friendlyBytes(bytes)}) that are not sent`;
     } catch (error) {
