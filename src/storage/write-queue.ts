@@ -260,6 +260,11 @@ export class WriteQueue {
     if (this.#cancelInterval === null) this.#syncAfter(syncInterval);
   }
 
+  #cancelSync(): void {
+    this.#cancelInterval?.();
+    this.#cancelInterval = null;
+  }
+
   #syncAfter(delay: Millis): void {
     this.#cancelInterval?.();
     this.#cancelInterval = this.#options.host.after(delay, () => {
@@ -286,6 +291,7 @@ export class WriteQueue {
         this.#syncFailure = null;
         this.#updateFailure();
         if (this.written > written) this.#scheduleSync();
+        else this.#cancelSync();
       } else this.#failSync(error, segments);
       this.#settleSoon();
     });

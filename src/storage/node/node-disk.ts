@@ -310,6 +310,8 @@ export class NodeDisk implements Disk {
       path === "" || other === path || other.startsWith(prefix);
     this.#files.evictAll(isWithin);
     this.#writes.cancel(isWithin);
+    // A folder is durable only after its parent, so most paths need no search.
+    if (path !== "" && !this.#durableFolders.has(path)) return;
     for (const other of this.#durableFolders)
       if (isWithin(other)) this.#durableFolders.delete(other);
   }

@@ -1,4 +1,4 @@
-/** A disk's cache of file descriptors, within a share of the process's limit. */
+/** A disk's cache of file descriptors, within a share of the process's limit. Idle ones are closed. */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 
@@ -10,6 +10,8 @@ const MIN_OPEN_FILES = 2;
 const MAX_OPEN_FILES = 1024;
 /** Assumed where the system reports no limit. */
 const DEFAULT_LIMIT = 1024;
+/** In milliseconds. A file that is not used for a whole interval is closed. */
+const SWEEP_INTERVAL = 2000;
 
 export const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? "";
 export const isMissing = (error: unknown): boolean => ["ENOENT", "ENOTDIR"].includes(codeOf(error));
@@ -22,6 +24,8 @@ export interface OpenFile {
   /** Operations in the pool. The descriptor is closed only when there are none. */
   users: number;
   isEvicted: boolean;
+  /** The file has been used since the last sweep. */
+  wasUsed: boolean;
 }
 
 let processLimit: number | undefined;
@@ -61,6 +65,8 @@ export class OpenFiles {
   readonly #files = new Map<string, OpenFile>();
   readonly #resolve: (path: string) => string;
   readonly #limit = (processLimit ??= readProcessLimit());
+  /** Runs while a file is open. */
+  #sweeper: NodeJS.Timeout | undefined;
 
   /** `resolve` returns the full path of a file that is about to be opened. */
   constructor(resolve: (path: string) => string) {
@@ -74,14 +80,18 @@ export class OpenFiles {
   /** A file that is opened for writing is created if needed, with its folders. */
   open(path: string, isWritable: boolean): OpenFile {
     const known = this.#files.get(path);
-    if (known !== undefined && (known.isWritable || !isWritable)) return known;
+    if (known !== undefined && (known.isWritable || !isWritable)) {
+      known.wasUsed = true;
+      return known;
+    }
     const full = this.#resolve(path);
     this.#evict(path);
     const share = (SHARE_OF_LIMIT * this.#limit) / Math.max(caches.size, 1);
     const capacity = Math.max(MIN_OPEN_FILES, Math.min(share, MAX_OPEN_FILES));
     while (this.#files.size >= capacity) if (!this.evictIdle()) break;
     const fd = withDescriptor(() => openFile(full, isWritable));
-    const file = { fd, isWritable, users: 0, isEvicted: false };
+    const file = { fd, isWritable, users: 0, isEvicted: false, wasUsed: true };
+    if (this.#files.size === 0) this.#sweeper = setInterval(this.#sweep, SWEEP_INTERVAL).unref();
     this.#files.set(path, file);
     caches.add(this);
     return file;
@@ -106,11 +116,21 @@ export class OpenFiles {
     for (const path of this.#files.keys()) if (matches(path)) this.#evict(path);
   }
 
+  readonly #sweep = (): void => {
+    for (const [path, file] of this.#files) {
+      if (!file.wasUsed && file.users === 0) this.#evict(path);
+      file.wasUsed = false;
+    }
+  };
+
   #evict(path: string): void {
     const file = this.#files.get(path);
     if (file === undefined) return;
     this.#files.delete(path);
-    if (this.#files.size === 0) caches.delete(this);
+    if (this.#files.size === 0) {
+      caches.delete(this);
+      clearInterval(this.#sweeper);
+    }
     file.isEvicted = true;
     if (file.users > 0) return;
     try {

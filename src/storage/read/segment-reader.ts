@@ -216,7 +216,8 @@ export class SegmentReader {
     }
     const slab = this.#slab;
     if (slab.at + length > slab.bytes.length) {
-      slab.bytes = new Uint8Array(SLAB_BYTES);
+      // A record that was read keeps its slab alive, so a quiet log starts with a small one.
+      slab.bytes = new Uint8Array(Math.min(SLAB_BYTES, Math.max(length, 4 * slab.bytes.length)));
       slab.view = viewOf(slab.bytes);
       slab.at = 0;
     }
