@@ -1,7 +1,7 @@
 /**
  * Makes the reference binaries available and prints where each one is: nats-server and the nats CLI of the
- * pinned versions (from PATH, or built by `go install` into `.reference/bin`), and Debian's older
- * nats-server, unpacked into `.reference/debian` so that it shadows nothing.
+ * pinned versions (from PATH, or built by `go install` into `.reference/bin`), and two older servers in
+ * folders of their own, so that they shadow nothing: 2.10 in `.reference/v2.10`, and Debian's in `.reference/debian`.
  *
  * `node scripts/reference.mjs [--no-debian]`; other scripts import `referenceServer()` instead.
  */
@@ -15,6 +15,8 @@ export const NATS_CLI_VERSION = "0.5.1";
 const NSC_VERSION = "2.15.0";
 const NATS_PY_VERSION = "2.17.0";
 const RUFF_VERSION = "0.17.8";
+const NATS_SERVER_210_VERSION = "2.10.29";
+const NATS_SERVER_MODULE = "github.com/nats-io/nats-server/v2";
 const DEBIAN_VERSION = "2.9.10";
 
 const root = fileURLToPath(new URL("../.reference", import.meta.url));
@@ -43,18 +45,19 @@ function find(name, version, override) {
  * @param {string} name
  * @param {string} version
  * @param {string} module
+ * @param {string} [dir]
  * @returns {string}
  */
-function build(name, version, module) {
-  mkdirSync(goBin, { recursive: true });
+function build(name, version, module, dir = goBin) {
+  mkdirSync(dir, { recursive: true });
   // A module built from its tag reports its own version only where the source holds it; nats-server does.
   const variable = { nats: "main.version", nsc: "main.version" }[name];
   const ldflags = variable === undefined ? [] : ["-ldflags", `-X ${variable}=${version}`];
   const run = spawnSync("go", ["install", ...ldflags, `${module}@v${version}`], {
-    env: { ...process.env, GOBIN: goBin, GOTOOLCHAIN: "auto" },
+    env: { ...process.env, GOBIN: dir, GOTOOLCHAIN: "auto" },
     stdio: ["ignore", "inherit", "inherit"],
   });
-  const path = join(goBin, name + exe);
+  const path = join(dir, name + exe);
   if (run.status !== 0 || !existsSync(path)) {
     throw new Error(`go install ${module}@v${version} failed; is Go installed?`);
   }
@@ -69,7 +72,19 @@ function build(name, version, module) {
 export function referenceServer({ install }) {
   const found = find("nats-server", NATS_SERVER_VERSION, process.env["NATS_SERVER"]);
   if (found !== null || !install) return found;
-  return build("nats-server", NATS_SERVER_VERSION, "github.com/nats-io/nats-server/v2");
+  return build("nats-server", NATS_SERVER_VERSION, NATS_SERVER_MODULE);
+}
+
+/**
+ * The last nats-server of the 2.10 series, an older peer.
+ * @param {{ install: boolean }} options
+ * @returns {string | null}
+ */
+export function referenceServer210({ install }) {
+  const dir = join(root, "v2.10");
+  const found = find("nats-server", NATS_SERVER_210_VERSION, join(dir, `nats-server${exe}`));
+  if (found !== null || !install) return found;
+  return build("nats-server", NATS_SERVER_210_VERSION, NATS_SERVER_MODULE, dir);
 }
 
 /**
@@ -140,6 +155,7 @@ export function debianServer() {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   console.log(`nats-server ${NATS_SERVER_VERSION}: ${referenceServer({ install: true })}`);
+  console.log(`nats-server ${NATS_SERVER_210_VERSION}: ${referenceServer210({ install: true })}`);
   console.log(`nats ${NATS_CLI_VERSION}: ${referenceCli({ install: true })}`);
   console.log(`nsc ${NSC_VERSION}: ${referenceNsc({ install: true })}`);
   if (!process.argv.includes("--no-debian")) {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { type ReferenceName, referencePath } from "../support/reference.ts";
 import { until } from "../support/until.ts";
 
 export { until };
@@ -16,13 +17,6 @@ const here = (path: string): string => fileURLToPath(new URL(path, import.meta.u
 const FROND_SERVER = here("../../bin/frond-server.js");
 const FROND = here("../../bin/frond.js");
 
-interface ReferenceScript {
-  referenceServer(options: { install: boolean }): string | null;
-  referenceCli(options: { install: boolean }): string | null;
-  referenceNsc(options: { install: boolean }): string | null;
-  debianServer(): string | null;
-}
-const reference = (await import(here("../../../scripts/reference.mjs"))) as ReferenceScript;
 const required = process.env["FROND_REQUIRE_REFERENCE"] === "1";
 
 /** A program to run: what it is called in the names of tests, and how it is run. */
@@ -47,19 +41,19 @@ function program(
 export const installed = (name: string): Program =>
   program(name, spawnSync(name, ["--version"]).status === 0 ? name : null, "install it");
 
+/** A binary that `scripts/reference.mjs` installs. */
+export const reference = (name: ReferenceName): Program => program(name, referencePath(name));
+
 export const frondServer: Program = {
   name: "frond",
   command: [process.execPath, FROND_SERVER],
   missing: "",
 };
-export const natsServer = program(
-  "nats-server 2.15.3",
-  reference.referenceServer({ install: false }),
-);
-export const oldNatsServer = program("nats-server 2.9.10", reference.debianServer());
+export const natsServer = reference("nats-server 2.15.3");
+export const oldNatsServer = reference("nats-server 2.9.10");
 export const frondCli: Program = { name: "frond", command: [process.execPath, FROND], missing: "" };
-export const natsCli = program("nats", reference.referenceCli({ install: false }));
-export const nsc = program("nsc", reference.referenceNsc({ install: false }));
+export const natsCli = reference("nats");
+export const nsc = reference("nsc");
 
 /** false, or why a test that needs all of these is skipped. */
 export function skipWithout(...programs: readonly Program[]): string | false {

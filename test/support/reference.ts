@@ -1,0 +1,26 @@
+/** The paths of the reference binaries that `scripts/reference.mjs` installs. A missing binary is null. */
+type Find = (options: { install: boolean }) => string | null;
+
+interface ReferenceScript {
+  readonly referenceServer: Find;
+  readonly referenceServer210: Find;
+  readonly referenceCli: Find;
+  readonly referenceNsc: Find;
+  readonly debianServer: () => string | null;
+}
+
+const url = new URL("../../../scripts/reference.mjs", import.meta.url);
+const script = (await import(url.href)) as ReferenceScript;
+
+const FINDERS = {
+  "nats-server 2.15.3": script.referenceServer,
+  "nats-server 2.10.29": script.referenceServer210,
+  "nats-server 2.9.10": script.debianServer,
+  nats: script.referenceCli,
+  nsc: script.referenceNsc,
+};
+
+export type ReferenceName = keyof typeof FINDERS;
+
+export const referencePath = (name: ReferenceName): string | null =>
+  FINDERS[name]({ install: false });
