@@ -4,6 +4,7 @@
  */
 import { decoratedJwt } from "../../auth/keys/creds.ts";
 import { decodeBase64Url } from "../../core/bytes/base64.ts";
+import { any, readStruct, struct } from "../../core/bytes/json-struct.ts";
 import { latin1, type Millis } from "../../core/index.ts";
 import { WIRE_ERRORS } from "../../core/protocol/errors.ts";
 import { type Clock, date } from "../clock.ts";
@@ -114,12 +115,12 @@ interface Validity {
   readonly expires: number;
 }
 
+/** A token that is not a NATS JWT may have fractions of a second. */
+const DATES = struct("ClaimsData", { iat: any, exp: any });
+
 function validityOf(jwt: string): Validity {
-  try {
-    const claims = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
-    const { iat, exp } = JSON.parse(latin1(claims, 0, claims.length)) as Record<string, unknown>;
-    return { issued: Number(iat) * 1000, expires: Number(exp) * 1000 || Infinity };
-  } catch {
-    return { issued: Number.NaN, expires: Infinity };
-  }
+  const claims = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
+  const read = readStruct(latin1(claims, 0, claims.length), DATES);
+  const { iat, exp } = read.ok ? read.value : {};
+  return { issued: Number(iat) * 1000, expires: Number(exp) * 1000 || Infinity };
 }
