@@ -29,7 +29,7 @@ const LIMITS = [
 type LimitFlags = { readonly [name in (typeof LIMITS)[number][0]]?: number };
 type Flags = LimitFlags & { readonly operator?: string };
 
-export function addAuthAccount(auth: Command): void {
+export function addAuthAccount(auth: Command): Command {
   const account = auth
     .command("account")
     .aliases(["a", "acct", "act"])
@@ -92,6 +92,7 @@ export function addAuthAccount(auth: Command): void {
     store.remove(operator.name, store.account(operator.name, name).name);
     outLine(`Removed account ${name}`);
   });
+  return account;
 }
 
 /** Signs an account again with some of its claims changed. */

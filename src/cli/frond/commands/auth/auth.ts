@@ -4,6 +4,7 @@
  */
 import type { Command } from "commander";
 import { addAuthAccount } from "./account.ts";
+import { addAccountKeys } from "./keys.ts";
 import { addAuthOperator } from "./operator.ts";
 import { addAuthUser } from "./user.ts";
 
@@ -12,6 +13,6 @@ export function addAuth(program: Command): void {
     .command("auth")
     .description("Create operators, accounts and users in nsc's store");
   addAuthOperator(auth);
-  addAuthAccount(auth);
+  addAccountKeys(addAuthAccount(auth));
   addAuthUser(auth);
 }

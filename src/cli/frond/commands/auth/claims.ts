@@ -55,15 +55,34 @@ export function signerOf(store: NscStore, { name, token }: Entry, operator: Entr
   throw new CliError(`no ${isStrict ? "signing " : ""}key of ${name} is in nsc's keys`);
 }
 
+/** The account's own key or one of its signing keys, by public key or by role. */
+export function keyOf(store: NscStore, { name, token }: Entry, wanted: string): NewKey {
+  const found = [token.subject, ...signingKeys(token)]
+    .map((one) => (typeof one === "string" ? { key: one } : membersOf(one)))
+    .find((one: Claims) => one["key"] === wanted || one["role"] === wanted);
+  if (found === undefined) throw new CliError(`account ${name} has no signing key ${wanted}`);
+  const key = String(found["key"]);
+  const seed = store.seed(key);
+  if (seed === null) throw new CliError(`the signing key ${wanted} is not in nsc's keys`);
+  return { key, seed };
+}
+
 /** The role of a scoped signing key, which sets its users' permissions; null for any other key. */
-export function roleOf({ token }: Entry, issuer: string): string | null {
+export const roleOf = (account: Entry, issuer: string): string | null =>
+  scopeOf(account, issuer)?.role ?? null;
+
+export function scopeOf(
+  { token }: Entry,
+  issuer: string,
+): { role: string; template: Claims } | null {
   const scope = signingKeys(token)
     .map(membersOf)
     .find(({ key }) => key === issuer);
-  return scope === undefined ? null : String(scope["role"]);
+  if (scope === undefined) return null;
+  return { role: String(scope["role"]), template: membersOf(scope["template"]) };
 }
 
-function signingKeys({ nats }: WholeJwt): readonly unknown[] {
+export function signingKeys({ nats }: WholeJwt): readonly unknown[] {
   const keys = nats["signing_keys"];
   return Array.isArray(keys) ? keys : [];
 }

@@ -1,35 +1,38 @@
 /** `frond auth user`: manages the users of an account in nsc's store, and writes their creds. */
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { credsText } from "../../../../service/setup/creds-text.ts";
 import { changeAccount, ofOperator } from "./account.ts";
 import {
   checkName,
   createKey,
+  keyOf,
   limitText,
   membersOf,
   resign,
   roleOf,
+  scopeOf,
   sign,
   signerOf,
   texts,
   type Claims,
 } from "./claims.ts";
 import { CliError } from "../../errors.ts";
-import { wholeNumber } from "../../flags.ts";
+import { duration } from "../../flags.ts";
+import { givenRights, NO_LIMITS, type RightsFlags, withRights } from "./rights.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
 import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
 
-interface Flags {
+interface Flags extends RightsFlags {
   readonly operator?: string;
-  readonly payload?: number;
-  readonly subscriptions?: number;
-  readonly bearer?: boolean;
-  readonly pubAllow?: string[];
-  readonly pubDeny?: string[];
-  readonly subAllow?: string[];
-  readonly subDeny?: string[];
+  readonly key?: string;
+  readonly credential?: string;
+  readonly expire?: number;
+  readonly force?: boolean;
 }
+
+const EXPIRE = ["--expire <duration>", "How long the .creds file is valid, such as 90d"] as const;
 
 interface Place {
   readonly store: NscStore;
@@ -42,21 +45,13 @@ export function addAuthUser(auth: Command): void {
     .command("user")
     .aliases(["u", "usr", "users"])
     .description("Create and change the users of an account");
-  const add = withRights(verb(user, "add", "Create a user and its key", "The new user's name"));
-  add.action((name: string, account?: string) => {
-    const place = placeOf(add, account);
-    const { store, operator } = place;
-    if (
-      store.users(operator.name, place.account.name).some((each) => each.name === checkName(name))
-    ) {
-      throw new CliError(`user ${name} already exist`);
-    }
-    const key = createKey(store, "user");
-    const rights = { pub: {}, sub: {}, subs: -1, data: -1, payload: -1, type: "user" };
-    const nats = { ...rights, ...given(add.opts<Flags>(), {}), ...issuerOf(place) };
-    const jwt = sign(signerOf(store, place.account, operator), { subject: key.key, name, nats });
-    save(place, name, jwt, key.seed);
-  });
+  const add = withRights(verb(user, "add", "Create a user and its key", "The new user's name"))
+    .option("--key <role>", "Sign with this signing key, given by its role or its public key")
+    .option("--credential <file>", "Also write a .creds file")
+    .option(...EXPIRE, duration);
+  add.action((name: string, account: string | undefined, flags: Flags) =>
+    addUser(placeOf(add, account), checkName(name), flags),
+  );
   const edit = withRights(verb(user, "edit", "Change a user's rights", "The user's name"));
   edit.action((name: string, account?: string) => {
     const place = placeOf(edit, account);
@@ -66,7 +61,7 @@ export function addAuthUser(auth: Command): void {
       const text = `the role ${role} sets the permissions of ${name}: change them with nsc edit signing-key`;
       throw new CliError(text);
     }
-    const changes = { ...given(edit.opts<Flags>(), token.nats), ...issuerOf(place) };
+    const changes = { ...givenRights(edit.opts<Flags>(), token.nats), ...issuerOf(place) };
     const jwt = resign(signerOf(place.store, place.account, place.operator), token, changes);
     save(place, name, jwt, place.store.seed(token.subject));
   });
@@ -100,6 +95,49 @@ export function addAuthUser(auth: Command): void {
   addRevoke(user);
 }
 
+function addUser(place: Place, name: string, flags: Flags): void {
+  const { store, operator, account } = place;
+  if (store.users(operator.name, account.name).some((each) => each.name === name))
+    throw new CliError(`user ${name} already exist`);
+  const { credential, expire } = flags;
+  if (credential === undefined && expire !== undefined)
+    throw new CliError("--expire applies to a .creds file: add --credential FILE");
+  if (credential !== undefined && existsSync(credential))
+    throw new CliError(`${credential} already exists`);
+  const by =
+    flags.key === undefined ? signerOf(store, account, operator) : keyOf(store, account, flags.key);
+  const role = roleOf(account, by.key);
+  const rights = givenRights(flags, {});
+  if (role !== null && !isDeepStrictEqual(rights, givenRights({}, {})))
+    throw new CliError(`the role ${role} sets all limits and permissions of its users`);
+  const key = createKey(store, "user");
+  const nats = {
+    // Servers refuse a user of a scoped key that has limits of its own, even unlimited ones.
+    ...(role === null && NO_LIMITS),
+    ...rights,
+    type: "user",
+    ...(by.key !== account.token.subject && { issuer_account: account.token.subject }),
+  };
+  save(place, name, sign(by, { subject: key.key, name, nats }), key.seed);
+  if (credential !== undefined) writeCreds(place, name, credential, flags);
+}
+
+/** With `expire`, the file gets a new JWT for the same key. The stored JWT stays as it is. */
+function writeCreds(place: Place, name: string, file: string, { expire, force }: Flags): void {
+  const { store, operator, account } = place;
+  const { jwt, token } = store.user(operator.name, account.name, name);
+  const seed = store.seed(token.subject);
+  if (seed === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
+  if (expire !== undefined && expire <= 0) throw new CliError("--expire must be above 0");
+  const expires = Math.ceil((Date.now() + (expire ?? 0)) / 1000);
+  const issued =
+    expire === undefined
+      ? jwt
+      : resign(keyOf(store, account, token.issuer), { ...token, expires }, {});
+  writeFileSync(file, credsText(issued, seed), { mode: 0o600, flag: force === true ? "w" : "wx" });
+  outLine(`Wrote credential for ${name} to ${file}`);
+}
+
 function addRevoke(user: Command): void {
   const revoke = verb(
     user,
@@ -123,16 +161,11 @@ function addCreds(user: Command): void {
     .argument("<file>", "Path of the .creds file")
     .argument("<name>", "The user's name")
     .argument("[account]", "The account's name")
-    .option("-f, --force", "Replace the file if it exists");
-  creds.action((file: string, name: string, account?: string) => {
-    const { store, operator, account: of } = placeOf(creds, account);
-    const { jwt, token } = store.user(operator.name, of.name, name);
-    const seed = store.seed(token.subject);
-    if (seed === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
-    const flag = creds.opts<{ force?: boolean }>().force === true ? "w" : "wx";
-    writeFileSync(file, credsText(jwt, seed), { mode: 0o600, flag });
-    outLine(`Wrote credential for ${name} to ${file}`);
-  });
+    .option("-f, --force", "Replace the file if it exists")
+    .option(...EXPIRE, duration);
+  creds.action((file: string, name: string, account: string | undefined, flags: Flags) =>
+    writeCreds(placeOf(creds, account), name, file, flags),
+  );
 }
 
 function verb(user: Command, name: string, description: string, which: string): Command {
@@ -140,22 +173,6 @@ function verb(user: Command, name: string, description: string, which: string): 
     .description(description)
     .argument("<name>", which)
     .argument("[account]", "Account of the user");
-}
-
-function withRights(command: Command): Command {
-  return command
-    .option("--payload <bytes>", "Limit on the payloads that the user publishes", wholeNumber)
-    .option(
-      "--subscriptions <number>",
-      "Limit on the subscriptions of each connection",
-      wholeNumber,
-    )
-    .option("--bearer", "Let the JWT alone log in, without the seed")
-    .option("--no-bearer", "Require a signed nonce at login")
-    .option("--pub-allow <subject...>", "Subjects that the user may publish on")
-    .option("--pub-deny <subject...>", "Subjects that the user must not publish on")
-    .option("--sub-allow <subject...>", "Subjects that the user may receive")
-    .option("--sub-deny <subject...>", "Subjects that the user must not receive");
 }
 
 function placeOf(command: Command, account: string | undefined): Place {
@@ -170,23 +187,6 @@ function issuerOf({ store, account, operator }: Place): Claims {
   return signerOf(store, account, operator).key === subject ? {} : { issuer_account: subject };
 }
 
-function given(flags: Flags, before: Claims): Claims {
-  const rules = (name: "pub" | "sub", allow?: string[], deny?: string[]): Claims => ({
-    [name]: {
-      ...membersOf(before[name]),
-      ...(allow !== undefined && { allow }),
-      ...(deny !== undefined && { deny }),
-    },
-  });
-  return {
-    ...rules("pub", flags.pubAllow, flags.pubDeny),
-    ...rules("sub", flags.subAllow, flags.subDeny),
-    ...(flags.payload !== undefined && { payload: flags.payload }),
-    ...(flags.subscriptions !== undefined && { subs: flags.subscriptions }),
-    ...(flags.bearer !== undefined && { bearer_token: flags.bearer }),
-  };
-}
-
 function save(place: Place, name: string, jwt: string, seed: string | null): void {
   const { store, operator, account } = place;
   store.saveUser(operator.name, account.name, name, jwt);
@@ -195,7 +195,8 @@ function save(place: Place, name: string, jwt: string, seed: string | null): voi
 }
 
 function userText({ account }: Place, { name, token }: Entry): string {
-  const { nats, subject, issuer } = token;
+  const { subject, issuer } = token;
+  const nats = scopeOf(account, issuer)?.template ?? token.nats;
   const configuration = renderColumns([
     ["Account", `${account.name} (${account.token.subject})`],
     ["Issuer", issuer],

@@ -1,0 +1,49 @@
+/** The flags for the limits and permissions of a user, or of all users of a scoped signing key. */
+import type { Command } from "commander";
+import { wholeNumber } from "../../flags.ts";
+import { type Claims, membersOf } from "./claims.ts";
+
+export interface RightsFlags {
+  readonly payload?: number;
+  readonly subscriptions?: number;
+  readonly bearer?: boolean;
+  readonly pubAllow?: string[];
+  readonly pubDeny?: string[];
+  readonly subAllow?: string[];
+  readonly subDeny?: string[];
+}
+
+export const NO_LIMITS: Claims = { subs: -1, data: -1, payload: -1 };
+
+export function withRights(command: Command): Command {
+  return command
+    .option("--payload <bytes>", "Limit on the payloads that the user publishes", wholeNumber)
+    .option(
+      "--subscriptions <number>",
+      "Limit on the subscriptions of each connection",
+      wholeNumber,
+    )
+    .option("--bearer", "Let the JWT alone log in, without the seed")
+    .option("--no-bearer", "Require a signed nonce at login")
+    .option("--pub-allow <subject...>", "Subjects that the user may publish on")
+    .option("--pub-deny <subject...>", "Subjects that the user must not publish on")
+    .option("--sub-allow <subject...>", "Subjects that the user may receive")
+    .option("--sub-deny <subject...>", "Subjects that the user must not receive");
+}
+
+export function givenRights(flags: RightsFlags, before: Claims): Claims {
+  const rules = (name: "pub" | "sub", allow?: string[], deny?: string[]): Claims => ({
+    [name]: {
+      ...membersOf(before[name]),
+      ...(allow !== undefined && { allow }),
+      ...(deny !== undefined && { deny }),
+    },
+  });
+  return {
+    ...rules("pub", flags.pubAllow, flags.pubDeny),
+    ...rules("sub", flags.subAllow, flags.subDeny),
+    ...(flags.payload !== undefined && { payload: flags.payload }),
+    ...(flags.subscriptions !== undefined && { subs: flags.subscriptions }),
+    ...(flags.bearer !== undefined && { bearer_token: flags.bearer }),
+  };
+}
