@@ -35,6 +35,51 @@ interface Reason {
 
 type DialState = "disabled" | "waiting" | "connecting" | "handshake" | "up" | "stopped";
 
+/** A leaf node that has logged in to this server. Times are milliseconds since the epoch. */
+interface Device {
+    /** Its `server_name`, or its login if it has none. */
+    readonly name: string;
+    readonly account: string;
+    /** The name in the account's JWT, or "". */
+    readonly accountName: string;
+    /** The user name, the JWT's name, the nkey or the mapped certificate identity; "" for none. */
+    readonly login: string;
+    /** It is connected to this server or to another member of the cluster. */
+    readonly online: boolean;
+    /** The name of the server where it is connected, or was last seen. */
+    readonly server: string;
+    /** The address of its latest link to this server. */
+    readonly ip: string;
+    readonly port: number;
+    /** The NATS version that it announced. */
+    readonly version: string;
+    readonly firstSeen: number;
+    /** When it last sent anything. */
+    readonly lastSeen: number;
+    /** When it came online or went offline. */
+    readonly since: number;
+    /** Why its last link closed, or "" if none has. */
+    readonly closeReason: string;
+    readonly reconnects: number;
+    /** Messages and payload bytes from and to the device, over all its links to this server. */
+    readonly inMsgs: number;
+    readonly inBytes: number;
+    readonly outMsgs: number;
+    readonly outBytes: number;
+    /** What waits in this server's spool for the device, or null if it has no spool. */
+    readonly spool: DeviceSpool | null;
+    /** When the credentials of its latest login expire, or null. */
+    readonly jwtExpires: number | null;
+    readonly certExpires: number | null;
+}
+interface DeviceSpool {
+    /** The spool's name in `server.spools` and `frond spool`. */
+    readonly peer: string;
+    readonly msgs: number;
+    readonly bytes: number;
+    readonly full: boolean;
+}
+
 /** The kind of credentials that a remote presents to its hub. */
 type CredentialsKind = "creds" | "nkey" | "user" | "token" | "none";
 
@@ -575,6 +620,11 @@ interface LeafNodesInput {
     readonly maxBandwidth?: number | string | undefined;
     /** Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond. */
     readonly maxPending?: number | string | null | undefined;
+    /**
+     * Memory for the list of one account's devices, online and offline. Only Frond. Default:
+     * `16777216`.
+     */
+    readonly maxRosterSize?: number | string | undefined;
     /**
      * What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close
      * the link. Only Frond. Default: `drop`.
@@ -1698,6 +1748,24 @@ interface InAccount {
     readonly account?: string | undefined;
 }
 
+interface FleetFilter {
+    /** All accounts by default. */
+    readonly account?: string | undefined;
+    /** True lists only the devices that are online, and false only those that are offline. */
+    readonly online?: boolean | undefined;
+}
+interface Fleet {
+    /** The devices, online and offline. One that has moved to another cluster member is online. */
+    list(filter?: FleetFilter): Promise<Device[]>;
+    /**
+     * Removes an offline device from this server's roster, in all accounts unless one is given.
+     * Resolves with false if there is no such device, or if it is online.
+     */
+    forget(name: string, options?: {
+        readonly account?: string | undefined;
+    }): Promise<boolean>;
+}
+
 type LogSink = (level: LogLevel, text: string) => void;
 interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
     /** The client port. By default a free port is chosen; `null` opens none. */
@@ -1790,6 +1858,8 @@ declare class Server {
     get monitoringUrl(): string;
     /** The spools of this server's remotes and, at a hub, those for its leaf nodes. */
     get spools(): ProgramSpool[];
+    /** The leaf nodes that have logged in to this server, including those that are offline now. */
+    get fleet(): Fleet;
     get serverId(): string;
     /** Resolves when the server accepts connections and all conditions in `options` are met. */
     ready(options?: ReadyOptions): Promise<void>;
@@ -1893,6 +1963,8 @@ export type {
   ConfigProblem,
   ConnectRequest,
   Data,
+  Device,
+  DeviceSpool,
   DiscardReason,
   DrainOptions,
   EventConnection,
@@ -1904,6 +1976,8 @@ export type {
   ExplainedVerdict,
   Explanation,
   ExportInput,
+  Fleet,
+  FleetFilter,
   GatewayInput,
   Headers,
   HeadersInput,

@@ -43,6 +43,22 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A spool of {{ $labels.server_name }} discards messages ({{ $labels.reason }})"
+  - name: frond-devices
+    rules:
+      # Several cluster members can remember one device, so both rules combine their series.
+      - alert: FrondDeviceOffline
+        expr: max by (account, name) (frond_device_up) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The device {{ $labels.name }} of account {{ $labels.account }} is offline"
+          description: "`frond fleet --offline` shows the cause. `frond fleet forget` retires a device."
+      - alert: FrondDeviceCredentialsExpiring
+        expr: max by (account, name) (frond_device_credentials_left_seconds) < 14 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The JWT or certificate of {{ $labels.name }} has less than 14 days left"
   - name: frond-jetstream
     rules:
       - alert: FrondOriginUnreachable

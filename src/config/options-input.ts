@@ -433,6 +433,11 @@ export interface LeafNodesInput {
   /** Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond. */
   readonly maxPending?: number | string | null | undefined;
   /**
+   * Memory for the list of one account's devices, online and offline. Only Frond. Default:
+   * `16777216`.
+   */
+  readonly maxRosterSize?: number | string | undefined;
+  /**
    * What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close
    * the link. Only Frond. Default: `drop`.
    */

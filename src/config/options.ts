@@ -261,6 +261,8 @@ export interface LeafNodesOptions extends Shaping {
   readonly minVersion: string | null;
   readonly compression: CompressionOptions;
   readonly isolateLeafnodeInterest: boolean;
+  /** For each account. 0 lists no new devices. */
+  readonly maxRosterSize?: number;
   /** null uses the top-level value. */
   readonly pingInterval: Millis | null;
   readonly pingMax: number | null;

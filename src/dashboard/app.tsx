@@ -9,6 +9,7 @@ import { clockTime, duration, sentence, size } from "./format.ts";
 import { Messages } from "./messages/messages.tsx";
 import { Accounts } from "./views/accounts.tsx";
 import { Clients } from "./views/clients.tsx";
+import { Devices } from "./views/devices.tsx";
 import { Events } from "./views/events.tsx";
 import { Explain } from "./views/explain.tsx";
 import { LinkPage } from "./views/link.tsx";
@@ -20,6 +21,7 @@ const TABS: Readonly<
   Record<string, readonly [string, (props: { status: Status; path: readonly string[] }) => VNode]>
 > = {
   "": ["Overview", Overview],
+  devices: ["Devices", Devices],
   servers: ["Servers", Servers],
   clients: ["Clients", Clients],
   accounts: ["Accounts", Accounts],

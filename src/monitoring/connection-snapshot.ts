@@ -55,8 +55,6 @@ export interface ConnectionSnapshot {
   readonly nameTag: string;
   readonly tags: readonly string[];
   readonly proxyKey: string;
-  /** An incoming leaf link from a server that has a `server_name`, and so keeps it at a restart. */
-  readonly isFromNamedLeaf: boolean;
 }
 
 /** Closed connections, oldest first. */
@@ -107,7 +105,7 @@ export interface ClosedFacts {
 
 /** Takes a snapshot of a link. Pass `closed` if it has closed. */
 export function snapshotLink(link: Link, closed: ClosedFacts | null = null): ConnectionSnapshot {
-  const { user, peer, leaf } = link;
+  const { user, peer } = link;
   const isLeaf = link.kind === KIND_LEAF;
   const known = closed === null || user !== null || link.leaf?.solicited === true;
   return {
@@ -128,8 +126,6 @@ export function snapshotLink(link: Link, closed: ClosedFacts | null = null): Con
     inBytes: link.inBytes,
     outBytes: link.outBytes,
     stalls: link.stalls,
-    isFromNamedLeaf:
-      leaf?.solicited === false && link.isRegistered && leaf.remoteName !== leaf.remoteId,
     subscriptionCount: closed?.subscriptions.length ?? link.subs?.size ?? 0,
     subscriptions: closed?.subscriptions ?? { [Symbol.iterator]: () => subscriptionsOf(link) },
     name: peer?.name ?? "",

@@ -5,6 +5,7 @@
 import { PROMETHEUS_CONTENT_TYPE } from "../core/bytes/prometheus.ts";
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
+import { fleetz, fleetzOptions } from "./endpoints/fleetz.ts";
 import { gatewayz, gatewayzOptions } from "./endpoints/gatewayz.ts";
 import { jsz, jszOptions } from "./endpoints/jsz.ts";
 import { connz, connzOptions } from "./endpoints/connz.ts";
@@ -57,6 +58,7 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   "/leafz": json("/leafz", (state, query) => leafz(state, leafzOptions(query))),
   "/explainz": json("/explainz", (state, query) => explainz(state, explainOptions(query))),
   "/linkz": json("/linkz", (state, query) => linkz(state, linkzOptions(query))),
+  "/fleetz": json("/fleetz", (state, query) => fleetz(state, fleetzOptions(query))),
   "/metrics": {
     counted: "/metrics",
     *answer(state, query) {
@@ -99,6 +101,9 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
 };
 
 export const ENDPOINT_PATHS: readonly string[] = Object.keys(ENDPOINTS);
+
+/** The endpoints that show the roster, which in a cluster must first ask the other members. */
+export const ROSTER_PATHS: readonly string[] = ["/linkz", "/fleetz", "/metrics"];
 
 /** Answers one request. `path` follows the base path: `/varz`, or `/` for the index. */
 export function* answer(state: MonitorState, path: string, query: Query): Task<MonitorReply> {

@@ -18,6 +18,7 @@ export {
   countRequest,
   ENDPOINT_PATHS,
   normalBasePath,
+  ROSTER_PATHS,
   type MonitorReply,
 } from "./endpoints.ts";
 export { roundTrip, dated, uptime } from "./formats.ts";
@@ -32,6 +33,10 @@ export {
   type Explanation,
 } from "./endpoints/explainz.ts";
 export * from "./link-status.ts";
+export { connectedDevices, fleetz } from "./endpoints/fleetz.ts";
+export type { Device, DeviceSpool } from "./roster/device.ts";
+export { HUB_CRASHED, LEFT_MEMBER } from "./roster/device-status.ts";
+export { isOnline, type KnownDevice, listDevices, type RosterView } from "./roster/devices.ts";
 export { membersFault } from "./members.ts";
 export { encodeJson, jsonPieces, omit, sortedObject, type Json, type JsonObject } from "./json.ts";
 export { roundTripStats } from "./endpoints/linkz.ts";

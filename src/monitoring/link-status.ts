@@ -1,7 +1,8 @@
 /**
- * The types of `/linkz` entries, and an entry's state in words. This file has no imports, so the
- * terminal and a web page can both bundle it. Its texts can contain what a peer sent: escape them.
+ * The types of `/linkz` entries, and an entry's state in words. This file imports only types, so
+ * the terminal and a web page can both bundle it. Its texts can contain what a peer sent: escape them.
  */
+import type { DeviceCounts, DeviceEntry } from "./roster/device-status.ts";
 
 /** The members of `/linkz` that describe leaf links. Dates are RFC 3339, durations are Go's. */
 export interface LinkzReport {
@@ -12,6 +13,9 @@ export interface LinkzReport {
   readonly down: number;
   readonly remotes: readonly RemoteEntry[];
   readonly accepted: readonly AcceptedEntry[];
+  /** Both are absent in the reports of Frond 0.1. */
+  readonly devices?: DeviceCounts;
+  readonly offline?: readonly DeviceEntry[];
   /** A hub's spools, also those for leaf nodes that are not connected (`link_id` is null). */
   readonly spools?: readonly {
     readonly peer: string;

@@ -17,6 +17,7 @@ import type {
 import type { ClosedConnections, Traffic } from "./connection-snapshot.ts";
 import type { JetStreamView } from "./jetstream-view.ts";
 import type { Json } from "./json.ts";
+import type { RosterView } from "./roster/devices.ts";
 import type { SpoolView } from "./spools.ts";
 
 export interface MonitorState {
@@ -42,6 +43,7 @@ export interface MonitorState {
   /** Every configured remote, up or down, in the configuration's order. */
   readonly remotes: readonly RemoteView[];
   readonly spools: readonly SpoolView[];
+  readonly roster: RosterView;
   readonly isOpeningSpools?: boolean;
   /** The outgoing routes that are still connecting. */
   readonly routeDials: readonly RouteDialView[];

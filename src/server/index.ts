@@ -14,6 +14,7 @@ import type { MessageHandler, ProgramSubscription, PublishOptions } from "./prog
 import { type InAccount, ProgramClients } from "./program/clients.ts";
 import { explainNow } from "./program/explain.ts";
 import type { ServerEvent } from "./program/events.ts";
+import { type Fleet, programFleet } from "./program/fleet.ts";
 import { ProgramLog } from "./program/log.ts";
 import type { Data, Message } from "./program/message.ts";
 import type { RequestOptions } from "./program/requests.ts";
@@ -39,6 +40,8 @@ export type {
 export type { Authenticate, ConnectRequest, Identity } from "./program/authenticate.ts";
 export { MessageError, type MessageErrorCode } from "./program/errors.ts";
 export type { EventConnection, EventSpool, ServerEvent } from "./program/events.ts";
+export type { Fleet, FleetFilter } from "./program/fleet.ts";
+export type { Device, DeviceSpool } from "../monitoring/index.ts";
 export type { InAccount } from "./program/clients.ts";
 export type { DrainOptions, ProgramSpool } from "./program/spools.ts";
 export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
@@ -137,6 +140,11 @@ export class Server {
   /** The spools of this server's remotes and, at a hub, those for its leaf nodes. */
   get spools(): ProgramSpool[] {
     return programSpools(this.inner);
+  }
+
+  /** The leaf nodes that have logged in to this server, including those that are offline now. */
+  get fleet(): Fleet {
+    return programFleet(this.inner);
   }
 
   get serverId(): string {

@@ -48,6 +48,7 @@ import { machineUptime } from "./node/world.ts";
 import { Events } from "./program/events.ts";
 import { LeafRemotes } from "./remotes/leaf-remotes.ts";
 import type { StreamWatcher } from "../jetstream/index.ts";
+import { RosterSlot } from "./roster/slot.ts";
 import { MqttSlot } from "./mqtt/slot.ts";
 import { SpoolSlot } from "./spool/slot.ts";
 import { StartError } from "./start-error.ts";
@@ -120,6 +121,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     () => import("./node/spool/moved-spools.ts"),
   );
   readonly mqtt: MqttSlot = new MqttSlot(this);
+  readonly roster: RosterSlot = new RosterSlot(this);
   /** In the order in which they learn of links and reloads. */
   readonly features: readonly FeatureSlot[];
   /** The source of `server.events()`. */
@@ -143,7 +145,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.crypto = this.platform.crypto;
     this.routes = new Routes(this);
     this.jetstream = new JetStreamSlot(this, deps.defaultStore ?? "temporary folder");
-    this.features = [this.jetstream, this.spools, this.mqtt];
+    this.features = [this.jetstream, this.spools, this.mqtt, this.roster];
     const operator = operatorSettings(options, this.crypto);
     this.options = withOperator(options, operator);
     this.logger = new PrintableLogger(deps.logger);
@@ -241,6 +243,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.gateways.loadTls(this.options.gateway);
       this.system.serve();
       for (const remote of this.options.leafnodes.remotes) this.remotes.create(remote).awaitStart();
+      await this.roster.start();
       await this.#monitoring.start();
       // MQTT comes first: spools take its copies, and it watches the streams that are recovered.
       await this.mqtt.start();
@@ -250,7 +253,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.listeners.open();
     } catch (error) {
       await this.jetstream.stop();
-      await this.spools.stop();
+      await Promise.all([this.spools.stop(), this.roster.stop()]);
       await this.listeners.close();
       await this.#monitoring.close();
       throw error;
@@ -422,6 +425,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   upgraded(link: Link, headers: IncomingHttpHeaders): void {
     this.authentication.program.upgraded(link.id, headers);
+    this.roster.upgraded(link, headers.origin);
   }
 
   reached(limit: LimitName, times = 1): void {
@@ -582,7 +586,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.drive(() => {
       for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");
     });
-    await this.spools.stop();
+    await Promise.all([this.spools.stop(), this.roster.stop()]);
     this.#timer.stop();
     await Promise.all([this.crypto.close(), this.hub.allClosed()]);
     this.events.end();

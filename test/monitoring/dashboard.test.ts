@@ -200,16 +200,9 @@ test("dashboard: a hub lists a leaf node that has left, and the leaf node does n
     problems.map(({ name }) => name),
     ["edge"],
   );
-  match(problems[0]?.status ?? "", /^Down for .*disconnected/);
+  match(problems[0]?.status ?? "", /^Offline for .*disconnected/);
   match((await view(hub, "events")).rows[0]?.text ?? "", /edge .* went down/);
   deepEqual((await view(leaf, "status")).links, { up: 0, warning: 0, down: 0, off: 1 });
-
-  const fleet = new Fleet();
-  const answer = { server: { id: "other" }, data: { leafs: [{ name: "edge", account: "$G" }] } };
-  finish(fleet.read("LEAFZ", JSON.stringify(answer), 0));
-  const history = new LinkHistory();
-  finish(history.sample(hub.inner.monitorState(), fleet.servers));
-  deepEqual(history.rows, [], "a leaf node that moved to another server is not down");
 });
 
 test("dashboard: routes and gateways are links, also those that are down", async (t) => {

@@ -165,6 +165,7 @@ export class Fixture {
   #makeState(): MonitorState {
     return {
       spools: [],
+      roster: { devices: () => [], transient: new Map() },
       engine: this.engine,
       jetstream: null,
       now: START,

@@ -16,11 +16,12 @@ export const example = (name: string): string => readFileSync(`${EXAMPLES}/${nam
 export const grafanaDashboard = (): Dashboard =>
   JSON.parse(example("grafana-dashboard.json")) as Dashboard;
 
-/** A hub and a leaf node, each with a spool for the other. The leaf node also has a mirror. */
+/** A hub and a leaf node, each with a spool for the other. The leaf node has a mirror and a login that expires. */
 export async function startServers(t: TestContext): Promise<Server[]> {
   const spool = (subject: string) => ({ store: "memory" as const, subjects: [subject] });
   const hub = await startServer({
     httpPort: -1,
+    authenticate: () => ({ name: "edge", expires: Date.now() + 30 * 86_400_000 }),
     leafnodes: { port: -1, spools: [{ name: "edge", ...spool("down.>") }] },
   });
   t.after(() => hub.stop());

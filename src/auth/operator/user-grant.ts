@@ -26,6 +26,8 @@ const ROUNDING: Millis = 1000;
 export interface UserGrant {
   readonly publicKey: string;
   readonly issuedAt: number;
+  /** When the JWT expires, in Unix milliseconds; null for never. */
+  readonly expires: number | null;
   /** The signing key that issued the JWT, or "" if the account key did. */
   readonly signingKey: string;
   readonly bearer: boolean;
@@ -64,9 +66,8 @@ export function grantUser(
   ends: Millis | null,
 ): GrantedUser {
   const own = permissionsOf(rights.permissions);
-  const expiries = [ends, user.expires === 0 ? null : user.expires * 1000].filter(
-    (t) => t !== null,
-  );
+  const expires = user.expires === 0 ? null : user.expires * 1000;
+  const expiries = [ends, expires].filter((t) => t !== null);
   const signingKey = user.issuerAccount === "" ? "" : user.issuer;
   return {
     ...accept(attempt, `jwt:${user.subject}`, account.subject, {
@@ -81,6 +82,7 @@ export function grantUser(
     grant: {
       publicKey: user.subject,
       issuedAt: user.issuedAt,
+      expires,
       signingKey,
       bearer: rights.bearer,
       times: { windows: rights.windows, zone: rights.zone },

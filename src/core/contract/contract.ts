@@ -141,6 +141,8 @@ export interface PeerCertificate {
   /** Lower-case hex SHA-256 of the DER SubjectPublicKeyInfo, and of the certificate. */
   readonly spkiSha256: string;
   readonly certSha256: string;
+  /** When the certificate expires, in Unix milliseconds. */
+  readonly notAfter?: number;
   /** The whole certificate as PEM. */
   readonly pem?: string;
 }

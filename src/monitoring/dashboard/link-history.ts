@@ -1,12 +1,10 @@
 /** Samples this server's links, and keeps the last 15 minutes of each for the charts. */
-import { each, gather, type Millis, sorted, type Task } from "../../core/index.ts";
+import { gather, type Millis, sorted, type Task } from "../../core/index.ts";
 import { linkz } from "../endpoints/linkz.ts";
-import { roughDuration } from "../link-status.ts";
 import type { MonitorState } from "../state.ts";
 import { serverTraffic } from "../traffic.ts";
 import { type BackgroundSamples, COLUMNS, HISTORY } from "./background-samples.ts";
-import type { FleetServer } from "./fleet.ts";
-import { type FullReport, type LinkSample, linkSamples, plainSample } from "./link-samples.ts";
+import { type FullReport, linkSamples } from "./link-samples.ts";
 import { compareNames, SEVERITY } from "./paging.ts";
 import { RateMeter } from "./rates.ts";
 import type { LinkRow, LinkView, Series } from "./views.ts";
@@ -20,10 +18,12 @@ const TREND_POINTS = 45;
 interface Track {
   readonly meter: RateMeter;
   /** A ring of `SLOTS` values for each column. NaN is a gap. */
-  readonly values: Float32Array | null;
+  values: Float32Array | null;
   /** The last known name of the other server. */
   name: string;
 }
+
+const newTrack = (name: string): Track => ({ meter: new RateMeter(), values: null, name });
 
 export class LinkHistory {
   /** All links at the last sample, with the most severe state first. */
@@ -46,7 +46,8 @@ export class LinkHistory {
       this.#times[this.#count] = now - (length - this.#count) * SAMPLE_INTERVAL;
     const sources = Array.from(this.#times.subarray(0, length), (at) => background.slotAt(at));
     for (const [key, earlier] of background.tracks) {
-      const track = this.#newTrack(earlier.name);
+      const track = newTrack(earlier.name);
+      track.values = this.#newValues();
       this.#tracks.set(key, track);
       for (const i of COLUMNS.keys())
         track.values?.set(
@@ -57,10 +58,10 @@ export class LinkHistory {
     }
   }
 
-  *sample(state: MonitorState, others: readonly FleetServer[] = []): Task {
+  *sample(state: MonitorState): Task {
     const { now } = state;
     const report = (yield* linkz(state)) as unknown as FullReport;
-    const samples = yield* withDepartedLeaves(state, yield* linkSamples(report), others);
+    const samples = yield* linkSamples(report);
     const { all } = yield* serverTraffic(state);
     const { inMsgs: msgsIn, outMsgs: msgsOut, inBytes: bytesIn, outBytes: bytesOut } = all;
     this.traffic.read({ msgsIn, msgsOut, bytesIn, bytesOut }, now);
@@ -71,7 +72,10 @@ export class LinkHistory {
     const tracks = new Map<string, Track>();
     let charted = 0;
     const rows = yield* gather(samples, ({ totals, ...sample }) => {
-      const track = this.#tracks.get(sample.key) ?? this.#newTrack(sample.name);
+      const track = this.#tracks.get(sample.key) ?? newTrack(sample.name);
+      // An offline device with nothing in a spool has nothing to chart.
+      if (sample.kind !== "leaf" || totals !== null || sample.spool?.msgs)
+        track.values ??= this.#newValues();
       tracks.set(sample.key, track);
       if (track.values !== null) charted++;
       if (totals !== null || track.name === "") track.name = sample.name;
@@ -115,10 +119,9 @@ export class LinkHistory {
     return points;
   }
 
-  #newTrack(name: string): Track {
+  #newValues(): Float32Array | null {
     const hasRoom = this.#charted++ < MAX_CHARTED_LINKS;
-    const values = hasRoom ? new Float32Array(COLUMNS.length * SLOTS).fill(NaN) : null;
-    return { meter: new RateMeter(), values, name };
+    return hasRoom ? new Float32Array(COLUMNS.length * SLOTS).fill(NaN) : null;
   }
 
   /** The slots in use, oldest first. */
@@ -134,38 +137,4 @@ export class LinkHistory {
       return Number.isNaN(value) ? null : Number(value.toPrecision(5));
     });
   }
-}
-
-/** Adds the leaf nodes that disconnected within `HISTORY`, and are connected to no known server. */
-function* withDepartedLeaves(
-  state: MonitorState,
-  samples: LinkSample[],
-  others: readonly FleetServer[],
-): Task<LinkSample[]> {
-  const byKey = new Map<string, LinkSample>();
-  yield* each(samples, (sample) => byKey.set(sample.key, sample));
-  const moved = new Set<string>();
-  for (const { links } of others) {
-    yield* each(links, ({ key, level }) => level === "down" || moved.add(key));
-    yield;
-  }
-  yield* each(
-    state.closed.entries,
-    ({ isFromNamedLeaf, name, account, ip, port, stop, reason }) => {
-      const age = state.now - (stop ?? 0);
-      if (!isFromNamedLeaf || age > HISTORY) return;
-      const departed = plainSample("leaf", name, account);
-      const known = byKey.get(departed.key);
-      if (moved.has(departed.key) || (known !== undefined && known.level !== "down")) return;
-      byKey.set(departed.key, {
-        ...departed,
-        address: `${ip}:${port}`,
-        level: "down",
-        status: `Down for ${roughDuration(age)}: disconnected (${reason})`,
-        error: reason ?? "",
-        spool: known?.spool ?? null,
-      });
-    },
-  );
-  return [...byKey.values()];
 }

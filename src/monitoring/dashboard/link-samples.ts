@@ -10,6 +10,7 @@ import {
   type SpoolEntry,
   type WireEntry,
 } from "../link-status.ts";
+import { type DeviceEntry, deviceStatus } from "../roster/device-status.ts";
 import { linkKey, remoteKey } from "./background-samples.ts";
 import type { Flow, LinkKind, LinkRow } from "./views.ts";
 
@@ -85,12 +86,42 @@ export function* linkSamples(report: FullReport): Task<LinkSample[]> {
     samples.push(keys.has(sample.key) ? { ...sample, key: sample.key + entry.link.id } : sample);
     keys.add(sample.key);
   });
+  const unused = new Map<string, LinkSample>();
   yield* each(report.spools ?? [], ({ peer, account, link_id: id, spool }) => {
     const absent = plainSample("leaf", peer, account);
     if (typeof id === "number" || keys.has(absent.key)) return;
-    samples.push({ ...absent, level: "down", status: "Not connected", spool: sizeOf(spool) });
+    unused.set(absent.key, {
+      ...absent,
+      level: "down",
+      status: "Not connected",
+      spool: sizeOf(spool),
+    });
   });
+  const claimed = new Set<string>();
+  yield* each(report.offline ?? [], (device) => {
+    const key = device.spool ? linkKey("leaf", device.account, device.spool.peer) : "";
+    const sample = { ...offlineSample(device, now), spool: unused.get(key)?.spool ?? null };
+    claimed.add(key);
+    // A browser tab may use the name of an offline device.
+    if (!keys.has(sample.key)) samples.push(sample);
+    keys.add(sample.key);
+  });
+  yield* each(unused, ([key, sample]) => claimed.has(key) || keys.has(key) || samples.push(sample));
   return [...samples, ...routeSamples(report), ...gatewaySamples(report)];
+}
+
+function offlineSample(device: DeviceEntry, now: string): LinkSample {
+  return {
+    ...plainSample("leaf", device.name, device.account),
+    address: `${device.ip}:${device.port}`,
+    level: "down",
+    status: deviceStatus(device, now).text,
+    error: device.close_reason ?? "",
+    details: [
+      ["Login", device.login ?? ""],
+      ["Reconnects", String(device.reconnects)],
+    ],
+  };
 }
 
 function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample {

@@ -2,6 +2,8 @@
  * The JSON that the dashboard's page receives. The page and the server ship together, so these
  * shapes are not a public API. Times are milliseconds since the epoch, and rates are per second.
  */
+import type { DeviceCounts } from "../roster/device-status.ts";
+import type { Device } from "../roster/device.ts";
 
 export type Level = "up" | "warning" | "down" | "off";
 export type LinkKind = "remote" | "leaf" | "route" | "gateway";
@@ -110,6 +112,17 @@ export interface ServerRow {
   readonly problems: readonly { readonly name: string; readonly status: string }[];
 }
 
+export interface DeviceRow extends Device {
+  readonly level: Level;
+  readonly status: string;
+  /** The time until its first credential expires, which is negative afterwards. */
+  readonly expiresIn: number | null;
+  /** The time since it last sent anything. */
+  readonly silence: number;
+}
+
+type DevicesView = Paged<DeviceRow> & DeviceCounts;
+
 export interface ClientRow extends Flow {
   readonly cid: number;
   readonly name: string;
@@ -214,6 +227,7 @@ export interface Views {
   readonly links: LinksView;
   readonly link: LinkView;
   readonly servers: Paged<ServerRow>;
+  readonly devices: DevicesView;
   readonly clients: Paged<ClientRow>;
   readonly subscriptions: Paged<SubscriptionRow>;
   readonly accounts: Paged<AccountRow>;

@@ -4,6 +4,7 @@ const ENTRIES: readonly (readonly [string, string])[] = [
   ["ui/", "Dashboard"],
   ["varz", "General"],
   ["linkz", "Links, up and down"],
+  ["fleetz", "Devices, online and offline"],
   ["explainz", "Why a message does not cross: ?subject=…&acc=…"],
   ["leafz", "Leaf nodes"],
   ["connz", "Connections"],

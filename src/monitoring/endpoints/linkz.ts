@@ -1,15 +1,16 @@
 /**
  * `/linkz` (Frond only) reports the state of every leaf link. Each configured remote is listed,
- * with its last error and next retry if it is down, followed by the incoming links. The counters of
- * a link that is down are null, not zero.
+ * with its last error and next retry if it is down, followed by the incoming links and the
+ * offline devices. The counters of a link that is down are null, not zero.
  */
-import { gather, type Link, type Millis, type Task, WIRE_ERRORS } from "../../core/index.ts";
+import { each, gather, type Link, type Millis, type Task, WIRE_ERRORS } from "../../core/index.ts";
 import { sourcingEntries } from "../domains.ts";
 import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { membersView } from "../members.ts";
 import { type Query, queryText } from "../query.ts";
-import { spoolJson } from "../spools.ts";
+import { deviceCounts, deviceEntry, listDevices } from "../roster/devices.ts";
+import { spoolJson, type SpoolView } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 import { leafLinks } from "../traffic.ts";
 import { gatewaysView } from "./gatewayz.ts";
@@ -37,8 +38,11 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
       : undefined,
   );
   const held = yield* gather(engine.links, (link) => pausedProducer(state, link));
+  const spools = new Map<Link | null, SpoolView>();
+  yield* each(state.spools, (spool) => spools.set(spool.link, spool));
+  const offline = yield* listDevices(state, { account, online: false });
   const accepted = yield* gather(links, (link) =>
-    link.leaf?.solicited === true ? undefined : acceptedEntry(state, link),
+    link.leaf?.solicited === true ? undefined : acceptedEntry(state, link, spools.get(link)),
   );
   const { limit, used } = engine.limits.subscriptions;
   return {
@@ -55,12 +59,14 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     cluster: membersView(state),
     gateways: gatewaysView(state),
     accepted,
-    spools: omit(hubSpools(state, account)),
+    devices: yield* deviceCounts(state, account),
+    offline: yield* gather(offline, deviceEntry),
+    spools: omit(yield* hubSpools(state, account)),
     sourcing: state.jetstream === null ? undefined : yield* sourcingEntries(state, account),
   };
 }
 
-function acceptedEntry(state: MonitorState, link: Link): JsonObject {
+function acceptedEntry(state: MonitorState, link: Link, spool?: SpoolView): JsonObject {
   const namesake = link.leaf?.namesake ?? null;
   return {
     since: dated(state, link.opened),
@@ -75,20 +81,22 @@ function acceptedEntry(state: MonitorState, link: Link): JsonObject {
       dropped: link.paced?.droppedMsgs ?? 0,
       ...wireEntry(state.engine, link, "out"),
     },
-    spool: spoolJson(state.spools.find((spool) => spool.link === link)),
+    spool: spoolJson(spool),
   };
 }
 
 /** The spools for incoming leaf nodes, whether those are connected or not. */
-function hubSpools({ spools }: MonitorState, account: string): JsonObject[] {
-  return spools
-    .filter((one) => one.remoteId === null && (account === "" || one.account === account))
-    .map((one) => ({
-      peer: one.peer,
-      account: one.account,
-      link_id: one.link?.id ?? null,
-      spool: spoolJson(one),
-    }));
+function hubSpools({ spools }: MonitorState, account: string): Task<JsonObject[]> {
+  return gather(spools, (one) =>
+    one.remoteId === null && (account === "" || one.account === account)
+      ? {
+          peer: one.peer,
+          account: one.account,
+          link_id: one.link?.id ?? null,
+          spool: spoolJson(one),
+        }
+      : undefined,
+  );
 }
 
 /** The memory used under `max_cache_size`, and each account's evictions. */

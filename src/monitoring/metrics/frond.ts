@@ -1,9 +1,10 @@
-/** The `frond_*` metrics: remotes, incoming links, spools, mirrors and sources, and the process. */
+/** The `frond_*` metrics: remotes, incoming links, devices, spools, mirrors and sources, and the process. */
 import { DistinctLabels, labelSet } from "../../core/bytes/prometheus.ts";
 import { DIALLER_STATES } from "../../core/links/dialler.ts";
 import { each, type Link, type Task } from "../../core/index.ts";
 import { hasDuplicateName, pendingBytes } from "../endpoints/linkz.ts";
 import { seconds } from "../formats.ts";
+import { listDevices } from "../roster/devices.ts";
 import type { SpoolView } from "../spools.ts";
 import type { RemoteView } from "../state.ts";
 import type { Labels, Scrape } from "./scrape.ts";
@@ -51,6 +52,10 @@ const HELP = {
   leaf_out_compression_ratio: "Protocol bytes sent for each byte on an incoming link's wire.",
   leaf_subject_bytes: "The uncompressed bytes of an incoming link's costliest subjects.",
   leaf_duplicate_names: "Incoming links whose server_name another running server also uses.",
+  devices: "The devices of an account that are online or offline, and its transient leaf nodes.",
+  device_up: "1 if the device is connected to this server or to another cluster member.",
+  device_last_seen_age_seconds: "Time since an offline device last sent anything.",
+  device_credentials_left_seconds: "Time until the device's JWT or certificate expires.",
   sourcing_lag_messages: "Messages that a mirror or source is behind. Absent before first contact.",
   sourcing_last_heard_age_seconds: "Time since a mirror or source last heard from its origin.",
   sourcing_unreachable: "1 if the origin of a mirror or source does not answer.",
@@ -130,6 +135,35 @@ export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
     yield;
   }
   add(scrape, labelsOf(scrape), { leaf_duplicate_names: duplicates });
+}
+
+export function* deviceMetrics(scrape: Scrape): Task {
+  const { engine, now, roster } = scrape.state;
+  const date = engine.world.date(now);
+  const counts = new Map<string, Record<"online" | "offline" | "transient", number>>();
+  const count = (account: string, state: "online" | "offline" | "transient", by = 1): void => {
+    const own = counts.get(account) ?? { online: 0, offline: 0, transient: 0 };
+    own[state] += by;
+    counts.set(account, own);
+  };
+  const distinct = new DistinctLabels();
+  yield* each(yield* listDevices(scrape.state), (device) => {
+    const { account, name, online, lastSeen, jwtExpires, certExpires } = device;
+    count(account, online ? "online" : "offline");
+    const left = Math.min(jwtExpires ?? Infinity, certExpires ?? Infinity) - date;
+    add(scrape, distinct.of(labelsOf(scrape, { account, name })), {
+      device_up: online,
+      device_last_seen_age_seconds: online
+        ? null
+        : Math.max(0, Math.floor(seconds(date - lastSeen))),
+      device_credentials_left_seconds: left === Infinity ? null : Math.floor(seconds(left)),
+    });
+  });
+  yield* each(roster.transient, ([account, links]) => count(account, "transient", links));
+  yield* each(counts, ([account, own]) => {
+    for (const [state, devices] of Object.entries(own))
+      add(scrape, labelsOf(scrape, { account, state }), { devices });
+  });
 }
 
 /** The first configured URL without its login, because the current URL changes between attempts. */

@@ -11,7 +11,7 @@ import {
   leafMetrics,
   serverMetrics,
 } from "./exporter.ts";
-import { linkMetrics, processMetrics, sourcingMetrics } from "./frond.ts";
+import { deviceMetrics, linkMetrics, processMetrics, sourcingMetrics } from "./frond.ts";
 import { Scrape } from "./scrape.ts";
 
 /** Collects all samples, and returns the text in chunks. */
@@ -26,6 +26,7 @@ export function* metrics(state: MonitorState, query: Query): Task<Iterable<strin
     accountMetrics(scrape),
     jetStreamMetrics(scrape),
     linkMetrics(scrape, leaves),
+    deviceMetrics(scrape),
     sourcingMetrics(scrape),
     processMetrics(scrape),
   ];

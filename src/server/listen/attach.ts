@@ -125,6 +125,7 @@ export function attach(
     return true;
   };
   if (ui !== false) server.dashboard.attached();
+  server.roster.attached();
   const { upgrades, requests } = handlersOf(from as Emitter);
   upgrades.add(take);
   requests.add(serve);

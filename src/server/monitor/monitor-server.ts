@@ -12,6 +12,7 @@ import {
   answer,
   countRequest,
   normalBasePath,
+  ROSTER_PATHS,
   type MonitorReply,
   type MonitorState,
 } from "../../monitoring/index.ts";
@@ -49,6 +50,8 @@ export interface MonitorOptions {
   maxConnections(): number;
   limits(): AdvancedLimits;
   state(): MonitorState;
+  /** Calls `done` when the roster knows which devices have moved to other cluster members. */
+  whenRosterIsCurrent?(done: () => void): void;
   /** Answers the request and returns true if `path`, without the base path, is the dashboard's. */
   dashboard?(path: string, request: IncomingMessage, response: ServerResponse): boolean;
   log(level: LogLevel, text: string): void;
@@ -212,9 +215,14 @@ function handle(
   countRequest(options.requests, endpoint);
   const ask = <A>(text: string | null, work: () => Task<A>, done: (made: A) => void): void => {
     const bytes = REQUEST_BYTES + url.length;
-    if (options.slices.ask({ who: options, text, bytes, work, answer: done })) return;
-    report(options, "max_waiting_requests");
-    response.writeHead(503).end("too many requests are queued\n");
+    const enqueue = (): void => {
+      if (options.slices.ask({ who: options, text, bytes, work, answer: done })) return;
+      report(options, "max_waiting_requests");
+      response.writeHead(503).end("too many requests are queued\n");
+    };
+    if (options.whenRosterIsCurrent && ROSTER_PATHS.includes(endpoint))
+      options.whenRosterIsCurrent(enqueue);
+    else enqueue();
   };
   if (endpoint === "/metrics") {
     ask(

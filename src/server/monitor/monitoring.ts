@@ -56,6 +56,8 @@ export class Monitoring {
       maxConnections: () => this.#server.options.maxUnauthenticated,
       limits: () => this.#server.options.bounds,
       state: () => this.state(),
+      whenRosterIsCurrent: (done) =>
+        this.#server.drive(() => this.#server.roster.whenCurrent(done)),
       dashboard: (...request) => this.#server.dashboard.serve(...request),
       log: (level, text) => this.#server.log(level, "", text),
     });
@@ -111,6 +113,7 @@ export class Monitoring {
       listeners: listeners.views,
       remotes: remotes.all,
       spools: this.#server.spools.service?.views() ?? [],
+      roster: this.#server.roster.roster,
       isOpeningSpools: !this.#server.spools.hasStarted,
       routeDials: this.#server.routes.dials,
       gateways: this.#server.gateways.views,

@@ -65,6 +65,7 @@ const REQUEST = struct("server.EventFilterOptions", {
   "leaf-remotes-connected": bool,
   links: bool,
   members: int,
+  brief: bool,
 });
 
 export type Members = ValueOf<typeof REQUEST>;

@@ -24,6 +24,8 @@ import {
   accountJetStream,
   accountStat,
   accstatz,
+  connectedDevices,
+  fleetz,
   MonitorError,
   SERVICE_NAMES,
   serviceData,
@@ -38,7 +40,15 @@ import { type Profiler, profilez } from "./profilez.ts";
 import { type BadBody, isBad, isForThisServer, type Members, readBody } from "./request.ts";
 import { userInfo } from "./user-info.ts";
 
+export interface SystemRoster {
+  /** The IDs of the other members that keep a roster. Answers name them, so that callers wait. */
+  readonly otherHubs: readonly string[];
+  whenCurrent(done: () => void): void;
+  forget(name: string, account: string): Promise<JsonObject>;
+}
+
 export interface SystemServicesHost extends Profiler {
+  readonly roster: SystemRoster;
   /** Reloads as a signal would. Rejects if the reload fails. */
   requestReload(): Promise<void>;
   log(level: "error", label: string, text: string): void;
@@ -70,9 +80,12 @@ export class SystemServices {
       bus.subscribe(`${prefix}.STATSZ`, (request) => this.#statsz(request));
       bus.subscribe(`${prefix}.PROFILEZ`, (request) => this.#profile(request));
       for (const name of SERVICE_NAMES) {
-        bus.subscribe(`${prefix}.${name}`, (request) =>
-          this.#answer(request, (state, members) => serviceData(state, name, members)),
-        );
+        bus.subscribe(`${prefix}.${name}`, (request) => {
+          const answer = (): void =>
+            this.#answer(request, (state, members) => serviceData(state, name, members));
+          if (name === "LINKZ") this.#host.roster.whenCurrent(answer);
+          else answer();
+        });
       }
     }
     bus.subscribe("$SYS.REQ.SERVER.PING", (request) => this.#statsz(request));
@@ -88,6 +101,39 @@ export class SystemServices {
     bus.subscribe("$SYS.REQ.ACCOUNT.NSUBS", (request) => this.#countFor(request));
     bus.subscribe("$SYS.REQ.USER.*.INFO", (request) => this.#user(request));
     bus.subscribe("$SYS.DEBUG.SUBSCRIBERS", (request) => this.#countSubscribers(request));
+  }
+
+  serveRoster(): void {
+    for (const scope of [this.#bus.engine.options.serverId, "PING"]) {
+      this.#bus.subscribe(`$SYS.REQ.SERVER.${scope}.FLEETZ`, (request) => this.#fleetz(request));
+      this.#bus.subscribe(`$SYS.REQ.SERVER.${scope}.FORGET`, (request) => this.#forget(request));
+    }
+  }
+
+  /** Another member asks with `brief`. That answer must not wait for the members in turn. */
+  #fleetz(request: InternalMessage): void {
+    const body = readBody(request, this.#bus.engine.options);
+    if (!isBad(body) && body.brief === true) return this.#answer(request, connectedDevices);
+    const { roster } = this.#host;
+    roster.whenCurrent(() =>
+      this.#answer(request, function* (state, { account }) {
+        return { ...(yield* fleetz(state, { account })), members: roster.otherHubs };
+      }),
+    );
+  }
+
+  #forget(request: InternalMessage): void {
+    const bus = this.#bus;
+    const body = this.#read(request);
+    if (isBad(body)) return bus.reply(request, this.#refusal(body), false);
+    if (!isForThisServer(bus.state(), body)) return;
+    if (!body.name) return this.#fail(request, "the request names no device");
+    const { roster } = this.#host;
+    const own = { server_id: bus.engine.options.serverId, members: roster.otherHubs };
+    roster.forget(body.name, body.account ?? "").then(
+      (counts) => bus.reply(request, { server: bus.info(), data: { ...own, ...counts } }),
+      (error: unknown) => this.#fail(request, messageOf(error)),
+    );
   }
 
   /**

@@ -3,9 +3,10 @@ import { SystemBus, type SystemBusHost } from "./bus.ts";
 import { SystemEvents } from "./events.ts";
 import { SystemPeers } from "./peers.ts";
 import type { Profiler } from "./profilez.ts";
-import { SystemServices } from "./services.ts";
+import { type SystemRoster, SystemServices } from "./services.ts";
 
 export interface SystemHost extends SystemBusHost, Profiler {
+  readonly roster: SystemRoster;
   readonly onReloadRequest: (() => Promise<void>) | null;
 }
 
@@ -22,6 +23,7 @@ export class System {
     this.peers = new SystemPeers(this.bus, () => this.events.publishStatsz());
     this.events = new SystemEvents(this.bus, this.peers);
     this.#services = new SystemServices(this.bus, {
+      roster: host.roster,
       requestReload: () => host.onReloadRequest?.() ?? Promise.reject(new Error(NO_FILE)),
       log: (level, label, text) => host.log(level, label, text),
       profile: (name, duration) => host.profile(name, duration),
@@ -34,6 +36,11 @@ export class System {
   serve(): void {
     this.#services.start();
     this.peers.start();
+  }
+
+  /** Starts answering the requests for the roster, which only a hub has. */
+  serveRoster(): void {
+    this.#services.serveRoster();
   }
 
   /** Starts publishing advisories. */

@@ -321,6 +321,13 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
       reload: "hot",
       doc: "Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond.",
     },
+    max_roster_size: {
+      aliases: [],
+      kind: ownSize,
+      fallback: 16 * 2 ** 20,
+      reload: "hot",
+      doc: "Memory for the list of one account's devices, online and offline. Only Frond.",
+    },
     pending_policy: {
       aliases: [],
       kind: pendingPolicy,

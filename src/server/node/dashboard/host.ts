@@ -6,6 +6,7 @@ import type { Connection, ConnectionHub } from "../../connection.ts";
 import type { ServerPlatform } from "../platform.ts";
 import type { Events } from "../../program/events.ts";
 import type { LeafRemotes } from "../../remotes/leaf-remotes.ts";
+import type { RosterSlot } from "../../roster/slot.ts";
 import type { Slices } from "../../sliced-tasks.ts";
 import type { SpoolSlot } from "../../spool/slot.ts";
 
@@ -17,6 +18,7 @@ export interface DashboardHost {
   readonly events: Events;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
+  readonly roster: RosterSlot;
   readonly isStopping: boolean;
   readonly hub: ConnectionHub;
   openLink(kind: "client", connection: Connection, place: LinkPlace): Link;

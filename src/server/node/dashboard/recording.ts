@@ -1,5 +1,6 @@
 /** Everything that the dashboard collects over time, and the views that are made from it. */
 import { gather, sorted, type Task, atOnce } from "../../../core/index.ts";
+import { devices } from "../../../monitoring/dashboard/devices.ts";
 import type { FleetServer } from "../../../monitoring/dashboard/fleet.ts";
 import {
   type BackgroundSamples,
@@ -47,6 +48,7 @@ export class Recording {
     link: (_, query) => atOnce(() => this.#link(query)),
     servers: (state, query, others) => this.#servers(state, query, others),
     events: (_, query) => this.#events(query),
+    devices,
     clients: tables.clients,
     subscriptions: tables.subscriptions,
     accounts: tables.accounts,
@@ -65,7 +67,8 @@ export class Recording {
     this.ready = this.sample();
   }
 
-  sample(): Promise<void> {
+  async sample(): Promise<void> {
+    await this.#host.roster.current();
     this.#host.slices.add(this.#sample());
     return this.#host.slices.caughtUp();
   }
@@ -94,7 +97,7 @@ export class Recording {
   }
 
   *#sample(): Task {
-    yield* this.#history.sample(this.#host.monitorState(), this.poller.fleet.servers);
+    yield* this.#history.sample(this.#host.monitorState());
     const errors = new Map<string, string>();
     for (const { key, kind, level, name, error } of this.#history.rows) {
       if (level !== "down" || kind === "leaf" || error === "") continue;

@@ -80,6 +80,7 @@ export function describeCertificate(certificate: X509Certificate, isOwn = true):
     uris: names.filter((name) => name.kind === "URI").map((name) => name.value),
     spkiSha256: sha256(certificate.publicKey.export({ type: "spki", format: "der" })),
     certSha256: sha256(certificate.raw),
+    notAfter: Date.parse(certificate.validTo),
     pem: certificate.toString(),
   };
 }

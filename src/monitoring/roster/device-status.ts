@@ -1,0 +1,95 @@
+/**
+ * The types of `/fleetz`, and a device's state in words, for the terminal and the dashboard. The
+ * texts can contain what a peer sent: escape them.
+ */
+import { type LinkStatus, roughDuration } from "../link-status.ts";
+
+/** The close reason of the links that were open when the hub crashed or lost power. */
+export const HUB_CRASHED = "Server Crashed";
+/** The close reason of a device that another cluster member no longer reports. */
+export const LEFT_MEMBER = "Left Cluster Member";
+
+const EXPIRY_WARNING = 14 * 86_400_000;
+
+export type DeviceCounts = {
+  readonly online: number;
+  readonly offline: number;
+  /** Connected leaf nodes that the roster does not list, such as browser tabs. */
+  readonly transient: number;
+};
+
+/** A `Device` in JSON. Dates are RFC 3339. */
+export type DeviceEntry = {
+  readonly name: string;
+  readonly account: string;
+  readonly account_name?: string | undefined;
+  readonly login?: string | undefined;
+  readonly state: "online" | "offline";
+  readonly since: string;
+  readonly server: string;
+  readonly ip: string;
+  readonly port: number;
+  readonly version: string;
+  readonly first_seen: string;
+  readonly last_seen: string;
+  readonly close_reason?: string | undefined;
+  readonly reconnects: number;
+  readonly in: { readonly msgs: number; readonly bytes: number };
+  readonly out: { readonly msgs: number; readonly bytes: number };
+  readonly spool?:
+    | {
+        readonly peer: string;
+        readonly msgs: number;
+        readonly bytes: number;
+        readonly full: boolean;
+      }
+    | undefined;
+  readonly jwt_expires?: string | undefined;
+  readonly cert_expires?: string | undefined;
+};
+
+export type FleetzReport = DeviceCounts & {
+  readonly server_id: string;
+  readonly server_name: string;
+  readonly now: string;
+  readonly devices: readonly DeviceEntry[];
+};
+
+const CAUSES: Readonly<Record<string, string>> = {
+  "Client Closed": "disconnected",
+  "Read Error": "connection lost",
+  "Write Error": "connection lost",
+  "Stale Connection": "stopped answering",
+  "Authentication Expired": "credentials expired",
+  "Credentials Revoked": "credentials revoked",
+  "Server Shutdown": "not seen since the hub restarted",
+  [HUB_CRASHED]: "not seen since the hub restarted",
+};
+
+/** The device's credential that expires first, or null if none does. */
+export function firstExpiry(entry: DeviceEntry): { what: string; at: number } | null {
+  const [jwt, cert] = [entry.jwt_expires, entry.cert_expires].map((text) =>
+    text === undefined ? Infinity : Date.parse(text),
+  ) as [number, number];
+  if (Math.min(jwt, cert) === Infinity) return null;
+  return jwt <= cert ? { what: "JWT", at: jwt } : { what: "certificate", at: cert };
+}
+
+/** For example "Offline for 3 min: stopped answering". `now` is the report's `now`. */
+export function deviceStatus(entry: DeviceEntry, now: string): LinkStatus {
+  const at = Date.parse(now);
+  const age = roughDuration(at - Date.parse(entry.since));
+  const expiry = firstExpiry(entry);
+  const left = expiry === null ? Infinity : expiry.at - at;
+  const when = left > 0 ? `expires in ${roughDuration(left)}` : `has expired`;
+  const warning = left < EXPIRY_WARNING ? `its ${expiry?.what} ${when}` : "";
+  if (entry.state === "online") {
+    if (warning === "") return { level: "up", text: `Online for ${age}` };
+    return { level: "warning", text: `Online for ${age}, but ${warning}` };
+  }
+  const reason = entry.close_reason ?? "Client Closed";
+  const known = Object.hasOwn(CAUSES, reason) ? CAUSES[reason] : `disconnected (${reason})`;
+  const cause = reason === LEFT_MEMBER ? `last seen at ${entry.server}` : known;
+  const also = warning === "" || reason === "Authentication Expired" ? "" : `, and ${warning}`;
+  return { level: "down", text: `Offline for ${age}: ${cause}${also}` };
+}

@@ -1,0 +1,99 @@
+/**
+ * The roster's folder in `store_dir`. Only the server writes the log. `frond fleet forget` leaves a
+ * request file, which the server applies at once or at its next start.
+ */
+import { randomUUID } from "node:crypto";
+import { mkdirSync, readdirSync, readFileSync, rmSync, watch } from "node:fs";
+import { join } from "node:path";
+import { int, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
+import type { StorageHost } from "../../storage/index.ts";
+import { nodeHost, openNodeDisk } from "../../storage/node/index.ts";
+import { RosterStore } from "../roster/store.ts";
+import { Timer } from "../timer.ts";
+import { writeAtomicallySync } from "./files/atomic-write.ts";
+import { querySystem } from "./system-query.ts";
+
+const REQUESTS = "forget";
+const REQUEST = struct("request", { format: int, name: string, account: string });
+/** Applies only where the file system cannot be watched. */
+const POLL_INTERVAL = 1000;
+
+export interface ForgetRequest {
+  readonly name: string;
+  /** "" for all accounts. */
+  readonly account: string;
+  remove(): void;
+}
+
+export interface RosterFolder {
+  readonly store: RosterStore;
+  requests(): ForgetRequest[];
+  /** Calls `changed` whenever there may be a new request. */
+  watch(changed: () => void): void;
+  /** Stops watching and releases the lock. The log must be closed first. */
+  close(): void;
+}
+
+/** Creates and locks the folder. Rejects with an error whose message is fit for the log. */
+export async function openRosterFolder(
+  path: string,
+  log: StorageHost["log"],
+): Promise<RosterFolder> {
+  const disk = await openNodeDisk(path);
+  let unwatch = (): void => {};
+  try {
+    const requests = join(path, REQUESTS);
+    mkdirSync(requests, { recursive: true, mode: 0o700 });
+    return {
+      store: new RosterStore(disk, nodeHost(log)),
+      requests: () => readRequests(path),
+      watch(changed) {
+        unwatch = watchFolder(requests, changed);
+      },
+      close() {
+        unwatch();
+        disk.close();
+      },
+    };
+  } catch (error) {
+    disk.close();
+    throw error;
+  }
+}
+
+function watchFolder(folder: string, changed: () => void): () => void {
+  const timer = new Timer(changed, { unref: true });
+  const poll = (): void => void timer.every(POLL_INTERVAL);
+  const watcher = querySystem(() => watch(folder, { persistent: false }, changed), null);
+  if (watcher === null) poll();
+  else watcher.on("error", poll);
+  return () => {
+    timer.cancel();
+    watcher?.close();
+  };
+}
+
+/** The valid requests in a roster's folder. */
+export function readRequests(path: string): ForgetRequest[] {
+  const folder = join(path, REQUESTS);
+  return querySystem(() => readdirSync(folder), []).flatMap((file) => {
+    if (!file.endsWith(".json")) return [];
+    const text = querySystem(() => readFileSync(join(folder, file), "utf8"), "");
+    const read = readStruct(text, REQUEST);
+    if (!read.ok || read.value.format !== 1) return [];
+    const { name = "", account = "" } = read.value;
+    return {
+      name,
+      account,
+      remove: () => querySystem(() => rmSync(join(folder, file)), undefined),
+    };
+  });
+}
+
+/** Returns the request's file, which the server removes when it has stored the result. */
+export function writeRequest(path: string, name: string, account: string): string {
+  const file = join(path, REQUESTS, `${randomUUID()}.json`);
+  // The command may run as root, and the server as another user.
+  writeAtomicallySync(file, JSON.stringify({ format: 1, name, account }), { mode: 0o644 });
+  return file;
+}

@@ -1,0 +1,126 @@
+/**
+ * Asks the other cluster members which devices they have, so that a device that has moved counts as
+ * online. It asks only when somebody reads the roster, and only if a device is absent here.
+ */
+import { listOf, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
+import {
+  type Account,
+  type InternalMessage,
+  latin1,
+  latin1ToUtf8,
+  type Millis,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import { now } from "../clock.ts";
+import type { SystemBus } from "../system/bus.ts";
+import { Timer } from "../timer.ts";
+import type { Roster } from "./roster.ts";
+
+/** A reader waits this long for the answers. A later answer serves the next reader. */
+const TIMEOUT: Millis = 2000;
+/** Answers are reused for a time that grows with their size. */
+const MIN_REUSE: Millis = 500;
+const REUSE_PER_DEVICE: Millis = 1;
+/** Further readers get the earlier answers at once. */
+const MAX_WAITING = 256;
+
+const ANSWER = struct("answer", {
+  data: struct("data", { leafs: listOf(struct("leaf", { name: string, account: string })) }),
+});
+
+export class MemberSightings {
+  readonly #roster: Roster;
+  readonly #bus: SystemBus;
+  readonly #timer = new Timer(() => this.#release(), { unref: true });
+  /** The members that have answered, by ID, with the number of their devices. */
+  readonly #answered = new Map<string, number>();
+  readonly #awaited = new Set<string>();
+  readonly #waiting: (() => void)[] = [];
+  #askedAt: Millis = -Infinity;
+  #isSubscribed = false;
+
+  constructor(roster: Roster, bus: SystemBus) {
+    this.#roster = roster;
+    this.#bus = bus;
+  }
+
+  /** Calls `done` when the roster has recent answers: at once, if there is nothing to ask. */
+  whenCurrent(done: () => void): void {
+    if (!this.#timer.isSet) this.#ask();
+    if (this.#awaited.size === 0 || this.#waiting.length >= MAX_WAITING) done();
+    else this.#waiting.push(done);
+  }
+
+  /** The IDs of the other members that keep a roster. */
+  get hubs(): string[] {
+    const { account } = this.#bus;
+    return [...this.#members().keys()].filter(
+      (id) => account !== null && isServed(account, `$SYS.REQ.SERVER.${id}.FLEETZ`),
+    );
+  }
+
+  stop(): void {
+    this.#release();
+  }
+
+  #members(): Map<string, string> {
+    return new Map([...this.#bus.engine.cluster.members].map(({ id, name }) => [id, name]));
+  }
+
+  #ask(): void {
+    const { account, engine } = this.#bus;
+    const members = this.#members();
+    let devices = 0;
+    for (const [id, count] of this.#answered) {
+      devices += count;
+      if (members.has(id)) continue;
+      this.#answered.delete(id);
+      this.#roster.seenAt({ id, name: "" }, []);
+    }
+    if (account === null || members.size === 0 || this.#roster.absent === 0) return;
+    if (now() - this.#askedAt < Math.max(MIN_REUSE, devices * REUSE_PER_DEVICE)) return;
+    this.#askedAt = now();
+    const inbox = `$SYS._INBOX_.${engine.options.serverId}.roster`;
+    if (!this.#isSubscribed) this.#bus.subscribeToPeers(`${inbox}.*`, (one) => this.#read(one));
+    this.#isSubscribed = true;
+    for (const id of members.keys()) {
+      // A Frond hub also names the devices that only their login identifies. nats-server does not.
+      const subject = ["FLEETZ", "LEAFZ"]
+        .map((service) => `$SYS.REQ.SERVER.${id}.${service}`)
+        .find((one) => isServed(account, one));
+      if (subject === undefined) continue;
+      this.#awaited.add(id);
+      this.#bus.ask(subject, `${inbox}.${id}`, () => ({ brief: true }));
+    }
+    if (this.#awaited.size > 0) this.#timer.after(TIMEOUT);
+  }
+
+  #read({ subject, payload }: InternalMessage): void {
+    const id = subject.slice(subject.lastIndexOf(".") + 1);
+    const name = this.#members().get(id);
+    const read = readStruct(latin1ToUtf8(latin1(payload, 0, payload.length)), ANSWER);
+    if (name !== undefined && read.ok && read.value.data !== undefined) {
+      const sightings = (read.value.data.leafs ?? []).flatMap((leaf) =>
+        leaf.name && leaf.account ? { name: leaf.name, account: leaf.account } : [],
+      );
+      this.#answered.set(id, sightings.length);
+      this.#roster.seenAt({ id, name }, sightings);
+    }
+    // The readers must not run inside the engine's routing.
+    if (this.#awaited.delete(id) && this.#awaited.size === 0) this.#timer.soon();
+  }
+
+  #release(): void {
+    this.#timer.cancel();
+    this.#awaited.clear();
+    for (const done of this.#waiting.splice(0)) done();
+  }
+}
+
+/** Whether a server has subscribed to exactly this subject. A wildcard only observes it. */
+function isServed({ sublist }: Account, subject: string): boolean {
+  const literal = utf8ToLatin1(subject);
+  for (const { values } of sublist.buckets(literal))
+    for (const sub of values) if (sub.subject === literal) return true;
+  return false;
+}
