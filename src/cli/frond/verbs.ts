@@ -6,6 +6,7 @@ import { addCheck } from "./commands/check/check.ts";
 import { addContext } from "./commands/context/context.ts";
 import { addDoctor } from "./commands/doctor/doctor.ts";
 import { addExplain } from "./commands/explain/explain.ts";
+import { addFleet } from "./commands/fleet/fleet.ts";
 import { addLatency } from "./commands/latency.ts";
 import { addLinks } from "./commands/links/links.ts";
 import { addPlan } from "./commands/service/plan.ts";
@@ -23,6 +24,7 @@ export const VERBS: readonly ((program: Command) => void)[] = [
   addContext,
   addDoctor,
   addExplain,
+  addFleet,
   addLatency,
   addLinks,
   addPlan,

@@ -76,20 +76,23 @@ export async function getEndpoint<T>(
   }
 }
 
-export function connectToSystem(to: Target): Promise<Link> {
+export function connectToSystem(
+  to: Target,
+  ways = `to name the server, ${OTHER_WAYS}`,
+): Promise<Link> {
   return connect(to).catch((error: unknown) => {
-    throw new CliError(`${errorText(error)} (to name the server, ${OTHER_WAYS})`, 1, error);
+    throw new CliError(`${errorText(error)} (${ways})`, 1, error);
   });
 }
 
 /** The error for a request on `$SYS` that no server answered. */
-export function noSystemAnswer(cause?: unknown): CliError {
+export function noSystemAnswer(cause?: unknown, otherWays = OTHER_WAYS): CliError {
   const text = "no server answers: the user must belong to the system account of a Frond server";
-  return new CliError(`${text} (or ${OTHER_WAYS})`, 1, cause);
+  return new CliError(`${text} (or ${otherWays})`, 1, cause);
 }
 
 /** The `data` of a system account's reply. */
-export function replyData(reply: Msg): unknown {
+export function replyData(reply: Pick<Msg, "json">): unknown {
   const { data, error } = reply.json<{ data?: unknown; error?: { description?: string } }>();
   if (data !== undefined) return data;
   throw new CliError(printable(error?.description ?? "the server's answer is empty"));

@@ -2,11 +2,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { printable } from "../../../../core/index.ts";
+import type { LinkzReport } from "../../../../monitoring/link-status.ts";
 import { target } from "../../client/connect.ts";
+import type { ReportSource } from "../../client/reports.ts";
 import { errorText } from "../../errors.ts";
 import { duration } from "../../flags.ts";
-import { out, outLine, toJson } from "../../text/output.ts";
-import type { LinkSource } from "./source.ts";
+import { out, outLine } from "../../text/output.ts";
+import { safeJson } from "../../text/peer-text.ts";
 import { hasProblem, renderLinks } from "./table.ts";
 
 const MIN_INTERVAL = 100;
@@ -36,12 +38,18 @@ With -c, the server is asked at the monitoring port that its file names. Without
 the monitoring URL of a Frond server (default: http://127.0.0.1:8222), or a client URL with a user
 of the system account, which shows every Frond server that the account reaches.
 
-The exit code is 1 if a link is down or has a warning. Disabled remotes do not count.`,
+The exit code is 1 if a link is down or has a warning. Disabled remotes and offline devices do not
+count; frond fleet checks the devices.`,
     );
   command.action(async (flags: LinksFlags) => {
     // Imported lazily, so that other commands do not load the server's code.
-    const { openSource } = await import("./source.ts");
-    const source = await openSource(target(command), flags.config, flags.account ?? "");
+    const { openSource } = await import("../../client/reports.ts");
+    const source = await openSource<LinkzReport>(
+      target(command),
+      flags.config,
+      "linkz",
+      flags.account ?? "",
+    );
     try {
       const reports = await source.read();
       if (flags.watch === true) await watch(source, flags, frame(reports, flags));
@@ -54,7 +62,11 @@ The exit code is 1 if a link is down or has a warning. Disabled remotes do not c
 }
 
 /** Refreshes until the process is interrupted. A server that stops answering is tried again. */
-async function watch(source: LinkSource, flags: LinksFlags, first: string): Promise<never> {
+async function watch(
+  source: ReportSource<LinkzReport>,
+  flags: LinksFlags,
+  first: string,
+): Promise<never> {
   const clears = flags.json !== true && process.stdout.isTTY;
   for (let text = first; ;) {
     out(`${clears ? CLEAR_SCREEN : ""}${text}\n`);
@@ -68,15 +80,6 @@ async function watch(source: LinkSource, flags: LinksFlags, first: string): Prom
   }
 }
 
-function frame(reports: Awaited<ReturnType<LinkSource["read"]>>, flags: LinksFlags): string {
+function frame(reports: readonly LinkzReport[], flags: LinksFlags): string {
   return flags.json === true ? safeJson(reports, 0) : renderLinks(reports);
-}
-
-/** Also escapes the control characters that JSON permits, because a terminal may act on them. */
-function safeJson(value: unknown, indent: number): string {
-  return toJson(value, indent).replace(/[^\n -~]/g, (character) =>
-    printable(character) === character
-      ? character
-      : `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
 }

@@ -8,20 +8,15 @@ import {
   type SpoolEntry,
   type WireEntry,
 } from "../../../../monitoring/link-status.ts";
+import { type DeviceEntry, deviceStatus } from "../../../../monitoring/roster/device-status.ts";
 import { bytes, colour, commas } from "../../text/output.ts";
+import { aligned, type Row, stateText } from "../../text/peer-text.ts";
 
 const HEADINGS = ["LINK", "PEER", "ACCOUNT", "RTT", "MSGS IN", "MSGS OUT", "SPOOL", "STATE"];
-const COLOURS = { up: "green", warning: "yellow", down: "red", off: "cyan" } as const;
-const MAX_CELL = 60;
 const BYTES_HEADINGS = ["PEER", "DIRECTION", "WIRE BYTES", "COMPRESSION", "COSTLIEST SUBJECTS"];
 const SUBJECTS_SHOWN = 3;
 
-interface Row {
-  readonly cells: readonly string[];
-  readonly state: string;
-}
-
-/** Whether a link is down or has a warning. */
+/** Whether a link is down or has a warning. An offline device is no link, and does not count. */
 export function hasProblem({ remotes, accepted, now }: LinkzReport): boolean {
   return [...remotes, ...accepted].some((entry) =>
     ["down", "warning"].includes(linkStatus(entry, now).level),
@@ -33,19 +28,22 @@ export function renderLinks(reports: readonly LinkzReport[]): string {
 }
 
 function renderServer(report: LinkzReport): string {
-  const { remotes, accepted, spools = [], now } = report;
+  const { remotes, accepted, spools = [], offline = [], now } = report;
+  const listed = new Set(offline.map(({ account, spool }) => `${account} ${spool?.peer}`));
   const name = colour("bold", printable(report.server_name));
   const rows: Row[] = [
     ...[...remotes, ...accepted].map((entry) => linkRow(entry, now)),
+    ...offline.map((device) => offlineRow(device, now)),
     ...spools
-      .filter(({ link_id }) => link_id === null)
+      .filter(({ link_id, account, peer }) => link_id === null && !listed.has(`${account} ${peer}`))
       .map(({ peer, account, spool }) => ({
         cells: ["incoming", peer, account, "-", "-", "-", spoolText(spool)],
         state: colour("cyan", "Not connected"),
       })),
   ];
   if (rows.length === 0) return `${name}: no leaf links`;
-  const counts = `remotes: ${report.up} up, ${report.down} down; incoming: ${accepted.length}`;
+  const absent = offline.length === 0 ? "" : `, ${offline.length} offline`;
+  const counts = `remotes: ${report.up} up, ${report.down} down; incoming: ${accepted.length}${absent}`;
   const costs = [...remotes, ...accepted].flatMap((entry) => [
     ...bytesRow(entry, "out", entry.out),
     ...bytesRow(entry, "in", entry.in),
@@ -70,7 +68,6 @@ function bytesRow(
 }
 
 function linkRow(entry: RemoteEntry | AcceptedEntry, now: string): Row {
-  const { level, text } = linkStatus(entry, now);
   const address = "state" in entry ? entry.url.replace(/^.*:\/\//, "") : entry.link.ip;
   const name = entry.link?.remote_server ?? "";
   const count = (value: number | null = null): string => (value === null ? "-" : commas(value));
@@ -83,27 +80,15 @@ function linkRow(entry: RemoteEntry | AcceptedEntry, now: string): Row {
     count(entry.out.msgs),
     spoolText(entry.spool),
   ];
-  return { cells, state: colour(COLOURS[level], printable(text)) };
+  return { cells, state: stateText(linkStatus(entry, now)) };
 }
 
-function spoolText(spool: SpoolEntry | undefined): string {
+function offlineRow(device: DeviceEntry, now: string): Row {
+  const { name, ip, account, spool } = device;
+  const cells = ["incoming", `${name} (${ip})`, account, "-", "-", "-", spoolText(spool)];
+  return { cells, state: stateText(deviceStatus(device, now)) };
+}
+
+function spoolText(spool: Pick<SpoolEntry, "msgs" | "bytes"> | undefined): string {
   return spool === undefined ? "-" : `${commas(spool.msgs)} (${bytes(spool.bytes)})`;
-}
-
-/** The state comes last and has no border, so that a long one wraps without breaking the table. */
-function aligned(headings: readonly string[], rows: readonly Row[]): string[] {
-  const lines = [headings, ...rows.map(({ cells, state }) => [...cells.map(cellText), state])];
-  const widths = headings.map((_, column) =>
-    lines.reduce((width, line) => Math.max(width, line[column]?.length ?? 0), 0),
-  );
-  return lines.map((line) =>
-    line
-      .map((cell, at) => (at === line.length - 1 ? cell : cell.padEnd(widths[at] ?? 0)))
-      .join("  "),
-  );
-}
-
-function cellText(text: string): string {
-  const shown = printable(text);
-  return shown.length > MAX_CELL ? `${shown.slice(0, MAX_CELL - 1)}…` : shown;
 }

@@ -13,13 +13,13 @@ import {
   SpoolQueue,
 } from "../../../../spool/index.ts";
 import { isFolderName, StorageError } from "../../../../storage/index.ts";
-import { NodeDisk, nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
+import { nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
+import { readUnlocked } from "../../client/stored-data.ts";
 import { CliError } from "../../errors.ts";
 import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
 
 const PURGE_TIMEOUT = 30_000;
 const PURGE_POLL_INTERVAL = 50;
-const READ_ATTEMPTS = 3;
 
 export interface Place {
   readonly config?: string;
@@ -44,15 +44,8 @@ export class StoredSpool {
     this.#folder = folder;
   }
 
-  /** A snapshot. A running server may delete a file while it is read, so that is tried again. */
   read(): SpoolQueue {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return readSnapshot(CLOCKS, new NodeDisk(this.#directory, ignore), this.#folder);
-      } catch (error) {
-        if (!(error instanceof StorageError) || attempt === READ_ATTEMPTS) throw error;
-      }
-    }
+    return readUnlocked(this.#directory, (disk) => readSnapshot(CLOCKS, disk, this.#folder));
   }
 
   /** Returns the number of messages removed. */
@@ -103,7 +96,7 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
         const hint = "name the spool's dir, or the server's configuration with -c";
         throw new CliError(`there is no spool directory ${directory}; ${hint}`);
       }
-      return readFolders(new NodeDisk(directory, ignore))
+      return readUnlocked(directory, readFolders)
         .filter(({ folder }) => only === null || folder === only)
         .map((entry) => new StoredSpool(directory, entry));
     })

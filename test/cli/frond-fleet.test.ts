@@ -1,0 +1,110 @@
+/** `frond fleet`: filters, exit codes, clusters, and who may forget a device. */
+import { deepEqual, equal, match } from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { mergeReports, select } from "../../src/cli/frond/commands/fleet/select.ts";
+import { renderFleet } from "../../src/cli/frond/commands/fleet/table.ts";
+import { hasProblem, renderLinks } from "../../src/cli/frond/commands/links/table.ts";
+import { until } from "../server/peers.ts";
+import { get, LEAFNODES, logIn, startHub, states, visit } from "../server/roster/devices.ts";
+import { isMesh, member } from "../server/routes/members.ts";
+import { slowTest } from "../support/slow.ts";
+import { Desk } from "./frond-helpers.ts";
+
+const names = (devices: readonly { name: string }[]) => devices.map(({ name }) => name).join();
+
+test("devices are filtered, sorted and escaped", async (t) => {
+  const { server: hub } = await startHub(t);
+  await logIn(hub, { name: "pump-2", version: "2.9.10" });
+  for (const name of ["pump-10", "pump-10", "valve\u001b[2J"]) await visit(hub, { name });
+  const report = mergeReports([await get(hub, "/fleetz")]);
+  equal(names(select(report, ["PUMP"], {})), "pump-10,pump-2");
+  equal(names(select(report, ["pump"], { sort: "name" })), "pump-2,pump-10");
+  equal(names(select(report, ["pump"], { sort: "reconnects", reverse: true })), "pump-2,pump-10");
+  equal(names(select(report, ["pump", "2.9"], {})), "pump-2");
+  equal(names(select(report, [], { online: true })), "pump-2");
+  equal(names(select(report, [], { expiring: 1e12 })), "");
+  const table = renderFleet(report, select(report, [], { offline: true }));
+  match(table, /^hub: 1 online, 2 offline\n.*\npump-10 .* Offline for .*\nvalve\\x1b\[2J .*$/);
+
+  const linkz = await get(hub, "/linkz");
+  match(renderLinks([linkz]), /^incoming +pump-10 .* Offline for /m);
+  equal(hasProblem(linkz), false);
+});
+
+slowTest("the system account combines a cluster's rosters, and alone may forget", async (t) => {
+  const accounts = {
+    SYS: { users: [{ user: "sys", password: "p" }] },
+    APP: { users: [{ user: "app", password: "p" }] },
+  };
+  const options = { httpPort: -1, leafnodes: LEAFNODES, accounts, systemAccount: "SYS" };
+  const one = await member(t, "n1", [], options);
+  const two = await member(t, "n2", [one], options);
+  await isMesh(one, two);
+  await until("the other roster", () => one.server.inner.roster.otherHubs.length === 1);
+  const login = { user: "app", pass: "p" };
+  for (const { server } of [one, two]) await visit(server, { name: "dead", ...login });
+  await visit(one.server, { name: "moved", ...login });
+  await logIn(two.server, { name: "moved", ...login });
+
+  const desk = new Desk(t);
+  const as = (user: string, ...args: string[]) =>
+    desk.run([
+      "fleet",
+      ...args,
+      "-s",
+      one.server.clientUrl,
+      "--user",
+      user,
+      "--password",
+      "p",
+      "--timeout",
+      "60s",
+    ]);
+  const all = await as("sys", "--json");
+  equal(all.code, 1);
+  deepEqual(
+    JSON.parse(all.out).map((row: Record<string, unknown>) => [
+      row["name"],
+      row["state"],
+      row["server"],
+      row["reconnects"],
+    ]),
+    [
+      ["dead", "offline", "n2", 1],
+      ["moved", "online", "n2", 1],
+    ],
+  );
+  const refused = await Promise.all([
+    as("app", "forget", "dead"),
+    desk.run(["fleet", "forget", "dead", "-s", one.server.monitoringUrl]),
+    as("sys", "forget", "moved"),
+    as("sys", "forget", "nobody"),
+  ]);
+  const causes = [/system account/, /monitoring port cannot/, /is online/, /no device is named/];
+  for (const [i, { code, err }] of refused.entries()) {
+    equal(code, 1);
+    match(err, causes[i] ?? /^$/);
+  }
+  equal((await as("sys", "forget", "dead")).out, "Forgot dead\n");
+  for (const { server } of [one, two]) deepEqual(await states(server), ["moved online"]);
+  equal((await desk.run(["fleet", "-s", one.server.monitoringUrl])).code, 0);
+});
+
+slowTest("access to the files forgets a device, whether the hub runs or not", async (t) => {
+  const desk = new Desk(t);
+  const storeDir = join(desk.home, "data");
+  writeFileSync(join(desk.home, "hub.conf"), 'store_dir: "data"');
+  const { server: hub } = await startHub(t, { storeDir });
+  for (const name of ["a", "b", "c"]) await visit(hub, { name });
+  equal((await desk.run(["fleet", "forget", "a", "-c", "hub.conf"])).code, 0);
+  await until("the removal", () => hub.inner.roster.roster.get("$G", "a") === undefined);
+  await hub.stop();
+  match(
+    (await desk.run(["fleet", "forget", "b", "--store-dir", "data"])).out,
+    /when it runs again/,
+  );
+  match((await desk.run(["fleet", "forget", "a", "-c", "hub.conf"])).err, /no device is named "a"/);
+  deepEqual(await states((await startHub(t, { storeDir })).server), ["c offline"]);
+});
