@@ -1,5 +1,5 @@
 /** The exports of the MQTT layer, which serves MQTT 3.1.1 and 5 on an engine. It has no I/O. */
 export { Broker } from "./broker.ts";
-export { COPY_POLICY } from "./linked-stores/copies.ts";
+export { SpooledCopies } from "./linked-stores/spooled-copies.ts";
 export { StoreInterest } from "./linked-stores/store-interest.ts";
 export type { LoginCheck, MqttHost, MqttSettings, StoreLocation } from "./host.ts";

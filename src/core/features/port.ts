@@ -160,12 +160,13 @@ export class FeaturePort extends FeatureRunner {
   }
 
   /**
-   * Announces or withdraws a subject on one leaf link, as a signal to the peer. Returns false if
-   * the link is closed or may not get the subject.
+   * Announces or withdraws a subject on one leaf link, as a signal to the peer. It follows all
+   * changed interest. Returns false if the link is closed or may not get the subject.
    */
   announceMarker(link: Link, subject: Latin1, isOn: boolean): boolean {
     if (link.leaf === null || link.state !== "active") return false;
     if (isOn && !mayAnnounceTo(link.leaf, subject)) return false;
+    this.#announceNow();
     send(this.engine, link, `${isOn ? "LS+" : "LS-"} ${subject}\r\n`);
     this.requestFlush();
     return true;
@@ -174,11 +175,8 @@ export class FeaturePort extends FeatureRunner {
   /** Stops or resumes announcing a subject to one leaf link. The link gets all other interest first. */
   withhold(link: Link, subject: Latin1, isWithheld: boolean): void {
     if (link.leaf === null) return;
-    if (isWithheld) {
-      this.engine.output.announcer.finish(link);
-      this.#announceNow();
-    }
     link.account.interest.withhold(link.leaf, subject, isWithheld);
+    if (isWithheld) this.engine.output.announcer.finish(link);
     this.interestChanged(link.account);
   }
 

@@ -17,8 +17,12 @@ export interface StreamConsumer {
   readonly isHidden: boolean;
   /** It serves a mirror or source, and has a limit of its own. */
   readonly isInternal: boolean;
-  /** What an update of the stream's `consumer_limits` is checked against. */
-  readonly config: { readonly max_ack_pending: number; readonly inactive_threshold: number };
+  /** What an update of the stream's `consumer_limits` is checked against, and a watcher reads. */
+  readonly config: {
+    readonly max_ack_pending: number;
+    readonly inactive_threshold: number;
+    readonly deliver_subject: string;
+  };
   /** The members of `ConsumerInfo`. `isListed` leaves out the server's version. */
   info(isListed: boolean): JsonObject;
   /** Patterns that cover its filter and its unacknowledged messages. */

@@ -1,12 +1,12 @@
 /** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
 import { type MqttOptions, withMqttDefaults } from "../../config/index.ts";
-import type { Account, Engine, Link } from "../../core/index.ts";
+import type { Account, Engine, Latin1, Link } from "../../core/index.ts";
 import {
   Broker,
-  COPY_POLICY,
   type LoginCheck,
   type MqttHost,
   type MqttSettings,
+  SpooledCopies,
   StoreInterest,
   type StoreLocation,
 } from "../../mqtt/index.ts";
@@ -15,8 +15,6 @@ import { Timer } from "../timer.ts";
 import { FROND_VERSION } from "../version.ts";
 import { listedUsers, watchLogin } from "./logins.ts";
 import type { MqttServer } from "./slot.ts";
-
-export { COPY_POLICY };
 
 /** The time for CONNECT if no login is needed. Devices on slow networks need more than 2 s. */
 const CONNECT_TIMEOUT = 10_000;
@@ -27,7 +25,7 @@ export class MqttService implements MqttHost {
   readonly version = FROND_VERSION;
   readonly broker: Broker;
   readonly interest: StoreInterest;
-  readonly copies = COPY_POLICY;
+  readonly copies: SpooledCopies;
   settings: MqttSettings;
   readonly #server: MqttServer;
 
@@ -38,7 +36,12 @@ export class MqttService implements MqttHost {
     this.broker = new Broker(this);
     this.engine.hooks.takesMessage = (link, m) => this.broker.takesMessage(link, m);
     this.interest = new StoreInterest(this.engine, this.broker.port);
-    this.engine.hooks.leafInterest = (link, subject) => this.interest.peerChanged(link, subject);
+    this.copies = new SpooledCopies(this.engine, this.broker.port);
+    this.engine.hooks.leafOpening = (link) => this.interest.linkOpening(link);
+    this.engine.hooks.leafInterest = (link, subject) => {
+      this.interest.peerChanged(link, subject);
+      this.copies.peerChanged(link, subject as Latin1);
+    };
   }
 
   get takesJwts(): boolean {
@@ -87,6 +90,7 @@ export class MqttService implements MqttHost {
 
   linkClosed(link: Link): void {
     this.interest.linkClosed(link);
+    this.copies.linkClosed(link);
   }
 
   reloaded(): void {

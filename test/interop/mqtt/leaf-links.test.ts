@@ -166,6 +166,42 @@ test(
   },
 );
 
+test(
+  "sites below a nats-server hub get the copies that they need",
+  options("Frond's extensions"),
+  async (t) => {
+    const hub = await startHub(t, natsServer, "");
+    const east = await startLeaf(t, brokerProgram, hub, `${store("east")}\n${MQTT}`);
+    const west = await startLeaf(t, natsServer, hub, `${store("west")}\n${MQTT}`);
+    const [subscriber, publisher] = [await deviceAt(t, east), await deviceAt(t, west)];
+    await subscriber.subscribe("orders", 1);
+    await settle(east, west);
+    for (const topic of ["other", "orders"]) await publisher.publish(topic, topic, { qos: 1 });
+    deepEqual(await subscriber.summaries(1), ["orders orders qos=1"]);
+    const info = await east.nc.request("$JS.API.STREAM.INFO.$MQTT_msgs", "", { timeout: 60_000 });
+    equal(info.json<{ state: { last_seq: number } }>().state.last_seq, 1);
+  },
+);
+
+test("a nats-server behind the hub keeps its state in a site's store", options(), async (t) => {
+  const hub = await startHub(t, natsServer, "");
+  const east = await startLeaf(t, brokerProgram, hub, `${store("east")}\n${MQTT}`);
+  const user = await startLeaf(t, natsServer, hub, MQTT_IN_HUB_STORE.replace("hub", "east"));
+  await deviceAt(t, east);
+  const publisher = await deviceAt(t, user);
+  await publisher.publish("unwanted", "acknowledged", { qos: 1 });
+  // Its consumer of the retained messages expires in a long outage.
+  const ask = (api: string) => east.nc.request(`$JS.API.CONSUMER.${api}`, "", { timeout: 60_000 });
+  for (const name of (await ask("NAMES.$MQTT_rmsgs")).json<{ consumers: string[] }>().consumers)
+    await ask(`DELETE.$MQTT_rmsgs.${name}`);
+  await settle(east, user);
+  await publisher.publish("unwanted", "acknowledged too", { qos: 1 });
+  const subscriber = await deviceAt(t, east);
+  await subscriber.subscribe("orders", 1);
+  await publisher.publish("orders", "new", { qos: 1 });
+  deepEqual(await subscriber.summaries(1), ["orders new qos=1"]);
+});
+
 test("MQTT 5 works through a nats-server hub", options("Frond's extensions"), async (t) => {
   const hub = await startHub(t, natsServer, "");
   const [east, west] = await Promise.all([

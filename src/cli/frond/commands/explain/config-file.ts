@@ -3,12 +3,11 @@
  * asked, the file's own rules give the part of the answer that needs no running link.
  */
 import { type LoadedOptions, loadConfig, type Options } from "../../../../config/index.ts";
-import { finish, isTextSubset, utf8Bytes } from "../../../../core/index.ts";
+import { finish, isTextSubset, utf8Bytes, withMqttCopies } from "../../../../core/index.ts";
 import { encodeJson, explainz } from "../../../../monitoring/index.ts";
 import { LATEST_NOTE } from "../../../../monitoring/spools.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
-import { COPY_POLICY } from "../../../../server/mqtt/service.ts";
 import { Selection } from "../../../../server/spool/selection.ts";
 import { wantedSpools } from "../../../../server/spool/wanted.ts";
 import type { Target } from "../../client/connect.ts";
@@ -67,7 +66,10 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
 
 function spoolNotes(options: Options, { account, subject }: Question): string[] {
   const bytes = utf8Bytes(subject);
-  const policy = (options.mqtt?.port ?? 0) === 0 ? undefined : COPY_POLICY;
+  const policy =
+    (options.mqtt?.port ?? 0) === 0
+      ? undefined
+      : { withCopies: withMqttCopies, isUnneeded: () => false };
   return wantedSpools(options, options.leafnodes.remotes, policy)
     .filter((one) => one.owner.account === account)
     .filter((one) => new Selection(one).indexOfSubject(bytes, 0, bytes.length) >= 0)
