@@ -2,7 +2,13 @@
  * Converts between the properties of an MQTT message and NATS headers. User properties are headers
  * of the same name. Everything else is in headers that begin with `Nmqtt-`.
  */
-import { getHeader, type Latin1, latin1Bytes, VERSION_LINE } from "../../core/index.ts";
+import {
+  getHeader,
+  type Latin1,
+  latin1Bytes,
+  type Millis,
+  VERSION_LINE,
+} from "../../core/index.ts";
 import { MAX_STRING } from "../packets/codes.ts";
 import { type Properties, PROPERTY } from "../packets/properties.ts";
 import { isMqttText } from "../packets/reader.ts";
@@ -50,6 +56,7 @@ export function propertyLines({ numbers, texts, user }: Properties, now: number)
   const expiry = numbers.get(PROPERTY.messageExpiry);
   add("Payload-Format", numbers.get(PROPERTY.payloadFormat));
   add("Expires", expiry === undefined ? undefined : Math.floor(now) + expiry * 1000);
+  add("Expires-In", expiry === undefined ? undefined : expiry * 1000);
   add("Content-Type", texts.get(PROPERTY.contentType));
   add("Response-Topic", texts.get(PROPERTY.responseTopic));
   add("Correlation-Data", texts.get(PROPERTY.correlation));
@@ -58,6 +65,14 @@ export function propertyLines({ numbers, texts, user }: Properties, now: number)
     lines += isPlain ? `${name}:${value}\r\n` : encodedPair(name, value);
   }
   return lines;
+}
+
+/** Updates `Nmqtt-Expires-In` in the lines of a message that this server has held back. */
+export function agedLines(lines: string, now: number): string {
+  const { expires, expiresIn } = expiryIn(headerBlock(lines));
+  if (expires === 0 || expiresIn === null) return lines;
+  const left = Math.max(0, Math.min(expiresIn, expires - Math.floor(now)));
+  return lines.replace(/^(Nmqtt-Expires-In:)\d+/m, `$1${left}`);
 }
 
 /** Removes the lines that only a broker may write, and those that could hide one in a bare LF. */
@@ -83,15 +98,33 @@ export function headerValue(block: string, name: string): string {
   return getHeader(block, name)?.trim() ?? "";
 }
 
+/**
+ * When a message expires. The interval decides, because two servers' clocks need not agree. The
+ * date is for Frond 0.1, which reads and writes no interval.
+ */
+export interface Expiry {
+  /** The date by the clock of the publisher's server, or 0. */
+  expires: number;
+  /** The time that was left when the message was sent. A spool subtracts its own delay. */
+  expiresIn: Millis | null;
+}
+
+const dateOf = (value: string): number => Math.max(0, Number(value) || 0);
+const intervalOf = (value: string): Millis | null =>
+  /^\d{1,15}$/.test(value) ? Number(value) : null;
+
+export const expiryIn = (block: string): Expiry => ({
+  expires: dateOf(headerValue(block, "Nmqtt-Expires")),
+  expiresIn: intervalOf(headerValue(block, "Nmqtt-Expires-In")),
+});
+
 /** What a header block says about a message. */
-export interface MessageFacts {
+export interface MessageFacts extends Expiry {
   /** The QoS of an MQTT publisher. If it is above 0, the message also has a stored copy. */
   qos: number;
   /** What a NATS publisher asks for with `Nmqtt-QoS` and `Nmqtt-Retain`. */
   requestedQos: number;
   retain: boolean;
-  /** The wall-clock time at which the message expires, or 0. */
-  expires: number;
   /** The publisher's session, if it has a No Local subscription. */
   from: string;
   /** A stream or a service import has published the message again, without a stored copy. */
@@ -108,6 +141,7 @@ export const noFacts = (qos = 0): MessageFacts => ({
   requestedQos: 0,
   retain: false,
   expires: 0,
+  expiresIn: null,
   from: "",
   isRepublished: false,
   hasResponseTopic: false,
@@ -155,7 +189,8 @@ function readOwn(
   if (name === "pub") facts.qos = qosOf(value);
   else if (name === "qos") facts.requestedQos = qosOf(value);
   else if (name === "retain") facts.retain = value === "1" || value.toLowerCase() === "true";
-  else if (name === "expires") facts.expires = Math.max(0, Number(value) || 0);
+  else if (name === "expires") facts.expires = dateOf(value);
+  else if (name === "expires-in") facts.expiresIn = intervalOf(value);
   else if (name === "from") facts.from = value;
   else if (name === "payload-format")
     single.set(PROPERTY.payloadFormat, byte(value === "1" ? 1 : 0));

@@ -23,7 +23,7 @@ import { PROPERTY } from "../packets/properties.ts";
 import { byte, putVarint, uint32, varint, varintSize } from "../packets/writer.ts";
 import { BYTES_PER_STEP, ITEM_BYTES } from "../store/store.ts";
 import { Range } from "./frames.ts";
-import { factsOf, type MessageFacts, noFacts, PLAIN_HEADERS } from "./headers.ts";
+import { type Expiry, factsOf, type MessageFacts, noFacts, PLAIN_HEADERS } from "./headers.ts";
 import { isDeath, withTimestamp } from "./sparkplug.ts";
 import { MAX_GROWTH, writeTopic } from "./topic.ts";
 
@@ -105,14 +105,20 @@ export class PublishEncoder {
   }
 
   /** Loads a routed message. `start` and `end` are the subject's position in its frame. */
-  load(m: Message, start: number, end: number, stored: { dateShift(): number } | null): boolean {
+  load(
+    m: Message,
+    start: number,
+    end: number,
+    stored: { expiryOf(expiry: Expiry): number } | null,
+  ): boolean {
     const fanOut = stored === null ? m.fanOut : null;
     const loaded = this.#loaded;
     // Another receiver may have moved the frame to a buffer of its own.
     if (loaded?.fanOut === fanOut && loaded.bytes === m.bytes) return loaded.isLoaded;
     this.facts = m.headerLength === 0 ? NO_FACTS : this.#factsOf(m, stored !== null);
-    const { expires } = this.facts;
-    this.#expires = expires > 0 ? this.deadlineOf(expires, stored?.dateShift()) : 0;
+    const { facts } = this;
+    const canExpire = facts.expires > 0 || facts.expiresIn !== null;
+    this.#expires = canExpire ? (stored ?? this).expiryOf(facts) : 0;
     this.#payload.set(m, m.payloadStart + m.headerLength, m.payloadStart + m.size);
     const isLoaded = this.#loadSubject(m.bytes, start, end);
     if (fanOut !== null) this.#loaded = { fanOut, isLoaded, bytes: m.bytes };
@@ -127,7 +133,7 @@ export class PublishEncoder {
     deadline?: number,
   ): boolean {
     this.facts = factsOf(header, true);
-    this.#expires = deadline ?? this.deadlineOf(this.facts.expires);
+    this.#expires = deadline ?? this.expiryOf(this.facts);
     this.#payload.set(new Slab(payload), 0, payload.length);
     return this.#loadSubject(subject, 0, subject.length);
   }
@@ -206,6 +212,12 @@ export class PublishEncoder {
     if (isShared) out.appendPiece(from.bytes.subarray(payloadStart, end), null);
     countOut(this.#engine, to.link, size);
     return true;
+  }
+
+  /** When a message that has just arrived expires on the engine's clock. 0 stands for never. */
+  expiryOf({ expires, expiresIn }: Expiry): number {
+    if (expiresIn === null) return this.deadlineOf(expires);
+    return Math.max(Number.MIN_VALUE, this.#engine.now + expiresIn);
   }
 
   /** Converts a date of expiry to the engine's clock, which does not jump. 0 stands for never. */

@@ -19,7 +19,7 @@ import { LocalQueues } from "../linked-stores/local-queues.ts";
 import type { RetainedMessages } from "../store/retained.ts";
 import { ITEM_BYTES, MESSAGES, type Store, type Waiter } from "../store/store.ts";
 import { Range } from "./frames.ts";
-import { headerBlock, headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./headers.ts";
+import { expiryIn, headerBlock, messageHeader, PLAIN_HEADERS, storedLines } from "./headers.ts";
 import { CERTIFICATES, isBirth } from "./sparkplug.ts";
 
 const DOLLAR = 36;
@@ -135,7 +135,7 @@ export class Publisher {
   /** Writes the stored and the retained copy of a message that was published live. */
   store(origin: Origin, message: Publication, payload: Range, waiter: Waiter): void {
     const lines = storedLines(message.lines);
-    const expires = lines === "" ? 0 : Number(headerValue(headerBlock(lines), "Nmqtt-Expires"));
+    const expires = this.#expiryOf(lines);
     if (message.retain)
       this.#retained.save(origin, { ...message, lines }, payload, expires, waiter);
     const { frames } = this.#context;
@@ -161,6 +161,10 @@ export class Publisher {
     return mapped === "" || this.#context.port.permits(link, mapped) ? mapped : null;
   }
 
+  #expiryOf(lines: string): number {
+    return lines === "" ? 0 : this.#context.encoder.expiryOf(expiryIn(headerBlock(lines)));
+  }
+
   #refusesOwnSubject(origin: Origin, subject: Latin1): boolean {
     if (!OWN_SUBJECT.test(subject)) return false;
     if (origin instanceof Link) refusePublish(this.#context.engine, origin, subject, null);
@@ -173,11 +177,12 @@ export class Publisher {
     frames.setSubject(CERTIFICATES + frames.subjectText);
     const message = { ...birth, reply: "", author: "", storeLines: "" };
     this.publish(this.#store.origin, { ...message, qos: 0, retain: false }, payload, waiter);
+    const lines = storedLines(birth.lines);
     this.#retained.save(
       this.#store.origin,
-      { ...message, lines: storedLines(birth.lines) },
+      { ...message, lines },
       payload,
-      0,
+      this.#expiryOf(lines),
       waiter,
     );
   }

@@ -16,7 +16,7 @@ import {
 } from "../../core/index.ts";
 import type { Context } from "../host.ts";
 import type { LocalMessage } from "../linked-stores/local-queues.ts";
-import { replyProperty } from "../messages/headers.ts";
+import { type Expiry, replyProperty } from "../messages/headers.ts";
 import type { KeptMessage } from "../messages/publish-encoder.ts";
 import { isResponseSubject } from "../messages/responses.ts";
 import { isCertificate } from "../messages/sparkplug.ts";
@@ -25,7 +25,7 @@ import { RETAIN } from "../packets/codes.ts";
 import { deliveryInfo, type Receipt } from "../store/feed.ts";
 import type { RetainedEntry, RetainedMessage } from "../store/retained-index.ts";
 import { NO_PROGRESS, type Progress } from "../store/session-record.ts";
-import { MESSAGES } from "../store/store.ts";
+import { MESSAGES, type Store } from "../store/store.ts";
 import { type Filter, NO_LOCAL, RETAIN_AS_PUBLISHED } from "./filter.ts";
 import { OutgoingPublish, Outgoing, type OutgoingClient, SHARED_COPY } from "./outgoing.ts";
 import { StoredFilters } from "./stored-filters.ts";
@@ -40,6 +40,7 @@ export class Deliveries {
   /** Stored messages up to this sequence may have been sent on an earlier connection. */
   sentBefore = 0;
   readonly #context: Context;
+  readonly #store: Store;
   readonly #client: OutgoingClient;
   readonly #sessionKey: string;
   readonly #save: (saved: () => void) => void;
@@ -48,12 +49,13 @@ export class Deliveries {
   #earlier: Map<string, number> | null = null;
 
   constructor(
-    context: Context,
+    store: Store,
     client: OutgoingClient,
     sessionKey: string,
     save: (saved: () => void) => void,
   ) {
-    this.#context = context;
+    this.#context = store.context;
+    this.#store = store;
     this.#client = client;
     this.#sessionKey = sessionKey;
     this.#save = save;
@@ -129,13 +131,9 @@ export class Deliveries {
     return 1;
   }
 
-  /** How far the clock has jumped since the message in `deliveryInfo` was stored. */
-  dateShift(): number {
-    return this.#context.host.dateShift(
-      this.#client.link.account.name,
-      MESSAGES.name,
-      deliveryInfo.seq,
-    );
+  /** When the message in `deliveryInfo` expires. */
+  expiryOf(expiry: Expiry): number {
+    return this.#store.expiryOf(MESSAGES, deliveryInfo, expiry);
   }
 
   /** Delivers a message of the session's consumer, once for each filter that matches it. */

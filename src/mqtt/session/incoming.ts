@@ -14,7 +14,7 @@ import {
 } from "../../core/index.ts";
 import type { AccountBroker } from "../account-broker.ts";
 import { Range } from "../messages/frames.ts";
-import { propertyLines } from "../messages/headers.ts";
+import { agedLines, propertyLines } from "../messages/headers.ts";
 import { authorOf, type HeldMessage, heldSize, type Publication } from "../messages/publisher.ts";
 import { responseSubjectOf, topicOfSubject } from "../messages/topic.ts";
 import {
@@ -225,8 +225,13 @@ export class Incoming {
     }
   }
 
-  #deliver(id: number, held: HeldMessage, ack: Ack): void {
-    const { publisher } = this.#account;
+  #deliver(id: number, message: HeldMessage, ack: Ack): void {
+    const { publisher, context } = this.#account;
+    const { engine } = context;
+    const held =
+      message.lines === ""
+        ? message
+        : { ...message, lines: agedLines(message.lines, engine.world.date(engine.now)) };
     const { link } = this.#client;
     if (!this.#session.isStored) {
       this.#held?.delete(id);

@@ -123,7 +123,7 @@ export class Session implements FeedReader {
     this.#inMemory =
       earlier?.inMemory ??
       (context.host.settings.consumerMemoryStorage || (expiry === 0 && store.location.isLocal));
-    this.deliveries = new Deliveries(context, client, key, (saved) => this.saveSoon(saved));
+    this.deliveries = new Deliveries(store, client, key, (saved) => this.saveSoon(saved));
   }
 
   get isReading(): boolean {

@@ -8,6 +8,7 @@ const ANSWER = struct("ApiResponse", {
   seq: uint64,
   subject: string,
   created: string,
+  ts: string,
   config: struct("Config", { allow_msg_ttl: bool, subjects: listOf(string) }),
   state: struct("StreamState", { last_seq: uint64, messages: uint64 }),
   message: struct("StoredMsg", { subject: string, seq: uint64, hdrs: string, data: string }),

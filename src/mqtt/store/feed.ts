@@ -17,7 +17,13 @@ import {
 import { Range } from "../messages/frames.ts";
 import { Fifo } from "../fifo.ts";
 import { QueueMemory } from "../queue-memory.ts";
-import { CONSUMER_NOT_SAVED, ITEM_BYTES, type Store, type StreamName } from "./store.ts";
+import {
+  CONSUMER_NOT_SAVED,
+  ITEM_BYTES,
+  NANOS_PER_MILLI,
+  type Store,
+  type StreamName,
+} from "./store.ts";
 
 export const CONSUMER_NOT_FOUND = 10014;
 /** The share of `max_pending` that unsettled messages may take. A consumer only counts messages. */
@@ -30,6 +36,8 @@ class DeliveryInfo {
   seq = 0;
   consumerSeq = 0;
   pending = 0;
+  /** When the message was stored, by the clock of the store's server. */
+  date = 0;
   /** Positions in the frame: of the first number, of the `@`, and of the subject without prefix. */
   numbersAt = 0;
   ackEnd = 0;
@@ -40,13 +48,14 @@ class DeliveryInfo {
     const { bytes } = m;
     const end = storedSubjectAt(bytes, m.replyStart, m.replyEnd);
     if (end < 0 || (source !== null && !source.kind.isServer)) return false;
-    // From the end: pending, time (skipped), consumer sequence, stream sequence, attempt.
+    // From the end: pending, time, consumer sequence, stream sequence, attempt.
     let at = end;
     for (let k = ACK_NUMBERS; k > 0; k--) {
       let value = 0;
       for (let scale = 1; bytes[--at] !== DOT; scale *= 10)
-        if (k !== 4) value += ((bytes[at] as number) - 48) * scale;
+        value += ((bytes[at] as number) - 48) * scale;
       if (k === 5) this.pending = value;
+      else if (k === 4) this.date = value / NANOS_PER_MILLI;
       else if (k === 3) this.consumerSeq = value;
       else if (k === 2) this.seq = value;
     }

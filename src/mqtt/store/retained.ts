@@ -24,7 +24,7 @@ import {
   waitFor,
 } from "../../core/index.ts";
 import { Range } from "../messages/frames.ts";
-import { headerBlock, headerValue } from "../messages/headers.ts";
+import { expiryIn, headerBlock, headerValue } from "../messages/headers.ts";
 import type { Publication } from "../messages/publisher.ts";
 import { topicOfSubject } from "../messages/topic.ts";
 import { deliveryInfo, Feed, type FeedReader } from "./feed.ts";
@@ -106,7 +106,8 @@ export class RetainedMessages implements FeedReader {
       const start = m.payloadStart + m.headerLength;
       const header = latin1(m.bytes, m.payloadStart, start);
       const payload = copyOf(m.bytes, start, m.payloadStart + m.size);
-      const entry = this.#entryOf(subject, seq, { header, payload });
+      const expires = this.#store.expiryOf(RETAINED, deliveryInfo, expiryIn(header));
+      const entry = this.#entryOf(subject, seq, { header, payload }, expires);
       const isDenied = this.#store.rules.deniesImport("retained", subject, {
         seq,
         header,
@@ -158,7 +159,7 @@ export class RetainedMessages implements FeedReader {
         `Nmqtt-ROrigin:${this.#store.rules.origin}\r\n${source && `Nmqtt-RSource:${source}\r\n`}${lines}`,
     );
     const earlier = this.#entries.get(subject);
-    const entry = this.#entryOf(subject, Infinity, { header, payload: payload.copy() });
+    const entry = this.#entryOf(subject, Infinity, { header, payload: payload.copy() }, expires);
     if (earlier === undefined && !this.#entries.admits(entry, false))
       return refuse(waiter, NO_MEMORY);
     // On a full disk, the local store would return the refused message in place of this one.
@@ -219,7 +220,7 @@ export class RetainedMessages implements FeedReader {
     return true;
   }
 
-  #entryOf(subject: Latin1, seq: number, message: RetainedMessage): RetainedEntry {
+  #entryOf(subject: Latin1, seq: number, message: RetainedMessage, expires: number): RetainedEntry {
     const { header, payload } = message;
     const flags = Number.parseInt(headerValue(header, "Nmqtt-RFlags").replace("-", ""), 16);
     const isOwn = headerValue(header, "Nmqtt-ROrigin") === this.#store.rules.origin;
@@ -230,9 +231,7 @@ export class RetainedMessages implements FeedReader {
       seq,
       author: isOwn ? detached(latin1ToUtf8(headerValue(header, "Nmqtt-RSource") as Latin1)) : "",
       isCleared,
-      expires: isCleared
-        ? 0
-        : this.#store.deadlineOf(RETAINED, seq, Number(headerValue(header, "Nmqtt-Expires"))),
+      expires: isCleared ? 0 : expires,
       cached: isCleared ? null : message,
       generation: this.#generation,
     };

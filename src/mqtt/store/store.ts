@@ -30,6 +30,7 @@ import {
 } from "../../core/index.ts";
 import type { Context, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
+import type { Expiry } from "../messages/headers.ts";
 import { LinkRules } from "../linked-stores/link-rules.ts";
 
 export interface StreamName {
@@ -130,6 +131,8 @@ export class Store {
   readonly #requestMemory: MemoryShare;
   readonly #timer: Timer;
   readonly #allowsTtl = new Set<StreamName>();
+  /** The date of the store's server minus the engine's time. NaN until an answer has a date. */
+  #clockOffset = Number.NaN;
   #lastId = 0;
   #lastResult: { whole: MatchResult; here: MatchResult; away: MatchResult } | null = null;
 
@@ -203,6 +206,7 @@ export class Store {
       yield* port.sleep(RETRY_INTERVAL);
     }
     const answer = yield* this.#ask(null, (reply) => this.send(subject, payload, reply));
+    if (answer.ts) this.#clockOffset = Date.parse(answer.ts) - engine.now;
     if (answer.error === undefined || expected.includes(answer.error.err_code ?? 0)) return answer;
     const text = `${action}: ${answer.error.description ?? ""}`;
     const code = answer.error.err_code;
@@ -242,9 +246,25 @@ export class Store {
     return date > 0 ? encoder.deadlineOf(date, host.dateShift(this.account.name, name, seq)) : 0;
   }
 
+  /**
+   * When a stored message expires on the engine's clock. Its interval counts from the date at which
+   * it was stored, so only the store's clock is involved. 0 stands for never.
+   */
+  expiryOf(
+    stream: StreamName,
+    { seq, date }: { readonly seq: number; readonly date: number },
+    { expires, expiresIn }: Expiry,
+  ): number {
+    if (expiresIn === null) return this.deadlineOf(stream, seq, expires);
+    if (this.location.isLocal) return this.deadlineOf(stream, seq, date + expiresIn);
+    // A nats-server before 2.10 does not tell its date.
+    if (Number.isNaN(this.#clockOffset)) return this.deadlineOf(stream, seq, expires);
+    return Math.max(Number.MIN_VALUE, date + expiresIn - this.#clockOffset);
+  }
+
   /** Writes a message to the session stream and returns its sequence. */
   *save(subject: string, header: string, payload: Range, expires = 0): Procedure<number> {
-    const full = this.#withTtl(SESSIONS, header, expires);
+    const full = this.#withTtl(SESSIONS, header, this.context.encoder.deadlineOf(expires));
     this.#checkSize(full.length + payload.length);
     const { seq = 0, error } = yield* this.#ask(SESSIONS, (reply) => {
       const m = this.context.frames.setSubject(subject).layOut("", reply, full, payload);
@@ -258,7 +278,7 @@ export class Store {
   /**
    * Writes the message whose subject is in `context.frames` to a stream that other
    * servers' stores listen to as well. If the store is local, those servers get a copy without a
-   * reply subject, which a spool can take.
+   * reply subject, which a spool can take. `expires` is on the engine's clock.
    */
   saveShared(
     origin: Origin,
@@ -341,8 +361,7 @@ export class Store {
 
   #withTtl(stream: StreamName, header: string, expires: number): string {
     if (!(expires > 0) || !this.#allowsTtl.has(stream)) return header;
-    const { encoder } = this.context;
-    const seconds = Math.max(1, encoder.secondsLeft(encoder.deadlineOf(expires)));
+    const seconds = Math.max(1, this.context.encoder.secondsLeft(expires));
     return `${header === "" ? VERSION_LINE : header.slice(0, -2)}Nats-TTL:${seconds}\r\n\r\n`;
   }
 
