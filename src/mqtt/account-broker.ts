@@ -201,7 +201,7 @@ export class AccountBroker implements Waiter {
     if (expiry === NEVER || !this.#expiryMemory.admits(ITEM_BYTES)) return;
     this.#expiryMemory.charge(ITEM_BYTES);
     const { engine, port } = this.context;
-    const timer = engine.scheduler.timers.create("MQTT session", () => {
+    const timer = port.timer(() => {
       this.#cancelExpiry(key);
       const expire = this.#expire(key, consumer, recordSeq);
       port.start(this.inTurn(key, expire), (error) => this.store.warn(error));

@@ -236,12 +236,12 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   }
 
   #discard(type: number, size: number): void {
-    const { scheduler, now } = this.#host.engine;
+    const { engine, port } = this.#host;
     const packet = (this.#oversized = new OversizedPacket(type, size));
     const fail = (): void => this.#fail(packet.error(this.link.maxPayload));
     this.#timeout?.cancel();
-    this.#timeout = scheduler.timers.create("MQTT oversized packet", fail);
-    this.#timeout.set(now + TOPIC_TIMEOUT);
+    this.#timeout = port.timer(fail);
+    this.#timeout.set(engine.now + TOPIC_TIMEOUT);
   }
 
   #readVersion(flags: number, reader: PacketReader): void {
@@ -311,9 +311,10 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   }
 
   #watchKeepAlive(limit: number): void {
-    const { engine } = this.#host;
+    const { engine, port } = this.#host;
     const { link } = this;
-    const timer = engine.scheduler.timers.create("MQTT keep-alive", (now) => {
+    const timer = port.timer(() => {
+      const { now } = engine;
       // The server is not reading from a paused link, so its silence means nothing.
       const isPaused = link.stalled || engine.scheduler.deferredInput.has(link);
       const due = (isPaused ? now : link.lastByte) + limit;

@@ -82,9 +82,9 @@ export class BrokerStatus {
   #sample: Sample | null = null;
 
   constructor(account: AccountBroker) {
-    const { engine, port } = account.context;
+    const { port } = account.context;
     this.#account = account;
-    this.#timer = engine.scheduler.timers.create("MQTT status", () => port.start(this.#update()));
+    this.#timer = port.timer(() => port.start(this.#update()));
   }
 
   /** Sends the periodic updates to a new filter, if it matches any. */

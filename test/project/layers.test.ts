@@ -105,7 +105,7 @@ for (const [heading, files] of Object.entries({ Core: CORE, JetStream: JETSTREAM
   });
 }
 
-test("features use the core only through its index, and publish only through their port", () => {
+test("features use the core only through its index, and publish and set timers only through their port", () => {
   const folders = ["mqtt", "spool", "server/jetstream", "server/spool", "server/mqtt"];
   const files = filesBelow(
     folders.map((folder) => `src/${folder}`),
@@ -117,7 +117,8 @@ test("features use the core only through its index, and publish only through the
     files.filter((file) => importsOf(file).some(isDeep)),
     [],
   );
-  const bypass = /\bannouncer\b|\brouter\.queue\b|engine\.publish\(|deferredInput\.hold/;
+  const bypass =
+    /\bannouncer\b|\brouter\.queue\b|engine\.publish\(|deferredInput\.hold|\bscheduler\.timers\b|\btimers\.create\(/;
   deepEqual(
     files.filter((file) => bypass.test(textOf(file))),
     [],

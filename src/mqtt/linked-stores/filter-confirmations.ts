@@ -69,12 +69,12 @@ export class FilterConfirmations {
     this.#port.sendInterest(source);
     let isDone: (() => boolean) | null = null;
     let delay = 1;
-    const timer = engine.scheduler.timers.create("MQTT filter relay", (now) => {
+    const timer = this.#port.timer(() => {
       if (isDone === null) this.#starting.delete(source);
       if (source.state !== "active") return;
       isDone ??= this.watch(others());
       if (isDone()) this.#port.announceMarker(source, subject, false);
-      else timer.set(now + (delay = Math.min(2 * delay, MAX_POLL_INTERVAL)));
+      else timer.set(engine.now + (delay = Math.min(2 * delay, MAX_POLL_INTERVAL)));
     });
     timer.set(engine.now + delay);
   }

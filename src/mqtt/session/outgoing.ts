@@ -80,7 +80,7 @@ export class Outgoing {
     this.#save = save;
     this.unstored = new QueueMemory(context.engine, client.link.account, 1);
     this.order = new TopicOrder(context, client, this.#waiting);
-    this.#timer = context.engine.scheduler.timers.create("MQTT repeat", (now) => this.#repeat(now));
+    this.#timer = context.port.timer(() => this.#repeat(context.engine.now));
   }
 
   add(delivery: OutgoingPublish): void {

@@ -40,7 +40,7 @@ interface Topic {
 
 export class TopicOrder {
   readonly #engine: Engine;
-  readonly #encoder: Context["encoder"];
+  readonly #context: Context;
   readonly #client: Recipient;
   /** The deliveries that wait for the client's window. */
   readonly #waiting: { readonly size: number };
@@ -52,11 +52,11 @@ export class TopicOrder {
   #lastSent: Millis = 0;
   #timer: Timer | null = null;
 
-  constructor({ engine, encoder }: Context, client: Recipient, waiting: { readonly size: number }) {
-    this.#engine = engine;
-    this.#encoder = encoder;
+  constructor(context: Context, client: Recipient, waiting: { readonly size: number }) {
+    this.#engine = context.engine;
+    this.#context = context;
     this.#client = client;
-    this.#memory = new QueueMemory(engine, client.link.account, HELD_SHARE);
+    this.#memory = new QueueMemory(context.engine, client.link.account, HELD_SHARE);
     this.#waiting = waiting;
   }
 
@@ -118,9 +118,9 @@ export class TopicOrder {
   }
 
   #newTopic(): Topic {
-    const { scheduler, now } = this.#engine;
+    const { now } = this.#engine;
     if (this.#timer === null) {
-      this.#timer = scheduler.timers.create("MQTT order", (at) => this.#check(at));
+      this.#timer = this.#context.port.timer(() => this.#check(this.#engine.now));
       this.#timer.set(now + CHECK_INTERVAL);
     }
     return { expected: 0, sent: 0, deadline: now + STORE_TIMEOUT, held: null };
@@ -136,7 +136,7 @@ export class TopicOrder {
       held.shift();
       this.#memory.add(-keptSize(message));
       if (this.#client.link.state === "active")
-        this.#encoder.sendKept(this.#client, message, flags, subscriptionId);
+        this.#context.encoder.sendKept(this.#client, message, flags, subscriptionId);
     }
   }
 

@@ -72,7 +72,7 @@ export class RetainedMessages implements FeedReader {
     this.#store = store;
     this.#entries = new RetainedIndex(store);
     this.#expiryTimer = port.timer(() => port.runJob(store.account, this.#removeExpired()));
-    this.#markerTimer = engine.scheduler.timers.create("MQTT markers", (now) => this.#sweep(now));
+    this.#markerTimer = port.timer(() => this.#sweep(engine.now));
     store.listen("$MQTT.JSA.*.RD", (source, m) => this.#deletedElsewhere(source, m));
   }
 
@@ -205,9 +205,9 @@ export class RetainedMessages implements FeedReader {
    * disk holds the rest back. The feed delivers those when they are written.
    */
   *#catchUp(): Procedure<boolean> {
-    const { engine, host } = this.#store.context;
+    const { engine, host, port } = this.#store.context;
     let deadline = engine.now + host.settings.jsApiTimeout;
-    const timer = engine.scheduler.timers.create("MQTT retained", () => this.#onProgress?.());
+    const timer = port.timer(() => this.#onProgress?.());
     for (let before = this.#taken; !this.#isCaughtUp; before = this.#taken) {
       timer.set(engine.now + DISK_CHECK_INTERVAL);
       yield* waitFor<void>((done) => (this.#onProgress = done));

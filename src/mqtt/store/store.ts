@@ -148,7 +148,7 @@ export class Store {
     this.#api = isLocal || domain === "" ? "$JS.API." : `$JS.${utf8ToLatin1(domain)}.API.`;
     this.#domainMember = isLocal || domain === "" ? "" : utf8ToLatin1(JSON.stringify(domain));
     this.#inbox = `$MQTT.JSA.${context.randomName()}.R.`;
-    this.#timer = engine.scheduler.timers.create("MQTT request", (now) => this.#expire(now));
+    this.#timer = context.port.timer(() => this.#expire(engine.now));
     this.listen(`${this.#inbox}*`, (source, m) =>
       source?.kind === KIND_CLIENT ? 1 : this.#receive(m),
     );

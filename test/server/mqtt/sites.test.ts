@@ -182,11 +182,9 @@ test("a copy leaves the spool when its store has stayed away for five minutes", 
   const { server } = (await afterOutage(t)).east;
   const { engine } = server.inner;
   // Advancing the whole engine would also time out the link, so only MQTT's timers are made due.
-  const later = engine.now + 300_000;
-  const due = engine.scheduler.timers.pending.filter(
-    ({ name, at }) => name === "MQTT" && at <= later,
+  const timers = engine.scheduler.timers.pending.filter(
+    ({ name, at }) => name === "MQTT" && at <= engine.now + 300_000,
   );
-  assert.equal(due.length, 1);
-  server.inner.drive(() => due[0]?.set(engine.now));
+  server.inner.drive(() => timers.forEach((timer) => timer.set(engine.now)));
   await keeps(server, 0);
 });
