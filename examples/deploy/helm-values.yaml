@@ -10,15 +10,23 @@ config:
     enabled: true
     merge:
       domain: edge
-  leafnodes:
-    enabled: true
-    merge:
+  # The chart's own `leafnodes` block would also listen on port 7422, without a login.
+  merge:
+    leafnodes:
       remotes:
         - url: tls://hub.example.com:7422
           credentials: /etc/hub-creds/leaf.creds
           spool:
             subjects: ["telemetry.>"]
             dir: /data/spool
+    # The init container writes `server_name` there. The chart would call every site edge-nats-0.
+    $include: ../../data/name.conf
+  patch:
+    - op: remove
+      path: /server_name
+
+reloader:
+  natsVolumeMountPrefixes: [/etc/, /data]
 
 container:
   image:
@@ -46,16 +54,36 @@ podTemplate:
         fsGroup: 1000
         seccompProfile:
           type: RuntimeDefault
+      initContainers:
+        - name: name-site
+          image: { $tplYaml: "{{ .Values.container.image.fullImageName }}" }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: NAME
+              value: { $tplYaml: "{{ .Values.config.serverNamePrefix }}$(POD_NAME)" }
+          volumeMounts:
+            - name: { $tplYaml: '{{ include "nats.fullname" . }}-js' }
+              mountPath: /data
+          workingDir: /data
+          # A new volume gets a random suffix. One that has a spool keeps the name that it has used.
+          command:
+            - sh
+            - -ec
+            - |
+              [ ! -s name.conf ] || exit 0
+              [ -d spool ] || NAME="$NAME-`od -An -N6 -tx1 /dev/urandom | tr -d ' '`"
+              echo "server_name: \"$NAME\"" > name.conf
+              sync name.conf
   patch:
     - op: add
       path: /spec/volumes/-
       value: { name: hub-creds, secret: { secretName: hub-creds } }
-
-service:
-  ports:
-    # This server only dials out.
-    leafnodes:
-      enabled: false
 
 # Frond serves /metrics on its monitoring port.
 promExporter:

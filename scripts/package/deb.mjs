@@ -10,6 +10,9 @@ import { packTar } from "modern-tar";
 /** @type {Record<string, string>} */
 export const DEBIAN_ARCHITECTURES = { x64: "amd64", arm64: "arm64" };
 const CONFIG = "etc/frond/server.conf";
+const NAME_SCRIPT = "usr/lib/frond/name-device";
+/** The name is not in the configuration file, because dpkg would ask about that at an upgrade. */
+const NAMING = `ExecStartPre=-/${NAME_SCRIPT}\nEnvironmentFile=-/var/lib/frond/name\n`;
 
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, import.meta.url));
 
@@ -28,8 +31,9 @@ export async function writeDeb(arch, from, into) {
     { path: "usr/share/doc/frond/NOTICE", body: readFileSync(join(from, "NOTICE")) },
     {
       path: "usr/lib/systemd/system/frond.service",
-      body: Buffer.from(unit.replace(/# `env`.*\n(ExecStart=\/usr\/bin\/)env /, "$1")),
+      body: Buffer.from(unit.replace(/# `env`.*\n(ExecStart=\/usr\/bin\/)env /, `${NAMING}$1`)),
     },
+    { path: NAME_SCRIPT, body: read("debian/name-device"), mode: 0o755 },
     { path: CONFIG, body: read("debian/server.conf"), mode: 0o640 },
   ];
   const control = `Package: frond

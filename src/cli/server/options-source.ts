@@ -35,7 +35,11 @@ export class OptionsSource {
     this.isStoreImplied = mqtt === true && jetstream === undefined && lacksMqttStore(loaded);
     const { port } = loaded.options;
     // In a file, too, port 0 is the default port.
-    const overrides = port === 0 ? { port: null, ...this.#overrides } : this.#overrides;
+    const overrides = {
+      ...(port === 0 && { port: null }),
+      ...this.#defaultName(loaded),
+      ...this.#overrides,
+    };
     if (Object.keys(overrides).length === 0) return loaded;
     try {
       const overridden = withTlsRules(applyMqttSwitch(loaded, overrides, this.#host), loaded);
@@ -44,6 +48,12 @@ export class OptionsSource {
       if (!(error instanceof ConfigError)) throw error;
       throw new ConfigError(error.errors.map(ofFlag));
     }
+  }
+
+  /** The Debian package names each device this way. `server_name` and `--name` come first. */
+  #defaultName({ options }: LoadedOptions): PlainOptions {
+    const serverName = this.#host.env("FROND_DEFAULT_NAME");
+    return serverName && !options.serverName ? { serverName } : {};
   }
 }
 
