@@ -1,6 +1,7 @@
 /**
  * Queues, in memory, the QoS 1 and 2 messages of disconnected sessions that the link to the store
- * denies. Only the sessions whose filters overlap such a denial have a queue.
+ * denies. Only the sessions whose filters overlap such a denial have a queue. A queue
+ * starts at a disconnect, so a session that has not connected since the server started has none.
  */
 import {
   type Latin1,

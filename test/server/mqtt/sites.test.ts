@@ -73,6 +73,26 @@ for (const [name, domains] of [
   });
 }
 
+test("retained messages reach a later subscriber, unless its site denies the copies", async (t) => {
+  const hub = await start(t, HUB);
+  const [east, west] = [await site(t, hub.leafUrl, "east"), await site(t, hub.leafUrl, "west")];
+  const metered = await site(t, hub.leafUrl, "metered", { denyImports: ["$MQTT.rmsgs.>"] });
+  await west.client.subscribe("end");
+  await metered.client.subscribe("end");
+  await metered.client.subscribe("metered");
+  await west.client.subscribe("west");
+  for (const subject of ["metered", "west"]) await learns(east.server, subject);
+  const [link] = linksOf(metered.server);
+  assert.ok(link);
+  const before = link.inBytes;
+  await east.client.publish("state", "x".repeat(50_000), 1, true);
+  await east.client.publish("end", "end");
+  for (const { client } of [west, metered]) await client.message();
+  assert.ok(link.inBytes - before < 50_000);
+  await west.client.subscribe("state");
+  assert.equal((await west.client.message()).payload.length, 50_000);
+});
+
 test("a site does not announce all copies when its store or its link starts", async (t) => {
   const hub = await start(t, HUB);
   const announced: string[] = [];
