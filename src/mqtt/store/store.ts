@@ -256,6 +256,8 @@ export class Store {
     { expires, expiresIn }: Expiry,
   ): number {
     if (expiresIn === null) return this.deadlineOf(stream, seq, expires);
+    // The message expired in a spool. The rounding of `date` must not revive it.
+    if (expiresIn === 0) return Number.MIN_VALUE;
     if (this.location.isLocal) return this.deadlineOf(stream, seq, date + expiresIn);
     // A nats-server before 2.10 does not tell its date.
     if (Number.isNaN(this.#clockOffset)) return this.deadlineOf(stream, seq, expires);
