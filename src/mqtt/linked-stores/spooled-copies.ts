@@ -14,6 +14,7 @@
 import {
   type Engine,
   type FeaturePort,
+  isSubset,
   type Latin1,
   type Link,
   type Millis,
@@ -29,6 +30,12 @@ import { filteredSubjectOf } from "./markers.ts";
 const RETURN_TIME: Millis = 5 * 60_000;
 /** Beyond this number of withdrawn patterns, one pattern for all copies replaces the oldest. */
 const MAX_WITHDRAWN = 4096;
+/**
+ * How long a departed subscriber of live messages still counts. A spool drops a copy a round trip
+ * after it has sent the live message, and the subscriber may have taken that and left by then.
+ */
+const SUBSCRIBER_TIME: Millis = 60_000;
+const MAX_SUBSCRIBERS = 64;
 const ALL_COPIES = "$MQTT.*.>" as Latin1;
 const PREFIXES = [MESSAGES.prefix, RETAINED.prefix];
 
@@ -47,6 +54,8 @@ class CopyInterest {
   readonly #withdrawn = new Map<Latin1, Millis>();
   /** The patterns of both collections. */
   readonly #index = new Sublist<Latin1>();
+  /** The patterns of the subscribers of live messages, with the time of their last use. */
+  readonly #subscribers = new Map<Latin1, Millis>();
   link: Link | null = null;
   /** Link time stands still while the link is down. */
   #downtime: Millis = 0;
@@ -72,6 +81,23 @@ class CopyInterest {
     return this.#index.match(subject, []).length > 0;
   }
 
+  /** Whether the peer has a subscriber for a live message, or had one when it was just sent. */
+  hasSubscriber(link: Link, live: Latin1): boolean {
+    const { now } = this.#engine;
+    const subscribers = this.#subscribers;
+    const sub = link.account.sublist.match(live, []).find((one) => one.link === link);
+    if (sub !== undefined) {
+      subscribers.delete(sub.subject);
+      subscribers.set(sub.subject, now);
+    }
+    for (const [pattern, used] of subscribers) {
+      if (now - used > SUBSCRIBER_TIME || subscribers.size > MAX_SUBSCRIBERS)
+        subscribers.delete(pattern);
+      else if (sub !== undefined || isSubset(live, pattern)) return true;
+    }
+    return false;
+  }
+
   connect(link: Link): void {
     this.disconnect();
     this.link = link;
@@ -84,6 +110,7 @@ class CopyInterest {
   disconnect(): void {
     if (this.link === null) return;
     for (const pattern of this.#present) this.withdraw(pattern);
+    this.#subscribers.clear();
     this.link = null;
     this.#closedAt = this.#engine.now;
     this.#timer.cancel();
@@ -148,7 +175,7 @@ export class SpooledCopies {
 
   /** Whether `subject` is that of a copy which no store behind the link wants or will want. */
   isUnneeded(link: Link, subject: Latin1): boolean {
-    const { leaf, subs, account } = link;
+    const { leaf, subs } = link;
     const prefix = prefixOf(subject);
     const interest = prefix === undefined ? null : this.#interestOf(link);
     if (prefix === undefined || interest === null || leaf === null) return false;
@@ -156,7 +183,7 @@ export class SpooledCopies {
       return !interest.isWanted(subject);
     if (interest.isExpected(subject)) return false;
     const live = subject.slice(prefix.length) as Latin1;
-    return isReserved(live) || account.sublist.match(live, []).some((sub) => sub.link === link);
+    return isReserved(live) || interest.hasSubscriber(link, live);
   }
 
   /** A leaf link has announced or withdrawn interest in `subject`. */

@@ -166,6 +166,15 @@ test("copies in the spool's files leave it when their live messages do", async (
   await keeps(server, 0);
 });
 
+test("a copy leaves the spool although its live message's subscriber leaves at once", async (t) => {
+  const hub = await start(t, HUB);
+  const { server, client } = await site(t, hub.leafUrl, "east", { spool: SPOOL });
+  await client.publish("farm/level", "4.1", 1);
+  await keeps(server, 2);
+  await natsClient(t, hub)("SUB farm.> 1\r\nUNSUB 1 1\r\n");
+  await keeps(server, 0);
+});
+
 /** A site whose spool has one reading of an outage, which also cut off the session that wants it. */
 async function afterOutage(t: TestContext) {
   const hub = await start(t, HUB);
