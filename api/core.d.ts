@@ -30,13 +30,16 @@ declare function crc32c(bytes: Uint8Array, start: number, end: number, seed: num
 declare function maskedCrc(crc: number): number;
 
 /**
- * The matchers' tables: used within one call only, so one workspace serves all encoders of a
- * thread.
+ * Marks a log as compressed, and is an argument of `S2Encoder`. The encoders keep their own tables,
+ * so the members remain only for programs that read them.
  */
 declare class S2Workspace {
     #private;
-    readonly fast: Int32Array;
+    /** @deprecated No encoder uses it. */
+    get fast(): Int32Array;
+    /** @deprecated No encoder uses it. */
     get head(): Int32Array;
+    /** @deprecated No encoder uses it. */
     get previous(): Int32Array;
 }
 
@@ -49,7 +52,7 @@ interface S2Platform {
 declare class S2Encoder {
     #private;
     mode: CompressionMode;
-    constructor(mode: CompressionMode, workspace: S2Workspace, platform?: S2Platform);
+    constructor(mode: CompressionMode, _workspace?: S2Workspace, platform?: S2Platform);
     /**
      * Encodes `frames` and appends the output buffers to `pieces`. Some buffers may be views of the
      * frames, so the frames must not change until they are sent.

@@ -160,11 +160,11 @@ export type { EvictableCache, CacheBudget, CacheShare } from "./subject/cache-bu
 export { SubjectTree } from "./subject/subject-tree.ts";
 export { nodeBytes, Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
-export { S2Decoder } from "./bytes/s2-decode.ts";
+export { S2Decoder } from "./bytes/s2/decode.ts";
 export { roomFor } from "./links/input.ts";
 export { ByteWriter } from "./bytes/byte-writer.ts";
-export { compressedSize, S2Encoder } from "./bytes/s2-encode.ts";
-export { S2Workspace } from "./bytes/s2-compress-block.ts";
+export { S2Encoder } from "./bytes/s2/encode.ts";
+export { S2Workspace } from "./bytes/s2/block.ts";
 export {
   ACK_NUMBERS,
   domainApi,
@@ -175,8 +175,7 @@ export {
   storedSubjectAt,
 } from "./subject/jetstream-subjects.ts";
 export { sha256 } from "./bytes/sha256.ts";
-export { encodeBlock } from "./bytes/s2-compress-block.ts";
-export { decodeBlock } from "./bytes/s2-decode.ts";
+export { compressedSize, decodeBlock, encodeBlock } from "./bytes/s2/block.ts";
 export { HASH_KEY_BYTES, hashBytes, hashKey, hashStep, type HashKey } from "./subject/hash.ts";
 export { decodeSignature, encodeBase64 } from "./bytes/base64.ts";
 export { parseBytes, parseRate, parseTime } from "./bytes/quantity.ts";

@@ -40,14 +40,11 @@ export function encodePack(
 ): { flags: number; bytes: Uint8Array } {
   let flags = 0;
   let bytes = frames;
-  if (codec.compression !== null) {
-    const out = new Uint8Array(frames.length);
-    const end = encodeBlock("s2_fast", codec.compression, frames, out, 4, frames.length - 1);
-    if (end > 0) {
-      viewOf(out).setUint32(0, frames.length, true);
-      bytes = out.subarray(0, end);
-      flags |= COMPRESSED;
-    }
+  const compressed = codec.compression === null ? null : encodeBlock([frames], 4);
+  if (compressed !== null) {
+    viewOf(compressed).setUint32(0, frames.length, true);
+    bytes = compressed;
+    flags |= COMPRESSED;
   }
   if (codec.cipher === null) return { flags, bytes };
   return { flags: flags | ENCRYPTED, bytes: codec.cipher.seal(context, bytes) };
@@ -66,5 +63,5 @@ export function decodePack(body: Uint8Array, codec: Codec, context: string): Uin
   const length = bytes.length < 4 ? Infinity : viewOf(bytes).getUint32(0, true);
   if (length > 2 * MAX_RECORD_BYTES) return null;
   const frames = new Uint8Array(length);
-  return decodeBlock(bytes, 4, bytes.length, frames, length) ? frames : null;
+  return decodeBlock(bytes.subarray(4), frames) ? frames : null;
 }

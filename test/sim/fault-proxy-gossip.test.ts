@@ -1,9 +1,9 @@
 /** Nobody learns a way around a `FaultProxy` from the addresses that a server announces. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { S2Decoder } from "../../src/core/bytes/s2-decode.ts";
-import { S2Encoder } from "../../src/core/bytes/s2-encode.ts";
-import { S2Workspace } from "../../src/core/bytes/s2-compress-block.ts";
+import { S2Decoder } from "../../src/core/bytes/s2/decode.ts";
+import { S2Encoder } from "../../src/core/bytes/s2/encode.ts";
+import { S2Workspace } from "../../src/core/bytes/s2/block.ts";
 import { startServer } from "../../src/server/index.ts";
 import { FaultProxy } from "../../src/testing/servers/fault-proxy.ts";
 import { GossipFilter } from "../../src/testing/servers/gossip-filter.ts";

@@ -1,9 +1,12 @@
 /**
  * CRC-32C (Castagnoli), the checksum of S2 chunks. HOT PATH: every byte of a leaf link with S2
- * framing passes through here. Sixteen tables of 256 words (16 KB, within the L1 cache) process 16
- * bytes per step, so the dependency between steps limits the speed, not the lookups.
+ * framing passes through here. Long input goes to WebAssembly. For the rest, sixteen tables of 256
+ * words (16 KB, within the L1 cache) process 16 bytes per step.
  */
+import { wasmCodec } from "./s2/wasm-codec.ts";
 
+/** Handshakes and PINGs are shorter, so an idle link does not load the module. */
+const MIN_WASM_BYTES = 2048;
 const TABLE = makeTables();
 
 /** `crc32c`, or a faster implementation that the platform offers. */
@@ -14,6 +17,8 @@ export type Crc32c = typeof crc32c;
  * signed.
  */
 export function crc32c(bytes: Uint8Array, start: number, end: number, seed: number): number {
+  const wasm = end - start < MIN_WASM_BYTES ? null : wasmCodec();
+  if (wasm !== null) return wasm.crc32c(bytes, start, end, seed);
   let at = start;
   let crc = ~seed;
   // Advance to a word boundary of the underlying buffer, so that whole words can be read.

@@ -4,14 +4,14 @@
  * WebSocket, routes and other protocols pass unchanged.
  */
 import { crc32c, maskedCrc } from "../../core/bytes/crc32c.ts";
-import { S2Decoder } from "../../core/bytes/s2-decode.ts";
+import { S2Decoder } from "../../core/bytes/s2/decode.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_HEADER_BYTES,
   CHUNK_STREAM_IDENTIFIER,
   CHUNK_UNCOMPRESSED,
   WRITER_BLOCK_BYTES,
-} from "../../core/bytes/s2-format.ts";
+} from "../../core/bytes/s2/format.ts";
 
 const INFO = "INFO ";
 const ADDRESS_LISTS = /"(connect_urls|leafnode_urls|ws_connect_urls)":\s*\[(?:\s*"[^"]*",?)+\s*\]/g;

@@ -57,7 +57,7 @@ export class SimWire implements WireMeter {
   compressedSize(frames: readonly Uint8Array[]): number {
     const isPlain = this.#encoder === null || this.#encoder.mode === "s2_uncompressed";
     if (isPlain) return frames.reduce((sum, frame) => sum + frame.length, 0);
-    return compressedSize(frames, workspace);
+    return compressedSize(frames);
   }
 
   /** Writes a frame, and returns the number of bytes still queued in the socket. */

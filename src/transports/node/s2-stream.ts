@@ -1,22 +1,18 @@
-/**
- * S2 compression between a wire and its socket, with one object per direction. All wires of the
- * thread share the encoder's hash tables.
- */
-import { S2Workspace } from "../../core/bytes/s2-compress-block.ts";
-import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
-import { compressedSize, S2Encoder, type S2Platform } from "../../core/bytes/s2-encode.ts";
+/** S2 compression between a wire and its socket, with one object per direction. */
+import { crc32c } from "../../core/bytes/crc32c.ts";
+import { compressedSize } from "../../core/bytes/s2/block.ts";
+import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2/decode.ts";
+import { S2Encoder, type S2Platform } from "../../core/bytes/s2/encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
 import { DecompressionGuard, type Decompressor } from "./decompression-guard.ts";
 import type { WireHandler } from "../wire.ts";
 import { mayCompress } from "./compression-budget.ts";
-import { fastCrc32c } from "./crc32c-simd.ts";
 
-const workspace = new S2Workspace();
-const NODE: S2Platform = { crc32c: fastCrc32c, allocate: (length) => Buffer.allocUnsafe(length) };
+const NODE: S2Platform = { crc32c, allocate: (length) => Buffer.allocUnsafe(length) };
 
 /** Estimates the size of frames on a wire. S2 also gives an upper estimate for deflate. */
 export function sizeOnWire(frames: readonly Uint8Array[], isCompressed: boolean): number {
-  if (isCompressed) return compressedSize(frames, workspace);
+  if (isCompressed) return compressedSize(frames);
   return frames.reduce((sum, frame) => sum + frame.length, 0);
 }
 
@@ -27,7 +23,7 @@ export class S2Writer {
 
   constructor(mode: CompressionMode) {
     this.mode = mode;
-    this.#encoder = new S2Encoder(mode, workspace, NODE);
+    this.#encoder = new S2Encoder(mode, undefined, NODE);
   }
 
   /** Encodes frames as S2 chunks. */
@@ -53,7 +49,7 @@ export interface S2Host {
 
 export class S2Reader implements S2Sink, Decompressor {
   readonly guard: DecompressionGuard = new DecompressionGuard(this);
-  readonly #decoder = new S2Decoder(fastCrc32c);
+  readonly #decoder = new S2Decoder();
   readonly #wire: S2Host;
 
   constructor(wire: S2Host) {

@@ -6,9 +6,9 @@ import { spawn, type ChildProcessByStdio } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { test } from "node:test";
 import type { CompressionMode } from "../../../src/core/index.ts";
-import { S2Workspace } from "../../../src/core/bytes/s2-compress-block.ts";
-import { S2Decoder } from "../../../src/core/bytes/s2-decode.ts";
-import { S2Encoder } from "../../../src/core/bytes/s2-encode.ts";
+import { S2Workspace } from "../../../src/core/bytes/s2/block.ts";
+import { S2Decoder } from "../../../src/core/bytes/s2/decode.ts";
+import { S2Encoder } from "../../../src/core/bytes/s2/encode.ts";
 import { goProgram } from "./go-program.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 
@@ -141,4 +141,29 @@ test("Go reads what we write, and we read what Go writes", { skip: missing }, as
     }
   }
   go.stop();
+});
+
+test("varied messages take at most 3 % more bytes than in Go", { skip: missing }, async (t) => {
+  assert.ok("path" in reference);
+  const go = new Reference(reference.path);
+  t.after(() => go.stop());
+  const generator = new URL("../../../../bench/load/traffic.mjs", import.meta.url);
+  const { frameOf, Traffic } = await import(generator.href);
+  for (const payloadBytes of [120, 3500]) {
+    const traffic = new Traffic({ payloadBytes });
+    for (const length of [500, 4000, 20_000, 100_000, 260_000, 1_000_000]) {
+      let text = "";
+      while (text.length < length) text += frameOf(traffic.next());
+      const block = Buffer.from(text);
+      for (const [mode, operation] of MODES) {
+        const pieces: Uint8Array[] = [];
+        new S2Encoder(mode).encode([block], pieces);
+        const ratio = Buffer.concat(pieces).length / (await go.ask(operation, block)).bytes.length;
+        assert.ok(
+          ratio <= 1.03,
+          `${mode}, ${length} bytes of ${payloadBytes} B messages: ${ratio}`,
+        );
+      }
+    }
+  }
 });

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import * as fc from "fast-check";
 import type { CompressionMode } from "../../../src/core/index.ts";
 import { crc32c, maskedCrc } from "../../../src/core/bytes/crc32c.ts";
-import { S2Workspace } from "../../../src/core/bytes/s2-compress-block.ts";
-import { decodeBlock, S2Decoder } from "../../../src/core/bytes/s2-decode.ts";
-import { S2Encoder } from "../../../src/core/bytes/s2-encode.ts";
+import { decodeBlock, S2Workspace } from "../../../src/core/bytes/s2/block.ts";
+import { S2Decoder } from "../../../src/core/bytes/s2/decode.ts";
+import { S2Encoder } from "../../../src/core/bytes/s2/encode.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 import { slowTest } from "../../support/slow.ts";
 
@@ -139,7 +139,7 @@ test("garbage after the identifier never throws", () => {
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.uint8Array({ maxLength: 300 }), (a, b) => {
       decode([a]);
       decode([hex(IDENTIFIER), a, b]);
-      decodeBlock(a, 0, a.length, new Uint8Array(1000), b.length * 3);
+      decodeBlock(a, new Uint8Array(b.length * 3));
     }),
     { numRuns: 2000 },
   );

@@ -6,8 +6,9 @@
  * to one 4 MiB block. It emits each chunk once the checksum is verified, and buffers only an
  * incomplete chunk between calls.
  */
-import { type Crc32c, crc32c, maskedCrc } from "./crc32c.ts";
-import { ByteWriter } from "./byte-writer.ts";
+import { crc32c, maskedCrc } from "../crc32c.ts";
+import { ByteWriter } from "../byte-writer.ts";
+import { codecFor } from "./block.ts";
 import { Spare, takeBuffer } from "./spare.ts";
 import {
   CHECKSUM_BYTES,
@@ -20,10 +21,7 @@ import {
   MAX_SNAPPY_BLOCK_BYTES,
   SNAPPY_MAGIC,
   STREAM_IDENTIFIER,
-  TAG_COPY1,
-  TAG_COPY2,
-  TAG_LITERAL,
-} from "./s2-format.ts";
+} from "./format.ts";
 
 /** The error texts of Go's S2 library, which appear in logs. */
 export const S2_ERRORS = {
@@ -61,11 +59,6 @@ export class S2Decoder {
   #error: S2Error | null = null;
   /** Bytes consumed by the last `read`. Fewer than it was given if the sink was full. */
   taken = 0;
-  readonly #crc32c: Crc32c;
-
-  constructor(checksum: Crc32c = crc32c) {
-    this.#crc32c = checksum;
-  }
 
   /** Decodes the S2 chunks that this input completes. Returns null, or a permanent error. */
   read(chunk: Uint8Array, sink: S2Sink): S2Error | null {
@@ -135,7 +128,7 @@ export class S2Decoder {
         return this.#decompress(body, start, end, sink);
       case CHUNK_UNCOMPRESSED: {
         const data = start + CHECKSUM_BYTES;
-        if (maskedCrc(this.#crc32c(body, data, end, 0)) !== readChecksum(body, start)) {
+        if (maskedCrc(crc32c(body, data, end, 0)) !== readChecksum(body, start)) {
           return S2_ERRORS.checksum;
         }
         if (end > data) sink.data(body.subarray(data, end));
@@ -169,11 +162,11 @@ export class S2Decoder {
     // Reject an oversized block before allocating memory for it.
     if (length > this.#maxBlockBytes || length > sink.room()) return S2_ERRORS.tooLarge;
     const output = takeBuffer(spareOutput, Math.max(length, MIN_OUTPUT_BYTES));
-    if (!decodeBlock(body, at, end, output, length)) return S2_ERRORS.corrupt;
-    if (maskedCrc(this.#crc32c(output, 0, length, 0)) !== readChecksum(body, start)) {
-      return S2_ERRORS.checksum;
-    }
-    if (length > 0) sink.data(output.subarray(0, length));
+    const plain = output.subarray(0, length);
+    const codec = codecFor(length);
+    if (!codec.decode(body.subarray(at, end), plain)) return S2_ERRORS.corrupt;
+    if (maskedCrc(codec.checksum) !== readChecksum(body, start)) return S2_ERRORS.checksum;
+    if (length > 0) sink.data(plain);
     spareOutput.give(output);
     return null;
   }
@@ -192,95 +185,4 @@ function readChecksum(bytes: Uint8Array, at: number): number {
 function equals(bytes: Uint8Array, start: number, other: Uint8Array, from: number): boolean {
   for (let i = 0; i < 6; i++) if (bytes[start + i] !== other[from + i]) return false;
   return true;
-}
-
-/** Up to this length, a byte loop is faster than `set` with a subarray. */
-const MAX_LOOP_COPY = 32;
-
-/**
- * Decodes the elements `src[start, end)` into exactly `length` bytes of `dst`. Returns false for a
- * wrong length or an invalid offset. `src` may hold other chunks after `end`.
- */
-export function decodeBlock(
-  src: Uint8Array,
-  start: number,
-  end: number,
-  dst: Uint8Array,
-  length: number,
-): boolean {
-  let s = start;
-  let d = 0;
-  let offset = 0;
-  while (s < end) {
-    const tag = src[s++] as number;
-    const kind = tag & 3;
-    let count = (tag >> 2) + 1;
-    if (kind === TAG_LITERAL) {
-      if (count > 60) {
-        const extra = count - 60;
-        if (s + extra > end) return false;
-        count = readLittleEndian(src, s, extra) + 1;
-        s += extra;
-      }
-      if (count > end - s || count > length - d) return false;
-      if (count <= MAX_LOOP_COPY) {
-        for (const stop = s + count; s < stop;) dst[d++] = src[s++] as number;
-      } else {
-        dst.set(src.subarray(s, s + count), d);
-        s += count;
-        d += count;
-      }
-      continue;
-    }
-    if (kind === TAG_COPY1) {
-      if (s >= end) return false;
-      count = ((tag >> 2) & 7) + 4;
-      const distance = ((tag & 0xe0) << 3) | (src[s++] as number);
-      if (distance !== 0) {
-        offset = distance;
-      } else if (count > 8) {
-        // A repeat with its length in the 1, 2 or 3 bytes that follow.
-        const extra = count - 8;
-        if (s + extra > end) return false;
-        count = readLittleEndian(src, s, extra) + (REPEAT_BASE[extra] as number);
-        s += extra;
-      }
-    } else {
-      const width = kind === TAG_COPY2 ? 2 : 4;
-      if (s + width > end) return false;
-      offset = readLittleEndian(src, s, width);
-      s += width;
-    }
-    if (offset === 0 || offset > d || count > length - d) return false;
-    copyWithin(dst, d, offset, count);
-    d += count;
-  }
-  return d === length;
-}
-
-/** The base lengths of repeats with 1, 2 and 3 extra bytes. */
-const REPEAT_BASE = [0, 8, 260, 65540] as const;
-
-function readLittleEndian(bytes: Uint8Array, at: number, width: number): number {
-  let value = bytes[at] as number;
-  if (width > 1) value |= (bytes[at + 1] as number) << 8;
-  if (width > 2) value |= (bytes[at + 2] as number) << 16;
-  return width > 3 ? value + (bytes[at + 3] as number) * 0x1000000 : value;
-}
-
-/**
- * Copies from `offset` bytes back, byte by byte in effect: the source may overlap what is written.
- */
-function copyWithin(dst: Uint8Array, at: number, offset: number, count: number): void {
-  if (count <= MAX_LOOP_COPY) {
-    for (let i = at, stop = at + count; i < stop; i++) dst[i] = dst[i - offset] as number;
-    return;
-  }
-  // Each round copies the whole pattern written so far, so the copied length doubles.
-  let done = 0;
-  while (done < count) {
-    const take = Math.min(count - done, offset + done);
-    dst.copyWithin(at + done, at - offset, at - offset + take);
-    done += take;
-  }
 }

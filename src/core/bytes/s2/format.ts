@@ -1,4 +1,4 @@
-/** The constants of S2's stream format that reading and writing share. */
+/** What reading and writing S2 share: the stream format's constants, and the interface for blocks. */
 
 export const CHUNK_COMPRESSED = 0x00;
 export const CHUNK_UNCOMPRESSED = 0x01;
@@ -25,4 +25,26 @@ export const WRITER_BLOCK_BYTES = 1024 * 1024;
 export const TAG_LITERAL = 0;
 export const TAG_COPY1 = 1;
 export const TAG_COPY2 = 2;
-export const TAG_COPY4 = 3;
+
+/** Returns a buffer of this length, which need not be zeroed. */
+export type Allocate = (length: number) => Uint8Array;
+
+/** Converts between the plain bytes of one block and its elements: literals and copies. */
+export interface BlockCodec {
+  /** The CRC-32C of the plain bytes of the last `encode`, or of the last successful `decode`. */
+  readonly checksum: number;
+  /**
+   * Compresses the frames, at least 16 bytes in all, at a level from 1 (`s2_fast`) to 3. Returns a
+   * new buffer with `headroom` unwritten bytes and then the elements, or null if the elements take
+   * more than `maxBytes`.
+   */
+  encode(
+    level: number,
+    frames: readonly Uint8Array[],
+    maxBytes: number,
+    headroom: number,
+    allocate: Allocate,
+  ): Uint8Array | null;
+  /** Returns false unless the untrusted `elements` are valid and fill `plain` exactly. */
+  decode(elements: Uint8Array, plain: Uint8Array): boolean;
+}

@@ -2,12 +2,11 @@
  * Encodes S2 streams: a stream identifier, then chunks of at most 1 MiB, each compressed if that
  * makes it shorter. HOT PATH: by default, all traffic of a nearby leaf passes here uncompressed.
  *
- * Large uncompressed chunks reference the frames instead of copying them. `s2-compress-block.ts` does the
- * compression, with tables that the encoders of one thread can share.
+ * Large uncompressed chunks reference the frames instead of copying them.
  */
-import type { CompressionMode } from "../contract/contract.ts";
-import { type Crc32c, crc32c, maskedCrc } from "./crc32c.ts";
-import { encodeBlock, type S2Workspace } from "./s2-compress-block.ts";
+import type { CompressionMode } from "../../contract/contract.ts";
+import { type Crc32c, crc32c, maskedCrc } from "../crc32c.ts";
+import { allocateZeroed, codecFor, MIN_COMPRESS_BYTES, type S2Workspace } from "./block.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,
@@ -15,16 +14,11 @@ import {
   CHUNK_UNCOMPRESSED,
   STREAM_IDENTIFIER,
   WRITER_BLOCK_BYTES,
-} from "./s2-format.ts";
-import { Spare, takeBuffer } from "./spare.ts";
+} from "./format.ts";
 
 /** A chunk up to this size is copied behind its header, which is cheaper than a second buffer. */
 const MAX_COPY_BYTES = 4096;
-/** Shorter blocks are not compressed. */
-const MIN_COMPRESS_BYTES = 32;
 const HEADER_BYTES = STREAM_IDENTIFIER.length + CHUNK_HEADER_BYTES + CHECKSUM_BYTES;
-/** The maximum size of the length prefix of a compressed block. */
-const MAX_VARINT_BYTES = 4;
 
 /** Functions for which a platform may have faster versions. */
 export interface S2Platform {
@@ -33,20 +27,16 @@ export interface S2Platform {
   readonly allocate: (length: number) => Uint8Array;
 }
 
-const PORTABLE: S2Platform = { crc32c, allocate: (length) => new Uint8Array(length) };
-const spareInput = new Spare<Uint8Array>();
-const spareOutput = new Spare<Uint8Array>();
+const PORTABLE: S2Platform = { crc32c, allocate: allocateZeroed };
 
 export class S2Encoder {
   mode: CompressionMode;
-  readonly #workspace: S2Workspace;
   readonly #platform: S2Platform;
   #identified = false;
 
-  constructor(mode: CompressionMode, workspace: S2Workspace, platform: S2Platform = PORTABLE) {
+  constructor(mode: CompressionMode, _workspace?: S2Workspace, platform: S2Platform = PORTABLE) {
     this.#platform = platform;
     this.mode = mode;
-    this.#workspace = workspace;
   }
 
   /**
@@ -74,15 +64,18 @@ export class S2Encoder {
       }
       const length = WRITER_BLOCK_BYTES - room;
       if (length === 0) continue;
-      if (!compresses || length < MIN_COMPRESS_BYTES || !this.#compressed(block, length, pieces)) {
-        this.#stored(block, length, pieces);
-      }
+      if (compresses && length >= MIN_COMPRESS_BYTES) this.#compressed(block, length, pieces);
+      else this.#stored(block, length, this.#checksum(block), pieces);
     }
   }
 
-  #stored(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): void {
+  #checksum(block: readonly Uint8Array[]): number {
     let crc = 0;
     for (const frame of block) crc = this.#platform.crc32c(frame, 0, frame.length, crc);
+    return crc;
+  }
+
+  #stored(block: readonly Uint8Array[], length: number, crc: number, pieces: Uint8Array[]): void {
     const copies = length <= MAX_COPY_BYTES;
     const out = this.#platform.allocate(copies ? HEADER_BYTES + length : HEADER_BYTES);
     let at = this.#chunkHeader(out, CHUNK_UNCOMPRESSED, length, crc);
@@ -98,35 +91,24 @@ export class S2Encoder {
     pieces.push(out.subarray(0, at));
   }
 
-  /** Appends the block as a compressed chunk. Returns false if compression saves too little. */
-  #compressed(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): boolean {
-    const input = block.length === 1 ? (block[0] as Uint8Array) : joined(block, length);
-    // The encoder gives up before it writes more than the input's length.
-    const out = takeBuffer(spareOutput, HEADER_BYTES + MAX_VARINT_BYTES + length);
-    const identifierBytes = this.#identified ? 0 : STREAM_IDENTIFIER.length;
-    const start = identifierBytes + CHUNK_HEADER_BYTES + CHECKSUM_BYTES;
-    let at = start;
-    for (let rest = length; ; rest >>>= 7) {
-      out[at++] = rest < 128 ? rest : (rest & 127) | 128;
-      if (rest < 128) break;
+  /** Appends the block as a compressed chunk, or as it is if compression saves too little. */
+  #compressed(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): void {
+    const level = this.mode === "s2_fast" ? 1 : this.mode === "s2_best" ? 3 : 2;
+    const start = HEADER_BYTES - (this.#identified ? STREAM_IDENTIFIER.length : 0);
+    // The elements follow the block's length, which has 7 bits in each byte.
+    const headroom = start + Math.ceil((32 - Math.clz32(length)) / 7);
+    const maxBytes = length - (length >> 5) - (headroom - start);
+    const codec = codecFor(length);
+    const chunk = codec.encode(level, block, maxBytes, headroom, this.#platform.allocate);
+    if (chunk === null) {
+      this.#stored(block, length, codec.checksum, pieces);
+      return;
     }
-    const end = encodeBlock(
-      this.mode,
-      this.#workspace,
-      input,
-      out,
-      at,
-      at + length - (length >> 5),
-    );
-    if (end >= 0) {
-      const crc = this.#platform.crc32c(input, 0, length, 0);
-      this.#chunkHeader(out, CHUNK_COMPRESSED, end - start, crc);
-      const chunk = this.#platform.allocate(end);
-      chunk.set(out.subarray(0, end));
-      pieces.push(chunk);
+    this.#chunkHeader(chunk, CHUNK_COMPRESSED, chunk.length - start, codec.checksum);
+    for (let at = start, rest = length; at < headroom; rest >>>= 7) {
+      chunk[at++] = rest < 128 ? rest : (rest & 127) | 128;
     }
-    spareOutput.give(out);
-    return end >= 0;
+    pieces.push(chunk);
   }
 
   /**
@@ -152,25 +134,4 @@ export class S2Encoder {
     out[at++] = checksum >>> 24;
     return at;
   }
-}
-
-/** The size of the frames as one block of the fastest level, which other levels rarely exceed. */
-export function compressedSize(frames: readonly Uint8Array[], workspace: S2Workspace): number {
-  const length = frames.reduce((sum, frame) => sum + frame.length, 0);
-  const out = takeBuffer(spareOutput, length);
-  const size = encodeBlock("s2_fast", workspace, joined(frames, length), out, 0, length);
-  spareOutput.give(out);
-  return size < 0 ? length : size;
-}
-
-/** Copies the frames into scratch memory, which is valid until the next call. */
-function joined(block: readonly Uint8Array[], length: number): Uint8Array {
-  const all = takeBuffer(spareInput, length);
-  spareInput.give(all);
-  let at = 0;
-  for (const frame of block) {
-    all.set(frame, at);
-    at += frame.length;
-  }
-  return all.subarray(0, length);
 }
