@@ -2,9 +2,10 @@
 import { equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { decode } from "@nats-io/jwt";
 import { credsAuthenticator } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { frondServer, ServerUnderTest, skipWithout } from "../interop/servers.ts";
+import { frondServer, natsServer, ServerUnderTest, skipWithout } from "../interop/servers.ts";
 import { frondCli } from "../interop/servers.ts";
 import { nsc, Person } from "./rig.ts";
 import { slowTest } from "../support/slow.ts";
@@ -100,3 +101,34 @@ slowTest(
     match(await person.nsc("describe operator"), /Name +\| Old /);
   },
 );
+
+for (const kind of [frondServer, natsServer]) {
+  slowTest(
+    `${kind.name} gives the users of a scoped key their own subjects`,
+    { skip: skipWithout(kind, nsc) },
+    async (t) => {
+      const person = new Person();
+      await person.frond("auth operator add O");
+      await person.frond("auth account add A");
+      await person.frond("auth account keys add A device --sub-allow to.{{name()}}");
+      const config = await person.frond("auth operator config");
+      await person.frond("auth user add ann A --key device --credential ann.creds --expire 2d");
+      await person.nsc("validate -A");
+      match(await person.frond("auth account keys ls A"), /device .* to\.\{\{name\(\)\}\}/);
+      const wider = "auth user add bob A --key device --sub-allow >".split(" ");
+      match((await person.attempt(frondCli, ...wider)).err, /the role device sets all limits/);
+
+      const creds = readFileSync(join(person.home, "ann.creds"));
+      const { exp = 0, iat } = decode(/^ey.*/m.exec(creds.toString())?.[0] ?? "");
+      equal(Math.round((exp - iat) / 3600), 48);
+      const server = await ServerUnderTest.start(t, kind, `listen: "127.0.0.1:-1"\n${config}`);
+      const port = await server.clientPort();
+      const client = await connect({ port, authenticator: credsAuthenticator(creds) });
+      t.after(() => client.close());
+      const [own, other] = [client.subscribe("to.ann", { max: 1 }), client.subscribe("to.bob")];
+      client.publish("to.ann");
+      for await (const message of own) equal(message.subject, "to.ann");
+      match(String(await other.closed), /Permissions Violation/);
+    },
+  );
+}

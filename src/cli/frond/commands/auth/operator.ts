@@ -1,5 +1,6 @@
 /** `frond auth operator`: adds, edits, lists and removes operators in nsc's store. */
 import type { Command } from "commander";
+import { printable } from "../../../../core/index.ts";
 import { accountSigner, checkName, createKey, resign, sign, texts } from "./claims.ts";
 import { CliError } from "../../errors.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
@@ -69,6 +70,14 @@ export function addAuthOperator(auth: Command): void {
       outLine(operatorText(store, store.operator(name)));
     });
   operator
+    .command("config")
+    .description("Print the server options that trust an operator and hold all its accounts")
+    .argument("[name]", "The operator's name")
+    .action((name: string | undefined) => {
+      const store = new NscStore();
+      outLine(configText(store, store.operator(name)));
+    });
+  operator
     .command("rm")
     .description("Delete an operator and its accounts, but keep their keys")
     .argument("<name>", "The operator's name")
@@ -78,6 +87,24 @@ export function addAuthOperator(auth: Command): void {
       store.remove(store.operator(name).name);
       outLine(`Removed operator ${name}`);
     });
+}
+
+/** The text has no secret. Servers take the system account from the operator's JWT. */
+function configText(store: NscStore, { name, jwt }: Entry): string {
+  const accounts = store
+    .accounts(name)
+    .flatMap((one) => [
+      `  # ${printable(one.name)}`,
+      `  ${one.token.subject}: "${one.jwt.trim()}"`,
+    ]);
+  return [
+    `# The operator ${printable(name)} and its accounts, from frond auth operator config`,
+    `operator: "${jwt.trim()}"`,
+    "resolver: MEMORY",
+    "resolver_preload {",
+    ...accounts,
+    "}",
+  ].join("\n");
 }
 
 function addOperator(store: NscStore, name: string): void {

@@ -151,7 +151,9 @@ function addRevoke(user: Command): void {
     const before = membersOf(of.token.nats["revocations"]);
     const revocations = { ...before, [subject]: Math.floor(Date.now() / 1000) };
     changeAccount(store, operator, of, { revocations });
-    outLine(`Revoked user ${name}; run nsc push to tell the servers`);
+    outLine(
+      `Revoked user ${name}; give the servers the new account JWT, with nsc push or frond auth operator config`,
+    );
   });
 }
 
