@@ -50,6 +50,15 @@ const LEAF = {
 };
 const DIAL = { attempts: int, last_error: string };
 const REMOTE = { id: int, state: string, changed: string, url: string, duplicate_name: bool };
+const DEVICE = {
+  name: string,
+  account: string,
+  since: string,
+  close_reason: string,
+  server: string,
+  ip: string,
+  port: int,
+};
 const ANSWER = struct("answer", {
   server: struct("server", { id: string, name: string, cluster: string, ver: string }),
   statsz: struct("statsz", {
@@ -63,6 +72,7 @@ const ANSWER = struct("answer", {
     now: string,
     remotes: listOf(struct("remote", { ...LEAF, ...DIAL, ...REMOTE })),
     accepted: listOf(struct("accepted", { ...LEAF, duplicate_name: struct("other", {}) })),
+    offline: listOf(struct("device", DEVICE)),
     cluster: struct("cluster", {
       members: listOf(struct("member", PEER)),
       dialled: listOf(struct("dial", { ...DIAL, address: string })),

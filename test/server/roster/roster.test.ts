@@ -197,3 +197,17 @@ test("a device that has moved to another member is online until it leaves that o
   await two.server.stop();
   await untilStates(one.server, "pump offline", "v offline");
 });
+
+test("the dashboard names the offline devices of another member", async (t) => {
+  const options = { httpPort: -1, leafnodes: LEAFNODES };
+  const one = await member(t, "n1", [], options);
+  const two = await member(t, "n2", [one], options);
+  await isMesh(one, two);
+  await visit(two.server, { name: "pump" });
+  const problem = await until("the other member's answer", async () => {
+    const { rows } = await get(one.server, "/ui/api/servers");
+    return rows[0].problems[0] ?? null;
+  });
+  equal(problem.name, "pump");
+  match(problem.status, /^Offline for .*: disconnected$/);
+});
