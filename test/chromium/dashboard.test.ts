@@ -5,6 +5,7 @@ import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { startServer } from "../../src/server/index.ts";
+import { logIn, startHub, visit } from "../server/roster/devices.ts";
 import { checkAccessibility, HANG_TIMEOUT, noChromium, startChromium } from "./chromium.ts";
 import { startSite, TOKEN } from "./dashboard-site.ts";
 
@@ -151,6 +152,23 @@ test("the dashboard in Chromium", { skip: noChromium, timeout: HANG_TIMEOUT }, a
     await page.locator(".node").getByRole("link", { name: HOSTILE }).click();
     match(await page.getByRole("heading", { level: 2, name: HOSTILE }).innerText(), /^<img/);
     equal(await page.locator("main img").count(), 0);
+  });
+
+  await t.test("a hub lists its offline devices first, and finds one by name", async (t) => {
+    const { server: hub } = await startHub(t);
+    await logIn(hub, { name: "a-pump" });
+    for (const name of [HOSTILE, "valve-7"]) await visit(hub, { name });
+    await page.goto(`${hub.monitoringUrl}/ui/`);
+    await page.getByRole("heading", { name: "2 of 3 links are down" }).waitFor();
+    await open("Devices");
+    await page.getByText("1 online, 2 offline").waitFor();
+    match(await page.getByRole("row").last().innerText(), /a-pump[^]*Online for/);
+    await row(HOSTILE).getByText("Offline for").waitFor();
+    equal(await page.locator("main img").count(), 0);
+    await checkAccessibility(page);
+    await page.getByRole("searchbox").fill("VALVE");
+    await row("a-pump").waitFor({ state: "detached" });
+    await row("valve-7").waitFor();
   });
 
   deepEqual(errors, []);
