@@ -628,6 +628,9 @@ interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {
     readonly name: string | null;
     /** Null: the account of `user`, or the default account of leaf nodes. */
     readonly account: string | null;
+    /** The limits of a template: the size of all its spools together, and their number. */
+    readonly maxTotalBytes?: number | undefined;
+    readonly maxDevices?: number | undefined;
 }
 
 /** All options of a server, with defaults applied. */

@@ -1122,18 +1122,21 @@ interface RemoteOptionsInput {
     readonly filter?: LinkFilter | null | undefined;
 }
 interface LeafnodesSpoolsInput {
-    /** The user name or public nkey of the leaf node's login. */
+    /**
+     * The user name, public nkey or JWT name of the leaf node's login. `"*"` makes the entry a
+     * template, which gives each login a spool of its own.
+     */
     readonly user?: string | null | undefined;
     /** The leaf node's `server_name`. */
     readonly name?: string | null | undefined;
     /**
      * The account that the leaf node binds to. Defaults to that of `user`, or else to the default
-     * account of leaf nodes.
+     * account of leaf nodes. A template defaults to all accounts except the system account.
      */
     readonly account?: string | null | undefined;
     /**
-     * The subjects to store and forward. May be omitted if the entry only sets `urgent`, `linger` or
-     * `max_bandwidth`; it then stores nothing.
+     * The subjects to store and forward. `{{name()}}` stands for the name of the login. May be
+     * omitted if the entry only sets `urgent`, `linger` or `max_bandwidth`; it then stores nothing.
      */
     readonly subjects?: string | readonly string[] | undefined;
     /** Where the messages are kept. Default: `file`. */
@@ -1172,6 +1175,13 @@ interface LeafnodesSpoolsInput {
     readonly confirm?: "auto" | "stream" | "hub" | undefined;
     /** Spooled subjects of which only the newest message waits. */
     readonly latest?: string | readonly string[] | undefined;
+    /**
+     * Maximum stored size of all spools of a template together. Defaults to 10 GB, or to 1 GB with
+     * `store: memory`. 0 means no limit.
+     */
+    readonly maxTotalBytes?: number | string | undefined;
+    /** Maximum number of spools that a template makes. Defaults to 50,000. 0 means no limit. */
+    readonly maxDevices?: number | undefined;
     /** Replaces the value in `leafnodes` for this leaf node. */
     readonly urgent?: string | readonly string[] | null | undefined;
     /** Replaces the value in `leafnodes` for this leaf node. */

@@ -2,7 +2,12 @@
 
 export type * from "./options.ts";
 export type * from "./jetstream-options.ts";
-export { type LeafSpoolOptions, spoolDirectory, type SpoolOptions } from "./spool-options.ts";
+export {
+  isSpoolTemplate,
+  type LeafSpoolOptions,
+  spoolDirectory,
+  type SpoolOptions,
+} from "./spool-options.ts";
 export { UNLIMITED_JETSTREAM } from "./tables/jetstream.ts";
 export type { ConfigHost } from "./config-host.ts";
 export {

@@ -1,5 +1,5 @@
 /** The checked values of a `spool` block. */
-import { type Millis, type Shaping, textsCollide } from "../core/index.ts";
+import { type Millis, type Shaping, textsCollide, withName } from "../core/index.ts";
 
 /** A limit or rate of 0 means none. */
 export interface SpoolOptions {
@@ -29,12 +29,21 @@ export interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {
   readonly name: string | null;
   /** Null: the account of `user`, or the default account of leaf nodes. */
   readonly account: string | null;
+  /** The limits of a template: the size of all its spools together, and their number. */
+  readonly maxTotalBytes?: number | undefined;
+  readonly maxDevices?: number | undefined;
 }
+
+/** A template gives each login a spool of its own. */
+export const isSpoolTemplate = ({ user, name }: Pick<LeafSpoolOptions, "user" | "name">): boolean =>
+  user === "*" && name === null;
 
 /** The directory of a spool's files. */
 export function spoolDirectory({ dir }: SpoolOptions, storeDir: string | null): string {
   return dir ?? (storeDir === null ? "spool" : `${storeDir}/spool`);
 }
+
+const ofAnyName = (subject: string): string => withName(subject, "a") ?? subject;
 
 /** What is wrong with a spool's lists of subjects, or null. */
 export function spoolSubjectsFault({
@@ -47,7 +56,9 @@ export function spoolSubjectsFault({
       text: 'a spool needs subjects, such as subjects: ["telemetry.>"]',
     };
   const unused = latest.find(
-    (one) => !one.startsWith("$MQTT.") && !subjects.some((own) => textsCollide(own, one)),
+    (one) =>
+      !one.startsWith("$MQTT.") &&
+      !subjects.some((own) => textsCollide(ofAnyName(own), ofAnyName(one))),
   );
   return unused === undefined
     ? null

@@ -118,7 +118,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this,
     async (directory) => (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
     () => (this.origin?.file ? resolve(this.origin.file) : ""),
-    () => import("./node/spool/moved-spools.ts"),
+    () => import("./node/spool/extras.ts"),
   );
   readonly mqtt: MqttSlot = new MqttSlot(this);
   readonly roster: RosterSlot = new RosterSlot(this);

@@ -43,8 +43,16 @@ export function assign<W extends Claim, F extends Claim>(
   found: readonly F[],
 ): Map<W, F> {
   const pairs = new Map<W, F>();
+  if (found.length === 0) return pairs;
   const free = new Set(found);
-  const candidates = (one: W): F[] => [...free].filter((other) => mayTake(one, other));
+  const groups = new Map<string, F[]>();
+  for (const other of found) {
+    const group = groups.get(groupOf(other));
+    if (group === undefined) groups.set(groupOf(other), [other]);
+    else group.push(other);
+  }
+  const candidates = (one: W): F[] =>
+    (groups.get(groupOf(one)) ?? []).filter((other) => free.has(other) && mayTake(one, other));
   const pair = (one: W, other: F | undefined): void => {
     if (other !== undefined && free.delete(other)) pairs.set(one, other);
   };
@@ -62,6 +70,11 @@ export function assign<W extends Claim, F extends Claim>(
     if (left.length === 1 && rivals.length === 1) pair(one, left[0]);
   }
   return pairs;
+}
+
+/** The spool of a leaf node is paired only with the same peer, so thousands need no search. */
+function groupOf({ owner: { kind, account, peers } }: Claim): string {
+  return kind === "leaf" ? JSON.stringify([account, ...peers.toSorted()]) : account;
 }
 
 function isAlike({ owner: a }: Claim, { owner: b }: Claim): boolean {

@@ -13,7 +13,10 @@ import {
 
 const VERSION = 1;
 const OWNER_FILE = "spool.json";
-/** Asks the running server to purge the subject that the file contains. */
+/**
+ * In a spool's folder, it asks the running server to purge the subject that it contains. In the
+ * directory, it asks the server to look into all folders now.
+ */
 export const PURGE_FILE = "purge";
 
 /** What a spool belongs to. It holds no secrets. */
@@ -40,8 +43,11 @@ export interface FolderEntry {
 }
 
 /** Throws a `StorageError` if the directory cannot be read or has a newer format. */
-export function readFolders(disk: Disk): FolderEntry[] {
-  const folders = disk.list("").filter(isFolderName).sort();
+export function readFolders(disk: Disk, isWanted = (_folder: string) => true): FolderEntry[] {
+  const folders = disk
+    .list("")
+    .filter((name) => isFolderName(name) && isWanted(name))
+    .sort();
   return folders.map((folder) => ({ folder, owner: readOwner(disk, `${folder}/${OWNER_FILE}`) }));
 }
 
@@ -72,9 +78,27 @@ function readOwner(disk: Disk, path: string): SpoolOwner | null {
   };
 }
 
+const bytesOf = (owner: SpoolOwner): Uint8Array =>
+  utf8Bytes(`${JSON.stringify({ version: VERSION, ...owner })}\n`);
+
 export function writeOwner(disk: Disk, folder: string, owner: SpoolOwner): Steps {
-  const json = `${JSON.stringify({ version: VERSION, ...owner })}\n`;
-  return replaceFile(disk, `${folder}/${OWNER_FILE}`, utf8Bytes(json));
+  return replaceFile(disk, `${folder}/${OWNER_FILE}`, bytesOf(owner));
+}
+
+/** For a folder without a valid owner. The first step writes the file, so a crash rarely precedes it. */
+export function* createOwner(disk: Disk, folder: string, owner: SpoolOwner): Steps {
+  const [path, bytes] = [`${folder}/${OWNER_FILE}`, bytesOf(owner)];
+  yield (done) => disk.write(path, 0, bytes, done);
+  if (disk.size(path) > bytes.length) disk.truncate(path, bytes.length);
+  yield (done) => disk.sync(path, done);
+  yield (done) => disk.syncFolder(folder, done);
+}
+
+/** The folder of a spool that a template makes. Its hash covers the exact account and name. */
+export function deviceFolderName({ account, peers }: SpoolOwner): string {
+  const readable = `${account.slice(0, 12)}_${peers[0] ?? ""}`.replace(/[^\w-]/g, "_").slice(0, 64);
+  const exact = folderName(JSON.stringify([account, ...peers]));
+  return readable + exact.slice(exact.lastIndexOf("-"));
 }
 
 /**

@@ -1,6 +1,8 @@
 /** Store and forward for one link: a durable queue, and the sender that empties it. */
 export { assign, isSameLink, isSameServer } from "./assign.ts";
 export {
+  createOwner,
+  deviceFolderName,
   type FolderEntry,
   loginChecksum,
   newFolderName,
@@ -16,6 +18,7 @@ export { withRemainingExpiry } from "./mqtt-expiry.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
 export { SpoolRecord } from "./record.ts";
 export { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./sending/peer.ts";
+export { SharedLimit } from "./shared-limit.ts";
 export { readSnapshot } from "./snapshot.ts";
 export { copyOldest } from "./transfer.ts";
 export type * from "./types.ts";

@@ -56,6 +56,7 @@ export class SpoolQueue {
   readonly #label: string;
   readonly #writer: RecordWriter;
   readonly #record = new SpoolRecord();
+  readonly #oldest = { seq: 0, time: 0 };
   #bytes = 0;
   /** The log's number of lost records when `#bytes` was counted. */
   #lost = 0;
@@ -103,12 +104,19 @@ export class SpoolQueue {
   }
 
   /** Jumps of the date do not count. */
-  ageOf({ seq, time }: SpoolRecord): Millis {
+  ageOf({ seq, time }: Pick<SpoolRecord, "seq" | "time">): Millis {
     return Math.max(0, this.#clock.date() - this.#clock.dateOf(seq, time));
   }
 
   get oldestAge(): Millis {
-    return this.next(0, this.#record) ? this.ageOf(this.#record) : 0;
+    // Monitoring asks again and again, which must not open the files of an idle spool.
+    const oldest = this.#oldest;
+    if (!this.has(oldest.seq)) {
+      if (!this.next(0, this.#record)) return 0;
+      oldest.seq = this.#record.seq;
+      oldest.time = this.#record.time;
+    }
+    return this.ageOf(oldest);
   }
 
   /** Records a jump of the date, so that the next run does not mistake it for downtime. */

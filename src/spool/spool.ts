@@ -14,6 +14,7 @@ import { type QueuePlace, type SpoolHost, SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
 import type { Peer, Refusal } from "./sending/peer.ts";
 import { Lane, Sender, type SenderOwner } from "./sending/sender.ts";
+import type { SharedLimit } from "./shared-limit.ts";
 import { SubjectIndex } from "./subject-index.ts";
 import type { DiscardReason, Removal, SpoolEvent, SpoolSettings, SpoolState } from "./types.ts";
 
@@ -22,8 +23,8 @@ const MAX_UNWRITTEN_BYTES = 64 * 1024 * 1024;
 const URGENT_RESERVE_BYTES = 8 * 1024 * 1024;
 /** Publishers wait while more than this is queued for a slow disk. */
 const MAX_PENDING_BYTES = 8 * 1024 * 1024;
-/** How often a spool with messages checks their age, the clock and requests to purge. */
-const UPKEEP_INTERVAL: Millis = 500;
+/** Messages that expire one after the other are discarded together, at this interval. */
+const EXPIRY_INTERVAL: Millis = 500;
 const MAX_EXPIRED_AT_ONCE = 16_384;
 const MAX_LOGGED_CAUSES = 64;
 /** Discards and refusals are logged again after this time without one. */
@@ -59,11 +60,11 @@ export class Spool implements SenderOwner {
   /** A sync was requested for the messages up to this sequence. */
   #syncRequested = 0;
   #syncAt: Millis = Infinity;
-  #upkeepAt: Millis = 0;
+  #shared: SharedLimit | null = null;
   #wakeAt: Millis = Infinity;
   #cancelWake: (() => void) | null = null;
   /** The request file has been handled, or is from an earlier run, and still awaits its removal. */
-  #isPurgeStale = true;
+  #isPurgeStale: boolean;
   #isClosed = false;
 
   /** Opens or creates a spool. Throws a `StorageError` if its files cannot be read. */
@@ -81,7 +82,8 @@ export class Spool implements SenderOwner {
     this.stored = new StoredSubjects(this.queue.log);
     this.index = this.#newIndex();
     this.#lastSize = this.queue.recoveredSize;
-    this.#removePurgeRequest();
+    this.#isPurgeStale = place.disk.size(`${place.folder}/${PURGE_FILE}`) >= 0;
+    if (this.#isPurgeStale) this.#removePurgeRequest();
     this.#applyLimits();
   }
 
@@ -143,6 +145,11 @@ export class Spool implements SenderOwner {
     }
     this.#lastSize = size;
     if (this.#exceeded(1, size) !== null && !this.#makeRoom(m, size)) return false;
+    if (this.#shared?.reserve(this, size - this.index.replacedSize(m)) === false) {
+      this.#hasOverflowed = true;
+      this.#countDiscard("maxBytes", this.#shared.cause);
+      return false;
+    }
     queue.append(m, served, size);
     if (this.#maySend) {
       if (!this.index.urgent.isEmpty) this.#senders[URGENT]?.sendNewest();
@@ -150,6 +157,22 @@ export class Spool implements SenderOwner {
     }
     if (this.index.isUsed) this.index.appended(m, log.lastSeq);
     return true;
+  }
+
+  /** Counts the spool against a limit that it shares with others, or against none. */
+  share(limit: SharedLimit | null): void {
+    this.#shared?.report(this, 0);
+    this.#shared = limit;
+    limit?.report(this, this.queue.bytes);
+  }
+
+  /** Evicts the oldest messages for a shared limit, urgent ones last. */
+  shrinkTo(bytes: number, cause: string): void {
+    const { queue } = this;
+    while (queue.count > 0 && queue.bytes > bytes) {
+      this.#hasOverflowed = true;
+      this.#remove(this.index.oldestOrdinary() || queue.log.index.next(0), "maxBytes", cause);
+    }
   }
 
   connect(peerOf: (isUrgent: boolean) => Peer): void {
@@ -191,12 +214,11 @@ export class Spool implements SenderOwner {
   run(): void {
     if (this.#isClosed) return;
     const now = this.#host.now();
-    const { queue } = this;
-    if (queue.count > 0 && now >= this.#upkeepAt) this.#upkeep(now);
     const nextSend = Math.min(this.index.scan() ? now : Infinity, this.#send(now));
     this.#sync(now);
     this.#report();
-    this.#wake(Math.min(nextSend, this.#syncAt, queue.count > 0 ? this.#upkeepAt : Infinity), now);
+    this.#shared?.report(this, this.queue.bytes);
+    this.#wake(Math.min(nextSend, this.#syncAt, now + this.#untilExpiry), now);
   }
 
   /** Whether the messages up to `seq` are as durable as `sync` promises. */
@@ -232,9 +254,9 @@ export class Spool implements SenderOwner {
     this.#hasOverflowed = false;
   }
 
-  countRemoval(removal: Removal): void {
+  countRemoval(removal: Removal, cause?: string): void {
     if (removal === "replaced") this.#replaced++;
-    else this.#countDiscard(removal);
+    else this.#countDiscard(removal, cause);
   }
 
   refused(key: string, report: string): void {
@@ -356,10 +378,10 @@ export class Spool implements SenderOwner {
   }
 
   /** A message in flight may still arrive, so it is counted only if it is never confirmed. */
-  #remove(seq: number, removal: Removal): void {
+  #remove(seq: number, removal: Removal, cause?: string): void {
     if (!this.queue.remove(seq)) return;
     for (const sender of this.#senders) if (sender.removed(seq, removal)) return;
-    this.countRemoval(removal);
+    this.countRemoval(removal, cause);
   }
 
   /** Discards messages above `max_age`, until the turn is over or the disk has to be read. */
@@ -379,6 +401,13 @@ export class Spool implements SenderOwner {
     return "more";
   }
 
+  get #untilExpiry(): Millis {
+    const { queue, settings } = this;
+    if (settings.maxAge === 0 || queue.count === 0) return Infinity;
+    const age = this.#record.seq > 0 ? queue.ageOf(this.#record) : Infinity;
+    return Math.max(settings.maxAge - age, EXPIRY_INTERVAL);
+  }
+
   #sync(now: Millis): void {
     const { log } = this.queue;
     if (this.#syncRequested === log.lastSeq) return;
@@ -393,8 +422,8 @@ export class Spool implements SenderOwner {
     });
   }
 
-  #upkeep(now: Millis): void {
-    this.#upkeepAt = now + UPKEEP_INTERVAL;
+  /** Checks the clock and requests to purge. Call it now and then while the spool has messages. */
+  upkeep(): void {
     this.queue.checkClock();
     const { disk, folder, label } = this.#place;
     const path = `${folder}/${PURGE_FILE}`;

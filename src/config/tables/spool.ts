@@ -1,7 +1,12 @@
 /** The option tables of a remote's `spool` and of a hub's `leafnodes.spools`. */
-import type { Millis } from "../../core/index.ts";
+import { type Millis, NAME_RULE, withName } from "../../core/index.ts";
 import { type ConfigNode, display } from "../language/value.ts";
-import { type LeafSpoolOptions, type SpoolOptions, spoolSubjectsFault } from "../spool-options.ts";
+import {
+  isSpoolTemplate,
+  type LeafSpoolOptions,
+  type SpoolOptions,
+  spoolSubjectsFault,
+} from "../spool-options.ts";
 import { flag, integer, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
 import { block, defineSchema, type Kind, type Reading, type Row, type Rows } from "./rows.ts";
@@ -10,6 +15,8 @@ import { SHAPING_OVERRIDES } from "./leaf/shaping.ts";
 
 /** A smaller spool could not hold a single message with its generated ID. */
 const MIN_BYTES = 128;
+const MAX_TOTAL_BYTES = { file: 10 * 2 ** 30, memory: 2 ** 30 };
+const MAX_DEVICES = 50_000;
 
 /** Reports wrong types in plain words instead of Go's. */
 const plainly = <T>(kind: Kind<T>): Kind<T> => ({
@@ -113,28 +120,59 @@ export const spool: Kind<SpoolOptions> = plainly(
   block(defineSchema({ name: "leafnodes.spool", computed: {}, rows: ROWS, finish: checkSubjects })),
 );
 
+function checkExplicit(entry: LeafSpoolOptions, node: ConfigNode, reading: Reading): void {
+  const { user, subjects, latest, maxTotalBytes, maxDevices } = entry;
+  const template = 'a template, which has user: "*" and no name';
+  if ((maxTotalBytes ?? maxDevices) !== undefined)
+    reading.error(node, `max_total_bytes and max_devices apply only to ${template}`);
+  if (user === "*" || entry.name === "*")
+    reading.plainWarning(node, `"*" is no wildcard in this spool, because it is not ${template}`);
+  else if ([...subjects, ...latest].some((one) => withName(one, user ?? "") === null)) {
+    const why = user === null ? "the spool has no user" : NAME_RULE;
+    reading.plainWarning(node, `a spool subject with {{name()}} matches nothing: ${why}`);
+  }
+}
+
 const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
   name: "leafnodes.spools",
   computed: {},
   rows: {
-    user: row<string | null>(text, null, "The user name or public nkey of the leaf node's login."),
+    user: row<string | null>(
+      text,
+      null,
+      'The user name, public nkey or JWT name of the leaf node\'s login. `"*"` makes the entry a template, which gives each login a spool of its own.',
+    ),
     name: row<string | null>(text, null, "The leaf node's `server_name`."),
     account: row<string | null>(
       text,
       null,
-      "The account that the leaf node binds to. Defaults to that of `user`, or else to the default account of leaf nodes.",
+      "The account that the leaf node binds to. Defaults to that of `user`, or else to the default account of leaf nodes. A template defaults to all accounts except the system account.",
     ),
     ...ROWS,
     subjects: {
       ...ROWS.subjects,
-      doc: "The subjects to store and forward. May be omitted if the entry only sets `urgent`, `linger` or `max_bandwidth`; it then stores nothing.",
+      doc: "The subjects to store and forward. `{{name()}}` stands for the name of the login. May be omitted if the entry only sets `urgent`, `linger` or `max_bandwidth`; it then stores nothing.",
     },
+    max_total_bytes: row<number | undefined>(
+      amount(ownSize, MIN_BYTES),
+      undefined,
+      "Maximum stored size of all spools of a template together. Defaults to 10 GB, or to 1 GB with `store: memory`. 0 means no limit.",
+    ),
+    max_devices: row<number | undefined>(
+      amount(integer),
+      undefined,
+      "Maximum number of spools that a template makes. Defaults to 50,000. 0 means no limit.",
+    ),
     ...SHAPING_OVERRIDES,
   },
   finish(draft, node, reading) {
     // An entry without subjects only shapes the link.
     if (draft.latest.length > 0 || (draft.urgent ?? draft.linger ?? draft.maxBandwidth) === null)
       checkSubjects(draft, node, reading);
+    if (isSpoolTemplate(draft)) {
+      draft.maxTotalBytes ??= MAX_TOTAL_BYTES[draft.store];
+      draft.maxDevices ??= MAX_DEVICES;
+    } else checkExplicit(draft, node, reading);
     if (draft.user !== null || draft.name !== null) return;
     reading.error(node, "a spool for a leaf node needs its user or its name");
   },

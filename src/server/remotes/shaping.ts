@@ -1,7 +1,8 @@
 /** Applies `urgent`, `linger` and `max_bandwidth` to a server's leaf links. */
 import type { Options } from "../../config/index.ts";
 import type { BaseEngine, Link } from "../../core/index.ts";
-import { isEntryFor } from "../spool/wanted.ts";
+import { authenticatedName, explicitEntries, templateEntry } from "../spool/leaf-entries.ts";
+import { namedSubjects } from "../spool/wanted.ts";
 import type { LeafRemotes } from "./leaf-remotes.ts";
 
 interface ShapingServer {
@@ -14,11 +15,14 @@ interface ShapingServer {
 export function shapeIncoming({ engine, options }: ShapingServer, link: Link): void {
   if (link.leaf?.solicited !== false) return;
   const all = options.leafnodes;
-  const entries = all.spools.filter((entry) => isEntryFor(entry, link));
+  const entries = explicitEntries(all.spools, link);
   // A spool and its link must agree on what is urgent.
-  const own = entries.find(({ subjects }) => subjects.length > 0) ?? entries[0];
+  const explicit = entries.find(({ subjects }) => subjects.length > 0) ?? entries[0];
+  const own =
+    explicit ?? templateEntry(all.spools, link.account.name, engine.options.systemAccount);
+  const name = explicit === undefined ? authenticatedName(link) : explicit.user;
   engine.protocols.leaf.shape(link, {
-    urgent: own?.urgent ?? all.urgent,
+    urgent: namedSubjects(own?.urgent ?? all.urgent, name),
     linger: own?.linger ?? all.linger,
     maxBandwidth: own?.maxBandwidth ?? all.maxBandwidth,
   });

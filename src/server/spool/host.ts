@@ -3,13 +3,18 @@ import { FeaturePort, type LogLevel, type Millis } from "../../core/index.ts";
 import type { SpoolHost } from "../../spool/index.ts";
 import type { SpoolServer } from "./slot.ts";
 
+const ignore = (): void => {};
+
 export class ServerSpoolHost implements SpoolHost {
   readonly port: FeaturePort;
+  /** Makes the spool that uses this host run before the next flush. */
+  wake = ignore;
   readonly #server: SpoolServer;
 
-  constructor(server: SpoolServer) {
+  /** Each spool has a host of its own, and all of them share one port. */
+  constructor(server: SpoolServer, port = new FeaturePort(server.engine, "a spool")) {
     this.#server = server;
-    this.port = new FeaturePort(server.engine, "a spool");
+    this.port = port;
   }
 
   /** A batch of input shares the engine's time, which saves a system call per message. */
@@ -31,13 +36,20 @@ export class ServerSpoolHost implements SpoolHost {
   }
 
   defer(task: () => void): void {
-    this.port.defer(task);
+    this.port.defer(this.#waking(task));
   }
 
   after(delay: Millis, task: () => void): () => void {
-    const timer = this.port.timer(task);
+    const timer = this.port.timer(this.#waking(task));
     timer.set(this.#server.platform.clock.now() + delay);
     this.port.requestFlush();
     return () => timer.cancel();
+  }
+
+  #waking(task: () => void): () => void {
+    return () => {
+      this.wake();
+      task();
+    };
   }
 }

@@ -51,6 +51,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   remoteId: number | null = null;
   /** The spool has been configured, and so was part of a running configuration. */
   wasUsed = false;
+  /** The spool takes messages. */
+  isActive = false;
   learned = noLimits();
   readonly #account: Account;
   #selection: Selection;
@@ -142,7 +144,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   configure(wanted: WantedSpool): void {
     this.#unsubscribe();
     this.wanted = wanted;
-    this.wasUsed = true;
+    this.wasUsed = this.isActive = true;
+    this.wake();
     this.#selection = new Selection(wanted);
     this.learned = noLimits();
     this.spool.configure(settingsOf(wanted));
@@ -171,6 +174,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const absent = this.#absentLink.leaf;
     if (leaf === null || absent === null) return;
     leaf.relay = this;
+    this.wake();
     const { options, policy } = this.wanted;
     const shared = (this.#peer = new SpoolLink(this, link));
     shared.hub.configure(options.subjects.map(utf8ToLatin1));
@@ -185,6 +189,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     if (peer === null) return;
     this.spool.disconnect();
     this.#peer = null;
+    this.wake();
     peer.close(reason);
     peer.leaf.relay = null;
     this.#announce();
@@ -192,8 +197,14 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   /** Takes no more messages. */
   detach(): void {
+    this.isActive = false;
     this.disconnect();
     this.#unsubscribe();
+  }
+
+  /** Call it after anything that may give the spool work. Only then does it run before the flush. */
+  wake(): void {
+    this.host.wake();
   }
 
   run(): void {
@@ -210,18 +221,21 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   incoming(m: Message): Message | null {
-    return this.#peer === null ? m : this.#peer.incoming(m);
+    const rest = this.#peer === null ? m : this.#peer.incoming(m);
+    if (rest !== m) this.wake();
+    return rest;
   }
 
   subscribed(subject: Latin1, queue: Latin1): void {
     // Inboxes come and go all the time, and each could start a rescan.
     if (subject.startsWith("_INBOX.") && !this.covers(subject)) return;
     if (queue === "") this.#peer?.hub.subscribed(subject);
-    this.spool.reconsider(subject);
+    this.reconsider(subject);
   }
 
   reconsider(pattern: Latin1): void {
     this.spool.reconsider(pattern);
+    this.wake();
   }
 
   #take(source: Link | null, m: Message, index: number): number {
@@ -234,6 +248,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     }
     const { queues } = this.#account.resolve(m).result;
     const isStored = this.spool.add(m, queues.length === 0 ? "" : servedGroups(source, m, queues));
+    this.wake();
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
   }

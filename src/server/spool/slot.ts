@@ -6,13 +6,10 @@ import type { LeafPlatform } from "../platform.ts";
 import type { Events } from "../program/events.ts";
 import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
 import { StartError } from "../start-error.ts";
+import type { LeafSpools } from "./leaf-spools.ts";
 import type { SpoolService } from "./service.ts";
-import {
-  type SpoolsOptions,
-  type SubjectPolicy,
-  type WantedSpool,
-  wantedSpools,
-} from "./wanted.ts";
+import type { Plan } from "./store.ts";
+import type { SpoolsOptions, SubjectPolicy, WantedRemotes, WantedSpool } from "./wanted.ts";
 
 export interface SpoolServer {
   readonly engine: BaseEngine;
@@ -34,8 +31,9 @@ export interface LockedDisk extends Disk {
 /** Creates and locks a directory. Rejects with an error whose message is fit for the log. */
 export type OpenDisk = (directory: string) => Promise<LockedDisk>;
 
-/** Follows spools to a new directory, on a platform that has several. */
-export interface SpoolMover {
+/** What a browser does without: spools for incoming leaf nodes, and following a new directory. */
+export interface SpoolExtras {
+  readonly LeafSpools: typeof LeafSpools;
   adoptMovedSpools(
     server: SpoolServer,
     wanted: readonly WantedSpool[],
@@ -51,26 +49,26 @@ export class SpoolSlot extends FeatureSlot {
   readonly #server: SpoolServer;
   readonly #openDisk: OpenDisk;
   readonly #configFile: () => string;
-  readonly #loadMover: (() => Promise<SpoolMover>) | undefined;
+  readonly #loadExtras: (() => Promise<SpoolExtras>) | undefined;
 
   /** `configFile` returns an absolute path, or "" if the options come from no file. */
   constructor(
     server: SpoolServer,
     openDisk: OpenDisk,
     configFile: () => string,
-    loadMover?: () => Promise<SpoolMover>,
+    loadExtras?: () => Promise<SpoolExtras>,
   ) {
     super();
     this.#server = server;
     this.#openDisk = openDisk;
     this.#configFile = configFile;
-    this.#loadMover = loadMover;
+    this.#loadExtras = loadExtras;
   }
 
   start(): Promise<void> {
     const { options } = this.#server;
     return this.#change(
-      () => wantedSpools(options, options.leafnodes.remotes, this.#server.mqtt?.spoolPolicy),
+      () => [options, options.leafnodes.remotes],
       () => (this.hasStarted = true),
     );
   }
@@ -85,47 +83,74 @@ export class SpoolSlot extends FeatureSlot {
       const { remotes } = options.leafnodes;
       const isSameList = remotes === server.options.leafnodes.remotes;
       const kept = server.remotes.all.filter((remote) => isSameList || remote.addedByProgram);
-      return wantedSpools(
-        options,
-        [...(isSameList ? [] : remotes), ...kept],
-        server.mqtt?.spoolPolicy,
-      );
+      return [options, [...(isSameList ? [] : remotes), ...kept]];
     }, apply);
   }
 
   /** A program added or removed a remote. A failure is logged, and `settled` rejects with it. */
   remotesChanged(): void {
     const server = this.#server;
-    const wanted = (): WantedSpool[] =>
-      wantedSpools(server.options, server.remotes.all, server.mqtt?.spoolPolicy);
-    const change = this.#change(wanted, () => {});
+    const change = this.#change(
+      () => [server.options, server.remotes.all],
+      () => {},
+    );
     this.settled = change;
     change.catch((error: unknown) => server.log("error", "", messageOf(error)));
+  }
+
+  /**
+   * Deletes the spool that a template has made for a login, unless a link uses it. Resolves with the
+   * number of messages that it held.
+   */
+  async forget(account: string, name: string): Promise<number> {
+    let discarded = 0;
+    await this.inTurn(async () => {
+      discarded = (await this.service?.leaves?.forget(account, name)) ?? 0;
+    });
+    return discarded;
   }
 
   /** Resolves when the spools of remotes that a program added are open. */
   settled: Promise<void> = Promise.resolve();
 
-  #change(wanted: () => WantedSpool[], apply: () => void): Promise<void> {
-    return this.inTurn(() => this.#switchTo(wanted(), apply));
+  #change(sources: () => [SpoolsOptions, WantedRemotes], apply: () => void): Promise<void> {
+    return this.inTurn(() => this.#switchTo(...sources(), apply));
   }
 
-  async #switchTo(wanted: readonly WantedSpool[], apply: () => void): Promise<void> {
-    if (this.isStopped || (wanted.length === 0 && this.service === null)) return apply();
-    const { SpoolService } = await import("./service.ts");
-    const mover = await this.#loadMover?.();
+  async #switchTo(
+    options: SpoolsOptions,
+    remotes: WantedRemotes,
+    apply: () => void,
+  ): Promise<void> {
+    const hasSpools =
+      remotes.some((one) => ("identity" in one ? one.options : one).spool !== null) ||
+      options.leafnodes.spools.some(({ subjects }) => subjects.length > 0);
+    if (this.isStopped || (!hasSpools && this.service === null)) return apply();
+    const { SpoolService, wantedSpools } = await import("./service.ts");
+    const wanted = wantedSpools(options, remotes, this.#server.mqtt?.spoolPolicy);
+    const extras = await this.#loadExtras?.();
     if (this.service === null)
-      await mover?.adoptMovedSpools(this.#server, wanted, this.#configFile());
-    const service = (this.service ??= new SpoolService(this.#server, this.#openDisk));
+      await extras?.adoptMovedSpools(this.#server, wanted, this.#configFile());
+    const service = (this.service ??= new SpoolService(this.#server, this.#openDisk, extras));
+    let isCommitted = false;
     try {
-      const plan = await service.prepare(wanted, this.#configFile()).catch((error: unknown) => {
-        throw new StartError("STORE_FAILED", `Can't open the spool: ${messageOf(error)}`, error);
-      });
+      const configured = await service.prepare(wanted, this.#configFile()).catch(cannotOpen);
+      let plan: Plan;
+      try {
+        plan = service.plan(configured);
+      } catch (error) {
+        return cannotOpen(error);
+      }
       apply();
-      service.commit(plan);
-      mover?.rememberSpools(wanted, this.#configFile());
+      service.commit(configured, plan);
+      isCommitted = true;
+      extras?.rememberSpools(wanted, this.#configFile());
     } finally {
-      await service.closeUnused();
+      await service.closeUnused(isCommitted);
     }
   }
+}
+
+function cannotOpen(error: unknown): never {
+  throw new StartError("STORE_FAILED", `Can't open the spool: ${messageOf(error)}`, error);
 }

@@ -2,6 +2,7 @@
 import {
   allNkeys,
   allUsers,
+  isSpoolTemplate,
   type LeafRemoteOptions,
   type LeafSpoolOptions,
   type Options,
@@ -9,7 +10,7 @@ import {
   spoolDirectory,
   type SpoolOptions,
 } from "../../config/index.ts";
-import type { Latin1, Link } from "../../core/index.ts";
+import { type Latin1, type Link, withName } from "../../core/index.ts";
 import type { SpoolOwner } from "../../spool/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 
@@ -38,12 +39,21 @@ export interface WantedSpool {
   readonly remote: IdentifiedRemote | null;
   /** Set for a hub's spool. */
   readonly leaf: LeafSpoolOptions | null;
+  /** A template is not opened. Each device gets a copy of it, whose `template` is the original. */
+  readonly isTemplate: boolean;
+  readonly template: WantedSpool | null;
+  /** The name of a new folder, if it is fixed. */
+  readonly folder?: string;
+  /** All of `leafnodes.spools`. */
+  readonly entries: readonly LeafSpoolOptions[];
 }
 
 interface IdentifiedRemote {
   readonly identity: string;
   readonly options: LeafRemoteOptions;
 }
+
+export type WantedRemotes = readonly (LeafRemoteOptions | IdentifiedRemote)[];
 
 /** The server's options that decide which spools it has. */
 export interface SpoolsOptions extends Pick<
@@ -55,12 +65,13 @@ export interface SpoolsOptions extends Pick<
 
 export function wantedSpools(
   all: SpoolsOptions,
-  remotes: readonly (LeafRemoteOptions | IdentifiedRemote)[],
+  remotes: WantedRemotes,
   policy = NO_COPIES,
 ): WantedSpool[] {
   const common = { server: all.serverName ?? "", config: "", removed: false };
   const directoryOf = (options: SpoolOptions): string =>
     options.store === "memory" ? "" : spoolDirectory(options, all.storeDir);
+  const shared = { policy, template: null, entries: all.leafnodes.spools };
   const wanted = new Map<unknown, WantedSpool>();
   for (const one of remotes) {
     const remote = "identity" in one ? one : { identity: remoteIdentity(one), options: one };
@@ -71,18 +82,38 @@ export function wantedSpools(
     const login = credentials ?? urls.find((url) => url.password !== null)?.user ?? "";
     const owner = { ...common, kind: "remote", account, peers, login } as const;
     const place = { directory: directoryOf(options), peer: peers[0] ?? "" };
-    wanted.set(remote.identity, { policy, options, urgent, owner, ...place, remote, leaf: null });
+    wanted.set(remote.identity, {
+      ...shared,
+      options,
+      urgent,
+      owner,
+      ...place,
+      remote,
+      leaf: null,
+      isTemplate: false,
+    });
   }
+  const accountOf = accountFinder(all);
   for (const leaf of all.leafnodes.spools) {
     if (leaf.subjects.length === 0) continue;
-    const urgent = leaf.urgent ?? all.leafnodes.urgent;
-    const peers = [leaf.user && `user ${leaf.user}`, leaf.name && `leaf ${leaf.name}`].flatMap(
-      (name) => name ?? [],
-    );
-    const account = accountOf(leaf, all);
-    const owner = { ...common, kind: "leaf", account, peers, login: "" } as const;
+    const isTemplate = isSpoolTemplate(leaf);
+    const named = (subjects: readonly string[]): readonly string[] =>
+      isTemplate ? subjects : namedSubjects(subjects, leaf.user);
+    const options = { ...leaf, subjects: named(leaf.subjects), latest: named(leaf.latest) };
+    const urgent = named(leaf.urgent ?? all.leafnodes.urgent);
+    const peers = peersOf(leaf);
+    const owner = { ...common, kind: "leaf", account: accountOf(leaf), peers, login: "" } as const;
     const place = { directory: directoryOf(leaf), peer: peers.join(", ") };
-    wanted.set(leaf, { policy, options: leaf, urgent, owner, ...place, remote: null, leaf });
+    wanted.set(leaf, {
+      ...shared,
+      options,
+      urgent,
+      owner,
+      ...place,
+      remote: null,
+      leaf,
+      isTemplate,
+    });
   }
   return [...wanted.values()].map((one) => ({
     ...one,
@@ -90,22 +121,24 @@ export function wantedSpools(
   }));
 }
 
-/** Whether an entry of `leafnodes.spools` names the leaf node behind an incoming link. */
-export function isEntryFor({ user, name, account }: LeafSpoolOptions, link: Link): boolean {
-  // The identity is proven, whereas the user in a CONNECT may be only a claim.
-  const proven = /^\w+:(.*)$/s.exec(link.user?.identity ?? "")?.[1];
-  const isInAccount = account === null || account === link.account.name;
-  return isInAccount && (user ?? proven) === proven && (name ?? link.name) === link.name;
+/** Expands `{{name()}}`, and leaves out the subjects in which the name cannot stand. */
+export function namedSubjects(subjects: readonly string[], name: string | null): readonly string[] {
+  if (subjects.length === 0 || name === null) return subjects;
+  return subjects.flatMap((one) => withName(one, name) ?? []);
 }
 
-function accountOf({ account, user }: LeafSpoolOptions, options: SpoolsOptions): string {
+export function peersOf({ user, name }: Pick<LeafSpoolOptions, "user" | "name">): string[] {
+  return [user && `user ${user}`, name && `leaf ${name}`].flatMap((peer) => peer ?? []);
+}
+
+function accountFinder(options: SpoolsOptions): (entry: LeafSpoolOptions) => string {
+  if (options.leafnodes.spools.length === 0) return () => "$G";
   const { authorization } = options.leafnodes;
-  const users = [...(authorization?.users ?? []), ...allUsers(options)];
-  return (
-    account ??
-    users.find((one) => one.user === user)?.account ??
-    allNkeys(options).find((one) => one.nkey === user)?.account ??
-    authorization?.account ??
-    "$G"
-  );
+  const accounts = new Map<string | null, string>();
+  const logins = [...(authorization?.users ?? []), ...allUsers(options), ...allNkeys(options)];
+  for (const login of logins) {
+    const user = "user" in login ? login.user : login.nkey;
+    if (!accounts.has(user) && login.account) accounts.set(user, login.account);
+  }
+  return ({ account, user }) => account ?? accounts.get(user) ?? authorization?.account ?? "$G";
 }

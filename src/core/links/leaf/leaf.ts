@@ -287,6 +287,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (engine.options.trace) traceOperation(engine, link, "<<-", verb);
     if (verb === "PONG") {
       gotPong(engine, link);
+      link.leaf?.relay?.wake?.();
       this.#adaptCompression(link);
     } else if (verb === "PING") {
       link.lastActivity = engine.now;

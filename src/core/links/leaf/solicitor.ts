@@ -294,6 +294,7 @@ export class LeafSolicitor {
     const wasSent = leaf.sendFilter;
     this.#spokePermissions(link, fields, leaf.remote);
     if (leaf.receiveFilter === before && leaf.sendFilter === wasSent) return;
+    leaf.relay?.wake?.();
     account.forgetResults();
     if (JSON.stringify(leaf.receiveFilter?.rules) !== JSON.stringify(before?.rules))
       this.#engine.output.announcer.reannounce(link);

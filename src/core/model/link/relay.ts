@@ -13,6 +13,8 @@ export interface Relay {
   claims(m: Message): boolean;
   /** HOT PATH. Sees each message from the peer first. Returns what is left to route, if anything. */
   incoming(m: Message): Message | null;
+  /** The peer has sent a PONG or new permissions, so the relay may have work. */
+  wake?(): void;
   /** The peer subscribed to a subject. */
   subscribed(subject: Latin1, queue: Latin1): void;
   /** A feature's rules for these subjects have changed, so their waiting messages are judged again. */

@@ -17,6 +17,7 @@ import { StorageError } from "../../../storage/index.ts";
 import { NodeDisk, openNodeDisk } from "../../../storage/node/index.ts";
 import { withIdentity } from "../../spool/identity.ts";
 import type { SpoolServer } from "../../spool/slot.ts";
+import { Templates } from "../../spool/templates.ts";
 import type { WantedSpool } from "../../spool/wanted.ts";
 import { knownDirectories, rememberDirectory } from "./known-directories.ts";
 import { moveFolder } from "./move-folder.ts";
@@ -82,7 +83,8 @@ class Search {
   async run(wanted: readonly WantedSpool[]): Promise<void> {
     const reader = new NodeDisk(this.#directory, () => {});
     try {
-      const strays = readFolders(reader).flatMap((entry) => strayOf(entry, wanted));
+      const templates = new Templates(wanted, this.#server.engine.options.systemAccount);
+      const strays = readFolders(reader).flatMap((entry) => strayOf(entry, wanted, templates));
       for (const stray of strays) {
         const obstacle = await this.#adopt(stray).catch(messageOf);
         if (obstacle !== null) this.#name(reader, stray, obstacle);
@@ -146,10 +148,17 @@ class Search {
 }
 
 /** Nothing if the folder belongs to another server. */
-function strayOf({ folder, owner }: FolderEntry, all: readonly WantedSpool[]): Stray[] {
+function strayOf(
+  { folder, owner }: FolderEntry,
+  all: readonly WantedSpool[],
+  templates: Templates,
+): Stray[] {
   const own = all[0]?.owner;
   if (owner === null || own === undefined) return [];
-  const wanted = all.find((one) => isSameLink(one.owner, owner));
+  const wanted =
+    all.find((one) => !one.isTemplate && isSameLink(one.owner, owner)) ??
+    templates.forOwner(owner) ??
+    undefined;
   const mayBeOurs = wanted !== undefined && (owner.server === "" || own.server === "");
   return isSameServer(own, owner) || mayBeOurs ? [{ folder, owner, wanted }] : [];
 }

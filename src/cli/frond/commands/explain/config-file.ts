@@ -9,7 +9,8 @@ import { LATEST_NOTE } from "../../../../monitoring/spools.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { Selection } from "../../../../server/spool/selection.ts";
-import { wantedSpools } from "../../../../server/spool/wanted.ts";
+import { deviceSpool, Templates } from "../../../../server/spool/templates.ts";
+import { type WantedSpool, wantedSpools } from "../../../../server/spool/wanted.ts";
 import type { Target } from "../../client/connect.ts";
 import { configuredServer, noMonitorText, Unreachable } from "../../client/monitoring.ts";
 import type { Answer, Question, Verdict } from "./explainz-types.ts";
@@ -70,9 +71,18 @@ function spoolNotes(options: Options, { account, subject }: Question): string[] 
     (options.mqtt?.port ?? 0) === 0
       ? undefined
       : { withCopies: withMqttCopies, isUnneeded: () => false };
-  return wantedSpools(options, options.leafnodes.remotes, policy)
-    .filter((one) => one.owner.account === account)
-    .filter((one) => new Selection(one).indexOfSubject(bytes, 0, bytes.length) >= 0)
+  const wanted = wantedSpools(options, options.leafnodes.remotes, policy);
+  const takes = (one: WantedSpool | null): boolean =>
+    one !== null && new Selection(one).indexOfSubject(bytes, 0, bytes.length) >= 0;
+  const template = new Templates(wanted, options.systemAccount ?? "$SYS").of(account);
+  // The file does not say which devices have logged in, so each token may be a name.
+  const device = subject
+    .split(".")
+    .map((name) => (template === undefined ? null : deviceSpool(template, account, name)))
+    .find(takes);
+  return wanted
+    .filter((one) => !one.isTemplate && one.owner.account === account && takes(one))
+    .concat(device ? { ...device, peer: "a device that has logged in" } : [])
     .flatMap(({ peer, options: { latest } }) => [
       `the spool for ${peer} keeps messages on this subject until they can cross`,
       ...(latest.some((one) => isTextSubset(subject, one)) ? [LATEST_NOTE] : []),

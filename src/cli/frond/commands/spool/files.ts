@@ -73,6 +73,7 @@ export class StoredSpool {
     if (count === 0) return 0;
     const request = join(this.path, PURGE_FILE);
     writeAtomicallySync(request, subject, { mode: 0o666 });
+    writeAtomicallySync(join(this.#directory, PURGE_FILE), "", { mode: 0o666 });
     for (const end = performance.now() + PURGE_TIMEOUT; existsSync(request);) {
       await sleep(PURGE_POLL_INTERVAL);
       if (performance.now() < end) continue;

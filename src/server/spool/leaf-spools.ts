@@ -1,0 +1,186 @@
+/**
+ * A hub's spools for incoming leaf nodes: finds the spool of a link, and makes one from a template at
+ * a device's first login. A browser does not load this code.
+ */
+import type { LeafSpoolOptions } from "../../config/index.ts";
+import { friendlyBytes, type Link, NAME_RULE, quoteText } from "../../core/index.ts";
+import { createOwner, SharedLimit } from "../../spool/index.ts";
+import { StorageError } from "../../storage/index.ts";
+import { authenticatedName, explicitEntries } from "./leaf-entries.ts";
+import type { LinkSpool } from "./link-spool.ts";
+import type { SpoolServer } from "./slot.ts";
+import { contentOf, type KnownSpool, type SpoolStore } from "./store.ts";
+import { deviceSpool, Templates } from "./templates.ts";
+import { peersOf, type WantedSpool } from "./wanted.ts";
+
+const MAX_LOGGED_NAME = 255;
+
+/** The spools of one template. */
+interface Group {
+  count: number;
+  readonly limit: SharedLimit | null;
+}
+
+export interface LeafSpoolsHost {
+  readonly server: SpoolServer;
+  readonly store: SpoolStore;
+  activate(linked: LinkSpool, wanted: WantedSpool): void;
+  deactivate(linked: LinkSpool): void;
+  /** Looks for the link's spool again. */
+  retry(link: Link): void;
+}
+
+type Owner = Pick<WantedSpool["owner"], "account" | "peers">;
+
+const keyOf = ({ account, peers }: Owner): string => JSON.stringify([account, ...peers]);
+const deviceKey = (account: string, user: string): string =>
+  keyOf({ account, peers: peersOf({ user, name: null }) });
+
+export class LeafSpools {
+  readonly #host: LeafSpoolsHost;
+  readonly #server: SpoolServer;
+  #templates = new Templates([], "");
+  #groups = new Map<WantedSpool | null, Group>();
+  readonly #active = new Map<string, LinkSpool>();
+  /** The keys of the spools that are being closed. A device's folder must not be opened twice. */
+  readonly #closing = new Set<string>();
+  readonly #delayed = new Set<Link>();
+
+  constructor(host: LeafSpoolsHost) {
+    this.#host = host;
+    this.#server = host.server;
+  }
+
+  /** The spools that the templates of a configuration want for the devices that they already know. */
+  devices(configured: readonly WantedSpool[], known: Iterable<KnownSpool>): WantedSpool[] {
+    const templates = this.#templatesOf(configured);
+    const keys = new Set(configured.flatMap((one) => (one.isTemplate ? [] : keyOf(one.owner))));
+    const devices: WantedSpool[] = [];
+    for (const { owner, mayServe } of templates.all.length === 0 ? [] : known) {
+      const device = keys.has(keyOf(owner)) ? null : templates.forOwner(owner);
+      if (device === null || !mayServe(device)) continue;
+      keys.add(keyOf(owner));
+      devices.push(device);
+    }
+    return devices;
+  }
+
+  /** Switches to a configuration. `add` follows for each of its spools, and then `configured`. */
+  configure(configured: readonly WantedSpool[]): void {
+    this.#templates = this.#templatesOf(configured);
+    this.#groups = new Map(this.#templates.all.map((one) => [one, newGroup(one)]));
+    this.#active.clear();
+  }
+
+  /** `opened` are the spools that were not active before. */
+  configured(opened: readonly LinkSpool[]): void {
+    for (const { limit } of this.#groups.values()) limit?.enforce();
+    const queues = opened.flatMap(({ wanted, spool }) => (wanted.template ? spool.queue : []));
+    if (queues.length === 0) return;
+    const sum = (of: "count" | "bytes"): number => queues.reduce((n, queue) => n + queue[of], 0);
+    const content = `${sum("count")} messages (${friendlyBytes(sum("bytes"))})`;
+    this.#server.log("notice", "", `Opened the spools of ${queues.length} devices: ${content}`);
+  }
+
+  add(linked: LinkSpool): void {
+    const { template, owner } = linked.wanted;
+    const group = this.#groups.get(template);
+    if (group !== undefined) group.count++;
+    linked.spool.share(group?.limit ?? null);
+    if (!this.#active.has(keyOf(owner))) this.#active.set(keyOf(owner), linked);
+  }
+
+  /** The spool takes no messages, and is about to be closed. */
+  remove(linked: LinkSpool): void {
+    const { template, owner } = linked.wanted;
+    const key = keyOf(owner);
+    this.#closing.add(key);
+    linked.spool.share(null);
+    if (this.#active.get(key) !== linked) return;
+    this.#active.delete(key);
+    const group = this.#groups.get(template);
+    if (group !== undefined) group.count--;
+  }
+
+  /** The removed spools are closed, so the devices that logged in meanwhile can get new ones. */
+  closed(): void {
+    const delayed = [...this.#delayed];
+    this.#closing.clear();
+    this.#delayed.clear();
+    if (delayed.length === 0) return;
+    this.#server.drive(() => {
+      for (const link of delayed) this.#host.retry(link);
+    });
+  }
+
+  /** The spool of an incoming link. A template makes it if the device has none yet. */
+  find(link: Link): LinkSpool | null {
+    const account = link.account.name;
+    const explicit = explicitEntries(this.#server.options.leafnodes.spools, link);
+    for (const entry of explicit) {
+      const linked = this.#active.get(keyOf({ account, peers: peersOf(entry) }));
+      if (linked !== undefined) return linked;
+    }
+    const template = this.#templates.of(account);
+    if (template === undefined || explicit.some(({ subjects }) => subjects.length === 0))
+      return null;
+    const name = authenticatedName(link);
+    const key = deviceKey(account, name);
+    const known = this.#active.get(key);
+    if (known !== undefined) return known;
+    if (!this.#closing.has(key)) return this.#create(template, link, name);
+    this.#delayed.add(link);
+    return null;
+  }
+
+  /** See `SpoolSlot.forget`. */
+  async forget(account: string, name: string): Promise<number> {
+    const linked = this.#active.get(deviceKey(account, name));
+    if (linked === undefined || linked.wanted.template === null || linked.link !== null) return 0;
+    const { count } = linked.spool.queue;
+    const text = `Deleted ${linked.label}: ${contentOf(linked)} are discarded`;
+    this.#server.log(count > 0 ? "warn" : "notice", "", text);
+    this.#server.drive(() => this.#host.deactivate(linked));
+    await this.#host.store.delete(linked);
+    this.closed();
+    return count;
+  }
+
+  #templatesOf(configured: readonly WantedSpool[]): Templates {
+    return new Templates(configured, this.#server.engine.options.systemAccount);
+  }
+
+  #create(template: WantedSpool, link: Link, name: string): LinkSpool | null {
+    const refuse = (why: string): null => {
+      this.#server.log("warn", link.label, `The leaf node gets no spool: ${why}`);
+      return null;
+    };
+    if (name === "") return refuse("its login has no name");
+    const wanted = deviceSpool(template, link.account.name, name);
+    if (wanted === null) {
+      const quoted = quoteText(name.slice(0, MAX_LOGGED_NAME));
+      return refuse(`{{name()}} cannot stand for ${quoted}: ${NAME_RULE}`);
+    }
+    const { maxDevices = 0 } = template.leaf as LeafSpoolOptions;
+    if (maxDevices > 0 && (this.#groups.get(template)?.count ?? 0) >= maxDevices)
+      return refuse(
+        `max_devices of ${maxDevices} is reached; raise it, or use "frond fleet forget"`,
+      );
+    try {
+      const linked = this.#host.store.create(wanted, createOwner);
+      this.#host.activate(linked, wanted);
+      this.#server.log("notice", "", `Opened ${linked.label}: ${contentOf(linked)}`);
+      return linked;
+    } catch (error) {
+      if (error instanceof StorageError) return refuse(error.message);
+      throw error;
+    }
+  }
+}
+
+function newGroup({ leaf }: WantedSpool): Group {
+  const { maxTotalBytes = 0, discard } = leaf as LeafSpoolOptions;
+  const cause = `max_total_bytes of ${friendlyBytes(maxTotalBytes)} is reached (discard: ${discard})`;
+  const limit = maxTotalBytes === 0 ? null : new SharedLimit(maxTotalBytes, discard, cause);
+  return { count: 0, limit };
+}
