@@ -69,14 +69,7 @@ export function addAuthOperator(auth: Command): void {
       const store = new NscStore();
       outLine(operatorText(store, store.operator(name)));
     });
-  operator
-    .command("config")
-    .description("Print the server options that trust an operator and hold all its accounts")
-    .argument("[name]", "The operator's name")
-    .action((name: string | undefined) => {
-      const store = new NscStore();
-      outLine(configText(store, store.operator(name)));
-    });
+  addConfig(operator);
   operator
     .command("rm")
     .description("Delete an operator and its accounts, but keep their keys")
@@ -86,6 +79,17 @@ export function addAuthOperator(auth: Command): void {
       const store = new NscStore();
       store.remove(store.operator(name).name);
       outLine(`Removed operator ${name}`);
+    });
+}
+
+function addConfig(operator: Command): void {
+  operator
+    .command("config")
+    .description("Print the server options that trust an operator and hold all its accounts")
+    .argument("[name]", "The operator's name")
+    .action((name: string | undefined) => {
+      const store = new NscStore();
+      outLine(configText(store, store.operator(name)));
     });
 }
 
