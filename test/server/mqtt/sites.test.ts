@@ -93,6 +93,19 @@ test("retained messages reach a later subscriber, unless its site denies the cop
   assert.equal((await west.client.message()).payload.length, 50_000);
 });
 
+test("an isolating hub passes no copies between its sites", async (t) => {
+  const hub = await start(t, { leafnodes: { port: -1, isolateLeafnodeInterest: true } });
+  const [east, west] = [await site(t, hub.leafUrl, "east"), await site(t, hub.leafUrl, "west")];
+  await west.client.subscribe("#", 1);
+  await learns(hub, "$MQTT.msgs.>");
+  await natsClient(t, hub)("SUB marker 1\r\n");
+  await learns(east.server, "marker");
+  assert.deepEqual(
+    interestAt(east.server).filter((subject) => subject.startsWith("$MQTT.")),
+    [],
+  );
+});
+
 test("a site does not announce all copies when its store or its link starts", async (t) => {
   const hub = await start(t, HUB);
   const announced: string[] = [];
