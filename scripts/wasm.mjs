@@ -28,10 +28,13 @@ function digest() {
   return hash.digest("hex").slice(0, 16);
 }
 
+/** A literal import would load declarations that replace the global `console`. @param {string} name */
+const compilerPart = (name) => import(`assemblyscript/${name}`);
+
 async function compile() {
-  const { main } = await import("assemblyscript/asc");
-  const { default: binaryen } = await import("assemblyscript/binaryen");
-  const inline = (/** @type {import("assemblyscript/binaryen").default.Module} */ module) => {
+  const { main } = await compilerPart("asc");
+  const { default: binaryen } = await compilerPart("binaryen");
+  const inline = (/** @type {{ optimize: () => void }} */ module) => {
     binaryen.setOptimizeLevel(3);
     binaryen.setShrinkLevel(0);
     binaryen.setAlwaysInlineMaxSize(INLINE_SIZE);
@@ -41,8 +44,9 @@ async function compile() {
   const args = ["assembly/index.ts", "--baseDir", root, "--outFile", "wasm", ...FLAGS.split(" ")];
   const { error } = await main(args, {
     stderr: process.stderr,
-    transforms: [/** @type {any} */ ({ afterCompile: inline })],
-    writeFile: (_name, contents) => void (binary = Buffer.from(contents)),
+    transforms: [{ afterCompile: inline }],
+    writeFile: (/** @type {string} */ _name, /** @type {Uint8Array} */ contents) =>
+      void (binary = Buffer.from(contents)),
   });
   if (error !== null) throw error;
   return binary;
