@@ -369,7 +369,7 @@ declare const ADVANCED_LIMITS: {
     };
     readonly request_values: {
         readonly unit: "count";
-        readonly default: 50000;
+        readonly default: 350000;
         readonly max: number;
         readonly description: "JSON values in one JetStream request, such as filters. An object counts as three more.";
         readonly effect: "The request is refused.";
@@ -377,7 +377,7 @@ declare const ADVANCED_LIMITS: {
     };
     readonly stream_inputs: {
         readonly unit: "count";
-        readonly default: 10000;
+        readonly default: number;
         readonly max: number;
         readonly description: "Subjects, sources and source transforms of one stream together.";
         readonly effect: "A configuration that adds more is refused.";
@@ -385,7 +385,7 @@ declare const ADVANCED_LIMITS: {
     };
     readonly waiting_pulls: {
         readonly unit: "count";
-        readonly default: 32768;
+        readonly default: number;
         readonly max: number;
         readonly description: "Waiting pull requests of one consumer, even if its `max_waiting` is higher.";
         readonly effect: "The request is refused.";
@@ -403,7 +403,7 @@ declare const ADVANCED_LIMITS: {
         readonly unit: "size";
         readonly default: number;
         readonly max: number;
-        readonly description: "Size of the stream's state or of one consumer in a backup. An unacknowledged message takes about 60 bytes.";
+        readonly description: "Size of the stream's state or of one consumer in a backup, without its unacknowledged messages.";
         readonly effect: "The restore fails.";
         readonly notice: "backups with a larger state or consumer are refused";
     };
@@ -1041,8 +1041,8 @@ interface UiOptions {
     readonly token: string | null;
     readonly maxPages: number;
     readonly keepHistory: boolean;
-    /** Whether NATS users may log in to see messages. */
-    readonly messages: boolean;
+    /** A boolean: whether NATS users may log in to see messages. */
+    readonly messages?: any;
     readonly hosts: readonly string[];
 }
 

@@ -907,20 +907,24 @@ interface BoundsInput {
     readonly tracedHeaders?: number | undefined;
     /**
      * JSON values in one JetStream request, such as filters. An object counts as three more. Default:
-     * `50000`.
+     * `350000`.
      */
     readonly requestValues?: number | undefined;
-    /** Subjects, sources and source transforms of one stream together. Default: `10000`. */
+    /**
+     * Subjects, sources and source transforms of one stream together. It can only be lowered.
+     * Default: `1048576`.
+     */
     readonly streamInputs?: number | undefined;
     /**
-     * Waiting pull requests of one consumer, even if its `max_waiting` is higher. Default: `32768`.
+     * Waiting pull requests of one consumer, even if its `max_waiting` is higher. It can only be
+     * lowered. Default: `1048576`.
      */
     readonly waitingPulls?: number | undefined;
-    /** Maximum length of a `Nats-Schedule` header. Default: `1024`. */
+    /** Maximum length of a `Nats-Schedule` header. It can only be lowered. Default: `65536`. */
     readonly schedulePattern?: number | string | undefined;
     /**
-     * Size of the stream's state or of one consumer in a backup. An unacknowledged message takes
-     * about 60 bytes. Default: `8388608`.
+     * Size of the stream's state or of one consumer in a backup, without its unacknowledged messages.
+     * Default: `67108864`.
      */
     readonly backupEntry?: number | string | undefined;
     /**
@@ -1777,11 +1781,18 @@ interface Fleet {
 }
 
 type LogSink = (level: LogLevel, text: string) => void;
+/**
+ * The `mqtt` block, or a boolean. Booleans match through `valueOf`, and not as a union, so that
+ * `options.mqtt?.port` and `{ ...options.mqtt }` compile.
+ */
+type MqttSwitch = NonNullable<OptionsInput["mqtt"]> & {
+    valueOf?(): boolean | object;
+};
 interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
     /** The client port. By default a free port is chosen; `null` opens none. */
     readonly port?: number | null | undefined;
     /** The listener for MQTT clients. `true` picks a free port, or 1883 with a `configFile`. */
-    readonly mqtt?: OptionsInput["mqtt"] | boolean;
+    readonly mqtt?: MqttSwitch | null | undefined;
     /** Read this configuration file first; the other options override it. */
     readonly configFile?: string | undefined;
     /**
@@ -1908,7 +1919,7 @@ declare class Server {
      * as in `accounts: { OLD: null }`. The listeners' certificate files are read again; a
      * `configFile` is not. Rejects, and changes nothing, if an option cannot change at run time.
      */
-    update(changes: OptionChanges): Promise<void>;
+    update(changes: OptionChanges | StartOptions): Promise<void>;
     /**
      * Explains whether a message on `subject` would cross each leaf link of an account (`$G` by
      * default) and reach each other cluster member, in both directions. Lists every rule that blocks

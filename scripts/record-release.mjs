@@ -1,7 +1,7 @@
 /**
  * Records the names, options, flags and sample stores of this build in `test/release/<name>/`, where
  * the tests hold later builds to them. Run it once per release, after `npm run docs`. Then add the
- * lists of exports and routes, and a sample of each other new format.
+ * lists of exports and routes, a `program.mts`, and a sample of each other new format.
  *
  *     node scripts/record-release.mjs [NAME]     the default name is the package's version
  */

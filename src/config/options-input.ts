@@ -725,20 +725,24 @@ export interface BoundsInput {
   readonly tracedHeaders?: number | undefined;
   /**
    * JSON values in one JetStream request, such as filters. An object counts as three more. Default:
-   * `50000`.
+   * `350000`.
    */
   readonly requestValues?: number | undefined;
-  /** Subjects, sources and source transforms of one stream together. Default: `10000`. */
+  /**
+   * Subjects, sources and source transforms of one stream together. It can only be lowered.
+   * Default: `1048576`.
+   */
   readonly streamInputs?: number | undefined;
   /**
-   * Waiting pull requests of one consumer, even if its `max_waiting` is higher. Default: `32768`.
+   * Waiting pull requests of one consumer, even if its `max_waiting` is higher. It can only be
+   * lowered. Default: `1048576`.
    */
   readonly waitingPulls?: number | undefined;
-  /** Maximum length of a `Nats-Schedule` header. Default: `1024`. */
+  /** Maximum length of a `Nats-Schedule` header. It can only be lowered. Default: `65536`. */
   readonly schedulePattern?: number | string | undefined;
   /**
-   * Size of the stream's state or of one consumer in a backup. An unacknowledged message takes
-   * about 60 bytes. Default: `8388608`.
+   * Size of the stream's state or of one consumer in a backup, without its unacknowledged messages.
+   * Default: `67108864`.
    */
   readonly backupEntry?: number | string | undefined;
   /**

@@ -224,7 +224,7 @@ export class Server {
    * as in `accounts: { OLD: null }`. The listeners' certificate files are read again; a
    * `configFile` is not. Rejects, and changes nothing, if an option cannot change at run time.
    */
-  async update(changes: OptionChanges): Promise<void> {
+  async update(changes: OptionChanges | StartOptions): Promise<void> {
     this.inner.checkRunning();
     await this.#reconfiguration.update(changes);
   }

@@ -395,7 +395,7 @@ export const ADVANCED_LIMITS = {
   },
   request_values: {
     unit: "count",
-    default: 50_000,
+    default: 350_000,
     max: MIB,
     description:
       "JSON values in one JetStream request, such as filters. An object counts as three more.",
@@ -404,7 +404,7 @@ export const ADVANCED_LIMITS = {
   },
   stream_inputs: {
     unit: "count",
-    default: 10_000,
+    default: MIB,
     max: MIB,
     description: "Subjects, sources and source transforms of one stream together.",
     effect: "A configuration that adds more is refused.",
@@ -412,7 +412,7 @@ export const ADVANCED_LIMITS = {
   },
   waiting_pulls: {
     unit: "count",
-    default: 32_768,
+    default: MIB,
     max: MIB,
     description: "Waiting pull requests of one consumer, even if its `max_waiting` is higher.",
     effect: "The request is refused.",
@@ -420,7 +420,7 @@ export const ADVANCED_LIMITS = {
   },
   schedule_pattern: {
     unit: "size",
-    default: KIB,
+    default: 64 * KIB,
     max: 64 * KIB,
     description: "Maximum length of a `Nats-Schedule` header.",
     effect: "The message is refused.",
@@ -428,10 +428,10 @@ export const ADVANCED_LIMITS = {
   },
   backup_entry: {
     unit: "size",
-    default: 8 * MIB,
+    default: 64 * MIB,
     max: 256 * MIB,
     description:
-      "Size of the stream's state or of one consumer in a backup. An unacknowledged message takes about 60 bytes.",
+      "Size of the stream's state or of one consumer in a backup, without its unacknowledged messages.",
     effect: "The restore fails.",
     notice: "backups with a larger state or consumer are refused",
   },

@@ -46,7 +46,7 @@ import { NO_SLOT } from "./state/pending-table.ts";
 
 const EVERYTHING = [">" as Latin1];
 /** The memory of a delivered message that lacks its acknowledgement, and of a listed sequence. */
-const DELIVERY_BYTES = 80;
+export const DELIVERY_BYTES = 80;
 const SEQUENCE_BYTES = 8;
 
 export class Consumer implements StreamConsumer {

@@ -1,5 +1,5 @@
 /** The archive inside a backup of nats-server 2.15: a magic number, entries, and an end marker. */
-import { latin1, latin1Bytes, utf8Bytes, wallTime } from "../../core/index.ts";
+import { type Latin1, latin1, latin1Bytes, utf8Bytes, wallTime } from "../../core/index.ts";
 import { ByteReader, ByteWriter, MalformedError } from "../../storage/index.ts";
 import { MessageView } from "../store/index.ts";
 import { readSigned, timestampOf, writeTimestamp } from "./nanoseconds.ts";
@@ -37,6 +37,8 @@ export function writeEnd(out: ByteWriter): void {
 }
 
 export interface ArchiveSink {
+  /** Returns a function that takes a metadata entry in pieces, or null to get it whole. */
+  inPieces(name: Latin1): ((piece: Uint8Array) => void) | null;
   /** Called before an entry is buffered. Throws to refuse it. `size` is that of header and body. */
   checkSize(seq: number, size: number): void;
   /** The entry's bytes are valid only during the call. */
@@ -51,6 +53,8 @@ export class ArchiveReader {
   readonly #pending = new ByteWriter();
   readonly #entry = new MessageView();
   #hasMagic = false;
+  /** The entry that is being passed on in pieces. */
+  #open: { readonly take: (piece: Uint8Array) => void; left: number } | null = null;
 
   constructor(sink: ArchiveSink) {
     this.#sink = sink;
@@ -76,8 +80,16 @@ export class ArchiveReader {
     pending.length -= consumed;
   }
 
-  /** False if the entry is not complete yet. */
+  /** False if more input is needed. */
   #readEntry(input: ByteReader): boolean {
+    const open = this.#open;
+    if (open !== null) {
+      const piece = input.take(Math.min(open.left, input.remaining));
+      open.take(piece);
+      open.left -= piece.length;
+      if (open.left === 0) this.#open = null;
+      return piece.length > 0 || open.left === 0;
+    }
     if (!hasEntryHeader(input)) return false;
     const entry = this.#entry;
     const nameLength = input.varint();
@@ -88,6 +100,15 @@ export class ArchiveReader {
     if (nameLength === 0 && seq === 0 && size === 0) return (this.isComplete = true);
     if (nameLength === 0 || nameLength > MAX_NAME_BYTES) {
       throw new MalformedError(`invalid name length ${nameLength} in the archive`);
+    }
+    if (seq === 0) {
+      if (input.remaining < nameLength) return false;
+      const take = this.#sink.inPieces(latin1(input.bytes, input.at, input.at + nameLength));
+      if (take !== null) {
+        input.at += nameLength;
+        this.#open = { take, left: size };
+        return true;
+      }
     }
     this.#sink.checkSize(seq, size);
     if (input.remaining < nameLength + size) return false;

@@ -1,17 +1,20 @@
 /** Checks the entries of an uploaded archive, and stores its messages in a draft stream. */
-import { effort, isValidSubject, latin1ToUtf8, messageOf } from "../../core/index.ts";
+import { effort, isValidSubject, type Latin1, latin1ToUtf8, messageOf } from "../../core/index.ts";
 import { MalformedError, textOf } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
 import { type Decoded, int64, optional, record, time, uint64 } from "../base/codec.ts";
 import { apiError } from "../base/errors.ts";
 import { requireMemory } from "../base/memory.ts";
 import { parseTime, ZERO_TIME } from "../base/time.ts";
+import { BackupEntryReader, DELIVERY_BYTES } from "../consumer/index.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";
 import type { StreamConfig } from "../stream/config.ts";
 import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink } from "./archive.ts";
 
 /** The memory that metadata takes while it is decoded, as a multiple of its size. */
 const DECODED_SIZE = 4;
+/** Room for the headers that sources and schedules add to a message of the largest size. */
+const ADDED_HEADER_BYTES = 16 * 1024;
 const MAX_CONSUMERS = 100_000;
 /** Leaves room for later messages among the integers that a number holds exactly. */
 const MAX_SEQUENCE = 2 ** 53 - 2 ** 44;
@@ -30,12 +33,19 @@ export function withoutDeleted(json: string): string {
   return json.replace(/"deleted":\s*\[[\d,\s]*\]/, '"deleted":[]');
 }
 
+export function consumerFault(name: string, cause: unknown): MalformedError {
+  return new MalformedError(`failed to add consumer ${JSON.stringify(name)}: ${messageOf(cause)}`);
+}
+
+const notConsumer = (name: string): string =>
+  `expected consumer, found ${JSON.stringify(name.slice(0, 256))}`;
+
 function check(condition: boolean, reason: string): asserts condition {
   if (!condition) throw new MalformedError(reason);
 }
 
 export class BackupLoader implements ArchiveSink {
-  readonly consumers: { readonly name: string; readonly json: string }[] = [];
+  readonly consumers: { readonly name: string; readonly reader: BackupEntryReader }[] = [];
   readonly #account: JetStreamAccount;
   readonly #config: StreamConfig;
   readonly #store: MessageStore;
@@ -51,6 +61,29 @@ export class BackupLoader implements ArchiveSink {
     this.#store = store;
   }
 
+  inPieces(entryName: Latin1): ((piece: Uint8Array) => void) | null {
+    if (this.#state === null || this.#hasAllConsumers) return null;
+    const name = latin1ToUtf8(entryName);
+    check(name.startsWith(CONSUMER_PREFIX), notConsumer(name));
+    const reader = new BackupEntryReader(this.#account.decode);
+    const consumer = { name: name.slice(CONSUMER_PREFIX.length), reader };
+    this.consumers.push(consumer);
+    this.hold(DECODED_SIZE * entryName.length);
+    // An unacknowledged message counts as it does in a running consumer.
+    const memory = (): number =>
+      DECODED_SIZE * reader.textSize + DELIVERY_BYTES * reader.messageCount;
+    return (piece) => {
+      const before = memory();
+      try {
+        reader.push(piece);
+      } catch (cause) {
+        throw consumerFault(consumer.name, cause);
+      }
+      this.checkSize(0, reader.textSize);
+      this.hold(memory() - before);
+    };
+  }
+
   checkSize(seq: number, size: number): void {
     const { options, bus } = this.#account;
     if (seq === 0) {
@@ -61,29 +94,24 @@ export class BackupLoader implements ArchiveSink {
         `metadata is too large: more than ${limit} bytes (bounds.backup_entry)`,
       );
     }
-    if (size > options.maxPayload) {
+    // `max_msg_size` is not checked, because a stream keeps its messages when that is lowered.
+    if (size > options.maxPayload + ADDED_HEADER_BYTES) {
       throw new MalformedError(`message sequence ${seq} exceeds maximum payload size`);
-    }
-    if (this.#config.max_msg_size > 0 && size > this.#config.max_msg_size) {
-      throw new MalformedError(`message sequence ${seq} exceeds maximum message size`);
     }
   }
 
   entry(entry: MessageView): void {
     const state = this.#state;
-    if (state !== null && this.consumers.length === state.consumer_count) {
-      return this.#message(entry, state);
-    }
+    if (state !== null && this.#hasAllConsumers) return this.#message(entry, state);
     const name = latin1ToUtf8(entry.subject());
+    check(state === null, notConsumer(name));
+    check(name === STATE_ENTRY && entry.seq === 0, "expected state.json first");
     this.hold(DECODED_SIZE * (entry.payloadEnd - entry.subjectStart));
-    const json = textOf(entry.payload());
-    if (state === null) {
-      check(name === STATE_ENTRY && entry.seq === 0, "expected state.json first");
-      return this.#readState(json);
-    }
-    const isConsumer = name.startsWith(CONSUMER_PREFIX) && entry.seq === 0;
-    check(isConsumer, `expected consumer, found ${JSON.stringify(name.slice(0, 256))}`);
-    this.consumers.push({ name: name.slice(CONSUMER_PREFIX.length), json });
+    this.#readState(textOf(entry.payload()));
+  }
+
+  get #hasAllConsumers(): boolean {
+    return this.consumers.length === this.#state?.consumer_count;
   }
 
   /** Call this after the archive's end marker. */

@@ -24,13 +24,13 @@ import type { Closable, Inbound, Timer } from "../base/host.ts";
 import { OUT_OF_MEMORY } from "../base/memory.ts";
 import { replyOf, send, waitingSize } from "../base/messaging.ts";
 import type { Work } from "../base/worker.ts";
-import { consumersOf, readBackupEntry, restoreConsumer } from "../consumer/index.ts";
+import { consumersOf, restoreConsumer } from "../consumer/index.ts";
 import type { MessageStore } from "../store/index.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig } from "../stream/config.ts";
 import { encodeStreamMeta } from "../stream/meta.ts";
 import type { Stream } from "../stream/stream.ts";
 import { ArchiveReader } from "./archive.ts";
-import { BackupLoader } from "./backup-loader.ts";
+import { BackupLoader, consumerFault } from "./backup-loader.ts";
 import { MAX_TRANSFERS, TOO_MANY_TRANSFERS } from "./snapshot.ts";
 
 const STALL_TIMEOUT: Millis = 5000;
@@ -245,8 +245,8 @@ class Restore implements Closable {
     for (const { name } of consumers) stream.offlineConsumers.set(name, waiting);
     let added = 0;
     try {
-      for (const { name, json } of consumers) {
-        yield* restoreConsumer(stream, name, yield* readBackupEntry(json, this.#account.decode));
+      for (const { name, reader } of consumers) {
+        yield* restoreConsumer(stream, name, yield* reader.finish());
         stream.offlineConsumers.delete(name);
         added++;
         yield;
@@ -256,9 +256,7 @@ class Restore implements Closable {
         if (stream.consumers.get(consumer.name) === consumer) consumer.delete();
         yield;
       }
-      throw new MalformedError(
-        `failed to add consumer ${JSON.stringify(consumers[added]?.name)}: ${messageOf(cause)}`,
-      );
+      throw consumerFault(consumers[added]?.name ?? "", cause);
     } finally {
       if (added < consumers.length && !stream.isStopped) finish(stream.delete());
     }

@@ -36,7 +36,7 @@ export class Reconfiguration {
     });
   }
 
-  update(changes: OptionChanges): Promise<void> {
+  update(changes: OptionChanges | StartOptions): Promise<void> {
     return this.#enqueue((current) =>
       checkUpdate(current, changes, this.#server.platform.files.config),
     );

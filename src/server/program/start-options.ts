@@ -21,11 +21,17 @@ import { StartError } from "../start-error.ts";
 
 export type LogSink = (level: LogLevel, text: string) => void;
 
+/**
+ * The `mqtt` block, or a boolean. Booleans match through `valueOf`, and not as a union, so that
+ * `options.mqtt?.port` and `{ ...options.mqtt }` compile.
+ */
+type MqttSwitch = NonNullable<OptionsInput["mqtt"]> & { valueOf?(): boolean | object };
+
 export interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
   /** The client port. By default a free port is chosen; `null` opens none. */
   readonly port?: number | null | undefined;
   /** The listener for MQTT clients. `true` picks a free port, or 1883 with a `configFile`. */
-  readonly mqtt?: OptionsInput["mqtt"] | boolean;
+  readonly mqtt?: MqttSwitch | null | undefined;
   /** Read this configuration file first; the other options override it. */
   readonly configFile?: string | undefined;
   /**
@@ -66,10 +72,9 @@ export function checkStart(input: StartOptions, host: ConfigHost): CheckedStart 
   expectType("log", log, "function");
   expectType("authenticate", authenticate, "function");
   const options = port === null ? rest : { ...rest, port };
-  const mqtt = rest.mqtt === true ? { port: -1 } : rest.mqtt === false ? null : rest.mqtt;
   const loaded =
     configFile === undefined
-      ? locally(optionsFromObject({ ...options, mqtt }, host))
+      ? locally(optionsFromObject({ ...options, mqtt: mqttBlock(rest.mqtt, { port: -1 }) }, host))
       : applyMqttSwitch(loadConfig(host, configFile), options as PlainOptions, host);
   const faults = validateOptions(loaded.options);
   if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
@@ -84,7 +89,7 @@ export function checkStart(input: StartOptions, host: ConfigHost): CheckedStart 
 /** The same checks for changes to the options of a running server. */
 export function checkUpdate(
   current: LoadedOptions,
-  changes: OptionChanges,
+  changes: OptionChanges | StartOptions,
   host: ConfigHost,
 ): CheckedStart {
   if (typeof changes !== "object" || changes === null || Array.isArray(changes)) {
@@ -96,7 +101,10 @@ export function checkUpdate(
   }
   expectType("log", log, "function");
   expectType("authenticate", authenticate, "function");
-  const changed = applyChanges(current, rest as PlainOptions, host);
+  // `true` keeps a listener that is already on.
+  const isOn = (current.options.mqtt?.port ?? 0) !== 0;
+  const mqtt = mqttBlock(rest.mqtt, isOn ? undefined : { port: -1 });
+  const changed = applyChanges(current, { ...rest, mqtt } as PlainOptions, host);
   const { options, ...about } = current.origin.file === null ? locally(changed) : changed;
   const faults = validateOptions(options);
   if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
@@ -110,6 +118,11 @@ export function checkUpdate(
     authenticate: authenticate ?? null,
     takesClients: true,
   };
+}
+
+function mqttBlock<Block>(given: Block, whenTrue: Block): Block | null {
+  if (typeof given !== "boolean") return given;
+  return given ? whenTrue : null;
 }
 
 function expectType(path: string, value: unknown, type: "string" | "function"): void {

@@ -171,6 +171,8 @@ for (const seed of seedsOf("FROND_JETSTREAM_REQUESTS", 2)) {
   test(`large and odd requests stay within the bounds on work and memory (seed ${seed})`, () => {
     const random = new Random(seed);
     const h = new Harness({ accounts: { A: {}, B: {} } });
+    // A request is decoded in one step, whose length this bound limits.
+    h.js.options = { ...h.js.options, bounds: { ...h.js.options.bounds, requestValues: 50_000 } };
     const client = new Client(h, random);
     let answered = 0;
     h.memoryLimit = random.pick([2, 16]) * MIB;

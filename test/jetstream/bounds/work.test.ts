@@ -169,6 +169,8 @@ test("a stream with many sources starts in slices, and still opens and updates u
 
 test("oversized lists and schedules are refused with the name of the limit", () => {
   const f = new Fixture({ allow_direct: true, allow_msg_schedules: true }).add();
+  const bounds = { ...f.js.options.bounds, requestValues: 50_000, schedulePattern: 1024 };
+  f.js.options = { ...f.js.options, bounds };
   const many = times(60_000, String);
   match(f.put({ filter_subjects: many }).error.description, /bounds\.request_values/);
   match(f.request(GET, { multi_last: many }).status, /^413 .*bounds\.request_values/);

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { finish } from "../../../src/core/index.ts";
 import { decode } from "../../../src/jetstream/base/codec.ts";
 import {
+  BackupEntryReader,
   exportConsumers,
-  readBackupEntry,
   restoreConsumer,
 } from "../../../src/jetstream/consumer/index.ts";
 import { decodeMeta, decodeState } from "../../../src/jetstream/consumer/state/format.ts";
@@ -120,15 +120,30 @@ test("a backup entry has the JSON of nats-server and restores the state", () => 
     [{ Sequence: 3, Timestamp: f.date * 1e6 }, { 2: 1 }],
   );
   const other = new Fixture().fill(4);
-  finish(
-    restoreConsumer(
-      streamOf(other),
-      "C",
-      finish(readBackupEntry(entry ? finish(entry.json()) : "", decode)),
-    ),
-  );
+  const reader = new BackupEntryReader(decode);
+  reader.push(Buffer.from(entry ? finish(entry.json()) : ""));
+  finish(restoreConsumer(streamOf(other), "C", finish(reader.finish())));
   other.restart();
   deepEqual(other.counts(), f.counts());
+});
+
+test("a backup's entry gives the same state wherever it is cut into pieces", () => {
+  const members = (text: (seq: number) => string) =>
+    Array.from({ length: 600 }, (_, i) => `"${i + 1}":${text(i + 1)}`).join(",");
+  const pending = members((seq) => `{"Sequence":${seq + 1},"Timestamp":${seq}000000}`);
+  const json = `{"config":{"description":"Größe"},"state":{"delivered":{"stream_seq":599},"pending":{${pending}},"redelivered":{${members(String)}}}}`;
+  const bytes = Buffer.from(json);
+  const expected = Array.from({ length: 599 }, (_, i) => [
+    i + 1,
+    { deliveries: i + 2, consumerSequence: i + 2, time: i + 1 },
+  ]);
+  for (const size of [1, 7, 127, 129, 5000, bytes.length]) {
+    const reader = new BackupEntryReader(decode);
+    for (let at = 0; at < bytes.length; at += size) reader.push(bytes.subarray(at, at + size));
+    ok(reader.textSize < 300, `${reader.textSize} bytes are kept of pieces of ${size}`);
+    const { config, state } = finish(reader.finish());
+    deepEqual([config.description, [...state.entries]], ["Größe", expected]);
+  }
 });
 
 slowTest("under random acks and kills, no job is lost and no confirmed one returns", () => {

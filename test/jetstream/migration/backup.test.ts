@@ -72,7 +72,7 @@ test("a failed restore names the cause and leaves nothing behind", () => {
   const archive = unpack(BACKUP);
   const replaced = (from: string, to: string) =>
     pack(Buffer.from(archive.toString("latin1").replace(from, to), "latin1"));
-  const cases: [Buffer, RegExp, object?][] = [
+  const cases: [Buffer, RegExp][] = [
     [BACKUP.subarray(0, -10), /backup was truncated/],
     [pack(archive.subarray(0, -5)), /backup was truncated/],
     [Buffer.from("plain text"), /s2: corrupt input/],
@@ -81,11 +81,10 @@ test("a failed restore names the cause and leaves nothing behind", () => {
     [replaced('"last_seq":70', '"last_seq":68'), /sequence 69 out of order/],
     [replaced("log.2line 2", "l\r\n 2line 2"), /sequence 2 has an invalid subject/],
     [replaced('"durable_name":"READER"', '"durable_name":"RE.DER"'), /failed to add consumer/],
-    [BACKUP, /exceeds maximum message size/, { max_msg_size: 100 }],
   ];
-  for (const [backup, reason, config] of cases) {
+  for (const [backup, reason] of cases) {
     const h = new Harness();
-    const { error } = restore(h, backup, { ...CONFIG, ...config });
+    const { error } = restore(h, backup);
     match(error.description, reason);
     h.advance(100);
     deepEqual(

@@ -145,7 +145,7 @@ export class Recording {
       ),
       hidesOthers: others === null && state.engine.options.systemAccount !== "",
       allowsActions: this.#host.options.ui.token !== null,
-      showsMessages: this.#host.options.ui.messages,
+      showsMessages: this.#host.options.ui.messages === true,
     };
   }
 
