@@ -76,6 +76,13 @@ test("the Messages tab", { skip: noChromium, timeout: HANG_TIMEOUT }, async (t) 
     await page.getByText("v26").waitFor();
     await click("Older");
     await page.getByText("v25").waitFor();
+    for (let i = 1; i <= 30; i++) await bucket.put("other", "x");
+    await page.getByLabel("Subjects (optional)").fill("$KV.B.key");
+    await click("Show");
+    await page.getByText("56 messages").waitFor();
+    await click("Newest");
+    await page.getByText("v26").waitFor();
+    await shows(Array.from({ length: 25 }, (_, i) => `v${i + 2}`));
     await click("Log out");
     await page.getByRole("heading", { name: "Log in" }).waitFor();
   });

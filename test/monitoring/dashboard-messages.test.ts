@@ -215,3 +215,31 @@ test("streams and buckets are read page by page with the user's rights", async (
   await rejects((await logIn(server, "clerk"))("stream", { name: "S" }), /403 .*may not publish/);
   await rejects((await logIn(server, "other"))("stream", { name: "S" }), /stream not found/);
 });
+
+test("the newest and older pages have the matching messages, however far apart they are", async (t) => {
+  const server = await start(t, { jetstream: { enabled: true } });
+  const manager = await jetstreamManager(await server.connect({ user: "admin", pass: "pw" }));
+  await manager.streams.add({ name: "S", subjects: ["s.>"], storage: "memory" });
+  const alarms = Array.from({ length: 30 }, (_, i) => `s.alarm.${i % 3}=${i}`);
+  for (let i = 0; i < 30; i++) {
+    server.publish(`s.alarm.${i % 3}`, `${i}`, IN_A);
+    for (let other = 0; other < i * 3; other++) server.publish("s.other", "", IN_A);
+  }
+  await server.flush(IN_A);
+  await manager.jetstream().publish("s.other", "");
+  const ask = await logIn(server, "reader");
+  const page = (place: Fields) => ask("stream", { name: "S", filter: "s.alarm.*", ...place });
+  const before = String(Number.MAX_SAFE_INTEGER);
+  const newest = await page({ before });
+  deepEqual([texts(newest), newest.next], [alarms.slice(5), null]);
+  const older = await page({ before: String(newest.previous) });
+  deepEqual([texts(older), older.previous], [alarms.slice(0, 5), null]);
+  deepEqual(await page({ from: String(older.next) }), newest);
+  const none = await page({ filter: "s.none", before });
+  deepEqual([none.rows, none.previous, none.next], [[], null, null]);
+
+  const bucket = await new Kvm(manager.jetstream()).create("K", { history: 64, storage: "memory" });
+  await bucket.put("early", "1");
+  for (let i = 1; i <= 40; i++) await bucket.put("busy", `${i}`);
+  deepEqual(texts(await ask("bucket", { name: "K", before })), ["early=1", "busy=40"]);
+});

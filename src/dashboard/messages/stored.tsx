@@ -129,16 +129,19 @@ export function Browse({ kind, chosen }: { kind: Selection["kind"]; chosen: stri
   );
 }
 
-function Pages({ kind, name, filter, from: start }: Selection): VNode {
-  // The starts of the pages so far, the current one first.
-  const [[from = 0, ...earlier], setStarts] = useState<number[]>([start]);
-  const { data, failure, refresh } = useAnswer(kind, { name, filter, from: String(from) });
-  const { first = 0, last = 0, next = null, messages = 0, pageSize = 0 } = data ?? {};
-  const button = (label: string, isPossible: boolean, starts: number[]): VNode => (
-    <button aria-disabled={!isPossible} onClick={() => isPossible && setStarts(starts)}>
+/** A page starts at a sequence, or ends before one. */
+type Place = Readonly<Record<"from", string> | Record<"before", string>>;
+
+function Pages({ kind, name, filter, from }: Selection): VNode {
+  const [place, go] = useState<Place>({ from: String(from) });
+  const { data, failure, refresh } = useAnswer(kind, { name, filter, ...place });
+  const { first = 0, last = 0, previous = null, next = null, messages = 0 } = data ?? {};
+  const button = (label: string, isPossible: boolean, target: Place): VNode => (
+    <button aria-disabled={!isPossible} onClick={() => isPossible && go(target)}>
       {label}
     </button>
   );
+  const isOnlyPage = previous === null && next === null;
   const note =
     kind === "bucket"
       ? "Current values, in the order of their last change."
@@ -149,12 +152,12 @@ function Pages({ kind, name, filter, from: start }: Selection): VNode {
       note={messages > 0 ? note : ""}
       rows={data?.rows}
       failure={failure}
-      empty={`There are no matching ${WORDS[kind].items}${next === null ? "" : " on this page"}.`}
+      empty={`There are no matching ${WORDS[kind].items}${isOnlyPage ? "" : " on this page"}.`}
       numbered={WORDS[kind].numbered}
     >
-      {button("Older", from > first, earlier.length > 0 ? earlier : [Math.max(0, from - pageSize)])}
-      {button("Newer", next !== null, [next ?? 0, from, ...earlier])}
-      {button("Newest", next !== null, [Math.max(0, last - pageSize + 1)])}
+      {button("Older", previous !== null, { before: String(previous) })}
+      {button("Newer", next !== null, { from: String(next) })}
+      {button("Newest", next !== null, { before: String(Number.MAX_SAFE_INTEGER) })}
       <button onClick={refresh}>Refresh</button>
     </MessageList>
   );

@@ -25,9 +25,10 @@ interface StoredPage {
   readonly messages: number;
   readonly first: number;
   readonly last: number;
+  /** The sequence before which the previous page ends, or null at the start. */
+  readonly previous: number | null;
   /** The sequence at which the next page starts, or null at the end. */
   readonly next: number | null;
-  readonly pageSize: number;
 }
 
 /** The answer of each path below `/ui/api/messages/`. */

@@ -118,6 +118,7 @@ export class MessageSessions {
       name: text("name"),
       filter: text("filter") || ">",
       from: queryInt(form, "from"),
+      before: queryInt(form, "before"),
     };
     const spools = (): ProgramSpool[] =>
       programSpools(this.#host).filter(({ account }) => account === viewer.link.account.name);

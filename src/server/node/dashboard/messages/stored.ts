@@ -59,12 +59,36 @@ export interface Selection {
   readonly filter: string;
   /** The first sequence. */
   readonly from: number;
+  /** If above 0, the page has the newest messages below this sequence, and `from` is ignored. */
+  readonly before: number;
+}
+
+/** Reads the first matching message at or after a sequence. */
+type Find = (seq: number) => Promise<RawMessage | null>;
+
+async function* oldestFirst(find: Find, start: number, end: number): AsyncGenerator<RawMessage> {
+  for (let seq = start; seq < end;) {
+    const message = await find(seq);
+    if (message === null) return;
+    yield message;
+    seq = message.seq + 1;
+  }
+}
+
+/** The API searches only forwards, so this halves the range and skips each half without a match. */
+async function* newestFirst(find: Find, start: number, end: number): AsyncGenerator<RawMessage> {
+  const oldest = start < end ? await find(start) : null;
+  if (oldest === null || oldest.seq >= end) return;
+  const middle = end - Math.floor((end - oldest.seq) / 2);
+  yield* newestFirst(find, middle, end);
+  yield* newestFirst(find, oldest.seq + 1, middle);
+  yield oldest;
 }
 
 /** One page of a stream. `shownAs` may change a message, or skip it by returning null. */
 export async function streamPage(
   viewer: Viewer,
-  { name, filter, from }: Selection,
+  { name, filter, from, before }: Selection,
   shownAs = (message: RawMessage): Promise<RawMessage | null> => Promise.resolve(message),
 ): Promise<MessageViews["stream"]> {
   if (!/^[^\s.*>]+$/.test(name))
@@ -72,29 +96,41 @@ export async function streamPage(
   if (!isValidSubject(filter)) throw new MonitorError(400, `"${filter}" is not a valid filter`);
   const { state } = await ask(viewer, `INFO.${name}`);
   const { messages = 0, first_seq: first = 0, last_seq: last = 0 } = state ?? {};
+  const find: Find = (seq) => read(viewer, name, { seq, next_by_subj: filter });
+  const isBackward = before > 0;
+  // The range of sequences that the page covers, without `end`. A full page narrows it.
+  let start = isBackward ? 1 : Math.max(1, from);
+  let end = isBackward ? Math.min(before, last + 1) : last + 1;
   const rows: MessageRow[] = [];
-  let seq = Math.max(1, from);
-  let bytes = 0;
-  for (let reads = 0; seq <= last && reads < MAX_READS; reads++) {
-    if (rows.length === PAGE_SIZE || bytes > MAX_READ_BYTES) break;
-    const message = await read(viewer, name, { seq, next_by_subj: filter });
-    seq = (message?.seq ?? last) + 1;
-    bytes += message?.data.length ?? 0;
-    const shown = message && (await shownAs(message));
+  let [reads, bytes] = [0, 0];
+  for await (const message of (isBackward ? newestFirst : oldestFirst)(find, start, end)) {
+    const shown = await shownAs(message);
     if (shown !== null) rows.push(messageRow(shown));
+    bytes += message.data.length;
+    if (rows.length < PAGE_SIZE && ++reads < MAX_READS && bytes <= MAX_READ_BYTES) continue;
+    if (isBackward) start = message.seq;
+    else end = message.seq + 1;
+    break;
   }
-  return { rows, messages, first, last, next: seq > last ? null : seq, pageSize: PAGE_SIZE };
+  const hasOlder = start > 1 && ((await find(1))?.seq ?? start) < start;
+  const hasNewer = end <= last && (await find(end)) !== null;
+  return {
+    rows: isBackward ? rows.toReversed() : rows,
+    messages,
+    first,
+    last,
+    previous: hasOlder ? start : null,
+    next: hasNewer ? end : null,
+  };
 }
 
 /** One page of a bucket's keys with their current values, in the order of their last change. */
-export function bucketPage(
-  viewer: Viewer,
-  { name, filter, from }: Selection,
-): Promise<MessageViews["bucket"]> {
-  const stream = `KV_${name}`;
-  const latest = new Map<string, number | undefined>();
+export function bucketPage(viewer: Viewer, selection: Selection): Promise<MessageViews["bucket"]> {
+  const stream = `KV_${selection.name}`;
   // A mirror has the subjects of its origin, so the bucket's token is a wildcard.
-  return streamPage(viewer, { name: stream, filter: `$KV.*.${filter}`, from }, async (message) => {
+  const filter = `$KV.*.${selection.filter}`;
+  const latest = new Map<string, number | undefined>();
+  return streamPage(viewer, { ...selection, name: stream, filter }, async (message) => {
     const { subject, seq, headers } = message;
     const [operation] = headers.get("KV-Operation") ?? [];
     if (operation === "DEL" || operation === "PURGE" || headers.has("Nats-Marker-Reason"))
