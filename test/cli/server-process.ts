@@ -23,9 +23,17 @@ export interface Outcome {
 }
 
 /** Runs the program to its end. */
-export function run(args: readonly string[], cwd = tmpdir()): Outcome {
+export function run(
+  args: readonly string[],
+  cwd = tmpdir(),
+  node: readonly string[] = [],
+): Outcome {
   const options = { cwd, encoding: "utf8", timeout: PATIENCE } as const;
-  const { status, stdout, stderr } = spawnSync(process.execPath, [PROGRAM, ...args], options);
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    [...node, PROGRAM, ...args],
+    options,
+  );
   return { code: status, out: stdout, err: stderr };
 }
 

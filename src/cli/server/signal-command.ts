@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { osErrorText } from "../../server/node/os-error.ts";
 import { UsageError } from "./overrides.ts";
+import { printError } from "./stderr.ts";
 
 const SIGNALS: ReadonlyMap<string, NodeJS.Signals> = new Map([
   ["stop", "SIGKILL"],
@@ -16,13 +17,30 @@ const SIGNALS: ReadonlyMap<string, NodeJS.Signals> = new Map([
   ["ldm", "SIGUSR2"],
 ]);
 
+/** On Windows, Node can only end another process. This is what a user can do instead. */
+const INSTEAD_ON_WINDOWS: ReadonlyMap<string, string> = new Map([
+  ["reload", 'run "nats server config reload" as a user of the system account, or restart'],
+  ["reopen", "set logfile_size_limit, so that the server rotates its log itself"],
+  ["ldm", "press Ctrl+C in the server's console for a shutdown"],
+]);
+
 /** Sends the signal. Throws a `UsageError` with what went wrong. */
 export function sendSignal(argument: string): void {
   const [command = "", target = "", ...extra] = argument.split("=");
   if (extra.length > 0) throw new UsageError(`invalid signal parameters: [${extra.join(" ")}]`);
+  const isWindows = process.platform === "win32";
+  const instead = isWindows ? INSTEAD_ON_WINDOWS.get(command) : undefined;
+  if (instead !== undefined) {
+    throw new UsageError(`signal "${command}" is not available on Windows: ${instead}`);
+  }
   const pids = resolvePids(target);
   const signal = SIGNALS.get(command);
   if (signal === undefined) throw new UsageError(`unknown signal "${command}"`);
+  if (isWindows && signal !== "SIGKILL") {
+    printError(
+      `On Windows, signal "${command}" ends the process without a shutdown. For a shutdown, press Ctrl+C in the server's console.`,
+    );
+  }
   const failures: string[] = [];
   for (const pid of pids) {
     try {

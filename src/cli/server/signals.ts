@@ -14,7 +14,9 @@ export interface SignalActions {
 
 type Action = Exclude<keyof SignalActions, "trapped" | "crashed">;
 
-const SIGNALS: readonly (readonly [NodeJS.Signals, string, Action])[] = [
+type Traps = readonly (readonly [NodeJS.Signals, string, Action])[];
+
+const SIGNALS: Traps = [
   ["SIGINT", "interrupt", "interrupt"],
   ["SIGTERM", "terminated", "terminate"],
   // Listening for this signal also keeps Node from opening its debugger.
@@ -23,9 +25,16 @@ const SIGNALS: readonly (readonly [NodeJS.Signals, string, Action])[] = [
   ["SIGHUP", "hangup", "reload"],
 ];
 
+/** Node's names for Ctrl+C, Ctrl+Break, and closing the console, after which Windows ends the process. */
+const WINDOWS_SIGNALS: Traps = [
+  ["SIGINT", "interrupt", "interrupt"],
+  ["SIGBREAK", "interrupt", "interrupt"],
+  ["SIGHUP", "terminated", "terminate"],
+];
+
 /** Installs the handlers for the rest of the process's life. */
 export function trapSignals(actions: SignalActions): void {
-  for (const [signal, name, action] of SIGNALS) {
+  for (const [signal, name, action] of process.platform === "win32" ? WINDOWS_SIGNALS : SIGNALS) {
     process.on(signal, () => {
       actions.trapped(name);
       actions[action]();
