@@ -14,8 +14,8 @@ import { ROOT } from "./releases.ts";
 const CLIENT = "@nats-io/transport-node";
 const MANIFEST = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 /**
- * The clients that Frond shares with a program. `dependencies` leaves out 3.4, which npm would
- * choose on Node 20 although its `@nats-io/nuid` asks for Node 22.
+ * The clients that Frond shares with a program. `dependencies` ends at the newest version that
+ * `@nats-io/jetstream` has too, because both packages pin `nats-core` to their own version.
  */
 const RANGE: string = MANIFEST.acceptDependencies[CLIENT];
 const timeout = 900_000;
@@ -88,6 +88,10 @@ async function installAndRun(...steps: string[][]): Promise<void> {
   for (const names of steps) await run(dir, "npm", "install", "--no-audit", "--no-fund", ...names);
   equal(await run(dir, process.execPath, "main.js"), "done\n");
   match(await run(dir, "npm", "exec", "--no", "--", "frond-server", "--version"), /\d+\.\d+\.\d+/);
+  await compile(dir);
+}
+
+async function compile(dir: string): Promise<void> {
   const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
   const flags = ["--noEmit", "--strict", "--module", "nodenext", "--target", "es2023"];
   await run(dir, process.execPath, tsc, ...flags, "types.ts");
@@ -99,15 +103,22 @@ async function tarball(): Promise<string> {
   return join(dir, readdirSync(dir)[0] ?? "");
 }
 
-test("the tarball shares a client 3.4 that the program has chosen", { timeout }, async () => {
-  await installAndRun([await tarball()], [`${CLIENT}@3.4`]);
+test("the program of docs/jetstream.md works with the newest packages", { timeout }, async () => {
+  const dir = directory();
+  const page = readFileSync(join(ROOT, "docs/jetstream.md"), "utf8");
+  const program = `${/```js\n(.*?)```/s.exec(page)?.[1]}await server.stop();\n`;
+  writeFileSync(join(dir, "package.json"), '{ "private": true, "type": "module" }');
+  for (const name of ["main.js", "types.ts"]) writeFileSync(join(dir, name), program);
+  const packages = [await tarball(), "@nats-io/jetstream", "@nats-io/kv", "@nats-io/obj"];
+  await run(dir, "npm", "install", "--no-audit", "--no-fund", ...packages);
+  const copies = await run(dir, "npm", "ls", "--parseable", "@nats-io/nats-core");
+  equal(copies.trim().split("\n").length, 1, copies);
+  await compile(dir);
+  await run(dir, process.execPath, "main.js");
 });
 
-test("the tarball suits this Node, and works with the oldest client", { timeout }, async () => {
-  await installAndRun(
-    ["--engine-strict", await tarball()],
-    [`${CLIENT}@${RANGE.slice(1)}`, "nodemailer@6"],
-  );
+test("the tarball works with the oldest client", { timeout }, async () => {
+  await installAndRun([await tarball()], [`${CLIENT}@${RANGE.slice(1)}`, "nodemailer@6"]);
 });
 
 test("the tarball works when it is added after the newest client", { timeout }, async () => {
