@@ -11,6 +11,8 @@ FROM node:24-slim
 COPY --from=build /opt/frond /opt/frond
 COPY examples/deploy/server.conf /etc/frond/server.conf
 ENV PATH=/opt/frond/bin:$PATH
+# The server records its ports here for the health check. The folder is writable even with --read-only.
+ENV FROND_HEALTH_FILE=/dev/shm/frond-health.json
 RUN install --directory --owner=node --group=node /data
 # The user `node`. Kubernetes needs the number to verify `runAsNonRoot`.
 USER 1000:1000
@@ -18,6 +20,6 @@ WORKDIR /data
 VOLUME /data
 EXPOSE 4222 8222
 HEALTHCHECK --interval=30s --timeout=10s --start-period=30s \
-  CMD ["frond-server", "--healthcheck", "--config", "/etc/frond/server.conf"]
+  CMD ["frond-server", "--healthcheck"]
 ENTRYPOINT ["frond-server"]
 CMD ["--config", "/etc/frond/server.conf"]

@@ -1,5 +1,6 @@
 /** How a command on the same machine reaches the server that runs with given options. */
 import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import type { Options } from "../config/index.ts";
 import { normalBasePath } from "../monitoring/index.ts";
@@ -19,10 +20,17 @@ export function monitoringUrl(options: Options): string | null {
   return `${scheme}://${reachable(httpHost || host, port)}${normalBasePath(httpBasePath)}`;
 }
 
-/** Trusts only the certificate in the server's own configuration, under any host name. */
-export function ownCertificate({ tls }: Options): ConnectionOptions {
+export function certFilesOf({ tls }: Options): string[] {
   const files = [tls?.certFile, ...(tls?.certs ?? []).map(({ certFile }) => certFile)];
-  const ca = files.flatMap((file) => (file ? [readFileSync(file, "utf8")] : []));
+  return files.flatMap((file) => (file ? [resolve(file)] : []));
+}
+
+/** Trusts only the certificate in the server's own configuration, under any host name. */
+export const ownCertificate = (options: Options): ConnectionOptions =>
+  trustOnly(certFilesOf(options));
+
+export function trustOnly(certFiles: readonly string[]): ConnectionOptions {
+  const ca = certFiles.map((file) => readFileSync(file, "utf8"));
   const own = { ca, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
   return ca.length === 0 ? {} : own;
 }

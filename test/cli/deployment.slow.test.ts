@@ -43,6 +43,22 @@ test("--healthcheck finds the monitoring port, or else the client port", async (
   }
 });
 
+test("the image's health check finds a server whose flags open no monitoring port", async (t) => {
+  const dockerfile = readFileSync(example("../../Dockerfile"), "utf8");
+  const [, variable = ""] = /^ENV (\w+)=\/dev\/shm\//m.exec(dockerfile) ?? [];
+  const [, command = ""] = /^HEALTHCHECK [^[]*(\[.*)/m.exec(dockerfile) ?? [];
+  const probe = () => run(JSON.parse(command).slice(1));
+  process.env[variable] = join(directory(), "health.json");
+  t.after(() => delete process.env[variable]);
+  const [port] = await freePorts(1);
+  const server = ServerProcess.start(t, ["-a", "127.0.0.1", "-p", `${port}`]);
+  await server.ready();
+  deepEqual(probe(), { code: 0, out: "", err: "" });
+  server.signal("SIGTERM");
+  await server.exited();
+  equal(probe().err, `unhealthy: connect ECONNREFUSED 127.0.0.1:${port}\n`);
+});
+
 test("--healthcheck does not take another program for a server", async (t) => {
   const [port = 0] = await freePorts(1);
   const other = createServer((socket) => socket.end("SSH-2.0\r\n")).listen(port, "127.0.0.1");

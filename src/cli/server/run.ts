@@ -17,6 +17,7 @@ import { nodeHost } from "../../server/node/host.ts";
 import { poolThreads } from "../../transports/node/index.ts";
 import { keepWarm } from "../warm-code.ts";
 import { bannerLines } from "./banner.ts";
+import { writeHealthFile } from "./health-target.ts";
 import { reportStartFailure, printError } from "./stderr.ts";
 import { redactedArgs } from "./overrides.ts";
 import { OptionsSource } from "./options-source.ts";
@@ -114,6 +115,7 @@ class ServerProcess {
     } catch (error) {
       return this.#fatal(`Could not write pidfile: ${messageOf(error)}`);
     }
+    this.#writeHealth(options);
     try {
       await server.start();
     } catch (error) {
@@ -220,9 +222,18 @@ class ServerProcess {
         this.#log.write("error", `Failed to write pidfile: ${messageOf(error)}`);
       }
     }
+    this.#writeHealth(after);
     if (after.portsFileDir === before.portsFileDir) return;
     this.#removePorts();
     this.#writePorts(after);
+  }
+
+  #writeHealth(options: Options): void {
+    try {
+      writeHealthFile(options);
+    } catch (error) {
+      this.#log.write("error", `Could not write FROND_HEALTH_FILE: ${messageOf(error)}`);
+    }
   }
 
   #writePorts({ portsFileDir }: Options): void {
