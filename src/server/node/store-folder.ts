@@ -15,6 +15,8 @@ import type { DefaultStore } from "../jetstream/slot.ts";
 
 /** The part of the machine's memory and disk that JetStream may use by default. */
 const DEFAULT_SHARE = 0.75;
+/** What Node, the server and a small store's index need. It matters below 416 MiB of memory. */
+const PROCESS_MEMORY = 104 * 2 ** 20;
 const UNKNOWN_DISK_SIZE = 2 ** 40;
 
 export interface StoreFolder {
@@ -31,7 +33,7 @@ export interface StoreFolder {
 /** Creates and locks the folder. Rejects if that fails. */
 export async function storeFolder(options: Options, usual: DefaultStore): Promise<StoreFolder> {
   const { storeDir, jetstream } = options;
-  const memory = share(Math.min(totalmem(), process.constrainedMemory() || Infinity));
+  const memory = memoryShare(Math.min(totalmem(), process.constrainedMemory() || Infinity));
   if (storeDir === null && usual === "memory") {
     return {
       path: "",
@@ -63,3 +65,8 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
 }
 
 const share = (bytes: number): number => Math.floor(bytes * DEFAULT_SHARE);
+
+function memoryShare(total: number): number {
+  const left = Math.max(total - PROCESS_MEMORY, Math.floor(total / 8));
+  return Math.min(share(total), left);
+}
