@@ -9,12 +9,24 @@ import { packTar } from "modern-tar";
 
 /** @type {Record<string, string>} */
 export const DEBIAN_ARCHITECTURES = { x64: "amd64", arm64: "arm64" };
+/** Debian requires an address. Whoever distributes the package sets these two variables. */
+const { DEBFULLNAME = "The Frond project", DEBEMAIL = "noreply@frond.invalid" } = process.env;
+const MAINTAINER = `${DEBFULLNAME} <${DEBEMAIL}>`;
 const CONFIG = "etc/frond/server.conf";
 const NAME_SCRIPT = "usr/lib/frond/name-device";
 /** The name is not in the configuration file, because dpkg would ask about that at an upgrade. */
 const NAMING = `ExecStartPre=-/${NAME_SCRIPT}\nEnvironmentFile=-/var/lib/frond/name\n`;
 
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, import.meta.url));
+
+const compressed = (/** @type {string | Buffer} */ text) => gzipSync(text, { level: 9 });
+
+const changelog = (/** @type {string} */ version) => `frond (${version}) unstable; urgency=medium
+
+  * Release ${version}. NEWS.gz lists the changes.
+
+ -- ${MAINTAINER}  ${new Date().toUTCString().replace("GMT", "+0000")}
+`;
 
 /**
  * Returns the path of the package.
@@ -27,7 +39,11 @@ export async function writeDeb(arch, from, into) {
   const unit = String(read("../../examples/deploy/frond.service"));
   const files = [
     { path: "usr/bin/frond-server", body: readFileSync(join(from, "frond-server")), mode: 0o755 },
-    { path: "usr/share/doc/frond/copyright", body: readFileSync(join(from, "LICENSES.txt")) },
+    { path: "usr/share/doc/frond/copyright", body: read("debian/copyright") },
+    { path: "usr/share/doc/frond/LICENSES.txt", body: readFileSync(join(from, "LICENSES.txt")) },
+    { path: "usr/share/doc/frond/changelog.gz", body: compressed(changelog(version)) },
+    { path: "usr/share/doc/frond/NEWS.gz", body: compressed(read("../../CHANGELOG.md")) },
+    { path: "usr/share/lintian/overrides/frond", body: read("debian/lintian-overrides") },
     { path: "usr/share/doc/frond/NOTICE", body: readFileSync(join(from, "NOTICE")) },
     {
       path: "usr/lib/systemd/system/frond.service",
@@ -39,13 +55,13 @@ export async function writeDeb(arch, from, into) {
   const control = `Package: frond
 Version: ${version}
 Architecture: ${DEBIAN_ARCHITECTURES[arch]}
-Maintainer: The Frond project
+Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(files.reduce((sum, { body }) => sum + body.length, 0) / 1024)}
 Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd, procps
 Recommends: ca-certificates
 Section: net
 Priority: optional
-Description: ${description}
+Description: ${description.replace(/^An? /, "")}
  This package has the server, its systemd unit and the command line client.
 `;
   const sums = files.map(

@@ -2,7 +2,7 @@
  * The files of `npm run package` work without Node: the arm64 ones under Debian's `qemu-user`. The
  * tests run on Linux x64, after that command.
  */
-import { equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -93,12 +93,16 @@ for (const { arch, debian, emulator } of TARGETS) {
   );
 
   test(
-    `${arch}: the Debian package has both commands, a unit and a valid configuration`,
+    `${arch}: the Debian package has both commands, a unit, a valid configuration and the credits`,
     LIMIT,
     async () => {
       const file = readdirSync(BUILD).find((name) => name.endsWith(`_${debian}.deb`));
       const root = directory();
       await exec("dpkg-deb", ["--extract", join(BUILD, String(file)), root]);
+      for (const folder of [join(root, "usr/share/doc/frond"), join(BUILD, `linux-${arch}`)]) {
+        deepEqual(readFileSync(join(folder, "NOTICE")), readFileSync(join(ROOT, "NOTICE")));
+        match(readFileSync(join(folder, "LICENSES.txt"), "utf8"), /^Node\.js \d/m);
+      }
       const unit = readFileSync(join(root, "usr/lib/systemd/system/frond.service"), "utf8");
       const [, program = "", config = ""] = /^ExecStart=(\S+) --config (\S+)$/m.exec(unit) ?? [];
       await output([...emulator, join(root, program), "-t", "--config", join(root, config)]);
@@ -109,3 +113,9 @@ for (const { arch, debian, emulator } of TARGETS) {
     },
   );
 }
+
+test("lintian finds no error in the Debian package", LIMIT, async () => {
+  const file = readdirSync(BUILD).find((name) => name.endsWith("_amd64.deb"));
+  const { stdout } = await exec("lintian", ["--fail-on", "none", join(BUILD, String(file))]);
+  deepEqual(stdout.match(/^E: .*/gm), null);
+});
