@@ -89,9 +89,15 @@ export class NscStore {
   }
 
   user(operator: string, account: string, name: string): Entry {
-    const found = this.users(operator, account).find((each) => each.name === name);
-    if (found !== undefined) return found;
+    const found = this.findUser(operator, account, name);
+    if (found !== null) return found;
     throw new CliError(`unknown user ${name}`);
+  }
+
+  /** Verifies only this user's JWT, because an account may have thousands. */
+  findUser(operator: string, account: string, name: string): Entry | null {
+    const dir = join(this.#stores, operator, "accounts", account, "users");
+    return filesIn(dir, ".jwt").includes(name) ? this.#read(join(dir, `${name}.jwt`), name) : null;
   }
 
   /** Whether the operator is managed: a service holds its keys and signs its accounts. */

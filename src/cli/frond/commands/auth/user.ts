@@ -97,7 +97,7 @@ export function addAuthUser(auth: Command): void {
 
 function addUser(place: Place, name: string, flags: Flags): void {
   const { store, operator, account } = place;
-  if (store.users(operator.name, account.name).some((each) => each.name === name))
+  if (store.findUser(operator.name, account.name, name) !== null)
     throw new CliError(`user ${name} already exist`);
   const { credential, expire } = flags;
   if (credential === undefined && expire !== undefined)
