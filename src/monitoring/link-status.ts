@@ -21,6 +21,8 @@ export interface LinkzReport {
     readonly peer: string;
     readonly account: string;
     readonly link_id: number | null;
+    /** The other cluster member to which its leaf node is connected. */
+    readonly moved_to?: string;
     readonly spool: SpoolEntry;
   }[];
 }

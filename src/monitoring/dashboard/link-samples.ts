@@ -87,13 +87,15 @@ export function* linkSamples(report: FullReport): Task<LinkSample[]> {
     keys.add(sample.key);
   });
   const unused = new Map<string, LinkSample>();
-  yield* each(report.spools ?? [], ({ peer, account, link_id: id, spool }) => {
+  yield* each(report.spools ?? [], ({ peer, account, link_id: id, moved_to: member, spool }) => {
     const absent = plainSample("leaf", peer, account);
     if (typeof id === "number" || keys.has(absent.key)) return;
+    if (member !== undefined && spool.msgs === 0) return;
     unused.set(absent.key, {
       ...absent,
-      level: "down",
-      status: "Not connected",
+      level: member === undefined ? "down" : "warning",
+      status:
+        member === undefined ? "Not connected" : `Connected to ${member}, but its spool is here`,
       spool: sizeOf(spool),
     });
   });

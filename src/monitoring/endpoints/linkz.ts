@@ -9,7 +9,7 @@ import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { membersView } from "../members.ts";
 import { type Query, queryText } from "../query.ts";
-import { deviceCounts, deviceEntry, listDevices } from "../roster/devices.ts";
+import { deviceCounts, deviceEntry, listDevices, movedSpools } from "../roster/devices.ts";
 import { spoolJson, type SpoolView } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 import { leafLinks } from "../traffic.ts";
@@ -86,13 +86,15 @@ function acceptedEntry(state: MonitorState, link: Link, spool?: SpoolView): Json
 }
 
 /** The spools for incoming leaf nodes, whether those are connected or not. */
-function hubSpools({ spools }: MonitorState, account: string): Task<JsonObject[]> {
-  return gather(spools, (one) =>
+function* hubSpools(state: MonitorState, account: string): Task<JsonObject[]> {
+  const moved = yield* movedSpools(state);
+  return yield* gather(state.spools, (one) =>
     one.remoteId === null && (account === "" || one.account === account)
       ? {
           peer: one.peer,
           account: one.account,
           link_id: one.link?.id ?? null,
+          moved_to: moved.get(one),
           spool: spoolJson(one),
         }
       : undefined,

@@ -55,6 +55,16 @@ export function* deviceCounts({ roster }: MonitorState, account = ""): Task<Devi
   return counts;
 }
 
+/** The unused spools whose device is connected to another cluster member, with that member's name. */
+export function* movedSpools(state: MonitorState): Task<Map<SpoolView | undefined, string>> {
+  const servers = new Map<SpoolView | undefined, string>();
+  const moved = yield* gather(state.roster.devices(), (one) => (one.member ? one : undefined));
+  if (moved.length === 0) return servers;
+  const spoolOf = yield* spoolFinder(state.spools);
+  yield* each(moved, (known) => servers.set(spoolOf(known), known.server));
+  return servers;
+}
+
 /** A spool that no link uses belongs to the device whose login or name it is configured for. */
 function* spoolFinder(
   spools: readonly SpoolView[],

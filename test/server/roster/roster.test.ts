@@ -211,3 +211,27 @@ test("the dashboard names the offline devices of another member", async (t) => {
   equal(problem.name, "pump");
   match(problem.status, /^Offline for .*: disconnected$/);
 });
+
+test("the spool that a moved device has left behind is no link that is down", async (t) => {
+  const spools = [{ user: "*", subjects: ["cmd.{{name()}}"], store: "memory" as const }];
+  const options = {
+    httpPort: -1,
+    leafnodes: { ...LEAFNODES, spools },
+    authorization: { users: users("idle", "busy") },
+  };
+  const one = await member(t, "n1", [], options);
+  const two = await member(t, "n2", [one], options);
+  await isMesh(one, two);
+  for (const user of ["idle", "busy"]) {
+    await visit(one.server, { user, pass: "p" });
+    await logIn(two.server, { user, pass: "p" });
+  }
+  one.server.publish("cmd.busy", "stop");
+  await one.server.flush();
+  await untilStates(one.server, "busy online", "idle online");
+  const { links, problems } = await get(one.server, "/ui/api/status");
+  deepEqual(
+    [links.down, links.warning, problems[0].status],
+    [0, 1, "Connected to n2, but its spool is here"],
+  );
+});

@@ -36,9 +36,12 @@ function renderServer(report: LinkzReport): string {
     ...offline.map((device) => offlineRow(device, now)),
     ...spools
       .filter(({ link_id, account, peer }) => link_id === null && !listed.has(`${account} ${peer}`))
-      .map(({ peer, account, spool }) => ({
+      .map(({ peer, account, spool, moved_to: member }) => ({
         cells: ["incoming", peer, account, "-", "-", "-", spoolText(spool)],
-        state: colour("cyan", "Not connected"),
+        state: colour(
+          "cyan",
+          member === undefined ? "Not connected" : `Connected to ${printable(member)}`,
+        ),
       })),
   ];
   if (rows.length === 0) return `${name}: no leaf links`;
