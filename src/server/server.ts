@@ -248,6 +248,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       // MQTT comes first: spools take its copies, and it watches the streams that are recovered.
       await this.mqtt.start();
       await this.spools.start();
+      await this.roster.serveRequests();
       await this.jetstream.start();
       this.checkRunning();
       await this.listeners.open();

@@ -14,7 +14,8 @@ export interface Fleet {
   /** The devices, online and offline. One that has moved to another cluster member is online. */
   list(filter?: FleetFilter): Promise<Device[]>;
   /**
-   * Removes an offline device from this server's roster, in all accounts unless one is given.
+   * Removes an offline device from this server's roster, in all accounts unless one is given. It
+   * also deletes the spool that a template has made for the device, unless others share its login.
    * Resolves with false if there is no such device, or if it is online.
    */
   forget(name: string, options?: { readonly account?: string | undefined }): Promise<boolean>;

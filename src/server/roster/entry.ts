@@ -2,6 +2,7 @@
 import { grantOf } from "../../auth/index.ts";
 import { detached, type Link } from "../../core/index.ts";
 import type { KnownDevice } from "../../monitoring/index.ts";
+import { authenticatedName, provenUser } from "../spool/leaf-entries.ts";
 
 /** The memory of an entry without its strings. */
 const ENTRY_BYTES = 400;
@@ -72,9 +73,7 @@ const dateOf = (date: number | null = null): number | null =>
   date === null || Number.isNaN(date) ? null : Math.max(0, Math.min(Math.floor(date), LAST_DATE));
 
 /** The proven name of a link's user. A token is a shared secret, and so names nobody. */
-function loginOf({ user }: Link): string {
-  return user?.nameTag || (/^\w+:(.*)$/s.exec(user?.identity ?? "")?.[1] ?? "");
-}
+const loginOf = (link: Link): string => authenticatedName(link) || provenUser(link);
 
 /** A leaf node that only reads its permissions opens a second link with this server ID. */
 export const isPermissionCheck = ({ leaf }: Link): boolean =>

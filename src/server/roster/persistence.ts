@@ -63,7 +63,7 @@ export class RosterPersistence {
   /** Applies the requests of `frond fleet forget`: those that wait now, and later ones. */
   serveRequests(): Promise<void> {
     const serve = (): Promise<void> => (this.#requests = this.#requests.then(() => this.#serve()));
-    this.#folder.watch(() => void serve());
+    if (!this.#isClosed) this.#folder.watch(() => void serve());
     return serve();
   }
 

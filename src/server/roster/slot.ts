@@ -8,7 +8,9 @@ import { isOnline } from "../../monitoring/index.ts";
 import { inBackground } from "../background-errors.ts";
 import { date, now } from "../clock.ts";
 import { type FeatureService, FeatureSlot } from "../feature-slot.ts";
+import type { SpoolSlot } from "../spool/slot.ts";
 import type { System } from "../system/system.ts";
+import type { RosterEntry } from "./entry.ts";
 import { MemberSightings } from "./members.ts";
 import type { RosterPersistence } from "./persistence.ts";
 import { Roster } from "./roster.ts";
@@ -17,6 +19,7 @@ export interface RosterServer {
   readonly options: Options;
   readonly engine: Engine;
   readonly system: System;
+  readonly spools: SpoolSlot;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
 }
@@ -62,9 +65,16 @@ export class RosterSlot extends FeatureSlot {
     return this.#server.options.leafnodes.port === 0 ? Promise.resolve() : this.#activate();
   }
 
+  /** Forgetting a device deletes its spool, so the requests in files wait until the spools are open. */
+  async serveRequests(): Promise<void> {
+    await this.#persistence?.serveRequests();
+  }
+
   /** `attach` lets a server without a leaf node port accept leaf nodes. */
   attached(): void {
-    inBackground(this.#server.log.bind(this.#server), "the roster", this.#activate());
+    if (this.#activated !== null) return;
+    const served = this.#activate().then(() => this.serveRequests());
+    inBackground(this.#server.log.bind(this.#server), "the roster", served);
   }
 
   /** A WebSocket was opened. Browsers always send an `Origin` header, and servers never do. */
@@ -101,6 +111,9 @@ export class RosterSlot extends FeatureSlot {
 
   async #forget(name: string, account: string): Promise<Forgotten> {
     await this.#asked();
+    // The spool goes first. After a crash in between, the device can still be forgotten.
+    for (const entry of this.roster.named(name, account)) await this.#deleteSpool(entry);
+    if (this.isStopped) throw new Error("the server is stopping");
     const found = this.roster.named(name, account);
     const offline = found.filter((entry) => !isOnline(entry));
     for (const entry of offline) {
@@ -111,6 +124,15 @@ export class RosterSlot extends FeatureSlot {
     const error = (await this.#persistence?.synced()) ?? null;
     if (error !== null) throw new Error(`cannot write the roster: ${error.message}`);
     return { forgotten: offline.length, online: found.length - offline.length };
+  }
+
+  /** Deletes the spool that a template has made for an offline device, unless others share the login. */
+  async #deleteSpool(entry: RosterEntry): Promise<void> {
+    const { account, login } = entry;
+    if (isOnline(entry) || this.isStopped) return;
+    for (const other of this.roster.devices())
+      if (other !== entry && other.account === account && other.login === login) return;
+    await this.#server.spools.forget(account, login);
   }
 
   /** Only hubs serve the roster, so that a request to all servers does not reach each device. */
@@ -127,7 +149,6 @@ export class RosterSlot extends FeatureSlot {
         log: (level, text) => server.log(level, "", text),
         forget: (name, account) => this.#forget(name, account),
       });
-      await this.#persistence?.serveRequests();
     }));
   }
 }

@@ -30,7 +30,8 @@ function indexOf(entries: Entries): EntryIndex {
 }
 
 /** The identity is proven, whereas the user in a CONNECT may be only a claim. */
-const provenUser = ({ user }: Link): string => /^\w+:(.*)$/s.exec(user?.identity ?? "")?.[1] ?? "";
+export const provenUser = ({ user }: Link): string =>
+  /^\w+:(.*)$/s.exec(user?.identity ?? "")?.[1] ?? "";
 
 /** What `{{name()}}` stands for, or "" if the login has no name. */
 export function authenticatedName(link: Link): string {

@@ -5,10 +5,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import type { Server } from "../../../src/server/index.ts";
 import { openRosterFolder, writeRequest } from "../../../src/server/node/roster-folder.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start, until } from "../peers.ts";
-import { logIn, startHub, states, visit } from "./devices.ts";
+import { LEAFNODES, logIn, startHub, states, visit } from "./devices.ts";
 
 const FORMAT_1 = fileURLToPath(new URL("../../../../test/server/roster/format-1", import.meta.url));
 
@@ -116,4 +117,27 @@ test("a running hub applies a request file, unless the device is online", async 
   const files = ["gone", "here"].map((name) => writeRequest(join(storeDir, "roster"), name, ""));
   await until("both requests", () => !files.some((file) => existsSync(file)));
   deepEqual(await states(hub), ["here online"]);
+});
+
+test("forgetting the last device of a login deletes its spool, also at the next start", async (t) => {
+  const storeDir = directory();
+  const options = {
+    storeDir,
+    authorization: { users: ["own", "shared", "later"].map((user) => ({ user, password: "p" })) },
+    leafnodes: { ...LEAFNODES, spools: [{ user: "*", subjects: ["cmd.{{name()}}"] }] },
+  };
+  const peers = (hub: Server) => hub.spools.map(({ peer }) => peer).sort();
+  const { server: hub } = await startHub(t, options);
+  for (const [name, user] of Object.entries({ a: "own", b: "shared", c: "shared", d: "later" }))
+    await visit(hub, { name, user, pass: "p" });
+  hub.publish("cmd.own", "stop");
+  await hub.flush();
+  deepEqual((await hub.fleet.list())[0]?.spool?.msgs, 1);
+  for (const name of ["a", "b"]) await hub.fleet.forget(name);
+  deepEqual(peers(hub), ["user later", "user shared"]);
+  await hub.stop();
+
+  writeRequest(join(storeDir, "roster"), "d", "");
+  const { server: restarted } = await startHub(t, options);
+  deepEqual([peers(restarted), await states(restarted)], [["user shared"], ["c offline"]]);
 });

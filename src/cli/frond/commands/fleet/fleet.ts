@@ -60,8 +60,9 @@ members are combined. The exit code is 1 if a listed device is offline.`,
       "after",
       `
 This needs a user of the system account, which reaches all cluster members, or write access to one
-hub's store_dir. The monitoring port cannot change anything. A device that logs in again is listed
-again: revoke its credentials to keep it out.`,
+hub's store_dir. The monitoring port cannot change anything. The spool that a template has made for
+the device is deleted. A device that logs in again is listed again: revoke its credentials to keep
+it out.`,
     );
   forget.action(async (name: string, flags: ForgetFlags) => {
     const { forgetDevice } = await import("./forget.ts");
