@@ -34,6 +34,7 @@ const PAGES = {
   // CI runs the two commands that start with `npm ci` in the clone itself.
   "README.md": (/** @type {Block} */ { text }) => !text.startsWith("npm ci"),
   "docs/tutorial.md": () => true,
+  "docs/fleets.md": () => true,
   "docs/api.md": () => true,
   "docs/auth.md": () => true,
   "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
