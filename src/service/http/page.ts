@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { HttpAnswer } from "./http-server.ts";
-import { SCRIPT } from "./page-script.ts";
+import { SCRIPT } from "./page-script.js";
 import { STYLE } from "./page-style.ts";
 
 const hashOf = (text: string): string =>
