@@ -1061,6 +1061,8 @@ interface ConfigHost$1 {
     checkOperatorJwt?(jwt: string): string | null;
     /** Whether an account JWT decodes. */
     checkAccountJwt?(jwt: string): boolean;
+    /** Whether a file or directory exists. */
+    exists?(path: string): boolean;
     /** Creates a directory and its parents. Returns an error text or null. */
     makeDirectory?(path: string): string | null;
 }
@@ -1090,9 +1092,12 @@ declare function formatProblem(problem: ConfigProblem): string;
 /** `file:line:column`, or the option's path; "" where nothing is known. */
 declare function placeText(place: Place | null): string;
 
-type ConfigValue = {
+type ConfigValue = 
+/** `padded` is the text with the Unicode spaces beside it, as nats-server and 0.1.0 read it. */
+{
     readonly kind: "string";
     readonly text: string;
+    readonly padded?: string;
 }
 /** `written` is the text of a number with a suffix, such as `2m`. */
  | {
@@ -1102,6 +1107,7 @@ type ConfigValue = {
 } | {
     readonly kind: "float";
     readonly value: number;
+    readonly written?: string;
 } | {
     readonly kind: "boolean";
     readonly value: boolean;
@@ -1130,6 +1136,8 @@ interface ConfigNode {
     readonly path: string | null;
     /** Set when a variable refers to this value. Its key is then not reported as unknown. */
     usedVariable: boolean;
+    /** The earlier values of the same key, which this one replaced. */
+    replaces?: ConfigNode[];
 }
 
 /** Whether a changed option takes effect in a running server. */

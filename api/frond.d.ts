@@ -264,7 +264,7 @@ interface OptionsInput {
     readonly httpsPort?: number | undefined;
     /** A path prefix for the monitoring endpoints. */
     readonly httpBasePath?: string | undefined;
-    /** The dashboard at `/ui` of the monitoring port. */
+    /** The dashboard at `/ui` of the monitoring port. Only Frond. */
     readonly ui?: UiInput | undefined;
     /** Users, their credentials and their permissions. */
     readonly authorization?: AuthorizationInput | null | undefined;
@@ -690,7 +690,9 @@ interface ClusterInput {
     readonly port?: number | undefined;
     /** The user name and password that routes authenticate with. */
     readonly authorization?: AuthorizationInput | null | undefined;
-    /** The old route password, which stays valid while the members switch to a new one. */
+    /**
+     * The old route password, which stays valid while the members switch to a new one. Only Frond.
+     */
     readonly previousPassword?: string | undefined;
     /**
      * Subjects allowed on routes: `import` limits what this server receives, and `export` what it
@@ -1802,7 +1804,10 @@ interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
      * accept the connection. Returning nothing, or throwing, rejects it.
      */
     readonly authenticate?: Authenticate | undefined;
-    /** Receives the log lines. Without it nothing is logged. */
+    /**
+     * Receives the log lines. Without it, only likely mistakes in the options are reported, as process
+     * warnings.
+     */
     readonly log?: LogSink | undefined;
 }
 /** Every member of a block may be left out, or be `null`. Lists and functions are given whole. */

@@ -20,6 +20,8 @@ export interface ConfigHost {
   checkOperatorJwt?(jwt: string): string | null;
   /** Whether an account JWT decodes. */
   checkAccountJwt?(jwt: string): boolean;
+  /** Whether a file or directory exists. */
+  exists?(path: string): boolean;
   /** Creates a directory and its parents. Returns an error text or null. */
   makeDirectory?(path: string): string | null;
 }

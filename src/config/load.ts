@@ -8,7 +8,7 @@ import { accountFaults } from "./checks/accounts.ts";
 import { ConfigError, type ConfigProblem, problemAt } from "./config-error.ts";
 import { messageOf, type Permissions } from "../core/index.ts";
 import type { ConfigHost } from "./config-host.ts";
-import { accountFault, childOf, crossFaults } from "./checks/cross-check.ts";
+import { accountFault, checkStoreDirs, childOf, crossFaults } from "./checks/cross-check.ts";
 import { resolveAccounts } from "./checks/account-hashes.ts";
 import { digestOf } from "./language/digest.ts";
 import type { Options } from "./options.ts";
@@ -25,6 +25,9 @@ import type { OptionsInput, PermissionsInput } from "./options-input.ts";
 import { permissions } from "./tables/permissions.ts";
 import { takesFractions } from "./tables/quantities.ts";
 import { mergeTrees } from "./merge.ts";
+import { findMistakes } from "./mistakes/find.ts";
+import { problemOf } from "./mistakes/mistake.ts";
+import { syntaxAdvice } from "./mistakes/syntax.ts";
 import { ConfigPlaces } from "./source-positions.ts";
 import { OPTIONS } from "./tables/schema.ts";
 import { type Shape, shapeFault, SHAPES } from "./tables/value-shapes.ts";
@@ -92,9 +95,7 @@ function fromEntries(
   try {
     entries = parse((keys) => keys[0] === guest?.name || takesFractions(OPTIONS, keys));
   } catch (e) {
-    // A file with a Frond-only block need not get nats-server's wording, so add the position.
-    if (guest !== undefined && e instanceof SyntaxFault && e.at !== null)
-      throw new ConfigError([problemAt(e.at, e.problem)]);
+    if (e instanceof SyntaxFault) throw syntaxError(e, guest !== undefined);
     throw new ConfigError([problemAt(null, messageOf(e))]);
   }
   const reading = new Reading(host);
@@ -118,6 +119,15 @@ function fromEntries(
   readInto(OPTIONS, draft, node, reading);
   const places = new ConfigPlaces(node);
   return finish(draft, node, reading, { digest, file, places });
+}
+
+function syntaxError(fault: SyntaxFault, hasGuest: boolean): ConfigError {
+  // A file with a Frond-only block need not get nats-server's wording, so add the position.
+  const isPlaced = (hasGuest || fault.isOwn) && fault.at !== null;
+  const error = isPlaced ? problemAt(fault.at, fault.problem) : problemAt(null, fault.message);
+  const { source } = fault;
+  const advice = source && syntaxAdvice(source.text);
+  return new ConfigError([error], advice ? [problemOf({ ...advice, place: source.place })] : []);
 }
 
 /** Returns the default options. */
@@ -247,6 +257,7 @@ function finish(
 ): LoadedOptions {
   if (node !== null) {
     reading.errors.push(...crossFaults(draft, node));
+    checkStoreDirs(node, reading);
     const place = childOf(node, "accounts");
     const { accounts } = draft;
     if (accounts !== null) {
@@ -256,7 +267,13 @@ function finish(
       for (const fault of accountFaults(draft)) reading.error(place, fault);
     }
   }
-  if (reading.errors.length > 0) throw new ConfigError(reading.errors, reading.warnings);
+  if (reading.errors.length > 0) {
+    // A likely mistake is often the cause of an error.
+    const mistakes = findMistakes(origin.places).filter(
+      (one) => one.isOmittedBesideErrors !== true,
+    );
+    throw new ConfigError(reading.errors, [...reading.warnings, ...mistakes.map(problemOf)]);
+  }
   const options = deepFreeze(draft);
   return {
     options,

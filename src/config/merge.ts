@@ -67,7 +67,8 @@ function mergeEntries(
     // Changed members come last, so `port` overrides an earlier `listen`.
     if (!isNull) entries.set(key, mergeValue(name, olds.at(-1)?.[1], given));
   }
-  return { ...change, value: { kind: "map", entries } };
+  const replaces = base?.replaces;
+  return { ...change, value: { kind: "map", entries }, ...(replaces && { replaces }) };
 }
 
 /** `accounts: [A, B]` is short for `accounts: { A: {}, B: {} }`. */

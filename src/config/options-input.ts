@@ -70,7 +70,7 @@ export interface OptionsInput {
   readonly httpsPort?: number | undefined;
   /** A path prefix for the monitoring endpoints. */
   readonly httpBasePath?: string | undefined;
-  /** The dashboard at `/ui` of the monitoring port. */
+  /** The dashboard at `/ui` of the monitoring port. Only Frond. */
   readonly ui?: UiInput | undefined;
   /** Users, their credentials and their permissions. */
   readonly authorization?: AuthorizationInput | null | undefined;
@@ -504,7 +504,9 @@ export interface ClusterInput {
   readonly port?: number | undefined;
   /** The user name and password that routes authenticate with. */
   readonly authorization?: AuthorizationInput | null | undefined;
-  /** The old route password, which stays valid while the members switch to a new one. */
+  /**
+   * The old route password, which stays valid while the members switch to a new one. Only Frond.
+   */
   readonly previousPassword?: string | undefined;
   /**
    * Subjects allowed on routes: `import` limits what this server receives, and `export` what it

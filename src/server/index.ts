@@ -6,6 +6,7 @@ import type { ConnectionOptions, NatsConnection } from "@nats-io/transport-node"
 import { type Explanation, explainSubject } from "../monitoring/index.ts";
 import { nodeHost } from "./node/host.ts";
 import { hasAccount } from "./login/callout.ts";
+import { mistakeWarnings } from "../config/index.ts";
 import { remoteReader } from "./remotes/remote-reader.ts";
 import { Remotes } from "./remotes/remotes.ts";
 import { FrondServer } from "./server.ts";
@@ -15,7 +16,7 @@ import { type InAccount, ProgramClients } from "./program/clients.ts";
 import { explainNow } from "./program/explain.ts";
 import type { ServerEvent } from "./program/events.ts";
 import { type Fleet, programFleet } from "./program/fleet.ts";
-import { ProgramLog } from "./program/log.ts";
+import { WarningLog } from "./program/warning-log.ts";
 import type { Data, Message } from "./program/message.ts";
 import type { RequestOptions } from "./program/requests.ts";
 import { clustersReady, interestReady, linksReady, membersReady } from "./program/ready.ts";
@@ -93,13 +94,16 @@ export class Server {
   readonly #detach: (() => void)[] = [];
 
   /** @internal */
-  constructor(inner: FrondServer, log: ProgramLog | null = null) {
+  constructor(inner: FrondServer, log: WarningLog | null = null) {
     this.inner = inner;
     this.#reconfiguration = new Reconfiguration(inner, log);
     this.#clients = new ProgramClients(inner, (account) =>
       hasAccount(inner.options, inner.engine.options.systemAccount, account),
     );
-    this.remotes = new Remotes(inner, remoteReader(inner));
+    this.remotes = new Remotes(
+      inner,
+      remoteReader(inner, (warnings) => log?.mistakes(warnings)),
+    );
   }
 
   /** The URL for clients, such as `nats://127.0.0.1:4222`; "" without a client listener. */
@@ -305,7 +309,8 @@ export class Server {
  */
 export async function startServer(options: StartOptions = {}): Promise<Server> {
   const { loaded, log: sink, takesClients, authenticate } = checkStart(options, nodeHost());
-  const log = new ProgramLog(loaded.options, sink, (text) => process.emitWarning(text));
+  const log = new WarningLog(loaded.options, sink, (text) => process.emitWarning(text));
+  log.mistakes(mistakeWarnings(loaded.origin.places));
   const inner = new FrondServer(loaded.options, {
     logger: log,
     origin: loaded.origin,

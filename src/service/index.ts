@@ -1,5 +1,5 @@
 /** `frond/service`: runs a hub with an account service inside your program. */
-import { validateOptions } from "../config/index.ts";
+import { mistakeWarnings, validateOptions } from "../config/index.ts";
 import type { LogLevel } from "../core/index.ts";
 import { Server, StartError } from "../server/index.ts";
 import { NodeCrypto } from "../server/node/crypto.ts";
@@ -75,6 +75,7 @@ export async function startService(
     log: (level: LogLevel, label: string, text: string) =>
       log(level, label === "" ? text : `${label} - ${text}`),
   };
+  for (const text of mistakeWarnings(origin.places)) log("warn", text);
   const sharedTokens = accountsFolder(folder.service.store);
   const hub = new FrondServer(options, { logger, origin, sharedTokens });
   await hub.start();

@@ -1,5 +1,5 @@
 /** Builds the startup banner of the log: versions, names, and warnings about the configuration. */
-import type { Options, OptionsOrigin } from "../../config/index.ts";
+import { mistakeWarnings, type Options, type OptionsOrigin } from "../../config/index.ts";
 import { accountHash, type EngineOptions, type LogLevel } from "../../core/index.ts";
 import { decodeOperator } from "../../server/node/host.ts";
 import { FROND_VERSION, NATS_VERSION, RUNTIME_VERSION } from "../../server/version.ts";
@@ -45,7 +45,8 @@ export function bannerLines(
   );
   warn(options.maxPayload > LARGE_PAYLOAD, LARGE_PAYLOAD_TEXT);
   warn(Object.keys(options.defaultJsDomain).length > 0, JS_DOMAIN_TEXT);
-  warn(options.mqtt?.port === 0 && !origin.explicit.has("mqtt.port"), MQTT_OFF_TEXT);
+  warn(options.mqtt?.port === 0 && !origin.explicit.has("mqtt.port"), mqttOffText(options));
+  for (const text of mistakeWarnings(origin.places)) lines.push({ level: "warn", text });
   return lines;
 }
 
@@ -78,11 +79,15 @@ function unixTime(seconds: number): string {
   return `${day} ${time.slice(0, 8)} +0000 UTC`;
 }
 
+/** Names only what is missing, because a second `store_dir` or `jetstream` block is a mistake. */
+function mqttOffText({ jetstream, storeDir }: Options): string {
+  const block = storeDir === null ? 'jetstream { store_dir: "<folder>" }' : "jetstream: enabled";
+  return `MQTT is off: it needs mqtt { port: 1883 }${jetstream.enabled ? "" : ` and ${block}`}, or --mqtt`;
+}
+
 const LARGE_PAYLOAD = 8 * 1024 * 1024;
 const LARGE_PAYLOAD_TEXT =
   "Maximum payloads over 8.00 MB are generally discouraged and could lead to poor performance";
-const MQTT_OFF_TEXT =
-  'MQTT is off: it needs mqtt { port: 1883 } and jetstream { store_dir: "<folder>" }, or --mqtt';
 const JS_DOMAIN_TEXT =
   "The option `default_js_domain` is a temporary backwards compatibility measure and will be removed";
 

@@ -7,6 +7,7 @@ import {
   diffOptions,
   formatProblem,
   keepPorts,
+  mistakeWarnings,
   validateOptions,
 } from "../../config/index.ts";
 import { checkAdvertised, checkReloadedAdvertise } from "../../server/listen/advertise.ts";
@@ -61,9 +62,11 @@ function faultOfListeners(options: Options): string | undefined {
   return validateOptions(options)[0];
 }
 
-/** Loads the options, and throws the error that would stop a server from starting. */
+/** Loads the options, prints their likely mistakes, and throws the error that would stop a start. */
 function loadChecked(file: string, flags: PlainOptions): LoadedOptions {
   const loaded = new OptionsSource(file, flags, nodeHost()).load();
+  for (const text of mistakeWarnings(loaded.origin.places))
+    printError(`nats-server: warning: ${text}`);
   const [fault] = validateOptions(loaded.options);
   if (fault !== undefined && !isFatalAtStart(fault)) throw new Error(fault);
   operatorSettings(loaded.options, new NodeCrypto());

@@ -9,6 +9,7 @@ import {
   type Options,
   type PlainOptions,
   formatProblem,
+  mistakeWarnings,
   validateOptions,
 } from "../../config/index.ts";
 import { FrondServer } from "../../server/server.ts";
@@ -56,7 +57,10 @@ export async function runServer(file: string | null, flags: PlainOptions): Promi
   }
   for (const warning of loaded.warnings) printError(formatProblem(warning));
   const [fault] = validateOptions(loaded.options);
-  if (fault !== undefined && !isFatalAtStart(fault)) return reportStartFailure(fault);
+  if (fault !== undefined && !isFatalAtStart(fault)) {
+    for (const text of mistakeWarnings(loaded.origin.places)) printError(text);
+    return reportStartFailure(fault);
+  }
   let log: ServerLog;
   try {
     log = await ServerLog.open(loaded.options);
@@ -199,6 +203,8 @@ class ServerProcess {
     }
     const before = this.#loaded.options;
     const next = this.#source.load();
+    // Warn first, because a mistake may be the reason why the reload is refused.
+    for (const text of mistakeWarnings(next.origin.places)) this.#log.write("warn", text);
     const [fault] = validateOptions(next.options);
     if (fault !== undefined) throw new Error(fault);
     // Change the log first, since the server reads its trace level. Undo that if the reload fails.

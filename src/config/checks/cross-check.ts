@@ -1,7 +1,8 @@
 /** Checks that span several blocks, such as duplicate users and unknown callout accounts. */
-import { type ConfigProblem, problemAt } from "../config-error.ts";
+import { type ConfigProblem, placeText, problemAt } from "../config-error.ts";
 import type { AccountOptions, AuthorizationOptions, Options } from "../options.ts";
 import { type ConfigNode, quote } from "../language/value.ts";
+import type { Reading } from "../tables/rows.ts";
 
 /** Returns the errors between blocks, each at the position of the offending block. */
 export function crossFaults(options: Options, root: ConfigNode): readonly ConfigProblem[] {
@@ -25,12 +26,29 @@ export function crossFaults(options: Options, root: ConfigNode): readonly Config
     const fault = `auth_callout allowed account ${quote(name)} not found in configured accounts`;
     problems.push(problemAt(null, fault));
   }
-  const storeDir = childOf(root, "store_dir") ?? childOf(root, "storedir");
-  if (storeDir !== null && options.jetstream.storeDir !== null) {
-    problems.push(problemAt(storeDir, "Duplicate 'store_dir' configuration"));
-  }
   return problems;
 }
+
+const DUPLICATE_STORE = "Duplicate 'store_dir' configuration";
+
+/**
+ * nats-server refuses a `store_dir` both at the top level and in `jetstream`. If both name the same
+ * folder, Frond only warns, which lets a server start and still fails `-t`.
+ */
+export function checkStoreDirs(root: ConfigNode, reading: Reading): void {
+  const outer = childOf(root, "store_dir") ?? childOf(root, "storedir");
+  const block = childOf(root, "jetstream");
+  const inner =
+    childOf(block, "store_dir") ?? childOf(block, "storedir") ?? childOf(block, "store");
+  if (outer === null || inner === null || folderOf(inner) === "") return;
+  const isSame = folderOf(outer) === folderOf(inner);
+  const advice = `store_dir is also set at ${placeText(outer)}; keep only one of them`;
+  if (isSame) reading.plainWarning(inner, `${DUPLICATE_STORE}: ${advice}`);
+  else reading.error(outer, DUPLICATE_STORE);
+}
+
+const folderOf = ({ value }: ConfigNode): string =>
+  value.kind === "string" ? value.text.replace(/(?<=.)\/$/, "") : "";
 
 /** Looks up a key of a map node, ignoring letter case. */
 export function childOf(node: ConfigNode | null, name: string): ConfigNode | null {

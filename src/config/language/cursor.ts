@@ -22,6 +22,7 @@ export type TokenKind =
   | "boolean"
   | "integer"
   | "float"
+  | "numberWithComma"
   | "timestamp"
   | "variable"
   | "include"
@@ -35,10 +36,15 @@ export interface Token {
   readonly text: string;
   readonly line: number;
   readonly column: number;
+  /** A string together with the Unicode spaces beside it, if it has any. */
+  readonly padded?: string;
 }
 
 /** Unicode spaces, and then a comment or anything else that ends an unquoted value. */
 const TRAILING_BLANKS = /[\p{Zs}\uFEFF]{1,256}(?:[ \t\r\n;,}\]#]|\/\/|$)/uy;
+
+/** An unquoted value as nats-server reads it: only ASCII characters end it. */
+const BARE_WORD = /[^ \t\r\n;,}\]]*/y;
 
 export class Cursor {
   /** Tokens not yet taken. */
@@ -51,6 +57,8 @@ export class Cursor {
   #parts: (string | number)[] = [];
   #at = 0;
   #start = 0;
+  /** Where the Unicode spaces before the current value begin. */
+  #padding: number | null = null;
   #width = 0;
   #line = 1;
   #lineStart = 0;
@@ -105,6 +113,21 @@ export class Cursor {
     return TRAILING_BLANKS.test(this.#text);
   }
 
+  /** Reads on to the end of a sticky pattern, if it matches at the start of the current token. */
+  take(pattern: RegExp): boolean {
+    pattern.lastIndex = this.#start;
+    if (!pattern.test(this.#text)) return false;
+    this.#at = pattern.lastIndex;
+    return true;
+  }
+
+  /** The end of the current line up to a little past the current position. */
+  context(): string {
+    const before = this.#text.slice(Math.max(0, this.#at - 200), this.#at);
+    const after = /^[^\s,;}\]]*/.exec(this.#text.slice(this.#at, this.#at + 20))?.[0] ?? "";
+    return before.slice(before.lastIndexOf("\n") + 1) + after;
+  }
+
   consumed(): boolean {
     return this.#at > this.#start;
   }
@@ -151,8 +174,27 @@ export class Cursor {
     // Reject other encodings: a permission would otherwise apply to the wrong subjects.
     if (hasBrokenBytes(text)) return this.fail("Text is not UTF-8, save the file in that encoding");
     const column = this.#bytes(this.#tokenLineStart, this.#at) - this.#size(text);
-    this.tokens.push({ kind, text, line: this.#line, column });
+    const token = { kind, text, line: this.#line, column };
+    const padded = kind === "string" ? this.#padded(text) : null;
+    this.tokens.push(padded === null ? token : { ...token, padded });
+    this.#padding = null;
     this.ignore();
+  }
+
+  /** Records that the Unicode space just read precedes a value. */
+  markPadding(): void {
+    this.#padding ??= this.#at - this.#width;
+  }
+
+  /** The current string as nats-server reads it, if that includes Unicode spaces beside it. */
+  #padded(text: string): string | null {
+    const from = this.#padding ?? this.#at;
+    if (this.#ascii || !isUnicodeBlank(this.#text.codePointAt(from) ?? END)) return null;
+    BARE_WORD.lastIndex = from;
+    const word = BARE_WORD.exec(this.#text)?.[0] ?? "";
+    if (this.#padding === null) return text + word;
+    // If a plain space divides the word, nats-server reports a syntax error.
+    return from + word.length >= this.#at ? word : null;
   }
 
   fail(text: string): void {

@@ -5,7 +5,16 @@
  * stops with an `error` token at the first error. Columns count bytes and, as in nats-server, start
  * at 0 on the first line and at 1 on later lines.
  */
-import { END, glyph, isBlank, isKeySeparator, isNewline, isSpace, shown } from "./characters.ts";
+import {
+  END,
+  glyph,
+  isBlank,
+  isKeySeparator,
+  isNewline,
+  isSpace,
+  isUnicodeBlank,
+  shown,
+} from "./characters.ts";
 import { Cursor, type Token } from "./cursor.ts";
 import { lexValue } from "./lex-value.ts";
 
@@ -38,6 +47,13 @@ const OPEN_PAREN = 0x28;
 const DOUBLE_QUOTE = 0x22;
 const SINGLE_QUOTE = 0x27;
 
+/**
+ * A number such as `10,000` or `1,5GB`. Outside a list its comma would end the entry, and the other
+ * digits would become a key. They are a real key only if a separator or a block follows them.
+ */
+const NUMBER_WITH_COMMA =
+  /\d{1,20}(?:\.\d{3}){0,6}(?:,\d{1,20}){1,6}(?:\.\d{1,20})?[a-z]{0,3}(?![\w.-]|[ \t]*[:={["'])/iy;
+
 export class Lexer {
   readonly #cursor: Cursor;
   readonly #returnTo: State[] = [];
@@ -55,6 +71,11 @@ export class Lexer {
       if (token !== undefined) return token;
       this.#state = this.#step(this.#state);
     }
+  }
+
+  /** The text around the position of an error. */
+  context(): string {
+    return this.#cursor.context();
   }
 
   #step(state: State): State {
@@ -299,11 +320,16 @@ export class Lexer {
   #value(): State {
     const cursor = this.#cursor;
     const c = cursor.next();
+    if (isUnicodeBlank(c)) cursor.markPadding();
     if (isBlank(c)) return this.#skip("value");
     if (c === OPEN_BRACKET || c === OPEN_BRACE) {
       cursor.ignore();
       cursor.emit(c === OPEN_BRACKET ? "arrayStart" : "mapStart");
       return c === OPEN_BRACKET ? "array" : "map";
+    }
+    if (this.#returnTo.at(-1) !== "arrayValueEnd" && cursor.take(NUMBER_WITH_COMMA)) {
+      cursor.emit("numberWithComma");
+      return "done";
     }
     return lexValue(cursor, c) ? this.#return() : "done";
   }

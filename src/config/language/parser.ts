@@ -10,13 +10,18 @@ import type { Place } from "../config-error.ts";
 import type { ConfigHost } from "../config-host.ts";
 import type { Token } from "./cursor.ts";
 import { Lexer } from "./lexer.ts";
-import type { ConfigNode, ConfigValue } from "./value.ts";
+import { withoutSeparators } from "./separators.ts";
+import { type ConfigNode, type ConfigValue, isSecretKey } from "./value.ts";
 
 /** A syntax error, which stops parsing. Its message is nats-server's and includes the position. */
 export class SyntaxFault extends Error {
   /** The message without the position. */
   readonly problem: string;
   at: Place | null = null;
+  /** Set if the message is Frond's own and has no position. */
+  isOwn = false;
+  /** Where the lexer stopped, in the innermost include, and the text there. */
+  source: { readonly place: Place; readonly text: string } | null = null;
 
   constructor(message: string, problem = message) {
     super(message);
@@ -114,10 +119,32 @@ class Parser {
     return new SyntaxFault(`config is invalid (${this.#file}:${token.line}:${token.column})`);
   }
 
+  #lexerFault({ text, line, column }: Token): SyntaxFault {
+    const fault = new SyntaxFault(`Parse error on line ${line}: '${text}'`, text);
+    const place = { file: this.#file, line, column, path: null };
+    fault.source = { place, text: this.#lexer.context() };
+    return fault;
+  }
+
+  #commaFault({ text }: Token): SyntaxFault {
+    const key = this.#keys.at(-1)?.text ?? "";
+    const plain = withoutSeparators(text);
+    // The text of an environment variable has no file, and may be a secret too.
+    const fault = new SyntaxFault(
+      plain === null || isSecretKey(key) || this.#resolving.size > 0
+        ? "a comma ends a value; write a number without commas, a text in quotes, and a list in brackets"
+        : `${key}: ${text} is not a number, because a comma ends a value; write ${plain}`,
+    );
+    fault.isOwn = true;
+    return fault;
+  }
+
   #take(token: Token): void {
     switch (token.kind) {
       case "error":
-        throw new SyntaxFault(`Parse error on line ${token.line}: '${token.text}'`, token.text);
+        throw this.#lexerFault(token);
+      case "numberWithComma":
+        throw this.#commaFault(token);
       case "key":
         this.#keys.push(token);
         return;
@@ -187,7 +214,10 @@ class Parser {
     try {
       entries = parseFile(this.#host, path, this.#fractions, this.#depth + 1);
     } catch (e) {
-      throw new SyntaxFault(`error parsing include file '${token.text}', ${messageOf(e)}`);
+      if (e instanceof SyntaxFault && e.isOwn) throw e;
+      const fault = new SyntaxFault(`error parsing include file '${token.text}', ${messageOf(e)}`);
+      if (e instanceof SyntaxFault) fault.source = e.source;
+      throw fault;
     }
     const context = this.#contexts.at(-1);
     if (context === undefined || !("map" in context)) throw this.#invalid(token);
@@ -243,17 +273,27 @@ class Parser {
 
 /** Sets a key. A repeated key moves to the end of the map's order. */
 function put(map: Entries, key: string, node: ConfigNode): void {
+  const earlier = map.get(key);
+  if (earlier !== undefined) {
+    const replaced = earlier.replaces ?? [];
+    replaced.push(earlier);
+    // A node from an include may have replaced values of its own file.
+    for (const one of node.replaces ?? []) replaced.push(one);
+    node.replaces = replaced;
+    delete earlier.replaces;
+  }
   map.delete(key);
   map.set(key, node);
 }
 
 /** Converts a scalar token. Returns null for a number with an unknown suffix, which is ignored. */
 function scalar(token: Token): ConfigValue | null {
-  const { kind, text } = token;
+  const { kind, text, padded } = token;
   if (kind === "integer") return integer(text);
   if (kind === "float") return float(text);
   if (kind === "boolean") return { kind, value: /^(true|yes|on)$/i.test(text) };
-  return kind === "timestamp" ? timestamp(text) : { kind: "string", text };
+  if (kind === "timestamp") return timestamp(text);
+  return padded === undefined ? { kind: "string", text } : { kind: "string", text, padded };
 }
 
 const EXPONENTS = "kmgtpe";
@@ -282,7 +322,7 @@ function float(text: string): ConfigValue {
   }
   const value = Number(text);
   if (!Number.isFinite(value)) throw new SyntaxFault(`float '${text}' is out of the range`);
-  return { kind: "float", value };
+  return { kind: "float", value, written: text };
 }
 
 function timestamp(text: string): ConfigValue {

@@ -8,10 +8,11 @@
 import { redactedUrl } from "../../core/index.ts";
 
 export type ConfigValue =
-  | { readonly kind: "string"; readonly text: string }
+  /** `padded` is the text with the Unicode spaces beside it, as nats-server and 0.1.0 read it. */
+  | { readonly kind: "string"; readonly text: string; readonly padded?: string }
   /** `written` is the text of a number with a suffix, such as `2m`. */
   | { readonly kind: "integer"; readonly value: bigint; readonly written?: string }
-  | { readonly kind: "float"; readonly value: number }
+  | { readonly kind: "float"; readonly value: number; readonly written?: string }
   | { readonly kind: "boolean"; readonly value: boolean }
   | { readonly kind: "timestamp"; readonly text: string }
   | { readonly kind: "array"; readonly items: readonly ConfigNode[] }
@@ -28,6 +29,8 @@ export interface ConfigNode {
   readonly path: string | null;
   /** Set when a variable refers to this value. Its key is then not reported as unknown. */
   usedVariable: boolean;
+  /** The earlier values of the same key, which this one replaced. */
+  replaces?: ConfigNode[];
 }
 
 const TYPE_NAMES: Readonly<Record<ConfigValue["kind"], string>> = {
@@ -54,6 +57,32 @@ export function display(node: ConfigNode): string {
   if (!("text" in value)) return String(value.value);
   return /:\/\/|@/.test(value.text) ? redactedUrl(value.text) : value.text;
 }
+
+const PLAIN_TYPE_NAMES: Readonly<Record<string, string>> = {
+  string: "text",
+  bool: "true or false",
+  int64: "a whole number",
+  float64: "a number with a fraction",
+  "time.Time": "a date",
+  [TYPE_NAMES.array]: "a list",
+  [TYPE_NAMES.map]: "a block in braces",
+};
+
+/** Describes one of Go's types in plain words. */
+export const plainTypeName = (goName: string): string => PLAIN_TYPE_NAMES[goName] ?? goName;
+
+/** Formats a value for an error of Frond's own, with a number as it stands in the file. */
+export function asWritten(node: ConfigNode): string {
+  const { value } = node;
+  if (value.kind === "array" || value.kind === "map") return plainTypeName(typeName(node));
+  return "written" in value ? value.written : display(node);
+}
+
+/** Whether the value of a key may be or contain a secret, which no message may show. */
+export const isSecretKey = (key: string): boolean =>
+  /pass|token|key$|^(?:prev_)?ek$|seed|secret|url|routes|remotes|users|^auth|header|sentinel|resolver$/i.test(
+    key,
+  );
 
 /** Formats a malformed user entry. It may be `name:password`, so only the name is shown. */
 export const displayUser = (node: ConfigNode): string =>

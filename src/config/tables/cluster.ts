@@ -110,7 +110,7 @@ export const CLUSTER = defineSchema<ClusterOptions>({
     previous_password: row(
       text,
       "",
-      "The old route password, which stays valid while the members switch to a new one.",
+      "The old route password, which stays valid while the members switch to a new one. Only Frond.",
     ),
     permissions: row(
       clusterPermissions,

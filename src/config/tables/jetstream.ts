@@ -7,7 +7,15 @@ import type {
   JetStreamServerLimits,
 } from "../jetstream-options.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
-import { duration, flag, integer, strictDuration, text } from "./value-readers.ts";
+import {
+  dataFolder,
+  dataKey,
+  duration,
+  flag,
+  integer,
+  strictDuration,
+  text,
+} from "./value-readers.ts";
 import {
   block,
   defaultsOf,
@@ -158,7 +166,7 @@ export const JETSTREAM = defineSchema<JetStreamOptions>({
   rows: {
     enabled: hot(flag, true, "`false` turns JetStream off and keeps the domain.", "enable"),
     store_dir: fixed<string | null>(
-      text,
+      dataFolder,
       null,
       "Streams are stored in the folder `jetstream` below this one. Without it, a command uses " +
         "the temporary folder and a program's server writes no files.",
@@ -186,9 +194,9 @@ export const JETSTREAM = defineSchema<JetStreamOptions>({
       "sync",
     ),
     strict: fixed(strict, true, "Refuse API requests with unknown JSON members."),
-    key: fixed(text, "", "Encrypts stored data with this secret.", "ek", "encryption_key"),
+    key: fixed(dataKey, "", "Encrypts stored data with this secret.", "ek", "encryption_key"),
     prev_key: fixed(
-      text,
+      dataKey,
       "",
       "The previous `key`, while it is being replaced.",
       "prev_ek",

@@ -144,6 +144,9 @@ function readSubjects(
       const fault = subjectFault(item.value.text, form.queues);
       if (fault !== null) return reading.error(place, fault);
       subjects.push(item.value.text);
+    } else if (reading.isOurs) {
+      const got = reading.typeOf(item);
+      return reading.error(item, `expected a subject such as "telemetry.>", got ${got}`);
     } else if (node.value.kind === "array") {
       return reading.error(item, "Subject in permissions array cannot be cast to string");
     } else {

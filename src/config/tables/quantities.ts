@@ -3,9 +3,9 @@
  * quotes, and more units than the options of nats-server do.
  */
 import { type Millis, parseBytes, parseRate, parseTime } from "../../core/index.ts";
-import { type ConfigNode, display } from "../language/value.ts";
+import { asWritten, type ConfigNode } from "../language/value.ts";
 import { type AnySchema, type Kind, snakeCase } from "./rows.ts";
-import { duration, programNumber } from "./value-readers.ts";
+import { duration, programNumber, wholeNumber } from "./value-readers.ts";
 
 /** Whether the option at a path of keys takes an unquoted fraction with a unit. */
 export function takesFractions(
@@ -30,9 +30,8 @@ export function timeOf(node: ConfigNode): Millis | null {
 }
 
 /** The size in a node, or null. */
-export function bytesOf({ value }: ConfigNode, parse = parseBytes): number | null {
-  if (value.kind === "integer") return Number(value.value);
-  return value.kind === "string" ? parse(value.text) : null;
+export function bytesOf(node: ConfigNode, parse = parseBytes): number | null {
+  return node.value.kind === "string" ? parse(node.value.text) : wholeNumber(node);
 }
 
 export const ownSize: Kind<number> = {
@@ -40,14 +39,18 @@ export const ownSize: Kind<number> = {
   takesFractions: true,
   read: (node, reading, key) =>
     bytesOf(node) ??
-    reading.error(node, `${key} must be a size such as 100MB, got ${display(node)}`),
+    reading.error(node, `${key} must be a size such as 100MB, got ${asWritten(node)}`),
 };
 
 /** As in the options of nats-server, a number without a unit in a file is seconds, with a warning. */
 export const ownDuration = (name: string): Kind<Millis> => ({
   label: "duration",
   takesFractions: true,
-  read: (node, reading, key) => timeOf(node) ?? duration(name).read(node, reading, key),
+  read: (node, reading, key) =>
+    timeOf(node) ??
+    (node.value.kind === "integer"
+      ? duration(name).read(node, reading, key)
+      : reading.error(node, `${key} must be a duration such as 5s, got ${asWritten(node)}`)),
 });
 
 const notNegative = (
@@ -62,7 +65,7 @@ const notNegative = (
     const value = valueOf(node) ?? -1;
     return value >= 0
       ? value
-      : reading.error(node, `${key} must be ${wanted}, got ${display(node)}`);
+      : reading.error(node, `${key} must be ${wanted}, got ${asWritten(node)}`);
   },
 });
 

@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
-import { text } from "./value-readers.ts";
+import { dataFolder, text } from "./value-readers.ts";
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import type { ResolverOptions } from "../options.ts";
 import { type Kind, type Reading, snakeCase } from "./rows.ts";
@@ -213,7 +213,7 @@ function readSetting(
   switch (name) {
     case "dir":
     case "type":
-      settings[name] = text.read(child, reading, key) ?? "";
+      settings[name] = (name === "dir" ? dataFolder : text).read(child, reading, key) ?? "";
       return;
     case "allow_delete":
     case "hard_delete":

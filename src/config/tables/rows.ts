@@ -10,7 +10,7 @@ import { camelCase } from "../../core/contract/limits.ts";
 import type { ConfigHost } from "../config-host.ts";
 import { type ConfigProblem, problemAt } from "../config-error.ts";
 import { SHAPES, shapeFault } from "./value-shapes.ts";
-import { type ConfigNode, quote, typeName } from "../language/value.ts";
+import { type ConfigNode, plainTypeName, quote, typeName } from "../language/value.ts";
 
 /** Whether a changed option takes effect in a running server. */
 export type ReloadClass = "hot" | "restart";
@@ -29,6 +29,7 @@ export interface Kind<T> extends Labelled {
 interface Described {
   readonly aliases: readonly string[];
   readonly reload: ReloadClass;
+  /** For `docs/config.md`. With "Only Frond" in it, type errors use plain words instead of Go's. */
   readonly doc: string;
   /** Marks a nats-server option that Frond recognizes but does not implement. */
   readonly unsupported?: true;
@@ -137,15 +138,8 @@ export const snakeCase = (name: string): string =>
 
 const MAP = "map[string]interface {}";
 
-/** Plain descriptions of Go's type names. */
-const PLAIN_TYPE_NAMES: Readonly<Record<string, string>> = {
-  string: "text",
-  bool: "true or false",
-  int64: "a whole number",
-  float64: "a number with a fraction",
-  "[]interface {}": "a list",
-  [MAP]: "a block in braces",
-};
+/** The words with which a description marks an option that nats-server does not have. */
+const FROND_ONLY = /Only Frond|Frond only/;
 
 /** The state of one pass over a configuration: its errors, warnings and explicit options. */
 export class Reading {
@@ -156,7 +150,7 @@ export class Reading {
   readonly explicit = new Set<string>();
   /** The account whose members are being read. */
   account = "$G";
-  /** True inside a Frond-only block, where type errors use plain words instead of Go's. */
+  /** True inside a Frond-only option, where type errors use plain words instead of Go's. */
   isOurs = false;
   readonly #path: string[] = [];
 
@@ -184,10 +178,15 @@ export class Reading {
     this.warnings.push(problemAt(node, message));
   }
 
+  /** The type of a value, for an error message. */
+  typeOf(node: ConfigNode): string {
+    return this.isOurs ? plainTypeName(typeName(node)) : typeName(node);
+  }
+
   wrongType(node: ConfigNode, wanted: string): undefined {
-    const is = typeName(node);
+    const is = this.typeOf(node);
     const text = this.isOurs
-      ? `expected ${PLAIN_TYPE_NAMES[wanted] ?? wanted}, got ${PLAIN_TYPE_NAMES[is] ?? is}`
+      ? `expected ${plainTypeName(wanted)}, got ${is}`
       : `interface conversion: interface {} is ${is}, not ${wanted}`;
     this.error(node, text);
   }
@@ -272,8 +271,11 @@ function readMember<B>(
   draft: Draft<B>,
   { key, child, reading }: Given,
 ): void {
+  const wasOurs = reading.isOurs;
+  reading.isOurs ||= FROND_ONLY.test(row.doc);
   reading.enter(member);
   const read = row.kind.read(child, reading, key);
+  reading.isOurs = wasOurs;
   reading.leave();
   if (read === undefined) return;
   const hasDefault = row.fallback === null || typeof row.fallback === "string";

@@ -1,5 +1,6 @@
 /** The table of the options at the top level of a configuration. Each block has its own table. */
 import {
+  dataFolder,
   duration,
   flag,
   integer,
@@ -230,7 +231,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
     ),
     https_port: row(port, 0, "restart", "The port for HTTPS monitoring. 0 disables it."),
     http_base_path: row(text, "", "restart", "A path prefix for the monitoring endpoints."),
-    ui: row(block(UI), UI_DEFAULTS, "hot", "The dashboard at `/ui` of the monitoring port."),
+    ui: row(
+      block(UI),
+      UI_DEFAULTS,
+      "hot",
+      "The dashboard at `/ui` of the monitoring port. Only Frond.",
+    ),
 
     authorization: row(
       block(AUTHORIZATION),
@@ -352,7 +358,13 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       ),
       unsupported: true,
     },
-    store_dir: row(text, null, "restart", "The same as `store_dir` in `jetstream`.", "storedir"),
+    store_dir: row(
+      dataFolder,
+      null,
+      "restart",
+      "The same as `store_dir` in `jetstream`.",
+      "storedir",
+    ),
     default_js_domain: row(
       record(text, (node) => `error default_js_domain config: unsupported type ${typeName(node)}`),
       {},

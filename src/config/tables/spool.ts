@@ -1,13 +1,13 @@
 /** The option tables of a remote's `spool` and of a hub's `leafnodes.spools`. */
 import { type Millis, NAME_RULE, withName } from "../../core/index.ts";
-import { type ConfigNode, display } from "../language/value.ts";
+import { asWritten, type ConfigNode } from "../language/value.ts";
 import {
   isSpoolTemplate,
   type LeafSpoolOptions,
   type SpoolOptions,
   spoolSubjectsFault,
 } from "../spool-options.ts";
-import { flag, integer, text } from "./value-readers.ts";
+import { dataFolder, flag, integer, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
 import { block, defineSchema, type Kind, type Reading, type Row, type Rows } from "./rows.ts";
 import { bytesOf, ownSize, timeOf } from "./quantities.ts";
@@ -18,25 +18,14 @@ const MIN_BYTES = 128;
 const MAX_TOTAL_BYTES = { file: 10 * 2 ** 30, memory: 2 ** 30 };
 const MAX_DEVICES = 50_000;
 
-/** Reports wrong types in plain words instead of Go's. */
-const plainly = <T>(kind: Kind<T>): Kind<T> => ({
-  ...kind,
-  read(node, reading, key) {
-    const before = reading.isOurs;
-    reading.isOurs = true;
-    const value = kind.read(node, reading, key);
-    reading.isOurs = before;
-    return value;
-  },
-});
-
 const amount = (kind: Kind<number>, min = 1): Kind<number> => ({
   ...kind,
+  takesFractions: true,
   read(node, reading, key) {
-    const wanted = `spool ${key} must be 0 for no limit, or a number of at least ${min}`;
+    const wanted = `spool ${key} must be 0 for no limit, or a whole number of at least ${min}`;
     const value = bytesOf(node) ?? -1;
     if (value === 0 || value >= min) return value;
-    return reading.error(node, `${wanted}, got ${display(node)}`);
+    return reading.error(node, `${wanted}, got ${asWritten(node)}`);
   },
 });
 
@@ -49,7 +38,7 @@ const choice = <T extends string>(...words: readonly T[]): Kind<T> => ({
   label: words.map((word) => `\`${word}\``).join(" or "),
   read: (node, reading, key) =>
     wordOf(node, words) ??
-    reading.error(node, `spool ${key} must be ${words.join(" or ")}, got ${display(node)}`),
+    reading.error(node, `spool ${key} must be ${words.join(" or ")}, got ${asWritten(node)}`),
 });
 
 /** A duration, or one of `words`. Without words, 0 is allowed and means no limit. */
@@ -61,9 +50,9 @@ const timeOr = <T extends string>(...words: readonly T[]): Kind<Millis | T> => (
     if (word !== undefined) return word;
     const wanted = `spool ${key} must be ${[...words, 'a duration such as "2m"'].join(" or ")}`;
     const time = timeOf(node);
-    if (time === null) return reading.error(node, `${wanted}, got ${display(node)}`);
+    if (time === null) return reading.error(node, `${wanted}, got ${asWritten(node)}`);
     if (time > 0 || (time === 0 && words.length === 0)) return time;
-    return reading.error(node, `${wanted}, above 0; got ${display(node)}`);
+    return reading.error(node, `${wanted}, above 0; got ${asWritten(node)}`);
   },
 });
 
@@ -79,7 +68,7 @@ const ROWS: Rows<SpoolOptions> = {
   subjects: row(subjectList, [], "The subjects to store and forward. Required."),
   store: row(choice("file", "memory"), "file", "Where the messages are kept."),
   dir: row<string | null>(
-    text,
+    dataFolder,
     null,
     "The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the working directory.",
   ),
@@ -116,8 +105,8 @@ function checkSubjects(options: SpoolOptions, node: ConfigNode, reading: Reading
   if (fault !== null) reading.error(node, fault.text);
 }
 
-export const spool: Kind<SpoolOptions> = plainly(
-  block(defineSchema({ name: "leafnodes.spool", computed: {}, rows: ROWS, finish: checkSubjects })),
+export const spool: Kind<SpoolOptions> = block(
+  defineSchema({ name: "leafnodes.spool", computed: {}, rows: ROWS, finish: checkSubjects }),
 );
 
 function checkExplicit(entry: LeafSpoolOptions, node: ConfigNode, reading: Reading): void {
@@ -178,7 +167,7 @@ const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
   },
 });
 
-export const leafSpools = plainly<readonly LeafSpoolOptions[]>({
+export const leafSpools: Kind<readonly LeafSpoolOptions[]> = {
   label: "list of spools",
   schema: LEAF_SPOOL,
   read(node, reading, key) {
@@ -193,4 +182,4 @@ export const leafSpools = plainly<readonly LeafSpoolOptions[]>({
     }
     return [...spools.values()];
   },
-});
+};

@@ -1,5 +1,4 @@
 /** The option table of `ui`, which configures the dashboard. */
-import { typeName } from "../language/value.ts";
 import type { UiOptions } from "../options.ts";
 import { defineSchema, type Kind } from "./rows.ts";
 import { flag, integer, text, textList } from "./value-readers.ts";
@@ -32,7 +31,6 @@ export const UI_DEFAULTS: UiOptions = {
 export const UI = defineSchema<UiOptions>({
   name: "ui",
   computed: {},
-  notMap: (node) => `expected ui to be a map/struct, got ${typeName(node)}`,
   rows: {
     token: {
       aliases: [],

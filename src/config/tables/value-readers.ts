@@ -14,16 +14,49 @@ export const text: Kind<string> = {
     node.value.kind === "string" ? node.value.text : reading.wrongType(node, "string"),
 };
 
+/**
+ * A folder with stored data. Release 0.1.0 made a no-break space beside the value part of the name,
+ * so a folder of that name stays in use.
+ */
+export const dataFolder: Kind<string> = {
+  label: text.label,
+  read(node, reading, key) {
+    const padded = paddedText(node);
+    const isInUse = padded !== undefined && reading.host?.exists?.(padded) === true;
+    return isInUse ? padded : text.read(node, reading, key);
+  },
+};
+
+/** An encryption key. A no-break space beside it stays part of it, so that older stores open. */
+export const dataKey: Kind<string> = {
+  label: text.label,
+  read: (node, reading, key) => paddedText(node) ?? text.read(node, reading, key),
+};
+
+const paddedText = ({ value }: ConfigNode): string | undefined =>
+  value.kind === "string" ? value.padded : undefined;
+
 export const flag: Kind<boolean> = {
   label: "boolean",
   read: (node, reading) =>
     node.value.kind === "boolean" ? node.value.value : reading.wrongType(node, "bool"),
 };
 
+/**
+ * The whole number in a node, or null. Templates write 5000 as `5000.0`. `5.000` is not accepted,
+ * because in many countries it means five thousand.
+ */
+export function wholeNumber({ value }: ConfigNode): number | null {
+  if (value.kind === "integer") return Number(value.value);
+  if (value.kind !== "float" || !Number.isSafeInteger(value.value)) return null;
+  return /^[1-9]\d{0,2}\.000$/.test(value.written ?? "") ? null : value.value;
+}
+
 export const integer: Kind<number> = {
   label: "number",
   read: (node, reading) =>
-    node.value.kind === "integer" ? Number(node.value.value) : reading.wrongType(node, "int64"),
+    (reading.isOurs || node.value.kind === "integer" ? wholeNumber(node) : null) ??
+    reading.wrongType(node, "int64"),
 };
 
 /** A port number. 0 means none or the default, and -1 picks a free port. */
@@ -134,14 +167,17 @@ export function textList(name: string): Kind<readonly string[]> {
       const { value } = node;
       if (value.kind === "string") return [value.text];
       if (value.kind !== "array") {
-        return reading.error(node, `error parsing ${name}: unsupported type ${typeName(node)}`);
+        return reading.error(
+          node,
+          `error parsing ${name}: unsupported type ${reading.typeOf(node)}`,
+        );
       }
       const texts: string[] = [];
       for (const item of value.items) {
         if (item.value.kind === "string") {
           texts.push(item.value.text);
         } else {
-          const problem = `unsupported type in array ${typeName(item)}`;
+          const problem = `unsupported type in array ${reading.typeOf(item)}`;
           reading.error(item, `error parsing ${name}: ${problem}`);
         }
       }

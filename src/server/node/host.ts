@@ -3,7 +3,7 @@
  * paths start at the working directory.
  */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import nodePath, { type PlatformPath } from "node:path";
 import { messageOf } from "../../core/index.ts";
 import {
@@ -49,6 +49,7 @@ const HOST: ConfigHost = {
   ...includePaths(nodePath),
   sha256: (text) => createHash("sha256").update(text).digest("hex"),
   checkTls: tlsFaults,
+  exists: existsSync,
   makeDirectory,
   checkOperatorJwt(jwt) {
     const operator = decodeOperator(jwt);

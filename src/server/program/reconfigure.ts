@@ -1,8 +1,8 @@
 /** Implements `server.reload` and `server.update`. Calls take effect in the order they are made. */
-import { diffOptions, keepPorts, type LoadedOptions } from "../../config/index.ts";
+import { diffOptions, keepPorts, type LoadedOptions, mistakeWarnings } from "../../config/index.ts";
 import type { FrondServer } from "../server.ts";
 import { StartError } from "../start-error.ts";
-import type { ProgramLog } from "./log.ts";
+import type { WarningLog } from "./warning-log.ts";
 import { omittedProtections } from "./reload-protections.ts";
 import {
   type CheckedStart,
@@ -12,19 +12,21 @@ import {
   type StartOptions,
 } from "./start-options.ts";
 
+type Call = "reload" | "update";
+
 export class Reconfiguration {
   readonly #server: FrondServer;
-  readonly #log: ProgramLog | null;
+  readonly #log: WarningLog | null;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(server: FrondServer, log: ProgramLog | null) {
+  constructor(server: FrondServer, log: WarningLog | null) {
     this.#server = server;
     this.#log = log;
   }
 
   reload(input: StartOptions): Promise<void> {
     const checked = checkStart(input, this.#server.platform.files.config);
-    return this.#enqueue((current) => {
+    return this.#enqueue("reload", (current) => {
       const { options } = checked.loaded;
       const hasCheck = (checked.authenticate ?? this.#server.authentication.program.check) !== null;
       const text = omittedProtections(current, options, input, hasCheck);
@@ -37,18 +39,18 @@ export class Reconfiguration {
   }
 
   update(changes: OptionChanges | StartOptions): Promise<void> {
-    return this.#enqueue((current) =>
+    return this.#enqueue("update", (current) =>
       checkUpdate(current, changes, this.#server.platform.files.config),
     );
   }
 
-  #enqueue(check: (current: LoadedOptions) => CheckedStart): Promise<void> {
-    const done = this.#last.then(() => this.#apply(check));
+  #enqueue(call: Call, check: (current: LoadedOptions) => CheckedStart): Promise<void> {
+    const done = this.#last.then(() => this.#apply(call, check));
     this.#last = done.catch(() => {});
     return done;
   }
 
-  async #apply(check: (current: LoadedOptions) => CheckedStart): Promise<void> {
+  async #apply(call: Call, check: (current: LoadedOptions) => CheckedStart): Promise<void> {
     const server = this.#server;
     server.checkRunning();
     const { options, origin } = server;
@@ -56,5 +58,8 @@ export class Reconfiguration {
     const { loaded, log, authenticate } = check({ options, origin, warnings: [] });
     await server.reload(loaded.options, loaded.origin, authenticate);
     this.#log?.use(loaded.options, log);
+    // An update does not repeat the warnings about the options that it leaves alone.
+    const before = call === "update" ? origin.places : undefined;
+    this.#log?.mistakes(mistakeWarnings(loaded.origin.places, before));
   }
 }

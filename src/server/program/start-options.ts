@@ -39,7 +39,10 @@ export interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
    * accept the connection. Returning nothing, or throwing, rejects it.
    */
   readonly authenticate?: Authenticate | undefined;
-  /** Receives the log lines. Without it nothing is logged. */
+  /**
+   * Receives the log lines. Without it, only likely mistakes in the options are reported, as process
+   * warnings.
+   */
   readonly log?: LogSink | undefined;
 }
 

@@ -1,6 +1,8 @@
 /** Checks the input of `server.remotes` with the option tables. */
 import {
   type LeafRemoteOptions,
+  type LoadedOptions,
+  mistakeWarnings,
   type Options,
   optionsFromObject,
   type RemoteOptionsInput,
@@ -10,21 +12,24 @@ import type { Platform } from "../platform.ts";
 import { StartError } from "../start-error.ts";
 import type { RemoteReader } from "./remotes.ts";
 
-export function remoteReader(server: {
-  readonly options: Options;
-  readonly platform: Platform;
-}): RemoteReader<RemoteOptionsInput> {
-  const parse = (input: RemoteOptionsInput): LeafRemoteOptions => {
-    const all = { leafnodes: { remotes: [input] } };
-    const { options } = optionsFromObject(all, server.platform.files.config);
-    return options.leafnodes.remotes[0] as LeafRemoteOptions;
-  };
+/** `warn` gets the likely mistakes in each accepted remote. */
+export function remoteReader(
+  server: {
+    readonly options: Options;
+    readonly platform: Platform;
+  },
+  warn?: (warnings: readonly string[]) => void,
+): RemoteReader<RemoteOptionsInput> {
+  const parse = (input: RemoteOptionsInput): LoadedOptions =>
+    optionsFromObject({ leafnodes: { remotes: [input] } }, server.platform.files.config);
   return {
     remote(input) {
-      const remote = parse(input);
+      const { options, origin } = parse(input);
+      const remote = options.leafnodes.remotes[0] as LeafRemoteOptions;
       const leafnodes = { ...server.options.leafnodes, remotes: [remote] };
       const faults = validateOptions({ ...server.options, leafnodes });
       if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
+      warn?.(mistakeWarnings(origin.places));
       return remote;
     },
     keys(given) {

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import {
   ConfigError,
+  findMistakes,
   formatProblem,
   loadConfig,
   validateOptions,
@@ -42,6 +43,8 @@ export function examine(files: readonly string[]): Finding[] {
       exam.add("error", [], [fault, "the server will not start", ""]);
     }
     for (const warning of exam.loaded.warnings) findings.push(ofProblem(warning, "warning"));
+    for (const { place, problem, fix } of findMistakes(exam.loaded.origin.places))
+      findings.push({ severity: "warning", place, problem, why: "", fix });
     checkServer(exam);
     checkRemotes(exam);
     checkJetStream(exam);

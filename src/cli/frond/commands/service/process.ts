@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { validateOptions } from "../../../../config/index.ts";
+import { mistakeWarnings, validateOptions } from "../../../../config/index.ts";
 import { NodeCrypto } from "../../../../server/node/crypto.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { readServiceFolder, type ServiceFolder } from "../../../../service/setup/folder.ts";
@@ -137,6 +137,7 @@ class ServiceProcess {
     const { options, origin } = next.hub;
     const [fault] = validateOptions(options);
     if (fault !== undefined) throw new CliError(fault);
+    for (const text of mistakeWarnings(origin.places)) this.#log.log("warn", "", text);
     await this.#hub?.reload(options, origin);
     await this.#log.change(options);
     this.#folder = next;

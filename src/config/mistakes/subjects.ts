@@ -1,0 +1,148 @@
+/**
+ * Finds subjects that are valid, but match only themselves although a pattern or a list was meant.
+ * NATS gives no meaning to `#`, `+`, `/` and commas, or to a wildcard inside a token.
+ */
+import { isValidSubject } from "../../core/index.ts";
+import { quote } from "../language/value.ts";
+import type { Advice, Setting } from "./mistake.ts";
+import { cleaned, hasCurlyQuote, invisibleIn } from "./text.ts";
+
+/** A function of a template or a mapping, such as `{{name()}}` or `{{split(1,-)}}`. */
+const TEMPLATE = /\{\{[^{}]*\)\s*\}\}/g;
+/** Replaces a template during the checks. It is a private-use character, which no rule matches. */
+const MASK = "\ue000";
+/** Real subjects are far shorter, and some patterns below need quadratic time. */
+const MAX_LENGTH = 1024;
+
+interface Rule {
+  /** Why the subject is literal. */
+  readonly reason: string;
+  /** The subjects that were probably meant, or null if the rule does not apply. */
+  repair(subject: string): readonly string[] | null;
+}
+
+const QUOTES: Rule = {
+  reason: "the quotes or brackets are part of it",
+  repair(subject) {
+    const bare = subject.replace(/^\[(.*)\]$/, "$1").replace(/^["'`“”„‟‘’‚«»]|["'`“”‟‘’«»]$/g, "");
+    return bare === subject ? null : [bare];
+  },
+};
+
+const ESCAPED_WILDCARDS: Rule = {
+  reason: "only the plain characters * and > are wildcards",
+  repair(subject) {
+    const plain = subject.replace(/&gt;|＞|\\>/g, ">").replace(/[＊∗]|\\\*/g, "*");
+    return plain === subject ? null : [plain];
+  },
+};
+
+/** Left over from a shell or a template engine: `${SITE}`, `{{site}}`, `{site}` or `<site>`. */
+const PLACEHOLDERS: Rule = {
+  reason: "its placeholder is not replaced with a value",
+  repair(subject) {
+    const plain = subject.replace(/\$?\{+ ?[a-z_]\w* ?\}+|<\w+>/gi, "*");
+    return plain === subject ? null : [plain];
+  },
+};
+
+const ALTERNATIVES: Rule = {
+  reason: "subjects have no alternatives",
+  repair(subject) {
+    const [, head, choices, tail] = /^(.*)[{(]([^{}()]*[,|][^{}()]*)[})](.*)$/.exec(subject) ?? [];
+    return choices?.split(/[,|]/).map((choice) => `${head}${choice.trim()}${tail}`) ?? null;
+  },
+};
+
+const LIST: Rule = {
+  reason: "one string is one subject",
+  repair(subject) {
+    // Commas also occur in numbers and in distinguished names.
+    if (subject.includes("=")) return null;
+    const parts = subject.split(/\s*(?:[;|]|(?<!\d),|,(?!\d))\s*|(?<=[*>])\s+/);
+    return parts.length > 1 ? parts.filter((part) => part !== "") : null;
+  },
+};
+
+const MQTT_WILDCARDS: Rule = {
+  reason: "# and + are wildcards only in MQTT",
+  repair(subject) {
+    if (!/(?:^|[./])[#+](?:$|[./])|^[^.]+#$/.test(subject)) return null;
+    const levels = withDots(subject)
+      .replace(/(?<=[^.])#$/, ".#")
+      .split(".");
+    return [levels.map((level) => (level === "#" ? ">" : level === "+" ? "*" : level)).join(".")];
+  },
+};
+
+/** An MQTT topic with a dot or an empty level gives a subject with slashes, which is correct. */
+const MQTT_LEVELS: Rule = {
+  reason: "tokens are separated by dots, not by slashes",
+  repair: (subject) =>
+    /^\/?[^./]+(?:\/[^./]+)+$|[^./]\/[*>]$/.test(subject) ? [withDots(subject)] : null,
+};
+
+const PARTIAL_WILDCARDS: Rule = {
+  reason: "* and > are wildcards only as whole tokens",
+  repair(subject) {
+    const tokens = subject.split(".");
+    const whole = tokens.map((token, at) => wholeWildcard(token, at === tokens.length - 1));
+    return whole.join(".") === subject ? null : [whole.join(".")];
+  },
+};
+
+/** In the order in which they are undone. */
+const RULES = [
+  QUOTES,
+  ESCAPED_WILDCARDS,
+  PLACEHOLDERS,
+  ALTERNATIVES,
+  LIST,
+  QUOTES,
+  MQTT_WILDCARDS,
+  MQTT_LEVELS,
+  PARTIAL_WILDCARDS,
+];
+
+/** Separates the levels of an MQTT topic as the MQTT listener does. */
+const withDots = (topic: string): string => topic.replaceAll("/", ".").replace(/^\./, "/.");
+
+function wholeWildcard(token: string, isLast: boolean): string {
+  if (token.length < 2 || !/[*>]/.test(token)) return token;
+  if (/^[*>]+$/.test(token)) return isLast ? ">" : "*";
+  const prefix = /^([^*><]*[^*><_-])[*>]+$/.exec(token)?.[1];
+  return isLast && prefix !== undefined ? `${prefix}.>` : "*";
+}
+
+/** A subscribe permission may name a queue group after its subject. */
+const WITH_QUEUE = /^(\S*[^\s,;|])[ \t]+[^\s,;|]+$/;
+
+export function subjectAdvice(written: string, { key, label }: Setting): Advice | null {
+  const hasQueues = label.startsWith("permissions");
+  const text = (hasQueues ? WITH_QUEUE.exec(written)?.[1] : undefined) ?? written;
+  if (text.length > MAX_LENGTH || /^[\w$-]+(?:\.(?:[\w$-]+|[*>]))*$/.test(text)) return null;
+  const templates: readonly string[] = text.match(TEMPLATE) ?? [];
+  const masked = text.replace(TEMPLATE, (one) => `${MASK}${templates.indexOf(one)}_`);
+  const invisible = invisibleIn(masked);
+  let reason = invisible === null ? null : `it includes ${invisible}`;
+  if (hasCurlyQuote(masked)) reason ??= "the curly quotes are part of it";
+  let subjects: readonly string[] = [cleaned(masked)];
+  for (const rule of RULES) {
+    // A mapping is the way to rename the subjects of a client that uses slashes.
+    if (rule === MQTT_LEVELS && label === "mapping") continue;
+    subjects = subjects.flatMap((subject) => {
+      const repaired = rule.repair(subject);
+      if (repaired !== null) reason ??= rule.reason;
+      return repaired ?? subject;
+    });
+  }
+  if (reason === null) return null;
+  const unmask = (subject: string): string =>
+    subject.replace(/\ue000(\d+)_/g, (_, at: string) => templates[Number(at)] ?? "");
+  const meant = subjects.filter(isValidSubject).map((subject) => quote(unmask(subject)));
+  const spelling = meant.length > 1 ? `[${meant.join(", ")}]` : meant[0];
+  return {
+    problem: `${quote(text)} in ${key} is taken literally, because ${reason}`,
+    fix: `write ${spelling ?? 'a subject such as "telemetry.>"'}`,
+  };
+}
