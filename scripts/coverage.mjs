@@ -7,7 +7,6 @@
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
-import { createRequire } from "node:module";
 import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -19,7 +18,7 @@ const raw = join(reports, "raw");
 
 rmSync(reports, { recursive: true, force: true });
 const c8 = [
-  createRequire(import.meta.url).resolve("c8/bin/c8.js"),
+  fileURLToPath(import.meta.resolve("c8/bin/c8.js")),
   "--all",
   "--src=dist/src",
   "--include=dist/src/**/*.js",
