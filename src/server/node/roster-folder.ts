@@ -18,7 +18,7 @@ const REQUEST = struct("request", { format: int, name: string, account: string }
 /** Applies only where the file system cannot be watched. */
 const POLL_INTERVAL = 1000;
 
-export interface ForgetRequest {
+interface ForgetRequest {
   readonly name: string;
   /** "" for all accounts. */
   readonly account: string;
@@ -74,7 +74,7 @@ function watchFolder(folder: string, changed: () => void): () => void {
 }
 
 /** The valid requests in a roster's folder. */
-export function readRequests(path: string): ForgetRequest[] {
+function readRequests(path: string): ForgetRequest[] {
   const folder = join(path, REQUESTS);
   return querySystem(() => readdirSync(folder), []).flatMap((file) => {
     if (!file.endsWith(".json")) return [];
