@@ -18,12 +18,15 @@ import { GLOBAL_ACCOUNT, type LeafAuthOptions, type LeafUserEntry } from "./user
 
 export class LeafAuthorization {
   readonly #options: LeafAuthOptions;
+  readonly #users: ReadonlyMap<string, LeafUserEntry>;
   readonly #proxies: ProxyCheck;
   readonly #crypto: Crypto;
   readonly #log: AuthLog;
 
   constructor(options: LeafAuthOptions, proxies: ProxyCheck, crypto: Crypto, log: AuthLog) {
     this.#options = options;
+    // Of entries with one name, the first counts.
+    this.#users = new Map(options.users.toReversed().map((entry) => [entry.user, entry]));
     this.#proxies = proxies;
     this.#crypto = crypto;
     this.#log = log;
@@ -47,13 +50,12 @@ export class LeafAuthorization {
 
   #named(attempt: LoginAttempt): LeafUserEntry | null {
     const { user } = attempt.credentials;
-    return this.#options.users.find((entry) => entry.user === user) ?? null;
+    return this.#users.get(user) ?? null;
   }
 
   #certificateUser(attempt: LoginAttempt): LeafUserEntry | null {
     const { request } = attempt;
-    const byName = (name: string): LeafUserEntry | null =>
-      this.#options.users.find((entry) => entry.user === name) ?? null;
+    const byName = (name: string): LeafUserEntry | null => this.#users.get(name) ?? null;
     // Here nats-server compares texts alone, never distinguished names.
     const candidates = (): [string, LeafUserEntry][] => [];
     const entry = certificateUser(request.tls, { byName, candidates }, this.#log, request.link);

@@ -183,6 +183,22 @@ test("an isolated leaf hears of no other leaf's interest, neither at first nor l
   );
 });
 
+test("the login of an isolated leaf costs the same, however many others are connected", (t) => {
+  const checksWith = (others: number) => {
+    const rig = new Rig({}, {}, USERS);
+    const join = (name: string) =>
+      rig.send(accepted(rig, { isolate: true }), `LS+ commands.${name}\r\n`);
+    const announce = () => rig.engine.output.announcer.announceNow();
+    for (let i = 0; i < others; i++) join(`d${i}`);
+    announce();
+    const { mock } = t.mock.method(rig.engine.account("A").interest, "wanted");
+    join("last");
+    announce();
+    return mock.callCount();
+  };
+  assert.equal(checksWith(50), checksWith(2));
+});
+
 test("a new definition of its account, or of its user, leaves a live link its rights and its interest", () => {
   const permissions = {
     publish: { allow: ["up.>"], deny: [] },

@@ -5,7 +5,8 @@
  *
  * A change marks its key dirty. Dirty keys are announced together, before the next message could
  * overtake them and at the latest at the end of the read chunk. Each link costs one bit per key,
- * not a table of its own.
+ * not a table of its own. An isolated link gets no interest of other leaf links, so it costs nothing
+ * for their keys, and they cost nothing for it.
  *
  * Invariant (checked by the simulator): after `announce`, each link has exactly the keys that a new
  * link would get.
@@ -107,6 +108,15 @@ export class InterestTable {
   /** Freed slots whose bits have not been cleared from all entries yet. */
   readonly #unclean = new Set<number>();
   #isSweeping = false;
+  /** The slots of the links that are not isolated, and whether one of them is in `#unclean`. */
+  readonly #unisolated = new Set<number>();
+  #needsFullSweep = false;
+  /**
+   * The entries that isolated links may get or have got. The first such link starts the set, and it
+   * is complete when one of them has seen all entries.
+   */
+  #forIsolated: Set<InterestEntry> | null = null;
+  #isForIsolatedComplete = false;
   /** The entry of `withhold`. Any change of its counts may change what some link must know. */
   #withheld: InterestEntry | null = null;
   /**
@@ -180,6 +190,7 @@ export class InterestTable {
     // Without leaf links there is nothing to announce, so only update the count.
     if (this.#slots.length === 0) {
       entry.local = local;
+      this.#noteForIsolated(entry);
       this.#dropIfEmpty(entry);
       return;
     }
@@ -245,13 +256,29 @@ export class InterestTable {
     while (this.#slots.length < free) this.#slots.push(null);
     leaf.slot = free;
     this.#slots[free] = link;
-    leaf.unannounced = this.#all();
+    if (leaf.isolated) this.#forIsolated ??= new Set();
+    else this.#unisolated.add(free);
+    leaf.unannounced = this.#entriesFor(leaf);
   }
 
-  /** Iterates over all entries, after counting the interest of cluster members. */
-  *#all(): Generator<InterestEntry | null> {
+  /** Iterates over the entries that may concern a link, after counting those of cluster members. */
+  *#entriesFor({ isolated }: LeafState): Generator<InterestEntry | null> {
     yield* this.#countRouted();
-    yield* this.#entries.values();
+    if (!isolated) yield* this.#entries.values();
+    else if (this.#isForIsolatedComplete) yield* this.#forIsolated ?? [];
+    else {
+      for (const entry of this.#entries.values()) yield this.#noteForIsolated(entry) ? entry : null;
+      this.#isForIsolatedComplete = true;
+    }
+  }
+
+  /** Returns whether the entry may concern isolated links. */
+  #noteForIsolated(entry: InterestEntry): boolean {
+    const entries = this.#forIsolated;
+    if (entries === null) return false;
+    if (entry.local > 0 || entry.near > 0) entries.add(entry);
+    else if (entry.announced === null) entries.delete(entry);
+    return entries.has(entry);
   }
 
   *#countRouted(): Generator<null> {
@@ -273,7 +300,7 @@ export class InterestTable {
   reconsider({ leaf }: Link): void {
     if (leaf === null || leaf.slot < 0) return;
     leaf.isReannouncing ||= leaf.unannounced === null;
-    leaf.unannounced = this.#all();
+    leaf.unannounced = this.#entriesFor(leaf);
   }
 
   /** Announces up to `limit` more keys to a link. Changes in the meantime go through `announce`. */
@@ -308,6 +335,7 @@ export class InterestTable {
       link.leaf.unannounced = null;
     }
     this.#unclean.add(slot);
+    if (this.#unisolated.delete(slot)) this.#needsFullSweep = true;
     if (this.#isSweeping) return null;
     this.#isSweeping = true;
     return this.#sweep();
@@ -321,7 +349,9 @@ export class InterestTable {
         yield* each(this.#countRouted(), () => {});
         const slots = [...this.#unclean];
         const mask = maskOf(slots);
-        yield* each(this.#entries.values(), (entry) => {
+        const entries = (this.#needsFullSweep ? null : this.#forIsolated) ?? this.#entries;
+        this.#needsFullSweep = false;
+        yield* each(entries.values(), (entry) => {
           entry.announced = withoutAll(entry.announced, mask);
         });
         for (const slot of slots) this.#unclean.delete(slot);
@@ -341,15 +371,10 @@ export class InterestTable {
     for (let i = 0; i < dirty.length; i++) {
       const entry = dirty[i] as InterestEntry;
       entry.dirty = false;
-      for (let slot = 0; slot < this.#slots.length; slot++) {
-        const link = this.#slots[slot] ?? null;
-        if (link === null) continue;
-        try {
-          this.#announceTo(link, slot, entry, announce);
-        } catch (error) {
-          failed(link, error);
-        }
-      }
+      if (this.#forIsolated === null || this.#noteForIsolated(entry)) {
+        for (let slot = 0; slot < this.#slots.length; slot++)
+          this.#announceAt(slot, entry, announce, failed);
+      } else for (const slot of this.#unisolated) this.#announceAt(slot, entry, announce, failed);
       this.#dropIfEmpty(entry);
     }
     dirty.length = 0;
@@ -399,6 +424,21 @@ export class InterestTable {
     return entry.isLds ? n - entry.local : 0;
   }
 
+  #announceAt(
+    slot: number,
+    entry: InterestEntry,
+    announce: Announce,
+    failed: AnnounceFailed,
+  ): void {
+    const link = this.#slots[slot] ?? null;
+    if (link === null) return;
+    try {
+      this.#announceTo(link, slot, entry, announce);
+    } catch (error) {
+      failed(link, error);
+    }
+  }
+
   #announceTo(link: Link, slot: number, entry: InterestEntry, announce: Announce): void {
     const had = entry.announcedTo(slot);
     const want = this.wanted(link, entry);
@@ -434,6 +474,7 @@ export class InterestTable {
     )
       return;
     this.#entries.delete(entry.key);
+    this.#forIsolated?.delete(entry);
   }
 }
 
