@@ -3,6 +3,7 @@ import { accountRows, ruleRows } from "./accounts.mjs";
 import { browserRows } from "./browser.mjs";
 import { burstRows } from "./bursts.mjs";
 import { deviceRows } from "./device.mjs";
+import { fleetRows } from "./fleet.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
 import { latencyRows } from "./latency.mjs";
@@ -23,6 +24,7 @@ export const rows = [
   ...messageRows,
   ...leafRows,
   ...spoolRows,
+  ...fleetRows,
   ...slowLinkRows,
   ...routeRows,
   ...gatewayRows,
