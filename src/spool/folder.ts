@@ -86,10 +86,11 @@ export function writeOwner(disk: Disk, folder: string, owner: SpoolOwner): Steps
 }
 
 /** For a folder without a valid owner. The first step writes the file, so a crash rarely precedes it. */
-export function* createOwner(disk: Disk, folder: string, owner: SpoolOwner): Steps {
+export function* createOwner(disk: Disk, folder: string, owner: SpoolOwner, syncs: boolean): Steps {
   const [path, bytes] = [`${folder}/${OWNER_FILE}`, bytesOf(owner)];
   yield (done) => disk.write(path, 0, bytes, done);
   if (disk.size(path) > bytes.length) disk.truncate(path, bytes.length);
+  if (!syncs) return;
   yield (done) => disk.sync(path, done);
   yield (done) => disk.syncFolder(folder, done);
 }

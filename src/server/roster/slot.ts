@@ -24,8 +24,13 @@ export interface RosterServer {
   drive(work: () => void): void;
 }
 
-/** The number of entries that were removed, and of those that stay because they are online. */
-export type Forgotten = { readonly forgotten: number; readonly online: number };
+export type Forgotten = {
+  /** The number of entries that were removed, and of those that stay because they are online. */
+  readonly forgotten: number;
+  readonly online: number;
+  /** The number of messages in the spools that were deleted with them. */
+  readonly discarded: number;
+};
 
 export const rosterPath = (storeDir: string): string => `${storeDir}/roster`;
 
@@ -112,7 +117,9 @@ export class RosterSlot extends FeatureSlot {
   async #forget(name: string, account: string): Promise<Forgotten> {
     await this.#asked();
     // The spool goes first. After a crash in between, the device can still be forgotten.
-    for (const entry of this.roster.named(name, account)) await this.#deleteSpool(entry);
+    let discarded = 0;
+    for (const entry of this.roster.named(name, account))
+      discarded += await this.#deleteSpool(entry);
     if (this.isStopped) throw new Error("the server is stopping");
     const found = this.roster.named(name, account);
     const offline = found.filter((entry) => !isOnline(entry));
@@ -123,16 +130,16 @@ export class RosterSlot extends FeatureSlot {
     }
     const error = (await this.#persistence?.synced()) ?? null;
     if (error !== null) throw new Error(`cannot write the roster: ${error.message}`);
-    return { forgotten: offline.length, online: found.length - offline.length };
+    return { forgotten: offline.length, online: found.length - offline.length, discarded };
   }
 
   /** Deletes the spool that a template has made for an offline device, unless others share the login. */
-  async #deleteSpool(entry: RosterEntry): Promise<void> {
+  async #deleteSpool(entry: RosterEntry): Promise<number> {
     const { account, login } = entry;
-    if (isOnline(entry) || this.isStopped) return;
+    if (isOnline(entry) || this.isStopped) return 0;
     for (const other of this.roster.devices())
-      if (other !== entry && other.account === account && other.login === login) return;
-    await this.#server.spools.forget(account, login);
+      if (other !== entry && other.account === account && other.login === login) return 0;
+    return this.#server.spools.forget(account, login);
   }
 
   /** Only hubs serve the roster, so that a request to all servers does not reach each device. */

@@ -4,7 +4,7 @@
  */
 import type { LeafSpoolOptions } from "../../config/index.ts";
 import { friendlyBytes, type Link, NAME_RULE, quoteText } from "../../core/index.ts";
-import { createOwner, SharedLimit } from "../../spool/index.ts";
+import { SharedLimit } from "../../spool/index.ts";
 import { StorageError } from "../../storage/index.ts";
 import { authenticatedName, explicitEntries } from "./leaf-entries.ts";
 import type { LinkSpool } from "./link-spool.ts";
@@ -167,7 +167,7 @@ export class LeafSpools {
         `max_devices of ${maxDevices} is reached; raise it, or use "frond fleet forget"`,
       );
     try {
-      const linked = this.#host.store.create(wanted, createOwner);
+      const linked = this.#host.store.create(wanted);
       this.#host.activate(linked, wanted);
       this.#server.log("notice", "", `Opened ${linked.label}: ${contentOf(linked)}`);
       return linked;

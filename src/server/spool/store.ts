@@ -2,6 +2,7 @@
 import { friendlyBytes, quoteText } from "../../core/index.ts";
 import {
   assign,
+  createOwner,
   type FolderEntry,
   isSameServer,
   newFolderName,
@@ -142,14 +143,16 @@ export class SpoolStore {
   }
 
   /** Opens the spool of a device at its first login. Throws a `StorageError`. */
-  create(wanted: WantedSpool, write: typeof writeOwner): LinkSpool {
+  create(wanted: WantedSpool): LinkSpool {
     const { folder = "" } = wanted;
     const disk = this.#disks.get(this.#normal(wanted.directory));
     if (disk === undefined) return this.#open(wanted, null, "memory", null);
     const linked = this.#open(wanted, disk, folder, wanted.owner);
     const entry = this.#entries.get(linked) as Entry;
+    // Without its spool.json, the folder is still found at the next login.
+    const syncs = wanted.options.sync === "always";
     entry.written = this.#await(linked.path, (done) =>
-      runSteps(this.#host, write(disk, folder, wanted.owner), (error) => {
+      runSteps(this.#host, createOwner(disk, folder, wanted.owner, syncs), (error) => {
         if (error !== null) entry.savedOwner = null;
         done(error);
       }),

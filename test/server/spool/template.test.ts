@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { writeRequest } from "../../../src/server/node/roster-folder.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";
@@ -140,11 +141,51 @@ test("max_devices limits new spools, and forgetting a device makes room", async 
   deepEqual(hub.waiting, { "user a": 2, "user b": 0 });
   match(hub.log.join("\n"), /max_devices of 2 is reached/);
   const { path } = hub.spool("a");
-  equal(await hub.server.inner.spools.forget("$G", "a"), 2);
+  equal((await hub.server.inner.roster.forget("a", "")).discarded, 2);
   equal(existsSync(path), false);
   await hub.visit("c");
   await hub.restart();
   deepEqual(hub.waiting, { "user b": 0, "user c": 0 });
+});
+
+test("forgetting a device keeps the spool of its replacement and of an explicit entry", async (t) => {
+  const hub = await Hub.start(t, [TEMPLATE, { user: "b", subjects: ["commands.b.>"] }]);
+  for (const name of ["old", "new"]) await (await hub.logIn("a", { name })).leave();
+  await hub.visit("b");
+  for (const user of ["a", "b"]) await hub.command(user, "1");
+  for (const name of ["old", "b"]) equal(await hub.server.fleet.forget(name), true);
+  deepEqual(hub.waiting, { "user a": 1, "user b": 1 });
+});
+
+test("a request that waits for the hub's start deletes the spool too", async (t) => {
+  const hub = await Hub.start(t);
+  await hub.visit("a", "b");
+  await hub.command("a", "1");
+  await hub.server.stop();
+  writeRequest(join(hub.storeDir, "roster"), "a", "");
+  await hub.restart();
+  deepEqual(hub.waiting, { "user b": 0 });
+  match(hub.log.join("\n"), /Deleted the spool for user a: 1 messages/);
+});
+
+test("a device that logs in while its spool is being deleted gets a new one", async (t) => {
+  const hub = await Hub.start(t);
+  await hub.visit("a");
+  await hub.command("a", "discarded");
+  const spool = hub.server.inner.spools.service?.active[0]?.spool;
+  ok(spool !== undefined);
+  const close = spool.close.bind(spool);
+  let finish = () => {};
+  spool.close = (done) => void (finish = () => close(done));
+  const forgotten = hub.server.fleet.forget("a");
+  await logged(hub.log, /Deleted the spool/);
+  const device = await hub.logIn("a");
+  finish();
+  await forgotten;
+  await device.leave();
+  await hub.command("a", "1");
+  await hub.restart();
+  deepEqual(await (await hub.logIn("a")).bodies(1), ["1"]);
 });
 
 test("of two links with one login, the older gets the spool when the newer closes", async (t) => {

@@ -67,7 +67,8 @@ async function onSystemAccount(to: Target, name: string, account: string): Promi
   );
   if (answers.some((answer) => answer.online > 0)) throw online(name);
   if (answers.every((answer) => answer.forgotten === 0)) throw unknown(name);
-  return `Forgot ${name}`;
+  const discarded = answers.reduce((sum, answer) => sum + answer.discarded, 0);
+  return `Forgot ${name}${discarded > 0 ? ` and discarded ${discarded} waiting messages` : ""}`;
 }
 
 async function inFiles(storeDir: string, name: string, account: string): Promise<string> {
