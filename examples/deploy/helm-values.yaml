@@ -31,7 +31,7 @@ reloader:
 container:
   image:
     # Build it from the Dockerfile at the root of the repository.
-    fullImageName: registry.example.com/frond:0.2.0
+    fullImageName: registry.example.com/frond:TAG
   merge:
     securityContext:
       allowPrivilegeEscalation: false
