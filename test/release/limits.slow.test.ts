@@ -1,8 +1,8 @@
 /** With default settings, JetStream accepts the large inputs that a release accepted. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Fixture } from "../jetstream/consumer/fixture.ts";
-import { joined, receive, restore } from "../jetstream/migration/transfers.ts";
+import { backupWith, joined, receive, restore } from "../jetstream/migration/transfers.ts";
 
 const MIB = 2 ** 20;
 const times = <T>(length: number, make: (i: number) => T): T[] =>
@@ -41,6 +41,13 @@ test("a backup restores a message of max_payload to which a source added its hea
   f.updateStream({ sources: [{ name: "O" }] });
   f.advance(2000);
   equal(backUpAndRestore(f).state?.messages, 1);
+});
+
+test("only memory limits the number of consumers in a backup", () => {
+  const f = new Fixture({ storage: "memory" });
+  f.memoryLimit = 16 * MIB;
+  const backup = backupWith(times(100_001, () => "{}"));
+  match(restore(f, backup, { name: "T" }, MIB / 8).error.description, /memory/);
 });
 
 test("a consumer keeps 40,000 waiting pull requests if its max_waiting allows them", () => {

@@ -15,7 +15,8 @@ import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink } from "./archive.ts";
 const DECODED_SIZE = 4;
 /** Room for the headers that sources and schedules add to a message of the largest size. */
 const ADDED_HEADER_BYTES = 16 * 1024;
-const MAX_CONSUMERS = 100_000;
+/** The memory of a consumer's reader, without its text. */
+const READER_BYTES = 512;
 /** Leaves room for later messages among the integers that a number holds exactly. */
 const MAX_SEQUENCE = 2 ** 53 - 2 ** 44;
 
@@ -68,7 +69,7 @@ export class BackupLoader implements ArchiveSink {
     const reader = new BackupEntryReader(this.#account.decode);
     const consumer = { name: name.slice(CONSUMER_PREFIX.length), reader };
     this.consumers.push(consumer);
-    this.hold(DECODED_SIZE * entryName.length);
+    this.hold(READER_BYTES + DECODED_SIZE * entryName.length);
     // An unacknowledged message counts as it does in a running consumer.
     const memory = (): number =>
       DECODED_SIZE * reader.textSize + DELIVERY_BYTES * reader.messageCount;
@@ -153,7 +154,6 @@ export class BackupLoader implements ArchiveSink {
     const { messages, first_seq: first, last_seq: last, consumer_count: consumers } = state;
     const invalid = "invalid stream state:";
     check(consumers >= 0, `${invalid} negative consumer count`);
-    check(consumers <= MAX_CONSUMERS, `${invalid} too many consumers`);
     check(last <= MAX_SEQUENCE, `${invalid} last sequence is too large`);
     const isEmptyRange = first === 0 || first > last;
     const isConsistent = !isEmptyRange || (messages === 0 && last === Math.max(0, first - 1));
