@@ -12,7 +12,7 @@ export interface Source {
   readonly view: DataView;
 }
 
-/** Copies `source[start, end)` to `target` at `at`, by words. */
+/** Copies `source[start, end)` to `target` at `at`, by words. The ranges must not overlap. */
 export function copyBytes(
   target: Source,
   at: number,
@@ -24,23 +24,19 @@ export function copyBytes(
     target.bytes.set(source.bytes.subarray(start, end), at);
     return at + end - start;
   }
+  if (end - start < 8) return putBytes(target.bytes, at, source.bytes, start, end);
   const to = target.view;
   const from = source.view;
-  let i = start;
-  for (const stop = end - 7; i < stop; i += 8) {
-    to.setInt32(at, from.getInt32(i, true), true);
-    to.setInt32(at + 4, from.getInt32(i + 4, true), true);
-    at += 8;
+  const shift = at - start;
+  const last = end - 8;
+  for (let i = start; i < last; i += 8) {
+    to.setInt32(i + shift, from.getInt32(i, true), true);
+    to.setInt32(i + shift + 4, from.getInt32(i + 4, true), true);
   }
-  if (i < end - 3) {
-    to.setInt32(at, from.getInt32(i, true), true);
-    at += 4;
-    i += 4;
-  }
-  const out = target.bytes;
-  const bytes = source.bytes;
-  for (; i < end; i++) out[at++] = bytes[i] as number;
-  return at;
+  // The last step overlaps the one before. Loops for the remainder would be mispredicted.
+  to.setInt32(last + shift, from.getInt32(last, true), true);
+  to.setInt32(last + shift + 4, from.getInt32(last + 4, true), true);
+  return end + shift;
 }
 
 /** Like `copyBytes`, for arrays that have no view. */

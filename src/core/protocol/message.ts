@@ -7,6 +7,7 @@
  *         subject reply size payload frameEnd
  *                 ^rest: `[reply ]size CRLF payload CRLF`, which is forwarded unchanged
  */
+import { parseSize } from "../bytes/ascii.ts";
 import { hashStep, type HashKey } from "../subject/hash.ts";
 import { type BufferPool, Slab } from "../bytes/buffer-pool.ts";
 import type { Sized } from "../subject/match-cache.ts";
@@ -110,14 +111,15 @@ export class Frame {
   }
 }
 
-/** HOT PATH. Whether two ranges of `length` bytes are equal, compared by words. */
+/**
+ * HOT PATH. Whether two control lines of at least 4 bytes are equal. It starts at their ends,
+ * because varied messages share the start of a subject and differ in size.
+ */
 export function sameBytes(view: DataView, a: number, b: number, length: number): boolean {
-  let i = 0;
-  for (const stop = length - 3; i < stop; i += 4) {
+  for (let i = length - 4; i > 0; i -= 4) {
     if (view.getInt32(a + i, true) !== view.getInt32(b + i, true)) return false;
   }
-  for (; i < length; i++) if (view.getUint8(a + i) !== view.getUint8(b + i)) return false;
-  return true;
+  return view.getInt32(a, true) === view.getInt32(b, true);
 }
 
 const SCAN_INCOMPLETE = -1;
@@ -184,6 +186,50 @@ export function scanMessageLine(
   m.size = n;
   m.payloadStart = i + 2;
   return i + 2;
+}
+
+/**
+ * HOT PATH. Scans `subject [reply] header-size size CRLF` like `scanMessageLine`. Any line that is
+ * incomplete or not plainly valid gives a negative result, and goes to the tokenizer.
+ */
+export function scanHeaderLine(
+  m: Frame,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  key: HashKey,
+): number {
+  let i = at;
+  let hash = key[0] as number;
+  let c = 0;
+  for (; i < end && (c = bytes[i] as number) > 32; i++) hash = hashStep(key, hash, c);
+  if (i === at) return SCAN_IRREGULAR;
+  const subjectEnd = i;
+  let headerStart = 0;
+  let sizeStart = 0;
+  let tokens = 0;
+  while (i < end && c === 32 && tokens++ < 3) {
+    headerStart = sizeStart;
+    sizeStart = ++i;
+    while (i < end && (c = bytes[i] as number) > 32) i++;
+    if (i === sizeStart) return SCAN_IRREGULAR;
+  }
+  if (tokens < 2 || c !== 13 || i + 1 >= end || bytes[i + 1] !== 10) return SCAN_IRREGULAR;
+  m.headerLength = parseSize(bytes, headerStart, sizeStart - 1);
+  m.size = parseSize(bytes, sizeStart, i);
+  if (m.headerLength <= 0 || m.size < m.headerLength) return SCAN_IRREGULAR;
+  m.subjectStart = at;
+  m.subjectEnd = subjectEnd;
+  m.hash = hash;
+  m.matchedIn = m.queues = null;
+  m.restStart = subjectEnd + 1;
+  m.replyStart = tokens === 3 ? subjectEnd + 1 : 0;
+  m.replyEnd = tokens === 3 ? headerStart - 1 : 0;
+  m.headerStart = headerStart;
+  m.headerEnd = sizeStart - 1;
+  m.sizeStart = sizeStart;
+  m.sizeEnd = i;
+  return (m.payloadStart = i + 2);
 }
 
 /** The start and end offsets of a control line's arguments. */

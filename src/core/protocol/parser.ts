@@ -7,7 +7,7 @@
 import type { BufferPool, Slab } from "../bytes/buffer-pool.ts";
 import { effort, MUCH_EFFORT } from "../contract/effort.ts";
 import type { HashKey } from "../subject/hash.ts";
-import { type Frame, sameBytes, scanMessageLine } from "./message.ts";
+import { type Frame, sameBytes, scanHeaderLine, scanMessageLine } from "./message.ts";
 import type { LinkState } from "../contract/link-state.ts";
 import type { ParseState } from "./parse-state.ts";
 import { matchVerb, type Verb, type VerbForm, VERB_NEEDS_MORE, VERB_UNKNOWN } from "./verbs.ts";
@@ -32,6 +32,8 @@ export interface Protocol {
   readonly verbs: readonly VerbForm[];
   /** `PUB ` of clients or `LMSG ` of leaves, upper case: what the fast path looks for. */
   readonly fastVerb: Uint8Array;
+  /** `HPUB ` or `HMSG `, if the link may send it and the subject follows it directly. */
+  fastHeaderVerb?(link: Peer): Uint8Array | null;
   readonly hashKey: HashKey;
   readonly message: Frame;
   readonly run: Repeats;
@@ -55,6 +57,7 @@ export interface Protocol {
 }
 
 const NEEDS_MORE = -1;
+const UPPER_H = 72;
 /** Operations between two checks of the time slice. A long line counts as several. */
 const CHECK_INTERVAL = 16;
 const LINE_BYTES = 32;
@@ -207,7 +210,6 @@ function parseUnits(
 ): number {
   const { message: m, run } = protocol;
   let fast = link.parse.fastVerb ?? protocol.fastVerb;
-  const f0 = fast[0] as number;
   // In a run of identical control lines, only the first is parsed.
   let lineAt = -1;
   let lineLength = 0;
@@ -247,17 +249,15 @@ function parseUnits(
       if (lineAt >= 0) run.open(link, m);
       continue;
     }
-    if (bytes[at] === f0 && link.state === "active" && startsWith(bytes, at, end, fast)) {
-      const payload = scanMessageLine(m, bytes, at + fast.length, end, protocol.hashKey);
-      if (payload >= 0 && payload - 2 - at - fast.length <= protocol.maxControlLine(link)) {
-        const next = payloadOf(protocol, link, bytes, at, end);
-        if (next < 0) return at;
-        lineAt = m.bytes === bytes ? at : -1;
-        lineLength = payload - at;
-        at = next;
-        if (link.state !== "active") return at;
-        continue;
-      }
+    const payload = link.state === "active" ? scanLine(protocol, link, fast, bytes, at, end) : -1;
+    if (payload >= 0) {
+      const next = payloadOf(protocol, link, bytes, at, end);
+      if (next < 0) return at;
+      lineAt = m.bytes === bytes ? at : -1;
+      lineLength = payload - at;
+      at = next;
+      if (link.state !== "active") return at;
+      continue;
     }
     m.isRepeatable = false;
     const next = slowUnit(protocol, link, bytes, at, end);
@@ -270,6 +270,26 @@ function parseUnits(
     fast = link.parse.fastVerb ?? fast;
   }
   return at;
+}
+
+/** Scans a message's control line in its usual form. Returns the payload's start, or less than 0. */
+function scanLine(
+  protocol: Protocol,
+  link: Peer,
+  plainVerb: Uint8Array,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+): number {
+  const hasHeaders = bytes[at] === UPPER_H;
+  const verb = hasHeaders ? (protocol.fastHeaderVerb?.(link) ?? null) : plainVerb;
+  if (verb === null || !startsWith(bytes, at, end, verb)) return -1;
+  const { message, hashKey } = protocol;
+  const start = at + verb.length;
+  const payload = hasHeaders
+    ? scanHeaderLine(message, bytes, start, end, hashKey)
+    : scanMessageLine(message, bytes, start, end, hashKey);
+  return payload - 2 - start <= protocol.maxControlLine(link) ? payload : -1;
 }
 
 /** Whether the unit that ended at `end` was a message whose control line needs no second parse. */
@@ -287,7 +307,7 @@ function checkTimeSlice(protocol: Protocol, link: Peer): number {
 
 function startsWith(bytes: Uint8Array, at: number, end: number, verb: Uint8Array): boolean {
   if (at + verb.length > end) return false;
-  for (let i = 1; i < verb.length; i++) if (bytes[at + i] !== verb[i]) return false;
+  for (let i = 0; i < verb.length; i++) if (bytes[at + i] !== verb[i]) return false;
   return true;
 }
 

@@ -9,6 +9,8 @@ import { setImmediate } from "../timers.ts";
 const ROUND_BYTES = 8 * 1024 * 1024;
 /** The relative cost of one byte in each format. */
 const COSTS = { s2: 1, deflate: 4 } as const;
+/** Less than this carries over, because a reset costs each small write one more iteration. */
+const CARRIED_BYTES = 64 * 1024;
 
 let spent = 0;
 
@@ -16,8 +18,9 @@ let spent = 0;
 export function mayCompress(format: keyof typeof COSTS, bytes: number): boolean {
   const cost = COSTS[format] * bytes;
   // The first write of an iteration may exceed the budget.
-  if (spent + cost > (spent === 0 ? 4 * ROUND_BYTES : ROUND_BYTES)) return false;
-  if (spent === 0) setImmediate(() => (spent = 0));
+  const isFirst = spent < CARRIED_BYTES;
+  if (isFirst ? cost > 4 * ROUND_BYTES : spent + cost > ROUND_BYTES) return false;
   spent += cost;
+  if (isFirst && spent >= CARRIED_BYTES) setImmediate(() => (spent = 0));
   return true;
 }

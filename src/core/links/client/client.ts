@@ -33,6 +33,8 @@ import {
 import type { LinkPlace } from "../../registry/link-origin.ts";
 import { MAX_HASHED } from "../../subject/long-text-map.ts";
 
+const HPUB = new Uint8Array([72, 80, 85, 66, 32]); // "HPUB "
+
 export class ClientProtocol extends BaseProtocol implements Protocol {
   readonly verbs = CLIENT_VERBS;
   readonly fastVerb = new Uint8Array([80, 85, 66, 32]); // "PUB "
@@ -107,12 +109,16 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     return false;
   }
 
+  fastHeaderVerb(link: Link): Uint8Array | null {
+    return link.headers ? HPUB : null;
+  }
+
   accept(link: Link): void {
     const m = this.message;
     if (link.pedantic && !isPublishable(subjectText(m))) {
       refuse(this.#engine, link, "invalidPublishSubject");
     }
-    if (m.headerEnd !== 0 && mayAskForTrace(m)) this.#acceptTraced(link, m);
+    if (m.headerEnd !== 0 && mayAskForTrace(link, m)) this.#acceptTraced(link, m);
     else accept(this.#engine, link, m);
   }
 

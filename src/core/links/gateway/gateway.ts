@@ -70,7 +70,7 @@ export class GatewayProtocol extends TrustedProtocol implements Protocol {
     if (gateway === null) return;
     m.queues ??= NO_QUEUES;
     if (gateway.isOfUnknown) gateway.isOfUnknown = false;
-    else if (m.headerEnd !== 0 && mayAskForTrace(m)) this.#acceptTraced(link, m);
+    else if (m.headerEnd !== 0 && mayAskForTrace(link, m)) this.#acceptTraced(link, m);
     else this.#deliver(link, m);
   }
 

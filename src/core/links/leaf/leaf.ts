@@ -72,6 +72,8 @@ import type { PacedOutput } from "../../model/flow/paced-output.ts";
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;
 
+const HMSG = new Uint8Array([72, 77, 83, 71, 32]); // "HMSG "
+
 export class LeafProtocol extends BaseProtocol implements Protocol {
   readonly verbs = LEAF_VERBS;
   readonly fastVerb = new Uint8Array([76, 77, 83, 71, 32]); // "LMSG "
@@ -168,6 +170,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     return false;
   }
 
+  fastHeaderVerb(): Uint8Array {
+    return HMSG;
+  }
+
   accept(link: Link): void {
     const m = this.message;
     m.queues ??= NO_QUEUES;
@@ -189,7 +195,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   #acceptAny(link: Link, m: Message): void {
-    if (m.headerEnd !== 0 && mayAskForTrace(m)) this.#acceptTraced(link, m);
+    if (m.headerEnd !== 0 && mayAskForTrace(link, m)) this.#acceptTraced(link, m);
     else this.#admit(link, m);
   }
 

@@ -99,7 +99,7 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     if (route === null) return;
     m.queues ??= NO_QUEUES;
     if (route.isUnknownAccount) route.isUnknownAccount = false;
-    else if (m.headerEnd !== 0 && mayAskForTrace(m))
+    else if (m.headerEnd !== 0 && mayAskForTrace(link, m))
       acceptTraced(this.#engine, link, m, (from, view) => this.#deliver(from, view));
     else this.#deliver(link, m);
     route.origin = "";

@@ -114,11 +114,12 @@ function nameOf(bytes: Uint8Array, start: number, fullEnd: number): Latin1 {
 function evictCheapest(entries: Map<Latin1, Entry>): number {
   let cheapest: Latin1 = "";
   let least = Infinity;
-  for (const [name, { rank }] of entries) {
-    if (rank >= least) continue;
+  // `for … of` would allocate a pair for each entry, and varied subjects evict often.
+  entries.forEach(({ rank }, name) => {
+    if (rank >= least) return;
     cheapest = name;
     least = rank;
-  }
+  });
   entries.delete(cheapest);
   return least;
 }

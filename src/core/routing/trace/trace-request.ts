@@ -1,5 +1,5 @@
 /**
- * Detects messages that ask for tracing and starts their trace. A quick byte scan looks for the two
+ * Detects messages that ask for tracing and starts their trace. A quick byte scan looks for their
  * header names, and only messages that match have their headers parsed.
  */
 import { goQuote, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../bytes/ascii.ts";
@@ -19,26 +19,31 @@ const ONLY_LINE = /\nNats-Trace-Only:[ \t]*(1|true|on)[ \t]*\r/i;
 const ORIGIN_ACCOUNT = "Nats-Trace-Origin-Account";
 const TOO_LARGE = "maximum payload exceeded";
 
-/** The search patterns: the last twelve characters of both header names, in lower case. */
+/** The search patterns: the last twelve characters of the header names, in lower case. */
 const PARENT = latin1Bytes("traceparent:");
 const DEST = latin1Bytes("-trace-dest:");
+const ORIGIN = latin1Bytes("gin-account:");
 const LENGTH = 12;
 /** The ASCII bit that is set in lower-case letters. */
 const SMALL = 32;
 /** The Horspool shift for each byte value. 0 means that a pattern may end at that byte. */
-const SHIFTS = shiftsOf(PARENT, DEST);
+const SHIFTS = shiftsOf(PARENT, DEST, ORIGIN);
 
 /**
- * HOT PATH (messages with headers). Whether the headers may contain one of the two names. A
- * Horspool search for both at once skips most bytes.
+ * HOT PATH (messages with headers). Whether the headers may ask for a trace. A Horspool search for
+ * all names at once skips most bytes.
+ *
+ * Instrumented programs put `traceparent` on every message. In an account without `msg_trace`, it
+ * has an effect only together with `Nats-Trace-Origin-Account`.
  */
-export function mayAskForTrace(m: Message): boolean {
+export function mayAskForTrace({ account }: Link, m: Message): boolean {
   const { bytes } = m;
+  const other = account.msgTrace === null ? ORIGIN : PARENT;
   const end = m.payloadStart + m.headerLength;
   let i = m.payloadStart + VERSION_LINE.length + LENGTH - 1;
   while (i < end) {
     const shift = SHIFTS[bytes[i] as number] as number;
-    if (shift === 0 && (endsWith(PARENT, bytes, i) || endsWith(DEST, bytes, i))) return true;
+    if (shift === 0 && (endsWith(other, bytes, i) || endsWith(DEST, bytes, i))) return true;
     // A colon occurs only at the end of a pattern, so skip a whole length.
     i += shift === 0 ? LENGTH : shift;
   }
