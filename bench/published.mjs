@@ -3,6 +3,7 @@
 /**
  * @typedef {{ title: string, line: string, mosquitto?: string, headline?: boolean }} Figure
  *   `line` is the label of a benchmark line, and `mosquitto` that of the line whose peer is Mosquitto.
+ *   A table also shows the line `LABEL: CPU`, if there is one.
  */
 
 /** @param {string} title @param {string} line @param {Partial<Figure>} [more] @returns {Figure} */
@@ -11,64 +12,57 @@ const HEADLINE = { headline: true };
 
 /** By the name of the page's section. */
 export const TOPICS = {
+  links: [
+    figure("To the hub, TLS and `s2_fast`, 120 B", "leaf to hub, s2_fast, 120 B", HEADLINE),
+    figure("To the hub, TLS and `s2_better`, 120 B", "leaf to hub, s2_better, 120 B"),
+    figure("To the hub, TLS and `s2_best`, 120 B", "leaf to hub, s2_best, 120 B", HEADLINE),
+    figure("To the hub, TLS and `s2_fast`, 3.5 KB", "leaf to hub, s2_fast, 3.5 KB", HEADLINE),
+    figure("To the hub, TLS and `s2_better`, 3.5 KB", "leaf to hub, s2_better, 3.5 KB"),
+    figure("From the hub, TLS and `s2_fast`, 120 B", "hub to leaf, s2_fast, 120 B", HEADLINE),
+    figure("From the hub, TLS and `s2_fast`, 3.5 KB", "hub to leaf, s2_fast, 3.5 KB"),
+    figure("Through a spool to a subscriber, 120 B", "spool, leaf to hub, 120 B"),
+    figure(
+      "A spool's backlog to a stream, 120 B",
+      "spool, backlog to a stream with acknowledgements, 120 B",
+    ),
+  ],
   messages: [
-    figure("To the official JavaScript client, 128 B", "burst to a JavaScript client", HEADLINE),
-    figure("Between Go clients (`nats bench`), 128 B", "nats bench"),
-    figure("To the official Python client, 128 B", "burst to a Python client"),
-    figure("One to one, load generator, 128 B", "1:1, 128 B", HEADLINE),
-    figure("One to one, load generator, 4 KB", "1:1, 4 KB"),
-    figure("One to four, load generator, 128 B", "1:4, 128 B"),
+    figure("One server, one to one, 120 B", "1:1, 120 B", HEADLINE),
+    figure("One server, one to one, 3.5 KB", "1:1, 3.5 KB"),
+    figure("One server, identical messages of 128 B", "1:1, identical messages"),
+    figure("To the official JavaScript client, 120 B", "burst to a JavaScript client, 120 B"),
+    figure("Across a route, 120 B", "across a route, 120 B"),
+  ],
+  single: [
+    figure(
+      "CPU time for a message to the hub, TLS and `s2_fast`",
+      "50 publishers to the hub, s2_fast: CPU",
+    ),
+    figure("CPU time for a message on one server", "50 publishers on one server: CPU"),
     figure("Request on one server, median", "request-reply: p50"),
     figure("Request on one server, p99", "request-reply: p99"),
-  ],
-  connections: [
-    figure("Logins with a JWT", "JWT logins, 64 at a time"),
-    figure(
-      "Clients that connect, publish and leave",
-      "connect, subscribe, publish to 20 new subjects, leave",
-    ),
-    figure("Memory of an idle connection", "10000 idle connections: memory each"),
-  ],
-  clusters: [
-    figure("Across a route, 128 B", "across a route, 128 B"),
-    figure("Across a gateway, 128 B", "across a gateway, 128 B"),
-  ],
-  links: [
-    figure("Leaf to hub with TLS, 128 B", "leaf to hub, TLS, 128 B", HEADLINE),
     figure(
       "Request across a TLS leaf link, median",
       "request-reply across a leaf, TLS: p50",
       HEADLINE,
     ),
-    figure(
-      "Request across a TLS leaf link, p99",
-      "request-reply across a leaf, TLS: p99",
-      HEADLINE,
-    ),
-    figure("Through a spool to a subscriber, 128 B", "spool, leaf to hub, 128 B"),
-    figure(
-      "A spool's backlog to a stream, 128 B",
-      "spool, backlog to a stream with acknowledgements, 128 B",
-    ),
+    figure("Request across a TLS leaf link, p99", "request-reply across a leaf, TLS: p99"),
   ],
   jetstream: [
-    figure("Pipelined publish to a file stream, 128 B", "JetStream publish, 128 B, file", HEADLINE),
-    figure("Pipelined publish to a memory stream, 128 B", "JetStream publish, 128 B, memory"),
-    figure("Publish to a file stream, one at a time", "JetStream publish one at a time, file"),
-    figure("Pull and acknowledge from a file stream", "JetStream pull and ack, 128 B, file"),
-    figure("Pipelined key-value put to memory", "JetStream KV put, 128 B, memory"),
+    figure("Pipelined publish to a file stream, 120 B", "JetStream publish, 120 B, file", HEADLINE),
+    figure(
+      "Publish to a file stream, one at a time",
+      "JetStream publish one at a time, 120 B, file",
+    ),
+    figure("Pull and acknowledge from a file stream", "JetStream pull and ack, 120 B, file"),
   ],
   mqtt: [
-    figure("QoS 0, 128 B", "MQTT QoS 0, 128 B", {
-      mosquitto: "MQTT QoS 0, 128 B: against mosquitto",
+    figure("QoS 0, 120 B", "MQTT QoS 0, 120 B", {
+      mosquitto: "MQTT QoS 0, 120 B: against mosquitto",
     }),
-    figure("QoS 1, 128 B", "MQTT QoS 1, 128 B, file", {
-      mosquitto: "MQTT QoS 1, 128 B: against mosquitto in memory",
+    figure("QoS 1, 120 B", "MQTT QoS 1, 120 B, file", {
+      mosquitto: "MQTT QoS 1, 120 B: against mosquitto in memory",
     }),
-    figure(
-      "Memory of an idle persistent session",
-      "10000 idle MQTT devices, persistent: memory each",
-    ),
   ],
   devices: [
     figure("Memory of an idle leaf node", "executable, idle leaf with TLS and a spool", HEADLINE),
@@ -76,7 +70,7 @@ export const TOPICS = {
       "The part of it that Frond adds to Node",
       "executable, idle leaf: above Node with a TLS socket",
     ),
-    figure("Share of a core at 100 messages a second", "100 messages a second: of a core"),
+    figure("Memory of an idle connection", "10000 idle connections: memory each"),
     figure("Start of the executable", "executable, start to INFO", HEADLINE),
     figure(
       "First start inside a program, after the import",

@@ -5,15 +5,16 @@
  * sides of a row follow each other, with fresh servers and a fresh load generator, and the first side alternates.
  *
  *   node bench/run.mjs [--rounds 5] [--only NAME,…] [--side frond|nats-server] [--node PATH]
- *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--published] [--record] [--list]
+ *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--all] [--record] [--list]
  *
+ * Without `--all` or `--only`, it runs the rows that the docs show.
  * `--only` takes parts of row names; a part that is a whole name means that row alone. `--quick` is a smoke
- * test: one short round. The exit code tells whether everything ran, not whether the targets were met; with
+ * test: one short round of all rows. The exit code tells whether everything ran, not whether the targets were met; with
  * `--against` also whether nothing got slower.
  */
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -29,12 +30,14 @@ import { FIGURES } from "./published.mjs";
 /**
  * @typedef {import("./lib/servers.mjs").Side} Side
  * @typedef {import("./lib/report.mjs").RowResult} RowResult
+ * @typedef {import("./lib/report.mjs").Report} Report
  * @typedef {import("./rows/row.mjs").Row} Row
  * @typedef {{ row: Row, taken: Record<Side["name"], Record<string, number>[]>, errors: Set<string> }} Samples
  */
 
 const MEASURE_TIMEOUT_MS = 300_000;
-const QUICK = { seconds: 0.3, warmupSeconds: 0.2 };
+const STAGGER_MS = 1000;
+const QUICK = { seconds: 0.15, warmupSeconds: 0.1 };
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
 
 const { values: options } = parseArgs({
@@ -48,7 +51,7 @@ const { values: options } = parseArgs({
     quick: { type: "boolean", default: false },
     json: { type: "string" },
     record: { type: "boolean", default: false },
-    published: { type: "boolean", default: false },
+    all: { type: "boolean", default: false },
     list: { type: "boolean", default: false },
   },
 });
@@ -59,29 +62,56 @@ const frondNode = options.node ?? newest;
 const nodeArgs = options["node-args"].split(" ").filter((arg) => arg !== "");
 
 /** @param {Pick<Row, "metrics">} row */
-const isPublished = ({ metrics }) =>
-  Object.values(metrics).some(({ label }) => FIGURES.some(({ line }) => line === label));
+const labelsOf = ({ metrics }) => Object.values(metrics).map(({ label }) => label);
+/** @param {Row} row */
+const isPublished = (row) => FIGURES.some(({ line }) => labelsOf(row).includes(line));
 
-/** The docs show one run, so a record must hold all rows and enough rounds. */
+function checkFigures() {
+  const labels = rows.flatMap(labelsOf);
+  for (const { line, mosquitto = line } of FIGURES)
+    if (!labels.includes(line) || !labels.includes(mosquitto))
+      throw new Error(`published.mjs names "${line}", which no row measures`);
+}
+
 function checkRecordable() {
-  const isComplete = options.only === undefined && !options.published;
-  const hasOtherSides =
-    (options.side ?? options.against ?? process.env["FROND_SERVER_CMD"]) !== undefined;
-  if (!isComplete || hasOtherSides || rounds < 5)
-    throw new Error("--record needs five rounds of all rows, of Frond beside nats-server");
+  const other = options.side ?? options.against ?? process.env["FROND_SERVER_CMD"];
+  if (other !== undefined || rounds < 5)
+    throw new Error("--record needs five rounds of Frond beside nats-server");
+}
+
+/**
+ * A run with `--only` replaces its rows in the record and keeps the others. The docs describe the
+ * record with one sentence, so the others must come from the same versions and machine.
+ * @param {Omit<Report, "rows" | "steal">} setUp
+ * @returns {Report | null}
+ */
+function recordToExtend(setUp) {
+  if (!options.record || options.only === undefined) return null;
+  /** @type {Report} */
+  const earlier = JSON.parse(readFileSync(RECORDED, "utf8"));
+  for (const key of /** @type {const} */ (["frond", "other", "machine", "rounds"]))
+    if (earlier[key] !== setUp[key])
+      throw new Error(`the record has ${key} ${earlier[key]}: first use --record without --only`);
+  return earlier;
+}
+
+/** @param {Report} report @param {Report | null} earlier */
+function record(report, earlier) {
+  const known = [...report.rows, ...(earlier?.rows ?? [])];
+  const kept = rows.flatMap(({ name }) => known.find(({ row }) => row === name) ?? []);
+  const steal = Math.max(report.steal ?? 0, earlier?.steal ?? 0);
+  writeFileSync(RECORDED, `${JSON.stringify({ ...report, steal, rows: kept })}\n`);
 }
 
 /** @returns {Row[]} */
 function chosenRows() {
-  if (options.only === undefined) return options.published ? rows.filter(isPublished) : rows;
+  if (options.only === undefined)
+    return options.all || options.quick ? rows : rows.filter(isPublished);
   const parts = options.only.split(/,(?! )(?!\d{3})/).map((part) => part.trim());
-  const chosen = rows.filter(
-    ({ name, metrics }) =>
-      (options.published && isPublished({ metrics })) ||
-      parts.some((part) => {
-        const exact = rows.some((row) => row.name === part);
-        return exact ? name === part : name.includes(part);
-      }),
+  const chosen = rows.filter(({ name }) =>
+    parts.some((part) =>
+      rows.some((row) => row.name === part) ? name === part : name.includes(part),
+    ),
   );
   if (chosen.length === 0) throw new Error(`no row's name holds ${parts.join(" or ")}`);
   return chosen;
@@ -113,12 +143,13 @@ async function measure(row, side) {
     const measured = row.run({
       side,
       quick: options.quick,
-      start: async (config) => {
-        const server = await startServer(side, config);
+      start: async (config, kind = side) => {
+        const server = await startServer(kind, config);
         servers.push(server);
         return server;
       },
-      load: (name, job) => generate(newest, name, { ...job, ...shorten }),
+      load: (name, job) =>
+        generate(newest, name, { compiles: side.name !== "nats-server", ...job, ...shorten }),
       loadInFrondsNode: (name, job) => generate(frondNode, name, job),
     });
     return await Promise.race([measured, failure(ended.signal)]);
@@ -132,18 +163,17 @@ async function measure(row, side) {
  * Adds a round to a row. A failed measurement is repeated once, so that a long run keeps its
  * number of rounds. The failure is still reported.
  * @param {Samples} samples
- * @param {Side[]} sides
+ * @param {Side} side
  */
-async function addRound({ row, taken, errors }, sides) {
-  for (const side of sides) {
-    if (row.frondOnly === true && (side.name === "nats-server" || side.overridden)) continue;
-    for (let attempts = options.quick ? 1 : 2; attempts > 0; attempts--) {
-      try {
-        taken[side.name].push(await measure(row, side));
-        break;
-      } catch (error) {
-        errors.add(`${side.name}: ${error instanceof Error ? error.message : String(error)}`);
-      }
+async function addRound({ row, taken, errors }, side) {
+  if (row.frondOnly === true && (side.name === "nats-server" || side.overridden)) return;
+  if (options.quick && side.name === "nats-server" && !isPublished(row)) return;
+  for (let attempts = options.quick ? 1 : 2; attempts > 0; attempts--) {
+    try {
+      taken[side.name].push(await measure(row, side));
+      return;
+    } catch (error) {
+      errors.add(`${side.name}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
 }
@@ -184,24 +214,34 @@ async function measureAll(sides, otherName) {
     taken: { frond: [], "nats-server": [], before: [] },
     errors: new Set(),
   }));
-  // The smoke test may share the machine, where so many servers at once would start too slowly.
-  const together = all.filter(({ row }) => row.mostlyWaits && !options.quick);
+  const waiting = all.filter(({ row }) => row.mostlyWaits);
   const head = asText([], otherName);
   for (let round = 1; round <= rounds; round++) {
     const print = round === rounds ? console.log : console.error;
     print(round === rounds ? head : `Round ${round} of ${rounds}`);
-    const measureAndPrint = async (/** @type {Samples} */ samples) => {
-      await addRound(samples, round % 2 === 1 ? sides : sides.toReversed());
+    const show = (/** @type {Samples} */ samples) =>
       print(asText([resultOf(samples, sides)], otherName).slice(head.length + 1));
-    };
-    for (const samples of all) if (!together.includes(samples)) await measureAndPrint(samples);
-    await Promise.all(together.map(measureAndPrint));
+    const order = round % 2 === 1 ? sides : sides.toReversed();
+    for (const samples of all) {
+      if (waiting.includes(samples)) continue;
+      for (const side of order) await addRound(samples, side);
+      show(samples);
+    }
+    await Promise.all(
+      waiting.map(async (samples, i) => {
+        // So many servers would start too slowly at the same moment.
+        await sleep(i * STAGGER_MS);
+        await Promise.all(order.map((side) => addRound(samples, side)));
+        show(samples);
+      }),
+    );
   }
   return all.map((samples) => resultOf(samples, sides));
 }
 
 async function main() {
   if (options.list) return console.log(rows.map(({ name }) => name).join("\n"));
+  checkFigures();
   if (options.record) checkRecordable();
   const { against } = options;
   const otherName = against === undefined ? "nats-server" : "before";
@@ -220,9 +260,7 @@ async function main() {
   console.log(
     `Frond ${frond?.version ?? "not run"}; ${otherName} ${other?.version ?? "not run"}; ${machine()}`,
   );
-  const steal = stealMeter();
-  const results = await measureAll(sides, otherName);
-  const report = {
+  const setUp = {
     date: new Date().toISOString().slice(0, 10),
     machine: machine(),
     frond: frond?.version ?? "not run",
@@ -230,15 +268,17 @@ async function main() {
     other: other?.version ?? "not run",
     generatorNode: nodeVersion,
     rounds,
-    steal: steal(),
-    rows: results,
   };
+  const earlier = recordToExtend(setUp);
+  const steal = stealMeter();
+  const results = await measureAll(sides, otherName);
+  const report = { ...setUp, steal: steal(), rows: results };
   const major = /Node (\d+)/.exec(report.frond)?.[1] ?? "none";
   mkdirSync(here("results"), { recursive: true });
   const raw = options.json ?? here(`results/tmp-node-${major}.json`);
   writeFileSync(raw, JSON.stringify(report, null, 2));
   const failed = results.filter(({ errors }) => errors.length > 0);
-  if (options.record) writeFileSync(RECORDED, `${JSON.stringify(report)}\n`);
+  if (options.record) record(report, earlier);
   const missed = results.flatMap(({ lines }) => lines.filter(({ pass }) => pass === false));
   const verdict = against === undefined ? "targets missed" : "lines slower";
   console.log(`\n${missed.length} ${verdict}, ${failed.length} rows did not run as a whole`);
@@ -248,6 +288,8 @@ async function main() {
   return undefined;
 }
 
+// Each measurement that runs at the same time listens for an uncaught error.
+process.setMaxListeners(rows.length);
 await main();
 // A measurement that failed may have left sockets open.
 process.stdout.write("", () => process.exit());

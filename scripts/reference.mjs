@@ -13,7 +13,6 @@ import { fileURLToPath } from "node:url";
 export const NATS_SERVER_VERSION = "2.15.3";
 export const NATS_CLI_VERSION = "0.5.1";
 const NSC_VERSION = "2.15.0";
-const NATS_PY_VERSION = "2.17.0";
 const RUFF_VERSION = "0.17.8";
 const NATS_SERVER_210_VERSION = "2.10.29";
 const NATS_SERVER_MODULE = "github.com/nats-io/nats-server/v2";
@@ -122,11 +121,6 @@ function pipInstall(folder, requirement, proof) {
   const run = spawnSync("python3", args, { stdio: ["ignore", "inherit", "inherit"] });
   if (run.status !== 0) throw new Error(`pip could not install ${requirement}`);
   return dir;
-}
-
-/** A folder with the official Python client, for PYTHONPATH; installed at the first call. */
-export function pythonPackages() {
-  return pipInstall("python", `nats-py==${NATS_PY_VERSION}`, "nats");
 }
 
 /** The pinned Ruff, which lints Python; installed at the first call. */

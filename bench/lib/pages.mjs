@@ -33,22 +33,41 @@ const withRange = (side, unit) =>
 /** @param {Line} line */
 const ratioOf = ({ ratio }) => (ratio === null ? "" : `${ratio.toFixed(2)}x`);
 
-/** The cells of a table, its head first. @param {Figure[]} figures */
+/** @param {string} label */
+const isRecorded = (label) => lines.some((line) => line.label === label);
+/** A figure that was added after the last record stays out of the docs until the next one. @param {Figure[]} figures */
+const recorded = (figures) => figures.filter(({ line }) => isRecorded(line));
+/** @param {Figure} figure */
+const cpuLineOf = ({ line }) => (isRecorded(`${line}: CPU`) ? lineOf(`${line}: CPU`) : null);
+
+/** The cells of a table, its head first. Empty columns are left out. @param {Figure[]} figures */
 function cells(figures, show = withRange) {
-  const hasMosquitto = figures.some(({ mosquitto }) => mosquitto !== undefined);
-  const rows = figures.map(({ title, line: label, mosquitto }) => {
-    const line = lineOf(label);
+  const rows = recorded(figures).map((figure) => {
+    const { title, line: label, mosquitto } = figure;
+    const [line, cpu] = [lineOf(label), cpuLineOf(figure)];
     const { frond, other, unit } = line;
-    const nats = label === mosquitto ? ["-", ""] : [show(other, unit), ratioOf(line)];
     return [
       title,
       show(frond, unit),
-      ...nats,
-      show(mosquitto ? lineOf(mosquitto).other : null, unit),
+      ...(label === mosquitto ? ["-", ""] : [show(other, unit), ratioOf(line)]),
+      cpu
+        ? `${median(cpu.frond, cpu.unit)}${cpu.other ? ` / ${median(cpu.other, cpu.unit)}` : ""}`
+        : "",
+      cpu ? ratioOf(cpu) : "",
+      mosquitto ? show(lineOf(mosquitto).other, unit) : "",
     ];
   });
-  const head = ["Work", "Frond", "nats-server", "Ratio", "Mosquitto"];
-  return [head, ...rows].map((row) => (hasMosquitto ? row : row.slice(0, -1)));
+  const head = [
+    "Work",
+    "Frond",
+    "nats-server",
+    "Ratio",
+    "CPU per message",
+    "CPU ratio",
+    "Mosquitto",
+  ];
+  const isUsed = head.map((_, i) => i < 4 || rows.some((row) => row[i] !== ""));
+  return [head, ...rows].map((row) => row.filter((_, i) => isUsed[i]));
 }
 
 export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better.`;
@@ -61,7 +80,7 @@ export const conditionsText = [
 export const failures = run.rows.flatMap(({ row, errors }) =>
   errors.map((error) => `- A measurement of "${row}" failed: \`${error.split("\n")[0]}\``),
 );
-const headlines = FIGURES.filter(({ headline }) => headline);
+const headlines = recorded(FIGURES).filter(({ headline }) => headline);
 export const headlineCells = cells(headlines, median);
 export const slowLinkCells = cells(SLOW_LINKS, median);
 export const topicCells = Object.entries(TOPICS).map(([name, figures]) => ({
@@ -75,9 +94,7 @@ export const allCells = [
       ? line.label
       : `${line.label} (fewer rounds)`,
     withRange(line.frond, line.unit),
-    line.other
-      ? (/against (mosquitto|the faster of both)/.exec(line.label)?.[1] ?? "nats-server")
-      : "",
+    line.other ? (line.label.includes("against mosquitto") ? "mosquitto" : "nats-server") : "",
     withRange(line.other, line.unit),
     ratioOf(line),
     line.pass === false ? `${line.target}, **missed**` : line.target,
@@ -87,10 +104,15 @@ export const allCells = [
 /** A bar for each headline ratio. The scale is logarithmic, so 2x and 0.5x have the same length. */
 export function chart() {
   const [middle, reach, top, step] = [530, 170, 40, 28];
-  const logs = headlines.map(({ line }) => Math.log(Number(lineOf(line).ratio)));
+  const shown = headlines.map((figure) => {
+    const cpu = cpuLineOf(figure);
+    const title = `${figure.title.replaceAll("`", "")}${cpu ? " (CPU)" : ""}`;
+    return { title, line: (cpu ?? lineOf(figure.line)).label };
+  });
+  const logs = shown.map(({ line }) => Math.log(Number(lineOf(line).ratio)));
   if (!logs.every(Number.isFinite)) throw new Error("a headline figure has no ratio");
   const scale = reach / Math.max(...logs.map(Math.abs));
-  const bars = headlines.map(({ title, line }, i) => {
+  const bars = shown.map(({ title, line }, i) => {
     const [y, length] = [top + i * step, Math.round(Number(logs[i]) * scale)];
     const [fill, anchor, gap] = length >= 0 ? ["#2e7d32", "start", 6] : ["#b45309", "end", -6];
     return (

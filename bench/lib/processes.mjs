@@ -2,7 +2,7 @@
  * What the operating system knows of a process: CPU seconds used and memory held, read from /proc.
  * Elsewhere than on Linux the answers are NaN and the columns that need them stay empty.
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 const CLOCK_TICKS_PER_SECOND = 100;
 
@@ -15,6 +15,30 @@ export function cpuSeconds(pid) {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND;
+  } catch {
+    return Number.NaN;
+  }
+}
+
+/**
+ * The same in nanosecond steps instead of 10 ms, for light loads. It leaves out threads that have ended.
+ * @param {number} pid
+ */
+export function exactCpuSeconds(pid) {
+  try {
+    const nanos = readdirSync(`/proc/${pid}/task`).map((task) =>
+      Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, "latin1")),
+    );
+    return nanos.reduce((sum, part) => sum + part, 0) / 1e9;
+  } catch {
+    return cpuSeconds(pid);
+  }
+}
+
+/** The bytes that a process has written to sockets and files. @param {number} pid */
+export function bytesWritten(pid) {
+  try {
+    return Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, "latin1"))?.[1]);
   } catch {
     return Number.NaN;
   }

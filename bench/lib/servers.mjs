@@ -108,13 +108,17 @@ function buildSide(name, folder, node, nodeArgs) {
   return { name, command: node, args, version: label, overridden: false, root: folder };
 }
 
+/** @type {Side | undefined} */
+let nats;
+
 /** @returns {Side} */
 export function natsSide() {
+  if (nats !== undefined) return nats;
   const command = referenceServer({ install: true });
   if (command === null) throw new Error("nats-server is missing");
   const said = spawnSync(command, ["--version"], { encoding: "utf8" }).stdout.trim();
   const version = said.replace(/^nats-server: v/, "");
-  return { name: "nats-server", command, args: [], version, overridden: false, root: "" };
+  return (nats = { name: "nats-server", command, args: [], version, overridden: false, root: "" });
 }
 
 /** A server may not have bound its port yet when the next one is chosen. @type {number[]} */

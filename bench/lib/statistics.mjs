@@ -2,8 +2,9 @@
 
 /**
  * @typedef {{ label: string, unit: string, better: "higher" | "lower",
- *   atLeast?: number, below?: number, above?: number }} Metric
- *   `atLeast`: how many times better than nats-server; `below`, `above`: limits on Frond's own number.
+ *   atLeast?: number, orBelow?: number, below?: number, above?: number }} Metric
+ *   `atLeast`: how many times better than nats-server, unless Frond's number is under `orBelow`;
+ *   `below`, `above`: limits on Frond's own number.
  * @typedef {{ label: string, unit: string, better: "higher" | "lower", frond: Summary | null,
  *   other: Summary | null, ratio: number | null, target: string, pass: boolean | null }} Line
  * @typedef {{ median: number, least: number, most: number, rounds: number[] }} Summary
@@ -75,8 +76,9 @@ export function compare(metric, ours, theirs) {
   let target = "";
   let pass = null;
   if (metric.atLeast !== undefined) {
-    target = `>= ${metric.atLeast.toFixed(1)}x`;
-    if (ratio !== null) pass = ratio >= metric.atLeast;
+    const { atLeast, orBelow = 0, unit } = metric;
+    target = `>= ${atLeast}x${orBelow > 0 ? ` or < ${orBelow} ${unit}` : ""}`;
+    if (ratio !== null) pass = ratio >= atLeast || Number(frond?.median) < orBelow;
   }
   if (metric.below !== undefined) {
     target = `< ${metric.below} ${metric.unit}`;

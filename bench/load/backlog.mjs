@@ -1,19 +1,16 @@
 /**
  * Fills a leaf node's spool while nobody at the hub subscribes, then subscribes or creates a stream
- * there, and waits for the whole backlog. A message of 128 B takes 247 B in the spool.
+ * there, and waits for the whole backlog.
  */
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { cpuSeconds, memory } from "../lib/processes.mjs";
+import { exactly } from "./blocks.mjs";
 import { openClient } from "./raw-client.mjs";
+import { countMessages } from "./traffic.mjs";
 
-const SUBJECT = "orders.eu.created";
-const BLOCK_MESSAGES = 1000;
-const PAYLOAD = "x".repeat(128);
-const HEADER = `NATS/1.0\r\nNats-Msg-Id: ${"0".repeat(22)}\r\n\r\n`;
-const SIZES = `${HEADER.length} ${HEADER.length + PAYLOAD.length}`;
-const DELIVERED_BYTES = `HMSG ${SUBJECT} 1 ${SIZES}\r\n${HEADER}${PAYLOAD}\r\n`.length;
+const SUBJECT = "orders.>";
 
 /**
  * @param {{ publishPort: number, subscribePort: number, pid: number, messages: number, toStream?: boolean }} job
@@ -21,11 +18,10 @@ const DELIVERED_BYTES = `HMSG ${SUBJECT} 1 ${SIZES}\r\n${HEADER}${PAYLOAD}\r\n`.
  */
 export async function run({ publishPort, subscribePort, pid, messages, toStream }) {
   const mark = () => ({ at: performance.now() / 1000, cpu: cpuSeconds(pid) });
-  const frame = `PUB ${SUBJECT} ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`;
-  const block = Buffer.from(frame.repeat(BLOCK_MESSAGES));
+  const blocks = exactly("orders", messages);
   const publisher = await openClient(publishPort);
   const began = mark();
-  for (let sent = 0; sent < messages; sent += BLOCK_MESSAGES) {
+  for (const block of blocks) {
     if (!publisher.socket.write(block)) await once(publisher.socket, "drain");
   }
   await publisher.exchange("");
@@ -36,9 +32,9 @@ export async function run({ publishPort, subscribePort, pid, messages, toStream 
   const replayed = mark();
   return {
     storeRate: messages / (stored.at - began.at),
-    replayRate: messages / (replayed.at - stored.at),
+    rate: messages / (replayed.at - stored.at),
     storeCpuMicros: (1e6 * (stored.cpu - began.cpu)) / messages,
-    replayCpuMicros: (1e6 * (replayed.cpu - stored.cpu)) / messages,
+    cpuMicros: (1e6 * (replayed.cpu - stored.cpu)) / messages,
     peakMegabytes: memory(pid).peakBytes / 1024 / 1024,
   };
 }
@@ -46,9 +42,9 @@ export async function run({ publishPort, subscribePort, pid, messages, toStream 
 /** @param {number} port @param {number} messages */
 async function receiveAll(port, messages) {
   const subscriber = await openClient(port);
-  subscriber.reset();
+  let arrived = 0;
   await new Promise((resolve) => {
-    subscriber.onChunk = () => subscriber.received >= messages * DELIVERED_BYTES && resolve(null);
+    subscriber.onChunk = (chunk) => (arrived += countMessages(chunk)) >= messages && resolve(null);
     subscriber.socket.write(`SUB ${SUBJECT} 1\r\n`);
   });
   subscriber.close();

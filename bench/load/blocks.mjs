@@ -2,10 +2,17 @@
  * Prebuilt publications: a block is a run of whole PUB frames sent by one write, with what it holds and what a
  * subscriber will read because of it, so that the loop that sends only adds numbers.
  */
+import { frameOf, Traffic } from "./traffic.mjs";
 
-/** @typedef {{ bytes: Buffer, messages: number, deliveredBytes: number }} Block */
+/**
+ * @typedef {import("./traffic.mjs").Sample} Sample
+ * @typedef {{ bytes: Buffer, ends: number[], messages: number, deliveredBytes: number }} Block
+ *   `ends` has the end of each frame.
+ */
 
 const BLOCK_BYTES = 128 * 1024;
+/** Several times the largest S2 block, so that no compressor sees a message twice. */
+const CYCLE_BYTES = 4 * 1024 * 1024;
 
 /**
  * @param {string} subject
@@ -18,58 +25,45 @@ export function deliveredLength(subject, sid, payloadBytes) {
 }
 
 /**
- * `count` subjects under one prefix, in an order that is shuffled but the same every time: a sequence in order
- * would flatter caches that prefetch and punish those that evict the oldest.
- * @param {string} prefix
- * @param {number} count
- * @returns {string[]}
+ * @param {() => Sample} next
+ * @param {{ messages?: number, deliveredBytes?: (sample: Sample) => number }} [shape]
+ *   `messages` is the least number in all blocks. `deliveredBytes` gives the size of a delivery.
+ * @returns {Block[]} to be sent in turn, over and over
  */
-export function distinctSubjects(prefix, count) {
-  const subjects = Array.from(
-    { length: count },
-    (_, i) => `${prefix}.${String(i).padStart(6, "0")}`,
-  );
-  let state = 12_345;
-  for (let i = count - 1; i > 0; i--) {
-    state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff;
-    const j = state % (i + 1);
-    [subjects[i], subjects[j]] = [String(subjects[j]), String(subjects[i])];
+export function buildBlocks(next, { messages = 0, deliveredBytes = () => 0 } = {}) {
+  /** @type {Block[]} */
+  const blocks = [];
+  for (let [count, size] = [0, 0]; size < CYCLE_BYTES || count < messages;) {
+    /** @type {number[]} */
+    const ends = [];
+    let [text, delivered] = ["", 0];
+    while (text.length < BLOCK_BYTES) {
+      const sample = next();
+      text += frameOf(sample);
+      ends.push(text.length);
+      delivered += deliveredBytes(sample);
+    }
+    const bytes = Buffer.from(text, "latin1");
+    blocks.push({ bytes, ends, messages: ends.length, deliveredBytes: delivered });
+    count += ends.length;
+    size += bytes.length;
   }
-  return subjects;
+  return blocks;
 }
 
 /**
- * @param {{ subjects: string[], payloadBytes: number, deliveredBytes: number }} shape
- *   `deliveredBytes`: the size of the frame that delivers one of these, the same for all of them
- * @returns {Block[]} to be sent in turn, over and over
+ * The bytes of exactly this many messages, in blocks.
+ * @param {string} prefix
+ * @param {number} messages
  */
-export function buildBlocks({ subjects, payloadBytes, deliveredBytes }) {
-  const payload = Buffer.alloc(payloadBytes, "frond-bench-");
-  /** @type {Block[]} */
-  const blocks = [];
-  /** @type {Buffer[]} */
-  let parts = [];
-  let length = 0;
-  const cut = () => {
-    const messages = parts.length;
-    blocks.push({
-      bytes: Buffer.concat(parts),
-      messages,
-      deliveredBytes: messages * deliveredBytes,
-    });
-    parts = [];
-    length = 0;
-  };
-  for (let i = 0; i < subjects.length || blocks.length === 0; i++) {
-    const frame = Buffer.concat([
-      Buffer.from(`PUB ${subjects[i % subjects.length]} ${payloadBytes}\r\n`, "latin1"),
-      payload,
-      Buffer.from("\r\n"),
-    ]);
-    parts.push(frame);
-    length += frame.length;
-    if (length >= BLOCK_BYTES) cut();
+export function exactly(prefix, messages) {
+  const traffic = new Traffic({ prefix });
+  const blocks = buildBlocks(() => traffic.next());
+  const all = [];
+  for (let left = messages; left > 0;) {
+    const { bytes, ends } = /** @type {Block} */ (blocks[all.length % blocks.length]);
+    all.push(bytes.subarray(0, ends[left - 1]));
+    left -= ends.length;
   }
-  if (parts.length > 0) cut();
-  return blocks;
+  return all;
 }

@@ -1,14 +1,14 @@
 /**
- * One receiver of a burst: `receiver.mjs raw|javascript PORT SUBJECT MESSAGES PAYLOAD-BYTES MB-PER-SECOND`. Says `ready` once it has subscribed, then
- * what came: `{"count":…,"lastAt":…}` (milliseconds of the wall clock), when all is there, nothing came for a while, or the connection is lost.
+ * The receiver of a burst: `receiver.mjs raw|javascript PORT SUBJECT MESSAGES`. It prints `ready` once it has subscribed. It prints
+ * `{"count":…,"lastAt":…}` (milliseconds of the wall clock) when all have arrived, none has for a while, or the connection is lost.
  */
 import { connect } from "@nats-io/transport-node";
 import { openClient } from "./raw-client.mjs";
+import { countMessages } from "./traffic.mjs";
 
 const SILENCE_MS = 6000;
 
-const [kind, port, subject = "", messages, payloadBytes, megabytesPerSecond] =
-  process.argv.slice(2);
+const [kind, port, subject = "", messages] = process.argv.slice(2);
 const wanted = Number(messages);
 let count = 0;
 let lastAt = 0;
@@ -18,6 +18,7 @@ function finish() {
 }
 
 function came(/** @type {number} */ total) {
+  if (total === count) return;
   count = total;
   lastAt = Date.now();
   if (count >= wanted) finish();
@@ -40,22 +41,8 @@ if (kind === "javascript") {
   void client.closed().then(finish);
 } else {
   const client = await openClient(Number(port));
-  const size = Number(payloadBytes);
-  const frame = `MSG ${subject} 1 ${size}\r\n`.length + size + 2;
-  const rate = Number(megabytesPerSecond) * 1000;
   await client.exchange(`SUB ${subject} 1\r\n`);
-  client.reset();
   client.guard(finish);
-  let began = 0;
-  client.onChunk = () => {
-    // What is not a message, such as a PING or the question for interest, is too little to be counted as one.
-    if (client.received < frame) return;
-    if (began === 0) began = Date.now();
-    came(Math.floor(client.received / frame));
-    const ahead = rate === 0 ? 0 : client.received / rate - (Date.now() - began);
-    if (ahead < 1) return;
-    client.socket.pause();
-    setTimeout(() => client.socket.resume(), ahead);
-  };
+  client.onChunk = (chunk) => came(count + countMessages(chunk));
 }
 process.stdout.write("ready\n");

@@ -4,48 +4,51 @@
  * messages published per second until the server has answered a PING sent behind them.
  *
  * Before the clock runs, single messages are sent until each subscriber gets them (interest may have to cross
- * a leaf link first), whose control line is checked, and a warm-up as heavy as the run is made.
+ * a leaf link first). A warm-up with the same load follows.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Churn } from "./churn.mjs";
-import { buildBlocks, distinctSubjects } from "./blocks.mjs";
-import { cpuSeconds, memory } from "../lib/processes.mjs";
+import { buildBlocks } from "./blocks.mjs";
+import { bytesWritten, cpuSeconds, memory } from "../lib/processes.mjs";
 import { Pump } from "./pump.mjs";
-import { arePings, openClient, RawClient } from "./raw-client.mjs";
+import { openClient, RawClient } from "./raw-client.mjs";
 import { Stallers } from "./stallers.mjs";
+import { warmUp } from "./warm-up.mjs";
+import { frameOf, Traffic } from "./traffic.mjs";
 import { maskedFrame, WebSocketClient } from "./websocket-client.mjs";
 
 /**
  * @typedef {{ publishers: number, subscribers: number, payloadBytes: number,
  *   publishPort: number, subscribePort: number, subjects: number,
- *   publishAs: object, subscribeAs: object, deliveredSubject: string | null, headersAdded: boolean,
- *   churnPerSecond: number, stalledEveryMs: number, messagesPerFrame: number,
+ *   publishAs: object, subscribeAs: object, filter: string, isIdentical: boolean,
+ *   churnPerSecond: number, stalledEveryMs: number, isWebSocket: boolean,
  *   seconds: number, warmupSeconds: number, windowBytes: number, rate: number, pids: number[] }} Job
- *   With `messagesPerFrame` above 0, all clients use WebSocket.
+ *   `pids` are the servers whose CPU time counts.
+ * @typedef {import("./traffic.mjs").Sample} Sample
  */
 
-const SUBJECT = "orders.eu.created";
+const SUBJECT = "orders.site0.dev0.power";
 const PREFIX = "orders";
 const SID = "1";
 const PROBE_INTERVAL_MS = 20;
 const PROBE_LIMIT = 500;
-const QUIET_MS = 100;
 const STUCK_MS = 20_000;
 
 /** @type {Omit<Job, "publishPort" | "subscribePort">} */
 const DEFAULTS = {
   publishers: 1,
   subscribers: 1,
-  payloadBytes: 128,
-  subjects: 1,
+  payloadBytes: 120,
+  subjects: 2000,
   publishAs: {},
   subscribeAs: {},
-  deliveredSubject: null,
-  headersAdded: false,
+  filter: `${PREFIX}.>`,
+  isIdentical: false,
   churnPerSecond: 0,
   stalledEveryMs: 0,
-  messagesPerFrame: 0,
-  seconds: 1.5,
-  warmupSeconds: 0.7,
+  isWebSocket: false,
+  seconds: 1.2,
+  warmupSeconds: 0.8,
   windowBytes: 8 * 1024 * 1024,
   rate: Number.POSITIVE_INFINITY,
   pids: [],
@@ -71,9 +74,8 @@ export async function run(given) {
  * @returns {Promise<Record<string, number>>}
  */
 async function measure(job, fail) {
-  const subjects = job.subjects === 1 ? [SUBJECT] : distinctSubjects(PREFIX, job.subjects);
-  const filter = job.deliveredSubject ?? (job.subjects === 1 ? SUBJECT : `${PREFIX}.>`);
-  const Client = job.messagesPerFrame > 0 ? WebSocketClient : RawClient;
+  const { filter } = job;
+  const Client = job.isWebSocket ? WebSocketClient : RawClient;
   /** @type {RawClient[]} */
   const subscribers = [];
   for (let i = 0; i < job.subscribers; i++) {
@@ -94,24 +96,30 @@ async function measure(job, fail) {
   const stuck = setTimeout(
     () =>
       fail(new Error(`not all was delivered; publisher last read: ${publishers[0]?.lastWords}`)),
-    STUCK_MS + 3000 * (job.seconds + job.warmupSeconds),
+    STUCK_MS + 3000 * job.seconds + 10_000 * job.warmupSeconds,
   );
-  const deliveredBytes = await probe(job, publishers[0], subscribers, String(subjects[0]));
-  const { payloadBytes, windowBytes, rate } = job;
-  const blocks = buildBlocks({ subjects, payloadBytes, deliveredBytes }).map((block) =>
-    job.messagesPerFrame > 0 ? inFrames(block, job.messagesPerFrame) : block,
+  const deliveredBytes = await probe(publishers[0], subscribers);
+  const { payloadBytes, subjects, windowBytes, rate } = job;
+  const traffic = new Traffic({ payloadBytes, subjects, prefix: PREFIX });
+  const same = { subject: SUBJECT, headers: "", payload: "x".repeat(payloadBytes) };
+  const next = () => (job.isIdentical ? same : traffic.next());
+  const blocks = buildBlocks(next, { messages: 3 * subjects, deliveredBytes }).map((block) =>
+    job.isWebSocket ? inFrames(block) : block,
   );
   const pump = new Pump({ publishers, subscribers, blocks, windowBytes, rate });
   const churn = job.churnPerSecond > 0 ? await Churn.open(job, fail) : null;
-  await pump.run(job.warmupSeconds);
+  await warmUp(job, (seconds) => pump.run(seconds));
   const peakBefore = job.pids.map((pid) => memory(pid).peakBytes);
   const stallers = job.stalledEveryMs > 0 ? new Stallers(job, filter) : null;
-  const serversBefore = job.pids.map(cpuSeconds);
+  const cpu = () => job.pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+  const cpuBefore = cpu();
+  const writtenBefore = bytesWritten(Number(job.pids[0]));
   const generatorBefore = process.cpuUsage();
   const churnBefore = churn?.done ?? 0;
   const result = await pump.run(job.seconds);
   const generator = process.cpuUsage(generatorBefore);
-  const serverSeconds = job.pids.map((pid, i) => cpuSeconds(pid) - Number(serversBefore[i]));
+  const serverSeconds = cpu() - cpuBefore;
+  const written = bytesWritten(Number(job.pids[0])) - writtenBefore;
   const churned = (churn?.done ?? 0) - churnBefore;
   await churn?.settle();
   clearTimeout(stuck);
@@ -119,9 +127,10 @@ async function measure(job, fail) {
   const messages = job.subscribers === 0 ? result.published : result.delivered;
   return {
     rate: messages / result.seconds,
-    megabytesPerSecond: (messages * job.payloadBytes) / result.seconds / 1e6,
+    cpuMicros: (1e6 * serverSeconds) / messages,
+    writtenBytes: written / messages,
     generatorCpu: (generator.user + generator.system) / 1e6 / result.seconds,
-    serverCpu: serverSeconds.reduce((a, b) => a + b, 0) / result.seconds,
+    serverCpu: serverSeconds / result.seconds,
     churnRate: churned / result.seconds,
     stalled: stallers?.close() ?? 0,
     peakGrowthMegabytes: Math.max(0, ...peaks) / 1024 / 1024,
@@ -130,62 +139,48 @@ async function measure(job, fail) {
 
 /**
  * @param {import("./blocks.mjs").Block} block
- * @param {number} messagesPerFrame
- * @returns {import("./blocks.mjs").Block} the same messages in WebSocket frames
+ * @returns {import("./blocks.mjs").Block} the same messages, each in a WebSocket frame
  */
-function inFrames(block, messagesPerFrame) {
-  const step = (block.bytes.length / block.messages) * messagesPerFrame;
-  const frames = [];
-  for (let at = 0; at < block.bytes.length; at += step)
-    frames.push(maskedFrame(block.bytes.subarray(at, at + step)));
+function inFrames(block) {
+  const { bytes, ends } = block;
+  const frames = ends.map((end, i) => maskedFrame(bytes.subarray(ends[i - 1] ?? 0, end)));
   return { ...block, bytes: Buffer.concat(frames) };
 }
 
 /**
- * Sends single messages until every subscriber has got one, checks what came, then waits until all is quiet.
- * @param {Job} job
+ * Sends single messages until every subscriber gets them, and learns what the servers add to a
+ * message: a mapping changes its subject, and a spool or a service import adds a header.
  * @param {RawClient | undefined} publisher
  * @param {RawClient[]} subscribers
- * @param {string} subject
- * @returns {Promise<number>} the size of a delivered message's frame
+ * @returns {Promise<(sample: Sample) => number>} the size of the frame that delivers a message
  */
-async function probe(job, publisher, subscribers, subject) {
-  if (subscribers.length === 0 || publisher === undefined) return 0;
-  const frame = `PUB ${subject} ${job.payloadBytes}\r\n${"x".repeat(job.payloadBytes)}\r\n`;
-  /** @type {string[]} */
-  const heads = subscribers.map(() => "");
+async function probe(publisher, subscribers) {
+  if (subscribers.length === 0 || publisher === undefined) return () => 0;
+  const texts = subscribers.map(() => "");
   subscribers.forEach((subscriber, i) => {
-    subscriber.reset();
-    subscriber.onChunk = (chunk) => {
-      if (heads[i] === "") heads[i] = chunk.toString("latin1", 0, 160).replace(/^(PING\r\n)+/, "");
-      subscriber.lastWords = chunk.toString("latin1", 0, 300);
-    };
+    subscriber.onChunk = (chunk) => (texts[i] += chunk.toString("latin1"));
   });
-  const arrived = () =>
-    subscribers.every(({ received }, i) => received >= frameLength(heads[i] ?? ""));
-  for (let sent = 0; !arrived(); sent++) {
-    if (sent === PROBE_LIMIT) throw new Error("no interest: a subscriber got no message");
-    // A large message may take longer than one interval: none is sent while one is arriving.
-    if (subscribers.some(({ received }) => received === 0)) publisher.send(frame);
-    await new Promise((resolve) => setTimeout(resolve, PROBE_INTERVAL_MS));
-  }
-  await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
-  const length = frameLength(String(heads[0]));
-  const expected = `MSG ${job.deliveredSubject ?? subject} ${SID} ${job.payloadBytes}\r\n`;
-  for (const [i, head] of heads.entries()) {
-    const right = job.headersAdded ? head.startsWith("HMSG ") : head.startsWith(expected);
-    if (!right || !arePings(Number(subscribers[i]?.received) % length)) {
-      throw new Error(`delivered ${JSON.stringify(head)}, expected ${JSON.stringify(expected)}`);
+  /** @param {string} headers @param {string} payload @param {boolean} isRepeated */
+  const addedTo = async (headers, payload, isRepeated) => {
+    const frame = frameOf({ subject: SUBJECT, headers, payload });
+    for (let i = 0; !texts.every((text) => text.includes(`${payload}\r\n`)); i++) {
+      if (i === PROBE_LIMIT) throw new Error("no interest: a subscriber got no message");
+      if (i === 0 || isRepeated) publisher.send(frame);
+      await sleep(PROBE_INTERVAL_MS);
     }
-  }
-  return length;
-}
-
-/**
- * @param {string} head the beginning of a MSG or HMSG frame
- * @returns {number} the size of the whole frame; infinite as long as its control line is not there
- */
-function frameLength(head) {
-  const line = /^H?MSG [^\r]* (\d+)\r\n/.exec(head);
-  return line === null ? Number.POSITIVE_INFINITY : line[0].length + Number(line[1]) + 2;
+    const lines = [...String(texts[0]).matchAll(/MSG (\S+) \S+ (?:(\d+) )?\d+\r\n/g)];
+    const [, subject = "", headerBytes = "0"] = lines.at(-1) ?? [];
+    return {
+      subject: subject.length - SUBJECT.length,
+      header: Number(headerBytes) - headers.length,
+    };
+  };
+  const plain = await addedTo("", "first probe", true);
+  // This message follows all earlier ones, so nothing is under way after it.
+  const withHeaders = await addedTo("NATS/1.0\r\nProbe: 1\r\n\r\n", "last probe", false);
+  return ({ subject, headers, payload }) => {
+    const added = headers === "" ? plain : withHeaders;
+    const delivered = { subject, headers: "x".repeat(headers.length + added.header), payload };
+    return frameOf(delivered, "MSG", SID).length + added.subject;
+  };
 }

@@ -5,14 +5,14 @@
 
 /** @typedef {{ subject: string, headers: string, payload: string }} Sample `headers` is "" or a whole header block. */
 
-export const SUBJECTS = 2000;
+const SUBJECTS = 2000;
 const KINDS = ["temperature", "power", "door", "pressure", "flow", "vibration", "status", "gps"];
 const STATES = ["ok", "ok", "ok", "idle", "warning", "charging", "offline"];
 const UNITS = ["C", "kW", "bar", "l/min", "mm/s", "%"];
 const FIRST_TIME = 1_790_000_000_000;
 
 /** A seeded generator of numbers in [0, 1). @param {number} seed */
-export function seeded(seed) {
+function seeded(seed) {
   let state = Math.imul(seed, 0x9e3779b1) | 1;
   return () => {
     state ^= state << 13;
@@ -106,4 +106,11 @@ export function frameOf({ subject, headers, payload }, verb = "PUB", more = "") 
   if (headers === "") return `${verb} ${target} ${payload.length}\r\n${payload}\r\n`;
   const sizes = `${headers.length} ${headers.length + payload.length}`;
   return `H${verb} ${target} ${sizes}\r\n${headers}${payload}\r\n`;
+}
+
+/** Counts the messages in a part of a subscriber's input. Each has exactly one `[`. @param {Buffer} chunk */
+export function countMessages(chunk) {
+  let count = 0;
+  for (let at = chunk.indexOf(91); at >= 0; at = chunk.indexOf(91, at + 1)) count++;
+  return count;
 }

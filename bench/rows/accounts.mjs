@@ -15,15 +15,14 @@ const PERMISSIONS = `authorization { users: [ { user: bench, password: bench, pe
   publish: { allow: ["orders.>", "stock.*.moved"], deny: ["orders.secret.>"] }
   subscribe: { allow: ["orders.>", "_INBOX.>"] } } } ] }`;
 
-const MAPPING = `mappings: { "orders.*.created": "shop.{{wildcard(1)}}.new" }`;
+const MAPPING = `mappings: { "orders.*.*.*": "shop.{{wildcard(2)}}.{{wildcard(1)}}.{{wildcard(3)}}" }`;
 
 const SERVICE_IMPORT = `accounts {
-  SHOP: { users: [ { user: shop, password: shop } ], exports: [ { service: "orders.eu.created" } ] }
+  SHOP: { users: [ { user: shop, password: shop } ], exports: [ { service: "orders.>" } ] }
   WEB: { users: [ { user: web, password: web } ],
-    imports: [ { service: { account: SHOP, subject: "orders.eu.created" } } ] } }`;
+    imports: [ { service: { account: SHOP, subject: "orders.>" } } ] } }`;
 // The exporter learns who asks from a header that the server adds.
 const IMPORT_AS = {
-  headersAdded: true,
   publishAs: { user: "web", pass: "web" },
   subscribeAs: { user: "shop", pass: "shop" },
 };
@@ -148,14 +147,9 @@ const accountUpdate = {
 
 /** @type {Row[]} */
 export const ruleRows = [
-  throughput("1:1, 128 B with permissions", undefined, AS, PERMISSIONS),
-  throughput(
-    "1:1, 128 B through a mapping",
-    undefined,
-    { deliveredSubject: "shop.eu.new" },
-    MAPPING,
-  ),
-  throughput("1:1, 128 B through a service import", undefined, IMPORT_AS, SERVICE_IMPORT),
+  throughput("1:1, 120 B with permissions", undefined, AS, PERMISSIONS),
+  throughput("1:1, 120 B through a mapping", undefined, { filter: "shop.>" }, MAPPING),
+  throughput("1:1, 120 B through a service import", undefined, IMPORT_AS, SERVICE_IMPORT),
 ];
 
 /** @type {Row[]} */

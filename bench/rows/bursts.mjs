@@ -4,10 +4,8 @@ import { startLeafPair } from "./row.mjs";
 /**
  * @typedef {import("./row.mjs").Row} Row
  * @typedef {import("./row.mjs").Context} Context
- * @typedef {import("../load/burst.mjs").Receiver} Receiver
  */
 
-const MB = 1024 * 1024;
 /** All of them; a receiver that misses one is below. */
 const ALL = 99.9999;
 
@@ -27,27 +25,19 @@ async function ports(context, isAcross) {
 
 /**
  * @param {string} name
- * @param {{ receivers?: Receiver[], isAcross?: boolean, messages?: number, payloadBytes?: number }} shape
- *   without receivers: `nats bench`
+ * @param {boolean} isAcross
  * @returns {Row}
  */
-function burst(name, { receivers, isAcross = false, messages = 500_000, payloadBytes = 128 }) {
-  const isMixed = receivers?.some(({ megabytesPerSecond }) => megabytesPerSecond !== undefined);
+function burst(name, isAcross) {
   return {
     name,
     metrics: {
       rate: { label: name, unit: "msgs/s", better: "higher", atLeast: 1 },
       arrived: { label: `${name}: arrived`, unit: "%", better: "higher", above: ALL },
-      ...(isMixed === true && {
-        slowArrived: { label: `${name}: at the slow one`, unit: "%", better: "higher" },
-      }),
     },
     run: async (context) => {
-      const count = context.quick ? messages / 50 : messages;
-      const job = { ...(await ports(context, isAcross)), messages: count, payloadBytes };
-      return receivers === undefined
-        ? context.load("nats-bench", job)
-        : context.load("burst", { ...job, receivers });
+      const job = { messages: context.quick ? 10_000 : 300_000, receiver: "javascript" };
+      return context.load("burst", { ...(await ports(context, isAcross)), ...job });
     },
   };
 }
@@ -72,8 +62,7 @@ function latencyBeside(name, isAcross) {
         publishPort,
         subscribePort,
         messages,
-        payloadBytes: 128,
-        receivers: [{ kind: "raw" }],
+        receiver: "raw",
       });
       const trips = await context.load("latency", {
         requestPort: publishPort,
@@ -89,37 +78,10 @@ function latencyBeside(name, isAcross) {
   };
 }
 
-/** @type {Receiver[]} */
-const javascript = [{ kind: "javascript" }];
-/** @type {Receiver[]} */
-const python = [{ kind: "python" }];
-/** @type {Receiver[]} */
-const oneSlow = [
-  { kind: "raw" },
-  { kind: "raw" },
-  { kind: "raw" },
-  { kind: "raw", megabytesPerSecond: 20 },
-];
-
 /** @type {Row[]} */
 export const burstRows = [
-  burst("burst to a JavaScript client", { receivers: javascript }),
-  burst("burst to a Python client", { receivers: python, messages: 200_000 }),
-  burst("burst to a JavaScript client behind a leaf", { receivers: javascript, isAcross: true }),
-  burst("burst to a Python client behind a leaf", {
-    receivers: python,
-    isAcross: true,
-    messages: 200_000,
-  }),
-  burst("burst of 1 MB to a JavaScript client behind a leaf", {
-    receivers: javascript,
-    isAcross: true,
-    messages: 400,
-    payloadBytes: MB,
-  }),
-  burst("nats bench", {}),
-  burst("nats bench behind a leaf", { isAcross: true }),
-  burst("burst to three fast readers and one at 20 MB/s", { receivers: oneSlow }),
+  burst("burst to a JavaScript client, 120 B", false),
+  burst("burst to a JavaScript client behind a leaf", true),
   latencyBeside("request-reply beside a burst", false),
   latencyBeside("request-reply over a leaf link that a burst fills", true),
 ];

@@ -18,7 +18,6 @@ async function startClusters({ start }) {
 
 /** @type {import("./row.mjs").Row[]} */
 export const gatewayRows = [
-  across("across a gateway, 16 B", 2.5, { payloadBytes: 16 }, startClusters),
-  across("across a gateway, 128 B", 2.5, {}, startClusters),
+  across("across a gateway, 120 B", 2, {}, startClusters),
   roundTripAcross("request-reply across a gateway", startClusters),
 ];

@@ -5,6 +5,7 @@ import { burstRows } from "./bursts.mjs";
 import { deviceRows } from "./device.mjs";
 import { fleetRows } from "./fleet.mjs";
 import { gatewayRows } from "./gateways.mjs";
+import { hardeningRows } from "./hardening.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
 import { latencyRows } from "./latency.mjs";
 import { leafRows } from "./leaf.mjs";
@@ -19,7 +20,7 @@ import { spoolRows } from "./spool.mjs";
 
 /** @type {import("./row.mjs").Row[]} */
 export const rows = [
-  // These are compared with "1:1, 128 B", so they run close to it.
+  // These are compared with "1:1, 120 B", so they run close to it.
   ...ruleRows,
   ...messageRows,
   ...leafRows,
@@ -38,4 +39,5 @@ export const rows = [
   ...monitoringRows,
   ...accountRows,
   ...serviceRows,
+  ...hardeningRows,
 ];

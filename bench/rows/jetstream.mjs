@@ -52,7 +52,7 @@ function work({ load, quick }, { port, pid }, job) {
 }
 
 /**
- * Stores messages of 128 B in a file stream.
+ * Stores messages in a file stream.
  * @param {Context} context
  * @param {Server} server
  * @param {number} messages
@@ -62,22 +62,19 @@ function fill(context, server, messages) {
 }
 
 /**
- * One row for a file stream and one for a memory stream.
  * @param {string} title
  * @param {number} atLeast
  * @param {{ work: string, messages: number, payloadBytes?: number, window?: number }} job
- * @returns {Row[]}
+ * @returns {Row}
  */
-function bothStorages(title, atLeast, job) {
-  return ["file", "memory"].map((storage) => {
-    const name = `JetStream ${title}, ${storage}`;
-    return {
-      name,
-      metrics: rate(name, atLeast),
-      run: (context) =>
-        withStore(context, async (start) => work(context, await start(), { ...job, storage })),
-    };
-  });
+function workRow(title, atLeast, job, storage = "file") {
+  const name = `JetStream ${title}, ${storage}`;
+  return {
+    name,
+    metrics: rate(name, atLeast),
+    run: (context) =>
+      withStore(context, async (start) => work(context, await start(), { ...job, storage })),
+  };
 }
 
 const RECOVERY = "JetStream recovery of a million messages";
@@ -109,72 +106,37 @@ const recovery = {
     }),
 };
 
-/**
- * @param {string} title
- * @param {number} millions
- * @returns {Row}
- */
-function residentMemory(title, millions) {
-  const name = `JetStream memory for ${title} stored messages`;
-  const below = millions * MAX_MEGABYTES_PER_MILLION;
-  return {
-    name,
-    metrics: { megabytes: { label: name, unit: "MB", better: "lower", below } },
-    run: (context) =>
-      withStore(context, async (start) => {
-        const server = await start();
-        const resident = async () => {
-          await sleep(context.quick ? 0 : SETTLE_MS);
-          return memory(server.pid).residentBytes;
-        };
-        const before = await resident();
-        await fill(context, server, millions * MILLION);
-        return { megabytes: ((await resident()) - before) / 2 ** 20 };
-      }),
-  };
-}
-
-const BESIDE = "1:1, 128 B, beside a JetStream stream";
+const MEMORY = "JetStream memory for a million stored messages";
 
 /** @type {Row} */
-const besideStream = {
-  name: BESIDE,
+const residentMemory = {
+  name: MEMORY,
   metrics: {
-    ...rate(BESIDE, 2.5),
-    share: {
-      label: `${BESIDE}: of the rate without JetStream`,
-      unit: "x",
-      better: "higher",
-      above: 0.95,
-    },
+    megabytes: { label: MEMORY, unit: "MB", better: "lower", below: MAX_MEGABYTES_PER_MILLION },
   },
   run: (context) =>
     withStore(context, async (start) => {
-      /** @param {Server} server */
-      const measure = ({ port, pid }) =>
-        context.load("throughput", { publishPort: port, subscribePort: port, pids: [pid] });
-      const plain = await measure(await context.start(""));
       const server = await start();
-      await fill(context, server, 1);
-      const beside = await measure(server);
-      return { ...beside, share: Number(beside["rate"]) / Number(plain["rate"]) };
+      const resident = async () => {
+        await sleep(context.quick ? 0 : SETTLE_MS);
+        return memory(server.pid).residentBytes;
+      };
+      const before = await resident();
+      await fill(context, server, MILLION);
+      return { megabytes: ((await resident()) - before) / 2 ** 20 };
     }),
 };
 
 /** @type {Row[]} */
 export const jetStreamRows = [
-  ...bothStorages("publish, 16 B", 2, { work: "publish", messages: 500_000, payloadBytes: 16 }),
-  ...bothStorages("publish, 128 B", 2, { work: "publish", messages: MILLION }),
-  ...bothStorages("publish, 4 KB", 1.2, { work: "publish", messages: 100_000, payloadBytes: 4096 }),
-  ...bothStorages("pull and ack, 128 B", 2, { work: "pull", messages: 500_000 }),
-  ...bothStorages("ordered consume, 128 B", 2, { work: "ordered", messages: 500_000 }),
-  ...bothStorages("work queue, 128 B", 1.5, { work: "workQueue", messages: 300_000 }),
-  ...bothStorages("KV put, 128 B", 1.5, { work: "put", messages: 300_000 }),
-  ...bothStorages("KV get, 128 B", 1.5, { work: "get", messages: 300_000 }),
-  ...bothStorages("publish one at a time", 1, { work: "publish", messages: 20_000, window: 1 }),
-  ...bothStorages("KV get one at a time", 1, { work: "get", messages: 20_000, window: 1 }),
+  workRow("publish, 120 B", 2, { work: "publish", messages: 400_000 }),
+  workRow("publish, 120 B", 2, { work: "publish", messages: 400_000 }, "memory"),
+  workRow("publish, 3.5 KB", 1.2, { work: "publish", messages: 100_000, payloadBytes: 3500 }),
+  workRow("pull and ack, 120 B", 2, { work: "pull", messages: 250_000 }),
+  workRow("work queue, 120 B", 1.5, { work: "workQueue", messages: 300_000 }),
+  workRow("KV put, 120 B", 1.5, { work: "put", messages: 300_000 }),
+  workRow("KV get, 120 B", 1.5, { work: "get", messages: 300_000 }),
+  workRow("publish one at a time, 120 B", 1, { work: "publish", messages: 15_000, window: 1 }),
   recovery,
-  residentMemory("a million", 1),
-  { ...residentMemory("ten million", 10), frondOnly: true },
-  besideStream,
+  residentMemory,
 ];

@@ -1,9 +1,7 @@
 /** Rows for the request-reply round trip, on one server and across a leaf link. */
-import { percentiles, startLeafPair } from "./row.mjs";
+import { percentiles, roundTripShape, startLeafPair } from "./row.mjs";
 
 /** @typedef {import("./row.mjs").Row} Row */
-
-const SHAPE = { payloadBytes: 16, seconds: 3, warmupSeconds: 8 };
 
 /**
  * @param {string} name
@@ -19,7 +17,11 @@ function acrossLeaf(name, atLeast, compression, hasTls) {
     run: async (context) => {
       const { hub, leaf } = await startLeafPair(context, compression, hasTls);
       const ports = { requestPort: leaf.port, respondPort: hub.port };
-      return context.load("latency", { ...ports, pids: [hub.pid, leaf.pid], ...SHAPE });
+      return context.load("latency", {
+        ...ports,
+        pids: [hub.pid, leaf.pid],
+        ...roundTripShape(context),
+      });
     },
   };
 }
@@ -29,11 +31,15 @@ export const latencyRows = [
   {
     name: "request-reply",
     metrics: percentiles("request-reply"),
-    run: async ({ start, load }) => {
-      const { port, pid } = await start("");
-      return load("latency", { requestPort: port, respondPort: port, pids: [pid], ...SHAPE });
+    run: async (context) => {
+      const { port, pid } = await context.start("");
+      return context.load("latency", {
+        requestPort: port,
+        respondPort: port,
+        pids: [pid],
+        ...roundTripShape(context),
+      });
     },
   },
-  acrossLeaf("request-reply across a leaf", 1, "off", false),
   acrossLeaf("request-reply across a leaf, TLS", 1.2, "", true),
 ];

@@ -1,31 +1,59 @@
 /** Rows for a hub and its leaves: messages both ways, compression, a storm of leaves. */
-import { freePort } from "../lib/servers.mjs";
-import { rate, startLeafPair } from "./row.mjs";
+import { freePort, natsSide } from "../lib/servers.mjs";
+import { cpuTime, rate, startLeafPair } from "./row.mjs";
 
 /** @typedef {import("./row.mjs").Row} Row */
 
+const SIZES = { "120 B": 120, "3.5 KB": 3500 };
+
 /**
- * @param {string} name
- * @param {number | undefined} atLeast
+ * Each side is a leaf below a nats-server hub, over TLS. Only the leaf's CPU time counts.
  * @param {"leaf to hub" | "hub to leaf"} direction
- * @param {object} job
- * @param {string} [compression] "" leaves the default
- * @param {boolean} [hasTls]
+ * @param {string} compression
+ * @param {keyof typeof SIZES} size
+ * @param {number} [atLeast]
  * @returns {Row}
  */
-function across(name, atLeast, direction, job, compression = "off", hasTls = false) {
+function across(direction, compression, size, atLeast) {
+  const name = `${direction}, ${compression}, ${size}`;
+  const metrics = rate(name, atLeast);
+  if (direction === "leaf to hub")
+    metrics["writtenBytes"] = { label: `${name}: wire`, unit: "B", better: "lower", atLeast: 0.97 };
   return {
     name,
-    metrics: rate(name, atLeast),
+    metrics,
     run: async (context) => {
-      const { hub, leaf } = await startLeafPair(context, compression, hasTls);
+      const { hub, leaf } = await startLeafPair(context, compression, true, natsSide());
       const [from, to] = direction === "leaf to hub" ? [leaf, hub] : [hub, leaf];
       return context.load("throughput", {
         publishPort: from.port,
         subscribePort: to.port,
-        pids: [hub.pid, leaf.pid],
-        ...job,
+        pids: [leaf.pid],
+        payloadBytes: SIZES[size],
+        // With more in flight, a nats-server in `s2_best` takes seconds to finish.
+        ...(compression === "s2_best" && { windowBytes: 2 * 1024 * 1024 }),
       });
+    },
+  };
+}
+
+/**
+ * The fixed cost of one small read and one small write.
+ * @param {string} name
+ * @param {boolean} isAcross
+ * @returns {Row}
+ */
+function trickle(name, isAcross) {
+  return {
+    name,
+    metrics: { cpuMicros: cpuTime(name, 1) },
+    mostlyWaits: true,
+    run: async (context) => {
+      const pair = isAcross ? await startLeafPair(context, "s2_fast", true, natsSide()) : null;
+      const { port, pid } = pair?.leaf ?? (await context.start(""));
+      const ports = { publishPort: port, subscribePort: pair?.hub.port ?? port };
+      const load = { publishers: 50, perSecond: 1000, warmupSeconds: 15, seconds: 8 };
+      return context.load("trickle", { ...ports, pid, ...load });
     },
   };
 }
@@ -56,17 +84,15 @@ const storm = {
 
 /** @type {Row[]} */
 export const leafRows = [
-  across("leaf to hub, TLS, 16 B", 4, "leaf to hub", { payloadBytes: 16 }, "", true),
-  across("leaf to hub, TLS, 128 B", 3, "leaf to hub", { payloadBytes: 128 }, "", true),
-  across("hub to leaf, TLS, 16 B", 4, "hub to leaf", { payloadBytes: 16 }, "", true),
-  across("hub to leaf, TLS, 128 B", 3, "hub to leaf", { payloadBytes: 128 }, "", true),
-  across("leaf to hub, 16 B", 4, "leaf to hub", { payloadBytes: 16 }),
-  across("leaf to hub, 128 B", 2.5, "leaf to hub", { payloadBytes: 128 }),
-  across("hub to leaf, 16 B", 4, "hub to leaf", { payloadBytes: 16 }),
-  across("hub to leaf, 128 B", 2.5, "hub to leaf", { payloadBytes: 128 }),
-  across("leaf to hub, 128 B, s2_auto", undefined, "leaf to hub", {}, ""),
-  across("hub to leaf, 128 B, s2_auto", undefined, "hub to leaf", {}, ""),
-  across("leaf to hub, 128 B, s2_fast", undefined, "leaf to hub", {}, "s2_fast"),
-  across("hub to leaf, 128 B, s2_fast", undefined, "hub to leaf", {}, "s2_fast"),
+  across("leaf to hub", "s2_fast", "120 B", 2),
+  across("leaf to hub", "s2_better", "120 B", 1.6),
+  across("leaf to hub", "s2_best", "120 B", 2),
+  across("leaf to hub", "s2_fast", "3.5 KB", 1),
+  across("leaf to hub", "s2_better", "3.5 KB", 1.1),
+  across("hub to leaf", "s2_fast", "120 B", 1.5),
+  across("hub to leaf", "s2_fast", "3.5 KB", 1),
+  across("leaf to hub", "s2_auto", "120 B", 2),
+  trickle("50 publishers to the hub, s2_fast", true),
+  trickle("50 publishers on one server", false),
   storm,
 ];

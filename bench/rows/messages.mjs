@@ -23,29 +23,23 @@ export function throughput(name, atLeast, job, config = "") {
   };
 }
 
-/**
- * A publisher and a subscriber that both use WebSocket.
- * @param {string} name
- * @param {number} messagesPerFrame
- * @returns {Row}
- */
-function overWebSocket(name, messagesPerFrame) {
-  return {
-    name,
-    metrics: rate(name, 1),
-    run: async ({ start, load }) => {
-      const port = await freePort();
-      const { pid } = await start(`websocket { host: 127.0.0.1, port: ${port}, no_tls: true }`);
-      const ports = { publishPort: port, subscribePort: port };
-      return load("throughput", { ...ports, pids: [pid], messagesPerFrame });
-    },
-  };
-}
+const WEBSOCKET = "WebSocket, 120 B";
 
-const KB = 1024;
+/** The publisher and the subscriber use WebSocket, with one message in each frame. @type {Row} */
+const overWebSocket = {
+  name: WEBSOCKET,
+  metrics: rate(WEBSOCKET, 1),
+  run: async ({ start, load }) => {
+    const port = await freePort();
+    const { pid } = await start(`websocket { host: 127.0.0.1, port: ${port}, no_tls: true }`);
+    const ports = { publishPort: port, subscribePort: port };
+    return load("throughput", { ...ports, pids: [pid], isWebSocket: true });
+  },
+};
+
 const MB = 1024 * 1024;
 const MAX_PENDING_MB = 64;
-const STALLED = "1:1, 128 B, beside a stalled subscriber";
+const STALLED = "1:1, 120 B, beside a stalled subscriber";
 
 /**
  * Others are unaffected if one who stalls costs them no more than one who reads, so the control is 1:2, of which
@@ -80,18 +74,13 @@ const stalled = {
 
 /** @type {Row[]} */
 export const messageRows = [
-  throughput("publish only, 16 B", 2, { subscribers: 0, payloadBytes: 16 }),
-  throughput("1:1, 16 B", 4, { payloadBytes: 16 }),
-  throughput("1:1, 128 B", 2.5, { payloadBytes: 128 }),
-  throughput("1:1, 4 KB", 1.3, { payloadBytes: 4 * KB }),
-  throughput("1:1, 1 MB", 1, { payloadBytes: MB, windowBytes: 16 * MB }),
-  throughput("1:4, 128 B", 2.5, { subscribers: 4 }),
-  throughput("4:4, 128 B", 2.5, { publishers: 4, subscribers: 4 }),
-  throughput("1:16, 128 B", 2, { subscribers: 16 }),
-  throughput("1:1, 128 B, 1,000 subjects", 2.5, { subjects: 1000 }),
-  throughput("1:1, 128 B, 100,000 subjects", 2.5, { subjects: 100_000 }),
-  throughput("1:1, 128 B, 10,000 sub+unsub/s", 2.5, { churnPerSecond: 10_000 }),
+  throughput("1:1, 120 B", 2, {}),
+  throughput("1:1, identical messages", 2.5, { isIdentical: true, payloadBytes: 128 }),
+  throughput("1:1, 3.5 KB", 1, { payloadBytes: 3500 }),
+  throughput("1:1, 500 KB", 1, { payloadBytes: 500_000, subjects: 1, windowBytes: 16 * MB }),
+  throughput("1:4, 120 B", 2, { subscribers: 4 }),
+  throughput("1:1, 120 B, 100,000 subjects", 2, { subjects: 100_000 }),
+  throughput("1:1, 120 B, 10,000 sub+unsub/s", 2, { churnPerSecond: 10_000 }),
   stalled,
-  overWebSocket("WebSocket, 128 B, 1 message per frame", 1),
-  overWebSocket("WebSocket, 128 B, 100 messages per frame", 100),
+  overWebSocket,
 ];

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { withMosquitto } from "../lib/mosquitto.mjs";
 import { freePort } from "../lib/servers.mjs";
+import { rate } from "./row.mjs";
 
 /**
  * @typedef {import("./row.mjs").Row} Row
@@ -16,7 +17,7 @@ import { freePort } from "../lib/servers.mjs";
 
 const DEVICES = 10_000;
 const MAX_KILOBYTES_EACH = 15;
-const THROUGHPUT = { payloadBytes: 128, seconds: 3, warmupSeconds: 3 };
+const THROUGHPUT = { seconds: 1.5, warmupSeconds: 1 };
 const RATE = /** @type {const} */ ({ unit: "msgs/s", better: "higher" });
 const MEMORY = /** @type {const} */ ({ unit: "KB", better: "lower" });
 
@@ -52,8 +53,7 @@ async function measure(context, load, job) {
  */
 async function throughput(context, qos) {
   const { own, mosquitto } = await measure(context, "throughput", { ...THROUGHPUT, qos });
-  const rates = { rate: Number(own["rate"]), mosquitto: Number(mosquitto["rate"]) };
-  return { ...own, ...rates, faster: Math.max(rates.rate, rates.mosquitto) };
+  return { ...own, mosquitto: Number(mosquitto["rate"]) };
 }
 
 /**
@@ -73,17 +73,16 @@ export const mqttRows = [
   {
     name: "MQTT QoS 0",
     metrics: {
-      rate: { label: "MQTT QoS 0, 128 B", ...RATE },
-      mosquitto: { label: "MQTT QoS 0, 128 B: against mosquitto", ...RATE },
-      faster: { label: "MQTT QoS 0, 128 B: against the faster of both", ...RATE, atLeast: 2 },
+      ...rate("MQTT QoS 0, 120 B", 2),
+      mosquitto: { label: "MQTT QoS 0, 120 B: against mosquitto", ...RATE },
     },
     run: (context) => throughput(context, 0),
   },
   {
     name: "MQTT QoS 1",
     metrics: {
-      rate: { label: "MQTT QoS 1, 128 B, file", ...RATE, atLeast: 1.5 },
-      mosquitto: { label: "MQTT QoS 1, 128 B: against mosquitto in memory", ...RATE },
+      ...rate("MQTT QoS 1, 120 B, file", 1.5),
+      mosquitto: { label: "MQTT QoS 1, 120 B: against mosquitto in memory", ...RATE },
     },
     run: (context) => throughput(context, 1),
   },

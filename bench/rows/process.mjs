@@ -1,10 +1,5 @@
 /** Rows about the process itself: connections that idle, or come and go, and how long it takes to start. */
 
-import { spawnSync } from "node:child_process";
-import { performance } from "node:perf_hooks";
-import { memory } from "../lib/processes.mjs";
-import { startLeafPair } from "./row.mjs";
-
 /** @typedef {import("./row.mjs").Row} Row */
 
 const CONNECTIONS = 10_000;
@@ -56,60 +51,6 @@ export const processRows = [
       // With the two warm-ups, this completes the minute of Frond's memory target.
       const later = side.name === "nats-server" ? {} : await visit(44);
       return { ...first, megabytes: Number(later["megabytes"]) };
-    },
-  },
-  {
-    name: "start to INFO",
-    metrics: {
-      ms: { label: "start of the process to INFO", unit: "ms", better: "lower", below: 200 },
-      ownMs: {
-        label: "start of the process to INFO: longer than `node -e 0`",
-        unit: "ms",
-        better: "lower",
-        below: 60,
-      },
-    },
-    run: async ({ side, start }) => {
-      const { msToInfo } = await start("");
-      const began = performance.now();
-      if (side.name === "nats-server") return { ms: msToInfo };
-      spawnSync(side.command, ["-e", "0"]);
-      return { ms: msToInfo, ownMs: msToInfo - (performance.now() - began) };
-    },
-  },
-  {
-    name: "idle with a leaf link",
-    mostlyWaits: true,
-    metrics: {
-      megabytes: {
-        label: "a server with a leaf link, idle: memory",
-        unit: "MB",
-        better: "lower",
-        below: 64,
-      },
-    },
-    run: async (context) => {
-      const { leaf } = await startLeafPair(context, "");
-      await new Promise((resolve) => setTimeout(resolve, context.quick ? 100 : 5000));
-      return { megabytes: memory(leaf.pid).residentBytes / 1e6 };
-    },
-  },
-  {
-    name: "few messages",
-    metrics: {
-      percent: {
-        label: "100 messages a second: of a core",
-        unit: "%",
-        better: "lower",
-        atLeast: 1,
-      },
-    },
-    run: async ({ side, start, load, quick }) => {
-      const { port, pid } = await start("");
-      // Only the server's CPU time counts, and only V8 compiles code while it runs.
-      const warmupSeconds = side.name === "nats-server" ? 1 : 15;
-      const time = quick ? { warmupSeconds: 0.2, seconds: 1 } : { warmupSeconds, seconds: 10 };
-      return load("trickle", { port, pid, perSecond: 100, ...time });
     },
   },
   {

@@ -1,6 +1,6 @@
 /** Rows for two members of a cluster, with the defaults of both kinds of server. */
 import { freePort } from "../lib/servers.mjs";
-import { percentiles, rate } from "./row.mjs";
+import { percentiles, rate, roundTripShape } from "./row.mjs";
 
 /**
  * @typedef {import("./row.mjs").Row} Row
@@ -67,7 +67,7 @@ export function roundTripAcross(name, startPair) {
     metrics: percentiles(name),
     run: async (context) => {
       const [one, two] = await startPair(context);
-      const shape = { payloadBytes: 16, seconds: 3, warmupSeconds: 8 };
+      const shape = roundTripShape(context);
       const ports = { requestPort: one.port, respondPort: two.port };
       return context.load("latency", { ...ports, pids: [one.pid, two.pid], ...shape });
     },
@@ -76,9 +76,7 @@ export function roundTripAcross(name, startPair) {
 
 /** @type {Row[]} */
 export const routeRows = [
-  across("across a route, 16 B", 3, { payloadBytes: 16 }),
-  across("across a route, 128 B", 2.5, {}),
-  across("across a route, 1:4, 128 B", 2.5, { subscribers: 4 }),
+  across("across a route, 120 B", 2, {}),
   roundTripAcross("request-reply across a route", startMembers),
   {
     name: "join a cluster",

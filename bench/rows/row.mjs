@@ -11,24 +11,36 @@ import { freePort } from "../lib/servers.mjs";
  * @typedef {import("../lib/statistics.mjs").Metric} Metric
  * @typedef {import("../lib/servers.mjs").Server} Server
  * @typedef {{ side: import("../lib/servers.mjs").Side, quick: boolean,
- *   start: (config: string) => Promise<Server>,
+ *   start: (config: string, side?: import("../lib/servers.mjs").Side) => Promise<Server>,
  *   load: (name: string, job: object) => Promise<Record<string, number>>,
  *   loadInFrondsNode: (name: string, job: object) => Promise<Record<string, number>> }} Context
  * @typedef {{ name: string, metrics: Record<string, Metric>, frondOnly?: boolean, mostlyWaits?: boolean,
  *   run: (context: Context) => Promise<Record<string, number>> }} Row
- *   Rows that mostly wait run at the same time, after all others.
+ *   Rows that mostly wait run at the same time, with both sides, after all others.
  */
 
 /**
+ * The rate, and beside it the servers' CPU time for each message.
  * @param {string} label
- * @param {number} [atLeast] how many times nats-server's
+ * @param {number} [atLeast] the target for nats-server's CPU time divided by Frond's
  * @returns {Record<string, Metric>}
  */
 export function rate(label, atLeast) {
-  /** @type {Metric} */
-  const metric = { label, unit: "msgs/s", better: "higher" };
-  return { rate: atLeast === undefined ? metric : { ...metric, atLeast } };
+  return { rate: { label, unit: "msgs/s", better: "higher" }, cpuMicros: cpuTime(label, atLeast) };
 }
+
+/** @param {string} label @param {number} [atLeast] @returns {Metric} */
+export function cpuTime(label, atLeast) {
+  const target = atLeast === undefined ? {} : { atLeast };
+  return { label: `${label}: CPU`, unit: "us", better: "lower", ...target };
+}
+
+/** Only V8 needs a long warm-up before round trips are measured. @param {Context} context */
+export const roundTripShape = ({ side }) => ({
+  payloadBytes: 16,
+  seconds: 1.5,
+  warmupSeconds: side.name === "nats-server" ? 1 : 5,
+});
 
 /**
  * @param {string} name
@@ -56,18 +68,20 @@ export function tlsBlocks() {
 }
 
 /**
- * Starts a hub and a leaf of the same side, and joins them.
+ * Starts a hub and a leaf, and joins them.
  * @param {Context} context
  * @param {string} compression "" leaves the default
  * @param {boolean} [hasTls]
+ * @param {import("../lib/servers.mjs").Side} [hubSide] by default the leaf's
  * @returns {Promise<{ hub: Server, leaf: Server }>}
  */
-export async function startLeafPair({ start }, compression, hasTls = false) {
+export async function startLeafPair({ start }, compression, hasTls = false, hubSide) {
   const leafPort = await freePort();
   const mode = compression === "" ? "" : `compression: ${compression}`;
   const [hubTls, leafTls] = hasTls ? tlsBlocks() : ["", ""];
   const hub = await start(
     `server_name: hub\nleafnodes { host: 127.0.0.1, port: ${leafPort}\n ${mode}\n ${hubTls} }`,
+    hubSide,
   );
   const remote = `url: "nats-leaf://127.0.0.1:${leafPort}"\n ${mode}\n ${leafTls}`;
   const leaf = await start(`server_name: leaf\nleafnodes { remotes: [ { ${remote} } ] }`);

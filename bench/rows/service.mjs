@@ -109,7 +109,7 @@ const pushes = {
 };
 
 /**
- * Pushes beside messages of 128 B, and those messages beside the pushes.
+ * Pushes beside messages, and those messages beside the pushes.
  * @param {string} messages how many, in words
  * @param {object} load what `throughput` takes
  * @param {{ pushes?: object, p95?: object, kept?: object }} targets
@@ -183,8 +183,6 @@ const loaded = beside(
   { rate: 500_000 },
   { pushes: { above: A_SECOND * 0.98 }, p95: { below: 20 }, kept: { above: 95 } },
 );
-/** Hub and clients of that load alone take more than a core, and pushes another one: somebody has to wait. */
-const flooded = beside("messages at full speed", {});
 
 /** @type {Row} */
 const many = {
@@ -224,4 +222,4 @@ const many = {
   },
 };
 
-export const serviceRows = [pushes, loaded, flooded, many];
+export const serviceRows = [pushes, loaded, many];

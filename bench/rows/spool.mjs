@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../lib/servers.mjs";
+import { cpuTime } from "./row.mjs";
 
 /**
  * @typedef {import("./row.mjs").Row} Row
@@ -30,8 +31,8 @@ async function withSpool({ start }, use, hubConfig = (/** @type {string} */ _dir
   }
 }
 
-const HEALTHY = "spool, leaf to hub, 128 B";
-const ACKNOWLEDGED = "spool, backlog to a stream with acknowledgements, 128 B";
+const HEALTHY = "spool, leaf to hub, 120 B";
+const ACKNOWLEDGED = "spool, backlog to a stream with acknowledgements, 120 B";
 const BACKLOG = "spool, backlog of 1 GB";
 
 /** @type {Row[]} */
@@ -39,14 +40,16 @@ export const spoolRows = [
   {
     name: HEALTHY,
     frondOnly: true,
-    metrics: { rate: { label: HEALTHY, unit: "msgs/s", better: "higher", above: 500_000 } },
+    metrics: {
+      rate: { label: HEALTHY, unit: "msgs/s", better: "higher", above: 500_000 },
+      cpuMicros: cpuTime(HEALTHY),
+    },
     run: (context) =>
       withSpool(context, (hub, leaf) =>
         context.load("throughput", {
           publishPort: leaf.port,
           subscribePort: hub.port,
-          pids: [hub.pid, leaf.pid],
-          headersAdded: true,
+          pids: [leaf.pid],
         }),
       ),
   },
@@ -54,7 +57,8 @@ export const spoolRows = [
     name: ACKNOWLEDGED,
     frondOnly: true,
     metrics: {
-      replayRate: { label: ACKNOWLEDGED, unit: "msgs/s", better: "higher", above: 250_000 },
+      rate: { label: ACKNOWLEDGED, unit: "msgs/s", better: "higher", above: 250_000 },
+      cpuMicros: cpuTime(ACKNOWLEDGED),
     },
     run: (context) =>
       withSpool(
@@ -64,7 +68,7 @@ export const spoolRows = [
             publishPort: leaf.port,
             subscribePort: hub.port,
             pid: leaf.pid,
-            messages: context.quick ? 10_000 : 1_000_000,
+            messages: context.quick ? 10_000 : 500_000,
             toStream: true,
           }),
         (dir) => `jetstream { store_dir: ${JSON.stringify(join(dir, "hub"))} }`,
@@ -75,7 +79,7 @@ export const spoolRows = [
     frondOnly: true,
     metrics: {
       storeRate: { label: `${BACKLOG}: store`, unit: "msgs/s", better: "higher" },
-      replayRate: { label: `${BACKLOG}: replay`, unit: "msgs/s", better: "higher" },
+      rate: { label: `${BACKLOG}: replay`, unit: "msgs/s", better: "higher" },
       peakMegabytes: { label: `${BACKLOG}: peak memory`, unit: "MB", better: "lower" },
     },
     run: (context) =>
@@ -84,7 +88,7 @@ export const spoolRows = [
           publishPort: leaf.port,
           subscribePort: hub.port,
           pid: leaf.pid,
-          messages: context.quick ? 10_000 : 4_400_000,
+          messages: context.quick ? 10_000 : 3_600_000,
         }),
       ),
   },

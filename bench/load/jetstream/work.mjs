@@ -4,6 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { cpuSeconds } from "../../lib/processes.mjs";
+import { frameOf, Traffic } from "../traffic.mjs";
 import { JetStreamClient } from "./client.mjs";
 
 /**
@@ -13,13 +14,15 @@ import { JetStreamClient } from "./client.mjs";
  * @typedef {{ job: Job, name: string, count: number, client: JetStreamClient }} Run
  */
 
-const DEFAULTS = { payloadBytes: 128, window: 4000, warmUp: true };
+const DEFAULTS = { payloadBytes: 120, window: 4000, warmUp: true };
 /** The share of the measured messages that a warm-up moves through a stream of its own. */
 const WARM_UP_SHARE = 0.3;
 const KEYS = 10_000;
 const BATCH = 1000;
 const OPEN_PULLS = 4;
-const MAX_BLOCK_BYTES = 128 * 1024;
+/** The payloads that a publisher sends before it repeats them. */
+const CYCLE_BYTES = 2 * 1024 * 1024;
+const CLOSING_BRACE = 125;
 const ACK_END = Buffer.from(" 0\r\n\r\n");
 const PUB = Buffer.from("PUB ");
 
@@ -30,47 +33,44 @@ const PUB = Buffer.from("PUB ");
 const WORK = {
   async publish(run) {
     await createStream(run, {});
+    const publish = publisher(run, run.job.window);
     return async () => {
-      await publish(run, run.job.window);
+      await publish();
       await expectMessages(run, run.count);
     };
   },
   async pull(run) {
     await createStream(run, {});
-    await publish(run, DEFAULTS.window);
-    await createConsumer(run, { durable_name: "C", ack_policy: "explicit" });
-    return () => consume(run, true);
-  },
-  async ordered(run) {
-    await createStream(run, {});
-    await publish(run, DEFAULTS.window);
-    await createConsumer(run, { ack_policy: "none", max_deliver: 1, mem_storage: true });
-    return () => consume(run, false);
+    await publisher(run, DEFAULTS.window)();
+    await createConsumer(run);
+    return () => consume(run);
   },
   async workQueue(run) {
     await createStream(run, { retention: "workqueue" });
-    await createConsumer(run, { durable_name: "C", ack_policy: "explicit" });
+    await createConsumer(run);
     const producer = { ...run, client: await JetStreamClient.open(run.job.port) };
+    const publish = publisher(producer, run.job.window);
     return async () => {
-      await Promise.all([publish(producer, run.job.window), consume(run, true)]);
+      await Promise.all([publish(), consume(run)]);
       await expectMessages(run, 0);
     };
   },
   async put(run) {
     await createBucket(run);
+    const put = putter(run, run.count, run.job.window);
     return async () => {
-      await put(run, run.count, run.job.window);
+      await put();
       await expectMessages(run, Math.min(KEYS, run.count));
     };
   },
   async get(run) {
     const { client, name, count, job } = run;
     await createBucket(run);
-    await put(run, KEYS, DEFAULTS.window);
+    await putter(run, KEYS, DEFAULTS.window)();
     const frames = keysOf(name).map((key) => client.frame(`$JS.API.DIRECT.GET.${name}.${key}`, ""));
     // A status would have a space behind `NATS/1.0`.
     const isValue = () => client.hasHeaders && client.bytes[client.payloadStart + 8] === 13;
-    return () => request(client, frames, count, job.window, isValue);
+    return requests(client, frames, count, job.window, isValue);
   },
 };
 
@@ -98,7 +98,7 @@ export async function run(given) {
   const { user, system } = process.cpuUsage(generatorBefore);
   return {
     rate: job.messages / seconds,
-    serverMicrosEach: (serverSeconds * 1e6) / job.messages,
+    cpuMicros: (serverSeconds * 1e6) / job.messages,
     serverCpu: serverSeconds / seconds,
     generatorCpu: (user + system) / 1e6 / seconds,
   };
@@ -119,16 +119,10 @@ function createBucket(run) {
   return createStream(run, { ...config, allow_rollup_hdrs: true, deny_delete: true });
 }
 
-/**
- * @param {Run} run
- * @param {{ ack_policy: string } & Record<string, unknown>} config
- */
-function createConsumer({ client, name }, config) {
-  const limit = config.ack_policy === "none" ? {} : { max_ack_pending: 10 * BATCH };
-  return client.api(`CONSUMER.CREATE.${name}.C`, {
-    stream_name: name,
-    config: { ...config, ...limit },
-  });
+/** @param {Run} run */
+function createConsumer({ client, name }) {
+  const config = { durable_name: "C", ack_policy: "explicit", max_ack_pending: 10 * BATCH };
+  return client.api(`CONSUMER.CREATE.${name}.C`, { stream_name: name, config });
 }
 
 /**
@@ -149,10 +143,11 @@ function keysOf(name) {
  * @param {Run} run
  * @param {number} window
  */
-function publish({ client, name, job, count }, window) {
-  const frame = client.frame(`${name}.eu.created`, "x".repeat(job.payloadBytes));
-  const frames = Array.from({ length: Math.ceil(MAX_BLOCK_BYTES / frame.length) }, () => frame);
-  return request(client, frames, count, window, () => isStored(client));
+function publisher({ client, name, job, count }, window) {
+  const traffic = new Traffic({ payloadBytes: job.payloadBytes, prefix: name });
+  const length = Math.min(count, Math.ceil(CYCLE_BYTES / job.payloadBytes));
+  const frames = Array.from({ length }, () => frameOf(traffic.next(), "PUB", client.inbox));
+  return requests(client, frames, count, window, () => isStored(client));
 }
 
 /**
@@ -160,9 +155,10 @@ function publish({ client, name, job, count }, window) {
  * @param {number} count
  * @param {number} window
  */
-function put({ client, name, job }, count, window) {
-  const frames = keysOf(name).map((key) => client.frame(key, "x".repeat(job.payloadBytes)));
-  return request(client, frames, count, window, () => isStored(client));
+function putter({ client, name, job }, count, window) {
+  const traffic = new Traffic({ payloadBytes: job.payloadBytes });
+  const frames = keysOf(name).map((key) => client.frame(key, traffic.next().payload));
+  return requests(client, frames, count, window, () => isStored(client));
 }
 
 /**
@@ -174,55 +170,54 @@ function isStored(client) {
 }
 
 /**
- * Sends the frames in a cycle until `count` of them are answered.
+ * Returns a function that sends the frames in a cycle until `count` of them are answered.
  * @param {JetStreamClient} client
  * @param {string[]} frames
  * @param {number} count
  * @param {number} window
  * @param {() => boolean} isGood checks the current answer
- * @returns {Promise<void>}
+ * @returns {() => Promise<void>}
  */
-function request(client, frames, count, window, isGood) {
+function requests(client, frames, count, window, isGood) {
   const block = Buffer.from(frames.join(""), "latin1");
   const starts = [0];
   for (const frame of frames) starts.push(Number(starts.at(-1)) + frame.length);
   let [sent, answered] = [0, 0];
-  return new Promise((resolve) => {
-    client.onFrame = () => {
-      if (!isGood()) throw new Error(`request ${answered + 1} failed: ${client.text()}`);
-      answered++;
-    };
-    client.onBatchEnd = () => {
-      if (answered === count) resolve();
-      const limit = Math.min(count, answered + window);
-      while (sent < limit) {
-        const first = sent % frames.length;
-        const last = Math.min(frames.length, first + limit - sent);
-        client.socket.write(block.subarray(starts[first], starts[last]));
-        sent += last - first;
-      }
-    };
-    client.onBatchEnd();
-  });
+  return () =>
+    new Promise((resolve) => {
+      client.onFrame = () => {
+        if (!isGood()) throw new Error(`request ${answered + 1} failed: ${client.text()}`);
+        answered++;
+      };
+      client.onBatchEnd = () => {
+        if (answered === count) resolve();
+        const limit = Math.min(count, answered + window);
+        while (sent < limit) {
+          const first = sent % frames.length;
+          const last = Math.min(frames.length, first + limit - sent);
+          client.socket.write(block.subarray(starts[first], starts[last]));
+          sent += last - first;
+        }
+      };
+      client.onBatchEnd();
+    });
 }
 
 /**
  * Pulls all messages in batches, then waits until the consumer's ack floor has reached the last.
  * @param {Run} run
- * @param {boolean} acknowledges
  */
-async function consume({ client, name, count, job }, acknowledges) {
+async function consume({ client, name, count }) {
   const next = `$JS.API.CONSUMER.MSG.NEXT.${name}.C`;
   const acks = Buffer.alloc(2 * BATCH * OPEN_PULLS * 128);
   let [requested, received, ackBytes] = [0, 0, 0];
   await new Promise((resolve) => {
     client.onFrame = () => {
-      const { bytes, sizesAt, payloadStart, payloadEnd } = client;
-      if (client.hasHeaders || payloadEnd - payloadStart !== job.payloadBytes) {
+      const { bytes, sizesAt, payloadEnd } = client;
+      if (bytes[payloadEnd - 1] !== CLOSING_BRACE) {
         throw new Error(`delivery ${received + 1} is wrong: ${client.text()}`);
       }
       received++;
-      if (!acknowledges) return;
       let at = client.lineStart;
       while (bytes[at] !== 36) at++;
       for (const byte of PUB) acks[ackBytes++] = byte;

@@ -95,24 +95,14 @@ export class Client {
   }
 
   /**
-   * Splits the input into packets of one size. `onPackets` gets only whole packets.
-   * @param {number} size
-   * @param {(packets: Buffer) => void} onPackets
+   * Passes the input to `take`, which returns how many bytes it has used. The rest comes again.
+   * @param {(packets: Buffer) => number} take
    */
-  readPackets(size, onPackets) {
-    const partial = Buffer.alloc(size);
-    let held = 0;
+  readPackets(take) {
+    let rest = Buffer.alloc(0);
     this.onChunk = (chunk) => {
-      let start = 0;
-      if (held > 0) {
-        start = chunk.copy(partial, held);
-        held += start;
-        if (held < size) return;
-        onPackets(partial);
-      }
-      const end = chunk.length - ((chunk.length - start) % size);
-      if (end > start) onPackets(chunk.subarray(start, end));
-      held = chunk.copy(partial, 0, end);
+      const input = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+      rest = Buffer.from(input.subarray(take(input)));
     };
   }
 }

@@ -4,15 +4,18 @@
  */
 import { performance } from "node:perf_hooks";
 import { cpuSeconds } from "../../lib/processes.mjs";
+import { Traffic } from "../traffic.mjs";
+import { warmUp } from "../warm-up.mjs";
 import { Client, publishPacket } from "./client.mjs";
 
 /**
- * @typedef {{ port: number, pid: number, qos: 0 | 1, payloadBytes: number, seconds: number,
+ * @typedef {{ port: number, pid: number, qos: 0 | 1, seconds: number,
  *   warmupSeconds: number }} Job
  */
 
-const TOPIC = "plant/line1/temperature";
-/** The publisher cycles through this many prebuilt packets, each with its number as payload. */
+/** The length of `{"id":"`. */
+const ID_OFFSET = 7;
+/** The publisher cycles through this many prebuilt packets. */
 const RING = 8192;
 const MAX_PACKETS_PER_WRITE = 1024;
 /** How many messages the publisher may be ahead of the subscriber. */
@@ -20,7 +23,6 @@ const MAX_AHEAD = 16_384;
 const MAX_UNACKNOWLEDGED = 1000;
 const PUBACK_SIZE = 4;
 const STUCK_MS = 30_000;
-const MAX_WARMUP_STEPS = 20;
 
 class Flow {
   sent = 0;
@@ -28,6 +30,9 @@ class Flow {
   arrived = 0;
   deadline = 0;
   finish = () => {};
+  /** Where each packet of the ring starts, and where its payload starts within it. */
+  starts = new Int32Array(RING + 1);
+  payloadOffsets = new Int32Array(RING);
 
   /**
    * @param {Job} job
@@ -38,15 +43,18 @@ class Flow {
     this.job = job;
     this.publisher = publisher;
     this.subscriber = subscriber;
+    const traffic = new Traffic({});
     const packets = Array.from({ length: RING }, (_, i) => {
-      const payload = Buffer.alloc(job.payloadBytes, "x");
-      payload.writeUInt16BE(i);
-      return publishPacket(TOPIC, payload, job.qos === 0 ? 0 : i + 1);
+      const { subject, payload } = traffic.next();
+      const topic = subject.replaceAll(".", "/");
+      const packet = publishPacket(topic, Buffer.from(payload), job.qos === 0 ? 0 : i + 1);
+      this.starts[i + 1] = Number(this.starts[i]) + packet.length;
+      this.payloadOffsets[i] = packet.length - payload.length;
+      return packet;
     });
     this.ring = Buffer.concat(packets);
-    this.size = this.ring.length / RING;
-    subscriber.readPackets(this.size, (whole) => this.receive(whole));
-    publisher.readPackets(PUBACK_SIZE, (whole) => this.countAcknowledgements(whole));
+    subscriber.readPackets((input) => this.receive(input));
+    publisher.readPackets((input) => this.countAcknowledgements(input));
   }
 
   /**
@@ -85,51 +93,50 @@ class Flow {
       );
       // QoS 0 is written in whole blocks, however small the server's writes are.
       if (count === 0 || (this.job.qos === 0 && count < MAX_PACKETS_PER_WRITE)) return;
-      this.publisher.socket.write(this.ring.subarray(at * this.size, (at + count) * this.size));
+      this.publisher.socket.write(this.ring.subarray(this.starts[at], this.starts[at + count]));
       this.sent += count;
     }
   }
 
   /**
-   * Checks the type, QoS and number of each message, so a lost or repeated one fails the run.
+   * Checks the type, QoS and random ID of each message, so a lost or repeated one fails the run.
    * @param {Buffer} packets
    */
   receive(packets) {
-    const { qos, payloadBytes } = this.job;
-    const acks = Buffer.allocUnsafe(qos * (packets.length / this.size) * PUBACK_SIZE);
-    for (let at = 0, out = 0; at < packets.length; at += this.size) {
-      const payload = at + this.size - payloadBytes;
-      if (packets[at] !== this.ring[0] || packets.readUInt16BE(payload) !== this.arrived % RING) {
-        const read = packets.toString("hex", at, payload + 2);
-        throw new Error(`expected message ${this.arrived}, read ${read}`);
-      }
-      this.arrived++;
-      if (qos === 1) out = acks.writeUInt32BE(0x4002_0000 + packets.readUInt16BE(payload - 2), out);
+    const { ring, starts, job } = this;
+    const acks = Buffer.allocUnsafe(job.qos * packets.length);
+    let [at, out] = [0, 0];
+    for (; ; this.arrived++) {
+      const i = this.arrived % RING;
+      const start = Number(starts[i]);
+      const end = at + Number(starts[i + 1]) - start;
+      if (end > packets.length) break;
+      const payload = Number(this.payloadOffsets[i]);
+      const id = packets.readInt32LE(at + payload + ID_OFFSET);
+      if (packets[at] !== ring[0] || id !== ring.readInt32LE(start + payload + ID_OFFSET))
+        throw new Error(
+          `expected message ${this.arrived}, read ${packets.toString("hex", at, end)}`,
+        );
+      if (job.qos === 1)
+        out = acks.writeUInt32BE(0x4002_0000 + packets.readUInt16BE(at + payload - 2), out);
+      at = end;
     }
-    if (qos === 1) this.subscriber.socket.write(acks);
+    if (out > 0) this.subscriber.socket.write(acks.subarray(0, out));
     this.send();
+    return at;
   }
 
   /** @param {Buffer} packets */
   countAcknowledgements(packets) {
-    for (let at = 0; at < packets.length; at += PUBACK_SIZE) {
+    const whole = packets.length - (packets.length % PUBACK_SIZE);
+    for (let at = 0; at < whole; at += PUBACK_SIZE) {
       if (packets.readUInt32BE(at) !== 0x4002_0001 + (this.acknowledged++ % RING)) {
         throw new Error(`expected the next PUBACK, read ${packets.toString("hex", at, at + 4)}`);
       }
     }
     this.send();
+    return whole;
   }
-}
-
-/**
- * Counts the warm-up in the server's CPU time, so that its code is compiled on a busy machine too.
- * @param {Flow} flow
- * @param {Job} job
- */
-async function warmUp(flow, { pid, warmupSeconds }) {
-  const warm = cpuSeconds(pid) + warmupSeconds;
-  for (let step = 0; step < MAX_WARMUP_STEPS && cpuSeconds(pid) < warm; step++)
-    await flow.run(warmupSeconds / 4);
 }
 
 /**
@@ -138,9 +145,9 @@ async function warmUp(flow, { pid, warmupSeconds }) {
  */
 export async function run(job) {
   const subscriber = await Client.open(job.port, "subscriber", job.qos === 1);
-  await subscriber.subscribe(TOPIC, job.qos);
+  await subscriber.subscribe("telemetry/#", job.qos);
   const flow = new Flow(job, await Client.open(job.port, "publisher", false), subscriber);
-  await warmUp(flow, job);
+  await warmUp({ ...job, pids: [job.pid] }, (seconds) => flow.run(seconds));
   const [serverBefore, generatorBefore] = [cpuSeconds(job.pid), process.cpuUsage()];
   const { messages, seconds } = await flow.run(job.seconds);
   const generator = process.cpuUsage(generatorBefore);
@@ -149,6 +156,6 @@ export async function run(job) {
     rate: messages / seconds,
     generatorCpu: (generator.user + generator.system) / 1e6 / seconds,
     serverCpu: server / seconds,
-    serverMicrosEach: (server / messages) * 1e6,
+    cpuMicros: (server / messages) * 1e6,
   };
 }

@@ -2,11 +2,11 @@
  * What one account (or the operator's monitoring) asks of a server while another account's client sends PINGs. Every
  * request here costs more the more subscriptions or connections there are.
  */
-import { openClient } from "../load/raw-client.mjs";
+import { openClient, RawClient } from "./raw-client.mjs";
 
 /**
- * @typedef {{ port: number, monitor: number, leaf: number, client: import("../load/raw-client.mjs").RawClient,
- *   system: import("../load/raw-client.mjs").RawClient }} Scene
+ * @typedef {{ port: number, monitor: number, leaf: number, client: import("./raw-client.mjs").RawClient,
+ *   system: import("./raw-client.mjs").RawClient }} Scene
  * @typedef {{ name: string, run: (scene: Scene) => Promise<void> }} Wait
  */
 
@@ -141,7 +141,6 @@ export const WAITS = [
   {
     name: `a leaf joins an account with ${SUBSCRIPTIONS} subscriptions and leaves`,
     async run({ leaf }) {
-      const { RawClient } = await import("../load/raw-client.mjs");
       const other = new RawClient(leaf, Buffer.alloc(256 * 1024));
       await other.info();
       let told = 0;
@@ -165,7 +164,6 @@ export const WAITS = [
   {
     name: `a leaf with ${SUBSCRIPTIONS} subscriptions joins and leaves`,
     async run({ leaf }) {
-      const { RawClient } = await import("../load/raw-client.mjs");
       const other = new RawClient(leaf, Buffer.alloc(256 * 1024));
       await other.info();
       const done = new Promise((resolve) => {
