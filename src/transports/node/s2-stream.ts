@@ -2,13 +2,12 @@
 import { crc32c } from "../../core/bytes/crc32c.ts";
 import { compressedSize } from "../../core/bytes/s2/block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2/decode.ts";
-import { S2Encoder, type S2Platform } from "../../core/bytes/s2/encode.ts";
+import { S2Encoder } from "../../core/bytes/s2/encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
 import { DecompressionGuard, type Decompressor } from "./decompression-guard.ts";
 import type { WireHandler } from "../wire.ts";
+import { ChunkBuffers } from "./chunk-buffers.ts";
 import { mayCompress } from "./compression-budget.ts";
-
-const NODE: S2Platform = { crc32c, allocate: (length) => Buffer.allocUnsafe(length) };
 
 /** Estimates the size of frames on a wire. S2 also gives an upper estimate for deflate. */
 export function sizeOnWire(frames: readonly Uint8Array[], isCompressed: boolean): number {
@@ -19,14 +18,16 @@ export function sizeOnWire(frames: readonly Uint8Array[], isCompressed: boolean)
 export class S2Writer {
   /** The level may change with the round-trip time. The reader does not need to know it. */
   mode: CompressionMode;
+  readonly buffers = new ChunkBuffers();
   readonly #encoder: S2Encoder;
 
   constructor(mode: CompressionMode) {
     this.mode = mode;
-    this.#encoder = new S2Encoder(mode, undefined, NODE);
+    const allocate = (length: number): Uint8Array => this.buffers.allocate(length);
+    this.#encoder = new S2Encoder(mode, undefined, { crc32c, allocate });
   }
 
-  /** Encodes frames as S2 chunks. */
+  /** Encodes frames as S2 chunks, which stay valid until `buffers.release`. */
   compress(frames: readonly Uint8Array[]): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let length = 0;

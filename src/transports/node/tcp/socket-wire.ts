@@ -344,6 +344,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
 
   #sent(): number {
     const queued = this.#socket.writableLength;
+    if (queued === 0) this.#writer?.buffers.release();
     if (queued > 0) watchSendQueue(this);
     // Skip a socket that is ending: it would drop its queue and call back at once, in a loop.
     if (queued > 0 && this.#callbacks === 0 && this.#socket.writable) {
@@ -355,6 +356,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
 
   #afterWrite(): void {
     this.#callbacks--;
+    if (this.#socket.writableLength === 0) this.#writer?.buffers.release();
     if (this.#queued === 0) return;
     this.#sent();
     if (this.#state !== "closed") this.handler.drained(this.#queued);
