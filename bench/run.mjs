@@ -36,6 +36,10 @@ import { FIGURES } from "./published.mjs";
  */
 
 const MEASURE_TIMEOUT_MS = 300_000;
+/** The smoke test runs the other side only where that takes code of its own. */
+const SMOKE_FIGURES = FIGURES.filter(
+  ({ line, mosquitto }) => mosquitto ?? line.startsWith("executable"),
+);
 const STAGGER_MS = 1000;
 const QUICK = { seconds: 0.15, warmupSeconds: 0.1 };
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
@@ -64,7 +68,8 @@ const nodeArgs = options["node-args"].split(" ").filter((arg) => arg !== "");
 /** @param {Pick<Row, "metrics">} row */
 const labelsOf = ({ metrics }) => Object.values(metrics).map(({ label }) => label);
 /** @param {Row} row */
-const isPublished = (row) => FIGURES.some(({ line }) => labelsOf(row).includes(line));
+const isPublished = (row, figures = FIGURES) =>
+  figures.some(({ line }) => labelsOf(row).includes(line));
 
 function checkFigures() {
   const labels = rows.flatMap(labelsOf);
@@ -106,7 +111,7 @@ function record(report, earlier) {
 /** @returns {Row[]} */
 function chosenRows() {
   if (options.only === undefined)
-    return options.all || options.quick ? rows : rows.filter(isPublished);
+    return options.all || options.quick ? rows : rows.filter((row) => isPublished(row));
   const parts = options.only.split(/,(?! )(?!\d{3})/).map((part) => part.trim());
   const chosen = rows.filter(({ name }) =>
     parts.some((part) =>
@@ -167,7 +172,7 @@ async function measure(row, side) {
  */
 async function addRound({ row, taken, errors }, side) {
   if (row.frondOnly === true && (side.name === "nats-server" || side.overridden)) return;
-  if (options.quick && side.name === "nats-server" && !isPublished(row)) return;
+  if (options.quick && side.name === "nats-server" && !isPublished(row, SMOKE_FIGURES)) return;
   for (let attempts = options.quick ? 1 : 2; attempts > 0; attempts--) {
     try {
       taken[side.name].push(await measure(row, side));
