@@ -8,6 +8,7 @@ import {
   utf8Bytes,
 } from "../core/index.ts";
 import {
+  type Completion,
   DATES_NOTE,
   type Disk,
   FRAME_HEADER_BYTES,
@@ -57,6 +58,7 @@ export class SpoolQueue {
   readonly #writer: RecordWriter;
   readonly #record = new SpoolRecord();
   readonly #oldest = { seq: 0, time: 0 };
+  readonly #emptyAt: number;
   #bytes = 0;
   /** The log's number of lost records when `#bytes` was counted. */
   #lost = 0;
@@ -78,6 +80,7 @@ export class SpoolQueue {
       vitalNotes: [DATES_NOTE],
     });
     this.#recount();
+    this.#emptyAt = this.count === 0 ? this.log.lastSeq : -1;
     const newest = this.log.index.previous(this.log.lastSeq);
     const record = this.#record;
     const hasNewest = this.read(newest, record);
@@ -90,6 +93,18 @@ export class SpoolQueue {
     if (this.#clock.jumpAtStart !== 0) this.#clockJumped(this.#clock.jumpAtStart);
     // The clock's note must precede the records that depend on it.
     this.log.flush();
+  }
+
+  /** The queue has been empty since it was opened, so a sync would protect no message. */
+  get isUnused(): boolean {
+    return this.log.lastSeq === this.#emptyAt;
+  }
+
+  close(done: Completion): void {
+    const { log } = this;
+    // Thousands of idle spools would otherwise make a shutdown wait for the disk.
+    if (this.isUnused) log.whenCommitted((error) => log.abandon(() => done(error)));
+    else log.close(done);
   }
 
   /** The size of all records, with their framing. */

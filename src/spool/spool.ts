@@ -247,7 +247,7 @@ export class Spool implements SenderOwner {
     this.#isClosed = true;
     this.#cancelWake?.();
     this.queue.checkClock();
-    this.queue.log.close(done);
+    this.queue.close(done);
   }
 
   delivered(): void {
@@ -410,7 +410,7 @@ export class Spool implements SenderOwner {
 
   #sync(now: Millis): void {
     const { log } = this.queue;
-    if (this.#syncRequested === log.lastSeq) return;
+    if (this.#syncRequested === log.lastSeq || this.queue.isUnused) return;
     const { sync } = this.settings;
     if (sync !== "always" && this.#syncAt === Infinity) this.#syncAt = now + sync;
     if (sync !== "always" && now < this.#syncAt) return;

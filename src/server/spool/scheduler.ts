@@ -7,7 +7,7 @@ import { CommitPongs } from "./held-pongs.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import type { LinkSpool } from "./link-spool.ts";
 
-/** One timer serves all spools with messages. Each tick checks this many of them, in turn. */
+/** One timer serves all spools with messages. Each tick checks this many of each kind, in turn. */
 const UPKEEP_INTERVAL: Millis = 500;
 const SPOOLS_PER_TICK = 16;
 /** The ticks of a round that checks all spools follow each other at this interval. */
@@ -20,8 +20,11 @@ export class SpoolScheduler {
   readonly #due = new Set<LinkSpool>();
   /** The spools with writes that were not committed at their last run. */
   readonly #uncommitted = new Set<LinkSpool>();
-  /** The spools with messages, in the order of their next upkeep. */
-  readonly #waiting = new Set<LinkSpool>();
+  /**
+   * The spools with messages, in the order of their next upkeep. Those of remotes also watch their
+   * link at each tick, so they must not wait for thousands of devices.
+   */
+  readonly #waiting = { remote: new Set<LinkSpool>(), leaf: new Set<LinkSpool>() };
   readonly #pongs = new CommitPongs();
   readonly #timer: Timer;
   #isTicking = false;
@@ -44,8 +47,9 @@ export class SpoolScheduler {
   }
 
   remove(linked: LinkSpool): void {
-    for (const set of [this.#due, this.#uncommitted, this.#waiting]) set.delete(linked);
-    if (this.#waiting.size > 0) return;
+    const { remote, leaf } = this.#waiting;
+    for (const set of [this.#due, this.#uncommitted, remote, leaf]) set.delete(linked);
+    if (remote.size + leaf.size > 0) return;
     this.#timer.cancel();
     this.#isTicking = false;
   }
@@ -67,10 +71,11 @@ export class SpoolScheduler {
     const { spool } = linked;
     const { queue } = spool;
     linked.run();
-    if (spool.isCommitted(queue.log.lastSeq)) this.#uncommitted.delete(linked);
+    if (queue.isUnused || spool.isCommitted(queue.log.lastSeq)) this.#uncommitted.delete(linked);
     else this.#uncommitted.add(linked);
-    if (queue.count === 0) this.#waiting.delete(linked);
-    else this.#waiting.add(linked);
+    const waiting = this.#waiting[linked.wanted.owner.kind];
+    if (queue.count === 0) waiting.delete(linked);
+    else waiting.add(linked);
     if (queue.count > 0 && !this.#isTicking) this.#startTicking();
     // No event says that a link's output has left and made room, so the spool checks again.
     const { link } = linked;
@@ -84,18 +89,22 @@ export class SpoolScheduler {
   }
 
   #tick(): void {
-    const waiting = this.#waiting;
-    this.#isTicking = waiting.size > 0;
+    const { remote, leaf } = this.#waiting;
+    this.#isTicking = remote.size + leaf.size > 0;
     if (!this.#isTicking) return;
     const now = this.#host.now();
     const offset = this.#host.date() - now;
     const hasJumped = Math.abs(offset - this.#clockOffset) >= MIN_CLOCK_JUMP;
     this.#clockOffset = offset;
-    const count = Math.min(waiting.size, SPOOLS_PER_TICK);
-    if (this.#hasRequests() || hasJumped) this.#leftInRound = waiting.size;
-    this.#leftInRound = Math.max(0, this.#leftInRound - count);
+    if (this.#hasRequests() || hasJumped) this.#leftInRound = Math.max(remote.size, leaf.size);
+    this.#leftInRound = Math.max(0, this.#leftInRound - SPOOLS_PER_TICK);
     this.#timer.set(now + (this.#leftInRound > 0 ? ROUND_INTERVAL : UPKEEP_INTERVAL));
-    for (let i = 0; i < count; i++) {
+    this.#checkNext(remote);
+    this.#checkNext(leaf);
+  }
+
+  #checkNext(waiting: Set<LinkSpool>): void {
+    for (let left = Math.min(waiting.size, SPOOLS_PER_TICK); left > 0; left--) {
       const linked = waiting.values().next().value as LinkSpool;
       waiting.delete(linked);
       waiting.add(linked);

@@ -3,6 +3,7 @@ import { friendlyBytes, quoteText } from "../../core/index.ts";
 import {
   assign,
   createOwner,
+  deviceFolderName,
   type FolderEntry,
   isSameServer,
   newFolderName,
@@ -144,7 +145,7 @@ export class SpoolStore {
 
   /** Opens the spool of a device at its first login. Throws a `StorageError`. */
   create(wanted: WantedSpool): LinkSpool {
-    const { folder = "" } = wanted;
+    const folder = deviceFolderName(wanted.owner);
     const disk = this.#disks.get(this.#normal(wanted.directory));
     if (disk === undefined) return this.#open(wanted, null, "memory", null);
     const linked = this.#open(wanted, disk, folder, wanted.owner);
@@ -248,7 +249,9 @@ export class SpoolStore {
       this.#isOpen(disk, name) || Boolean(owners.get(name));
     for (const one of wanted) {
       const known = found.get(one);
-      const folder = known?.folder ?? one.folder ?? newFolderName(one.owner, isTaken);
+      const folder =
+        known?.folder ??
+        (one.template === null ? newFolderName(one.owner, isTaken) : deviceFolderName(one.owner));
       if (owners.get(folder) === null) {
         const path = disk.describe(folder);
         this.#host.log("warn", `The spool.json in ${path} is missing or damaged; writing it again`);
@@ -318,8 +321,7 @@ export class SpoolStore {
   async #saveOwner(entry: Entry, owner: SpoolOwner): Promise<void> {
     const { disk, folder } = entry;
     await entry.written;
-    const textOf = (of: SpoolOwner | null): string => JSON.stringify(of, Object.keys(owner));
-    if (disk === null || textOf(owner) === textOf(entry.savedOwner)) return;
+    if (disk === null || (entry.savedOwner !== null && isEqual(owner, entry.savedOwner))) return;
     entry.savedOwner = owner;
     await this.#writeOwner(disk, folder, owner);
   }
@@ -360,6 +362,9 @@ export class SpoolStore {
     }
   }
 }
+
+const isEqual = (a: SpoolOwner, b: SpoolOwner): boolean =>
+  (Object.keys(a) as (keyof SpoolOwner)[]).every((key) => String(a[key]) === String(b[key]));
 
 function ownedOf(folders: readonly FolderEntry[]): Omit<Unused, "disk">[] {
   return folders.flatMap(({ folder, owner }) => (owner ? [{ folder, owner }] : []));

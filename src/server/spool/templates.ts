@@ -1,7 +1,7 @@
 /** Makes the spool of one device from a template, the entry with `user: "*"`. */
 import type { LeafSpoolOptions } from "../../config/index.ts";
 import { withName } from "../../core/index.ts";
-import { deviceFolderName, type SpoolOwner } from "../../spool/index.ts";
+import type { SpoolOwner } from "../../spool/index.ts";
 import { explicitUsers, templateEntry } from "./leaf-entries.ts";
 import { namedSubjects, type WantedSpool } from "./wanted.ts";
 
@@ -59,7 +59,6 @@ export function deviceSpool(
     options,
     urgent: namedSubjects(urgent, name),
     owner,
-    folder: deviceFolderName(owner),
     peer,
     leaf: options,
     isTemplate: false,

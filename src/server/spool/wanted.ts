@@ -42,8 +42,6 @@ export interface WantedSpool {
   /** A template is not opened. Each device gets a copy of it, whose `template` is the original. */
   readonly isTemplate: boolean;
   readonly template: WantedSpool | null;
-  /** The name of a new folder, if it is fixed. */
-  readonly folder?: string;
   /** All of `leafnodes.spools`. */
   readonly entries: readonly LeafSpoolOptions[];
 }

@@ -36,6 +36,8 @@ const MAX_CONCURRENT_WRITES = 16;
 const POOL_OVERHEAD: Millis = 1;
 /** How systems report a sector that the device or the file system's checksum rejects. */
 const BAD_SECTOR_CODES = ["EIO", "EBADMSG", "ENODATA", "EILSEQ"];
+/** A relative path that needs no normalizing, which would cost as much as a system call. */
+const PLAIN_PATH = /^[\w$%-][\w$%.-]*(?:\/[\w$%-][\w$%.-]*)*$/;
 
 function storageError(error: unknown): StorageError {
   if (error instanceof StorageError) return error;
@@ -104,6 +106,8 @@ export class NodeDisk implements Disk {
   });
   /** Folders whose entry in their parent is known to be durable. */
   readonly #durableFolders = new Set<string>();
+  /** A sync that has not started serves all who ask until then, such as many logs in one folder. */
+  readonly #queuedFolderSyncs = new Map<string, Completion[]>();
   readonly #syncs = new PoolQueue(MAX_CONCURRENT_SYNCS);
   readonly #reads = new PoolQueue(MAX_CONCURRENT_READS);
   readonly #writes = new PoolQueue(MAX_CONCURRENT_WRITES);
@@ -123,6 +127,7 @@ export class NodeDisk implements Disk {
   }
 
   describe(path: string): string {
+    if (sep === "/" && PLAIN_PATH.test(path)) return `${this.#root}/${path}`;
     const full = join(this.#root, path);
     if (full === this.#root || full.startsWith(this.#root + sep)) return full;
     throw new StorageError("io", `${path} is outside the store directory`);
@@ -241,7 +246,12 @@ export class NodeDisk implements Disk {
         done(parentError);
       });
     };
+    const queued = this.#queuedFolderSyncs.get(folder);
+    if (queued !== undefined) return void queued.push(syncParent);
+    const waiters = [syncParent];
+    this.#queuedFolderSyncs.set(folder, waiters);
     const start = (finished: Finished): void => {
+      if (this.#queuedFolderSyncs.get(folder) === waiters) this.#queuedFolderSyncs.delete(folder);
       fs.open(this.describe(folder), "r", (error, fd) => {
         if (error !== null) return finished(isMissing(error) ? null : error);
         fs.fsync(fd, (syncError) => {
@@ -251,7 +261,10 @@ export class NodeDisk implements Disk {
         });
       });
     };
-    this.#syncs.add(folder, start, completing(syncParent));
+    const synced: Completion = (error) => {
+      for (const waiter of waiters) waiter(error);
+    };
+    this.#syncs.add(folder, start, completing(synced));
   }
 
   rename(from: string, to: string): void {

@@ -3,6 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { NodeDisk } from "../../../src/storage/node/index.ts";
 import { until } from "../peers.ts";
 import { Hub, TEMPLATE } from "./fleet.ts";
 
@@ -53,4 +54,14 @@ test("a request to purge reaches one spool among many", async (t) => {
     users.filter((user) => hub.spool(user).msgs === 0),
     ["d39"],
   );
+});
+
+test("a stop syncs only the spools that have had messages", async (t) => {
+  const hub = await Hub.start(t);
+  await hub.visit("a", "b");
+  await hub.command("b", "1");
+  const { mock } = t.mock.method(NodeDisk.prototype, "sync");
+  await hub.server.stop();
+  const paths = mock.calls.map((call) => call.arguments[0]).join();
+  deepEqual([paths.includes("user_a"), paths.includes("user_b")], [false, true]);
 });
