@@ -58,12 +58,16 @@ test("a consumer keeps 40,000 waiting pull requests if its max_waiting allows th
   deepEqual([answers.length, f.api("CONSUMER.INFO.S.C").num_waiting], [0, 40_000]);
 });
 
-test("streams and consumers may have as many subjects and sources as fit in a request", () => {
+test("a stream and its consumer may have 60,000 subjects", () => {
   const f = new Fixture({ storage: "memory" });
   const subjects = times(60_000, (i) => `s.${i}`);
   equal(f.updateStream({ subjects }).error, undefined);
   equal(f.put({ filter_subjects: subjects }).error, undefined);
   equal(backUpAndRestore(f).state?.consumer_count, 1);
+});
+
+test("a stream may have 12,000 sources", () => {
+  const f = new Fixture({ storage: "memory" });
   const sources = times(12_000, (i) => ({ name: "O", external: { api: `$JS.site${i}.API` } }));
   equal(f.api("STREAM.CREATE.ALL", { name: "ALL", storage: "memory", sources }).error, undefined);
 });
