@@ -227,11 +227,15 @@ async function measureAll(sides, otherName) {
     const show = (/** @type {Samples} */ samples) =>
       print(asText([resultOf(samples, sides)], otherName).slice(head.length + 1));
     const order = round % 2 === 1 ? sides : sides.toReversed();
-    for (const samples of all) {
-      if (waiting.includes(samples)) continue;
-      for (const side of order) await addRound(samples, side);
-      show(samples);
-    }
+    const busy = all.filter((samples) => !waiting.includes(samples)).values();
+    const lane = async () => {
+      for (const samples of busy) {
+        for (const side of order) await addRound(samples, side);
+        show(samples);
+      }
+    };
+    // The smoke test's figures do not count, so it takes two rows at a time.
+    await Promise.all(options.quick ? [lane(), lane()] : [lane()]);
     await Promise.all(
       waiting.map(async (samples, i) => {
         // So many servers would start too slowly at the same moment.
