@@ -1,7 +1,7 @@
 /**
  * `s2_best`: takes the candidate that saves the most bytes, and gives it up if a match at the next
- * position saves more. The candidates are the previous offset, the last position that shares 4
- * bytes, and a chain of positions that share `hashBytes`.
+ * position saves more. The candidates are the previous offset and a chain of earlier positions
+ * with the same hash of 4 bytes.
  */
 import {
   copyBytes,
@@ -16,8 +16,7 @@ import {
 import { HASH_TABLES } from "./layout";
 
 const WINDOW: usize = 1 << 17;
-const SHORT_TABLE = HASH_TABLES;
-const HEADS = SHORT_TABLE + (4 << 14);
+const HEADS = HASH_TABLES;
 /** For each position in the window, the previous one with the same hash. */
 const CHAINS = HEADS + (4 << 16);
 /** A match that saves this much is taken without looking further. */
@@ -25,28 +24,17 @@ const GOOD_SAVING: i32 = 128;
 
 let start: usize = 0;
 let end: usize = 0;
-let shortBits: u32 = 0;
 let headBits: u32 = 0;
-let chainBytes: u32 = 0;
 /** The next position to insert. */
 let inserted: usize = 0;
 /** The source of the match that `search` rated. */
 let found: usize = 0;
 
 /** `depth` is the most candidates that are taken from a chain. */
-export function encodeBest(
-  input: usize,
-  inputEnd: usize,
-  output: usize,
-  hashBytes: u32,
-  depth: u32,
-): usize {
+export function encodeBest(input: usize, inputEnd: usize, output: usize, depth: u32): usize {
   start = inserted = input;
   end = inputEnd;
-  chainBytes = hashBytes;
-  shortBits = tableBits(end - start, 14);
   headBits = tableBits(end - start, 16);
-  memory.fill(SHORT_TABLE, 0, 4 << shortBits);
   memory.fill(HEADS, 0, 4 << headBits);
   const stop = end - TAIL_BYTES;
   let out = output;
@@ -80,19 +68,16 @@ export function encodeBest(
 /** Returns how many bytes the best match at `at` saves, and sets `found`. */
 function search(at: usize, literals: usize, lastOffset: usize, depth: u32): i32 {
   insertUpTo(at);
-  const word = load<u64>(at);
   let bestSource = at - lastOffset;
   let best = lastOffset === 0 ? 0 : savingOf(at, bestSource, literals, lastOffset);
-  let source = start + load<u32>(slotOf(word, 4, shortBits), SHORT_TABLE);
-  let next = start + load<u32>(slotOf(word, chainBytes, headBits), HEADS);
-  for (let tried: u32 = 0; ; tried++) {
+  let source = start + load<u32>(slotOf(load<u64>(at), 4, headBits), HEADS);
+  for (let left = depth; left > 0; left--) {
     const saving = savingOf(at, source, literals, lastOffset);
     bestSource = select<usize>(source, bestSource, saving > best);
     best = max(best, saving);
     // Beyond the window, a later position has reused the chain's entry.
-    if (next === start || tried === depth || best >= GOOD_SAVING) break;
-    source = next;
-    next = at - source < WINDOW ? start + load<u32>(chainEntry(source), CHAINS) : start;
+    if (source === start || best >= GOOD_SAVING || at - source >= WINDOW) break;
+    source = start + load<u32>(chainEntry(source), CHAINS);
   }
   found = bestSource;
   return best;
@@ -109,11 +94,9 @@ function savingOf(at: usize, source: usize, literals: usize, lastOffset: usize):
 function insertUpTo(limit: usize): void {
   // The middle of a very long match is left out.
   for (let at = inserted; at < limit; at += limit - at > 256 ? 16 : 1) {
-    const word = load<u64>(at);
-    const head = slotOf(word, chainBytes, headBits);
+    const head = slotOf(load<u64>(at), 4, headBits);
     store<u32>(chainEntry(at), load<u32>(head, HEADS), CHAINS);
     store<u32>(head, at - start, HEADS);
-    store<u32>(slotOf(word, 4, shortBits), at - start, SHORT_TABLE);
   }
   inserted = limit;
 }

@@ -29,7 +29,10 @@ export function encode(start: usize, end: usize, output: usize, level: u32): usi
   const isSmall = end - start <= SMALL_BLOCK_BYTES;
   if (level === 1 && !isSmall) return encodeFast(start, end, output);
   if (level === (isSmall ? 1 : 2)) return encodeBetter(start, end, output);
-  if (level === 2) return encodeBest(start, end, output, 4, 6);
-  const isDeep = end - start <= DEEP_SEARCH_BYTES;
-  return encodeBest(start, end, output, isDeep ? 4 : 6, isDeep ? 32 : 4);
+  return encodeBest(
+    start,
+    end,
+    output,
+    level === 2 ? 6 : end - start <= DEEP_SEARCH_BYTES ? 32 : 8,
+  );
 }
