@@ -403,7 +403,7 @@ declare const ADVANCED_LIMITS: {
         readonly unit: "size";
         readonly default: number;
         readonly max: number;
-        readonly description: "Size of the stream's state or of one consumer in a backup, without its unacknowledged messages.";
+        readonly description: "Size of the stream's state or of one consumer in a backup, without the lists of deleted and unacknowledged messages.";
         readonly effect: "The restore fails.";
         readonly notice: "backups with a larger state or consumer are refused";
     };

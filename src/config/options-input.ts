@@ -744,8 +744,8 @@ export interface BoundsInput {
   /** Maximum length of a `Nats-Schedule` header. It can only be lowered. Default: `65536`. */
   readonly schedulePattern?: number | string | undefined;
   /**
-   * Size of the stream's state or of one consumer in a backup, without its unacknowledged messages.
-   * Default: `67108864`.
+   * Size of the stream's state or of one consumer in a backup, without the lists of deleted and
+   * unacknowledged messages. Default: `8388608`.
    */
   readonly backupEntry?: number | string | undefined;
   /**

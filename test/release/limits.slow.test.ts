@@ -43,6 +43,13 @@ test("a backup restores a message of max_payload to which a source added its hea
   equal(backUpAndRestore(f).state?.messages, 1);
 });
 
+test("a backup's state may list two million deleted messages", () => {
+  const f = new Fixture({ storage: "memory" });
+  f.memoryLimit = 16 * MIB;
+  const backup = backupWith(["{}"], `,"deleted":[${times(2e6, String).join(",")}],"bytes":0`);
+  equal(restore(f, backup, { name: "T" }, MIB / 8).state?.consumer_count, 1);
+});
+
 test("only memory limits the number of consumers in a backup", () => {
   const f = new Fixture({ storage: "memory" });
   f.memoryLimit = 16 * MIB;

@@ -428,10 +428,10 @@ export const ADVANCED_LIMITS = {
   },
   backup_entry: {
     unit: "size",
-    default: 64 * MIB,
+    default: 8 * MIB,
     max: 256 * MIB,
     description:
-      "Size of the stream's state or of one consumer in a backup, without its unacknowledged messages.",
+      "Size of the stream's state or of one consumer in a backup, without the lists of deleted and unacknowledged messages.",
     effect: "The restore fails.",
     notice: "backups with a larger state or consumer are refused",
   },

@@ -2,7 +2,7 @@
 import type { JsonObject, Task } from "../../core/index.ts";
 import { apiError } from "../base/errors.ts";
 import { hasPathSeparator } from "../base/names.ts";
-import { withoutDeleted } from "../migration/backup-loader.ts";
+import { withoutDeleted } from "../migration/state-text.ts";
 import { RESTORE_REQUEST, startRestore } from "../migration/restore.ts";
 import { SNAPSHOT_REQUEST, startSnapshot } from "../migration/snapshot.ts";
 import type { ApiCall, ApiRoute } from "./call.ts";

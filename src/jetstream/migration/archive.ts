@@ -36,9 +36,11 @@ export function writeEnd(out: ByteWriter): void {
   writeEntry(out, new MessageView());
 }
 
+export type PieceTaker = (piece: Uint8Array, isLast: boolean) => void;
+
 export interface ArchiveSink {
   /** Returns a function that takes a metadata entry in pieces, or null to get it whole. */
-  inPieces(name: Latin1): ((piece: Uint8Array) => void) | null;
+  inPieces(name: Latin1): PieceTaker | null;
   /** Called before an entry is buffered. Throws to refuse it. `size` is that of header and body. */
   checkSize(seq: number, size: number): void;
   /** The entry's bytes are valid only during the call. */
@@ -54,7 +56,7 @@ export class ArchiveReader {
   readonly #entry = new MessageView();
   #hasMagic = false;
   /** The entry that is being passed on in pieces. */
-  #open: { readonly take: (piece: Uint8Array) => void; left: number } | null = null;
+  #open: { readonly take: PieceTaker; left: number } | null = null;
 
   constructor(sink: ArchiveSink) {
     this.#sink = sink;
@@ -85,8 +87,8 @@ export class ArchiveReader {
     const open = this.#open;
     if (open !== null) {
       const piece = input.take(Math.min(open.left, input.remaining));
-      open.take(piece);
       open.left -= piece.length;
+      open.take(piece, open.left === 0);
       if (open.left === 0) this.#open = null;
       return piece.length > 0 || open.left === 0;
     }

@@ -1,6 +1,6 @@
 /** Checks the entries of an uploaded archive, and stores its messages in a draft stream. */
 import { effort, isValidSubject, type Latin1, latin1ToUtf8, messageOf } from "../../core/index.ts";
-import { MalformedError, textOf } from "../../storage/index.ts";
+import { MalformedError } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
 import { type Decoded, int64, optional, record, time, uint64 } from "../base/codec.ts";
 import { apiError } from "../base/errors.ts";
@@ -9,7 +9,8 @@ import { parseTime, ZERO_TIME } from "../base/time.ts";
 import { BackupEntryReader, DELIVERY_BYTES } from "../consumer/index.ts";
 import type { MessageStore, MessageView } from "../store/index.ts";
 import type { StreamConfig } from "../stream/config.ts";
-import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink } from "./archive.ts";
+import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink, type PieceTaker } from "./archive.ts";
+import { StateText } from "./state-text.ts";
 
 /** The memory that metadata takes while it is decoded, as a multiple of its size. */
 const DECODED_SIZE = 4;
@@ -28,11 +29,6 @@ const STATE = record("StreamState", {
   last_ts: optional(time),
   consumer_count: int64,
 });
-
-/** Empties the list of deleted sequences in a stream's state. It is not needed and may be very long. */
-export function withoutDeleted(json: string): string {
-  return json.replace(/"deleted":\s*\[[\d,\s]*\]/, '"deleted":[]');
-}
 
 export function consumerFault(name: string, cause: unknown): MalformedError {
   return new MalformedError(`failed to add consumer ${JSON.stringify(name)}: ${messageOf(cause)}`);
@@ -62,9 +58,10 @@ export class BackupLoader implements ArchiveSink {
     this.#store = store;
   }
 
-  inPieces(entryName: Latin1): ((piece: Uint8Array) => void) | null {
-    if (this.#state === null || this.#hasAllConsumers) return null;
+  inPieces(entryName: Latin1): PieceTaker | null {
+    if (this.#hasAllConsumers) return null;
     const name = latin1ToUtf8(entryName);
+    if (this.#state === null) return name === STATE_ENTRY ? this.#stateTaker() : null;
     check(name.startsWith(CONSUMER_PREFIX), notConsumer(name));
     const reader = new BackupEntryReader(this.#account.decode);
     const consumer = { name: name.slice(CONSUMER_PREFIX.length), reader };
@@ -82,6 +79,17 @@ export class BackupLoader implements ArchiveSink {
       }
       this.checkSize(0, reader.textSize);
       this.hold(memory() - before);
+    };
+  }
+
+  #stateTaker(): PieceTaker {
+    const text = new StateText();
+    return (piece, isLast) => {
+      const before = text.size;
+      text.push(piece);
+      this.checkSize(0, text.size);
+      this.hold(DECODED_SIZE * (text.size - before));
+      if (isLast) this.#readState(text.finish());
     };
   }
 
@@ -103,12 +111,10 @@ export class BackupLoader implements ArchiveSink {
 
   entry(entry: MessageView): void {
     const state = this.#state;
-    if (state !== null && this.#hasAllConsumers) return this.#message(entry, state);
-    const name = latin1ToUtf8(entry.subject());
-    check(state === null, notConsumer(name));
-    check(name === STATE_ENTRY && entry.seq === 0, "expected state.json first");
-    this.hold(DECODED_SIZE * (entry.payloadEnd - entry.subjectStart));
-    this.#readState(textOf(entry.payload()));
+    check(state !== null, "expected state.json first");
+    if (!this.#hasAllConsumers)
+      throw new MalformedError(notConsumer(latin1ToUtf8(entry.subject())));
+    this.#message(entry, state);
   }
 
   get #hasAllConsumers(): boolean {
@@ -147,7 +153,7 @@ export class BackupLoader implements ArchiveSink {
   #readState(json: string): void {
     let state;
     try {
-      state = this.#account.decode(withoutDeleted(json), STATE);
+      state = this.#account.decode(json, STATE);
     } catch (cause) {
       throw new MalformedError(`error in state.json: ${messageOf(cause)}`);
     }

@@ -197,7 +197,7 @@ test("backup metadata that expands too far is refused by name, and leaves no str
   const f = new Fixture();
   const fault = (backup: Buffer): string =>
     restore(f, backup, { name: "T" }, MIB).error?.description ?? "";
-  const bounds = { ...f.js.options.bounds, backupEntry: 8 * MIB, requestValues: 50_000 };
+  const bounds = { ...f.js.options.bounds, requestValues: 50_000 };
   f.js.options = { ...f.js.options, bounds };
   const junk = (count: number): string => `"x":[${"{},".repeat(count)}0]`;
   match(fault(backupWith([`{${junk(3e6)}}`])), /bounds\.backup_entry/);
