@@ -24,7 +24,7 @@ export async function run(job) {
   /** @param {number} seconds */
   const publishFor = async (seconds) => {
     const [began, first] = [performance.now(), sent];
-    while (sent - first < seconds * job.perSecond) {
+    while (performance.now() - began < 1000 * seconds) {
       // A timer is late by a varying time, and catching up would put messages into one read.
       const due = began + (1000 * (sent - first)) / job.perSecond;
       await sleep(Math.max(1, due - performance.now()));
