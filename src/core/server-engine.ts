@@ -5,7 +5,7 @@ import { BaseEngine } from "./engine.ts";
 import { CLUSTERING } from "./links/clustering.ts";
 import { type Protocols, protocolsOf } from "./links/protocols.ts";
 import type { EngineObserver } from "./model/observer.ts";
-import { acceptTraced, traceOversized } from "./routing/trace/trace-request.ts";
+import { acceptTraced, mayAskForTrace, traceOversized } from "./routing/trace/trace-request.ts";
 
 export class Engine extends BaseEngine<Protocols> {
   constructor(
@@ -18,7 +18,7 @@ export class Engine extends BaseEngine<Protocols> {
     super(options, world, outlet, authenticator, observer, {
       protocolsOf,
       clustering: CLUSTERING,
-      tracing: { acceptTraced, traceOversized },
+      tracing: { acceptTraced, mayAskForTrace, traceOversized },
     });
   }
 }

@@ -2,7 +2,11 @@
 import type { Authenticator, AuthVerdict } from "../contract/contract.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { ClusterRouting } from "../routing/host.ts";
-import type { acceptTraced, traceOversized } from "../routing/trace/trace-request.ts";
+import type {
+  acceptTraced,
+  mayAskForTrace,
+  traceOversized,
+} from "../routing/trace/trace-request.ts";
 import type { Link } from "../model/link/link.ts";
 import type { SharingHost } from "../sharing/host.ts";
 import type { GatewaySpec } from "../contract/gateway-spec.ts";
@@ -16,6 +20,7 @@ export interface Clustering extends ClusterRouting {
 
 /** Starts the traces that messages ask for. */
 export interface Tracing {
+  readonly mayAskForTrace: typeof mayAskForTrace;
   readonly acceptTraced: typeof acceptTraced;
   readonly traceOversized: typeof traceOversized;
 }

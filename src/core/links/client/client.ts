@@ -15,7 +15,6 @@ import { CLIENT_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { isPublishable, isValidInterest } from "../../subject/subject.ts";
 import { TextMap } from "../../subject/text-map.ts";
 import { map } from "../../routing/publish.ts";
-import { mayAskForTrace } from "../../routing/trace/trace-request.ts";
 import { clientInfo, type InfoOccasion } from "./client-info.ts";
 import { ClientLogin } from "./login.ts";
 import { refusalOf } from "./subscribe-check.ts";
@@ -118,14 +117,14 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     if (link.pedantic && !isPublishable(subjectText(m))) {
       refuse(this.#engine, link, "invalidPublishSubject");
     }
-    if (m.headerEnd !== 0 && mayAskForTrace(link, m)) this.#acceptTraced(link, m);
+    if (m.headerEnd !== 0 && this.#engine.tracing?.mayAskForTrace(link, m))
+      this.#acceptTraced(link, m);
     else accept(this.#engine, link, m);
   }
 
   #acceptTraced(link: Link, m: Message): void {
     const engine = this.#engine;
-    if (engine.tracing === null) accept(engine, link, m);
-    else engine.tracing.acceptTraced(engine, link, m, (from, view) => accept(engine, from, view));
+    engine.tracing?.acceptTraced(engine, link, m, (from, view) => accept(engine, from, view));
   }
 
   line(link: Link, verb: Verb, bytes: Uint8Array, start: number, end: number): boolean {

@@ -37,7 +37,6 @@ import { filtered } from "../../routing/forward/link-filter.ts";
 import { LINE_ROOM, mayBeReserved } from "../../routing/deliver/deliver-one.ts";
 import { enterAsAccount } from "../../routing/rewrite/leaf-identity.ts";
 import { mayAnswer, trackGatewayReply } from "../../routing/replies/reply-permissions.ts";
-import { mayAskForTrace } from "../../routing/trace/trace-request.ts";
 import { gotPong } from "../../runtime/schedule/deadlines.ts";
 import { describeInfo, logPeerError } from "../../runtime/log/peer-text.ts";
 import { USUAL_LINE } from "../../routing/forward/server-frame.ts";
@@ -195,14 +194,15 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   #acceptAny(link: Link, m: Message): void {
-    if (m.headerEnd !== 0 && mayAskForTrace(link, m)) this.#acceptTraced(link, m);
+    if (m.headerEnd !== 0 && this.#engine.tracing?.mayAskForTrace(link, m))
+      this.#acceptTraced(link, m);
     else this.#admit(link, m);
   }
 
   #acceptTraced(link: Link, m: Message): void {
-    const { tracing } = this.#engine;
-    if (tracing === null) this.#admit(link, m);
-    else tracing.acceptTraced(this.#engine, link, m, (from, view) => this.#admit(from, view));
+    this.#engine.tracing?.acceptTraced(this.#engine, link, m, (from, view) =>
+      this.#admit(from, view),
+    );
   }
 
   #admit(link: Link, m: Message): void {
