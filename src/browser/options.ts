@@ -132,6 +132,7 @@ function engineDefaults(
       pendingPolicy: "drop",
       maxLag: 5000,
       writeDeadline: DEFAULT_LIMITS.writeDeadline,
+      adaptsWriteDeadline: true,
     },
   };
 }

@@ -89,6 +89,8 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
       requestIsolation: fields.get("requestIsolation", FLAG) ?? false,
       ignoreDiscoveredServers: fields.get("ignoreDiscoveredServers", FLAG) ?? false,
       firstInfoTimeout: fields.get("firstInfoTimeout", INTERVAL) ?? CONNECT_TIMEOUT,
+      hasInfoTimeout: input.firstInfoTimeout !== undefined,
+      hasReconnectMax: input.reconnectMax !== undefined,
       dialTimeout: fields.get("dialTimeout", INTERVAL),
       reconnectMax: fields.get("reconnectMax", DURATION) ?? 30_000,
       disabled: fields.get("disabled", FLAG) ?? false,

@@ -111,6 +111,11 @@ const DUPLICATE_NAME = "another server uses the same server_name";
 
 /** Short causes for error texts. The first match applies. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/^Authentication Timeout/, "the hub's authorization timeout is too short for this line"],
+  [
+    /the hub ended the handshake after/,
+    "the hub's TLS or authorization timeout may be too short for this line",
+  ],
   [
     /remote error: tls: expired certificate|this server's certificate has expired/,
     "this server's certificate expired",

@@ -22,6 +22,8 @@ export interface SpoolView {
     readonly replaced: number;
     readonly refused: number;
     readonly refusal: string;
+    readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+    readonly overheadBytes?: number;
     readonly damaged: number;
     readonly isFull: boolean;
     readonly error: string;
@@ -51,6 +53,8 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     replaced: state.replaced,
     confirm: view.confirm,
     stream_subjects: omit(view.streamSubjects.map(latin1ToUtf8)),
+    confirmed: { stream: state.confirmed?.stream ?? 0, hub: state.confirmed?.hub ?? 0 },
+    overhead_bytes: state.overheadBytes ?? 0,
     refused: state.refused,
     refusal: omit(state.refusal),
     damaged: state.damaged,

@@ -11,6 +11,7 @@ import {
   type Link,
   type LinkId,
   type Outlet,
+  type SendQueueReport,
   type WireMeter,
   type WireTraffic,
 } from "../core/index.ts";
@@ -58,6 +59,10 @@ export class Connection implements WireHandler, WireMeter {
 
   compressedSize(frames: readonly Uint8Array[]): number {
     return this.wire.meter?.compressedSize(frames) ?? lengthOf(frames);
+  }
+
+  sendQueue(): SendQueueReport | null {
+    return this.wire.meter?.sendQueue?.() ?? null;
   }
 
   traffic(): WireTraffic {

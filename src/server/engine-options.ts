@@ -1,5 +1,5 @@
 /** Converts the server's options into the engine's options, at the start and on each reload. */
-import type { Options } from "../config/index.ts";
+import type { Options, OptionsOrigin } from "../config/index.ts";
 import { limitsOf } from "../core/contract/limits.ts";
 import type { EngineOptions } from "../core/index.ts";
 
@@ -24,6 +24,7 @@ export function engineOptions(
   serverId: string,
   options: Options,
   bound: BoundPorts,
+  origin: OptionsOrigin | null = null,
 ): EngineOptions {
   const advertised = splitAdvertise(options.clientAdvertise, options.host, bound.clientPort);
   return {
@@ -58,7 +59,7 @@ export function engineOptions(
     xkey: "",
     systemAccount: options.noSystemAccount ? "" : (options.systemAccount ?? "$SYS"),
     websocket: websocketInfo(options, bound),
-    leaf: leafOptions(options, bound),
+    leaf: leafOptions(options, bound, origin),
     route: null,
     gateway: null,
     defaultJsDomain: new Map(Object.entries(options.defaultJsDomain)),
@@ -99,7 +100,11 @@ function websocketInfo(options: Options, bound: BoundPorts): EngineOptions["webs
   };
 }
 
-function leafOptions(options: Options, bound: BoundPorts): EngineOptions["leaf"] {
+function leafOptions(
+  options: Options,
+  bound: BoundPorts,
+  origin: OptionsOrigin | null,
+): EngineOptions["leaf"] {
   const leaf = options.leafnodes;
   const listening = leaf.port !== 0;
   const at = splitAdvertise(leaf.advertise, leaf.host, bound.leafPort);
@@ -127,6 +132,8 @@ function leafOptions(options: Options, bound: BoundPorts): EngineOptions["leaf"]
     pendingPolicy: leaf.pendingPolicy,
     maxLag: leaf.maxLag,
     writeDeadline: leaf.writeDeadline ?? options.writeDeadline,
+    adaptsWriteDeadline: leaf.writeDeadline === null && !origin?.explicit.has("writeDeadline"),
+    adaptsAuthTimeout: (leaf.authorization?.timeout ?? null) === null,
     writeTimeout: leaf.writeTimeout,
   };
 }

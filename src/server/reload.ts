@@ -54,6 +54,7 @@ export async function applyReload(
     // `update` passes the same list, so that remotes which a program disabled or removed stay so.
     if (options.leafnodes.remotes !== before.leafnodes.remotes) reloadRemotes(server, options);
     server.drive(() => reshapeLinks(server));
+    for (const remote of server.remotes.all) remote.retryIfRefused();
   });
   server.routes.reloaded(before.cluster);
   if (server.authentication.operator !== null) await waitForTokens(server);

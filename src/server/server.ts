@@ -511,7 +511,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   #engineOptions(): EngineOptions {
-    const options = engineOptions(this.serverId, this.options, this.listeners.bound);
+    const options = engineOptions(this.serverId, this.options, this.listeners.bound, this.origin);
     const xkey = this.authentication.curve.publicKey;
     return this.gateways.amend(this.routes.amend({ ...options, xkey }));
   }

@@ -11,13 +11,13 @@ export {
   type SpoolOwner,
   writeOwner,
 } from "./folder.ts";
-export { Hub } from "./hub/hub.ts";
+export { type Hub, RECONNECT_BYTES } from "./hub/hub.ts";
 export { hasAt } from "./hub/publish-ack.ts";
-export type { HubLink } from "./hub/requests.ts";
+export type { HubLink } from "./hub/hub-link.ts";
 export { withRemainingExpiry } from "./mqtt-expiry.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
 export { SpoolRecord } from "./record.ts";
-export { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./sending/peer.ts";
+export type { Peer, Reply, Verdict } from "./sending/peer.ts";
 export { SharedLimit } from "./shared-limit.ts";
 export { readSnapshot } from "./snapshot.ts";
 export { copyOldest } from "./transfer.ts";

@@ -112,21 +112,38 @@ export class SpoolRecord extends RecordView implements Incoming {
 
   /** A copy without the generated `Nats-Msg-Id`. */
   withoutId(): SpoolRecord {
-    const { bytes, payloadStart, addedBytes } = this;
-    const headerLength = this.headerLength - addedBytes;
-    const lengths = `${headerLength === 0 ? "" : `${headerLength} `}${this.size - addedBytes}\r\n`;
-    const line = bytes.subarray(this.start, this.headerStart);
-    const header = bytes.subarray(payloadStart, payloadStart + Math.max(0, headerLength - 2));
-    const rest = bytes.subarray(payloadStart + header.length + addedBytes, this.end);
+    const { headerLength, addedBytes } = this;
+    const kept = Math.max(0, headerLength - addedBytes - 2);
+    return this.#withHeader(kept, addedBytes, "");
+  }
+
+  /** A copy whose generated `Nats-Msg-Id`, which is the last header, ends with this text. */
+  withIdSuffix(suffix: string): SpoolRecord {
+    return this.#withHeader(this.headerLength - "\r\n\r\n".length, 0, suffix);
+  }
+
+  /** A copy in which `text` replaces `removed` bytes of the header block, from the offset `at` on. */
+  #withHeader(at: number, removed: number, text: string): SpoolRecord {
+    const { bytes, payloadStart } = this;
+    const change = text.length - removed;
+    const headerLength = this.headerLength + change;
+    const lengths = `${headerLength === 0 ? "" : `${headerLength} `}${this.size + change}\r\n`;
+    const parts = [
+      bytes.subarray(this.start, this.headerStart),
+      latin1Bytes(lengths),
+      bytes.subarray(payloadStart, payloadStart + at),
+      latin1Bytes(text),
+      bytes.subarray(payloadStart + at + removed, this.end),
+    ];
     const copy = new SpoolRecord();
-    copy.bytes = new Uint8Array(line.length + lengths.length + header.length + rest.length);
-    for (const part of [line, latin1Bytes(lengths), header, rest]) {
+    copy.bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+    for (const part of parts) {
       copy.bytes.set(part, copy.end);
       copy.end += part.length;
     }
     copy.view = new DataView(copy.bytes.buffer);
     copy.view.setUint32(HEADER_LENGTH, headerLength, true);
-    copy.bytes[ID_LENGTH] = 0;
+    copy.bytes[ID_LENGTH] = this.addedBytes + change;
     copy.seq = this.seq;
     copy.parse();
     return copy;

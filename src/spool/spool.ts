@@ -9,11 +9,14 @@ import {
 } from "../core/index.ts";
 import { type Completion, readFile, StorageError, textOf } from "../storage/index.ts";
 import { PURGE_FILE } from "./folder.ts";
+import type { HubLink } from "./hub/hub-link.ts";
+import { type Change, Hub, HubMemory, type HubOwner } from "./hub/hub.ts";
 import { StoredSubjects } from "./hub/stored-subjects.ts";
 import { type QueuePlace, type SpoolHost, SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
 import type { Peer, Refusal } from "./sending/peer.ts";
-import { Lane, Sender, type SenderOwner } from "./sending/sender.ts";
+import { Lane } from "./sending/lane.ts";
+import { Sender, type SenderOwner } from "./sending/sender.ts";
 import type { SharedLimit } from "./shared-limit.ts";
 import { SubjectIndex } from "./subject-index.ts";
 import type { DiscardReason, Removal, SpoolEvent, SpoolSettings, SpoolState } from "./types.ts";
@@ -32,9 +35,12 @@ const QUIET_TIME: Millis = 60_000;
 /** The indexes of the lanes. */
 const [URGENT, ORDINARY] = [0, 1];
 
-export class Spool implements SenderOwner {
+export class Spool implements SenderOwner, HubOwner {
   readonly queue: SpoolQueue;
   readonly stored: StoredSubjects;
+  readonly memory: HubMemory;
+  /** Set while the link is up. */
+  hub: Hub | null = null;
   settings: SpoolSettings;
   index: SubjectIndex;
   readonly #host: SpoolHost;
@@ -42,6 +48,7 @@ export class Spool implements SenderOwner {
   readonly #notify: (event: SpoolEvent) => void;
   readonly #record = new SpoolRecord();
   readonly #discarded = { maxBytes: 0, maxMsgs: 0, maxAge: 0, noInterest: 0 };
+  readonly #confirmed = { stream: 0, hub: 0 };
   /** When each cause of a discard or refusal occurred last. */
   readonly #occurredAt = new Map<string, Millis>();
   readonly #lanes = [new Lane(true), new Lane(false)];
@@ -80,6 +87,7 @@ export class Spool implements SenderOwner {
     this.settings = settings;
     this.queue = new SpoolQueue(host, place);
     this.stored = new StoredSubjects(this.queue.log);
+    this.memory = new HubMemory(host.now());
     this.index = this.#newIndex();
     this.#lastSize = this.queue.recoveredSize;
     this.#isPurgeStale = place.disk.size(`${place.folder}/${PURGE_FILE}`) >= 0;
@@ -100,12 +108,25 @@ export class Spool implements SenderOwner {
       resent: this.#lanes.reduce((sum, lane) => sum + lane.resent, 0),
       replaced: this.#replaced,
       refused: this.#refused,
-      refusal: this.#senders.map((sender) => sender.refusal).find((text) => text !== "") ?? "",
+      refusal:
+        this.#senders.find(({ refusal }) => refusal !== "")?.refusal ?? this.hub?.refusal ?? "",
+      confirmed: { ...this.#confirmed },
+      overheadBytes: this.memory.budget.overhead,
       discarded: { ...this.#discarded },
       damaged: queue.log.lost.count,
       isFull: this.#isFull,
       error: queue.log.failure?.message ?? "",
     };
+  }
+
+  /** Whether every message that can be sent now has been. */
+  get isCaughtUp(): boolean {
+    return this.#senders.every(({ cursor }) => cursor > this.queue.log.lastSeq);
+  }
+
+  /** Whether a reconnect would send no message twice, and delay none. */
+  get isSettled(): boolean {
+    return this.isCaughtUp && this.#senders.every(({ isIdle }) => isIdle);
   }
 
   /** The disk works, but is slower than the publishers. They should wait for `commit`. */
@@ -120,6 +141,8 @@ export class Spool implements SenderOwner {
     this.#hasOverflowed = false;
     if (settings.sync !== before.sync) this.#syncAt = Infinity;
     if (settings.confirm === "hub") this.stored.clear();
+    this.memory.payload.reset();
+    this.review("decided");
     const hasChanged = (name: keyof SpoolSettings): boolean =>
       JSON.stringify(settings[name]) !== JSON.stringify(before[name]);
     if (hasChanged("urgent") || hasChanged("latest")) this.index = this.#newIndex();
@@ -151,7 +174,8 @@ export class Spool implements SenderOwner {
       return false;
     }
     queue.append(m, served, size);
-    if (this.#maySend) {
+    if (this.hub !== null && this.#maySend) {
+      this.hub.now = this.#host.now();
       if (!this.index.urgent.isEmpty) this.#senders[URGENT]?.sendNewest();
       this.#senders[ORDINARY]?.sendNewest();
     }
@@ -175,46 +199,46 @@ export class Spool implements SenderOwner {
     }
   }
 
-  connect(peerOf: (isUrgent: boolean) => Peer): void {
+  connect(link: HubLink, peerOf: (isUrgent: boolean) => Peer): Hub {
     this.disconnect();
-    const now = this.#host.now();
-    this.#senders = this.#lanes.map((lane) => new Sender(this, lane, peerOf(lane.isUrgent), now));
+    const hub = (this.hub = new Hub(this, link, this.#host.now()));
+    this.#senders = this.#lanes.map((lane) => new Sender(this, lane, hub, peerOf(lane.isUrgent)));
     this.#hasBacklog = this.queue.count > 0;
+    return hub;
   }
 
   disconnect(): void {
+    if (this.hub !== null) this.hub.now = this.#host.now();
     for (const sender of this.#senders) sender.end();
     this.#senders = [];
+    this.hub = null;
   }
 
   /** The peer subscribed to `pattern`. */
   reconsider(pattern: Latin1): void {
-    for (const sender of this.#senders) sender.reconsider(pattern, this.#host.now());
+    if (this.hub !== null) this.hub.now = this.#host.now();
+    for (const sender of this.#senders) sender.reconsider(pattern);
   }
 
-  /** The link's permissions have changed, or what is known about the peer's streams. */
-  reconsiderAll(): void {
-    for (const sender of this.#senders) sender.reconsiderAll();
+  review(change: Change): void {
+    for (const sender of this.#senders) sender.review(change);
   }
 
   /** A stream has acknowledged or refused a message that was sent on the current link. */
-  answer(seq: number, refusal: Refusal | null, now: Millis): void {
+  answer(seq: number, refusal: Refusal | null, isOfRetry: boolean): void {
     const senders = this.#senders;
     for (let i = senders.length - 1; i >= 0; i--) {
-      if ((senders[i] as Sender).answer(seq, refusal, now)) return;
+      if ((senders[i] as Sender).answer(seq, refusal, isOfRetry)) return;
     }
-  }
-
-  /** Makes the host call `run` at this time or earlier. */
-  wakeAt(at: Millis): void {
-    if (!this.#isClosed) this.#wake(at, this.#host.now());
   }
 
   /** Does all work that is due. Call it after each batch of input, and after each host task. */
   run(): void {
     if (this.#isClosed) return;
     const now = this.#host.now();
-    const nextSend = Math.min(this.index.scan() ? now : Infinity, this.#send(now));
+    this.hub?.begin(now);
+    let nextSend = Math.min(this.index.scan() ? now : Infinity, this.#send(now));
+    nextSend = Math.min(nextSend, this.hub?.end(now) ?? Infinity);
     this.#sync(now);
     this.#report();
     this.#shared?.report(this, this.queue.bytes);
@@ -252,6 +276,11 @@ export class Spool implements SenderOwner {
 
   delivered(): void {
     this.#hasOverflowed = false;
+  }
+
+  countConfirmed(byStream: number, byHub: number): void {
+    this.#confirmed.stream += byStream;
+    this.#confirmed.hub += byHub;
   }
 
   countRemoval(removal: Removal, cause?: string): void {
@@ -377,11 +406,15 @@ export class Spool implements SenderOwner {
     }
   }
 
-  /** A message in flight may still arrive, so it is counted only if it is never confirmed. */
-  #remove(seq: number, removal: Removal, cause?: string): void {
-    if (!this.queue.remove(seq)) return;
-    for (const sender of this.#senders) if (sender.removed(seq, removal)) return;
+  /**
+   * A message in flight may still arrive, so it is counted only if it is never confirmed. Returns
+   * whether the message was still waiting.
+   */
+  #remove(seq: number, removal: Removal, cause?: string): boolean {
+    if (!this.queue.remove(seq)) return false;
+    for (const sender of this.#senders) if (sender.removed(seq, removal)) return false;
     this.countRemoval(removal, cause);
+    return true;
   }
 
   /** Discards messages above `max_age`, until the turn is over or the disk has to be read. */

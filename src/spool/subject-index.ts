@@ -3,8 +3,8 @@
  * index is not stored. A scan builds it after a start or a reload, so it also covers messages that
  * were stored under other settings. Entries of removed messages are pruned from time to time.
  */
-import { type Latin1, latin1, utf8ToLatin1 } from "../core/index.ts";
-import { Patterns } from "./patterns.ts";
+import { type Latin1, utf8ToLatin1 } from "../core/index.ts";
+import { Patterns, subjectOf } from "./patterns.ts";
 import type { SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
 import type { SpoolSettings } from "./types.ts";
@@ -15,18 +15,24 @@ const MIN_PRUNED_ENTRIES = 1024;
 const MAX_LATEST_BYTES = 32 * 1024 * 1024;
 const ENTRY_BYTES = 64;
 
-const subjectOf = (m: Incoming): Latin1 => latin1(m.bytes, m.subjectStart, m.subjectEnd);
+/** The waiting message of a `latest` subject. It is sent at the place of the first one it replaced. */
+interface Value {
+  readonly place: number;
+  seq: number;
+}
 
 export class SubjectIndex {
   readonly urgent: Patterns;
   readonly latest: Patterns;
   readonly isUsed: boolean;
   readonly #queue: SpoolQueue;
-  readonly #replace: (seq: number) => void;
+  readonly #replace: (seq: number) => boolean;
   readonly #record = new SpoolRecord();
   #urgentSeqs: number[] = [];
   /** In order of sequence, so that pruning visits each segment once. */
-  readonly #newest = new Map<Latin1, number>();
+  readonly #newest = new Map<Latin1, Value>();
+  /** In order of place. */
+  #values: Value[] = [];
   #latestBytes = 0;
   #addsUntilPruning = MIN_PRUNED_ENTRIES;
   /** The next sequence to scan, or Infinity once the index is complete. */
@@ -34,8 +40,8 @@ export class SubjectIndex {
   /** All messages below this sequence are urgent. */
   #firstOrdinary = 0;
 
-  /** `replace` removes a message that a newer one replaces, if it is still stored. */
-  constructor(queue: SpoolQueue, settings: SpoolSettings, replace: (seq: number) => void) {
+  /** `replace` removes a message that a newer one replaces. It returns whether that one still waited. */
+  constructor(queue: SpoolQueue, settings: SpoolSettings, replace: (seq: number) => boolean) {
     this.#queue = queue;
     this.#replace = replace;
     this.urgent = new Patterns(settings.urgent.map(utf8ToLatin1));
@@ -75,7 +81,7 @@ export class SubjectIndex {
 
   /** The sequence of that message, which may have been removed since, or 0. */
   replacedSeq(m: Incoming): number {
-    return this.latest.match(m) ? (this.#newest.get(subjectOf(m)) ?? 0) : 0;
+    return this.latest.match(m) ? (this.#newest.get(subjectOf(m))?.seq ?? 0) : 0;
   }
 
   /** The first urgent sequence at or after `from`, or the sequence after the queue's last. */
@@ -88,6 +94,18 @@ export class SubjectIndex {
       else high = middle;
     }
     return seqs[low] ?? this.#queue.log.lastSeq + 1;
+  }
+
+  /** The `latest` value with the first place at or after `from`. */
+  placeFrom(from: number): Readonly<Value> | undefined {
+    const values = this.#values;
+    let low = 0;
+    for (let high = values.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if ((values[middle] as Value).place < from) low = middle + 1;
+      else high = middle;
+    }
+    return values[low];
   }
 
   /** The oldest message that is not urgent, or 0. */
@@ -116,20 +134,26 @@ export class SubjectIndex {
 
   #addLatest(subject: Latin1, seq: number): void {
     const older = this.#newest.get(subject);
+    let keepsPlace = false;
     if (older !== undefined) {
       this.#newest.delete(subject);
       // A value on the disk stays if its successor is only in memory, or a crash would lose both.
       const { failure, committedSeq } = this.#queue.log;
-      if (failure === null || older > committedSeq || seq <= committedSeq) this.#replace(older);
+      if (failure === null || older.seq > committedSeq || seq <= committedSeq)
+        keepsPlace = this.#replace(older.seq);
     } else if (this.#latestBytes > MAX_LATEST_BYTES) return;
     else this.#latestBytes += ENTRY_BYTES + subject.length;
-    this.#newest.set(subject, seq);
+    const value = keepsPlace ? (older as Value) : { place: seq, seq };
+    value.seq = seq;
+    if (!keepsPlace) this.#values.push(value);
+    this.#newest.set(subject, value);
   }
 
   #prune(): void {
     const queue = this.#queue;
     this.#urgentSeqs = this.#urgentSeqs.filter((seq) => queue.has(seq));
-    for (const [subject, seq] of this.#newest) {
+    this.#values = this.#values.filter(({ seq }) => queue.has(seq));
+    for (const [subject, { seq }] of this.#newest) {
       if (queue.has(seq)) continue;
       this.#newest.delete(subject);
       this.#latestBytes -= ENTRY_BYTES + subject.length;

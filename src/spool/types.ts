@@ -42,6 +42,10 @@ export interface SpoolState {
   readonly refused: number;
   /** Why the other end does not take a stored message now, or "". */
   readonly refusal: string;
+  /** The messages that a stream has acknowledged, and those that only the hub has confirmed. */
+  readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+  /** The bytes of lookups, probes and messages that were sent again, before compression. */
+  readonly overheadBytes?: number;
   /** Messages that were lost to damaged files. */
   readonly damaged: number;
   /** A limit is reached, so new messages cause discards. */

@@ -34,6 +34,21 @@ export const nextTick: Later =
 export const dateNow = Date.now;
 export const performanceNow = performance.now.bind(performance);
 
+/** A time, or a first time and a function that returns each further one, or 0 to give up. */
+export type Timeout = number | { readonly first: number; more(): number };
+
+/** Calls `expired` when the timeout is over. Returns the function that cancels it. */
+export function startTimeout(timeout: Timeout, expired: () => void): () => void {
+  const isFixed = typeof timeout === "number";
+  const check = (): void => {
+    const more = isFixed ? 0 : timeout.more();
+    if (more > 0) timer = setTimeout(check, more);
+    else expired();
+  };
+  let timer = setTimeout(check, isFixed ? timeout : timeout.first);
+  return () => clearTimeout(timer);
+}
+
 /** Lets the process exit while this timer is pending. */
 export function unref(timer: Timer): Timer {
   if (typeof timer === "object") timer.unref();

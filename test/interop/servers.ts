@@ -51,6 +51,7 @@ export const frondServer: Program = {
 };
 export const natsServer = reference("nats-server 2.15.3");
 export const oldNatsServer = reference("nats-server 2.9.10");
+export const natsServer210 = reference("nats-server 2.10.29");
 export const frondCli: Program = { name: "frond", command: [process.execPath, FROND], missing: "" };
 export const natsCli = reference("nats");
 export const nsc = reference("nsc");

@@ -6,13 +6,21 @@ import { join, resolve } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 import { FaultProxy } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../server/spool/against-hub.ts";
 import { STREAM_CASES } from "../server/spool/against-streams.ts";
 import { drained, Inbox, numbers, Site, spoolOf } from "../server/spool/site.ts";
 import { Device } from "./mqtt/clients.ts";
-import { frondServer, natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
+import {
+  frondServer,
+  natsServer,
+  natsServer210,
+  ServerUnderTest,
+  skipWithout,
+  until,
+} from "./servers.ts";
 
 const skip = skipWithout(natsServer);
 const SOAK_SECONDS = Number(process.env["FROND_SPOOL_SOAK_SECONDS"] ?? 8);
@@ -85,13 +93,104 @@ test(
       Array.from({ length: 300 }, () => "x".repeat(100_000)),
     );
     await site.up();
-    await requests.bodies(30);
+    // The later requests are those of a spool that has stopped sending.
+    await requests.bodies(8);
     let bytes = 0;
     reader.on("data", (chunk) => (bytes += chunk.length));
     await until(
       () => `all messages, not ${bytes} bytes`,
       () => bytes > 30_000_000,
     );
+  },
+);
+
+for (const [name, hubSide, leafSide] of [
+  ["a Frond hub replays to a nats-server leaf", "frond", "nats"],
+  ["a Frond remote with hub: true replays to nats-server", "nats", "frond"],
+] as const) {
+  test(`${name} at the speed of its subscriber`, { skip }, async (t) => {
+    const spool = `subjects: ["t.>"], dir: ${JSON.stringify(directory())}`;
+    const limits = 'max_pending: 8MB, write_deadline: "2m"';
+    const listens = `leafnodes { listen: "127.0.0.1:-1", spools: [{ name: device, ${spool} }] }`;
+    const start = (side: string, more: string): Promise<ServerUnderTest> =>
+      ServerUnderTest.start(
+        t,
+        side === "nats" ? natsServer : frondServer,
+        `listen: "127.0.0.1:-1"\n${more}`,
+      );
+    const isFromHub = hubSide === "frond";
+    const hub = await start(
+      hubSide,
+      isFromHub ? listens : `${limits}\nleafnodes { listen: "127.0.0.1:-1" }`,
+    );
+    const remote = `url: "nats://127.0.0.1:${await hub.leafPort()}"`;
+    const dials = isFromHub
+      ? `${limits}\nleafnodes { remotes: [{ ${remote} }] }`
+      : `leafnodes { remotes: [{ ${remote}, hub: true, spool { ${spool} } }] }`;
+    const leaf = await start(leafSide, `server_name: device\n${dials}`);
+    const [from, to] = isFromHub ? [hub, leaf] : [leaf, hub];
+    const publisher = await connect({ port: await from.clientPort() });
+    const watcher = await connect({ port: await to.clientPort() });
+    t.after(() => Promise.all([publisher.close(), watcher.close()]));
+    for (let i = 0; i < 300; i++) publisher.publish("t.a", "x".repeat(100_000));
+    await publisher.flush();
+    const requests = await Inbox.open(watcher, "$SYS.REQ.ACCOUNT.PING.CONNZ");
+    const reader = createConnection(await to.clientPort(), "127.0.0.1");
+    t.after(() => reader.destroy());
+    reader.write('CONNECT {"verbose":false}\r\nSUB t.a 1\r\n');
+    await requests.bodies(8);
+    let bytes = 0;
+    reader.on("data", (chunk) => (bytes += chunk.length));
+    await until(
+      () => `all messages, not ${bytes} bytes`,
+      () => bytes > 30_000_000,
+    );
+  });
+}
+
+test(
+  "below a 2.10 cluster, refused messages are stored once the stream has room",
+  { skip: skipWithout(natsServer210) },
+  async (t) => {
+    const ports = await freePorts(3);
+    const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
+    const members = await Promise.all(
+      ports.map((port) =>
+        ServerUnderTest.start(
+          t,
+          natsServer210,
+          `listen: "127.0.0.1:-1", server_name: m${port}, jetstream { store_dir: "js" }
+        cluster { name: hub, listen: "127.0.0.1:${port}", routes: ${routes} }
+        leafnodes { listen: "127.0.0.1:-1", no_advertise: true }`,
+        ),
+      ),
+    );
+    const hub = members[0] as ServerUnderTest;
+    const nc = await connect({ port: await hub.clientPort() });
+    t.after(() => nc.close());
+    const stream = {
+      name: "T",
+      subjects: ["t.>"],
+      num_replicas: 3,
+      retention: "workqueue",
+      discard: "new",
+    };
+    const api = async (subject: string, body?: object): Promise<number | undefined> => {
+      const request = nc.request(`$JS.API.STREAM.${subject}.T`, body && JSON.stringify(body));
+      return (await request.catch(() => null))?.json<{ state?: { messages: number } }>().state
+        ?.messages;
+    };
+    while ((await api("CREATE", { ...stream, max_msgs: 10 })) === undefined) await sleep(250);
+    const site = await Site.start(t, await hub.leafPort());
+    await site.publish("t.a", numbers(1, 100));
+    await site.up();
+    await until(
+      () => "a refusal",
+      () => spoolOf(site.server).refused > 0,
+    );
+    await api("UPDATE", stream);
+    await drained(site.server);
+    equal(await api("INFO"), 100);
   },
 );
 

@@ -135,7 +135,7 @@ test("auto forgets a silent stream that the API cannot verify, and learns it aga
     equal(h.spool.state.msgs, 40);
     h.publish("t.a", "last");
     hub.run(110_000, 200);
-    deepEqual([h.spool.state.msgs, hub.arrived.at(-1)?.body], [0, "last"]);
+    deepEqual([h.spool.state.msgs, hub.arrived.some(({ body }) => body === "last")], [0, true]);
     match(h.host.lines.join(), /no longer waits for a stream on "t\./);
     hub.streamSubject = "t.>";
     h.advance(300_000);
@@ -238,11 +238,12 @@ test("an acknowledgement that comes after its timeout still removes the message"
   deepEqual([hub.stored, hub.arrived.length, h.spool.state.msgs], [numbers(1, 100), 100, 0]);
 });
 
-test("without a stream that acknowledges, subscribers get each message once, and at most one reply subject", () => {
+test("without a stream that acknowledges, subscribers get each message once", () => {
   for (const [change, replies] of [
     [{ streamSubject: "", hasJetStream: false, isClustered: false }, 0],
     [{ streamSubject: "" }, 1],
-    [{ streamSubject: "", api: "silent" }, 1],
+    // Undecided messages ask for an acknowledgement.
+    [{ streamSubject: "", api: "silent" }, 100],
     [{ noAck: true }, 1],
   ] as const) {
     const [h, hub] = site(100);
@@ -286,7 +287,7 @@ test("a full stream holds its subject, gets few retries, and then the rest in or
   match(h.spool.state.refusal, /"t.a": stream "T" refuses it: maximum messages exceeded/);
   equal(h.host.lines.filter((line) => line.includes("maximum messages")).length, 1);
   hub.refuse = () => null;
-  hub.run(20_000);
+  hub.run(40_000);
   deepEqual(hub.stored.toSpliced(10, 1), numbers(1, 2000));
 });
 
@@ -329,4 +330,83 @@ test("a replay follows the speed of a plain subscriber", () => {
     hub.pending = Math.max(0, hub.pending - 20_000);
   }
   equal(hub.arrived.length, 200);
+  ok(hub.requests.length <= 6, `${hub.requests.length} requests for 10 MB`);
+});
+
+test("another site's offline stream holds up nothing but its own subjects", () => {
+  const [h, hub] = site(0);
+  Object.assign(hub, { streamSubject: "t.own.>", offlineSubject: "t.other.>" });
+  hub.subscribe("t.>");
+  for (const subject of ["t.status", "t.other.a"]) h.publish(subject, subject);
+  for (const body of numbers(1, 3000)) h.publish("t.own.a", body);
+  hub.connect();
+  hub.run(600_000, 100);
+  deepEqual(
+    [hub.stored.length, h.spool.queue.peek(5).map(({ subject }) => subject)],
+    [3000, ["t.other.a"]],
+  );
+});
+
+test("undecided messages block no others while JetStream has no leader", () => {
+  const [h, hub] = site(20_000);
+  hub.setLeader(false);
+  hub.subscribe("t.>");
+  hub.connect();
+  hub.run(3000);
+  deepEqual([hub.arrived.length, h.spool.state.inFlight], [20_000, 0]);
+  hub.streamSubject = "";
+  hub.setLeader(true);
+  hub.run(10_000);
+  deepEqual([hub.arrived.length, h.spool.state.msgs], [20_000, 0]);
+});
+
+test("a stream that remembers the IDs of refused messages stores each of them once", () => {
+  for (const restarts of [false, true]) {
+    const [h, hub] = site(300);
+    hub.remembersRefusedIds = true;
+    hub.refuse = () => (hub.stream.size >= 10 ? FULL : null);
+    hub.connect();
+    hub.run(20_000);
+    hub.refuse = () => null;
+    if (restarts) {
+      hub.cut();
+      h.restart("stop");
+      hub.connect();
+    }
+    hub.run(60_000);
+    const stored = hub.stored.toSorted((a, b) => Number(a) - Number(b));
+    deepEqual([stored, h.spool.state.msgs], [numbers(1, 300), 0]);
+  }
+});
+
+test("a stream that answers late gets no repeats", () => {
+  const [h, hub] = site(400);
+  hub.connect();
+  for (let time = 0; h.spool.state.msgs > 0; time += 100) {
+    hub.step(Infinity, time % 8000 === 7900 ? 50 : 0);
+    h.advance(100);
+  }
+  equal(hub.arrived.length, 400);
+});
+
+test("no_interest does not discard a message whose stream may only lack a leader", () => {
+  const [h, hub] = site(5, { noInterest: "drop" });
+  hub.setLeader(false);
+  hub.connect();
+  hub.run(30_000);
+  hub.setLeader(true);
+  hub.run(10_000);
+  deepEqual([hub.stored, h.spool.state.discarded.noInterest], [numbers(1, 5), 0]);
+});
+
+test("the spool forgets a deleted stream that has no subscriber beside it", () => {
+  const [h, hub] = site(1, { noInterest: "drop" });
+  hub.connect();
+  hub.run(500);
+  hub.streamSubject = "";
+  hub.announce();
+  hub.run(100);
+  h.publish("t.a", "2");
+  hub.run(20_000);
+  deepEqual([h.spool.stored.all.list, h.spool.state.discarded.noInterest], [[], 1]);
 });

@@ -1,8 +1,7 @@
 /** A spool on virtual time and a simulated disk, with a scripted peer. */
 import { latin1, latin1Bytes, type Latin1 } from "../../src/core/index.ts";
 import {
-  BY_PONG,
-  type Confirmation,
+  type HubLink,
   type Peer,
   Spool,
   type SpoolEvent,
@@ -40,8 +39,46 @@ export function sentOf({ subject, bytes, payloadStart, headerLength, size }: Spo
   return { subject, header, body: latin1(bytes, payloadStart + headerLength, payloadStart + size) };
 }
 
+/** A link to a Frond hub without JetStream, which answers no requests. */
+export class PlainLink implements HubLink {
+  isNatsServer = false;
+  hasJetStream = false;
+  isClustered = false;
+  hasInbox = false;
+  apiPrefix = "";
+  readonly serverFilter = { server_name: "hub" };
+  readonly inboxProblem = "";
+  readonly roundTrip = 0;
+  readonly answerTime = 0;
+  readonly bytesAheadOfAnswers = 0;
+  bytesWritten = 0;
+  readonly #problems = new Set<string>();
+
+  interest(): Iterable<Latin1> {
+    return [];
+  }
+
+  mayRequest(): boolean {
+    return this.hasInbox;
+  }
+
+  request(_subject: string, _body: string, _id: number): void {}
+
+  mark(): () => boolean {
+    return () => true;
+  }
+
+  needsInbox(): void {}
+
+  isNews(problem: string): boolean {
+    return this.#problems.size < this.#problems.add(problem).size;
+  }
+
+  log(_level: "notice" | "warn" | "error", _text: string): void {}
+}
+
 /** A hub without streams. Positions count messages, and `Harness.confirm` plays its PONG. */
-export class ScriptedPeer implements Peer {
+export class ScriptedPeer extends PlainLink implements Peer {
   readonly isReady = true;
   readonly obstacle = "";
   readonly sent: Sent[] = [];
@@ -49,12 +86,15 @@ export class ScriptedPeer implements Peer {
   confirmed = -1;
   asked = 0;
   answered = 0;
-  safeRate = 0;
   window = 1000;
   isAsked = false;
 
   get position(): number {
     return this.sent.length;
+  }
+
+  get written(): number {
+    return this.position;
   }
 
   get bodies(): string[] {
@@ -69,16 +109,10 @@ export class ScriptedPeer implements Peer {
     return this.wanted.has(record.subject) ? "wanted" : "unwanted";
   }
 
-  send(record: SpoolRecord): Confirmation {
+  send(record: SpoolRecord): boolean {
     this.sent.push(sentOf(record));
-    return BY_PONG;
+    return true;
   }
-
-  decide(): Confirmation {
-    return BY_PONG;
-  }
-
-  missedAck(): void {}
 
   askToConfirm(): void {
     this.isAsked = true;
@@ -93,8 +127,6 @@ export class Harness {
   host: VirtualHost;
   spool: Spool;
   peer = new ScriptedPeer();
-  /** Runs the spool after each task. A `SimulatedHub` replaces it. */
-  run = (): void => this.spool.run();
   readonly #segmentBytes: number;
   /** The date at the host's time 0. */
   epoch = 1_800_000_000_000;
@@ -119,7 +151,7 @@ export class Harness {
   connect(...wanted: string[]): ScriptedPeer {
     this.peer = new ScriptedPeer();
     for (const subject of wanted) this.peer.wanted.add(subject);
-    this.spool.connect(() => this.peer);
+    this.spool.connect(this.peer, () => this.peer);
     this.advance();
     return this.peer;
   }
@@ -144,7 +176,7 @@ export class Harness {
   }
 
   advance(time = 0): void {
-    this.run();
+    this.spool.run();
     this.host.run(time);
   }
 
@@ -163,7 +195,7 @@ export class Harness {
     const { host, disk } = this;
     const andRun = (task: () => void) => (): void => {
       task();
-      this.run();
+      this.spool.run();
     };
     return new Spool(
       {

@@ -52,6 +52,21 @@ test("only the newest message of a latest subject waits, and disk use follows th
   deepEqual(drain(h), ["other", ...numbers(4991, 5000)]);
 });
 
+test("a replacement keeps the place of the message that it replaces", () => {
+  const h = new Harness({ latest: ["t.s.*"] });
+  for (const [subject, body] of [
+    ["t.a", "1"],
+    ["t.s.x", "old x"],
+    ["t.a", "2"],
+    ["t.s.y", "old y"],
+    ["t.a", "3"],
+    ["t.s.y", "y"],
+    ["t.s.x", "x"],
+  ] as const)
+    h.publish(subject, body);
+  deepEqual(drain(h), ["1", "x", "2", "y", "3"]);
+});
+
 test("latest applies to the backlog when a reload sets it, and stops when one removes it", () => {
   const h = new Harness();
   for (const body of numbers(1, 5)) h.publish("t.a", body);

@@ -1,18 +1,11 @@
 /**
  * A nats-server hub on virtual time, with the stream "T" and plain subscribers. As in the real one,
- * a PONG does not wait for the stream's queue, and a stream without a leader is silent.
+ * a PONG does not wait for the stream's queue, and a stream without a leader is silent. It supplies
+ * only transport and interest, and the spool makes all decisions.
  */
-import { isTextSubset, type Latin1, utf8Bytes } from "../../src/core/index.ts";
-import {
-  BY_ACK,
-  type Confirmation,
-  Hub,
-  type HubLink,
-  type Peer,
-  type SpoolRecord,
-  type Verdict,
-} from "../../src/spool/index.ts";
-import { type Harness, type Sent, sentOf } from "./harness.ts";
+import { collide, isTextSubset, type Latin1, utf8Bytes } from "../../src/core/index.ts";
+import type { Hub, Peer, Reply, SpoolRecord, Verdict } from "../../src/spool/index.ts";
+import { type Harness, PlainLink, type Sent, sentOf } from "./harness.ts";
 
 export interface Arrival extends Sent {
   /** Null without a reply subject. */
@@ -32,7 +25,7 @@ export const FULL: ApiError = {
 };
 const type = "io.nats.jetstream.api.v1.response";
 
-export const idOf = ({ header }: Sent): string => /Nats-Msg-Id: (\w+)/.exec(header)?.[1] ?? "";
+export const idOf = ({ header }: Sent): string => /Nats-Msg-Id: ([\w-]+)/.exec(header)?.[1] ?? "";
 
 export class SimulatedHub {
   /** The stream's subject, or "" without a stream. */
@@ -45,6 +38,11 @@ export class SimulatedHub {
   isClustered = true;
   domain: string | undefined;
   noAck = false;
+  /** The subject of another stream, which exists but does not answer. */
+  offlineSubject = "";
+  /** As nats-server 2.10 does for a replicated stream. */
+  remembersRefusedIds = false;
+  readonly #refusedIds = new Set<string>();
   refuse: (message: Arrival) => ApiError | null = () => null;
   onArrival: (message: Arrival) => void = () => {};
   /** What `CONNZ` reports of the slowest subscriber. */
@@ -61,7 +59,6 @@ export class SimulatedHub {
 
   constructor(h: Harness) {
     this.h = h;
-    h.run = () => (this.line === null ? h.spool.run() : this.line.hub.run(h.host.now));
   }
 
   get stored(): string[] {
@@ -80,8 +77,7 @@ export class SimulatedHub {
   }
 
   connect(window = 1000): void {
-    const line = (this.line = new Line(this, window));
-    this.h.spool.connect(() => line);
+    this.line = new Line(this, window);
     this.h.advance();
   }
 
@@ -129,22 +125,32 @@ export class SimulatedHub {
     if (this.hasLeader && this.isStored(message.subject)) this.ingest.push(message);
   }
 
-  serve(subject: string): object | null {
+  serve(subject: string, body: string): object | null {
     this.requests.push(subject);
     if (subject.endsWith("CONNZ") && !this.answersConnz) return null;
     if (subject.endsWith("CONNZ"))
       return { data: { server_id: "hub", connections: [{ pending_bytes: this.pending }] } };
-    if (this.api === "silent") return null;
+    if (this.api === "silent" || subject.endsWith("OFFLINE")) return null;
     if (!this.hasLeader) return { type, error: { err_code: 10008 } };
-    if (!subject.endsWith("NAMES"))
-      return { type, config: { subjects: [this.streamSubject], no_ack: this.noAck } };
-    return { type, streams: this.api === "lists" && this.streamSubject !== "" ? ["T"] : null };
+    const own = this.api === "lists" ? this.streamSubject : "";
+    if (!subject.endsWith("NAMES")) {
+      if (own === "") return { type, error: { err_code: 10059 } };
+      return { type, config: { subjects: [own], no_ack: this.noAck } };
+    }
+    const asked = (JSON.parse(body) as { subject: Latin1 }).subject;
+    const streams = Object.entries({ T: own, OFFLINE: this.offlineSubject })
+      .filter(([, one]) => one !== "" && collide(one as Latin1, asked))
+      .map(([name]) => name);
+    return { type, total: streams.length, streams };
   }
 
   #store(message: Arrival): void {
+    if (this.#refusedIds.has(idOf(message)))
+      return message.reply?.({ stream: "T", seq: 0, duplicate: true });
     const duplicate = this.stream.has(idOf(message)) || undefined;
     const error = duplicate ? null : this.refuse(message);
     if (error === null) this.stream.set(idOf(message), message);
+    else if (this.remembersRefusedIds) this.#refusedIds.add(idOf(message));
     if (this.noAck) return;
     message.reply?.(
       error
@@ -155,14 +161,9 @@ export class SimulatedHub {
 }
 
 /** One connection. Positions count messages. */
-class Line implements Peer, HubLink {
-  readonly isNatsServer = true;
-  readonly isClustered: boolean;
-  readonly hasInbox: boolean;
+class Line extends PlainLink implements Peer {
   readonly isReady = true;
-  readonly obstacle = "no responders";
-  readonly hasJetStream: boolean;
-  readonly apiPrefix: string;
+  readonly obstacle = "";
   readonly hub: Hub;
   readonly up: (() => void)[] = [];
   readonly down: (() => void)[] = [];
@@ -175,6 +176,8 @@ class Line implements Peer, HubLink {
   #interest: readonly Latin1[];
 
   constructor(server: SimulatedHub, window: number) {
+    super();
+    this.isNatsServer = true;
     this.#server = server;
     this.#window = window;
     this.#interest = server.interest as Latin1[];
@@ -182,12 +185,12 @@ class Line implements Peer, HubLink {
     this.isClustered = server.isClustered;
     this.hasJetStream = server.hasJetStream;
     this.apiPrefix = server.hasJetStream ? "$JS.API." : "";
-    this.hub = new Hub(server.h.spool, this, server.h.host.now);
+    this.hub = server.h.spool.connect(this, () => this);
     this.hub.configure(["t.>" as Latin1]);
   }
 
-  get safeRate(): number {
-    return this.hub.safeRate;
+  get written(): number {
+    return this.position;
   }
 
   setInterest(subjects: readonly string[]): void {
@@ -199,23 +202,19 @@ class Line implements Peer, HubLink {
     }
   }
 
-  interest(): Iterable<Latin1> {
+  override interest(): Iterable<Latin1> {
     return this.#interest;
   }
 
-  mayRequest(): boolean {
-    return this.hasInbox;
-  }
-
-  request(subject: string, _body: string, id: number): void {
+  override request(subject: string, body: string, id: number): void {
     this.up.push(() => {
-      const answer = this.#server.serve(subject);
+      const answer = this.#server.serve(subject, body);
       if (answer !== null)
         this.down.push(() => this.hub.requests.answer(id, JSON.stringify(answer)));
     });
   }
 
-  mark(): () => boolean {
+  override mark(): () => boolean {
     const { asked } = this;
     return () => {
       if (this.answered <= asked) this.askToConfirm();
@@ -223,7 +222,7 @@ class Line implements Peer, HubLink {
     };
   }
 
-  log(level: "notice" | "warn", text: string): void {
+  override log(level: "notice" | "warn" | "error", text: string): void {
     this.#server.h.host.log(level, text);
   }
 
@@ -235,29 +234,20 @@ class Line implements Peer, HubLink {
   }
 
   judge(record: SpoolRecord): Verdict {
-    const isWanted = this.#interest.some((one) => isTextSubset(record.subject, one));
-    if (this.hub.needsAck(record)) return isWanted ? "wanted" : "blocked";
-    if (!isWanted) return "unwanted";
-    return this.hub.mustWait(false) ? "wait" : "wanted";
+    return this.#interest.some((one) => isTextSubset(record.subject, one)) ? "wanted" : "unwanted";
   }
 
-  send(record: SpoolRecord): Confirmation {
-    const { hub } = this;
+  send(record: SpoolRecord, kind: Reply): boolean {
     const { seq } = record;
-    const needsAck = hub.needsAck(record);
-    const isTrial = !needsAck && hub.isTrial(record);
     const reply = (body: unknown): void => {
       const bytes = utf8Bytes(JSON.stringify(body));
-      this.down.push(() => hub.answer(seq, bytes, 0, bytes.length));
+      this.down.push(() => this.hub.answer(seq, kind === "retry", bytes, 0, bytes.length));
     };
-    const message = { ...sentOf(record), reply: needsAck || isTrial ? reply : null };
+    const message = { ...sentOf(record), reply: kind === "none" ? null : reply };
     this.up.push(() => this.#server.receive(message));
     this.position++;
-    return needsAck ? BY_ACK : hub.sent(record, isTrial);
-  }
-
-  decide(record: SpoolRecord | null): Confirmation {
-    return this.hub.decide(record);
+    this.bytesWritten += record.size;
+    return true;
   }
 
   askToConfirm(): void {
@@ -269,9 +259,5 @@ class Line implements Peer, HubLink {
       this.confirmed = position;
     };
     this.up.push(() => this.down.push(pong));
-  }
-
-  missedAck(silent: readonly Latin1[]): void {
-    this.hub.missedAck(silent);
   }
 }

@@ -3,13 +3,7 @@ import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { utf8Bytes } from "../../src/core/index.ts";
-import {
-  assign,
-  BY_PONG,
-  readFolders,
-  type SpoolOwner,
-  SpoolQueue,
-} from "../../src/spool/index.ts";
+import { assign, readFolders, type SpoolOwner, SpoolQueue } from "../../src/spool/index.ts";
 import { folderName, MemoryDisk, SimulatedDisk } from "../../src/storage/index.ts";
 import { VirtualHost } from "../storage/virtual-host.ts";
 import { Harness, numbers } from "./harness.ts";
@@ -218,7 +212,7 @@ test("a read-only disk stops no forwarding, even while unwanted messages occupy 
   h.disk.isReadOnly = true;
   peer.send = () => {
     peer.sent.push({ subject: "a", header: "", body: "" });
-    return BY_PONG;
+    return true;
   };
   const bytes = new Uint8Array(1 << 20).fill(97);
   const ranges = { subjectStart: 0, subjectEnd: 1, replyStart: 0, replyEnd: 0, headerLength: 0 };
@@ -337,14 +331,13 @@ test("files of format version 1 open", () => {
   match(messages[1]?.header ?? "", /Colour: red\r\nNats-Msg-Id: /);
 });
 
-test("the peer's safe rate paces a backlog, unless rate is set", () => {
-  const sentInOneSecond = (rate: number): number => {
-    const h = filled({ rate }, 500);
-    const peer = h.connect("a");
-    peer.safeRate = 100;
+test("a backlog for a nats-server stream that cannot acknowledge is paced, unless rate is set", () => {
+  const sentIn100Millis = (rate: number): number => {
+    const h = filled({ rate }, 2000);
+    Object.assign(h.connect("a"), { isNatsServer: true, hasJetStream: true, window: 2000 });
     h.confirm();
-    h.advance(1000);
-    return Math.round(peer.sent.length / 100);
+    h.advance(100);
+    return Math.round(h.peer.sent.length / 500);
   };
-  deepEqual([0, 300].map(sentInOneSecond), [1, 3]);
+  deepEqual([0, 5000].map(sentIn100Millis), [2, 1]);
 });

@@ -76,3 +76,7 @@ function groupsOf(half: string): readonly number[] | null {
   }
   return groups;
 }
+
+/** Whether an address in its plain form belongs to this machine's loopback interface. */
+export const isLoopback = (address: string): boolean =>
+  address === "::1" || address.startsWith("127.");

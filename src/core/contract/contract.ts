@@ -89,6 +89,21 @@ export interface WireMeter {
   /** Estimates the size of one write after compression, without sending it. */
   compressedSize(frames: readonly Uint8Array[]): number;
   traffic(): WireTraffic;
+  /**
+   * The latest report on the socket's send queue, or null if there is none. A call also asks for a
+   * new report, which is ready about a second later.
+   */
+  sendQueue?(): SendQueueReport | null;
+}
+
+/** What the operating system knows about the output of a TCP connection. */
+export interface SendQueueReport {
+  /** The total bytes that the other end has acknowledged. */
+  readonly acknowledged: number;
+  /** TCP has repeated a packet and has had no answer yet. */
+  readonly isRetrying: boolean;
+  /** Another machine has acknowledged all output so far. */
+  readonly isDelivered: boolean;
 }
 
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */

@@ -81,6 +81,9 @@ export interface LeafOptions {
   /** A link whose backlog would take longer than this is too slow, and the policy applies. */
   maxLag: Millis;
   writeDeadline: Millis;
+  /** The user has not set these timeouts, so a slow line gets more time. */
+  adaptsWriteDeadline?: boolean;
+  adaptsAuthTimeout?: boolean;
   writeTimeout: WriteTimeout;
 }
 

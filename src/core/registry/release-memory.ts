@@ -20,7 +20,8 @@ const MAX_NAME = 128;
 export function releaseMemory(link: Link): void {
   const { leaf, route, server } = link;
   link.login.cookies = link.login.credentials = link.tls = link.user = link.peer = null;
-  link.codec = null;
+  link.codec = link.deadlines.moreTime = null;
+  if (link.paced !== null) link.paced.meter = null;
   link.label = shortened(link.label);
   if (route !== null) route.pendingConnect = null;
   if (leaf !== null) leaf.pendingInfo = null;
@@ -30,7 +31,7 @@ export function releaseMemory(link: Link): void {
   if (leaf === null) return;
   for (const name of ["remoteId", "remoteCluster", "remoteDomain", "remoteAccount"] as const)
     leaf[name] = shortened(leaf[name]);
-  leaf.peerKey = "";
+  leaf.peerKey = leaf.nameKey = "";
 }
 
 /** Replaces the permissions of a link that has left its account with shared ones that deny all. */

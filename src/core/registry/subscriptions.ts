@@ -1,6 +1,7 @@
 /** Adds links and subscriptions to accounts and removes them, updating the announced interest. */
 import { goQuote, latin1ToUtf8 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
+import { nameKeyOf } from "../model/link/leaf-state.ts";
 import { isOpen, type Link, Subscription, type SubscriptionNames } from "../model/link/link.ts";
 import type { OutputHost } from "../runtime/host.ts";
 import { sendError } from "../runtime/output/send.ts";
@@ -15,14 +16,22 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   if (listedIn !== null) account[listedIn].set(link.id, link);
   const { leaf } = link;
   if (leaf !== null) leaf.peerKey = `${leaf.remoteId} ${leaf.remoteAccount}`;
+  if (leaf?.solicited === false)
+    leaf.nameKey = nameKeyOf(leaf.remoteName, leaf.remoteCluster, leaf.remoteAccount);
   countPeer(link, 1);
   // Input that followed the CONNECT is now scheduled as this account's.
   if (engine.scheduler.current === link && engine.scheduler.deferredInput.mustDefer(link))
     link.parse.isDeferred = true;
 }
 
-function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
+function countPeer(link: Link, more: number): void {
+  const { leaf } = link;
+  const { leafPeers, leavesByName } = link.account;
   if (leaf === null) return;
+  const named = (leavesByName.get(leaf.nameKey) ?? []).filter((other) => other !== link);
+  if (more > 0 && leaf.nameKey !== "") named.push(link);
+  if (named.length > 0) leavesByName.set(leaf.nameKey, named);
+  else leavesByName.delete(leaf.nameKey);
   const count = (leafPeers.get(leaf.peerKey) ?? 0) + more;
   if (count > 0) leafPeers.set(leaf.peerKey, count);
   else leafPeers.delete(leaf.peerKey);

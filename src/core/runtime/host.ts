@@ -18,7 +18,7 @@ import type { Account } from "../model/account/account.ts";
 import type { Counters } from "../model/counters.ts";
 import type { TimerQueue } from "../contract/timer-queue.ts";
 import type { LimitName } from "../contract/limits.ts";
-import type { LoginCharge } from "../model/link/link-parts.ts";
+import type { LoginCharge, MoreTime } from "../model/link/link-parts.ts";
 import type { GatewayInterest } from "../model/interest/gateway-interest.ts";
 import type { MemberInterest } from "../model/interest/member-interest.ts";
 import type { Gateways } from "../model/link/gateway-state.ts";
@@ -45,6 +45,7 @@ interface SharedLimits {
   readonly preAuth: PreAuthLimit;
   readonly subscriptions: SubscriptionLimit;
   readonly logins: LoginLimit;
+  readonly loginPatience: { of(host: string, opened: Millis, timeout: Millis): MoreTime };
   /** Counts that a limit took effect, and logs it at a limited rate. */
   report(limit: LimitName, account: string): void;
   reportClose(link: Link, reason: ClosedState): void;

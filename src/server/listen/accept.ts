@@ -23,6 +23,7 @@ import {
   WebSocketHandshakeError,
 } from "../../transports/node/index.ts";
 import type { ProxyHeader, ServerTls, SocketWire } from "../../transports/node/index.ts";
+import type { Timeout } from "../../transports/timers.ts";
 import { inBackground } from "../background-errors.ts";
 import { now } from "../clock.ts";
 import { Connection, type ConnectionHub } from "../connection.ts";
@@ -33,6 +34,8 @@ export interface AcceptRules {
   readonly kind: WireKind;
   readonly tls: ServerTls | null;
   readonly tlsTimeout: number;
+  /** The peer may be a leaf node, and `tlsTimeout` is the default. */
+  readonly extendsTlsTimeout?: boolean;
   /** Whether a TLS listener also accepts connections without TLS. */
   readonly allowNonTls: boolean;
   readonly handshakeFirst: { readonly enabled: boolean; readonly fallback: number | null };
@@ -83,6 +86,22 @@ export function addressOf(wire: SocketWire): string {
   return `${host}:${wire.remotePort}`;
 }
 
+/** Extends a default timeout while a leaf node's handshake makes progress on a slow line. */
+export function patientTimeout(host: AcceptHost, wire: SocketWire, first: number): Timeout {
+  const more = host.hub.engine.limits.loginPatience.of(wire.remoteHost, now(), first);
+  // The bytes of an earlier step are no progress of this one.
+  const before = wire.tcpBytes("in");
+  return { first, more: () => more(now(), wire.tcpBytes("in") - before) };
+}
+
+export function tlsTimeoutOf(
+  host: AcceptHost,
+  wire: SocketWire,
+  { tlsTimeout, extendsTlsTimeout }: Pick<AcceptRules, "tlsTimeout" | "extendsTlsTimeout">,
+): Timeout {
+  return extendsTlsTimeout === true ? patientTimeout(host, wire, tlsTimeout) : tlsTimeout;
+}
+
 async function acceptSlowly(
   host: AcceptHost,
   connection: Connection,
@@ -98,7 +117,7 @@ async function acceptSlowly(
         wire.destroy();
         return;
       }
-      const state = await upgradeServerTls(wire, tls, rules.tlsTimeout);
+      const state = await upgradeServerTls(wire, tls, tlsTimeoutOf(host, wire, rules));
       if (isOpen(open(host, connection, rules, state))) wire.resume();
       return;
     }
@@ -110,7 +129,7 @@ async function acceptSlowly(
         host.throttle(link);
         return;
       }
-      const state = await upgradeServerTls(wire, tls, rules.tlsTimeout);
+      const state = await upgradeServerTls(wire, tls, tlsTimeoutOf(host, wire, rules));
       if (isOpen(link)) host.tlsEstablished(link, state);
     }
     if (isOpen(link)) wire.resume();

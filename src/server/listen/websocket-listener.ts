@@ -13,13 +13,20 @@ import {
   type WebSocketRequest,
   WebSocketHandshakeError,
 } from "../../transports/node/index.ts";
-import { addressOf, reportHandshakeLimit, type AcceptHost } from "./accept.ts";
+import {
+  addressOf,
+  patientTimeout,
+  reportHandshakeLimit,
+  tlsTimeoutOf,
+  type AcceptHost,
+} from "./accept.ts";
 import { Connection } from "../connection.ts";
 
 export interface WebSocketRules {
   readonly acceptor: WebSocketAcceptor;
   readonly tls: ServerTls | null;
   readonly tlsTimeout: number;
+  readonly extendsTlsTimeout?: boolean;
   readonly maxPayload: number;
   /** The names of the cookies that may replace fields of CONNECT. */
   readonly cookies: Pick<
@@ -41,7 +48,7 @@ export async function acceptWebSocket(
   host.unauthenticated.add(connection);
   if (rules.tls !== null) {
     try {
-      await upgradeServerTls(wire, rules.tls, rules.tlsTimeout);
+      await upgradeServerTls(wire, rules.tls, tlsTimeoutOf(host, wire, rules));
     } catch (error) {
       reportHandshakeLimit(host, error);
       const text = messageOf(error);
@@ -53,7 +60,9 @@ export async function acceptWebSocket(
   }
   let accepted: AcceptedWebSocket;
   try {
-    accepted = await rules.acceptor.accept(wire, rules.maxPayload);
+    accepted = await rules.acceptor.accept(wire, rules.maxPayload, (usual) =>
+      rules.acceptsLeaves ? patientTimeout(host, wire, usual) : usual,
+    );
   } catch (error) {
     reportHandshakeLimit(host, error);
     if (!(error instanceof WebSocketHandshakeError) || !error.logged) return;

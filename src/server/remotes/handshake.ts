@@ -3,7 +3,14 @@
  * upgrade. The link is already open, so that log lines can name it.
  */
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
-import { type ClosedState, type Link, type LogLevel, messageOf } from "../../core/index.ts";
+import {
+  type ClosedState,
+  type LineEstimate,
+  type Link,
+  type LogLevel,
+  messageOf,
+  type Millis,
+} from "../../core/index.ts";
 import type { TlsState } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { NO_HANDLER, type Wire } from "../../transports/wire.ts";
@@ -14,6 +21,8 @@ import type { Upgrade } from "../platform.ts";
 
 /** The upgrade times out this much before the wait for INFO, so that the log names the upgrade. */
 const UPGRADE_MARGIN = 20;
+/** Both directions of a handshake with a chain of certificates, and some repeated packets. */
+const TLS_BYTES = 12_000;
 
 const PROXY_TLS_MISMATCH =
   "TLS configuration mismatch: Hub requires TLS but leafnode remote is not configured for TLS. " +
@@ -38,6 +47,7 @@ export interface HandshakeHost {
 /** The parts of a remote that its handshakes use. */
 interface HandshakeRemote {
   readonly options: LeafRemoteOptions;
+  readonly line: LineEstimate;
   readonly dialler: {
     readonly currentUrl: ServerUrl;
     readonly needsTls: boolean;
@@ -54,6 +64,10 @@ export function isWebSocketUrl(url: ServerUrl): boolean {
 export function wantsTls({ options, dialler }: HandshakeRemote): boolean {
   const { scheme } = dialler.currentUrl;
   return options.tls !== null || scheme === "tls" || scheme === "wss" || dialler.needsTls;
+}
+
+function tlsTimeoutOf({ options, line }: HandshakeRemote): Millis {
+  return options.tls?.timeout ?? line.stepTime(TLS_TIMEOUT, TLS_BYTES);
 }
 
 export class Handshake {
@@ -145,8 +159,8 @@ export class Handshake {
   }
 
   async #startTls(link: Link): Promise<void> {
-    const { options, dialler } = this.#remote;
-    const timeoutMs = options.tls?.timeout ?? TLS_TIMEOUT;
+    const { dialler } = this.#remote;
+    const timeoutMs = tlsTimeoutOf(this.#remote);
     const state = await this.#upgrade.tls({ serverName: dialler.serverName, timeoutMs });
     this.#ownNotAfter = state.ownNotAfter;
     this.#host.tlsEstablished(link, state);
@@ -154,8 +168,10 @@ export class Handshake {
 
   /** Resolves with null if the upgrade failed. */
   async #startWebSocket(link: Link): Promise<Wire | null> {
-    const { options, dialler } = this.#remote;
+    const { options, dialler, line } = this.#remote;
     const url = dialler.currentUrl;
+    const { firstInfoTimeout, hasInfoTimeout } = options;
+    const timeout = hasInfoTimeout === true ? firstInfoTimeout : line.stepTime(firstInfoTimeout);
     try {
       const wire = await this.#upgrade.webSocket({
         host: joinHostPort(url.host, url.port),
@@ -163,7 +179,7 @@ export class Handshake {
         compression: options.wsCompression,
         noMasking: options.wsNoMasking,
         maxPayload: link.maxPayload,
-        timeoutMs: Math.max(1, options.firstInfoTimeout - UPGRADE_MARGIN),
+        timeoutMs: Math.max(1, timeout - UPGRADE_MARGIN),
       });
       link.deflate = wire.compression;
       const traits = `compression=${wire.compression} masking=${wire.masks}`;

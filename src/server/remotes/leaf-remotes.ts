@@ -1,7 +1,6 @@
 /** The leaf remotes of a server: adds and removes them, and finds the remote of a link. */
 import { type LeafRemoteOptions, remoteIdentity, remoteName } from "../../config/index.ts";
-import type { LeafState, Link } from "../../core/index.ts";
-import { queueMicrotask } from "../../transports/timers.ts";
+import type { Link } from "../../core/index.ts";
 import { StartError } from "../start-error.ts";
 import { credentialsFault, credentialsWarning } from "./credentials.ts";
 import { Remote, type RemoteHost } from "./remote.ts";
@@ -10,8 +9,6 @@ export class LeafRemotes {
   readonly all: Remote[] = [];
   readonly #host: RemoteHost;
   readonly #byLink = new Map<Link, Remote>();
-  /** The second login that reads the current permissions of a link. */
-  readonly #checks = new Map<Link, Remote>();
   #nextId = 1;
 
   constructor(host: RemoteHost) {
@@ -68,36 +65,11 @@ export class LeafRemotes {
     remote.stop("Client Closed", true);
   }
 
-  /** Logs in a second time, and replaces `link` if the permissions of a new link are better. */
-  redialIf(link: Link, isBetter: (fresh: LeafState) => boolean): void {
-    const remote = this.of(link);
-    const state = this.#checks.get(link)?.state;
-    if (remote === undefined || state === "connecting" || state === "handshake") return;
-    const urls = [remote.currentUrl, ...remote.options.urls];
-    const options = { ...remote.options, urls, noRandomize: true, ignoreDiscoveredServers: true };
-    const check: Remote = new Remote(0, options, this.#host, (own) => this.#byLink.set(own, check));
-    check.permissionsRead = () => {
-      const fresh = check.link?.leaf ?? null;
-      if (fresh === null || remote.link !== link || !isBetter(fresh)) return;
-      this.#host.log(
-        "notice",
-        link.label,
-        "The hub has changed the link's permissions; reconnecting",
-      );
-      queueMicrotask(() => remote.redial());
-    };
-    this.#checks.set(link, check);
-    check.start();
-  }
-
   /** Call this for every link that ends, of any kind. */
   closed(link: Link): void {
     const owner = this.#byLink.get(link);
     this.#byLink.delete(link);
     owner?.linkClosed(link);
-    const check = owner?.permissionsRead === undefined ? this.#checks.get(link) : owner;
-    this.#checks.delete(link);
-    if (check !== undefined) queueMicrotask(() => check.stop("Client Closed", true));
     if (link.leaf?.solicited === true) for (const remote of this.all) remote.otherLinkClosed(link);
   }
 }

@@ -5,6 +5,7 @@
 import {
   type LeafRemoteOptions,
   type Options,
+  type OptionsOrigin,
   remoteIdentity,
   type ServerUrl,
 } from "../../config/index.ts";
@@ -15,6 +16,8 @@ import {
   type DialState,
   type DialUrl,
   type BaseEngine,
+  isLoopback,
+  LineEstimate,
   type Link,
   messageOf,
   type Millis,
@@ -31,6 +34,8 @@ import type { Connector, Outgoing, LeafPlatform } from "../platform.ts";
 import { crossingFilter } from "../program/link-filter.ts";
 import { fetchSecrets, remoteCredentials, type Secrets } from "./credentials.ts";
 import { Handshake, type HandshakeHost, isWebSocketUrl, wantsTls } from "./handshake.ts";
+import { endingOf } from "./link-ending.ts";
+import { RefusalBackoff } from "./refusal-backoff.ts";
 import { Renewal } from "./renewal.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import { addWireTraffic, NO_WIRE_TRAFFIC } from "../../monitoring/link-bytes.ts";
@@ -47,6 +52,8 @@ export interface DialOptions extends Pick<
 export interface RemoteHost extends HandshakeHost {
   readonly platform: LeafPlatform;
   readonly options: DialOptions;
+  /** Tells which options were given. */
+  readonly origin?: OptionsOrigin | null;
   readonly engine: BaseEngine;
   readonly hub: ConnectionHub;
   readonly mqtt?: { denyList(account: string, subjects: readonly string[]): readonly string[] };
@@ -66,12 +73,12 @@ export class Remote {
   readonly rtts: number[] = [];
   /** Added through the library, so a reload keeps it. */
   addedByProgram = false;
-  /** Set if this remote only reads the hub's permissions. See `RemoteSpec.permissionsRead`. */
-  permissionsRead: (() => void) | undefined;
+  readonly line = new LineEstimate();
   readonly #host: RemoteHost;
   readonly #loop: DialLoop<ServerUrl>;
   readonly #linkOpened: (link: Link) => void;
   readonly #renewal: Renewal;
+  readonly #refusals: RefusalBackoff;
   #connector: Connector;
   #secrets: Secrets = {};
   #handshake: Handshake | null = null;
@@ -110,6 +117,10 @@ export class Remote {
         closeLink: () => this.redial(),
         failed: (error) => host.log("warn", "", `Cannot renew the login yet: ${messageOf(error)}`),
       },
+      host.platform.clock,
+    );
+    this.#refusals = new RefusalBackoff(
+      { readLogin: () => this.#readCredentials(), retry: () => this.retryIfRefused() },
       host.platform.clock,
     );
   }
@@ -219,6 +230,7 @@ export class Remote {
 
   /** Closes the link and stops dialling. Unless `final`, `start` can resume it. */
   stop(reason: ClosedState, final: boolean): void {
+    this.#refusals.reset();
     if (final) this.#loop.end();
     else this.#loop.stop();
     if (this.link !== null) this.#host.closeLink(this.link, reason);
@@ -258,6 +270,11 @@ export class Remote {
     if (this.link !== null) this.#host.closeLink(this.link, "Client Closed");
   }
 
+  /** The login may have changed, so a remote that the hub refuses dials at once. */
+  retryIfRefused(): void {
+    if (this.#refusals.reset() && this.state === "waiting") this.#loop.redial();
+  }
+
   needsTls(): void {
     this.dialler.needsTls = true;
   }
@@ -286,15 +303,21 @@ export class Remote {
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
     this.#trafficBefore = addTraffic(this.#trafficBefore, link);
+    const wire = this.#connection?.traffic() ?? NO_WIRE_TRAFFIC;
     this.#wireBefore = this.wireTraffic;
     this.#connection = null;
     const stated = link.leaf?.lastError || this.#handshake?.error;
     const rejection = stated || this.state === "up" ? "" : this.#handshake?.rejection();
     if (rejection)
       this.#host.log("error", link.label, `TLS leafnode handshake error: ${rejection}`);
-    const error = stated || rejection || (link.shutdown.reason ?? "");
+    const said = stated || rejection || (link.shutdown.reason ?? "");
+    const { error, kind } = endingOf(link, said, this.state === "up", this.#host.engine.now);
     this.#handshake = null;
-    this.#loop.down(error, link.leaf?.connectDelay ?? 0);
+    if (kind === "timeout") this.line.timedOut("handshake");
+    if (kind === "loss") this.#refusals.reset();
+    const backsOff = kind === "refusal" && this.options.hasReconnectMax !== true;
+    const pause = kind === "refusal" ? this.#refusals.refused(wire.in.wire + wire.out.wire) : 0;
+    this.#loop.down(error, Math.max(link.leaf?.connectDelay ?? 0, backsOff ? pause : 0));
     if (this.#renewal.linkClosed(error) && this.options.secrets !== undefined) this.#logInAgain();
   }
 
@@ -322,7 +345,7 @@ export class Remote {
       jitterMax,
       lossDelay: delay,
       lossJitter: 0,
-      retries: this.permissionsRead === undefined ? Infinity : 0,
+      retries: Infinity,
     };
   }
 
@@ -338,7 +361,17 @@ export class Remote {
     });
   }
 
+  #readCredentials(): string {
+    const { credentials } = this.options;
+    try {
+      return credentials === null ? "" : this.#host.platform.files.readCredentials(credentials);
+    } catch {
+      return "";
+    }
+  }
+
   #attempt(url: ServerUrl, signal: AbortSignal): void {
+    this.#refusals.stopWatching();
     this.#inBackground(this.#connect(url, signal), () => {
       // An internal error fails this attempt only.
       if (signal.aborted) return;
@@ -391,9 +424,23 @@ export class Remote {
     return this.#openConnection(url, signal);
   }
 
-  #openConnection(url: ServerUrl, signal: AbortSignal): Promise<Outgoing | null> {
-    const timeoutMs = this.options.dialTimeout ?? this.#host.options.leafnodes.dialTimeout;
-    return this.#connector.connect(url, { signal, timeoutMs });
+  async #openConnection(url: ServerUrl, signal: AbortSignal): Promise<Outgoing | null> {
+    const { options, origin, platform } = this.#host;
+    const { line } = this;
+    const usual = options.leafnodes.dialTimeout;
+    const isGiven = origin?.explicit.has("leafnodes.dialTimeout") === true;
+    const timeoutMs = this.options.dialTimeout ?? (isGiven ? usual : line.dialTime(usual));
+    const began = platform.clock.now();
+    try {
+      const outgoing = await this.#connector.connect(url, { signal, timeoutMs });
+      const now = platform.clock.now();
+      // A connection within this machine shows only how busy the machine is.
+      line.connected(isLoopback(outgoing?.wire.remoteHost ?? "") ? 1 : now - began, now);
+      return outgoing;
+    } catch (error) {
+      if (/timeout|timed out/.test(messageOf(error))) line.timedOut("dial");
+      throw error;
+    }
   }
 
   #logFailure(where: string, error: string): void {
@@ -451,11 +498,13 @@ export class Remote {
       compression: options.compression.mode,
       rttThresholds: options.compression.rttThresholds,
       firstInfoTimeout: options.firstInfoTimeout,
+      adaptsInfoTimeout: options.hasInfoTimeout !== true,
+      tlsTimeout: options.tls?.timeout ?? 0,
+      estimate: this.line,
       maxPending: options.maxPending,
       pendingPolicy: options.pendingPolicy,
       maxLag: options.maxLag,
       filter: options.filter && crossingFilter(options.filter),
-      permissionsRead: this.permissionsRead,
       tls: wantsTls(this),
       websocket: isWebSocketUrl(url),
       // Read when CONNECT is sent, because the credentials may have been rotated by then.

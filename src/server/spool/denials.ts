@@ -1,29 +1,31 @@
 /**
  * Notices when a hub lifts a denial that keeps messages in the spool. A hub applies new permissions
- * only to new links, and does not announce them. So the remote logs in a second time to read them,
- * and the link is replaced only if that helps. For a hub's own spool, `endRevokedLeaves` does it.
+ * only to new links, and does not announce them. So the remote reconnects now and then, at a moment
+ * when that loses nothing, and as often as the spool's budget allows. For a hub's own spool,
+ * `endRevokedLeaves` does it.
  */
-import type { Latin1, LeafState, Link, Millis } from "../../core/index.ts";
-import type { SpoolRecord } from "../../spool/index.ts";
-import { Inbox } from "./inbox.ts";
-import type { LinkOwner } from "./spool-link.ts";
+import type { Latin1, Millis } from "../../core/index.ts";
+import { RECONNECT_BYTES, type Spool, type SpoolRecord } from "../../spool/index.ts";
 
-/** A check follows after a quarter of the time that the denial has lasted, within these limits. */
-const MIN_INTERVAL: Millis = 3000;
+/** A reconnect follows after half the time that the denial has lasted, within these limits. */
+const MIN_INTERVAL: Millis = 5000;
 const MAX_INTERVAL: Millis = 300_000;
+/** Messages that are not spooled are lost during a reconnect, so it waits for a pause in those. */
+const QUIET_TIME: Millis = 2000;
+const MAX_WAIT_FOR_QUIET: Millis = 3_600_000;
 const MAX_SUBJECTS = 256;
 
 export class Denials {
-  readonly #owner: LinkOwner;
-  readonly #link: Link;
-  /** The last sequence of each denied subject. The key null stands for the inbox. */
+  readonly #spool: Spool;
+  /** The last sequence of each subject that this link denies. The key null stands for the inbox. */
   readonly #denied = new Map<Latin1 | null, number>();
-  #since: Millis = 0;
-  #checkAt: Millis = Infinity;
+  #since: Millis = Infinity;
+  #dueAt: Millis = Infinity;
+  #liveMessages = 0;
+  #quietSince: Millis = 0;
 
-  constructor(owner: LinkOwner, link: Link) {
-    this.#owner = owner;
-    this.#link = link;
+  constructor(spool: Spool) {
+    this.#spool = spool;
   }
 
   get isEmpty(): boolean {
@@ -34,29 +36,32 @@ export class Denials {
     const key = denied === "inbox" ? null : record.subject;
     if (this.#denied.size < MAX_SUBJECTS || this.#denied.has(key))
       this.#denied.set(key, record.seq);
-    if (this.#checkAt < Infinity) return;
-    this.#since = now;
-    this.#checkAt = now + MIN_INTERVAL;
+    if (this.#dueAt < Infinity) return;
+    this.#since = Math.min(this.#since, now);
+    this.#dueAt = now + Math.min(Math.max((now - this.#since) / 2, MIN_INTERVAL), MAX_INTERVAL);
   }
 
-  /** A spool with messages runs twice a second, so this needs no timer. */
-  run(now: Millis): void {
-    if (now < this.#checkAt) return;
-    const { spool, server } = this.#owner;
-    for (const [key, seq] of this.#denied) if (!spool.queue.has(seq)) this.#denied.delete(key);
-    const interval = Math.min(Math.max((now - this.#since) / 4, MIN_INTERVAL), MAX_INTERVAL);
-    this.#checkAt = this.#denied.size === 0 ? Infinity : now + interval;
-    if (this.#denied.size > 0) server.remotes.redialIf(this.#link, this.#isLifted);
+  /** A new link judges all messages again. */
+  linkEnded(): void {
+    if (this.#denied.size === 0) this.#since = Infinity;
+    this.#denied.clear();
+    this.#dueAt = Infinity;
   }
 
-  readonly #isLifted = (fresh: LeafState): boolean =>
-    [...this.#denied.keys()].some(
-      (key) => allows(fresh, key) && !allows(this.#link.leaf as LeafState, key),
-    );
-}
-
-function allows(leaf: LeafState, subject: Latin1 | null): boolean {
-  return subject === null
-    ? Inbox.of(leaf, () => 0) !== null
-    : leaf.sendFilter?.allows(subject) !== false;
+  /** Whether to reconnect now. `liveMessages` counts the link's messages that are not the spool's. */
+  isDue(now: Millis, liveMessages: number): boolean {
+    if (this.#dueAt === Infinity) return false;
+    if (liveMessages !== this.#liveMessages) this.#quietSince = now;
+    this.#liveMessages = liveMessages;
+    if (now < this.#dueAt) return false;
+    const { queue, memory, isSettled } = this.#spool;
+    for (const [key, seq] of this.#denied) if (!queue.has(seq)) this.#denied.delete(key);
+    if (this.#denied.size === 0) this.#since = this.#dueAt = Infinity;
+    const isQuiet = isSettled && now - this.#quietSince >= QUIET_TIME;
+    const isDue = this.#denied.size > 0 && (isQuiet || now - this.#dueAt > MAX_WAIT_FOR_QUIET);
+    if (!isDue || !memory.budget.allowsProbe) return false;
+    memory.budget.spend(RECONNECT_BYTES);
+    this.#dueAt = Infinity;
+    return true;
+  }
 }

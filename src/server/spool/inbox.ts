@@ -4,6 +4,7 @@
  *
  *     <seq>            the answer to a spooled message
  *     <seq>.<reply>    the same for a request, whose publisher also gets the answer
+ *     r<seq>…          both of these for a retry
  *     q<id>            the answer to one of the spool's own requests
  */
 import {
@@ -17,10 +18,10 @@ import {
   Slab,
 } from "../../core/index.ts";
 
-const [DOT, TILDE] = [46, 126];
+const [DOT, LOWER_R, TILDE] = [46, 114, 126];
 const RANDOM_LETTERS = 10;
-/** A sequence and a dot. */
-const SEQ_ROOM = 17;
+/** A letter, a sequence and a dot. */
+const SEQ_ROOM = 18;
 
 /** Whether the reply subject of a message is a spool's, on any server, and not a publisher's. */
 export function hasSpoolReply({ bytes, replyStart, replyEnd }: Message): boolean {
@@ -57,12 +58,13 @@ export class Inbox {
   }
 
   /** Builds a copy of `m` whose answers come to this inbox. */
-  withReply({ builder }: FeaturePort, m: Message, seq: number): Message {
+  withReply({ builder }: FeaturePort, m: Message, seq: number, isRetry: boolean): Message {
     const names =
       m.subjectEnd - m.subjectStart + this.bytes.length + SEQ_ROOM + m.replyEnd - m.replyStart;
     const slab = builder.begin(names, m.headerLength, m.size);
     let at = builder.endSubject(copyBytes(slab, 0, m, m.subjectStart, m.subjectEnd), m.hash);
     at = copyBytes(slab, at, this.#source, 0, this.bytes.length);
+    if (isRetry) slab.bytes[at++] = LOWER_R;
     // `putNumber` takes 31 bits.
     at =
       seq < 1e9

@@ -3,23 +3,18 @@ import {
   type BaseEngine,
   goQuote,
   hashBytes,
-  type Latin1,
   type LeafState,
   type Link,
   type Match,
   Message,
   type PacedOutput,
-  pendingLimit,
   type QueueGroup,
+  roomForRelay,
   subjectOf,
-  waitingFor,
 } from "../../core/index.ts";
 import {
-  BY_ACK,
-  BY_PONG,
-  type Confirmation,
-  type Hub,
   type Peer,
+  type Reply,
   type Spool,
   type SpoolRecord,
   type Verdict,
@@ -29,19 +24,13 @@ import { ByteWriter } from "../../storage/index.ts";
 import type { SpoolLink } from "./spool-link.ts";
 import type { SubjectPolicy } from "./wanted.ts";
 
-/** The most that waits behind a full window, and so in front of live traffic. */
-const MAX_WAITING_BYTES = 32 * 1024;
-const MAX_BATCH_BYTES = 1024 * 1024;
-
-const NO_INBOX = 'no acknowledgement could return, because the link may not receive "_INBOX.>"';
-const NO_STREAM = "no stream at the other end takes it now (no responders)";
+const WITHOUT_ID = "without Nats-Msg-Id, to fit max_payload";
 
 export class LinkPeer implements Peer {
   readonly link: Link;
   obstacle = "";
   readonly #shared: SpoolLink;
   readonly #spool: Spool;
-  readonly #hub: Hub;
   readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
@@ -51,7 +40,6 @@ export class LinkPeer implements Peer {
   readonly #lastSubject = new ByteWriter();
   #match: Match | null = null;
   #groups: QueueGroup[] | null = null;
-  #needsAck = false;
 
   constructor(shared: SpoolLink, spool: Spool, policy: SubjectPolicy, isUrgent: boolean) {
     this.#shared = shared;
@@ -59,19 +47,18 @@ export class LinkPeer implements Peer {
     this.#policy = policy;
     this.#isUrgent = isUrgent;
     this.link = shared.link;
-    this.#hub = shared.hub;
     this.#engine = shared.engine;
     this.#leaf = shared.leaf;
     this.#output = shared.output;
     this.#message.owned = true;
   }
 
-  get safeRate(): number {
-    return this.#hub.safeRate;
-  }
-
   get position(): number {
     return this.#output.position(this.link, this.#isUrgent);
+  }
+
+  get written(): number {
+    return this.#isUrgent ? this.#output.urgentHandedOver : this.#output.handedOver;
   }
 
   get asked(): number {
@@ -97,77 +84,39 @@ export class LinkPeer implements Peer {
   }
 
   room(): number {
-    const { link } = this;
-    if (!this.isReady) return 0;
-    const { shaper, window } = this.#output;
-    if (shaper !== null) return shaper.room(this.#isUrgent);
-    const { bytes, inFlight } = window;
-    // A little more than the window takes makes it grow.
-    const extra = Math.min(bytes / 4, MAX_WAITING_BYTES, pendingLimit(this.#engine, link) / 2);
-    const room = Math.ceil(Math.max(0, bytes - inFlight) + extra);
-    return Math.min(room, MAX_BATCH_BYTES) - waitingFor(link);
+    return this.isReady ? roomForRelay(this.#engine, this.link, this.#isUrgent) : 0;
   }
 
   judge(record: SpoolRecord): Verdict {
-    const hub = this.#hub;
-    const verdict = this.#judgeByLink(withRemainingExpiry(record, this.#spool.queue));
-    if (verdict === "blocked" || verdict === "unneeded") return verdict;
-    hub.now = this.#engine.now;
-    this.#needsAck = hub.needsAck(record);
-    if (this.#needsAck) return this.#judgeForStream(record, verdict);
-    if (verdict === "wanted") return hub.mustWait(this.#isUrgent) ? "wait" : verdict;
-    const isKept = verdict === "unwanted" && this.#spool.settings.noInterest === "keep";
-    this.obstacle = "";
-    return isKept || !hub.mayBeStored() ? verdict : "blocked";
+    return this.#judge(withRemainingExpiry(record, this.#spool.queue));
   }
 
-  send(record: SpoolRecord): Confirmation {
+  send(record: SpoolRecord, reply: Reply): boolean {
     const shared = this.#shared;
-    const isTrial = !this.#needsAck && this.#hub.isTrial(record);
-    const asksForAck = this.#needsAck || isTrial;
-    const m = asksForAck
-      ? shared.useInbox().withReply(shared.port, this.#message, record.seq)
-      : this.#message;
-    if (m.size > shared.largest) shared.largest = m.size;
-    shared.isSending = true;
+    const m =
+      reply === "none"
+        ? this.#message
+        : shared
+            .useInbox(reply)
+            .withReply(shared.port, this.#message, record.seq, reply === "retry");
+    shared.sending = record;
     shared.sendsUrgent = this.#isUrgent;
     try {
-      // No stream will see a message that the remote's filter drops.
-      if (shared.port.forward(this.link, m, this.#match as Match, this.#groups) === 0)
-        return BY_PONG;
+      const isSent = shared.port.forward(this.link, m, this.#match as Match, this.#groups) > 0;
+      if (isSent) shared.ownMessages++;
+      return isSent;
     } finally {
-      shared.isSending = shared.sendsUrgent = false;
-      if (asksForAck) m.release();
+      shared.sending = null;
+      shared.sendsUrgent = false;
+      if (reply !== "none") m.release();
     }
-    if (isTrial || record.replyEnd !== 0) this.askToConfirm(true);
-    return this.#needsAck ? BY_ACK : this.#hub.sent(record, isTrial);
-  }
-
-  decide(record: SpoolRecord | null): Confirmation {
-    return this.#hub.decide(record);
   }
 
   askToConfirm(atOnce: boolean): void {
     this.#shared.askToConfirm(atOnce && !this.#isUrgent);
   }
 
-  missedAck(silent: readonly Latin1[]): void {
-    this.#hub.missedAck(silent);
-  }
-
-  /** A stream has no interest while it has no leader, so `no_interest` does not apply. */
-  #judgeForStream(record: SpoolRecord, verdict: Verdict): Verdict {
-    if (!this.#shared.hasInbox) {
-      this.#shared.denials.add(record, "inbox", this.#engine.now);
-      return this.#blocked("error", NO_INBOX);
-    }
-    if (verdict === "wanted") return verdict;
-    this.#hub.missedAck();
-    return this.#blocked("warn", NO_STREAM);
-  }
-
-  /** Judges by the link's permissions, limits and interest. */
-  #judgeByLink(record: SpoolRecord): Verdict {
+  #judge(record: SpoolRecord): Verdict {
     const { link } = this;
     const { sendFilter, quietSend } = this.#leaf;
     const m = this.#point(record);
@@ -179,15 +128,16 @@ export class LinkPeer implements Peer {
     if (!isPermitted) {
       if (record.isReserved && this.#policy.isUnneeded(link, record.subject)) return "unneeded";
       this.#shared.denials.add(record, "subject", this.#engine.now);
-      return this.#blocked("error", "the link's permissions do not allow it");
+      return this.#blocked("the link's permissions do not allow it");
     }
     const limit = this.#shared.maxPayload;
     if (link.headers && record.size > limit && record.addedBytes > 0) {
       this.#point(record.withoutId());
-      if (m.size <= limit) this.#log("warn", "sends", "without Nats-Msg-Id, to fit max_payload");
+      if (m.size <= limit && this.#shared.isNews(WITHOUT_ID))
+        this.#shared.log("warn", `sends a message on ${goQuote(this.#subject())} ${WITHOUT_ID}`);
     }
     if (m.size - (link.headers ? 0 : m.headerLength) > limit) {
-      return this.#blocked("error", `it is above the other end's max_payload of ${limit}`);
+      return this.#blocked(`it is above the other end's max_payload of ${limit}`);
     }
     this.#match = match;
     this.#groups = null;
@@ -215,16 +165,9 @@ export class LinkPeer implements Peer {
   readonly #isBehindLink = (sub: { readonly link: Link }): boolean => sub.link === this.link;
   readonly #subject = (): ReturnType<typeof subjectOf> => subjectOf(this.#message);
 
-  #blocked(level: "warn" | "error", why: string): Verdict {
+  #blocked(why: string): Verdict {
     this.obstacle = why;
-    this.#log(level, "keeps", `but cannot send it: ${why}`);
     return "blocked";
-  }
-
-  /** Each kind of problem is logged once per link. */
-  #log(level: "warn" | "error", verb: string, problem: string): void {
-    if (!this.#shared.isNews(problem)) return;
-    this.#shared.log(level, `${verb} a message on ${goQuote(this.#subject())} ${problem}`);
   }
 
   /** A record holds a whole frame, so the message is routed in place. */

@@ -13,6 +13,7 @@ import {
   LeafState,
   Link,
   type Message,
+  type Millis,
   originOf,
   type QueueGroup,
   type Relay,
@@ -21,6 +22,7 @@ import {
 } from "../../core/index.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
 import type { Spool, SpoolSettings, SpoolState } from "../../spool/index.ts";
+import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { LinkPeer } from "./link-peer.ts";
 import { Selection } from "./selection.ts";
@@ -28,7 +30,7 @@ import type { SpoolServer } from "./slot.ts";
 import { type LearnedLimits, type LinkOwner, SpoolLink } from "./spool-link.ts";
 import type { WantedSpool } from "./wanted.ts";
 
-const noLimits = (): LearnedLimits => ({ maxPayload: Infinity, refusesRequests: false });
+const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
 export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
 
@@ -44,6 +46,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   readonly server: SpoolServer;
   readonly host: ServerSpoolHost;
   readonly spool: Spool;
+  readonly denials: Denials;
   /** The spool's folder, or "" in memory. */
   readonly path: string;
   wanted: WantedSpool;
@@ -77,6 +80,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.server = server;
     this.host = host;
     this.spool = spool;
+    this.denials = new Denials(spool);
     this.path = path;
     this.wanted = wanted;
     this.#selection = new Selection(wanted);
@@ -100,8 +104,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get state(): SpoolState {
-    const { state } = this.spool;
-    return { ...state, refusal: state.refusal || (this.#peer?.hub.refusal ?? "") };
+    return this.spool.state;
   }
 
   get label(): string {
@@ -121,7 +124,12 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get isSending(): boolean {
-    return this.#peer?.isSending === true;
+    return this.#peer !== null && this.#peer.sending !== null;
+  }
+
+  get sendingAge(): Millis {
+    const record = this.#peer?.sending ?? null;
+    return record === null ? 0 : this.spool.queue.ageOf(record);
   }
 
   get sendsUrgent(): boolean {
@@ -129,7 +137,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get keepsDenied(): boolean {
-    return this.#peer?.denials.isEmpty === false;
+    return !this.denials.isEmpty;
   }
 
   replaces(subject: Latin1): boolean {
@@ -163,7 +171,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
         receive,
       });
     });
-    this.#peer?.hub.configure(options.subjects.map(utf8ToLatin1));
+    this.spool.hub?.configure(options.subjects.map(utf8ToLatin1));
     this.#announce();
   }
 
@@ -177,20 +185,21 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.wake();
     const { options, policy } = this.wanted;
     const shared = (this.#peer = new SpoolLink(this, link));
-    shared.hub.configure(options.subjects.map(utf8ToLatin1));
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
-    this.spool.connect((isUrgent) => new LinkPeer(shared, this.spool, policy, isUrgent));
+    const peerOf = (isUrgent: boolean): LinkPeer =>
+      new LinkPeer(shared, this.spool, policy, isUrgent);
+    this.spool.connect(shared, peerOf).configure(options.subjects.map(utf8ToLatin1));
   }
 
   /** `reason` is given if the link has closed. */
   disconnect(reason?: ClosedState): void {
     const peer = this.#peer;
     if (peer === null) return;
+    peer.close(reason);
     this.spool.disconnect();
     this.#peer = null;
     this.wake();
-    peer.close(reason);
     peer.leaf.relay = null;
     this.#announce();
   }
@@ -229,7 +238,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   subscribed(subject: Latin1, queue: Latin1): void {
     // Inboxes come and go all the time, and each could start a rescan.
     if (subject.startsWith("_INBOX.") && !this.covers(subject)) return;
-    if (queue === "") this.#peer?.hub.subscribed(subject);
+    if (queue === "") this.spool.hub?.subscribed(subject);
     this.reconsider(subject);
   }
 

@@ -14,9 +14,16 @@ import {
   type SubjectFilter,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import { hasAt, Hub, type HubLink, type Spool } from "../../spool/index.ts";
+import {
+  hasAt,
+  type HubLink,
+  type Reply,
+  type Spool,
+  type SpoolRecord,
+} from "../../spool/index.ts";
 import { textOf } from "../../storage/index.ts";
-import { Denials } from "./denials.ts";
+import { queueMicrotask } from "../../transports/timers.ts";
+import type { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { Inbox } from "./inbox.ts";
 import type { SpoolServer } from "./slot.ts";
@@ -26,12 +33,12 @@ const MIN_PAYLOAD_FOR_ACKS = 512;
 const MIN_PAYLOAD_FOR_REQUESTS = 16 * 1024;
 const MAX_REQUEST_BYTES = 256;
 const INBOX_WAIT: Millis = 1000;
-const [ZERO, NINE, LOWER_Q] = [48, 57, 113];
+const [ZERO, NINE, LOWER_Q, LOWER_R] = [48, 57, 113, 114];
+const NO_INBOX = 'no acknowledgement could return, because the link may not receive "_INBOX.>"';
+const AT_LIMIT = "gets no acknowledgements: the link has reached its subscription limit";
 
 /** What the closing of earlier links has revealed about the peer. A reload resets it. */
 export interface LearnedLimits {
-  /** A `max_payload` that the peer did not announce, but closed a link for. */
-  maxPayload: number;
   /** One of the spool's own requests, or its answer, may have closed a link. */
   refusesRequests: boolean;
 }
@@ -42,6 +49,7 @@ export interface LinkOwner {
   readonly spool: Spool;
   readonly label: string;
   readonly learned: LearnedLimits;
+  readonly denials: Denials;
 }
 
 export class SpoolLink implements HubLink {
@@ -50,12 +58,13 @@ export class SpoolLink implements HubLink {
   readonly link: Link;
   readonly leaf: LeafState;
   readonly output: PacedOutput;
-  readonly hub: Hub;
   readonly denials: Denials;
-  isSending = false;
+  /** The message that is being passed to the link. */
+  sending: SpoolRecord | null = null;
   sendsUrgent = false;
-  /** The size of the largest message sent. */
-  largest = 0;
+  /** The link's messages in both directions that are the spool's, and the size of the incoming ones. */
+  ownMessages = 0;
+  #ownBytesIn = 0;
   readonly #owner: LinkOwner;
   readonly #logged = new Set<string>();
   #inbox: Inbox | null = null;
@@ -72,13 +81,12 @@ export class SpoolLink implements HubLink {
     this.link = link;
     this.leaf = link.leaf as LeafState;
     this.output = link.paced as PacedOutput;
-    this.hub = new Hub(owner.spool, this, this.engine.now);
-    this.denials = new Denials(owner, link);
+    this.denials = owner.denials;
     this.#readRules();
   }
 
   get isNatsServer(): boolean {
-    return !this.output.window.trusted;
+    return this.leaf.peerKind === "nats-server";
   }
 
   get hasJetStream(): boolean {
@@ -87,6 +95,38 @@ export class SpoolLink implements HubLink {
 
   get isClustered(): boolean {
     return this.leaf.solicited && this.leaf.remoteCluster !== "";
+  }
+
+  /** A server without a cluster may announce its own name as its cluster's. */
+  get serverFilter(): object {
+    const { remoteName, remoteCluster } = this.leaf;
+    const isAlone = remoteCluster === "" || remoteCluster === remoteName;
+    return {
+      ...(isAlone ? { server_name: remoteName } : { cluster: remoteCluster }),
+      exact_match: true,
+    };
+  }
+
+  get roundTrip(): Millis {
+    return this.output.line.roundTrip;
+  }
+
+  get answerTime(): Millis {
+    return this.output.line.answerTime;
+  }
+
+  get bytesWritten(): number {
+    return this.output.meter?.written ?? this.link.outBytes;
+  }
+
+  /** Only Frond lets a PONG overtake the messages that wait for a link. */
+  get bytesAheadOfAnswers(): number {
+    return this.isNatsServer ? 0 : this.link.inBytes - this.#ownBytesIn;
+  }
+
+  get inboxProblem(): string {
+    if (this.#inboxState === "refused") return `the spool ${AT_LIMIT}`;
+    return this.#inbox === null ? NO_INBOX : "";
   }
 
   /** With `confirm: stream`, a refused inbox is still tried, because nothing else could be sent. */
@@ -106,14 +146,15 @@ export class SpoolLink implements HubLink {
   }
 
   get maxPayload(): number {
-    const announced = this.leaf.peerMaxPayload || this.engine.options.maxPayload;
-    return Math.min(announced, this.#owner.learned.maxPayload);
+    return this.leaf.peerMaxPayload || this.engine.options.maxPayload;
   }
 
   /** Call it only if `hasInbox`. The first use announces it, so that other links pay nothing. */
-  useInbox(): Inbox {
+  useInbox(reply: Reply = "first"): Inbox {
     const inbox = this.#inbox as Inbox;
     if (this.#inboxState === "unused") this.#openInbox();
+    // The link may have room for another subscription by now.
+    else if (this.#inboxState === "refused" && reply === "retry") this.#announceInbox(true);
     return inbox;
   }
 
@@ -146,6 +187,10 @@ export class SpoolLink implements HubLink {
     };
   }
 
+  needsInbox(record: SpoolRecord): void {
+    this.denials.add(record, "inbox", this.engine.now);
+  }
+
   askToConfirm(atOnce: boolean): void {
     this.port.confirmMessages(this.link, atOnce);
   }
@@ -173,9 +218,12 @@ export class SpoolLink implements HubLink {
     this.#inboxState = "working";
     let at = m.subjectStart + inbox.bytes.length;
     const isOfRequest = bytes[at] === LOWER_Q;
+    const isOfRetry = bytes[at] === LOWER_R;
+    this.ownMessages++;
+    this.#ownBytesIn += m.size;
     let id = 0;
     for (
-      at += Number(isOfRequest);
+      at += Number(isOfRequest || isOfRetry);
       (bytes[at] as number) >= ZERO && (bytes[at] as number) <= NINE;
       at++
     ) {
@@ -183,35 +231,46 @@ export class SpoolLink implements HubLink {
     }
     const start = m.payloadStart + m.headerLength;
     const end = m.payloadStart + m.size;
-    this.hub.now = this.engine.now;
+    const { hub } = this.#owner.spool;
+    if (hub === null) return null;
+    hub.now = this.engine.now;
     if (isOfRequest) {
       if (id === this.#unanswered) this.#unanswered = 0;
-      this.hub.requests.answer(id, textOf(bytes.subarray(start, end)));
-    } else this.hub.answer(id, bytes, start, end);
+      hub.requests.answer(id, textOf(bytes.subarray(start, end)));
+    } else hub.answer(id, isOfRetry, bytes, start, end);
     return at + 1 < subjectEnd ? this.#forPublisher(m, at + 1) : null;
   }
 
   run(): void {
-    const { leaf, engine } = this;
+    const { leaf, link, engine } = this;
+    const { spool, server } = this.#owner;
     if (leaf.sendFilter !== this.#sendFilter || leaf.receiveFilter !== this.#receiveFilter) {
       this.#readRules();
-      this.#owner.spool.reconsiderAll();
+      spool.hub?.rulesChanged();
+      spool.review("rules");
     }
-    this.hub.run(engine.now);
-    this.denials.run(engine.now);
+    spool.run();
+    // A spool with messages runs twice a second, so this needs no timer.
+    const remote = this.denials.isEmpty ? undefined : server.remotes.of(link);
+    if (remote === undefined || !this.denials.isDue(engine.now, this.#liveMessages)) return;
+    this.log("notice", "reconnects to learn whether the hub still denies its messages");
+    queueMicrotask(() => remote.link === link && remote.redial());
   }
 
-  /** `reason` is given if the link has closed. */
+  /** Call it before the spool disconnects. `reason` is given if the link has closed. */
   close(reason?: ClosedState): void {
-    const { learned } = this.#owner;
+    const { learned, spool } = this.#owner;
     const { lastError } = this.leaf;
     if (this.#inboxState !== "unused") this.#announceInbox(false);
     const isViolation =
       reason === "Maximum Message Payload Exceeded" || /violation/i.test(lastError);
     if (isViolation && this.#unanswered > 0) learned.refusesRequests = true;
-    // An account's limit is not in INFO. Without this, one message would close every new link.
-    if (/maximum payload/i.test(lastError) && this.largest > 0)
-      learned.maxPayload = this.largest - 1;
+    if (/maximum payload/i.test(lastError)) spool.hub?.payloadExceeded(this.#liveMessages > 0);
+    this.denials.linkEnded();
+  }
+
+  get #liveMessages(): number {
+    return this.link.inMsgs + this.link.outMsgs - this.ownMessages;
   }
 
   #readRules(): void {
@@ -227,10 +286,12 @@ export class SpoolLink implements HubLink {
   #openInbox(): void {
     this.#inboxState = "announced";
     this.#announceInbox(true);
-    this.hub.requests.timeout(INBOX_WAIT, () => {
+    const { spool } = this.#owner;
+    spool.hub?.requests.timeout(INBOX_WAIT, () => {
       if (this.#inboxState === "working" || !/maximum subscr/i.test(this.leaf.lastError)) return;
       this.#inboxState = "refused";
-      this.log("warn", "gets no acknowledgements: the link has reached its subscription limit");
+      this.log("warn", AT_LIMIT);
+      spool.review("decided");
     });
   }
 

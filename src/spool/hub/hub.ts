@@ -1,66 +1,120 @@
-/** HOT PATH. Chooses what confirms each message on one link: a stream's acknowledgement or a PONG. */
-import { collide, goQuote, type Latin1, type Millis } from "../../core/index.ts";
-import type { SpoolRecord } from "../record.ts";
-import { BY_ACK, BY_PONG, type Confirmation, UNDECIDED } from "../sending/peer.ts";
-import type { Spool } from "../spool.ts";
+/**
+ * HOT PATH. Decides what confirms each message on one link: a stream's acknowledgement or a PONG.
+ * All such decisions are made in this folder. The link supplies only transport and interest.
+ */
+import { collide, goQuote, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import type { Subjected } from "../patterns.ts";
+import type { SpoolQueue } from "../queue.ts";
+import { SpoolRecord } from "../record.ts";
+import {
+  BY_ACK,
+  BY_PONG,
+  type Confirmation,
+  type Peer,
+  type Refusal,
+  UNDECIDED,
+  type Verdict,
+} from "../sending/peer.ts";
+import type { SpoolSettings } from "../types.ts";
+import { Budget } from "./budget.ts";
+import type { HubLink } from "./hub-link.ts";
+import { MessageIds } from "./message-ids.ts";
+import { PayloadLimit } from "./payload-limit.ts";
 import { domainOf, readPublishAck } from "./publish-ack.ts";
-import { type HubLink, Requests } from "./requests.ts";
+import { Requests } from "./requests.ts";
+import { Bypassed, FORGET_AFTER, type Silence, SilentSubjects } from "./silent-subjects.ts";
 import type { StoredSubjects } from "./stored-subjects.ts";
+import { type Finding, StreamApi, type StreamFacts, UNKNOWN } from "./stream-api.ts";
 import { type LookupOwner, StreamLookup } from "./stream-lookup.ts";
 import { SubscriberPacer } from "./subscriber-pacer.ts";
 import { Trials } from "./trials.ts";
 
 /** Messages per second of a backlog for a nats-server stream that cannot acknowledge. */
 const FALLBACK_RATE = 10_000;
-/**
- * A new stream on a subject that already has a subscriber brings no new interest. So lookups are
- * repeated while messages flow, at intervals that grow with the age of the link.
- */
-const MIN_REFRESH: Millis = 5000;
-const MAX_REFRESH: Millis = 300_000;
-/** The lookups that new interest may cause between two regular ones. */
-const MAX_EXTRA_LOOKUPS = 8;
-const DOMAIN_API = /^\$JS\.[^.]+\.API\./;
+/** A handshake with TLS and a credentials file, with its packet headers. */
+export const RECONNECT_BYTES = 10_000;
+const MAX_VERIFY_DELAY: Millis = 3_600_000;
 const UNAVAILABLE =
   "messages until the hub can say which streams store them: JetStream is unavailable (no leader)";
-const SILENT = "none has answered for minutes; set confirm: stream to keep such messages";
+const NO_STREAM = "no stream at the other end takes it now (no responders)";
+const NO_ANSWER = "no stream acknowledges it (no responders, or no leader)";
+
+/** What a spool has learned about the other end, and keeps from link to link. */
+export class HubMemory {
+  readonly budget: Budget;
+  readonly payload = new PayloadLimit();
+  readonly ids = new MessageIds();
+  readonly bypassed = new Bypassed();
+
+  constructor(now: Millis) {
+    this.budget = new Budget(now);
+  }
+}
+
+/** `decided`: more is known about streams. `forgotten`: one is gone. `rules`: the permissions. */
+export type Change = "decided" | "forgotten" | "rules";
+
+export interface HubOwner {
+  readonly queue: SpoolQueue;
+  readonly settings: SpoolSettings;
+  readonly stored: StoredSubjects;
+  readonly memory: HubMemory;
+  /** Whether every message that can be sent now has been. */
+  readonly isCaughtUp: boolean;
+  answer(seq: number, refusal: Refusal | null, isOfRetry: boolean): void;
+  review(change: Change): void;
+}
+
+/** How the message that was judged last is confirmed. `bypass` is a PONG, with a reply subject. */
+type Method = "ack" | "undecided" | "bypass" | "pong";
 
 export class Hub implements LookupOwner {
   readonly link: HubLink;
   readonly requests: Requests;
+  readonly api = new StreamApi(this);
+  readonly budget: Budget;
   readonly stored: StoredSubjects;
   subjects: readonly Latin1[] = [];
   now: Millis;
-  readonly #spool: Spool;
+  /** The cause of the last `blocked` verdict, or "" if it is not worth reporting. */
+  obstacle = "";
+  /** That verdict may change at the next `review`. */
+  mayReconsider = false;
+  readonly #spool: HubOwner;
+  readonly #memory: HubMemory;
   readonly #lookup = new StreamLookup(this);
-  readonly #trials = new Trials(this);
+  readonly #trials: Trials;
+  readonly #silent: SilentSubjects;
   readonly #pacer: SubscriberPacer | null;
+  readonly #record = new SpoolRecord();
   readonly #startedAt: Millis;
-  #refreshAt: Millis = 0;
-  #hasNewInterest = true;
-  #extraLookups = 0;
-  /** There is a sign of JetStream at or behind the hub, whatever its API says. */
-  #mayHideStreams = false;
-  /** A trial was sent during the running lookup, when its stream may have had no leader. */
-  #hasEarlyTrial = false;
-  /** A message without interest was kept for the running lookup. */
-  #hasKept = false;
-  #wasUnavailable = false;
-  /** A silent stream was forgotten, and may return without new interest. */
-  #hasGivenUp = false;
+  /** The message that was judged last, in the form in which it is sent. */
+  #judged = this.#record;
+  #method: Method = "pong";
+  #written: number;
+  /** A subject of a known stream that has no interest, and when to ask whether the stream exists. */
+  #unserved: Latin1 | null = null;
+  #verifyAt: Millis = 0;
+  #isSteppingPayload = false;
 
-  constructor(spool: Spool, link: HubLink, now: Millis) {
+  constructor(spool: HubOwner, link: HubLink, now: Millis) {
     this.#spool = spool;
+    this.#memory = spool.memory;
     this.link = link;
-    this.stored = spool.stored;
-    this.requests = new Requests(link);
     this.now = this.#startedAt = now;
+    this.stored = spool.stored;
+    this.budget = spool.memory.budget;
+    this.requests = new Requests(link, this.budget);
+    this.#trials = new Trials(this);
+    this.#silent = new SilentSubjects(this, spool.memory.bypassed);
     this.#pacer = link.isNatsServer ? new SubscriberPacer(this) : null;
+    this.#written = link.bytesWritten;
+    spool.memory.payload.linkChanged();
   }
 
   /** Why messages that were sent are not confirmed, or "". */
   get refusal(): string {
-    return this.#lookup.isUnavailable && this.#spool.queue.count > 0 ? UNAVAILABLE : "";
+    return this.#isUnavailable && this.#spool.queue.count > 0 ? UNAVAILABLE : "";
   }
 
   /** A nats-server drops what exceeds a stream's queue, and only acknowledgements show its length. */
@@ -71,145 +125,268 @@ export class Hub implements LookupOwner {
     return isBlind ? FALLBACK_RATE : 0;
   }
 
+  /** Whether undecided subjects will stay so for a while. */
+  get isDecisionFar(): boolean {
+    return this.#lookup.state === "paused";
+  }
+
   /** Sets the spool's subjects, at the start and at each reload. */
   configure(subjects: readonly Latin1[]): void {
     this.subjects = subjects;
-    this.#hasNewInterest = true;
+    this.rulesChanged();
     for (const subject of this.link.interest()) this.subscribed(subject);
   }
 
+  /** The link's permissions have changed. */
+  rulesChanged(): void {
+    this.#lookup.reset();
+  }
+
   subscribed(subject: Latin1): void {
-    this.#mayHideStreams ||= DOMAIN_API.test(subject);
-    if (!this.#isSpooled(subject)) return;
-    this.#hasNewInterest = true;
-    this.#trials.add([subject]);
-  }
-
-  needsAck(record: SpoolRecord): boolean {
-    const { confirm } = this.#spool.settings;
-    if (confirm !== "auto") return confirm === "stream";
-    return this.stored.all.match(record) && this.link.hasInbox;
-  }
-
-  /** Whether a message that needs no acknowledgement must wait. It starts the lookups that are due. */
-  mustWait(isUrgent: boolean): boolean {
-    if (!this.#isAuto) return false;
-    if (this.#hasNewInterest || this.now >= this.#refreshAt) this.#refresh();
-    if (this.#lookup.isAwaited) return true;
-    return !isUrgent && (this.#trials.isAwaited || this.#pacer?.isFull === true);
-  }
-
-  /** Whether a message without interest may belong to a stream that has no leader now. */
-  mayBeStored(): boolean {
-    this.mustWait(false);
-    this.#hasKept ||= this.#lookup.isUndecided;
-    return this.#lookup.isUndecided;
-  }
-
-  /** Whether a message that needs no acknowledgement should ask for one. */
-  isTrial(record: SpoolRecord): boolean {
-    const mayHaveStreams = this.#mayHideStreams || this.#lookup.isAnswered;
-    return mayHaveStreams && this.#isAuto && this.link.hasInbox && this.#trials.isDue(record);
-  }
-
-  /** A message that needs no acknowledgement was sent. */
-  sent(record: SpoolRecord, isTrial: boolean): Confirmation {
-    if (!this.#isAuto) return BY_PONG;
-    this.#pacer?.sent(record.end - record.subjectStart);
-    if (isTrial) {
-      this.#trials.sent(record);
-      this.#hasEarlyTrial ||= this.#lookup.isUndecided;
-    }
-    return isTrial || this.#lookup.isUndecided ? UNDECIDED : BY_PONG;
-  }
-
-  decide(record: SpoolRecord | null): Confirmation {
-    if (this.#spool.settings.confirm === "stream") return BY_ACK;
-    if (record === null ? !this.stored.all.isEmpty : this.needsAck(record)) return BY_ACK;
-    return this.#isAuto && (this.#lookup.isUndecided || this.#trials.isOpen) ? UNDECIDED : BY_PONG;
-  }
-
-  /** Takes an answer to the message `seq`. Its body is `bytes[start, end)`. */
-  answer(seq: number, bytes: Uint8Array, start: number, end: number): void {
-    const refusal = readPublishAck(bytes, start, end);
-    if (refusal === undefined) return;
-    if (this.#trials.has(seq)) this.#trials.answered(seq, domainOf(bytes.subarray(start, end)));
-    this.#spool.answer(seq, refusal, this.now);
-  }
-
-  /**
-   * A known stream does not answer. If the API cannot tell whether it still exists, its `silent`
-   * subjects are forgotten, because their subscribers would otherwise never get another message.
-   */
-  missedAck(silent?: readonly Latin1[]): void {
-    if (!this.#isAuto) return;
-    const { isAnswered, isUnavailable } = this.#lookup;
-    if (silent !== undefined && !isUnavailable) {
-      const listed = isAnswered ? [] : this.stored.forget("listed", silent);
-      for (const subject of [...listed, ...this.stored.forget("acked", silent)]) {
-        this.link.log("warn", `no longer waits for a stream on ${goQuote(subject)}: ${SILENT}`);
-        this.#hasGivenUp = this.#mayHideStreams = true;
-      }
-    }
-    if (this.now >= this.#refreshAt) this.#refresh();
-  }
-
-  lookedUp(hasForgotten: boolean): void {
-    if (hasForgotten || this.#hasKept) this.#spool.reconsiderAll();
-    if (this.#hasEarlyTrial) this.#repeatTrials();
-    this.#hasKept = this.#hasEarlyTrial = false;
-  }
-
-  /** Runs the spool, and the timeouts that its sending depends on. */
-  run(now: Millis): void {
-    const lookup = this.#lookup;
-    this.now = now;
-    this.requests.expire(now);
-    lookup.run(now);
-    this.#spool.run();
-    this.#pacer?.run(now);
-    if (lookup.isUnavailable && !this.#wasUnavailable)
-      this.link.log("warn", `keeps ${UNAVAILABLE}`);
-    this.#wasUnavailable = lookup.isUnavailable;
-    const next = Math.min(
-      this.requests.schedule(now),
-      lookup.nextAt,
-      this.#pacer?.nextAt ?? Infinity,
-    );
-    if (next < Infinity) this.#spool.wakeAt(next);
-  }
-
-  get #isAuto(): boolean {
-    return this.#spool.settings.confirm === "auto";
+    this.#trials.subscribed(subject);
   }
 
   /** A leading wildcard of the spool does not cover inboxes and the subjects of servers. */
-  #isSpooled(subject: Latin1): boolean {
+  isSpooled(subject: Latin1): boolean {
     const isReserved = subject.startsWith("$") || subject.startsWith("_");
     return this.subjects.some(
       (own) => (!isReserved || own[0] === subject[0]) && collide(own, subject),
     );
   }
 
-  #repeatTrials(): void {
-    this.#trials.add([...this.link.interest()].filter((one) => this.#isSpooled(one)));
+  /** Whether a message can be sent now. */
+  judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
+    const { ids, payload } = this.#memory;
+    let record = ids.apply(stored);
+    const isOver = record.size > payload.allowed;
+    if (isOver && record.addedBytes > 0 && record.size - record.addedBytes <= payload.fits)
+      record = record.withoutId();
+    const verdict = peer.judge((this.#judged = record));
+    if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
+    if (verdict === "unneeded") return verdict;
+    if (verdict === "wanted" && record.size > payload.allowed) {
+      payload.kept(record.size);
+      return this.#blocked(record, "error", payload.description, true);
+    }
+    const method = (this.#method = this.#methodOf(record, verdict));
+    if (method === "ack") return this.#judgeForStream(record, verdict);
+    if (verdict === "wanted") return !isUrgent && this.#mustWait(method) ? "wait" : verdict;
+    // A stream without a leader has no interest, so the message may still be needed.
+    return method === "undecided" ? this.#blocked(record, "warn", "", true) : verdict;
   }
 
-  #refresh(): void {
-    const { now, link } = this;
-    // Another member of a cluster may have JetStream.
-    const hasJetStream = link.hasJetStream || (link.isClustered && !this.#lookup.isPossible);
-    this.#mayHideStreams ||= hasJetStream;
-    const isRegular = now >= this.#refreshAt;
-    if (isRegular) {
-      this.#refreshAt = now + Math.min(Math.max(now - this.#startedAt, MIN_REFRESH), MAX_REFRESH);
-      this.#extraLookups = 0;
-      // Without the API, only another trial finds a stream that had no leader at the last one.
-      const hasUnlisted = this.#hasGivenUp || this.stored.of("acked").length > 0;
-      if (hasUnlisted || (hasJetStream && !this.#lookup.isAnswered)) this.#repeatTrials();
+  /** Sends the message that was judged last. */
+  send(peer: Peer, isRetry: boolean): Confirmation {
+    const record = this.#judged;
+    const method = this.#method;
+    const { payload } = this.#memory;
+    const trial = method === "ack" || !this.#isAuto ? null : this.#trials.kindFor(record);
+    const asksForAck = method !== "pong" || trial !== null;
+    // No stream will see a message that the remote's filter drops.
+    if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return BY_PONG;
+    if (record.size > payload.largest) payload.largest = record.size;
+    if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
+    if (method === "ack") return BY_ACK;
+    if (!this.#isAuto) return BY_PONG;
+    this.#pacer?.sent(record.end - record.subjectStart);
+    if (trial !== null) this.#trials.sent(record, trial);
+    else if (method === "bypass") this.#trials.watch(record);
+    return trial !== null || method === "undecided" ? UNDECIDED : BY_PONG;
+  }
+
+  /** What confirms a message that was sent with a reply subject and has had no answer. */
+  decide(m: Subjected): Confirmation {
+    const method = this.#methodOf(m, "wanted");
+    if (method === "ack") return BY_ACK;
+    return method === "undecided" || (this.#isAuto && this.#trials.isOpen) ? UNDECIDED : BY_PONG;
+  }
+
+  /** Takes an answer to the message `seq`. Its body is `bytes[start, end)`. */
+  answer(seq: number, isOfRetry: boolean, bytes: Uint8Array, start: number, end: number): void {
+    const refusal = readPublishAck(bytes, start, end);
+    if (refusal === undefined) return;
+    if (refusal !== null) this.#memory.ids.refused(seq, refusal);
+    const subject = this.#trials.answered(seq) ?? this.#undecidedSubject(seq);
+    if (subject !== null) this.#learn(subject, domainOf(bytes.subarray(start, end)));
+    this.#spool.answer(seq, refusal, isOfRetry);
+    if (subject !== null) this.decided();
+  }
+
+  /** Why a message on this subject has had no answer in time. */
+  silenceOn(subject: Latin1): Refusal {
+    const stream = this.stored.all.list.find((one) => isSubset(subject, one)) ?? "";
+    return { kind: "silence", key: `silence ${stream}`, text: this.link.inboxProblem || NO_ANSWER };
+  }
+
+  /**
+   * Asks the hub about the stream behind a refusal, which costs less than a retry and reaches no
+   * subscriber. Returns false if the budget does not allow it now.
+   */
+  probe({ stream }: Refusal, subject: Latin1, done: (finding: Finding) => void): boolean {
+    const { api } = this;
+    if (!api.isPermitted || api.state === "silent") done(UNKNOWN);
+    else if (!this.budget.allowsProbe) return false;
+    else if (stream === undefined) api.find(subject, done);
+    else {
+      api.describe(stream, subject, (finding) => {
+        const facts = finding.kind === "stream" ? finding.facts : null;
+        // A stream in another account may have the name of one in this account.
+        const isSame = facts?.subjects.some((one) => isSubset(subject, one)) === true;
+        if (isSame) this.learned(facts);
+        done(isSame ? finding : UNKNOWN);
+      });
     }
-    if (isRegular || ++this.#extraLookups <= MAX_EXTRA_LOOKUPS)
-      this.#lookup.start(this.#hasNewInterest);
-    this.#hasNewInterest = false;
+    return true;
+  }
+
+  /** Draws the conclusion from a probe of a silent subject. Returns true if that ends its hold. */
+  settlesSilence(subject: Latin1, finding: Finding, silence: Silence | null): boolean {
+    const outcome = this.#isAuto ? this.#silent.judge(subject, finding, silence) : "open";
+    if (outcome === "open") return false;
+    if (outcome === "forgotten") this.#trials.expectHiddenStreams();
+    this.#spool.review(outcome === "forgotten" ? outcome : "decided");
+    return true;
+  }
+
+  /** The hub has closed the link for a message above a limit that it did not announce. */
+  payloadExceeded(mayBeOther: boolean): void {
+    const { payload } = this.#memory;
+    this.budget.spend(RECONNECT_BYTES);
+    this.budget.wasted(payload.largest);
+    payload.exceeded(this.now, mayBeOther);
+  }
+
+  learned(facts: StreamFacts): void {
+    this.#memory.ids.learn(facts);
+  }
+
+  decided(): void {
+    this.#spool.review("decided");
+  }
+
+  /** Ends the timeouts that are due. Call it before the senders run. */
+  begin(now: Millis): void {
+    const { bytesWritten } = this.link;
+    this.now = now;
+    this.budget.update(now, bytesWritten - this.#written);
+    this.#written = bytesWritten;
+    this.requests.expire(now);
+    this.#lookup.run(now);
+    this.#pacer?.run(now);
+  }
+
+  /** Call it after the senders have run. Returns when to run again. */
+  end(now: Millis): Millis {
+    const { payload, ids } = this.#memory;
+    if (this.#spool.queue.count === 0) {
+      ids.clear();
+      payload.passed(payload.largest);
+    }
+    this.#pacer?.run(now);
+    if (this.#isUnavailable && this.link.isNews(UNAVAILABLE))
+      this.link.log("warn", `keeps ${UNAVAILABLE}`);
+    const next = Math.min(this.#verify(now), this.#stepPayload(now), this.#lookup.resumeAt);
+    return Math.min(next, this.requests.schedule(now), this.#pacer?.nextAt ?? Infinity);
+  }
+
+  get #isAuto(): boolean {
+    return this.#spool.settings.confirm === "auto";
+  }
+
+  get #isUnavailable(): boolean {
+    return this.api.state === "unavailable" && this.#lookup.state !== "idle";
+  }
+
+  #methodOf(m: Subjected, verdict: Verdict): Method {
+    const { confirm, noInterest } = this.#spool.settings;
+    if (confirm !== "auto") return confirm === "stream" ? "ack" : "pong";
+    if (!this.link.hasInbox) return "pong";
+    if (this.stored.all.match(m)) return this.#memory.bypassed.patterns.match(m) ? "bypass" : "ack";
+    // A message that waits for a subscriber in any case needs no lookup.
+    if (verdict === "unwanted" && noInterest === "keep") return "pong";
+    return this.#lookup.isUndecided(m) ? "undecided" : "pong";
+  }
+
+  #mustWait(method: Method): boolean {
+    if (!this.#isAuto) return false;
+    if (method === "undecided" && this.#lookup.state === "awaited") return true;
+    return this.#trials.isAwaited || this.#pacer?.isFull === true;
+  }
+
+  /** A stream has no interest while it has no leader, so `no_interest` does not apply. */
+  #judgeForStream(record: SpoolRecord, verdict: Verdict): Verdict {
+    if (!this.link.hasInbox) {
+      this.link.needsInbox(record);
+      return this.#blocked(record, "error", this.link.inboxProblem);
+    }
+    if (verdict === "wanted") return verdict;
+    if (this.#isAuto) this.#unserved ??= record.subject;
+    return this.#blocked(record, "warn", NO_STREAM);
+  }
+
+  /** Each kind of problem is logged once per link. */
+  #blocked(
+    record: SpoolRecord,
+    level: "warn" | "error",
+    why: string,
+    mayReconsider = false,
+  ): Verdict {
+    this.obstacle = why;
+    this.mayReconsider = mayReconsider;
+    if (why !== "" && this.link.isNews(why))
+      this.link.log(
+        level,
+        `keeps a message on ${goQuote(record.subject)} but cannot send it: ${why}`,
+      );
+    return "blocked";
+  }
+
+  /** The subject of a message that no known stream stores, while lookups are not complete. */
+  #undecidedSubject(seq: number): Latin1 | null {
+    const record = this.#record;
+    if (this.#lookup.state === "idle" || !this.#spool.queue.read(seq, record)) return null;
+    return this.stored.all.match(record) ? null : record.subject;
+  }
+
+  /** A stream in this JetStream domain has answered on a subject that seemed to have none. */
+  #learn(subject: Latin1, domain: string): void {
+    this.#memory.bypassed.answered(subject);
+    if (!this.#isAuto || this.stored.all.list.some((one) => isSubset(subject, one))) return;
+    this.#trials.learn(subject, domain);
+    if (this.#lookup.state === "idle") this.#lookup.recheck(subject);
+  }
+
+  /** Asks whether a stream without interest still exists. Returns when to ask next. */
+  #verify(now: Millis): Millis {
+    const subject = this.#unserved;
+    if (subject === null) return Infinity;
+    if (now < this.#verifyAt) return this.#verifyAt;
+    this.#unserved = null;
+    this.#verifyAt =
+      now + Math.min(Math.max(now - this.#startedAt, FORGET_AFTER), MAX_VERIFY_DELAY);
+    this.probe(this.silenceOn(subject), subject, (finding) => {
+      if (this.settlesSilence(subject, finding, null) || !this.#silent.hasMissing) return;
+      this.#unserved = subject;
+      this.#verifyAt = this.now + FORGET_AFTER;
+    });
+    return Infinity;
+  }
+
+  /** Allows larger messages once a PONG has covered the smaller ones. Returns when to try next. */
+  #stepPayload(now: Millis): Millis {
+    const { payload } = this.#memory;
+    if (payload.allowed === Infinity || this.#isSteppingPayload) return Infinity;
+    const at = payload.nextStepAt(this.budget.allowsProbe && this.budget.allowsRetry(Infinity));
+    const isProving = payload.largest > payload.fits;
+    if ((at > now && !isProving) || !this.#spool.isCaughtUp) return at > now ? at : Infinity;
+    const { largest } = payload;
+    this.#isSteppingPayload = true;
+    this.requests.timeout(0, () => {
+      this.#isSteppingPayload = false;
+      payload.passed(largest);
+      if (at <= now && payload.allowed < Infinity) payload.step(this.now);
+      if (at <= now || payload.allowed === Infinity) this.#spool.review("decided");
+    });
+    return Infinity;
   }
 }

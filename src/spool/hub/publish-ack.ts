@@ -8,6 +8,7 @@ const PUB_ACK = json.struct("PubAck", {
   stream: json.string,
   domain: json.string,
   seq: json.uint64,
+  duplicate: json.bool,
   error: json.nullable(API_ERROR),
 });
 const STREAM = latin1Bytes('{"stream":"');
@@ -31,15 +32,22 @@ export function readPublishAck(
   if (isUsualAck(bytes, start, end)) return null;
   const parsed = json.readStruct(textOf(bytes.subarray(start, end)), PUB_ACK);
   if (!parsed.ok) return undefined;
-  const { stream = "", seq = 0, error } = parsed.value;
+  const { stream = "", seq = 0, duplicate = false, error } = parsed.value;
   if (stream === "") return undefined;
-  if (error === undefined) return seq > 0 ? null : undefined;
-  const { err_code: code = 0, description = "" } = error;
+  if (error === undefined && (seq > 0 || !duplicate)) return seq > 0 ? null : undefined;
   const name = quoteText(stream.slice(0, MAX_TEXT));
+  if (error === undefined) {
+    const text = `stream ${name} remembers its Nats-Msg-Id, but has not stored it`;
+    return { kind: "staleId", key: `${name} id`, text, stream };
+  }
+  const { err_code: code = 0, description = "" } = error;
+  const isOfMessage = error.code === 400 ? !OF_STREAM.has(code) : code === ROLLUP_FAILED;
   return {
+    kind: isOfMessage ? "message" : "stream",
     key: `${name} ${code}`,
     text: `stream ${name} refuses it: ${printable(description.slice(0, MAX_TEXT))} (${code})`,
-    isOfMessage: error.code === 400 ? !OF_STREAM.has(code) : code === ROLLUP_FAILED,
+    stream,
+    code,
   };
 }
 

@@ -3,27 +3,12 @@
  * responders", so a request ends with a timeout. The timeout starts at the PONG that follows the
  * request, which makes it independent of the link's speed.
  */
-import { json, type Latin1, type Millis } from "../../core/index.ts";
+import { json, type Millis } from "../../core/index.ts";
+import type { Budget } from "./budget.ts";
+import type { HubLink } from "./hub-link.ts";
 
-/** The other end of a link. It is called the hub, although a hub may also spool towards a leaf. */
-export interface HubLink {
-  /** A nats-server, which does not slow down a leaf link for its subscribers or streams. */
-  readonly isNatsServer: boolean;
-  readonly hasJetStream: boolean;
-  readonly isClustered: boolean;
-  /** Whether replies can reach the spool's inbox. */
-  readonly hasInbox: boolean;
-  /** The prefix of the hub's JetStream API with its dot, or "" if the API cannot be used. */
-  readonly apiPrefix: string;
-  /** The subjects that the hub subscribes to. */
-  interest(): Iterable<Latin1>;
-  mayRequest(subject: string): boolean;
-  /** The answers are passed to `Requests.answer` with this ID. */
-  request(subject: string, body: string, id: number): void;
-  /** Returns a function that tells whether a PONG has covered the output so far, and asks for one. */
-  mark(): () => boolean;
-  log(level: "notice" | "warn", text: string): void;
-}
+/** What a request or an answer costs beside its subject and body: its packet, and an inbox. */
+const PACKET_BYTES = 200;
 
 export const API_ERROR = json.struct("ApiError", {
   code: json.int,
@@ -43,12 +28,14 @@ const MAX_LISTENERS = 256;
 
 export class Requests {
   readonly #link: HubLink;
+  readonly #budget: Budget;
   readonly #timeouts = new Set<Timeout>();
   readonly #listeners = new Map<number, (text: string) => void>();
   #lastId = 0;
 
-  constructor(link: HubLink) {
+  constructor(link: HubLink, budget: Budget) {
     this.#link = link;
+    this.#budget = budget;
   }
 
   /** `answered` gets each answer of the given type. */
@@ -63,10 +50,13 @@ export class Requests {
       if (parsed.ok) answered(parsed.value);
     });
     this.#listeners.delete(this.#lastId - MAX_LISTENERS);
-    this.#link.request(subject, body === null ? "" : JSON.stringify(body), this.#lastId);
+    const text = body === null ? "" : JSON.stringify(body);
+    this.#budget.spend(PACKET_BYTES + subject.length + text.length);
+    this.#link.request(subject, text, this.#lastId);
   }
 
   answer(id: number, text: string): void {
+    this.#budget.spend(PACKET_BYTES + text.length);
     this.#listeners.get(id)?.(text);
   }
 

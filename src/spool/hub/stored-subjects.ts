@@ -42,9 +42,9 @@ export class StoredSubjects {
     );
   }
 
-  /** Removes the entries that cover one of the subjects, and returns them. */
-  forget(source: Source, subjects: readonly Latin1[]): Latin1[] {
-    const covering = this.of(source).filter((one) => subjects.some((own) => isSubset(own, one)));
+  /** Removes the entries that cover the subject, and returns them. */
+  forget(source: Source, subject: Latin1): Latin1[] {
+    const covering = this.of(source).filter((one) => isSubset(subject, one));
     if (covering.length > 0) this.remove(source, (one) => covering.includes(one));
     return covering;
   }

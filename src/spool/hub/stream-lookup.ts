@@ -1,219 +1,180 @@
 /**
- * Asks the hub's JetStream API which streams store the spool's subjects: `STREAM.NAMES` for each
- * subject, then `STREAM.INFO` for each stream. Interest cannot show this, because a stream without
- * a leader has none, and that of a stream looks like that of a subscriber.
+ * Asks the hub's JetStream API whether a stream stores a subject that is being sent. Interest cannot
+ * show this, because a stream without a leader has none, and a stream's looks like a subscriber's.
  *
- * A lookup starts only when a message needs its result, so an idle link and a link whose subjects
- * are all known cost no bytes. Sending waits briefly for the answer. After that, messages are sent
- * as undecided: subscribers get them, and the spool keeps them until the answer arrives.
+ * One lookup runs at a time. Its result covers many subjects: all those of the stream, or the widest
+ * pattern that no stream touches. Sending waits for the first lookups of a link. Otherwise messages
+ * are sent as undecided: subscribers get them, and the spool keeps them until the result is known.
  */
 import {
   collide,
-  goQuote,
-  isValidLiteral,
-  isValidSubject,
-  json,
+  isSubset,
   type Latin1,
-  latin1ToUtf8,
   type Millis,
-  utf8ToLatin1,
+  nextState,
+  type StateTable,
 } from "../../core/index.ts";
-import { retryDelay } from "../sending/holds.ts";
-import { API_ERROR, type HubLink, type Requests } from "./requests.ts";
-import type { StoredSubjects } from "./stored-subjects.ts";
+import { Patterns, type Subjected, subjectOf } from "../patterns.ts";
+import type { HubContext } from "./hub-link.ts";
+import type { Finding, StreamApi, StreamFacts } from "./stream-api.ts";
 
-const ANSWER_WAIT: Millis = 1000;
-/** For a cluster member without JetStream, whose cluster probably has none. */
-const SHORT_ANSWER_WAIT: Millis = 200;
-/**
- * A cluster is silent both for an account without JetStream and in its first 10 seconds without a
- * leader. After those, it answers with `UNAVAILABLE`.
- */
-const CLUSTER_SILENCE: Millis = 15_000;
-const UNAVAILABLE = 10008;
-const NOT_FOUND = 10059;
-/** A hub that shuts down lists no streams, so a subject must be missing this long to be forgotten. */
-const FORGET_AFTER: Millis = 15_000;
-const MAX_STREAMS = 128;
+/** `awaited`: sending waits for the result. `paused`: the API or the budget allows no lookup now. */
+type LookupState = "idle" | "awaited" | "running" | "paused";
+type LookupEvent = "await" | "start" | "pause" | "finish";
 
-/** The members of both answers. */
-const ANSWER = json.struct("ApiResponse", {
-  type: json.string,
-  error: json.nullable(API_ERROR),
-  streams: json.listOf(json.string),
-  config: json.struct("StreamConfig", { subjects: json.listOf(json.string), no_ack: json.bool }),
-});
-type Answer = json.ValueOf<typeof ANSWER>;
+const LOOKUP_STATES: StateTable<LookupState, LookupEvent> = {
+  idle: { await: "awaited", start: "running", pause: "paused" },
+  awaited: { pause: "paused", finish: "idle" },
+  running: { pause: "paused", finish: "idle" },
+  paused: { finish: "idle" },
+};
 
-export interface LookupOwner {
-  readonly link: HubLink;
-  readonly requests: Requests;
-  readonly stored: StoredSubjects;
-  readonly subjects: readonly Latin1[];
-  readonly now: Millis;
-  /** A lookup has ended. `hasForgotten` says that a subject is no longer stored. */
-  lookedUp(hasForgotten: boolean): void;
-}
+const MAX_AWAITED = 8;
+const MAX_RECHECKS = 8;
+const MAX_WIDENINGS = 6;
+/** Beyond this many results without a stream, only trials look for streams. */
+const MAX_UNSTORED = 64;
+const MIN_PAUSE: Millis = 250;
+const MAX_PAUSE: Millis = 5000;
+const EVERYTHING = ">" as Latin1;
 
-interface Round {
-  readonly names: Set<string>;
-  readonly found: Set<Latin1>;
-  unanswered: number;
-  /** The hub has JetStream for this account, although it may not have given a full answer. */
-  hasJetStream: boolean;
-  cancelTimeout(): void;
+export interface LookupOwner extends HubContext {
+  readonly api: StreamApi;
+  learned(facts: StreamFacts): void;
+  /** A subject may have been decided, or the next lookup can start. */
+  decided(): void;
 }
 
 export class StreamLookup {
-  /** Sending should wait for the answer. */
-  isAwaited = false;
-  /** A stream may store subjects that are not known yet. */
-  isUndecided = false;
-  /** The last lookup got a full answer. */
-  isAnswered = false;
-  /** The hub has said that it cannot answer yet. */
-  isUnavailable = false;
+  state: LookupState = "idle";
   /** A stream with `no_ack` stores some of the subjects. */
   hasSilentStream = false;
-  nextAt: Millis = Infinity;
+  resumeAt: Millis = Infinity;
   readonly #owner: LookupOwner;
-  readonly #missingSince = new Map<Latin1, Millis>();
-  #round: Round | null = null;
-  #startedAt: Millis = 0;
-  #heardAt: Millis = 0;
-  /** The API has never answered, so nothing waits for further lookups. */
-  #isSilent = false;
+  #unstored = new Patterns();
+  /** The patterns that touch a stream, and so are not worth asking about again. */
+  readonly #mixed = new Set<Latin1>();
+  #started = 0;
+  #rechecks = 0;
+  #failingSince: Millis = Infinity;
 
   constructor(owner: LookupOwner) {
     this.#owner = owner;
   }
 
-  get isPossible(): boolean {
-    const { link } = this.#owner;
-    return link.apiPrefix !== "" && link.mayRequest(`${link.apiPrefix}STREAM.NAMES`);
+  /** HOT PATH. For a subject that no known stream stores. It starts a lookup if one is needed. */
+  isUndecided(m: Subjected): boolean {
+    if (this.#unstored.match(m)) return false;
+    if (this.state === "idle") this.#start(subjectOf(m));
+    return this.state !== "idle";
   }
 
-  /** Starts a lookup, unless one is running or the hub cannot be asked. */
-  start(isAwaited: boolean): void {
-    if (this.#round !== null || this.isUndecided || !this.isPossible) return;
-    this.isUndecided = !this.#isSilent;
-    this.isAwaited = isAwaited && !this.#isSilent;
-    this.#startedAt = this.#heardAt = this.#owner.now;
-    this.#ask();
+  /** The link's permissions or the spool's subjects have changed. */
+  reset(): void {
+    this.#unstored = new Patterns();
+  }
+
+  /** A stream has answered on a subject without one. If it is new, the API lists all its subjects. */
+  recheck(subject: Latin1): void {
+    const { api, budget } = this.#owner;
+    if (api.state !== "answering" || !budget.allowsProbe || ++this.#rechecks > MAX_RECHECKS) return;
+    api.find(subject, (finding) => {
+      if (finding.kind === "stream" && finding.facts !== null) this.#list(subject, finding.facts);
+    });
   }
 
   run(now: Millis): void {
-    if (now >= this.nextAt) this.#ask();
+    if (now >= this.resumeAt) this.#finish();
   }
 
-  #ask(): void {
-    this.nextAt = Infinity;
-    this.#round = {
-      names: new Set(),
-      found: new Set(),
-      unanswered: 0,
-      hasJetStream: false,
-      cancelTimeout() {},
-    };
-    const round = this.#round;
-    for (const subject of this.#owner.subjects) {
-      const body = { subject: latin1ToUtf8(subject) };
-      this.#request(round, "STREAM.NAMES", body, (answer) => this.#gotNames(round, answer));
-    }
-  }
-
-  /** `read` returns false for an answer that decides nothing. */
-  #request(
-    round: Round,
-    api: string,
-    body: object | null,
-    read: (answer: Answer) => boolean,
-  ): void {
-    const { link, requests } = this.#owner;
-    if (!link.mayRequest(link.apiPrefix + api)) return;
-    let isAnswered = false;
-    round.unanswered++;
-    requests.send(link.apiPrefix + api, body, ANSWER, (answer) => {
-      if (isAnswered || answer.type?.startsWith("io.nats.jetstream") !== true) return;
-      // A late answer still adds its subjects.
-      if (!read(answer)) return;
-      isAnswered = true;
-      if (--round.unanswered === 0 && round === this.#round) this.#complete(round);
+  #start(subject: Latin1): void {
+    const { api, budget } = this.#owner;
+    const canTell = api.state !== "silent" && this.#unstored.list.length < MAX_UNSTORED;
+    if (!canTell || !api.isPermitted) return this.#addUnstored(EVERYTHING);
+    if (!budget.allowsLookup) return this.#pause();
+    const id = ++this.#started;
+    this.#enter(id <= MAX_AWAITED && this.#failingSince === Infinity ? "await" : "start");
+    const isCurrent = (): boolean => id === this.#started && this.state !== "idle";
+    api.find(subject, (finding) => {
+      // A late answer is recorded too.
+      const isDecided = this.#record(subject, finding);
+      if (!isCurrent()) return this.#owner.decided();
+      if (!isDecided) return this.#pause();
+      this.#failingSince = Infinity;
+      if (finding.kind === "none") this.#widen(subject, () => isCurrent() && this.#finish());
+      else this.#finish();
     });
-    if (round !== this.#round) return;
-    round.cancelTimeout();
-    const wait = link.hasJetStream ? ANSWER_WAIT : SHORT_ANSWER_WAIT;
-    round.cancelTimeout = requests.timeout(wait, () => this.#timedOut(round));
   }
 
-  #gotNames(round: Round, answer: Answer): boolean {
-    const error = answer.error?.err_code;
-    round.hasJetStream ||= error === undefined || error === UNAVAILABLE;
-    for (const name of answer.streams ?? []) {
-      const isValid = isValidLiteral(utf8ToLatin1(name)) && name.length < 256;
-      if (!isValid || round.names.has(name) || round.names.size === MAX_STREAMS) continue;
-      round.names.add(name);
-      this.#request(round, `STREAM.INFO.${name}`, null, (info) => this.#gotInfo(round, info));
-    }
-    return error !== UNAVAILABLE;
-  }
-
-  #gotInfo(round: Round, answer: Answer): boolean {
-    const { stored, subjects } = this.#owner;
-    const { config } = answer;
-    if (config === undefined) return answer.error?.err_code === NOT_FOUND;
-    if (config.no_ack === true) return (this.hasSilentStream = true);
-    for (const subject of (config.subjects ?? []).map(utf8ToLatin1)) {
-      if (!isValidSubject(subject) || !subjects.some((own) => collide(own, subject))) continue;
-      if (stored.add("listed", subject)) round.found.add(subject);
-    }
+  /** Returns false if the subject is still undecided. */
+  #record(subject: Latin1, finding: Finding): boolean {
+    if (finding.kind === "stream") return this.#list(subject, finding.facts);
+    if (finding.kind === "unavailable") return false;
+    this.#addUnstored(finding.kind === "none" ? subject : EVERYTHING);
     return true;
   }
 
-  #timedOut(round: Round): void {
-    const { link, now } = this.#owner;
-    this.isAwaited = false;
-    if (round.hasJetStream) this.#heardAt = now;
-    const mayBeStarting = link.hasJetStream && link.isClustered && !this.#isSilent;
-    const isPatient = mayBeStarting || this.isAnswered || this.isUnavailable;
-    if (round.hasJetStream || (isPatient && now - this.#heardAt < CLUSTER_SILENCE)) {
-      this.isUndecided = true;
-      this.isUnavailable ||= round.hasJetStream;
-      // The round stays open until then, for a hub that is only slow.
-      this.nextAt = now + Math.min(retryDelay(now - this.#startedAt), CLUSTER_SILENCE / 3);
-    } else this.#end(false, false);
-  }
-
-  #complete(round: Round): void {
-    round.cancelTimeout();
-    this.nextAt = Infinity;
-    this.#end(round.hasJetStream, round.hasJetStream && this.#forgetMissing(round.found));
-  }
-
-  #end(isAnswered: boolean, hasForgotten: boolean): void {
-    this.#round = null;
-    this.isAwaited = this.isUndecided = this.isUnavailable = false;
-    this.isAnswered = isAnswered;
-    this.#isSilent = !isAnswered;
-    this.#owner.lookedUp(hasForgotten);
-  }
-
-  #forgetMissing(found: ReadonlySet<Latin1>): boolean {
-    const { stored, link, now } = this.#owner;
-    let hasForgotten = false;
-    for (const subject of stored.of("listed")) {
-      const since = this.#missingSince.get(subject) ?? now;
-      this.#missingSince.delete(subject);
-      if (found.has(subject)) continue;
-      if (now < since + FORGET_AFTER) {
-        this.#missingSince.set(subject, since);
-        this.nextAt = Math.min(this.nextAt, since + FORGET_AFTER);
-        continue;
-      }
-      stored.remove("listed", (one) => one === subject);
-      link.log("notice", `no longer finds a stream for ${goQuote(subject)}`);
-      hasForgotten = true;
+  #list(subject: Latin1, facts: StreamFacts | null): boolean {
+    const { stored, subjects } = this.#owner;
+    if (facts !== null) this.#owner.learned(facts);
+    const all = (facts?.subjects ?? []).filter((one) => subjects.some((own) => collide(own, one)));
+    // The one that is needed comes first, because there may be no room for all.
+    const needed = all.find((one) => isSubset(subject, one)) ?? subject;
+    if (facts?.acknowledges !== false) {
+      const isListed = stored.add("listed", needed);
+      for (const one of all) stored.add("listed", one);
+      return isListed;
     }
-    return hasForgotten;
+    this.hasSilentStream = true;
+    this.#addUnstored(needed);
+    return true;
   }
+
+  /** From the second subject without a stream on, asks about the patterns around it. */
+  #widen(subject: Latin1, done: () => void): void {
+    const { api, budget } = this.#owner;
+    const isFirst = this.#unstored.list.length === 1 || !budget.allowsProbe;
+    const untried = widenings(subject).filter((one) => !this.#mixed.has(one));
+    const patterns = isFirst ? [] : untried.slice(0, MAX_WIDENINGS);
+    const open = new Set(patterns);
+    if (open.size === 0) done();
+    for (const pattern of patterns) {
+      api.isUnstored(pattern, (isUnstored) => {
+        if (isUnstored) this.#addUnstored(pattern);
+        else this.#mixed.add(pattern);
+        if (open.delete(pattern) && open.size === 0) done();
+      });
+    }
+  }
+
+  #addUnstored(pattern: Latin1): void {
+    const { list } = this.#unstored;
+    if (list.some((one) => isSubset(pattern, one))) return;
+    this.#unstored = new Patterns([...list.filter((one) => !isSubset(one, pattern)), pattern]);
+  }
+
+  #pause(): void {
+    const { now } = this.#owner;
+    this.#failingSince = Math.min(this.#failingSince, now);
+    if (this.state !== "paused") this.#enter("pause");
+    this.resumeAt = now + Math.min(Math.max((now - this.#failingSince) / 3, MIN_PAUSE), MAX_PAUSE);
+  }
+
+  #finish(): void {
+    this.resumeAt = Infinity;
+    this.#enter("finish");
+    this.#owner.decided();
+  }
+
+  #enter(event: LookupEvent): void {
+    this.state = nextState(LOOKUP_STATES, this.state, event, "stream lookup");
+  }
+}
+
+/** The prefixes of a subject from the widest on, and then the subject with one token left open. */
+function widenings(subject: Latin1): Latin1[] {
+  const tokens = subject.split(".");
+  const prefixes = tokens.slice(1).map((_, i) => `${tokens.slice(0, i + 1).join(".")}.>`);
+  const gaps = tokens.slice(1).map((_, i) => tokens.with(i + 1, "*").join("."));
+  return [...prefixes, ...gaps] as Latin1[];
 }

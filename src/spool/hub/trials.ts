@@ -2,38 +2,61 @@
  * Finds the streams that the hub's API does not list: those in other accounts, on further leaf
  * nodes, or behind permissions. A stream is one of the hub's subscriptions. So the first message
  * for each subscription is a trial: it has a reply subject, and a stream answers it.
+ *
+ * A new stream on a subject that already has a subscriber brings no new interest. So trials are
+ * repeated while messages flow, at intervals that grow with the age of the link. They cost no packet.
  */
 import { intersect, isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import { Patterns } from "../patterns.ts";
 import type { SpoolRecord } from "../record.ts";
-import type { LookupOwner } from "./stream-lookup.ts";
+import type { HubContext } from "./hub-link.ts";
 
 const ANSWER_WAIT: Millis = 250;
-/** Sending waits for a trial, until this many on one link have had no answer. */
+/** Sending waits for a first trial, until this many on one link have had no answer. */
 const MAX_AWAITED = 4;
-const MAX_UNTRIED = 64;
+const MAX_TRIALS = 64;
 /**
  * One import or mapping may lead to both a stream and plain subscribers, so an answer counts only
  * for its own subject. With more known subjects than this, it counts for the whole subscription.
  */
 const MAX_LITERALS = 16;
+const MIN_REPEAT: Millis = 5000;
+const MAX_REPEAT: Millis = 300_000;
+const DOMAIN_API = /^\$JS\.[^.]+\.API\./;
+
+export type TrialKind = "awaited" | "passing";
+
+interface TrialOwner extends HubContext {
+  readonly api: { readonly state: string };
+  isSpooled(subject: Latin1): boolean;
+  decided(): void;
+}
 
 interface Trial {
   readonly subject: Latin1;
-  readonly subscriptions: readonly Latin1[];
   cancelTimeout(): void;
 }
 
 export class Trials {
-  readonly #owner: LookupOwner;
+  readonly #hub: TrialOwner;
+  readonly #startedAt: Millis;
+  /** The subscriptions whose next message is a trial: new ones, and those that had one before. */
   #untried = new Patterns();
+  #repeated = new Patterns();
+  #repeatAt: Millis;
   /** By sequence. A trial stays listed after its timeout, because a late answer is as good. */
   readonly #trials = new Map<number, Trial>();
-  readonly #open = new Set<number>();
+  readonly #open = new Map<number, TrialKind>();
   #unanswered = 0;
+  /** There is a sign of JetStream at or behind the hub, whatever its API says. */
+  #mayHideStreams: boolean;
 
-  constructor(owner: LookupOwner) {
-    this.#owner = owner;
+  constructor(hub: TrialOwner) {
+    const { link, now } = hub;
+    this.#hub = hub;
+    this.#startedAt = now;
+    this.#repeatAt = now + MIN_REPEAT;
+    this.#mayHideStreams = link.hasJetStream;
   }
 
   get isOpen(): boolean {
@@ -41,62 +64,103 @@ export class Trials {
   }
 
   get isAwaited(): boolean {
-    return this.#open.size > 0 && this.#unanswered < MAX_AWAITED;
+    return this.#open.size > 0 && [...this.#open.values()].includes("awaited");
   }
 
-  /** The next message for each of these subscriptions will be a trial. */
-  add(subscriptions: readonly Latin1[]): void {
-    this.#untried = new Patterns([...this.#untried.list, ...subscriptions].slice(-MAX_UNTRIED));
+  subscribed(subject: Latin1): void {
+    this.#mayHideStreams ||= DOMAIN_API.test(subject);
+    if (this.#hub.isSpooled(subject)) this.#untried = withMore(this.#untried, [subject]);
   }
 
-  isDue(record: SpoolRecord): boolean {
-    return this.#untried.match(record) && record.replyEnd === 0;
+  /** A stream was forgotten, and may return without new interest. */
+  expectHiddenStreams(): void {
+    this.#mayHideStreams = true;
   }
 
-  sent({ seq, subject }: SpoolRecord): void {
-    const { list } = this.#untried;
-    const subscriptions = list.filter((one) => isSubset(subject, one));
-    this.#untried = new Patterns(list.filter((one) => !subscriptions.includes(one)));
-    const cancelTimeout = this.#owner.requests.timeout(ANSWER_WAIT, () => {
+  /** HOT PATH. Whether a message that needs no acknowledgement should ask for one. */
+  kindFor(record: SpoolRecord): TrialKind | null {
+    const { now, link } = this.#hub;
+    if (now >= this.#repeatAt) this.#repeat(now);
+    if (record.replyEnd !== 0 || !link.hasInbox || !this.#mayHaveStreams) return null;
+    if (this.#untried.match(record)) return this.#unanswered < MAX_AWAITED ? "awaited" : "passing";
+    return this.#repeated.match(record) ? "passing" : null;
+  }
+
+  sent({ seq, subject }: SpoolRecord, kind: TrialKind): void {
+    const without = ({ list }: Patterns): Patterns =>
+      new Patterns(list.filter((one) => !isSubset(subject, one)));
+    this.#untried = without(this.#untried);
+    this.#repeated = without(this.#repeated);
+    const cancelTimeout = this.#hub.requests.timeout(ANSWER_WAIT, () => {
       this.#open.delete(seq);
-      this.#unanswered++;
+      if (kind === "awaited") this.#unanswered++;
+      this.#hub.decided();
     });
-    this.#open.add(seq);
-    this.#trials.set(seq, { subject, subscriptions, cancelTimeout });
-    const [oldest = 0] = this.#trials.keys();
-    if (this.#trials.size > MAX_UNTRIED) this.#trials.delete(oldest);
+    this.#open.set(seq, kind);
+    this.#list(seq, { subject, cancelTimeout });
   }
 
-  has(seq: number): boolean {
-    return this.#trials.size > 0 && this.#trials.has(seq);
+  /** Notices an answer to a message whose confirmation does not wait for one. */
+  watch({ seq, subject }: SpoolRecord): void {
+    // Under a flood, the older entries must stay until their answers can have come.
+    if (this.#trials.size < MAX_TRIALS || seq % MAX_TRIALS === 0)
+      this.#list(seq, { subject, cancelTimeout() {} });
   }
 
-  /** A stream in this JetStream domain has acknowledged or refused a trial. */
-  answered(seq: number, domain: string): void {
-    const trial = this.#trials.get(seq);
-    if (trial === undefined) return;
+  /** HOT PATH. A stream has answered a message. Returns its subject if it was a trial. */
+  answered(seq: number): Latin1 | null {
+    const trial = this.#trials.size === 0 ? undefined : this.#trials.get(seq);
+    if (trial === undefined) return null;
     this.#trials.delete(seq);
     this.#open.delete(seq);
     trial.cancelTimeout();
-    const { stored } = this.#owner;
+    return trial.subject;
+  }
+
+  /** Records that a stream in this JetStream domain stores the subject. */
+  learn(subject: Latin1, domain: string): void {
+    const { stored, link } = this.#hub;
     const isLiteral = stored.of("acked").length < MAX_LITERALS && !this.#isFurtherLeaf(domain);
-    const learned = isLiteral ? trial.subject : this.#commonInterest(trial.subject);
-    if (stored.add("acked", learned)) this.add(trial.subscriptions);
+    const subscriptions = [...link.interest()].filter((one) => isSubset(subject, one));
+    // The subscription's other subjects may reach the stream too.
+    if (stored.add("acked", isLiteral ? subject : commonTo(subscriptions, subject)))
+      this.#untried = withMore(this.#untried, subscriptions);
+  }
+
+  get #mayHaveStreams(): boolean {
+    const { api, link } = this.#hub;
+    this.#mayHideStreams ||= api.state === "answering";
+    // Another member of a cluster may have JetStream, and the API could not be asked.
+    return this.#mayHideStreams || (link.isClustered && api.state === "unknown");
+  }
+
+  #repeat(now: Millis): void {
+    const hub = this.#hub;
+    this.#repeatAt = now + Math.min(Math.max(now - this.#startedAt, MIN_REPEAT), MAX_REPEAT);
+    const subscriptions = [...hub.link.interest()].filter((one) => hub.isSpooled(one));
+    this.#repeated = withMore(new Patterns(), subscriptions);
+  }
+
+  #list(seq: number, trial: Trial): void {
+    this.#trials.set(seq, trial);
+    const [oldest = 0] = this.#trials.keys();
+    if (this.#trials.size > MAX_TRIALS) this.#trials.delete(oldest);
   }
 
   /** A stream on another leaf node of the link's account needs no import, so its interest is exact. */
   #isFurtherLeaf(domain: string): boolean {
-    const { link } = this.#owner;
+    const { link } = this.#hub;
     const api = `$JS.${domain}.API.`;
     return api !== link.apiPrefix && [...link.interest()].some((one) => one.startsWith(api));
   }
+}
 
-  /** The subjects that reach all the subscriptions that `subject` reaches, and so the stream's. */
-  #commonInterest(subject: Latin1): Latin1 {
-    let common: Latin1 | null = null;
-    for (const one of this.#owner.link.interest()) {
-      if (isSubset(subject, one)) common = intersect((common ?? one).split("."), one.split("."));
-    }
-    return common ?? subject;
-  }
+const withMore = ({ list }: Patterns, more: readonly Latin1[]): Patterns =>
+  new Patterns([...list, ...more].slice(-MAX_TRIALS));
+
+/** The subjects that reach all the subscriptions that `subject` reaches, and so the stream's. */
+function commonTo(subscriptions: readonly Latin1[], subject: Latin1): Latin1 {
+  let common: Latin1 | null = null;
+  for (const one of subscriptions) common = intersect((common ?? one).split("."), one.split("."));
+  return common ?? subject;
 }

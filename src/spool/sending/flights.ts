@@ -1,7 +1,8 @@
-/** HOT PATH. The messages that were sent and await their confirmation, in order of sequence. */
+/** HOT PATH. The messages that were sent and await their confirmation, in the order of sending. */
 import type { Millis } from "../../core/index.ts";
 import { REMOVALS, type Removal } from "../types.ts";
-import { BY_ACK, BY_PONG, type Confirmation, NO_ANSWER, type Refusal, UNDECIDED } from "./peer.ts";
+import { type AckWindow, weightOf } from "./ack-window.ts";
+import { BY_ACK, BY_PONG, type Confirmation, type Peer, type Refusal, UNDECIDED } from "./peer.ts";
 
 /** The columns of a row. `REMOVAL` is an index of `REMOVALS`, or -1 while the message is stored. */
 const [SEQ, POSITION, STATE, WEIGHT, REMOVAL] = [0, 1, 2, 3, 4];
@@ -9,29 +10,44 @@ const COLUMNS = 5;
 /** The states after those of `Confirmation`. */
 const ACKNOWLEDGED = 3;
 const FAILED = 4;
-const MIN_ROWS = 64;
+const MIN_ROWS = 16;
 const MAX_ROWS = 131_072;
+const MAX_UNSORTED_ROWS = 4096;
+/** An acknowledgement needs no PING. One is sent if it takes this much longer than a round trip. */
+const PING_DELAY: Millis = 1000;
+/** How long an acknowledgement may take after the PONG that followed its message. */
+const ACK_WAIT: Millis = 3000;
+const NO_ROWS = new Float64Array(0);
 
 export interface FlightOwner {
-  /** How long an acknowledgement may take after the PONG that followed its message. */
-  readonly ackWait: Millis;
+  readonly window: AckWindow;
+  /** How long the line may take for an answer. */
+  readonly answerTime: Millis;
+  /** Whether undecided messages should leave the table, because they would block it for long. */
+  readonly isDecisionFar: boolean;
   decide(seq: number): Confirmation;
+  /** Counts confirmed messages, whether or not they are still stored. */
+  confirmed(byStream: number, byHub: number): void;
   delivered(from: number, to: number): void;
-  /** The message must be sent again: later if it was refused, or else at once. */
+  /** A stream has refused the message, or with null has not answered in time. */
   failed(seq: number, refusal: Refusal | null): void;
+  /** This message was acknowledged, although an earlier one has just timed out. */
+  overtook(seq: number): void;
   /** A message that was removed in flight has not been confirmed. */
   lost(removal: Removal): void;
-  timedOut(): void;
 }
 
 export class Flights {
   /** The messages in flight that are still stored. */
   count = 0;
-  /** The weight of the messages that await an acknowledgement, and of those that no longer do. */
-  unanswered = 0;
-  answered = 0;
+  /** A PONG must cover this position. */
+  pongPosition = -1;
+  /** The highest sequence since the table was empty. */
+  lastSeq = 0;
   readonly #owner: FlightOwner;
-  #table = new Float64Array(MIN_ROWS * COLUMNS);
+  /** For a table whose sequences do not ascend. */
+  readonly #unsorted: Set<number> | null;
+  #table = NO_ROWS;
   /** The rows in use are `table[head, tail)`. */
   #head = 0;
   #tail = 0;
@@ -40,9 +56,11 @@ export class Flights {
   /** At the deadline, the messages up to `#duePosition` fail if they have no answer. */
   #deadline: Millis = Infinity;
   #duePosition = 0;
+  #pingAt: Millis = Infinity;
 
-  constructor(owner: FlightOwner) {
+  constructor(owner: FlightOwner, isSorted = true) {
     this.#owner = owner;
+    this.#unsorted = isSorted ? null : new Set();
   }
 
   get isEmpty(): boolean {
@@ -50,30 +68,24 @@ export class Flights {
   }
 
   get isFull(): boolean {
-    return this.#tail - this.#head >= MAX_ROWS * COLUMNS;
+    return this.#tail - this.#head >= (this.#unsorted ? MAX_UNSORTED_ROWS : MAX_ROWS) * COLUMNS;
   }
 
-  get lastSeq(): number {
-    return this.isEmpty ? 0 : this.#get(this.#tail - COLUMNS, SEQ);
-  }
-
-  get lastPosition(): number {
-    return this.isEmpty ? -1 : this.#get(this.#tail - COLUMNS, POSITION);
-  }
-
-  /** A message weighs 1, plus 1 for each KiB. */
   add(seq: number, position: number, confirmation: Confirmation, size: number): void {
     if (this.#tail === this.#table.length) this.#makeRoom();
     const table = this.#table;
     const row = this.#tail;
-    const weight = confirmation === BY_ACK ? 1 + (size >> 10) : 0;
+    const weight = confirmation === BY_PONG ? 0 : weightOf(size);
     table[row + SEQ] = seq;
     table[row + POSITION] = position;
     table[row + STATE] = confirmation;
     table[row + WEIGHT] = weight;
     table[row + REMOVAL] = -1;
     this.#tail += COLUMNS;
-    this.unanswered += weight;
+    this.#owner.window.unanswered += weight;
+    if (confirmation !== BY_ACK) this.pongPosition = position;
+    if (seq > this.lastSeq) this.lastSeq = seq;
+    this.#unsorted?.add(seq);
     this.count++;
   }
 
@@ -86,8 +98,11 @@ export class Flights {
     const row = this.#find(seq);
     if (row < 0) return false;
     if (this.#get(row, STATE) === ACKNOWLEDGED) return true;
-    if (refusal === null) this.#close(row, ACKNOWLEDGED);
-    else this.#fail(row, refusal);
+    if (refusal !== null) this.#fail(row, refusal);
+    else {
+      this.#owner.window.acknowledged += this.#get(row, WEIGHT);
+      this.#close(row, ACKNOWLEDGED);
+    }
     return true;
   }
 
@@ -100,75 +115,118 @@ export class Flights {
     return true;
   }
 
-  /** Completes the oldest messages. `confirmed` is the last PONG's position. Returns a deadline. */
-  settle(confirmed: number, now: Millis): Millis {
+  /** Gives up on the acknowledgements of some messages without waiting for their timeout. */
+  abandon(isLost: (seq: number) => boolean): void {
+    for (let row = this.#head; row < this.#tail; row += COLUMNS)
+      if (this.#get(row, STATE) === BY_ACK && isLost(this.#get(row, SEQ))) this.#fail(row, null);
+  }
+
+  /** Completes the oldest messages. Returns when to call again, unless the peer answers before. */
+  settle(peer: Peer, now: Millis): Millis {
+    if (this.isEmpty) return Infinity;
+    const { confirmed } = peer;
     const start = this.#head;
-    const overdue = now >= this.#deadline && this.#get(start, STATE) === BY_ACK;
-    if (overdue) this.#timeOut();
-    let [from, to] = [0, -1];
-    for (; this.#head < this.#tail; this.#head += COLUMNS) {
-      const row = this.#head;
-      if (this.#get(row, STATE) === UNDECIDED) this.#decide(row);
-      const state = this.#get(row, STATE);
-      if (state === FAILED) continue;
-      const isPonged = state === BY_PONG && this.#get(row, POSITION) <= confirmed;
-      if (state !== ACKNOWLEDGED && !isPonged) break;
-      if (this.#get(row, REMOVAL) < 0) this.count--;
-      const seq = this.#get(row, SEQ);
-      if (seq !== to + 1) {
-        if (to > 0) this.#owner.delivered(from, to);
-        from = seq;
-      }
-      to = seq;
+    this.#complete(confirmed);
+    if (this.#head === start && now >= this.#deadline) {
+      this.#timeOut();
+      this.#complete(confirmed);
     }
-    if (to > 0) this.#owner.delivered(from, to);
     // The timeout measures a lack of progress, so that a slow stream gets no repeats.
-    if (this.#head !== start) this.#deadline = Infinity;
-    if (this.isEmpty) this.#head = this.#tail = this.#hint = 0;
-    else if (this.#deadline === Infinity && this.#isAckDue(this.#head, confirmed)) {
-      this.#deadline = now + this.#owner.ackWait;
+    if (this.#head !== start) this.#deadline = this.#pingAt = Infinity;
+    if (this.isEmpty) {
+      this.#head = this.#tail = this.#hint = this.lastSeq = 0;
+      return Infinity;
+    }
+    const position = this.#get(this.#head, POSITION);
+    if (position > confirmed) return this.#awaitAnswer(position, peer, now);
+    if (this.#deadline === Infinity) {
+      this.#deadline = now + ACK_WAIT + this.#owner.answerTime;
       this.#duePosition = confirmed;
     }
     return this.#deadline;
   }
 
-  /** The connection is lost. `count` is then the number of messages to send again. */
-  end(confirmed: number): void {
+  /**
+   * The connection is lost. `count` is then the number of messages to send again. Returns the
+   * sequence of the first of them that no PONG has covered, or 0.
+   */
+  end(confirmed: number): number {
+    const owner = this.#owner;
+    let first = 0;
     for (let row = this.#head; row < this.#tail; row += COLUMNS) {
       const [seq, state] = [this.#get(row, SEQ), this.#get(row, STATE)];
       const removal = REMOVALS[this.#get(row, REMOVAL)];
-      if (state === ACKNOWLEDGED || (state === BY_PONG && this.#get(row, POSITION) <= confirmed)) {
+      const isPonged = this.#get(row, POSITION) <= confirmed;
+      if (state === ACKNOWLEDGED || (state === BY_PONG && isPonged)) {
         if (removal === undefined) this.count--;
-        this.#owner.delivered(seq, seq);
-      } else if (state !== FAILED && removal !== undefined) this.#owner.lost(removal);
+        owner.confirmed(Number(state === ACKNOWLEDGED), Number(state === BY_PONG));
+        owner.delivered(seq, seq);
+      } else if (state !== FAILED && removal !== undefined) owner.lost(removal);
+      else if (state !== FAILED && !isPonged) first ||= seq;
     }
+    return first;
   }
 
   #get(row: number, column: number): number {
     return this.#table[row + column] as number;
   }
 
-  #isAckDue(row: number, confirmed: number): boolean {
-    return this.#get(row, STATE) === BY_ACK && this.#get(row, POSITION) <= confirmed;
+  /** Takes the rows that need nothing more off the front of the table. */
+  #complete(confirmed: number): void {
+    const owner = this.#owner;
+    let [from, to, byStream, byHub] = [0, -1, 0, 0];
+    for (; this.#head < this.#tail; this.#head += COLUMNS) {
+      const row = this.#head;
+      const isPonged = this.#get(row, POSITION) <= confirmed;
+      if (isPonged && this.#get(row, STATE) === UNDECIDED) this.#decide(row);
+      const state = this.#get(row, STATE);
+      if (state !== FAILED && state !== ACKNOWLEDGED && !(state === BY_PONG && isPonged)) break;
+      const seq = this.#get(row, SEQ);
+      this.#unsorted?.delete(seq);
+      if (state === FAILED) continue;
+      if (state === BY_PONG) byHub++;
+      else byStream++;
+      if (this.#get(row, REMOVAL) < 0) this.count--;
+      if (seq !== to + 1) {
+        if (to > 0) owner.delivered(from, to);
+        from = seq;
+      }
+      to = seq;
+    }
+    if (to < 0) return;
+    owner.delivered(from, to);
+    owner.confirmed(byStream, byHub);
+  }
+
+  /** The oldest message has no PONG yet. Returns when it gets a PING. */
+  #awaitAnswer(position: number, peer: Peer, now: Millis): Millis {
+    if (position <= this.pongPosition || position > peer.written) return Infinity;
+    if (this.#pingAt === Infinity) this.#pingAt = now + PING_DELAY + this.#owner.answerTime;
+    if (now < this.#pingAt) return this.#pingAt;
+    this.pongPosition = position;
+    return Infinity;
   }
 
   #timeOut(): void {
     for (let row = this.#head; row < this.#tail; row += COLUMNS) {
-      if (this.#isAckDue(row, this.#duePosition)) this.#fail(row, NO_ANSWER);
+      const state = this.#get(row, STATE);
+      const isDue = this.#get(row, POSITION) <= this.#duePosition;
+      if (isDue && (state === BY_ACK || state === UNDECIDED)) this.#fail(row, null);
+      else if (state === ACKNOWLEDGED) this.#owner.overtook(this.#get(row, SEQ));
     }
-    this.#owner.timedOut();
   }
 
   #decide(row: number): void {
     const confirmation = this.#owner.decide(this.#get(row, SEQ));
-    if (confirmation === BY_ACK) this.#fail(row, null);
-    else this.#table[row + STATE] = confirmation;
+    if (confirmation === BY_PONG) this.#close(row, BY_PONG);
+    else if (confirmation === BY_ACK) this.#table[row + STATE] = BY_ACK;
+    else if (this.#owner.isDecisionFar) this.#fail(row, null);
   }
 
   #close(row: number, state: number): void {
     this.#table[row + STATE] = state;
-    this.unanswered -= this.#get(row, WEIGHT);
-    this.answered += this.#get(row, WEIGHT);
+    this.#owner.window.unanswered -= this.#get(row, WEIGHT);
+    this.#table[row + WEIGHT] = 0;
   }
 
   #fail(row: number, refusal: Refusal | null): void {
@@ -183,23 +241,33 @@ export class Flights {
   #find(seq: number): number {
     let row = this.#hint;
     if (row < this.#head || row >= this.#tail || this.#get(row, SEQ) !== seq) {
-      let low = this.#head / COLUMNS;
-      for (let high = this.#tail / COLUMNS; low < high;) {
-        const middle = (low + high) >> 1;
-        if (this.#get(middle * COLUMNS, SEQ) < seq) low = middle + 1;
-        else high = middle;
-      }
-      row = low * COLUMNS;
+      row = this.#unsorted === null ? this.#search(seq) : this.#scan(seq);
       if (row === this.#tail || this.#get(row, SEQ) !== seq) return -1;
     }
     this.#hint = row + COLUMNS;
     return this.#get(row, STATE) === FAILED ? -1 : row;
   }
 
+  #search(seq: number): number {
+    let low = this.#head / COLUMNS;
+    for (let high = this.#tail / COLUMNS; low < high;) {
+      const middle = (low + high) >> 1;
+      if (this.#get(middle * COLUMNS, SEQ) < seq) low = middle + 1;
+      else high = middle;
+    }
+    return low * COLUMNS;
+  }
+
+  #scan(seq: number): number {
+    let row = this.#unsorted?.has(seq) === true ? this.#head : this.#tail;
+    while (row < this.#tail && this.#get(row, SEQ) !== seq) row += COLUMNS;
+    return row;
+  }
+
   #makeRoom(): void {
     const used = this.#table.subarray(this.#head, this.#tail);
-    if (2 * used.length > this.#table.length)
-      this.#table = new Float64Array(2 * this.#table.length);
+    if (2 * used.length >= this.#table.length)
+      this.#table = new Float64Array(Math.max(MIN_ROWS * COLUMNS, 2 * this.#table.length));
     this.#table.set(used);
     this.#head = 0;
     this.#tail = used.length;

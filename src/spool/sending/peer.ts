@@ -1,5 +1,4 @@
 /** The other end of a connection, as the sender of one lane sees it. */
-import type { Latin1 } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
 
 /**
@@ -14,30 +13,37 @@ export type Verdict = "wanted" | "unwanted" | "served" | "unneeded" | "blocked" 
 
 export const BY_PONG = 0;
 export const BY_ACK = 1;
-/** The message is sent again if a stream turns out to store its subject. Otherwise a PONG is enough. */
+/** The message asks for an acknowledgement. A PONG is enough if no stream stores its subject. */
 export const UNDECIDED = 2;
 /** What confirms a message that was sent. */
 export type Confirmation = typeof BY_PONG | typeof BY_ACK | typeof UNDECIDED;
 
-/** Why a stream has not stored a message. */
+/** The reply subject of a message. A retry has its own, so that a late answer is not taken for its. */
+export type Reply = "none" | "first" | "retry";
+
+/** Why a message that was sent is still in the spool. */
 export interface Refusal {
+  /**
+   * - `stream`: a stream refuses the subject. `message`: it refuses this message only.
+   * - `staleId`: it remembers the ID of a message that it did not store.
+   * - `silence`: no stream has answered. `undecided`: it is not known whether one should.
+   * - `interrupted`: links end before the message has crossed.
+   */
+  readonly kind: "stream" | "message" | "staleId" | "silence" | "undecided" | "interrupted";
   /** Refusals with the same key are expected to end together. */
   readonly key: string;
   readonly text: string;
-  /** The cause is this message, so the stream may accept the next one on the subject. */
-  readonly isOfMessage: boolean;
+  /** The stream that has answered, and its error code. */
+  readonly stream?: string;
+  readonly code?: number;
 }
-
-export const NO_ANSWER: Refusal = {
-  key: "",
-  text: "no stream acknowledges it (no responders, or no leader)",
-  isOfMessage: false,
-};
 
 /** Positions count the bytes of the lane's output. */
 export interface Peer {
   /** The position after the last message that was sent. */
   readonly position: number;
+  /** The output up to this position has left this server. */
+  readonly written: number;
   /** A PONG has covered everything up to this position. -1 until the first PONG. */
   readonly confirmed: number;
   /** The numbers of PINGs that were sent and answered. */
@@ -45,19 +51,14 @@ export interface Peer {
   readonly answered: number;
   /** Whether a message can be sent at this moment. `room` is 0 if not. */
   readonly isReady: boolean;
-  /** The messages per second of a backlog if `rate` is not set, or 0 for no limit. */
-  readonly safeRate: number;
-  /** The cause of the last `blocked` verdict, or "" if it is not worth reporting. */
+  /** The cause of the last `blocked` verdict. */
   readonly obstacle: string;
   /** The bytes that may be sent now without delaying other traffic. */
   room(): number;
+  /** Judges by the link's permissions, limits and interest. It never returns `wait`. */
   judge(record: SpoolRecord): Verdict;
-  /** Sends the record that was judged last. */
-  send(record: SpoolRecord): Confirmation;
-  /** What confirms a message that was `UNDECIDED`. Null asks for the strictest answer of any subject. */
-  decide(record: SpoolRecord | null): Confirmation;
+  /** Sends the record that was judged last. Returns false if the link's filter drops it. */
+  send(record: SpoolRecord, reply: Reply): boolean;
   /** Makes sure that a PING follows the messages. With `atOnce`, they do not linger. */
   askToConfirm(atOnce: boolean): void;
-  /** An acknowledgement did not arrive in time. The `silent` subjects have had none for minutes. */
-  missedAck(silent: readonly Latin1[]): void;
 }

@@ -8,14 +8,26 @@
  * back. So each subject keeps its order, and no message is in flight twice.
  */
 import { goQuote, type Latin1, type Millis } from "../../core/index.ts";
+import type { Change, Hub } from "../hub/hub.ts";
+import { withSubject } from "../patterns.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
 import type { SubjectIndex } from "../subject-index.ts";
 import type { Removal, SpoolSettings } from "../types.ts";
+import { AckWindow } from "./ack-window.ts";
 import { type FlightOwner, Flights } from "./flights.ts";
-import { type Hold, Holds } from "./holds.ts";
-import { Parked } from "./parked.ts";
-import { BY_ACK, type Confirmation, type Peer, type Refusal, type Verdict } from "./peer.ts";
+import type { Cause, Hold, Key } from "./holds.ts";
+import type { Lane } from "./lane.ts";
+import {
+  BY_ACK,
+  BY_PONG,
+  type Confirmation,
+  type Peer,
+  type Refusal,
+  type Verdict,
+} from "./peer.ts";
+import { Retries, type RetryOwner } from "./retries.ts";
+import { Skipped } from "./skipped.ts";
 
 /** One call looks at this many messages at most, so that other work gets its turn. */
 const MAX_STEPS = 4096;
@@ -23,128 +35,140 @@ const MAX_STEPS = 4096;
 const BURST_TIME: Millis = 50;
 /** A link may keep a reference to a larger record, so it must not come from the write buffer. */
 const MAX_DIRECT_BYTES = 16 * 1024;
-/**
- * The weight that may await acknowledgements grows with each answer. The maximum is below the
- * smallest default ingest queue of a nats-server stream, which is 10,000 messages.
- */
-const FIRST_WINDOW = 1024;
-const WINDOW_AFTER_REFUSAL = 32;
-const MAX_WINDOW = 8192;
-const FIRST_ACK_WAIT: Millis = 3000;
-const MAX_ACK_WAIT: Millis = 60_000;
-/** Each retry of a subject takes one more of its oldest messages, up to this number. */
-const MAX_RETRIED = 8;
+const ALL = ">" as Latin1;
+const UNDECIDED: Refusal = { kind: "undecided", key: "undecided", text: "" };
+const INTERRUPTED: Refusal = {
+  kind: "interrupted",
+  key: "interrupted",
+  text: "three links in a row ended before it had crossed, so it waits for a longer one",
+};
 
 export interface SenderOwner {
   readonly queue: SpoolQueue;
   readonly index: SubjectIndex;
   readonly settings: SpoolSettings;
   delivered(): void;
+  countConfirmed(byStream: number, byHub: number): void;
   /** Counts a message that left the spool without a confirmation. */
   countRemoval(removal: Removal): void;
   /** Counts a refusal. `key` identifies its cause. */
   refused(key: string, report: string): void;
 }
 
-/** What the senders of one lane pass on from connection to connection. */
-export class Lane {
-  readonly isUrgent: boolean;
-  resent = 0;
-  /** The number of messages that lost links left unconfirmed, and the highest sequence of them. */
-  unconfirmed = 0;
-  lastUnconfirmed = 0;
-
-  constructor(isUrgent: boolean) {
-    this.isUrgent = isUrgent;
-  }
+/** A hold that has ended. The messages up to `last` were sent before. */
+interface Released {
+  readonly last: number;
+  /** The hub's PONG was enough for those, so the cursor removes them instead of sending them. */
+  readonly isConfirmed: boolean;
 }
 
-/** A range with `unneeded` messages, and the number of the answer after which they are removed. */
-interface Unneeded {
-  from: number;
-  to: number;
-  readonly answer: number;
-}
-
-export class Sender implements FlightOwner {
-  ackWait = FIRST_ACK_WAIT;
+export class Sender implements FlightOwner, RetryOwner {
+  readonly window = new AckWindow();
   readonly #owner: SenderOwner;
   readonly #lane: Lane;
+  readonly #hub: Hub;
   readonly #peer: Peer;
   readonly #record = new SpoolRecord();
-  readonly #parked = new Parked();
-  readonly #holds = new Holds();
+  readonly #skipped: Skipped;
+  readonly #retries: Retries;
   readonly #flights = new Flights(this);
-  /** Retries lie behind the cursor, so they have their own table. */
-  readonly #retries = new Flights(this);
+  /** Retries lie behind the cursor, and `latest` values ahead of it, so each have their own table. */
+  readonly #retrying = new Flights(this);
+  readonly #promoted = new Flights(this, false);
+  readonly #tables = [this.#retrying, this.#promoted, this.#flights];
   readonly #retried = new Map<number, Hold>();
-  readonly #unneeded: Unneeded[] = [];
+  readonly #released = new Map<Key, Released>();
+  #lastReleased = 0;
   /** The position up to which `sendNewest` may send, or -1 if it has not asked since `run`. */
   #directEnd = -1;
   #cursor = 0;
+  /** The places of `latest` values below this were visited. */
+  #placeCursor = 0;
   #rewindTo = Infinity;
-  /** The acknowledgement window is this plus `flights.answered`. */
-  #windowBase = FIRST_WINDOW;
-  #hasTimedOut = false;
   /** A message that was blocked, and why. */
   #blocked = { seq: 0, obstacle: "", report: "" };
   /** `rate` applies to the messages up to this sequence. */
   #replayEnd: number;
   #tokens = 1;
   #tokensAt: Millis;
-  #now: Millis;
+  readonly #startedAt: Millis;
 
-  constructor(owner: SenderOwner, lane: Lane, peer: Peer, now: Millis) {
+  constructor(owner: SenderOwner, lane: Lane, hub: Hub, peer: Peer) {
     this.#owner = owner;
     this.#lane = lane;
+    this.#hub = hub;
     this.#peer = peer;
+    this.#skipped = new Skipped(this, owner.queue, peer);
+    this.#retries = new Retries(this, lane, hub, owner.queue);
     this.#replayEnd = owner.queue.log.lastSeq;
-    this.#now = this.#tokensAt = now;
+    this.#startedAt = this.#tokensAt = hub.now;
   }
 
   get inFlight(): number {
-    return this.#flights.count + this.#retries.count;
+    return this.#flights.count + this.#retrying.count + this.#promoted.count;
   }
 
-  /** The messages below this sequence were sent or skipped. */
   get cursor(): number {
     return Math.min(this.#cursor, this.#rewindTo);
   }
 
   get isIdle(): boolean {
-    return this.#flights.isEmpty && this.#retries.isEmpty;
+    return this.#flights.isEmpty && this.#retrying.isEmpty && this.#promoted.isEmpty;
   }
 
   /** Why a stored message is not accepted, or "". */
   get refusal(): string {
     const { seq, report } = this.#blocked;
-    return this.#holds.report || (this.#owner.queue.has(seq) ? report : "");
+    return this.#lane.holds.report || (this.#owner.queue.has(seq) ? report : "");
+  }
+
+  get answerTime(): Millis {
+    return this.#hub.link.answerTime;
+  }
+
+  get isDecisionFar(): boolean {
+    return this.#hub.isDecisionFar;
   }
 
   /** The peer subscribed to `pattern`. */
-  reconsider(pattern: Latin1, now: Millis): void {
-    this.#rewind(this.#parked.take(pattern));
-    this.#holds.retrySoon(now);
+  reconsider(pattern: Latin1): void {
+    this.#rewind(this.#skipped.take(pattern));
+    this.#retries.subscribed(pattern);
   }
 
-  /** The rules have changed, so all skipped messages are judged again. */
-  reconsiderAll(): void {
-    this.#rewind(Math.min(this.#parked.take(">" as Latin1), this.#holds.releaseAll()));
+  /** Judges again the skipped and held messages that a change may concern. */
+  review(change: Change): void {
+    this.#rewind(change === "decided" ? this.#skipped.takeDecided() : this.#skipped.take(ALL));
+    if (change === "rules") return this.#releaseAll();
+    for (const { refusal, holds } of this.#lane.holds.causes) {
+      if (refusal.kind !== "undecided" && refusal.kind !== "silence") continue;
+      for (const hold of holds) {
+        if (typeof hold.key === "number") continue;
+        const confirmation = this.#hub.decide(withSubject(hold.key));
+        // Messages that were sent for a stream that is gone may have reached nobody.
+        if (change === "forgotten" && confirmation !== BY_ACK && refusal.kind === "silence")
+          this.release(hold);
+        else if (confirmation === BY_PONG) this.release(hold, true);
+        else if (confirmation === BY_ACK && refusal.kind === "undecided") this.release(hold);
+      }
+    }
   }
 
   /** Starts again at the oldest message. The waits of `no_interest` start anew. */
   restart(): void {
-    this.#parked.clear();
-    this.#holds.releaseAll();
+    this.#skipped.clear();
+    this.#releaseAll();
     this.#rewind(0);
   }
 
   /** Removes what the peer has confirmed. Returns when an acknowledgement is overdue. */
   settle(now: Millis): Millis {
-    this.#now = now;
     if (this.isIdle) return Infinity;
-    const { confirmed } = this.#peer;
-    return Math.min(this.#flights.settle(confirmed, now), this.#retries.settle(confirmed, now));
+    this.window.measure(now, this.#hub.link.roundTrip);
+    let next = Infinity;
+    // An accepted retry can end rows of the main table, so that one comes last.
+    for (const table of this.#tables) next = Math.min(next, table.settle(this.#peer, now));
+    return next;
   }
 
   /** Sends what is possible now. Returns when to call again, unless the peer answers before. */
@@ -152,26 +176,32 @@ export class Sender implements FlightOwner {
     this.#directEnd = -1;
     // The peer's first answer follows its subscriptions. Until then, its interest is incomplete.
     if (this.#peer.confirmed < 0) return Infinity;
+    const { holds } = this.#lane;
     if (this.#owner.queue.count === 0) {
-      this.#parked.clear();
-      if (!this.#holds.isEmpty) this.#holds.releaseAll();
+      this.#skipped.clear();
+      if (!holds.isEmpty) this.#releaseAll();
     }
-    const nextRetry = this.#holds.isEmpty ? Infinity : this.#retry(now);
+    const nextRetry = holds.isEmpty ? Infinity : this.#retry(now);
     if (this.#rewindTo < Infinity && this.isIdle) {
       this.#cursor = this.#rewindTo;
+      this.#placeCursor = 0;
       this.#rewindTo = Infinity;
       this.#replayEnd = this.#owner.queue.log.lastSeq;
     }
     const nextSend = this.#rewindTo < Infinity ? Infinity : this.#send(now);
-    return Math.min(nextRetry, nextSend, this.#removeUnneeded(now), this.#expire(now));
+    if (this.#released.size > 0 && this.cursor > this.#lastReleased && this.isIdle)
+      this.#released.clear();
+    return Math.min(nextRetry, nextSend, this.#skipped.run(now));
   }
 
   /** Asks for a PONG if anything depends on one. */
   askToConfirm(): void {
     const { confirmed } = this.#peer;
-    const last = Math.max(this.#flights.lastPosition, this.#retries.lastPosition);
-    if (confirmed >= 0 && last <= confirmed && this.#unneeded.length === 0) return;
-    this.#peer.askToConfirm(confirmed < 0 || this.#isWindowFull || this.#rewindTo < Infinity);
+    const isStopped = confirmed < 0 || this.#isWindowFull || this.#rewindTo < Infinity;
+    let needed = isStopped && !this.isIdle ? this.#peer.position : -1;
+    for (const table of this.#tables) needed = Math.max(needed, table.pongPosition);
+    if (confirmed >= 0 && needed <= confirmed && !this.#skipped.needsPong) return;
+    this.#peer.askToConfirm(isStopped);
   }
 
   /**
@@ -182,51 +212,98 @@ export class Sender implements FlightOwner {
     const peer = this.#peer;
     const record = this.#owner.queue.newest;
     const isNext = record.seq === this.#cursor && this.#rewindTo === Infinity;
-    if (!isNext || !this.#parked.isEmpty || record.end - record.start > MAX_DIRECT_BYTES) return;
+    if (!isNext || !this.#skipped.isEmpty || record.end - record.start > MAX_DIRECT_BYTES) return;
     if (!peer.isReady || this.#isWindowFull) return;
     if (this.#directEnd < 0) this.#directEnd = peer.position + peer.room();
     if (peer.position >= this.#directEnd) return;
     record.parse();
     if (this.#isOurs(record)) {
-      if (this.#holds.of(record) !== undefined || peer.judge(record) !== "wanted") return;
+      if (this.#lane.holds.of(record) !== undefined || this.#judge(record) !== "wanted") return;
       this.#transmit(record, this.#flights);
     }
-    this.#cursor++;
+    this.#placeCursor = ++this.#cursor;
   }
 
   /** A stream has answered. Returns false if the message is not this lane's. */
-  answer(seq: number, refusal: Refusal | null, now: Millis): boolean {
-    this.#now = now;
-    if (this.#flights.answer(seq, refusal) || this.#retries.answer(seq, refusal)) return true;
-    if (refusal !== null || this.#holds.isEmpty) return false;
+  answer(seq: number, refusal: Refusal | null, isOfRetry: boolean): boolean {
+    if (this.#flights.answer(seq, refusal) || this.#promoted.answer(seq, refusal)) return true;
+    const { holds } = this.#lane;
     const record = this.#record;
-    if (!this.#owner.queue.read(seq, record) || this.#holds.of(record) === undefined) return false;
-    // The acknowledgement came after its timeout, which is therefore too short for this stream.
-    if (this.#hasTimedOut) this.ackWait = Math.min(2 * this.ackWait, MAX_ACK_WAIT);
-    this.#hasTimedOut = false;
-    this.delivered(seq, seq);
+    const isLate = !isOfRetry && refusal === null && !holds.isEmpty;
+    const hold = isLate && this.#owner.queue.read(seq, record) ? holds.of(record) : undefined;
+    if (hold === undefined) return this.#retrying.answer(seq, refusal);
+    // The first transmission was only slow. That says nothing about the messages behind it.
+    this.#retried.delete(seq);
+    if (!this.#retrying.answer(seq, null)) {
+      this.confirmed(1, 0);
+      this.delivered(seq, seq);
+    }
+    if (hold.cause.refusal.kind !== "silence") return true;
+    this.#retries.postpone(hold.cause);
+    if (seq >= hold.last) this.release(hold);
     return true;
   }
 
   /** The spool has removed a message. Returns true if it is in flight, and so may still arrive. */
   removed(seq: number, removal: Removal): boolean {
-    return this.#flights.removed(seq, removal) || this.#retries.removed(seq, removal);
+    return this.#tables.some((table) => table.removed(seq, removal));
   }
 
   /** The connection is lost. */
   end(): void {
     const lane = this.#lane;
-    for (const flights of [this.#flights, this.#retries]) {
-      flights.end(this.#peer.confirmed);
-      lane.unconfirmed += flights.count;
-      lane.lastUnconfirmed = Math.max(lane.lastUnconfirmed, flights.lastSeq);
+    const record = this.#record;
+    const { now, budget } = this.#hub;
+    for (const table of this.#tables) {
+      const first = table.end(this.#peer.confirmed);
+      lane.unconfirmed += table.count;
+      lane.lastUnconfirmed = Math.max(lane.lastUnconfirmed, table.lastSeq);
+      if (!this.#owner.queue.read(first, record)) continue;
+      if (table === this.#retrying) budget.wasted(record.size);
+      if (lane.interrupted(first, record.size, now - this.#startedAt))
+        this.#hold(record, INTERRUPTED);
     }
+    // The hub may have lost the unanswered messages with the link.
+    for (const { refusal, holds } of lane.holds.causes)
+      if (refusal.kind === "silence" || refusal.kind === "undecided")
+        for (const hold of holds) this.release(hold);
   }
 
+  // Methods that the tables, the retries and the skipped messages call.
+
+  candidate(from: number): number {
+    return this.#lane.isUrgent ? this.#owner.index.nextUrgent(from) : from;
+  }
+
+  isInFlight(seq: number): boolean {
+    return this.#flights.has(seq) || this.#promoted.has(seq);
+  }
+
+  release(hold: Hold, isConfirmed = false): void {
+    const first = this.#lane.holds.release(hold);
+    this.#released.set(hold.key, { last: hold.last, isConfirmed });
+    this.#lastReleased = Math.max(this.#lastReleased, hold.last);
+    this.#rewind(this.#owner.queue.log.index.next(first) || Infinity);
+  }
+
+  judgeAgain(record: SpoolRecord): Verdict | null {
+    return this.#isOurs(record) ? this.#judge(record) : null;
+  }
+
+  drop(seq: number, isLost: boolean): void {
+    this.#owner.queue.remove(seq);
+    if (!isLost) this.#owner.delivered();
+    else if (!this.removed(seq, "noInterest")) this.lost("noInterest");
+  }
+
+  /** A message that is no longer stored cannot be sent again, so it has nothing to wait for. */
   decide(seq: number): Confirmation {
-    const ofAny = this.#peer.decide(null);
-    if (ofAny !== BY_ACK || !this.#owner.queue.read(seq, this.#record)) return ofAny;
-    return this.#peer.decide(this.#record);
+    const record = this.#record;
+    return this.#owner.queue.read(seq, record) ? this.#hub.decide(record) : BY_ACK;
+  }
+
+  confirmed(byStream: number, byHub: number): void {
+    this.#owner.countConfirmed(byStream, byHub);
   }
 
   delivered(from: number, to: number): void {
@@ -236,32 +313,37 @@ export class Sender implements FlightOwner {
     for (const [seq, hold] of this.#retried) {
       if (seq < from || seq > to) continue;
       this.#retried.delete(seq);
-      this.#rewind(this.#holds.accepted(hold, seq, this.#now));
-      this.#windowBase = WINDOW_AFTER_REFUSAL - this.#flights.answered;
+      if (this.#lane.holds.has(hold)) this.#accepted(hold, seq);
     }
   }
 
   failed(seq: number, refusal: Refusal | null): void {
+    const hub = this.#hub;
     const record = this.#record;
-    this.#retried.delete(seq);
-    if (refusal === null || !this.#owner.queue.read(seq, record)) return this.#rewind(seq);
-    const report = reportOf(record, refusal.text);
-    this.#holds.add(record, refusal, report, this.#now);
-    this.#owner.refused(refusal.key, report);
+    const isRetry = this.#retried.delete(seq);
+    if (!this.#owner.queue.read(seq, record)) return this.#rewind(seq);
+    const confirmation = refusal === null ? hub.decide(record) : BY_ACK;
+    if (confirmation === BY_PONG) {
+      this.confirmed(0, 1);
+      return this.delivered(seq, seq);
+    }
+    if (isRetry || this.#releasedWith(record) !== undefined) hub.budget.wasted(record.size);
+    const cause = refusal ?? (confirmation === BY_ACK ? hub.silenceOn(record.subject) : UNDECIDED);
+    this.#hold(record, cause, isRetry);
+  }
+
+  /** A stream answers in order, so the earlier messages on this subject are lost and not late. */
+  overtook(seq: number): void {
+    const cause = this.#causeOf(seq);
+    if (cause?.refusal.kind === "silence") this.#retries.expectSuccess(cause);
   }
 
   lost(removal: Removal): void {
     this.#owner.countRemoval(removal);
   }
 
-  timedOut(): void {
-    this.#hasTimedOut = true;
-    this.#peer.missedAck(this.#holds.silentSubjects(this.#now));
-  }
-
   get #isWindowFull(): boolean {
-    const { unanswered, answered, isFull } = this.#flights;
-    return isFull || unanswered >= Math.min(this.#windowBase + answered, MAX_WINDOW);
+    return this.window.isFull || this.#flights.isFull;
   }
 
   #rewind(seq: number): void {
@@ -272,156 +354,149 @@ export class Sender implements FlightOwner {
     return this.#owner.index.urgent.match(record) === this.#lane.isUrgent;
   }
 
-  /** The first sequence at or after `from` that may belong to this lane. */
-  #candidate(from: number): number {
-    return this.#lane.isUrgent ? this.#owner.index.nextUrgent(from) : from;
+  #judge(record: SpoolRecord): Verdict {
+    return this.#hub.judge(record, this.#peer, this.#lane.isUrgent);
+  }
+
+  #causeOf(seq: number): Cause | undefined {
+    const record = this.#record;
+    return this.#owner.queue.read(seq, record) ? this.#lane.holds.of(record)?.cause : undefined;
+  }
+
+  #hold(record: SpoolRecord, refusal: Refusal, isRetry = false): void {
+    const report = reportOf(record, refusal.text);
+    this.#lane.holds.add(record, refusal, report, this.#hub.now, isRetry);
+    if (refusal !== UNDECIDED) this.#owner.refused(refusal.key, report);
+  }
+
+  #releaseAll(): void {
+    for (const { holds } of this.#lane.holds.causes) for (const hold of holds) this.release(hold);
+  }
+
+  /** The ended hold under which a message was sent before. */
+  #releasedWith(record: SpoolRecord): Released | undefined {
+    if (record.seq > this.#lastReleased || this.#released.size === 0) return undefined;
+    const released = this.#released.get(record.seq) ?? this.#released.get(record.subject);
+    return released !== undefined && record.seq <= released.last ? released : undefined;
+  }
+
+  /** A retry was accepted. */
+  #accepted(hold: Hold, seq: number): void {
+    const { cause } = hold;
+    if (typeof hold.key === "number") {
+      this.release(hold);
+      return this.#retries.expectSuccess(cause);
+    }
+    // The stream answers in order, so what was sent before the retry is lost.
+    if (cause.refusal.kind === "silence")
+      this.#flights.abandon((one) => this.#causeOf(one) === cause);
+    for (const other of cause.holds) this.release(other);
+    if (cause.refusal.kind === "stream") this.window.restart();
+    // The stream works, so the older messages of this retry were refused for their own sake.
+    for (const older of hold.tried)
+      if (older < seq && this.#owner.queue.has(older))
+        this.#lane.holds.addMessage(older, cause, this.#hub.now);
   }
 
   #send(now: Millis): Millis {
-    const { queue, settings } = this.#owner;
-    this.#cursor = this.#candidate(this.#cursor);
+    const { queue, settings, index } = this.#owner;
+    this.#cursor = this.candidate(this.#cursor);
     if (this.#cursor > queue.log.lastSeq) return Infinity;
     const peer = this.#peer;
     const record = this.#record;
     const end = peer.position + peer.room();
-    const rate = settings.rate || peer.safeRate;
+    const rate = settings.rate || this.#hub.safeRate;
     for (let steps = 0; peer.position < end; steps++) {
       if (steps === MAX_STEPS) return now;
       if (!peer.isReady || this.#isWindowFull) break;
-      const found = queue.poll(this.#cursor, record);
+      const value = index.latest.isEmpty ? null : this.#nextMovedValue();
+      if (value === "more") continue;
+      const found = queue.poll(value?.seq ?? this.#cursor, record);
       if (found === "end") this.#cursor = queue.log.lastSeq + 1;
       if (found !== "read") break;
       const { seq } = record;
-      const hold = this.#holds.of(record);
-      if (hold !== undefined) hold.first = Math.min(hold.first, seq);
-      else if (this.#isOurs(record)) {
-        const verdict = peer.judge(record);
-        if (verdict === "wait") break;
-        if (verdict === "wanted") {
-          const wait = rate > 0 && seq <= this.#replayEnd ? this.#takeToken(rate, now) : 0;
-          if (wait > 0) return now + wait;
-          this.#transmit(record, this.#flights);
-        } else this.#skip(verdict, now);
+      const verdict = this.#visit(record, value !== null);
+      if (verdict === "wait") break;
+      if (verdict === "wanted") {
+        const wait =
+          rate > 0 && (value?.place ?? seq) <= this.#replayEnd ? this.#takeToken(rate, now) : 0;
+        if (wait > 0) return now + wait;
+        this.#transmit(record, value === null ? this.#flights : this.#promoted);
       }
-      this.#cursor = this.#candidate(seq + 1);
+      if (value === null) this.#cursor = this.candidate(seq + 1);
+      else this.#placeCursor = value.place + 1;
     }
     return Infinity;
   }
 
-  #transmit(record: SpoolRecord, flights: Flights): void {
-    const { seq } = record;
-    const confirmation = this.#peer.send(record);
-    flights.add(seq, this.#peer.position, confirmation, record.size);
-    const lane = this.#lane;
-    if (lane.unconfirmed === 0) return;
-    if (seq > lane.lastUnconfirmed) lane.unconfirmed = 0;
-    else {
-      lane.unconfirmed--;
-      lane.resent++;
-    }
+  /** A `latest` value whose place in the queue comes before the next message. */
+  #nextMovedValue(): { readonly place: number; readonly seq: number } | "more" | null {
+    const { queue, index } = this.#owner;
+    const next = queue.log.index.next(this.#cursor);
+    const value = index.placeFrom(this.#placeCursor);
+    if (value === undefined || value.place >= next || value.seq === next) return null;
+    if (this.#promoted.isFull) return null;
+    const isWaiting = value.seq > next && queue.has(value.seq) && !this.#promoted.has(value.seq);
+    if (isWaiting) return value;
+    this.#placeCursor = value.place + 1;
+    return "more";
   }
 
-  /** Sends the oldest messages of the holds that are due. Returns when the next ones are. */
+  /** Deals with a message unless it is `wanted` or must `wait`. An early visit only looks. */
+  #visit(record: SpoolRecord, isEarly: boolean): Verdict | null {
+    const { seq } = record;
+    const hold = this.#lane.holds.of(record);
+    if (hold !== undefined) hold.first = Math.min(hold.first, seq);
+    if (hold !== undefined || !this.#isOurs(record) || this.#promoted.has(seq)) return null;
+    const verdict = this.#judge(record);
+    if (verdict === "wanted" && this.#releasedWith(record)?.isConfirmed === true) {
+      this.confirmed(0, 1);
+      this.drop(seq, false);
+      return null;
+    }
+    if (verdict === "wanted" || verdict === "wait" || isEarly) return verdict;
+    this.#skipped.add(record, verdict, this.#owner.settings, this.#hub.now);
+    if (verdict === "blocked") this.#noteBlocked(record);
+    return verdict;
+  }
+
+  #transmit(record: SpoolRecord, table: Flights): void {
+    const hub = this.#hub;
+    const isRetry = table === this.#retrying;
+    const confirmation = hub.send(this.#peer, isRetry);
+    table.add(record.seq, this.#peer.position, confirmation, record.size);
+    const isResent = this.#lane.unconfirmed > 0 && this.#lane.sending(record.seq);
+    if (isRetry || isResent || this.#releasedWith(record) !== undefined)
+      hub.budget.repeated(record.end - record.subjectStart);
+  }
+
+  /** Sends the retries that are due. Returns when the next ones are. */
   #retry(now: Millis): Millis {
-    const holds = this.#holds;
-    if (!this.#retries.isEmpty || this.#rewindTo < Infinity || !this.#peer.isReady) return Infinity;
-    if (holds.retryAt > now) return holds.retryAt;
+    if (!this.#retrying.isEmpty || this.#rewindTo < Infinity || !this.#peer.isReady)
+      return Infinity;
+    const { holds } = this.#lane;
     const record = this.#record;
     this.#retried.clear();
-    const due = holds.takeDue(now).flatMap((hold) => this.#oldestOf(hold, now));
+    const due = this.#retries.takeDue(now).flatMap(({ tried }) => tried);
     for (const seq of due.toSorted((a, b) => a - b)) {
       const hold = this.#owner.queue.read(seq, record) ? holds.of(record) : undefined;
       if (hold === undefined) continue;
-      if (this.#peer.judge(record) !== "wanted") this.#rewind(holds.release(hold));
+      if (this.#judge(record) !== "wanted") this.release(hold);
       else {
-        hold.cause.bytes += record.size;
         this.#retried.set(seq, hold);
-        this.#transmit(record, this.#retries);
+        this.#transmit(record, this.#retrying);
+        this.#peer.askToConfirm(true);
       }
     }
-    return holds.retryAt;
-  }
-
-  /** Chooses the messages for a retry, and ends a hold that has none left. */
-  #oldestOf(hold: Hold, now: Millis): number[] {
-    const { queue } = this.#owner;
-    const record = this.#record;
-    const count = Math.min(hold.tried.length + 1, MAX_RETRIED);
-    const end = typeof hold.key === "number" ? hold.key + 1 : this.#cursor;
-    const found: number[] = (hold.tried = []);
-    for (let steps = 0, from = hold.first; found.length < count; steps++) {
-      if (!queue.next(this.#candidate(from), record) || record.seq >= end) {
-        if (found.length > 0) break;
-        const first = this.#holds.release(hold);
-        this.#rewind(queue.log.index.next(first) || Infinity);
-        break;
-      }
-      from = record.seq + 1;
-      if (this.#holds.of(record) === hold) {
-        if (this.#flights.has(record.seq)) break;
-        found.push(record.seq);
-      } else if (found.length === 0) hold.first = from;
-      if (steps < MAX_STEPS) continue;
-      if (found.length === 0) hold.cause.retryAt = now;
-      break;
-    }
-    return found;
-  }
-
-  #skip(verdict: Verdict, now: Millis): void {
-    const record = this.#record;
-    const { queue, settings } = this.#owner;
-    const { noInterest } = settings;
-    if (verdict === "served") {
-      queue.remove(record.seq);
-      this.#owner.delivered();
-    } else if (verdict === "unwanted" && noInterest === "drop") {
-      queue.remove(record.seq);
-      this.lost("noInterest");
-    } else {
-      this.#parked.add(record);
-      if (verdict === "blocked") this.#noteBlocked(record);
-      if (verdict === "unneeded") this.#addUnneeded(record.seq);
-      if (verdict === "unwanted" && typeof noInterest === "number") {
-        this.#parked.expireLater(record.seq, now, noInterest);
-      }
-    }
+    return this.#retries.nextAt;
   }
 
   #noteBlocked(record: SpoolRecord): void {
-    const { obstacle } = this.#peer;
+    const { obstacle, mayReconsider } = this.#hub;
+    if (mayReconsider) this.#skipped.awaitDecision(record.seq);
     if (obstacle === "") return;
     if (obstacle === this.#blocked.obstacle && this.#owner.queue.has(this.#blocked.seq)) return;
     this.#blocked = { seq: record.seq, obstacle, report: reportOf(record, obstacle) };
-  }
-
-  /** A subscription may be on its way, so the message waits for the peer's next answer. */
-  #addUnneeded(seq: number): void {
-    const answer = this.#peer.asked + 1;
-    const last = this.#unneeded.at(-1);
-    if (last?.answer === answer && seq > last.to) last.to = seq;
-    else this.#unneeded.push({ from: seq, to: seq, answer });
-  }
-
-  /** Removes the messages that are still unneeded after their answer. Returns when to go on. */
-  #removeUnneeded(now: Millis): Millis {
-    const { queue } = this.#owner;
-    const record = this.#record;
-    for (let steps = 0; steps < MAX_STEPS; steps++) {
-      const range = this.#unneeded[0];
-      if (range === undefined || range.answer > this.#peer.answered) return Infinity;
-      const found = queue.poll(range.from, record);
-      if (found === "later") return Infinity;
-      if (found === "end" || record.seq > range.to) {
-        this.#unneeded.shift();
-        continue;
-      }
-      range.from = record.seq + 1;
-      if (!this.#isOurs(record) || this.#peer.judge(record) !== "unneeded") continue;
-      queue.remove(record.seq);
-      this.#owner.delivered();
-    }
-    return now;
   }
 
   /** Returns 0 if a message may go now, or else how long to wait. */
@@ -433,28 +508,6 @@ export class Sender implements FlightOwner {
     if (this.#tokens < 1) return Math.max(1, (1 - this.#tokens) / perMilli);
     this.#tokens--;
     return 0;
-  }
-
-  /** Discards the messages that have waited for interest too long. Returns the next deadline. */
-  #expire(now: Millis): Millis {
-    const { queue } = this.#owner;
-    const { expiries } = this.#parked;
-    const record = this.#record;
-    for (let steps = 0; steps < MAX_STEPS; steps++) {
-      const expiry = expiries[0];
-      if (expiry === undefined || expiry.deadline > now) return expiry?.deadline ?? Infinity;
-      const found = queue.poll(expiry.from, record);
-      if (found === "later") return Infinity;
-      if (found === "end" || record.seq > expiry.to) {
-        expiries.shift();
-        continue;
-      }
-      expiry.from = record.seq + 1;
-      if (!this.#isOurs(record) || this.#peer.judge(record) !== "unwanted") continue;
-      queue.remove(record.seq);
-      if (!this.removed(record.seq, "noInterest")) this.lost("noInterest");
-    }
-    return now;
   }
 }
 

@@ -28,6 +28,12 @@ export class VirtualClock {
     return this.#live;
   }
 
+  /** The time of the next callback, or Infinity. */
+  get nextAt(): number {
+    while (this.#heap[0]?.fire === null) this.#pop();
+    return this.#heap[0]?.at ?? Infinity;
+  }
+
   at(time: number, fire: () => void): Alarm {
     const alarm: Alarm = { at: Math.max(time, this.now), order: this.#order++, fire };
     this.#push(alarm);

@@ -164,11 +164,11 @@ export async function liftedDenial(t: TestContext, hub: Hub): Promise<void> {
   const there = await Inbox.open(hub.nc, "t.secret");
   await site.publish("t.secret", ["kept"]);
   await site.up();
-  await logged(site.log, /Leafnode connection closed: Client Closed/);
+  await logged(site.log, /reconnects to learn whether the hub still denies/);
   deepEqual(
     [site.server.remotes.list()[0]?.flaps, there.messages],
     [0, []],
-    "a check leaves the link up",
+    "a planned reconnect is no flap",
   );
   await hub.reload((config) => config.replace("t.secret", "t.other"));
   deepEqual(await there.bodies(1), ["kept"]);

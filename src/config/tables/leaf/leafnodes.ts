@@ -247,7 +247,7 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
       kind: duration("dial_timeout"),
       fallback: 1000,
       reload: "restart",
-      doc: "Timeout for connecting to a remote.",
+      doc: "Timeout for connecting to a remote. If it is not set, a slow line gets up to 10 s.",
     },
     tls: tlsRow("TLS settings for incoming leaf node connections."),
     advertise: {
@@ -304,7 +304,7 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
       kind: duration("write_deadline"),
       fallback: null,
       reload: "restart",
-      doc: "Timeout for a write to a leaf link. Defaults to the top-level value.",
+      doc: "Timeout for a write to a leaf link. Defaults to the top-level value. If neither is set, a slow line gets the time that it needs.",
     },
     write_timeout: {
       aliases: [],

@@ -227,7 +227,10 @@ function readLogin(draft: Draft<LeafRemoteOptions>, node: ConfigNode, reading: R
     draft.urls = draft.urls.map((url) => withLogin(url, login));
 }
 
-export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
+export const REMOTE = defineSchema<
+  LeafRemoteOptions,
+  "secrets" | "hasInfoTimeout" | "hasReconnectMax"
+>({
   name: "leafnodes.remotes",
   computed: {},
   directives: {
@@ -364,7 +367,7 @@ export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
       kind: duration("first_info_timeout"),
       fallback: 1000,
       reload: "hot",
-      doc: "Timeout for the remote's first INFO.",
+      doc: "Timeout for the remote's first INFO. If it is not set, a slow line gets more time.",
     },
     dial_timeout: {
       aliases: [],
@@ -406,7 +409,7 @@ export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
       kind: ownDuration("reconnect_max"),
       fallback: 30_000,
       reload: "hot",
-      doc: "The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.",
+      doc: "The maximum delay between connection attempts. The delay doubles up to this value. If it is not set, attempts that the hub refuses are spaced further. Only Frond.",
     },
     ...shapingRows("the remote"),
     max_pending: {
@@ -448,6 +451,10 @@ export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
   finish(draft, node, reading) {
     const urls = lastNamed(node, ["url", "urls"]);
     if (node.path !== null && urls === node) reading.error(node, "a remote needs a URL");
+    const isGiven = (name: string): boolean =>
+      lastNamed(node, [name, name.replaceAll("_", "")]) !== node;
+    if (isGiven("first_info_timeout")) draft.hasInfoTimeout = true;
+    if (isGiven("reconnect_max")) draft.hasReconnectMax = true;
     const urlFault = node.path === null ? null : programUrlFault(draft.urls);
     if (urlFault !== null) reading.error(urls, urlFault);
     if (node.path !== null && reading.errors.length === 0) readLogin(draft, node, reading);

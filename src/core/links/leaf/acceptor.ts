@@ -18,16 +18,25 @@ import { makeNonce } from "../nonce.ts";
 import { needsCompression, S2_MODES, selectCompression } from "./compression.ts";
 import type { Task } from "../../contract/task.ts";
 import { credentialsOf } from "../../model/link/credentials.ts";
+import type { Account } from "../../model/account/account.ts";
+import { checkAlive } from "../../runtime/schedule/line-watch.ts";
 import { expireWithUser } from "../../runtime/schedule/deadlines.ts";
 import {
+  beginStep,
   clusterFault,
   endHandshake,
+  endStep,
   failHandshake,
   leafProto,
   register,
   refuseHandshake,
 } from "./handshake-common.ts";
-import { isBeforeBlocks, type LeafState } from "../../model/link/leaf-state.ts";
+import {
+  isBeforeBlocks,
+  type LeafState,
+  nameKeyOf,
+  peerKindOf,
+} from "../../model/link/leaf-state.ts";
 import { isBeyond } from "../../model/account/limit.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
@@ -53,8 +62,12 @@ export class LeafAcceptor {
     link.login.nonce = makeNonce(engine);
     link.verbose = link.pedantic = false;
     link.echo = false;
-    link.deadlines.auth = engine.now + engine.options.leaf.authTimeout;
+    const { authTimeout, adaptsAuthTimeout } = engine.options.leaf;
+    link.deadlines.auth = engine.now + authTimeout;
+    if (adaptsAuthTimeout === true)
+      link.deadlines.moreTime = engine.limits.loginPatience.of(link.host, engine.now, authTimeout);
     link.deadlines.schedule();
+    beginStep(engine, link);
     engine.log("notice", link, "Leafnode connection created ");
     if (link.connectionType === "LEAFNODE_WS") {
       engine.log("debug", link, `Leafnode compression=${link.deflate}`);
@@ -106,6 +119,8 @@ export class LeafAcceptor {
     const engine = this.#engine;
     link.enter("connect");
     link.deadlines.auth = 0;
+    link.deadlines.moreTime = null;
+    endStep(engine, link);
     leaf.pendingInfo = fields;
     if (fields.string("account") !== "" || fields.bool("new_account") === true) {
       this.#refuse(link, "");
@@ -150,11 +165,13 @@ export class LeafAcceptor {
     link.user = verdict;
     if (!this.#acceptable(link, fields)) return;
     const account = engine.accounts.of(verdict.account);
-    const leaves = account.leaves.size + account.elsewhere.leaves + 1;
-    if (isBeyond(account.limits.maxLeafNodes, leaves)) {
-      refuseHandshake(engine, link, "maxAccountConnections");
-      return;
-    }
+    const nameKey = nameKeyOf(
+      fields.string("name"),
+      fields.string("cluster"),
+      fields.string("remote_account"),
+    );
+    const replaced = account.leavesByName.get(nameKey) ?? [];
+    if (!this.#hasRoom(link, account, replaced.length)) return;
     const version = engine.options.leaf.minVersion;
     if (version !== "" && !atLeast(fields.string("version"), version)) {
       this.#sendInfo(link, { connectInfo: account.name });
@@ -170,7 +187,7 @@ export class LeafAcceptor {
     this.#hubPermissions(link, fields);
     const login = engine.limits.logins.admit(link, account);
     if (login === null) return;
-    this.#dropDuplicate(link, account.name);
+    this.#dropDuplicates(link, replaced);
     link.enter("accept");
     engine.limits.preAuth.releaseLogin(link);
     bind(engine, link, account);
@@ -182,6 +199,19 @@ export class LeafAcceptor {
     // Flush now: the interest list may be long, and the peer waits for this INFO with a timeout.
     flushNow(engine, link);
     register(engine, link);
+  }
+
+  /**
+   * Refuses a link above the account's limit. A device that has a new name after a restart may be
+   * kept out by its own dead link, so the other links of its login are then checked.
+   */
+  #hasRoom(link: Link, account: Account, replaced: number): boolean {
+    const leaves = account.leaves.size + account.elsewhere.leaves + 1 - replaced;
+    if (!isBeyond(account.limits.maxLeafNodes, leaves)) return true;
+    for (const other of account.leaves)
+      if (other.user?.identity === link.user?.identity) checkAlive(this.#engine, other);
+    refuseHandshake(this.#engine, link, "maxAccountConnections");
+    return false;
   }
 
   /** Refuses a CONNECT from a client or a gateway, or with an unusable cluster name. */
@@ -255,18 +285,12 @@ export class LeafAcceptor {
    * Closes an older link from the same server and account. If the older link still has buffered
    * input, the new link waits until that is processed.
    */
-  #dropDuplicate(link: Link, account: string): void {
+  #dropDuplicates(link: Link, duplicates: readonly Link[]): void {
     const engine = this.#engine;
-    const leaf = link.leaf;
-    if (leaf === null || leaf.remoteName === "" || leaf.remoteAccount === "") return;
     // Buffered input may hold another CONNECT. Two disconnected links must not wait for each other.
     if (link.shutdown.isDisconnected) return;
     let gone: Link | null = null;
-    for (const other of engine.accounts.of(account).leaves) {
-      const o = other.leaf;
-      if (o === null || other === link || o.solicited) continue;
-      if (o.remoteName !== leaf.remoteName || o.remoteCluster !== leaf.remoteCluster) continue;
-      if (o.remoteAccount !== leaf.remoteAccount) continue;
+    for (const other of duplicates) {
       if (!other.shutdown.isDisconnected) this.#replace(other, link);
       if (isOpen(other)) gone = other;
     }
@@ -295,6 +319,8 @@ export class LeafAcceptor {
     if (leaf === null) return;
     if (leaf.agreedCompression === null) {
       leaf.agreedCompression = leaf.compression;
+      leaf.peerKind = peerKindOf(fields.string("go"));
+      endStep(engine, link);
       if (needsCompression(engine.options.leaf.compression)) this.#acceptCompression(link, fields);
       return;
     }
@@ -327,6 +353,7 @@ export class LeafAcceptor {
     if (!S2_MODES.includes(mode) || link.hasConnect) return;
     flushNow(engine, link);
     engine.outlet.compress(link.id, "write", mode);
+    beginStep(engine, link);
     this.#sendInfo(link, { nonce: true });
     engine.outlet.compress(link.id, "read", mode);
   }

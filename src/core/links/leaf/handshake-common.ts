@@ -16,6 +16,24 @@ const LEAF_PROTO = 3;
 export const leafProto = ({ tracing }: LinksHost): number => (tracing === null ? 2 : LEAF_PROTO);
 const MAX_FIRST_PING = 1000;
 
+/** Starts a round trip of the handshake. Call it before sending what the peer will answer. */
+export function beginStep({ now }: LinksHost, link: Link): void {
+  if (link.leaf !== null) link.leaf.step = { at: now, bytes: wireBytesOf(link) };
+}
+
+/** The peer has answered, which is a sample of the line. */
+export function endStep({ now }: LinksHost, link: Link): void {
+  const { leaf, paced } = link;
+  if (leaf === null || leaf.step.at === 0) return;
+  paced?.window.handshakeStep(now - leaf.step.at, wireBytesOf(link) - leaf.step.bytes, now);
+  leaf.step = { at: 0, bytes: 0 };
+}
+
+function wireBytesOf({ paced }: Link): number {
+  const traffic = paced?.meter?.traffic();
+  return traffic === undefined ? 0 : traffic.in.wire + traffic.out.wire;
+}
+
 /** Logs, sends `-ERR` and closes. */
 export function failHandshake(
   engine: LinksHost,
@@ -66,6 +84,8 @@ export function register(engine: LinksHost, link: Link): void {
   if (engine.options.gateway !== null) endLoopWithPeer(engine, link);
   if (!isOpen(link)) return;
   link.enter("register");
+  link.deadlines.moreTime = null;
+  link.paced?.line.linked();
   logDomainBorder(engine, link, leaf);
   engine.hooks.leafOpening?.(link);
   engine.output.announcer.announceNow();

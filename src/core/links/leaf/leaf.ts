@@ -91,6 +91,9 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   opened(link: Link, _place: LinkPlace, remote: RemoteSpec | null): void {
     link.leaf = new LeafState(remote !== null, remote, remote?.hub === false);
+    const output = link.paced as PacedOutput;
+    output.meter = this.#engine.outlet.meter?.(link.id) ?? null;
+    if (remote?.estimate !== undefined) output.window.line = remote.estimate;
     if (remote === null) this.#acceptor?.opened(link);
     else this.#solicitor.dialled(link, remote);
   }
@@ -127,8 +130,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   /** A stream acknowledges each message of a batch, so a Frond hub is asked to compress too. */
   #askToCompress(link: Link, isOn: boolean): void {
-    const { leaf, paced } = link;
-    const isFrondHub = leaf?.remote?.hub === false && paced?.window.trusted === true;
+    const { leaf } = link;
+    const isFrondHub = leaf?.remote?.hub === false && leaf.peerKind === "frond";
     if (!isFrondHub || !S2_MODES.includes(leaf.compression)) return;
     send(this.#engine, link, `INFO {"compression":"${isOn ? "s2_best" : "s2_auto"}"}\r\n`);
   }

@@ -3,10 +3,10 @@
  * and applies the permissions that the hub returns.
  */
 import { setDomainBorder } from "./domain-border.ts";
-import { isBeforeBlocks } from "../../model/link/leaf-state.ts";
+import { isBeforeBlocks, peerKindOf } from "../../model/link/leaf-state.ts";
 import { messageOf } from "../../bytes/error-text.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
-import type { CompressionMode } from "../../contract/contract.ts";
+import type { CompressionMode, Millis } from "../../contract/contract.ts";
 import type { LinksHost } from "../host.ts";
 import { type Fields, LEAF_CONNECT, parseFields } from "../../protocol/connect.ts";
 
@@ -16,8 +16,10 @@ import { S2_MODES, selectCompression } from "./compression.ts";
 import { loopText } from "./errors.ts";
 import { closeDuplicateLink } from "./duplicate-links.ts";
 import {
+  beginStep,
   clusterFault,
   endHandshake,
+  endStep,
   failHandshake,
   gossip,
   leafProto,
@@ -25,6 +27,7 @@ import {
   refuseHandshake,
 } from "./handshake-common.ts";
 import { isBeyond } from "../../model/account/limit.ts";
+import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import { type Link } from "../../model/link/link.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
 import { describeConnect } from "../../runtime/log/peer-text.ts";
@@ -33,7 +36,10 @@ import { sendUtf8, fail } from "../../runtime/output/send.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
 import { bind } from "../../registry/subscriptions.ts";
 
-const CONNECT_PROCESS_TIME = 2000;
+/** The time for the hub's own work on a CONNECT. The line's time is added to it. */
+const LOGIN_TIME: Millis = 2000;
+const INFO_BYTES = 500;
+const MAX_HANDSHAKE_TIME: Millis = 300_000;
 const LONG_DELAY = 30_000;
 
 export class LeafSolicitor {
@@ -52,7 +58,8 @@ export class LeafSolicitor {
     link.enter("dial");
     setDomainBorder(engine, link);
     leaf.isolated = remote.isolated || engine.options.leaf.isolated;
-    this.#awaitInfo(link, remote);
+    // TLS or a WebSocket upgrade may come before the first INFO.
+    this.#awaitInfo(link, remote, remote.tls || remote.websocket ? undefined : INFO_BYTES);
     const target = `${link.account.label} (${remote.address})`;
     engine.log("notice", link, `Leafnode connection created for account: ${target} `);
   }
@@ -78,9 +85,23 @@ export class LeafSolicitor {
   }
 
   /** Each step gets the whole timeout, since TLS and compression add round trips. */
-  #awaitInfo(link: Link, remote: RemoteSpec): void {
-    link.deadlines.handshake = this.#engine.now + remote.firstInfoTimeout;
-    link.deadlines.schedule();
+  #awaitInfo(link: Link, remote: RemoteSpec, bytes?: number): void {
+    this.#await(link, remote.firstInfoTimeout, remote.adaptsInfoTimeout === true, bytes);
+  }
+
+  /** With `adapts`, the line's time is added to `timeout`, and each byte that arrives restarts it. */
+  #await(link: Link, timeout: Millis, adapts: boolean, bytes?: number): void {
+    const { deadlines } = link;
+    const output = link.paced as PacedOutput;
+    const time = adapts ? output.line.stepTime(timeout, bytes) : timeout;
+    let before = output.wireBytesIn(link);
+    deadlines.handshake = this.#engine.now + time;
+    deadlines.moreTime = (now, received) => {
+      const hasProgress = adapts && received !== before && now - link.opened < MAX_HANDSHAKE_TIME;
+      before = received;
+      return hasProgress ? time : 0;
+    };
+    deadlines.schedule();
   }
 
   #firstInfo(link: Link, fields: Fields): void {
@@ -88,6 +109,13 @@ export class LeafSolicitor {
     const leaf = link.leaf;
     const remote = leaf?.remote ?? null;
     if (leaf === null || remote === null) return;
+    if (leaf.agreedCompression !== null) endStep(engine, link);
+    else if (link.tls === null && !remote.websocket) {
+      // A proxy may send this INFO early, so the send window does not rely on its time.
+      const { line } = link.paced as PacedOutput;
+      line.sample(engine.now - link.opened);
+      line.delivered(INFO_BYTES, engine.now - link.opened, engine.now);
+    }
     const demanded = fields.bool("tls_required") === true;
     if (!remote.websocket && link.tls === null && (demanded || remote.tls)) {
       if (leaf.pendingInfo !== null) {
@@ -96,7 +124,9 @@ export class LeafSolicitor {
       }
       if (demanded) engine.observer.remoteNeedsTls?.(link);
       leaf.pendingInfo = fields;
-      this.#awaitInfo(link, remote);
+      if (remote.adaptsInfoTimeout === true)
+        this.#await(link, Math.max(remote.firstInfoTimeout, remote.tlsTimeout ?? 0), true);
+      else this.#awaitInfo(link, remote);
       engine.log("debug", link, "Starting TLS leafnode client handshake");
       flushNow(engine, link);
       engine.outlet.startTls(link.id);
@@ -131,6 +161,7 @@ export class LeafSolicitor {
       leaf.agreedCompression = mode;
       if (S2_MODES.includes(mode)) {
         this.#awaitInfo(link, remote);
+        beginStep(engine, link);
         this.#startCompression(link, remote.compression === "s2_auto" ? "s2_auto" : mode, mode);
         return;
       }
@@ -152,6 +183,7 @@ export class LeafSolicitor {
     setDomainBorder(this.#engine, link);
     leaf.proto = fields.int("proto");
     leaf.peerMaxPayload = Math.max(0, fields.int("max_payload"));
+    leaf.peerKind = peerKindOf(fields.string("go"));
     if (link.paced !== null)
       link.paced.window.trusted = remote.hub || !fields.string("go").startsWith("go");
     gossip(engine, link, fields);
@@ -191,8 +223,9 @@ export class LeafSolicitor {
     const leaf = link.leaf;
     if (leaf === null) return;
     link.enter("answer");
-    link.deadlines.handshake = engine.now + CONNECT_PROCESS_TIME;
-    link.deadlines.schedule();
+    const given = remote.adaptsInfoTimeout === true ? 0 : remote.firstInfoTimeout;
+    this.#await(link, Math.max(LOGIN_TIME, given), true);
+    beginStep(engine, link);
     let credentials: ReturnType<RemoteSpec["credentials"]>;
     try {
       credentials = remote.credentials(link.login.nonce);
@@ -253,6 +286,8 @@ export class LeafSolicitor {
     const remote = leaf?.remote ?? null;
     if (leaf === null || remote === null) return;
     link.deadlines.handshake = 0;
+    // An older hub sends no second INFO.
+    if (fields.bool("connect_info") === true) endStep(engine, link);
     leaf.remoteAccount = fields.string("remote_account");
     this.#spokePermissions(link, fields, remote);
     gossip(engine, link, fields);

@@ -67,6 +67,8 @@ export class Account {
   readonly leaves = new IdMap<Link>();
   /** The number of leaf links per remote server and remote account. */
   readonly leafPeers = new LongTextMap<number>();
+  /** The accepted leaf links that a new link with the same key replaces. */
+  readonly leavesByName = new LongTextMap<readonly Link[]>();
   /** This account's loop detection subject. */
   readonly lds: Latin1;
   /** The account's share of the cache memory budget. */

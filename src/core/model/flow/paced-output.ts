@@ -3,7 +3,9 @@
  * lines that may overtake the backlog. See `runtime/output/flush.ts` for the rules.
  */
 import type { BufferPool } from "../../bytes/buffer-pool.ts";
-import type { Millis } from "../../contract/contract.ts";
+import type { Millis, SendQueueReport, WireMeter } from "../../contract/contract.ts";
+import type { LineEstimate } from "../../contract/line-estimate.ts";
+import type { Overflow } from "./overflow.ts";
 import { SendWindow } from "./send-window.ts";
 import type { Link } from "../link/link.ts";
 import { Outbox } from "./outbox.ts";
@@ -13,6 +15,14 @@ export class PacedOutput {
   /** Bytes of control lines that were handed to the transport while it still held others. */
   forcedControl = 0;
   readonly window = new SendWindow();
+  /** The transport's byte counts. Null if it has none. */
+  meter: WireMeter | null = null;
+  /** `wireBytesIn` at the last keepalive. */
+  receivedAtPing = 0;
+  /** When messages were last passed to the transport. */
+  sentAt: Millis = 0;
+  /** The live messages that wait for the ordinary and the urgent queue, once any have had to. */
+  overflows: readonly [Overflow, Overflow] | null = null;
   /** Set while the link has `urgent`, `linger` or `max_bandwidth`. It then writes all output. */
   shaper: Shaper | null = null;
   /** The total bytes that have left the shaper's urgent queue. */
@@ -51,6 +61,49 @@ export class PacedOutput {
   lastControl = 0;
   /** Bytes of control lines in the outbox, until the last of them has left. */
   #controlBytes = 0;
+  /** The transport's counters when they were last read. */
+  #received = 0;
+  #acknowledged = 0;
+
+  get line(): LineEstimate {
+    return this.window.line;
+  }
+
+  get overflowBytes(): number {
+    const { overflows } = this;
+    return overflows === null ? 0 : overflows[0].frames.bytes + overflows[1].frames.bytes;
+  }
+
+  overflow(isUrgent: boolean): Overflow | null {
+    return this.overflows?.[isUrgent ? 1 : 0] ?? null;
+  }
+
+  /** The bytes that the link has received on the wire, including those of an unfinished block. */
+  wireBytesIn(link: Link): number {
+    return this.meter?.traffic().in.wire ?? link.lastByte;
+  }
+
+  /** Whether bytes have arrived since the last call. */
+  hasInput(link: Link): boolean {
+    const before = this.#received;
+    this.#received = this.wireBytesIn(link);
+    return this.#received !== before;
+  }
+
+  /** Reads the state of the socket's send queue, and records its progress. */
+  observeSendQueue(now: Millis): SendQueueReport | null {
+    const report = this.meter?.sendQueue?.() ?? null;
+    if (report === null) return null;
+    if (report.acknowledged <= this.#acknowledged) return report;
+    this.line.progressAt = now;
+    this.#acknowledged = report.acknowledged;
+    return report;
+  }
+
+  /** Call it after writing, and after recording the PING of that write. */
+  wrote(): void {
+    if (this.meter !== null) this.window.wrote(this.meter.written);
+  }
 
   /** Excludes a pause in reading from the measurements of the link's speed. */
   wasPaused(time: Millis): void {
@@ -83,6 +136,11 @@ export class PacedOutput {
 
   /** The bytes that have not been passed to the transport yet. */
   waiting(link: Link): number {
+    return this.sendable(link) + this.overflowBytes;
+  }
+
+  /** The same without the overflow. */
+  sendable(link: Link): number {
     return link.out.bytes + (this.lane?.bytes ?? 0) + (this.shaper?.bytes ?? 0);
   }
 

@@ -5,12 +5,13 @@
  * process input in order, so the PONG acknowledges everything before it.
  *
  * The window follows the rate that these PONGs measure. It starts small and doubles while it is the
- * bottleneck. Beyond the round-trip time, it holds up to a second of output on a slow link and a
- * few milliseconds on a fast one.
+ * bottleneck. Beyond the round-trip time, it holds up to a second of output on a slow link, a few
+ * milliseconds on a fast one, and half a round trip on a long one.
  *
  * The class does no I/O. Keepalive PINGs are recorded too, because PONGs answer all PINGs in order.
  */
 import type { Millis } from "../../contract/contract.ts";
+import { LineEstimate } from "../../contract/line-estimate.ts";
 
 const START_BYTES = 16 * 1024;
 const MIN_BYTES = 4 * 1024;
@@ -33,13 +34,23 @@ const NOISE: Millis = 25;
 const PARTS = 4;
 const PROBE_BYTES = 1024;
 const PROBE_TIME: Millis = 500;
-/**
- * A PING with at most this much in flight measures the base delay. Other PINGs give an estimate,
- * capped at `DELAY_GUESS`.
- */
+/** A PING with at most this much in flight measures the round trip. */
 const SMALL_FLIGHT = 512;
-const MAX_DELAY: Millis = 2000;
-const DELAY_GUESS: Millis = 700;
+/** The base delay until the handshake or a PONG has measured it. */
+const UNKNOWN_DELAY: Millis = 700;
+/** A PONG within this multiple of the base delay met no queue. */
+const UNQUEUED = 1.25;
+/**
+ * A longer round trip looks like a slower line. So if PONGs stay late at the smallest window, the
+ * link empties the line and measures again, but only once in this time or this many round trips.
+ * The interval doubles while the result stays the same.
+ */
+const REMEASURE_TIME: Millis = 20_000;
+const REMEASURE_TRIPS = 20;
+const MAX_REMEASURE_BACKOFF = 8;
+/** Two large frames may be in flight if one takes less than this many round trips. */
+const OVERLAP_TRIPS = 6;
+const MAX_COMPRESSION = 8;
 /** A measured rate decays to zero over this time. */
 const RATE_MEMORY: Millis = 10_000;
 const MIN_TIME: Millis = 0.001;
@@ -62,6 +73,12 @@ interface Probe {
   /** The total bytes sent up to the end of this PING, and how many of them were unacknowledged. */
   readonly offset: number;
   readonly flight: number;
+  /** The bytes since the PING before this one. */
+  readonly part: number;
+  /** The total bytes on the wire up to the end of this PING, or -1 until it is written. */
+  wireOffset: number;
+  /** How many of those were acknowledged when the PING was sent. */
+  readonly wireAcknowledged: number;
   /** The total bytes received when the PING was sent. */
   readonly received: number;
   /** The position in the link's outbox up to which output went before this PING. */
@@ -70,6 +87,8 @@ interface Probe {
 }
 
 export class SendWindow {
+  /** The PONGs update it. A remote replaces it with its own. */
+  line = new LineEstimate();
   /** The window size: the most bytes that may be in flight. */
   bytes = START_BYTES;
   /**
@@ -100,7 +119,15 @@ export class SendWindow {
   rate = 0;
   #ratedAt: Millis = 0;
   #leastDelay: Millis = Number.POSITIVE_INFINITY;
-  #leastGuess: Millis = DELAY_GUESS;
+  #delayMeasuredAt: Millis = Number.POSITIVE_INFINITY;
+  /** No PONG has met a queue yet, so the window doubles with each round trip. */
+  #isStarting = true;
+  #isRemeasuring = false;
+  #remeasureBackoff = 1;
+  #wireSent = 0;
+  #wireAcknowledged = 0;
+  /** The window's bytes for each byte on the wire. */
+  #compression = 1;
 
   /** The bytes sent but not yet acknowledged by a PONG. */
   get inFlight(): number {
@@ -116,6 +143,29 @@ export class SendWindow {
     return Math.max(this.rate, this.bytes / (this.#delay + SHORT_TIME));
   }
 
+  /** The bytes on the wire that the oldest unanswered PING waits for. */
+  get wireBytesBeforePing(): number {
+    return Math.max(0, (this.#probes[0]?.wireOffset ?? this.#wireSent) - this.#wireAcknowledged);
+  }
+
+  /** Records a round trip of the handshake, in which these bytes crossed the line. */
+  handshakeStep(time: Millis, bytes: number, now: Millis): void {
+    this.#leastDelay = Math.min(this.#leastDelay, time);
+    this.#delayMeasuredAt = now;
+    if (bytes <= SMALL_FLIGHT || time < this.line.roundTrip || this.line.roundTrip === 0)
+      this.line.sample(time);
+    this.line.delivered(bytes, time, now);
+    const fitting = this.line.rate * (this.#delay + SLOW_TIME);
+    this.bytes = clamp(Math.ceil(fitting), MIN_BYTES, START_BYTES);
+  }
+
+  /** Records the total bytes on the wire after a write. */
+  wrote(total: number): void {
+    this.#wireSent = total;
+    const newest = this.#probes.at(-1);
+    if (newest?.wireOffset === -1) newest.wireOffset = total;
+  }
+
   keepShort(isShort: boolean): void {
     this.#isShort = isShort;
     if (isShort) this.bytes = Math.min(this.bytes, SHORT_START_BYTES);
@@ -129,6 +179,7 @@ export class SendWindow {
   /** How many bytes may be sent now. `received` is the total input of the link. */
   room(now: Millis, received: number): number {
     const oldest = this.#probes[0];
+    if (this.#isRemeasuring) return 0;
     if (oldest !== undefined && now - oldest.at > this.#timeout(oldest)) {
       if (this.#isBlind(oldest, received)) return Number.POSITIVE_INFINITY;
       // The link has slowed down. Send nothing until the next PONG measures the new rate.
@@ -165,12 +216,16 @@ export class SendWindow {
   /** Records that a PING of `size` bytes was sent. */
   pinged(now: Millis, received: number, size: number, position = 0, urgentPosition = 0): void {
     this.#sent += size;
+    const part = this.#sent - this.#probed;
     this.#probed = this.#sent;
     this.#probedAt = now;
     this.#probes.push({
       at: now,
       offset: this.#sent,
       flight: this.inFlight,
+      part,
+      wireOffset: -1,
+      wireAcknowledged: this.#wireAcknowledged,
       received,
       position,
       urgentPosition,
@@ -186,11 +241,9 @@ export class SendWindow {
     this.confirmedUrgent = probe.urgentPosition;
     this.answered++;
     this.#acknowledged = Math.max(this.#acknowledged, probe.offset);
-    this.#leastGuess = Math.min(this.#leastGuess, time);
-    if (probe.flight <= SMALL_FLIGHT) {
-      this.#leastDelay = Math.min(this.#leastDelay, time, MAX_DELAY);
-    }
-    this.#updateIdleRtt(time, probe.flight + received - probe.received < MIN_BYTES);
+    const isIdle = probe.flight + received - probe.received < MIN_BYTES;
+    this.#measure(probe, now, time, isIdle);
+    this.#updateIdleRtt(time, isIdle);
     this.#follow(probe, now, received);
     return time;
   }
@@ -232,6 +285,27 @@ export class SendWindow {
     return oldest === undefined || now - oldest.at > 2 * this.#timeout(oldest);
   }
 
+  #measure(probe: Probe, now: Millis, time: Millis, isIdle: boolean): void {
+    const wireBytes =
+      probe.wireOffset < 0 ? probe.flight : probe.wireOffset - probe.wireAcknowledged;
+    this.#wireAcknowledged = Math.max(this.#wireAcknowledged, probe.wireOffset);
+    this.line.delivered(wireBytes, time, now);
+    if (probe.flight >= PROBE_BYTES)
+      this.#compression = clamp(probe.flight / wireBytes, 1, MAX_COMPRESSION);
+    this.#leastDelay = Math.min(this.#leastDelay, time);
+    const isAlone = probe.flight <= SMALL_FLIGHT;
+    if ((isAlone && isIdle) || time < this.line.roundTrip) this.line.sample(time);
+    if (!this.#isRemeasuring || !isAlone) return;
+    this.#isRemeasuring = false;
+    this.#delayMeasuredAt = now;
+    const isSame = time < UNQUEUED * this.#leastDelay;
+    this.#remeasureBackoff = isSame
+      ? Math.min(2 * this.#remeasureBackoff, MAX_REMEASURE_BACKOFF)
+      : 1;
+    this.#isStarting = !isSame;
+    if (isIdle) this.#leastDelay = time;
+  }
+
   #updateIdleRtt(time: Millis, isIdle: boolean): void {
     const longer = this.#longerRtts;
     if (isIdle) longer.push(time);
@@ -251,15 +325,28 @@ export class SendWindow {
     const allowed = this.#allowed(rate, isBusy);
     this.rate = rate;
     this.#ratedAt = now;
+    const least = (this.#isShort && !isBusy ? SHORT_MIN_BYTES : MIN_BYTES) * this.#compression;
+    if (time > UNQUEUED * this.#delay && this.#limited) this.#isStarting = false;
     if (time > allowed) {
       if (this.#isBlind(probe, received)) return;
       // A PING with little in flight measures delay, not rate, so at most halve the window.
       const half = probe.flight * PARTS < this.bytes ? this.bytes / 2 : 0;
-      const least = this.#isShort && !isBusy ? SHORT_MIN_BYTES : MIN_BYTES;
       this.bytes = Math.max(least, half, Math.min(this.bytes, rate * allowed));
+      const interval =
+        this.#remeasureBackoff * Math.max(REMEASURE_TIME, REMEASURE_TRIPS * this.#delay);
+      const isDue = this.#limited && !isBusy && now - this.#delayMeasuredAt > interval;
+      this.#isRemeasuring ||= isDue && this.bytes === least;
     } else if (this.#limited) {
-      this.bytes = Math.max(this.bytes, Math.min(2 * this.bytes, rate * allowed));
+      const doubled = this.#isStarting ? 2 * probe.flight : 0;
+      this.bytes = Math.max(
+        this.bytes,
+        Math.min(2 * this.bytes, Math.max(rate * allowed, doubled)),
+      );
     }
+    // A frame cannot be split. If it filled the window alone, the line would idle for a round trip.
+    const isLarge = probe.part > this.bytes / 2 && probe.part > 2 * least;
+    if (isLarge && this.#limited && probe.part < rate * OVERLAP_TRIPS * this.#delay)
+      this.bytes = Math.max(this.bytes, probe.part + Math.max(least, rate * this.#delay));
     this.#limited = false;
   }
 
@@ -267,19 +354,21 @@ export class SendWindow {
    * How long a PONG may take at this rate. A busy peer gets extra time for its own queued output.
    */
   #allowed(rate: number, isBusy: boolean): Millis {
-    const least = Math.max(FAST_TIME, LONG_PART * this.#delay);
-    const most = this.#isShort ? SHORT_TIME : SLOW_TIME;
-    return this.#delay + (isBusy ? SLOW_TIME : clamp(SLOW_BYTES / rate, least, most));
+    const limit = this.#isShort ? SHORT_TIME : SLOW_TIME;
+    const queue = isBusy ? SLOW_TIME : clamp(SLOW_BYTES / rate, FAST_TIME, limit);
+    return this.#delay + Math.max(queue, LONG_PART * this.#delay);
   }
 
   /** The base round-trip time, with nothing in flight. */
   get #delay(): Millis {
-    return Number.isFinite(this.#leastDelay) ? this.#leastDelay : this.#leastGuess;
+    return Number.isFinite(this.#leastDelay) ? this.#leastDelay : UNKNOWN_DELAY;
   }
 
   /** How long this PING's PONG may take at the rate that the window is sized for. */
   #timeout(probe: Probe): Millis {
-    return (SLOW_TIME + this.#delay) * Math.max(1, probe.flight / this.bytes);
+    const usual = this.#delay + Math.max(SLOW_TIME, this.#delay);
+    const byRate = this.rate > 0 ? usual + probe.flight / this.rate : 0;
+    return Math.max(usual * Math.max(1, probe.flight / this.bytes), byRate);
   }
 
   /** Whether the PONG may have been delayed by the peer's own output, and so proves nothing. */

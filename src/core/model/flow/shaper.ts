@@ -47,8 +47,13 @@ export interface Shaper {
   readonly options: Shaping;
   readonly urgent: UrgentSubjects;
   readonly linger: Millis;
+  readonly urgentQueue: Outbox;
   /** The size of the urgent queue. */
   readonly urgentBytes: number;
+  /** The size up to which a queue is filled before it is shared with a relay. */
+  readonly queueBytes: number;
+  /** A large message has been written in part. Nothing else can be sent before its rest. */
+  readonly isInFrame: boolean;
   /** The output that waits in the shaper, which excludes the link's outbox. */
   readonly bytes: number;
   /** Whether the last flush brought urgent messages and no others. */
@@ -60,7 +65,9 @@ export interface Shaper {
   requested(m: Message): void;
   /** Ends the lingering of the messages that wait. They are sent from the next flush on. */
   release(): void;
-  /** The bytes that a relay may add to a queue now. */
+  /** The same, during a flush. */
+  endLinger(): void;
+  /** The bytes that may be added to a queue now. */
   room(isUrgent: boolean): number;
   /** Asks for a PING after the messages that are queued or unconfirmed. */
   askToConfirm(): void;

@@ -30,6 +30,12 @@ export class LeafState extends PeerState {
   peerMaxPayload = 0;
   remoteCluster = "";
   remoteDomain = "";
+  /** A peer that has not shown itself to be Frond counts as nats-server. */
+  peerKind: "nats-server" | "frond" = "nats-server";
+  /** The round trip of the handshake that is under way: its start, and the wire bytes until then. */
+  step = { at: 0, bytes: 0 };
+  /** This server ended the handshake because the peer's answer was late. */
+  hasTimedOut = false;
   /** Whether the peer announced that it runs JetStream. */
   peerHasJetStream = false;
   /** The leaf node has `linger`, and asked this hub to compress whatever the round-trip time is. */
@@ -38,6 +44,8 @@ export class LeafState extends PeerState {
   remoteAccount = "";
   /** The peer's server and account, as a key of `Account.leafPeers`. */
   peerKey = "";
+  /** The key of an accepted link in `Account.leavesByName`, or "". */
+  nameKey = "";
   /** The leaf node URLs that the hub advertised for its cluster. */
   hubUrls: readonly string[] = [];
   /**
@@ -101,6 +109,14 @@ export function mayAnnounceTo(leaf: LeafState, subject: Latin1): boolean {
   if (subject.startsWith("$") && leaf.quietReceive?.coversDenied(subject) === true) return false;
   return leaf.receiveFilter === null || leaf.receiveFilter.allowsAnnouncement(subject);
 }
+
+/** What identifies a leaf node's link across reconnects, or "" if the CONNECT lacks a part of it. */
+export const nameKeyOf = (name: string, cluster: string, account: string): string =>
+  name === "" || account === "" ? "" : JSON.stringify([name, cluster, account]);
+
+/** The kind of a peer, from the `go` of its INFO. Frond names its JavaScript runtime there. */
+export const peerKindOf = (go: string): LeafState["peerKind"] =>
+  go === "" || go.startsWith("go") ? "nats-server" : "frond";
 
 /** Whether a nats-server of this version is older than 2.10. */
 export const isBeforeBlocks = (version: string): boolean => /^2\.\d\./.test(version);

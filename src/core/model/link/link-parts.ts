@@ -46,6 +46,12 @@ export class Login {
   }
 }
 
+/**
+ * Called when a timeout of a handshake expires, with the bytes received so far. Returns the time
+ * until the next call, or 0 if the handshake has failed.
+ */
+export type MoreTime = (now: Millis, received: number) => Millis;
+
 /** The deadlines of a link in engine time; 0 means none. Call `schedule` after setting one. */
 export class Deadlines {
   /** The next keepalive check. */
@@ -54,6 +60,10 @@ export class Deadlines {
   auth: Millis = 0;
   /** The hub that this server dialled must have sent its next INFO. */
   handshake: Millis = 0;
+  /** Extends `auth` or `handshake` for a slow line. Null if the user has set that timeout. */
+  moreTime: MoreTime | null = null;
+  /** The next check whether unconfirmed output of a leaf link makes progress. */
+  line: Millis = 0;
   /** A paused producer checks whether it may resume. */
   resume: Millis = 0;
   /** The user's credentials expire. */
@@ -70,9 +80,9 @@ export class Deadlines {
 
   /** Makes the timer fire for the earliest deadline, but not before `notBefore`. */
   schedule(notBefore: Millis = 0): void {
-    const { timer, ping, auth, handshake, resume, expire, overfull, write } = this;
+    const { timer, ping, auth, handshake, line, resume, expire, overfull, write } = this;
     let next = Infinity;
-    for (const at of [ping, auth, handshake, resume, expire, overfull, write])
+    for (const at of [ping, auth, handshake, line, resume, expire, overfull, write])
       if (at > 0 && at < next) next = at;
     if (timer === null || next === Infinity) return;
     // A timer that fires early is harmless, and cheaper than moving it at every change.

@@ -1,5 +1,6 @@
 /** The hook by which a layer above the core sends some messages over a leaf link itself. */
 import type { Latin1 } from "../../bytes/ascii.ts";
+import type { Millis } from "../../contract/contract.ts";
 import type { Message } from "../message.ts";
 
 export interface Relay {
@@ -7,6 +8,8 @@ export interface Relay {
   readonly isSending: boolean;
   /** The message being sent takes the urgent queue, if the link has a shaper. */
   readonly sendsUrgent?: boolean;
+  /** How long ago the message being sent was published. `linger` counts from then. */
+  readonly sendingAge?: Millis;
   /** The relay keeps messages that the link's permissions deny. */
   readonly keepsDenied?: boolean;
   /** HOT PATH. Whether the relay sends this message later, so that routing must not send it now. */

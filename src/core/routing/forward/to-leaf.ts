@@ -13,6 +13,7 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import { IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import { admitsAll, countDropped, hasRoomFor } from "../../runtime/output/leaf-backpressure.ts";
+import { sharedQueue } from "../../runtime/output/queue-share.ts";
 import { writeWithoutHeaders } from "../deliver/deliver-checked.ts";
 import {
   appendPayload,
@@ -98,7 +99,8 @@ export function canShareLeafFrame(
     if (leaf === null || !link.headers || link.checksDelivery || leaf.unannounced !== null)
       return false;
     if (link !== source && isLeafEcho(source, m, link)) return false;
-    if (leaf.relay !== null || (named && leaf.solicited)) return false;
+    if (leaf.relay !== null || link.paced?.overflows !== null) return false;
+    if (named && leaf.solicited) return false;
   }
   return true;
 }
@@ -107,7 +109,8 @@ export function canShareLeafFrame(
 export function canRepeatToLeaf(engine: RoutingHost, m: Message, link: Link): boolean {
   const leaf = link.leaf as LeafState;
   if (link.state !== "active" || leaf.relay !== null || leaf.filter !== null) return false;
-  if (leaf.unannounced !== null || link.paced?.shaper !== null || hasLongLine(m)) return false;
+  if (leaf.unannounced !== null || hasLongLine(m)) return false;
+  if (link.paced?.shaper !== null || link.paced.overflows !== null) return false;
   // `LMSG` is one byte longer than `PUB`, so the frames take less than twice the chunk.
   return admitsAll(engine, link, 2 * m.bytes.length);
 }
@@ -201,6 +204,12 @@ function writeIfPermitted(
 
 /** The queue that takes the message, or null if the link is full and the message is dropped. */
 function outboxFor(engine: RoutingHost, m: Message, link: Link): Outbox | null {
+  const queue = queueFor(engine, m, link);
+  const isShared = link.leaf?.relay !== null || link.paced?.overflows !== null;
+  return isShared && queue !== null ? sharedQueue(engine, link, queue, frameLengthOf(m)) : queue;
+}
+
+function queueFor(engine: RoutingHost, m: Message, link: Link): Outbox | null {
   const { shaper, isHeld } = link.paced as PacedOutput;
   if (shaper !== null) return shaper.queueFor(m, frameLengthOf(m));
   const mayDrop = isHeld && link.leaf?.relay?.isSending !== true;

@@ -3,6 +3,7 @@ import type { OutputHost } from "../host.ts";
 import { FeatureMemory } from "./feature-memory.ts";
 import { LimitReports } from "./limit-reports.ts";
 import { LoginMemory } from "./login-memory.ts";
+import { LoginPatience } from "./login-patience.ts";
 import { PreAuthMemory } from "./pre-auth-input.ts";
 import { SubscriptionMemory } from "./subscription-memory.ts";
 
@@ -11,6 +12,7 @@ export class Limits extends LimitReports {
   readonly subscriptions: SubscriptionMemory;
   readonly logins: LoginMemory;
   readonly features: FeatureMemory;
+  readonly loginPatience = new LoginPatience();
 
   constructor(host: OutputHost) {
     super(host);

@@ -13,9 +13,10 @@
  *   does.
  *
  * Messages keep their order. Output is split only between frames, so a frame larger than the window
- * goes out whole. A link with `urgent`, `linger` or `max_bandwidth` is written by `shaping/`.
+ * goes out whole. `queue-share.ts` divides the outbox between live messages and a spool. A link with `urgent`, `linger` or `max_bandwidth` is written by `shaping/`.
  */
 import { Slab } from "../../bytes/buffer-pool.ts";
+import type { Outlet } from "../../contract/contract.ts";
 import type { Task } from "../../contract/task.ts";
 import { ANYWHERE, FrameWalk } from "../../model/flow/frame-walk.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
@@ -24,6 +25,8 @@ import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import { failed } from "../failure.ts";
 import type { OutputHost } from "../host.ts";
 import { easePressure, waitingFor } from "./leaf-backpressure.ts";
+import { admitLive } from "./queue-share.ts";
+import { messagesSent } from "../schedule/line-watch.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import { watchWrite, writeBegan, writeEnded } from "./write-deadline.ts";
 
@@ -119,6 +122,7 @@ export function flushInSteps(engine: OutputHost, source: Link, links: readonly L
 /** Writes one link's output now, ignoring its window. Needed before TLS or compression starts. */
 export function flushNow(engine: OutputHost, link: Link): void {
   if (link.shutdown.isDisconnected) return;
+  if (link.paced?.overflows) admitLive(engine, link, link.paced, true);
   if (link.paced?.shaper) link.paced.shaper.flushNow(true);
   else if (link.paced !== null) handOverAll(engine, link, link.paced, false);
   else if (link.out.bytes > 0) link.queued = link.out.flush(engine.outlet, link.id);
@@ -170,6 +174,7 @@ export function discardOutput(engine: OutputHost, link: Link): void {
   link.out.clear();
   link.paced?.lane?.clear();
   link.paced?.shaper?.clear();
+  for (const { frames } of link.paced?.overflows ?? []) frames.clear();
   engine.output.stalls.releaseAll(link);
 }
 
@@ -186,8 +191,12 @@ function flushLink(engine: OutputHost, link: Link): void {
   const { stalls } = engine.output;
   const paced = link.paced;
   if (paced !== null) {
+    const before = paced.handedOver + paced.urgentHandedOver;
     if (paced.shaper === null) flushPaced(engine, link, paced);
     else paced.shaper.flush();
+    // A PONG is in the outbox too, but answering a keepalive must not start the watch.
+    if (paced.handedOver + paced.urgentHandedOver > before + PONG_BYTES)
+      messagesSent(engine, link, paced);
     if (!paced.isHeld && link.queued === 0) paced.largeFrame = 0;
     if (paced.isDropping) easePressure(engine, link, paced);
     stalls.relieved(link);
@@ -216,12 +225,13 @@ function flushParts({ outlet }: OutputHost, link: Link): void {
 function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   if (output.pongs > 0) sendPongs(engine, link, output);
   const { window } = output;
-  const waiting = output.waiting(link);
+  // A paused link's PONGs are not read, so its window is ignored.
+  const isPaced = link.isRegistered && !link.stalled;
+  const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
+  if (output.overflows !== null) admitLive(engine, link, output, room === Number.POSITIVE_INFINITY);
+  const waiting = output.sendable(link);
   if (link.queued > 0) link.out.settle();
   else if (waiting > 0) {
-    // A paused link's PONGs are not read, so its window is ignored.
-    const isPaced = link.isRegistered && !link.stalled;
-    const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
     if (waiting <= room) handOverAll(engine, link, output, true);
     else handOverParts(engine, link, output, room);
     if (link.queued === 0) link.lastDrain = engine.now;
@@ -229,6 +239,7 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   const left = output.waiting(link);
   output.isHeld = left > 0;
   ping(engine, link, output, left > 0 && link.queued === 0);
+  output.wrote();
   watchWrite(engine, link, output.isHeld);
 }
 
@@ -253,9 +264,10 @@ function handOverAll(engine: OutputHost, link: Link, output: PacedOutput, mayPin
 function handOverParts(engine: OutputHost, link: Link, output: PacedOutput, room: number): void {
   const { window } = output;
   let left = room;
-  while (left > 0 && link.queued === 0 && output.waiting(link) > 0) {
+  while (left > 0 && link.queued === 0 && output.sendable(link) > 0) {
     handOverSome(engine, link, output, Math.min(left, window.part));
     ping(engine, link, output, false);
+    output.wrote();
     left = window.bytes - window.inFlight;
   }
   link.out.settle();
@@ -271,10 +283,19 @@ function handOverSome(engine: OutputHost, link: Link, output: PacedOutput, room:
     left -= before - lane.bytes;
   }
   if (left <= 0 || link.queued > 0) return;
-  const before = link.out.bytes;
-  link.queued = link.out.flushSome(engine.outlet, link.id, left, new FrameWalk());
-  window.sent(before - link.out.bytes);
-  output.handedOver += before - link.out.bytes;
+  // A PING in a write of its own would cost a packet.
+  const writev: Outlet["writev"] = (id, frames) => {
+    const bytes = frames.reduce((sum, { length }) => sum + length, 0);
+    window.sent(bytes);
+    output.handedOver += bytes;
+    const hasPing = beginPing(engine, link, output, false);
+    return engine.outlet.writev(id, hasPing ? [...frames, PING.bytes] : frames);
+  };
+  const withPing: Pick<Outlet, "write" | "writev"> = {
+    writev,
+    write: (id, one) => writev(id, [one]),
+  };
+  link.queued = link.out.flushSome(withPing, link.id, left, new FrameWalk());
 }
 
 /**

@@ -1,9 +1,11 @@
 /**
  * Enforces `write_deadline`. The time runs from when the transport starts to buffer output until it
- * has written all of it. Progress restarts it, unless the policy is `close`.
+ * has written all of it. Progress restarts it, unless the policy is `close`. If the option is not
+ * set, a leaf link also gets the time that its line needs.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
+import { isOutputStuck } from "../schedule/line-watch.ts";
 import { formatDuration } from "../../bytes/time.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -23,6 +25,7 @@ export function writeBegan(engine: OutputHost, link: Link): void {
   link.deadlines.writeStarted = engine.now;
   link.deadlines.write = engine.now + writeDeadline;
   link.deadlines.writeProgress = progressOf(engine, link);
+  if (link.paced !== null && link.deadlines.line === 0) link.paced.line.progressAt = engine.now;
   link.deadlines.schedule();
 }
 
@@ -73,12 +76,14 @@ export function checkWrite(engine: OutputHost, link: Link): boolean {
 }
 
 /**
- * Whether a leaf link whose output only waits for its window counts as making progress: the peer
- * has sent something, or its PONG is not yet late for the measured rate.
+ * Whether a leaf link counts as making progress although its transport took nothing: the line is
+ * working, the peer has sent something, or its PONG is not yet late for the measured rate.
  */
 function isExcused(engine: OutputHost, link: Link, since: Millis): boolean {
   const output = link.paced;
-  if (output === null || link.queued > 0) return false;
+  if (output === null) return false;
+  if (engine.options.leaf.adaptsWriteDeadline === true && !isOutputStuck(engine, link)) return true;
+  if (link.queued > 0) return false;
   const { writeDeadline } = link.kind.options(engine.options);
   return (
     link.lastByte > since || !output.window.isLate(engine.now, SLOW_PEER_DEADLINES * writeDeadline)

@@ -7,6 +7,7 @@ import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { failed } from "../failure.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
+import { isLineDead } from "./line-watch.ts";
 import { checkWrite } from "../output/write-deadline.ts";
 import { send, fail, refuse } from "../output/send.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
@@ -18,6 +19,7 @@ const OVERLOAD_GRACE = 1000;
 const MAX_OVERLOAD = 30_000;
 const RTT_TIME: Millis = 1000;
 const STEP: Millis = 1;
+const PACKET_BYTES = 1500;
 
 /** Gives a new link the timer that checks its deadlines. */
 export function watchDeadlines(engine: OutputHost, link: Link): void {
@@ -43,13 +45,16 @@ function fire(engine: OutputHost, link: Link): void {
       link.deadlines.auth = now + OVERLOAD_GRACE;
       return;
     }
-    link.deadlines.auth = 0;
+    link.deadlines.auth = extended(engine, link);
+    if (link.deadlines.auth > 0) return;
     engine.limits.report("authorization.timeout", link.account.name);
     refuse(engine, link, "authTimeout");
     return;
   }
   if (link.deadlines.handshake > 0 && link.deadlines.handshake <= now) {
-    link.deadlines.handshake = 0;
+    link.deadlines.handshake = extended(engine, link);
+    if (link.deadlines.handshake > 0) return;
+    if (link.leaf !== null) link.leaf.hasTimedOut = true;
     if (link.phase === "awaitingInfo") {
       engine.log("error", link, "read error: timeout waiting for INFO");
       engine.close(link, "Read Error");
@@ -71,7 +76,15 @@ function fire(engine: OutputHost, link: Link): void {
     fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
     return;
   }
-  if (link.deadlines.ping > 0 && link.deadlines.ping <= now) pingTimer(engine, link);
+  if (link.deadlines.line > 0 && link.deadlines.line <= now && isLineDead(engine, link))
+    staleLink(engine, link);
+  else if (link.deadlines.ping > 0 && link.deadlines.ping <= now) pingTimer(engine, link);
+}
+
+/** The new deadline of a leaf handshake that gets more time, or 0. */
+function extended({ now }: OutputHost, link: Link): Millis {
+  const time = link.deadlines.moreTime?.(now, link.paced?.wireBytesIn(link) ?? 0) ?? 0;
+  return time > 0 ? now + time : 0;
 }
 
 /** Schedules the expiry of a link's credentials. Call it again when the system clock changes. */
@@ -116,6 +129,7 @@ function pingTimer(engine: OutputHost, link: Link): void {
     }
     link.pingsOut = 0;
   }
+  if (link.pingsOut > 0 && isCarrying(engine, link)) link.pingsOut = 0;
   // Its PONG may be in the deferred input.
   if (engine.scheduler.deferredInput.has(link)) link.pingsOut = 0;
   // Our PINGs are queued behind the client's backlog, so progress on that proves it alive.
@@ -130,6 +144,20 @@ function pingTimer(engine: OutputHost, link: Link): void {
   sendPing(engine, link);
 }
 
+/**
+ * Whether a leaf link's PING or PONG waits behind a large message, in either direction, while that
+ * message advances.
+ */
+function isCarrying({ now }: OutputHost, link: Link): boolean {
+  const output = link.paced;
+  if (output === null) return false;
+  const received = output.wireBytesIn(link);
+  if (output.shaper?.isInFrame === true || received !== output.receivedAtPing) return true;
+  if (output.window.wireBytesBeforePing <= PACKET_BYTES) return false;
+  output.observeSendQueue(now);
+  return output.line.progressAt > link.pingSent;
+}
+
 function staleLink(engine: OutputHost, link: Link): void {
   engine.output.counters.staleConnections[link.kind.countedAs]++;
   engine.log("debug", link, "Stale Client Connection - Closing");
@@ -141,6 +169,7 @@ function sendPing(engine: OutputHost, link: Link): void {
   link.pingSent = engine.now;
   const output = link.paced;
   if (output !== null) {
+    output.receivedAtPing = output.wireBytesIn(link);
     output.pingWanted = output.window.mayPing;
     if (!link.dirty) engine.output.markDirty(link);
     return;

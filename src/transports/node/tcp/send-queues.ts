@@ -1,20 +1,21 @@
 /**
- * Detects slow but steady readers, so that they do not hit `write_deadline`.
+ * Reads what the kernel knows about the output of sockets. Linux lists each socket's unacknowledged
+ * bytes in `/proc/net/tcp`. That list is read asynchronously, at most once a second. Other systems
+ * have no such list, so there only accepted writes count as progress.
  *
- * The kernel accepts more output only when a third of its buffer is free, which can be over a
- * megabyte. A peer that reads 50 KB/s would therefore look stalled. Linux lists each socket's
- * unacknowledged bytes in `/proc/net/tcp`. That list is read asynchronously while any socket has
- * accepted nothing for a second. Other systems have no such list, so there only accepted writes
- * count as progress.
+ * - The kernel accepts more output only when a third of its buffer is free, which can be over a
+ *   megabyte. A peer that reads 50 KB/s would therefore look stalled, and hit `write_deadline`.
+ * - A leaf link asks for reports to tell a dead line from a slow one.
  */
 import { createReadStream, readlinkSync } from "node:fs";
+import { isLoopback, type SendQueueReport } from "../../../core/index.ts";
 import { setTimeout, unref } from "../../timers.ts";
 import { poolThreads } from "../threads.ts";
 
 const CHECK_INTERVAL = 1000;
 const LISTS = ["/proc/net/tcp", "/proc/net/tcp6"];
-/** Captures a line's unacknowledged bytes (in hexadecimal) and its inode. */
-const LINE = /^ *\d+: \S+ \S+ \S+ (\w+):\S+ \S+ \S+ +\d+ +\d+ (\d+) /;
+/** Captures a line's unacknowledged bytes and retransmissions (in hexadecimal), and its inode. */
+const LINE = /^ *\d+: \S+ \S+ \S+ (\w+):\S+ \S+ (\w+) +\d+ +\d+ (\d+) /;
 
 /** A socket that may have queued output. */
 export interface SendQueue {
@@ -37,27 +38,55 @@ interface Seen {
 const hasLists = process.platform === "linux";
 const watched = new Map<SendQueue, Seen>();
 
+/** The sockets whose report is wanted, and the last report of each. */
+const asked = new Set<SendQueue>();
+const reports = new WeakMap<SendQueue, { acknowledged: number; isRetrying: boolean }>();
+let isChecking = false;
+
 /** Watches a socket's peer until the socket has no queued output. */
 export function watchSendQueue(queue: SendQueue): void {
   if (!hasLists || watched.has(queue)) return;
   watched.set(queue, { taken: queue.taken, left: -1 });
-  if (watched.size === 1) checkSoon();
+  checkSoon();
+}
+
+/** Returns the last report on a socket, and asks for a new one. */
+export function reportOn(
+  queue: SendQueue & { readonly remoteHost: string },
+): SendQueueReport | null {
+  if (!hasLists) return null;
+  asked.add(queue);
+  checkSoon();
+  const report = reports.get(queue);
+  if (report === undefined) return null;
+  // A process on this machine may be a proxy, whose acknowledgement proves nothing.
+  const isLocal = isLoopback(queue.remoteHost);
+  const isDelivered = !isLocal && queue.queued === 0 && report.acknowledged === queue.taken;
+  return { ...report, isDelivered };
 }
 
 function checkSoon(): void {
-  unref(setTimeout(() => void check(), CHECK_INTERVAL));
+  if (!isChecking) unref(setTimeout(() => void check(), CHECK_INTERVAL));
+  isChecking = true;
 }
 
+/** A socket, and what the kernel had accepted before the list was read. */
+type Wanted = ReadonlyMap<string, { readonly queue: SendQueue; readonly taken: number }>;
+
 async function check(): Promise<void> {
-  const silent = new Map<string, SendQueue>();
   for (const [queue, seen] of watched) {
     const { taken } = queue;
     if (queue.queued === 0 || queue.descriptor < 0) watched.delete(queue);
-    else if (taken === seen.taken) silent.set(inodeOf(queue), queue);
+    else if (taken === seen.taken) asked.add(queue);
     else watched.set(queue, { taken, left: -1 });
   }
-  if (silent.size > 0 && poolThreads() > 0) for (const list of LISTS) await read(list, silent);
-  if (watched.size > 0) checkSoon();
+  const wanted = new Map(
+    [...asked].map((queue) => [inodeOf(queue), { queue, taken: queue.taken }]),
+  );
+  asked.clear();
+  if (wanted.size > 0 && poolThreads() > 0) for (const list of LISTS) await read(list, wanted);
+  isChecking = false;
+  if (watched.size + asked.size > 0) checkSoon();
 }
 
 function inodeOf({ descriptor }: SendQueue): string {
@@ -68,16 +97,20 @@ function inodeOf({ descriptor }: SendQueue): string {
   }
 }
 
-async function read(list: string, silent: ReadonlyMap<string, SendQueue>): Promise<void> {
+async function read(list: string, wanted: Wanted): Promise<void> {
   let rest = "";
   try {
     for await (const piece of createReadStream(list, "latin1")) {
       const lines = (rest + String(piece)).split("\n");
       rest = lines.pop() ?? "";
       for (const line of lines) {
-        const [, left = "", inode = ""] = LINE.exec(line) ?? [];
-        const queue = silent.get(inode);
-        if (queue !== undefined) compare(queue, Number.parseInt(left, 16));
+        const [, hex = "", retries = "", inode] = LINE.exec(line) ?? [];
+        const found = inode === undefined ? undefined : wanted.get(inode);
+        if (found === undefined) continue;
+        const left = Number.parseInt(hex, 16);
+        const isRetrying = Number.parseInt(retries, 16) > 0;
+        reports.set(found.queue, { acknowledged: found.taken - left, isRetrying });
+        compare(found.queue, left);
       }
     }
   } catch {

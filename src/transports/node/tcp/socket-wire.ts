@@ -15,10 +15,11 @@ import {
   nextState,
   type ClosedState,
   type CompressionMode,
+  type SendQueueReport,
   type StateTable,
   type TlsState,
 } from "../../../core/index.ts";
-import { type SendQueue, watchSendQueue } from "./send-queues.ts";
+import { reportOn, type SendQueue, watchSendQueue } from "./send-queues.ts";
 import { stayAwake } from "./busy-poll.ts";
 import { isTcpHandle, kernelTook, type TcpHandle, unread } from "./tcp-handle.ts";
 import { S2Reader, S2Writer, sizeOnWire } from "../s2-stream.ts";
@@ -151,6 +152,10 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
 
   compressedSize(frames: readonly Uint8Array[]): number {
     return sizeOnWire(frames, this.compresses);
+  }
+
+  sendQueue(): SendQueueReport | null {
+    return reportOn(this);
   }
 
   acknowledged(): void {

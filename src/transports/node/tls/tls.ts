@@ -15,7 +15,7 @@ import { peek } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
 import { isPinned } from "../../certificate-pins.ts";
-import { clearTimeout, setTimeout } from "../../timers.ts";
+import { startTimeout, type Timeout } from "../../timers.ts";
 import { handleOf, memberOf } from "../handle.ts";
 import type { TlsSessions } from "./sessions.ts";
 
@@ -60,14 +60,14 @@ export async function peekForTls(wire: SocketWire, timeoutMs: number): Promise<F
 export function upgradeServerTls(
   wire: SocketWire,
   tls: ServerTls,
-  timeoutMs: number,
+  timeout: Timeout,
 ): Promise<TlsState> {
   if (tls.identities.length === 0) {
     wire.destroy();
     return Promise.reject(new TlsHandshakeError("tls: no certificates configured", {}));
   }
   const socket = serverSocket(wire.lend(), tls, tls.verify);
-  return handshake(wire, socket, timeoutMs, "secure", () => {
+  return handshake(wire, socket, timeout, "secure", () => {
     // A server-side TLSSocket does not enforce verification itself. `tls.Server` uses the same
     // check.
     const verifies = tls.verify === "optional" ? peerCertificate(socket) !== null : tls.verify;
@@ -216,14 +216,13 @@ function checkPinned(socket: TLSSocket, pinned: ReadonlySet<string>): TlsState {
 function handshake(
   wire: SocketWire,
   socket: TLSSocket,
-  timeoutMs: number,
+  timeout: Timeout,
   doneEvent: "secure" | "secureConnect",
   check: () => TlsState,
 ): Promise<TlsState> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(
-      () => fail(new TlsHandshakeError("TLS handshake timeout", { probe: true, timedOut: true })),
-      timeoutMs,
+    const cancelTimeout = startTimeout(timeout, () =>
+      fail(new TlsHandshakeError("TLS handshake timeout", { probe: true, timedOut: true })),
     );
     const fail = (error: TlsHandshakeError): void => {
       settle();
@@ -235,7 +234,7 @@ function handshake(
     const onError = (error: Error): void => fail(translate(error, socket));
     const onClose = (): void => fail(new TlsHandshakeError("EOF", { probe: true }));
     const settle = (): void => {
-      clearTimeout(timer);
+      cancelTimeout();
       socket.removeListener("error", onError);
       socket.removeListener("close", onClose);
       socket.removeListener("end", onClose);

@@ -20,7 +20,7 @@ import {
 } from "../../../core/contract/limits.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
-import { clearTimeout, setTimeout } from "../../timers.ts";
+import { startTimeout, type Timeout } from "../../timers.ts";
 import {
   applyHttpLimits,
   headerBytes,
@@ -148,7 +148,11 @@ export class WebSocketAcceptor {
    * `resume()`. On failure the peer gets an error response, the wire closes and the promise
    * rejects.
    */
-  accept(wire: SocketWire, maxPayload: number): Promise<AcceptedWebSocket> {
+  accept(
+    wire: SocketWire,
+    maxPayload: number,
+    extend = (usual: number): Timeout => usual,
+  ): Promise<AcceptedWebSocket> {
     const socket = wire.lend();
     const { settings } = this;
     return new Promise((resolve, reject) => {
@@ -160,14 +164,15 @@ export class WebSocketAcceptor {
       };
       const onClose = (): void => refuse(new WebSocketHandshakeError(0, "EOF", false));
       const finish = (): void => {
-        clearTimeout(timer);
+        cancelTimeout();
         stopParsing();
         socket.removeListener("close", onClose);
         this.#pending.delete(socket);
         wire.giveBack(socket);
       };
       const late = new WebSocketHandshakeError(0, TOO_LATE, false);
-      const timer = setTimeout(() => refuse(late), settings.handshakeTimeout || HANDSHAKE_MS);
+      const timeout = settings.handshakeTimeout || extend(HANDSHAKE_MS);
+      const cancelTimeout = startTimeout(timeout, () => refuse(late));
       this.#pending.set(socket, {
         refused: refuse,
         upgraded: (message, head) => {

@@ -4,7 +4,12 @@
  * applied below the frames, so `compress` is passed to the socket.
  */
 import { randomFillSync } from "node:crypto";
-import type { ClosedState, CompressionMode, TlsState } from "../../../core/index.ts";
+import type {
+  ClosedState,
+  SendQueueReport,
+  CompressionMode,
+  TlsState,
+} from "../../../core/index.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import {
   applyMask,
@@ -148,6 +153,10 @@ export class WebSocketWire implements Wire, TransportMeter, FrameSink, Decompres
 
   tcpBytes(way: "in" | "out"): number {
     return this.inner.tcpBytes(way);
+  }
+
+  sendQueue(): SendQueueReport | null {
+    return this.inner.sendQueue();
   }
 
   compressedSize(frames: readonly Uint8Array[]): number {

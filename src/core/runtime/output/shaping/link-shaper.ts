@@ -7,11 +7,12 @@
  *
  * Messages wait for both limits. Control lines and a few urgent messages are charged, but go at
  * once. A message that exceeds a second of bandwidth is written in pieces. Nothing can be inserted
- * into a frame, so its rest goes at once when a control line or an urgent message needs to pass.
+ * into a frame, so control lines wait for its end. Its rest goes at once only for an urgent message,
+ * or for a peer that would otherwise miss a second PONG.
  */
 import { latin1Bytes } from "../../../bytes/ascii.ts";
 import { Slab } from "../../../bytes/buffer-pool.ts";
-import type { Millis, WireMeter } from "../../../contract/contract.ts";
+import type { Millis } from "../../../contract/contract.ts";
 import type { Timer } from "../../../contract/timer-queue.ts";
 import { ANYWHERE, FrameWalk } from "../../../model/flow/frame-walk.ts";
 import { Outbox } from "../../../model/flow/outbox.ts";
@@ -28,6 +29,7 @@ import type { Message } from "../../../model/message.ts";
 import type { OutputHost } from "../../host.ts";
 import { traceOperation } from "../../log/protocol-trace.ts";
 import { pendingLimit } from "../leaf-backpressure.ts";
+import { admitLive } from "../queue-share.ts";
 import { watchWrite } from "../write-deadline.ts";
 import { BATCH_BYTES, Queues } from "./queues.ts";
 
@@ -41,10 +43,10 @@ const MIN_BLOCK_BYTES = 1024;
 const MAX_BLOCK_BYTES = 1024 * 1024;
 /** More control lines than this, such as the interest of a large account, wait like messages. */
 const FREE_CONTROL_BYTES = 16 * 1024;
-/** The urgent bytes that may be in flight beyond the window. */
+/** Urgent messages may pass a full window while fewer of their bytes than this are in flight. */
 const EXPRESS_BYTES = 2048;
 /** The part of the bandwidth that urgent messages may use ahead of their turn. */
-const EXPRESS_SHARE = 0.1;
+const EXPRESS_SHARE = 0.5;
 /** Unused bandwidth is saved this long: to make up for late timers, and for urgent messages. */
 const SAVED_TIME: Millis = 100;
 const EXPRESS_SAVED_TIME: Millis = 2000;
@@ -54,7 +56,6 @@ export class LinkShaper implements Shaper {
   readonly #engine: OutputHost;
   readonly #link: Link;
   readonly #output: PacedOutput;
-  readonly #meter: WireMeter | null;
   readonly #queues: Queues;
   readonly #timer: Timer;
   /** The block being assembled. Between flushes it holds only the rest of a large message. */
@@ -65,6 +66,8 @@ export class LinkShaper implements Shaper {
   /** The compression ratio of the last block of some size. */
   #ratio = 1;
   #isWindowFull = false;
+  /** The message that is written in pieces is urgent itself. */
+  #isFrameUrgent = false;
   #wantsConfirmation = false;
   /** Messages were written since the last PING. */
   #hasUnprobed = true;
@@ -73,7 +76,6 @@ export class LinkShaper implements Shaper {
     this.#engine = engine;
     this.#link = link;
     this.#output = output;
-    this.#meter = engine.outlet.meter?.(link.id) ?? null;
     this.#queues = new Queues(engine, link, output);
     this.#block = new Outbox(engine.output.pool);
     this.#timer = engine.scheduler.timers.create("link shaper", () => this.#flushSoon());
@@ -85,6 +87,18 @@ export class LinkShaper implements Shaper {
 
   get linger(): Millis {
     return this.options.linger;
+  }
+
+  get urgentQueue(): Outbox {
+    return this.#queues.urgent;
+  }
+
+  get queueBytes(): number {
+    return Math.max(this.#nextBytes, this.linger > 0 ? this.#queues.batchBytes : 0);
+  }
+
+  get isInFrame(): boolean {
+    return this.#block.bytes > 0;
   }
 
   get urgentBytes(): number {
@@ -103,6 +117,7 @@ export class LinkShaper implements Shaper {
     const before = this.options;
     this.options = options;
     if (options.urgent.join(" ") !== before.urgent.join(" ")) {
+      admitLive(this.#engine, this.#link, this.#output, true);
       this.#queues.setUrgent(options.urgent);
       this.#output.window.keepShort(options.urgent.length > 0);
     }
@@ -111,7 +126,7 @@ export class LinkShaper implements Shaper {
   }
 
   queueFor(m: Message, length: number): Outbox | null {
-    return this.#queues.queueFor(m, length);
+    return this.#queues.queueFor(m, length, this.linger);
   }
 
   requested(m: Message): void {
@@ -119,8 +134,12 @@ export class LinkShaper implements Shaper {
   }
 
   release(): void {
-    this.#queues.dueAt = 0;
+    this.endLinger();
     this.#flushSoon();
+  }
+
+  endLinger(): void {
+    this.#queues.dueAt = 0;
   }
 
   /** Enough for the next blocks, or to complete a batch. More would only delay live traffic. */
@@ -128,8 +147,7 @@ export class LinkShaper implements Shaper {
     const link = this.#link;
     const queues = this.#queues;
     const isCollecting = !isUrgent && this.linger > 0 && queues.dueAt > this.#engine.now;
-    const next = Math.min(this.#output.window.bytes, this.#bandwidth) * Math.max(1, this.#ratio);
-    const wanted = Math.max(1.25 * next, isCollecting ? queues.batchBytes : 0);
+    const wanted = Math.max(this.#nextBytes, isCollecting ? queues.batchBytes : 0);
     const most = Math.min(wanted, MAX_BLOCK_BYTES, pendingLimit(this.#engine, link) / 2);
     return Math.ceil(most) - (isUrgent ? queues.urgent : link.out).bytes;
   }
@@ -151,12 +169,14 @@ export class LinkShaper implements Shaper {
     const output = this.#output;
     const queues = this.#queues;
     const { now } = this.#engine;
+    if (output.overflows !== null) admitLive(this.#engine, link, output);
     queues.collected(this.linger);
     this.#isWindowFull = false;
-    while (link.queued === 0 && this.#writeBlock()) link.lastDrain = now;
+    while (link.queued === 0 && (this.#writeBlock() || this.#admitMore())) link.lastDrain = now;
     link.out.settle();
     queues.urgent.settle();
-    output.isHeld = queues.next() !== null || this.#block.bytes + this.#controlBytes > 0;
+    const waiting = this.#block.bytes + this.#controlBytes + output.overflowBytes;
+    output.isHeld = queues.next() !== null || waiting > 0;
     this.#setTimer();
     // Output that waits for the clock does not show that the peer is slow.
     watchWrite(this.#engine, link, this.#isWindowFull);
@@ -166,6 +186,7 @@ export class LinkShaper implements Shaper {
   flushNow(withMessages: boolean): void {
     const queues = this.#queues;
     const output = this.#output;
+    if (this.isInFrame && !withMessages) return;
     if (this.#link.queued > 0) output.forcedControl += this.#controlBytes;
     output.lane?.moveTo(this.#block, Infinity, ANYWHERE);
     if (withMessages) {
@@ -188,6 +209,11 @@ export class LinkShaper implements Shaper {
 
   get #bandwidth(): number {
     return this.options.maxBandwidth || Infinity;
+  }
+
+  /** The bytes of a queue that the next blocks take. */
+  get #nextBytes(): number {
+    return 1.25 * Math.min(this.#output.window.bytes, this.#bandwidth) * Math.max(1, this.#ratio);
   }
 
   get #controlBytes(): number {
@@ -221,24 +247,41 @@ export class LinkShaper implements Shaper {
     if (!this.#link.dirty) this.#engine.output.markDirty(this.#link);
   }
 
+  /** Refills empty queues from the overflow, if the line has room that the relay has not used. */
+  #admitMore(): boolean {
+    const output = this.#output;
+    if (output.overflowBytes === 0 || !this.#queues.isEmpty || this.isInFrame) return false;
+    if (!this.#mayWrite()) {
+      // A full window needs a PING.
+      this.#finishBlock();
+      return false;
+    }
+    admitLive(this.#engine, this.#link, output);
+    return !this.#queues.isEmpty;
+  }
+
   /** Writes the next block or piece of one. Returns false if nothing may be sent now. */
   #writeBlock(): boolean {
     const block = this.#block;
     const output = this.#output;
     if (block.bytes > 0) {
-      const isInTheWay =
-        output.pingWanted || output.pongs + this.#controlBytes + this.urgentBytes > 0;
+      const isInTheWay = output.pongs > 1 || (this.urgentBytes > 0 && !this.#isFrameUrgent);
       if (!isInTheWay) return this.#freeAt <= this.#engine.now && this.#writePiece();
     }
     const hasRest = block.bytes > 0;
     this.#addControl();
-    const queue = this.#controlBytes === 0 && !hasRest ? this.#queues.next() : null;
-    const budget = queue === null ? 0 : this.#budgetFor(queue);
-    if (queue === null || budget === 0) return this.#finishBlock();
+    let queue = this.#controlBytes === 0 && !hasRest ? this.#queues.next() : null;
+    if (queue === null) return this.#finishBlock();
+    const mayWrite = this.#mayWrite();
+    if (!mayWrite) queue = this.#queues.urgent;
+    const budget = mayWrite ? this.#budgetFor(queue) : this.#expressBudget();
+    if (budget === 0) return this.#finishBlock();
     const before = block.bytes;
     this.#take(queue, budget);
-    const isLarge = block.bytes - before - budget > this.#bandwidth;
-    return isLarge && !output.pingWanted ? this.#writePiece() : this.#finishBlock();
+    const taken = block.bytes - before;
+    if (!mayWrite) this.#chargeExpress(taken);
+    this.#isFrameUrgent = queue === this.#queues.urgent;
+    return mayWrite && taken - budget > this.#bandwidth ? this.#writePiece() : this.#finishBlock();
   }
 
   #addControl(): void {
@@ -262,10 +305,9 @@ export class LinkShaper implements Shaper {
     return !this.#isWindowFull && this.#freeAt <= this.#engine.now;
   }
 
-  /** The bytes of a queue that the next block takes; 0 if the queue has to wait. */
+  /** The bytes of a queue that the next block takes. */
   #budgetFor(queue: Outbox): number {
     const due = this.#queues.due(queue);
-    if (!this.#mayWrite()) return queue === this.#queues.urgent ? this.#expressBudget(due) : 0;
     const room = Math.min(this.#windowRoom, this.#output.window.bytes, this.#bandwidth);
     if (due <= Math.min(room, MAX_BLOCK_BYTES) && !this.#output.isHeld) return due;
     const isNewBatch = !this.#output.isHeld && due <= 2 * BATCH_BYTES;
@@ -273,14 +315,21 @@ export class LinkShaper implements Shaper {
   }
 
   /** The urgent bytes that may go although the window is full or the bandwidth is used up. */
-  #expressBudget(due: number): number {
-    const { now } = this.#engine;
+  #expressBudget(): number {
     const output = this.#output;
     const inFlight = output.urgentHandedOver - output.confirmed(true);
-    if (Math.max(due, inFlight) > EXPRESS_BYTES || this.#expressFreeAt > now) return 0;
-    const time = (SECOND * due) / (this.#bandwidth * EXPRESS_SHARE);
-    this.#expressFreeAt = Math.max(this.#expressFreeAt, now - EXPRESS_SAVED_TIME) + time;
-    return due;
+    const isBlocked = this.#isWindowFull && inFlight > EXPRESS_BYTES;
+    if (isBlocked || this.#expressFreeAt > this.#engine.now) return 0;
+    const due = this.#queues.due(this.#queues.urgent);
+    // Many urgent bytes wait for their turn, unless an earlier burst has moved that far away.
+    const isTurnNear = this.#freeAt < this.#engine.now + SECOND;
+    return due > EXPRESS_BYTES && isTurnNear ? 0 : Math.min(due, EXPRESS_BYTES);
+  }
+
+  #chargeExpress(bytes: number): void {
+    const time = (SECOND * bytes) / (this.#bandwidth * EXPRESS_SHARE);
+    this.#expressFreeAt =
+      Math.max(this.#expressFreeAt, this.#engine.now - EXPRESS_SAVED_TIME) + time;
   }
 
   /** How many of a queue's first `due` bytes compress to about one block. */
@@ -296,7 +345,7 @@ export class LinkShaper implements Shaper {
   }
 
   #sizeOf(queue: Outbox, bytes: number): number {
-    return this.#meter?.compressedSize(queue.peek(bytes)) ?? bytes;
+    return this.#output.meter?.compressedSize(queue.peek(bytes)) ?? bytes;
   }
 
   #writePiece(): boolean {
@@ -318,6 +367,7 @@ export class LinkShaper implements Shaper {
     this.#write(Infinity);
     if (!hasPing) return true;
     output.pinged(engine.now, link, 0);
+    output.wrote();
     this.#hasUnprobed = false;
     if (this.#queues.isEmpty) this.#wantsConfirmation = false;
     if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
@@ -339,7 +389,7 @@ export class LinkShaper implements Shaper {
     const { outlet, now } = this.#engine;
     const link = this.#link;
     const { window } = this.#output;
-    const meter = this.#meter;
+    const { meter } = this.#output;
     const bytes = Math.min(most, this.#block.bytes);
     const before = meter?.written ?? 0;
     link.queued = this.#block.flushSome(outlet, link.id, bytes, ANYWHERE);
@@ -350,5 +400,6 @@ export class LinkShaper implements Shaper {
     const rate = Math.min(this.#bandwidth / SECOND, isUnchecked ? window.pace : Infinity);
     this.#freeAt = Math.max(this.#freeAt, now - SAVED_TIME) + onWire / rate;
     window.sent(onWire);
+    this.#output.wrote();
   }
 }

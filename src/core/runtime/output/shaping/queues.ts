@@ -83,7 +83,7 @@ export class Queues {
   }
 
   /** HOT PATH. Returns null if the message is dropped. */
-  queueFor(m: Message, length: number): Outbox | null {
+  queueFor(m: Message, length: number, linger: Millis): Outbox | null {
     const link = this.#link;
     const relay = link.leaf?.relay;
     const isRelayed = relay?.isSending === true;
@@ -99,9 +99,14 @@ export class Queues {
       return this.urgent;
     }
     this.#gotOrdinary = true;
-    if (isRelayed) this.#lastRelayed = this.#output.position(link, false);
-    // A request or reply takes the batch along, because it may depend on an earlier message.
-    else if (this.dueAt > 0 && (m.replyEnd !== 0 || this.replies.has(m))) this.dueAt = 0;
+    if (isRelayed) {
+      this.#lastRelayed = this.#output.position(link, false);
+      if (this.dueAt > 0 && linger > 0)
+        this.dueAt = Math.min(this.dueAt, this.#engine.now + linger - (relay.sendingAge ?? 0));
+    } else if (this.dueAt > 0 && (m.replyEnd !== 0 || this.replies.has(m))) {
+      // A request or reply takes the batch along, because it may depend on an earlier message.
+      this.dueAt = 0;
+    }
     return link.out;
   }
 
@@ -179,11 +184,17 @@ export class Queues {
     if (hasRoomFor(engine, link, length)) return true;
     const limit = pendingLimit(engine, link);
     const reserve = limit * ORDINARY_RESERVE;
-    if (!isUrgent) return link.out.bytes + length <= reserve;
-    if (this.urgent.bytes + length > limit - reserve) return false;
-    if (this.#output.handedOver > this.#lastRelayed && link.out.bytes > reserve) {
+    const output = this.#output;
+    const overflow = output.overflow(false)?.frames;
+    const ordinary = link.out.bytes + (overflow?.bytes ?? 0);
+    if (!isUrgent) return ordinary + length <= reserve;
+    const urgent = this.urgent.bytes + (output.overflow(true)?.frames.bytes ?? 0);
+    if (urgent + length > limit - reserve) return false;
+    const hasOverflow = overflow !== undefined && overflow.bytes > 0;
+    if ((hasOverflow || output.handedOver > this.#lastRelayed) && ordinary > reserve) {
       const walk = new FrameWalk();
-      this.#output.handedOver += link.out.moveTo(null, length, walk);
+      if (hasOverflow) overflow.moveTo(null, length, walk);
+      else output.handedOver += link.out.moveTo(null, length, walk);
       link.outMsgs -= walk.messages;
       link.outBytes -= walk.payloadBytes;
       countDropped(engine, link, walk.messages, walk.payloadBytes);

@@ -1,0 +1,78 @@
+/**
+ * The bytes that a spool may spend on anything but the first transmission of a message: lookups,
+ * probes, and retries that fail. It starts with an allowance, and grows by a tenth of the link's
+ * other output and by a daily amount.
+ */
+import type { Millis } from "../../core/index.ts";
+
+const ALLOWANCE = 128 * 1024;
+const DAILY_BYTES = 1_000_000;
+const DAY: Millis = 86_400_000;
+const EARNED_PART = 0.1;
+const MAX_BALANCE = 1024 * 1024;
+/** Probes leave this much, so that a lasting refusal cannot stop the lookups of other subjects. */
+const RESERVE = 32 * 1024;
+
+export class Budget {
+  /** All bytes that were not first transmissions, including the retries that succeeded. */
+  overhead = 0;
+  #balance = ALLOWANCE;
+  /** What a large retry cost beyond its part of the balance. Half of the income repays it. */
+  #debt = 0;
+  /** Spent bytes that the link has yet to report as output. They earn nothing. */
+  #unearned = 0;
+  #updatedAt: Millis;
+
+  constructor(now: Millis) {
+    this.#updatedAt = now;
+  }
+
+  get allowsLookup(): boolean {
+    return this.#balance > 0;
+  }
+
+  get allowsProbe(): boolean {
+    return this.#balance > RESERVE;
+  }
+
+  /** A message may be larger than the balance ever gets, so one at a time may go on credit. */
+  allowsRetry(bytes: number): boolean {
+    return this.covers(bytes) || (this.#debt === 0 && this.#balance > 0);
+  }
+
+  /** Whether retries of this size need no credit. */
+  covers(bytes: number): boolean {
+    return bytes <= this.#balance / 2;
+  }
+
+  /** Adds the income of the time until `now`, in which the link wrote these bytes. */
+  update(now: Millis, written: number): void {
+    const useful = Math.max(0, written - this.#unearned);
+    this.#unearned = Math.max(0, this.#unearned - written);
+    const income = useful * EARNED_PART + ((now - this.#updatedAt) * DAILY_BYTES) / DAY;
+    this.#updatedAt = now;
+    const repaid = Math.min(this.#debt, Math.max(income / 2, this.#balance + income - ALLOWANCE));
+    this.#debt -= repaid;
+    this.#balance = Math.min(this.#balance + income - repaid, MAX_BALANCE);
+  }
+
+  /** Pays for a request, an answer or a reconnect. */
+  spend(bytes: number): void {
+    this.overhead += bytes;
+    this.#unearned += bytes;
+    this.#balance -= bytes;
+  }
+
+  /** A message is sent again. */
+  repeated(bytes: number): void {
+    this.overhead += bytes;
+  }
+
+  /** A message was sent again in vain. */
+  wasted(bytes: number): void {
+    const paid = Math.min(bytes, Math.max(0, this.#balance / 2));
+    this.#unearned += bytes;
+    this.#balance -= paid;
+    this.#debt += bytes - paid;
+  }
+}

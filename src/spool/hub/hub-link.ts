@@ -1,0 +1,51 @@
+/** What the code in this folder needs of a link, and of the `Hub` that owns it. */
+import type { Latin1, Millis } from "../../core/index.ts";
+import type { SpoolRecord } from "../record.ts";
+import type { Budget } from "./budget.ts";
+import type { Requests } from "./requests.ts";
+import type { StoredSubjects } from "./stored-subjects.ts";
+
+/** The other end of a link. It is called the hub, although a hub may also spool towards a leaf. */
+export interface HubLink {
+  /** A nats-server, which does not slow down a leaf link for its subscribers or streams. */
+  readonly isNatsServer: boolean;
+  readonly hasJetStream: boolean;
+  readonly isClustered: boolean;
+  /** The members of a system request that select the hub's own servers, and none of its leaf nodes. */
+  readonly serverFilter: object;
+  /** Whether replies can reach the spool's inbox. */
+  readonly hasInbox: boolean;
+  /** Why they cannot or may not, or "". */
+  readonly inboxProblem: string;
+  /** The prefix of the hub's JetStream API with its dot, or "" if the API cannot be used. */
+  readonly apiPrefix: string;
+  /** The line's round trip, and how long the answer to a small packet may take. */
+  readonly roundTrip: Millis;
+  readonly answerTime: Millis;
+  /** The bytes that the link has written, after compression. */
+  readonly bytesWritten: number;
+  /** The bytes received so far that may have delayed answers, although a PONG has passed them. */
+  readonly bytesAheadOfAnswers: number;
+  /** The subjects that the hub subscribes to. */
+  interest(): Iterable<Latin1>;
+  mayRequest(subject: string): boolean;
+  /** The answers are passed to `Requests.answer` with this ID. */
+  request(subject: string, body: string, id: number): void;
+  /** Returns a function that tells whether a PONG has covered the output so far, and asks for one. */
+  mark(): () => boolean;
+  /** A message is kept because the link has no inbox. */
+  needsInbox(record: SpoolRecord): void;
+  /** Returns true only the first time that a problem occurs on the link. */
+  isNews(problem: string): boolean;
+  log(level: "notice" | "warn" | "error", text: string): void;
+}
+
+export interface HubContext {
+  readonly link: HubLink;
+  readonly requests: Requests;
+  readonly budget: Budget;
+  readonly stored: StoredSubjects;
+  /** The spool's subjects. */
+  readonly subjects: readonly Latin1[];
+  readonly now: Millis;
+}

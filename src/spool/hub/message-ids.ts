@@ -1,0 +1,77 @@
+/**
+ * HOT PATH. Changes the generated `Nats-Msg-Id` of a message that a stream would refuse for it.
+ *
+ * - The ID is left out if only it takes the message over the stream's `max_msg_size`.
+ * - A replicated stream of nats-server 2.10 remembers the ID of a message that it refused, and
+ *   answers each retry as a duplicate with sequence 0. The ID then gets the suffix `-1`, `-2` and so
+ *   on. A restart begins again without a suffix, and so still meets the one that was stored.
+ */
+import { isSubset, type Latin1 } from "../../core/index.ts";
+import type { SpoolRecord } from "../record.ts";
+import type { Refusal } from "../sending/peer.ts";
+import type { StreamFacts } from "./stream-api.ts";
+
+const TOO_LARGE = 10054;
+const MAX_MESSAGES = 65_536;
+const MAX_LIMITS = 64;
+/** Sequence 0 also answers a message that is still being stored, so a new ID needs two of them. */
+const STALE_STEP = 0.5;
+
+export class MessageIds {
+  /** By sequence. The whole part is the suffix for a hub that remembers refused IDs. */
+  #attempts: Map<number, number> | null = null;
+  #tooLarge: Set<number> | null = null;
+  #remembersRefused = false;
+  /** The `max_msg_size` of streams, by subject. */
+  #limits: Map<Latin1, number> | null = null;
+  #smallestLimit = Infinity;
+
+  /** The record to send: the stored one, or a copy. */
+  apply(record: SpoolRecord): SpoolRecord {
+    const isUsual = this.#attempts === null && record.size <= this.#smallestLimit;
+    if (isUsual || record.addedBytes === 0) return record;
+    const limit = this.#limitOf(record.subject);
+    const isOver =
+      limit === undefined
+        ? this.#tooLarge?.has(record.seq) === true
+        : record.size > limit && record.size - record.addedBytes <= limit;
+    if (isOver) return record.withoutId();
+    const suffix = this.#remembersRefused ? Math.floor(this.#attempts?.get(record.seq) ?? 0) : 0;
+    return suffix === 0 ? record : record.withIdSuffix(`-${suffix}`);
+  }
+
+  refused(seq: number, { kind, code }: Refusal): void {
+    const attempts = (this.#attempts ??= new Map());
+    const before = attempts.get(seq) ?? 0;
+    const hadSuffix = this.#remembersRefused;
+    this.#remembersRefused ||= kind === "staleId";
+    if (attempts.size >= MAX_MESSAGES && before === 0) this.#forgetOldest(attempts);
+    if (kind === "staleId") attempts.set(seq, before + STALE_STEP);
+    else attempts.set(seq, hadSuffix ? Math.floor(before) + 1 : 1);
+    if (code === TOO_LARGE) (this.#tooLarge ??= new Set()).add(seq);
+  }
+
+  learn({ subjects, maxMessageSize }: StreamFacts): void {
+    if (maxMessageSize === Infinity && this.#limits === null && this.#tooLarge === null) return;
+    const limits = (this.#limits ??= new Map());
+    for (const subject of subjects)
+      if (limits.size < MAX_LIMITS || limits.has(subject)) limits.set(subject, maxMessageSize);
+    this.#smallestLimit = Math.min(...limits.values());
+  }
+
+  /** The spool is empty. */
+  clear(): void {
+    this.#attempts = this.#tooLarge = null;
+  }
+
+  #forgetOldest(attempts: Map<number, number>): void {
+    const [oldest = 0] = attempts.keys();
+    attempts.delete(oldest);
+    this.#tooLarge?.delete(oldest);
+  }
+
+  #limitOf(subject: Latin1): number | undefined {
+    for (const [pattern, limit] of this.#limits ?? []) if (isSubset(subject, pattern)) return limit;
+    return undefined;
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Finds a `max_payload` that the hub does not announce: that of the link's account or user. The hub
+ * closes the link for a larger message. After that, the spool sends the small messages first and
+ * raises the size step by step, so that few steps fail.
+ */
+import type { Millis } from "../../core/index.ts";
+
+/** A step covers this part of the sizes that are still in doubt, or else the next waiting message. */
+const STEP_PART = 1 / 8;
+/** The limit may be raised, so the smallest refused size is tried again at doubling intervals. */
+const FIRST_RETEST: Millis = 120_000;
+const MAX_RETEST: Millis = 6 * 3_600_000;
+
+export class PayloadLimit {
+  /** The largest size that may be sent now. */
+  allowed = Infinity;
+  /** The largest size that the hub has taken. */
+  fits = 0;
+  /** The largest size that was sent on this link. */
+  largest = 0;
+  /** The smallest size that is known to close a link. */
+  #refused = Infinity;
+  /** The smallest message that waits for a higher limit. */
+  #smallestKept = Infinity;
+  #retestAt: Millis = Infinity;
+  #retestDelay = FIRST_RETEST;
+
+  get description(): string {
+    return `it exceeds the max_payload of the link's account, which is below ${this.#refused}`;
+  }
+
+  /** When a kept message may be tried, or Infinity. `mayRetest` says that a failure is affordable. */
+  nextStepAt(mayRetest: boolean): Millis {
+    if (this.#smallestKept < this.#refused) return 0;
+    return mayRetest && this.#smallestKept < Infinity ? this.#retestAt : Infinity;
+  }
+
+  kept(size: number): void {
+    this.#smallestKept = Math.min(this.#smallestKept, size);
+  }
+
+  /** The hub has taken every message up to this size that was sent. */
+  passed(size: number): void {
+    this.fits = Math.max(this.fits, size);
+    if (this.fits >= this.#refused) this.reset();
+  }
+
+  /** Allows the next larger messages. */
+  step(now: Millis): void {
+    if (this.#smallestKept >= this.#refused) this.#scheduleRetest(now);
+    if (this.#smallestKept < Infinity) this.allowed = Math.max(this.#smallestKept, this.#nextSize);
+    this.#smallestKept = Infinity;
+  }
+
+  /** The hub has closed the link for a payload. `mayBeOther` says that others sent messages too. */
+  exceeded(now: Millis, mayBeOther: boolean): void {
+    const size = this.largest;
+    if (size === 0 || (mayBeOther && size <= this.fits)) return;
+    if (size <= this.fits) this.fits = 0;
+    if (this.#refused === Infinity) this.#scheduleRetest(now);
+    this.#refused = Math.min(this.#refused, size);
+    this.allowed = this.#nextSize;
+  }
+
+  /** A new link judges all messages again. */
+  linkChanged(): void {
+    this.largest = 0;
+    this.#smallestKept = Infinity;
+    this.allowed = Math.min(this.allowed, this.#refused - 1);
+  }
+
+  reset(): void {
+    this.allowed = this.#refused = this.#retestAt = Infinity;
+    this.#retestDelay = FIRST_RETEST;
+  }
+
+  get #nextSize(): number {
+    return Math.floor(this.fits + (this.#refused - this.fits) * STEP_PART);
+  }
+
+  #scheduleRetest(now: Millis): void {
+    this.#retestAt = now + this.#retestDelay;
+    this.#retestDelay = Math.min(2 * this.#retestDelay, MAX_RETEST);
+  }
+}

@@ -1,0 +1,200 @@
+/** The hub's JetStream API, as far as a spool needs it, and whether that API can be relied on. */
+import {
+  isValidLiteral,
+  isValidSubject,
+  json,
+  type Latin1,
+  latin1ToUtf8,
+  type Millis,
+  nextState,
+  type StateTable,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import type { HubContext } from "./hub-link.ts";
+import { API_ERROR } from "./requests.ts";
+
+const ANSWER_WAIT: Millis = 1000;
+/** For a cluster member without JetStream, whose cluster probably has none. */
+const SHORT_ANSWER_WAIT: Millis = 200;
+/**
+ * A cluster is silent both for an account without JetStream and in its first 10 seconds without a
+ * leader. After those, it answers with `UNAVAILABLE`.
+ */
+const CLUSTER_SILENCE: Millis = 15_000;
+const UNAVAILABLE = 10008;
+const NOT_FOUND = 10059;
+/** An offset beyond the last stream makes the answer hold only their number. */
+const NO_NAMES = 1_000_000_000;
+
+/** `unavailable`: the hub has said that it cannot answer yet. `silent`: it is not expected to. */
+type ApiState = "unknown" | "answering" | "unavailable" | "silent";
+type ApiEvent = "answer" | "unavailable" | "giveUp";
+
+const EVENTS = { answer: "answering", unavailable: "unavailable", giveUp: "silent" } as const;
+const API_STATES: StateTable<ApiState, ApiEvent> = {
+  unknown: EVENTS,
+  answering: EVENTS,
+  unavailable: EVENTS,
+  silent: EVENTS,
+};
+
+const CONFIG = json.struct("StreamConfig", {
+  subjects: json.listOf(json.string),
+  no_ack: json.bool,
+  sealed: json.bool,
+  discard: json.string,
+  discard_new_per_subject: json.bool,
+  allow_rollup_hdrs: json.bool,
+  max_msgs: json.int,
+  max_bytes: json.int,
+  max_msg_size: json.int,
+  max_msgs_per_subject: json.int,
+});
+const STATE = json.struct("StreamState", {
+  messages: json.uint64,
+  bytes: json.uint64,
+  last_seq: json.uint64,
+  subjects: json.sortedMapOf(json.uint64),
+});
+/** The members of both `STREAM.NAMES` and `STREAM.INFO`. */
+const ANSWER = json.struct("ApiResponse", {
+  type: json.string,
+  error: json.nullable(API_ERROR),
+  total: json.int,
+  streams: json.listOf(json.string),
+  config: CONFIG,
+  state: STATE,
+  cluster: json.nullable(json.struct("ClusterInfo", { leader: json.string })),
+});
+type Answer = json.ValueOf<typeof ANSWER>;
+
+export interface StreamFacts {
+  readonly subjects: readonly Latin1[];
+  readonly acknowledges: boolean;
+  readonly hasLeader: boolean;
+  readonly maxMessageSize: number;
+  readonly config: json.ValueOf<typeof CONFIG>;
+  readonly state: json.ValueOf<typeof STATE>;
+}
+
+/**
+ * What the API says about a subject. A stream without `facts` exists but does not answer.
+ * `unavailable`: ask again later. `unknown`: the API cannot tell.
+ */
+export type Finding =
+  | { readonly kind: "stream"; readonly facts: StreamFacts | null }
+  | { readonly kind: "none" | "unavailable" | "unknown" };
+
+export const UNKNOWN: Finding = { kind: "unknown" };
+
+/** Each `done` is called once, and again if an answer follows its timeout. */
+export class StreamApi {
+  state: ApiState = "unknown";
+  readonly #hub: HubContext;
+  /** The first request without an answer since the API was last heard. */
+  #silentSince: Millis = Infinity;
+
+  constructor(hub: HubContext) {
+    this.#hub = hub;
+  }
+
+  get isPermitted(): boolean {
+    const { link } = this.#hub;
+    return link.apiPrefix !== "" && link.mayRequest(`${link.apiPrefix}STREAM.NAMES`);
+  }
+
+  /** Asks for the stream that stores a literal subject. */
+  find(subject: Latin1, done: (finding: Finding) => void): void {
+    this.#names(
+      { subject: latin1ToUtf8(subject) },
+      (answer) => {
+        const name = answer.streams?.[0];
+        if (name === undefined) return done({ kind: "none" });
+        this.describe(name, null, (found) =>
+          done(found.kind === "unknown" ? { kind: "stream", facts: null } : found),
+        );
+      },
+      done,
+    );
+  }
+
+  /** Calls `done` with whether no stream stores any subject of the pattern. */
+  isUnstored(pattern: Latin1, done: (isUnstored: boolean) => void): void {
+    const body = { subject: latin1ToUtf8(pattern), offset: NO_NAMES };
+    this.#names(
+      body,
+      ({ total = 0 }) => done(total === 0),
+      () => done(false),
+    );
+  }
+
+  /** With `subject`, the facts include the number of its messages. */
+  describe(name: string, subject: Latin1 | null, done: (finding: Finding) => void): void {
+    const { link } = this.#hub;
+    const api = `STREAM.INFO.${name}`;
+    const isValid = isValidLiteral(utf8ToLatin1(name)) && name.length < 256;
+    if (!isValid || link.apiPrefix === "" || !link.mayRequest(link.apiPrefix + api))
+      return done(UNKNOWN);
+    const body = subject === null ? null : { subjects_filter: latin1ToUtf8(subject) };
+    this.#request(api, body, (answer) => {
+      if (answer?.config !== undefined) done({ kind: "stream", facts: factsOf(answer) });
+      else done(answer?.error?.err_code === NOT_FOUND ? { kind: "none" } : UNKNOWN);
+    });
+  }
+
+  #names(body: object, answered: (answer: Answer) => void, failed: (why: Finding) => void): void {
+    const { link, now } = this.#hub;
+    const received = link.bytesAheadOfAnswers;
+    this.#silentSince = Math.min(this.#silentSince, now);
+    this.#request("STREAM.NAMES", body, (answer) => {
+      const error = answer?.error?.err_code;
+      if (answer !== null || link.bytesAheadOfAnswers > received) this.#silentSince = Infinity;
+      if (answer !== null && error === undefined) {
+        this.#enter("answer");
+        return answered(answer);
+      }
+      if (error === UNAVAILABLE) this.#enter("unavailable");
+      else if (answer !== null || !this.#mayAnswerLater) this.#enter("giveUp");
+      failed(this.state === "silent" ? UNKNOWN : { kind: "unavailable" });
+    });
+  }
+
+  get #mayAnswerLater(): boolean {
+    const { link, now } = this.#hub;
+    if (this.state === "silent") return false;
+    if (this.#silentSince === Infinity) return link.hasJetStream;
+    const mayBeStarting = link.hasJetStream && link.isClustered;
+    return (mayBeStarting || this.state !== "unknown") && now - this.#silentSince < CLUSTER_SILENCE;
+  }
+
+  /** `done` gets null at the timeout. */
+  #request(api: string, body: object | null, done: (answer: Answer | null) => void): void {
+    const { link, requests } = this.#hub;
+    let isAnswered = false;
+    requests.send(link.apiPrefix + api, body, ANSWER, (answer) => {
+      if (isAnswered || answer.type?.startsWith("io.nats.jetstream") !== true) return;
+      // Another member of a cluster may still give a full answer.
+      isAnswered = answer.error?.err_code !== UNAVAILABLE;
+      cancelTimeout();
+      done(answer);
+    });
+    const wait = link.hasJetStream ? ANSWER_WAIT : SHORT_ANSWER_WAIT;
+    const cancelTimeout = requests.timeout(wait, () => done(null));
+  }
+
+  #enter(event: ApiEvent): void {
+    this.state = nextState(API_STATES, this.state, event, "JetStream API");
+  }
+}
+
+function factsOf({ config = {}, state = {}, cluster }: Answer): StreamFacts {
+  const { max_msg_size: size = 0 } = config;
+  return {
+    subjects: (config.subjects ?? []).map(utf8ToLatin1).filter((one) => isValidSubject(one)),
+    acknowledges: config.no_ack !== true,
+    hasLeader: cluster === undefined || Boolean(cluster.leader),
+    maxMessageSize: size > 0 ? size : Infinity,
+    config,
+    state,
+  };
+}

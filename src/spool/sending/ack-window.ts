@@ -1,0 +1,44 @@
+/**
+ * Limits the messages that await a stream's acknowledgement, because a nats-server drops what
+ * exceeds the stream's queue. A message weighs 1, plus 1 for each KiB.
+ */
+import type { Millis } from "../../core/index.ts";
+
+/** The window grows with each answer. */
+const FIRST_WINDOW = 1024;
+const WINDOW_AFTER_REFUSAL = 32;
+/** Below the smallest default ingest queue of a nats-server stream, which is 10,000 messages. */
+const MAX_QUEUED = 8192;
+const MIN_SAMPLE_TIME: Millis = 10;
+
+export const weightOf = (size: number): number => 1 + (size >> 10);
+
+export class AckWindow {
+  /** The weight that awaits an answer, and the weight that has been acknowledged. */
+  unanswered = 0;
+  acknowledged = 0;
+  #base = FIRST_WINDOW;
+  /** The weight that is on the line, and so not in the stream's queue. */
+  #inTransit = 0;
+  #sampledAt: Millis = 0;
+  #sampled = 0;
+
+  get isFull(): boolean {
+    return (
+      this.unanswered >= Math.min(this.#base + this.acknowledged, MAX_QUEUED + this.#inTransit)
+    );
+  }
+
+  /** A stream that has refused messages may have little room. */
+  restart(): void {
+    this.#base = WINDOW_AFTER_REFUSAL - this.acknowledged;
+  }
+
+  measure(now: Millis, roundTrip: Millis): void {
+    const time = now - this.#sampledAt;
+    if (time < Math.max(roundTrip, MIN_SAMPLE_TIME)) return;
+    this.#inTransit = ((this.acknowledged - this.#sampled) * roundTrip) / time;
+    this.#sampledAt = now;
+    this.#sampled = this.acknowledged;
+  }
+}

@@ -1,0 +1,262 @@
+/**
+ * Chooses which held messages to send again, and when. Each cause has its own schedule.
+ *
+ * A retry costs its bytes, and subscribers get it too. So a probe first asks the hub about the
+ * stream, and the retry follows only if the stream may take it now. Where the hub cannot tell, the
+ * oldest message is retried at growing intervals. Probes and retries wait for the budget.
+ */
+import { isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import type { Hub } from "../hub/hub.ts";
+import { type Finding, type StreamFacts } from "../hub/stream-api.ts";
+import { conditionOf, isFullFor } from "../hub/stream-room.ts";
+import type { SpoolQueue } from "../queue.ts";
+import { SpoolRecord } from "../record.ts";
+import type { Cause, Hold } from "./holds.ts";
+import type { Lane } from "./lane.ts";
+import { SilenceWatch } from "./silence-watch.ts";
+
+/** The next step follows after a third of the time that its cause has lasted, within these limits. */
+const MIN_DELAY: Millis = 500;
+const MAX_DELAY: Millis = 30_000;
+/** The refusal of one message seldom ends. */
+const MAX_MESSAGE_DELAY: Millis = 600_000;
+/** A retry without a sign of success waits at least this long for each byte. */
+const DELAY_PER_BYTE: Millis = 0.2;
+/** A stream that has given a late answer is not probed for this long. */
+const LATE_ANSWER_DELAY: Millis = 10_000;
+/** After this time, the budget may pay for a large message on a link that is no longer than before. */
+const INTERRUPTED_DELAY: Millis = 600_000;
+const MESSAGES_PER_RETRY = 16;
+/** One message may be at fault for an error of the stream, so retries take up to this many. */
+const MAX_RETRIED = 8;
+const SLOW_WIDENING = 1 / 4;
+const STORE_FAILED = 10077;
+const MAX_STEPS = 4096;
+
+export interface RetryOwner {
+  /** The messages below this sequence were sent or skipped. */
+  readonly cursor: number;
+  /** The first sequence at or after `from` that may belong to the lane. */
+  candidate(from: number): number;
+  isInFlight(seq: number): boolean;
+  release(hold: Hold): void;
+}
+
+interface Schedule {
+  /** When to take the next step. Infinity while a probe is unanswered. */
+  at: Millis;
+  /** The result of a probe, or `likely` if something else shows that a retry should succeed. */
+  evidence: Finding | "likely" | null;
+  /** The stream's condition at the last retry, and when a retry is due without a change in it. */
+  condition: string;
+  blindAt: Millis;
+  silence: SilenceWatch;
+}
+
+export class Retries {
+  readonly #owner: RetryOwner;
+  readonly #lane: Lane;
+  readonly #hub: Hub;
+  readonly #queue: SpoolQueue;
+  readonly #record = new SpoolRecord();
+  readonly #schedules = new WeakMap<Cause, Schedule>();
+  readonly #startedAt: Millis;
+
+  constructor(owner: RetryOwner, lane: Lane, hub: Hub, queue: SpoolQueue) {
+    this.#owner = owner;
+    this.#lane = lane;
+    this.#hub = hub;
+    this.#queue = queue;
+    this.#startedAt = hub.now;
+  }
+
+  get nextAt(): Millis {
+    let at = Infinity;
+    for (const cause of this.#lane.holds.causes) at = Math.min(at, this.#scheduleOf(cause).at);
+    return at;
+  }
+
+  /** The peer subscribed to `pattern`, as a stream does when it has a new leader. */
+  subscribed(pattern: Latin1): void {
+    for (const cause of this.#lane.holds.causes) {
+      const [{ key } = { key: 0 }] = cause.holds;
+      if (cause.refusal.kind === "silence" && typeof key === "string" && isSubset(key, pattern))
+        this.expectSuccess(cause, MIN_DELAY / 2);
+    }
+  }
+
+  /** Retries after this delay, without a probe. */
+  expectSuccess(cause: Cause, delay: Millis = 0): void {
+    const schedule = this.#scheduleOf(cause);
+    schedule.evidence = "likely";
+    schedule.at = Math.min(schedule.at, this.#hub.now + delay);
+  }
+
+  /** A silent stream has given a late answer, so more may follow. */
+  postpone(cause: Cause): void {
+    const schedule = this.#scheduleOf(cause);
+    const { now, link } = this.#hub;
+    schedule.evidence = null;
+    schedule.silence = new SilenceWatch(now, link.bytesAheadOfAnswers);
+    schedule.at = now + LATE_ANSWER_DELAY;
+  }
+
+  /** Takes the steps that are due. Returns the holds whose `tried` messages are to be sent now. */
+  takeDue(now: Millis): Hold[] {
+    return this.#lane.holds.causes.flatMap((cause) => {
+      const schedule = this.#scheduleOf(cause);
+      if (schedule.at > now || cause.holds.size === 0) return [];
+      return this.#step(cause, schedule, now);
+    });
+  }
+
+  #step(cause: Cause, schedule: Schedule, now: Millis): Hold[] {
+    const { kind } = cause.refusal;
+    const limit = kind === "message" ? MAX_MESSAGE_DELAY : MAX_DELAY;
+    const delayAt = (part: number): Millis =>
+      Math.min(Math.max((now - cause.since) * part, MIN_DELAY), limit);
+    schedule.at = now + delayAt(1 / 3);
+    const holds = this.#nextHolds(cause);
+    const evidence = holds.length === 0 ? null : this.#evidence(cause, schedule, holds[0] as Hold);
+    if (evidence === null) return [];
+    schedule.evidence = null;
+    const facts = evidence !== "likely" && evidence.kind === "stream" ? evidence.facts : null;
+    const mayWork =
+      evidence === "likely" || this.#mayWork(cause, schedule, holds[0] as Hold, evidence);
+    const due = this.#affordable(mayWork ? holds.filter((hold) => !this.#isFull(facts, hold)) : []);
+    const bytes = due.reduce((sum, hold) => sum + this.#sizeOf(hold), 0);
+    if (bytes > 0) {
+      schedule.blindAt = now + Math.max(delayAt(1 / 2), bytes * DELAY_PER_BYTE);
+      if (facts !== null) schedule.condition = conditionOf(facts, kind === "stream");
+    }
+    if (kind === "silence") {
+      schedule.silence.retried(due[0] ?? null, facts?.hasLeader === true, now);
+      schedule.at = schedule.silence.nextProbeAt(now);
+    } else if (kind === "staleId" && this.#record.addedBytes > 0) schedule.at = now + MIN_DELAY;
+    else if (facts === null && schedule.blindAt > now) schedule.at = schedule.blindAt;
+    for (const hold of holds) this.#rotate(hold, schedule, due.includes(hold), facts !== null);
+    return due;
+  }
+
+  #scheduleOf(cause: Cause): Schedule {
+    let schedule = this.#schedules.get(cause);
+    if (schedule !== undefined) return schedule;
+    const silence = new SilenceWatch(cause.since, this.#hub.link.bytesAheadOfAnswers);
+    const [{ first } = { first: 0 }] = cause.holds;
+    const blindAt = cause.since + this.#queue.sizeOf(first) * DELAY_PER_BYTE;
+    const at = this.#firstStepAt(cause);
+    schedule = { at, evidence: null, condition: "", blindAt, silence };
+    this.#schedules.set(cause, schedule);
+    return schedule;
+  }
+
+  #firstStepAt({ refusal, since }: Cause): Millis {
+    const { now, budget } = this.#hub;
+    if (refusal.kind === "undecided") return Infinity;
+    if (refusal.kind !== "interrupted") return now + (refusal.kind === "silence" ? 0 : MIN_DELAY);
+    const isAffordable = now - since > INTERRUPTED_DELAY && budget.allowsRetry(Infinity);
+    return this.#startedAt + (isAffordable ? MIN_DELAY : 2 * this.#lane.longestInterrupted);
+  }
+
+  /** The holds whose turn it is, each with the messages that a retry would take. */
+  #nextHolds(cause: Cause): Hold[] {
+    const holds: Hold[] = [];
+    for (const hold of cause.holds) {
+      hold.tried = this.#oldestOf(hold);
+      if (hold.tried.length > 0) holds.push(hold);
+      const limit = typeof hold.key === "number" ? MESSAGES_PER_RETRY : 1;
+      if (holds.length === limit || (this.#lane.holds.has(hold) && hold.tried.length === 0)) break;
+    }
+    return holds;
+  }
+
+  /** Returns what is known about the cause, or null after starting to find out. */
+  #evidence(cause: Cause, schedule: Schedule, { first, tried }: Hold): Finding | "likely" | null {
+    const { refusal } = cause;
+    if (refusal.kind === "staleId" || refusal.kind === "interrupted") return "likely";
+    if (schedule.evidence !== null) return schedule.evidence;
+    if (!this.#queue.read(tried[0] ?? first, this.#record)) return null;
+    const { at } = schedule;
+    schedule.at = Infinity;
+    const isAsked = this.#hub.probe(refusal, this.#record.subject, (finding) => {
+      // Only the first result counts, and only if nothing has happened meanwhile.
+      if (schedule.at !== Infinity) return;
+      schedule.evidence = finding;
+      schedule.at = 0;
+    });
+    if (!isAsked || schedule.at === 0) schedule.at = at;
+    return isAsked ? schedule.evidence : null;
+  }
+
+  #mayWork({ refusal, since }: Cause, schedule: Schedule, hold: Hold, finding: Finding): boolean {
+    const hub = this.#hub;
+    const { now } = hub;
+    if (refusal.kind !== "silence") {
+      const facts = finding.kind === "stream" ? finding.facts : null;
+      const condition = facts === null ? null : conditionOf(facts, refusal.kind === "stream");
+      return now >= schedule.blindAt || (condition !== null && condition !== schedule.condition);
+    }
+    const { silence } = schedule;
+    if (!this.#queue.read(hold.tried[0] ?? 0, this.#record)) return false;
+    const wasIgnored = silence.ignored === hold;
+    if (hub.settlesSilence(this.#record.subject, finding, { since, wasIgnored })) return false;
+    return silence.shouldRetry(finding, now, hub.link.bytesAheadOfAnswers);
+  }
+
+  /** A message that waits for a longer link needs no budget, because that length doubles. */
+  #affordable(holds: readonly Hold[]): Hold[] {
+    const { budget } = this.#hub;
+    let bytes = 0;
+    return holds.filter((hold, i) => {
+      bytes += this.#sizeOf(hold);
+      if (hold.cause.refusal.kind === "interrupted") return true;
+      return i === 0 ? budget.allowsRetry(bytes) : budget.covers(bytes);
+    });
+  }
+
+  #isFull(facts: StreamFacts | null, { tried }: Hold): boolean {
+    const record = this.#record;
+    return (
+      facts !== null &&
+      tried.every((seq) => this.#queue.read(seq, record) && isFullFor(facts, record))
+    );
+  }
+
+  #sizeOf({ tried }: Hold): number {
+    return tried.reduce((sum, seq) => sum + this.#queue.sizeOf(seq), 0);
+  }
+
+  #rotate(hold: Hold, { silence }: Schedule, isRetried: boolean, hasFacts: boolean): void {
+    const { holds, refusal } = hold.cause;
+    // If the stream is known to have room, the oldest message is more likely at fault.
+    if (isRetried && refusal.code === STORE_FAILED) hold.width += hasFacts ? 1 : SLOW_WIDENING;
+    // A silent subject keeps its turn for the probe that follows its retry.
+    if (silence.ignored !== hold && (isRetried || hasFacts) && holds.delete(hold)) holds.add(hold);
+  }
+
+  /** Chooses the messages for a retry, and ends a hold that has none left. */
+  #oldestOf(hold: Hold): number[] {
+    const record = this.#record;
+    const { holds } = this.#lane;
+    const { cursor } = this.#owner;
+    if (hold.first >= cursor) return [];
+    const count = Math.min(Math.floor(hold.width), MAX_RETRIED);
+    const end = typeof hold.key === "number" ? hold.key + 1 : cursor;
+    const found: number[] = [];
+    for (let steps = 0, from = hold.first; found.length < count; steps++) {
+      if (!this.#queue.next(this.#owner.candidate(from), record) || record.seq >= end) {
+        if (found.length === 0) this.#owner.release(hold);
+        break;
+      }
+      from = record.seq + 1;
+      if (holds.of(record) === hold) {
+        if (this.#owner.isInFlight(record.seq)) break;
+        found.push(record.seq);
+      } else if (found.length === 0) hold.first = from;
+      if (steps < MAX_STEPS) continue;
+      if (found.length === 0) this.#scheduleOf(hold.cause).at = 0;
+      break;
+    }
+    return found;
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * A hub and a leaf node with a spool, at the ends of a simulated line. Both are whole servers, read
+ * from configuration text. Only their sockets and their time are simulated.
+ */
+import { ok } from "node:assert/strict";
+import type { TestContext } from "node:test";
+import type { ServerPlatform } from "../../src/server/node/platform.ts";
+import type { Connector } from "../../src/server/platform.ts";
+import type { FrondServer } from "../../src/server/server.ts";
+import type { SpoolState } from "../../src/server/index.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
+import type { SocketWire } from "../../src/transports/node/index.ts";
+import type { Tally } from "./client.ts";
+import type { Line, LineOptions } from "./line.ts";
+import { clock, run, runUntil, seedMathRandom, settled } from "./virtual-time.ts";
+
+const { loadConfigText } = await import("../../src/config/index.ts");
+const { nodePlatform } = await import("../../src/server/node/platform.ts");
+const servers = await import("../../src/server/server.ts");
+const { Client } = await import("./client.ts");
+const lines = await import("./line.ts");
+
+export const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+export const RECIPE = 'urgent: ["alarm.>"], linger: 5s';
+const SUBJECTS = ["t.>", "alarm.>", "state.>"];
+
+/** A hub's accounts, with the users `app` and `edge`. */
+export const users = (more = ""): string => `accounts { A { jetstream: enabled
+  users: [{ user: app, password: p }, { user: edge, password: p }]\n${more}\n} }`;
+
+export interface SiteOptions extends LineOptions {
+  readonly seed?: number;
+  /** Further lines of the hub's file, and of its `leafnodes` block. */
+  readonly hub?: string;
+  readonly hubLeafnodes?: string;
+  /** Further lines of the leaf's `leafnodes` block, of its remote, and of its spool. */
+  readonly leafnodes?: string;
+  readonly remote?: string;
+  readonly spool?: string;
+  /** Further settings of the stream T, or null for a hub without it. */
+  readonly stream?: object | null;
+  /** The user and password in the remote's URL. The hub's own client logs in as `app`. */
+  readonly login?: string;
+  /** Without a name, the leaf has a new identity at each start. */
+  readonly isNamed?: boolean;
+}
+
+export class Site {
+  readonly line: Line;
+  readonly random: Random;
+  /** The log lines of both servers. */
+  readonly log: string[] = [];
+  /** The credentials files of the leaf. */
+  readonly files = new Map<string, string>();
+  hub!: FrondServer;
+  leaf!: FrondServer;
+  /** A client of each server. */
+  atHub!: InstanceType<typeof Client>;
+  atLeaf!: InstanceType<typeof Client>;
+  /** What a plain subscriber at the hub has received on the spool's subjects. */
+  seen!: Tally;
+  /** The number of the last message. */
+  published = 0;
+  #options: SiteOptions;
+  #accept: (wire: SocketWire) => void = () => {};
+
+  private constructor(options: SiteOptions) {
+    this.#options = options;
+    this.random = new Random(options.seed ?? 1);
+    this.line = new lines.Line(options, this.random.fork());
+    seedMathRandom(options.seed ?? 1);
+  }
+
+  /** Starts both servers. The leaf has not connected yet. */
+  static async start(t: TestContext | null, options: SiteOptions): Promise<Site> {
+    const site = new Site(options);
+    t?.after(() => site.stop());
+    site.hub = await site.#start(site.#hubConfig);
+    site.atHub = new Client(site.hub, options.login ? { user: "app", pass: "p" } : {});
+    const { stream = {} } = options;
+    if (stream !== null) await site.atHub.api("STREAM.CREATE.T", streamOf(stream));
+    const { Tally } = await import("./client.ts");
+    site.seen = new Tally();
+    for (const subject of SUBJECTS) site.atHub.subscribe(subject, site.seen);
+    await site.startLeaf();
+    return site;
+  }
+
+  get spool(): SpoolState {
+    const [view] = this.leaf.spools.service?.views() ?? [];
+    ok(view);
+    return view.state;
+  }
+
+  get remote(): FrondServer["remotes"]["all"][number] {
+    const [remote] = this.leaf.remotes.all;
+    ok(remote);
+    return remote;
+  }
+
+  async startLeaf(): Promise<void> {
+    this.leaf = await this.#start(this.#leafConfig);
+    this.atLeaf = new Client(this.leaf);
+  }
+
+  async stop(): Promise<void> {
+    this.line.reset();
+    let stopped = 0;
+    for (const server of [this.leaf, this.hub]) void server.stop().then(() => stopped++);
+    ok(await runUntil(() => stopped === 2, MINUTE), "both servers stop");
+    const errors = this.log.filter((line) => line.includes("Internal error"));
+    ok(errors.length === 0, errors.join("\n"));
+  }
+
+  /** Reloads one server with changed options. */
+  async reload(which: "hub" | "leaf", change: Partial<SiteOptions>): Promise<void> {
+    this.#options = { ...this.#options, ...change };
+    const text = which === "hub" ? this.#hubConfig : this.#leafConfig;
+    const { options, origin } = loadConfigText(this[which].platform.files.config, text);
+    await settled(this[which].reload(options, origin));
+  }
+
+  /** Publishes JSON readings of about 90 bytes, or random bytes of a size. Returns the last number. */
+  publish(count = 1, subject = "t.a", size = 0): number {
+    for (let i = 0; i < count; i++) this.atLeaf.publish(subject, this.body(++this.published, size));
+    return this.published;
+  }
+
+  body(number: number, size = 0): string {
+    const { random } = this;
+    const head = `{"n":${number},`;
+    if (size > 0)
+      return head + Buffer.from(random.bytes(Math.max(0, size - head.length))).toString("latin1");
+    const values = `"temperature":${(20 + random.next()).toFixed(2)},"pressure":${random.next().toFixed(3)}`;
+    return `${head}"device":"pump-7","time":${Date.now() + number},${values}}`;
+  }
+
+  /** Waits for a condition, and returns how long that took. */
+  async timeUntil(what: string, isDone: () => boolean, limit: number): Promise<number> {
+    const start = clock.now;
+    ok(await runUntil(isDone, limit), `${what}: not within ${limit} ms. ${this.describe()}`);
+    return clock.now - start;
+  }
+
+  connect(limit = 5 * MINUTE): Promise<number> {
+    return this.timeUntil("a link", () => this.remote.state === "up", limit);
+  }
+
+  /** Waits until the spool holds only `left` messages. */
+  async drain(limit: number, left = 0): Promise<number> {
+    await run(1);
+    const { queue } = this.leaf.spools.service?.views()[0]?.spool ?? {};
+    return this.timeUntil("an empty spool", () => queue?.count === left, limit);
+  }
+
+  /** Connects, and lets the link carry one message and fall idle. */
+  async warmUp(): Promise<void> {
+    this.publish();
+    await this.drain(5 * MINUTE);
+    await run(10 * SECOND);
+  }
+
+  async stored(): Promise<number> {
+    return (await this.atHub.api("STREAM.INFO.T")).state.messages;
+  }
+
+  async updateStream(settings: object): Promise<void> {
+    await this.atHub.api("STREAM.UPDATE.T", streamOf(settings));
+  }
+
+  describe(): string {
+    const { state, lastError, flaps } = this.remote;
+    const figures = { state, lastError, flaps, seen: this.seen.count, spool: this.spool };
+    return `${JSON.stringify(figures)}\n${this.log.slice(-8).join("\n")}`;
+  }
+
+  get #hubConfig(): string {
+    const { hub = "", hubLeafnodes = "" } = this.#options;
+    return `server_name: hub, jetstream { max_mem: 1GB }\n${hub}
+      leafnodes { port: 7422, no_advertise: true\n${hubLeafnodes}\n}`;
+  }
+
+  get #leafConfig(): string {
+    const { leafnodes = "", remote = "", spool = "", login, isNamed = true } = this.#options;
+    return `${isNamed ? "server_name: leaf" : ""}
+      leafnodes {\n${leafnodes}
+        remotes: [{ url: "tls://${login ? `${login}@` : ""}192.0.2.1:7422"\n${remote}
+          spool { subjects: ${JSON.stringify(SUBJECTS)}, store: memory\n${spool}\n} }] }`;
+  }
+
+  async #start(config: string): Promise<FrondServer> {
+    const real = nodePlatform();
+    const platform: ServerPlatform = {
+      ...real,
+      files: { ...real.files, readCredentials: (path) => this.files.get(path) ?? "" },
+      connector: () => this.#connector,
+      listen: (_, accept) => {
+        this.#accept = accept;
+        return Promise.resolve({ host: "0.0.0.0", port: 7422, close: () => Promise.resolve() });
+      },
+    };
+    const { options, origin } = loadConfigText(platform.files.config, config);
+    const log = (_level: string, label: string, text: string): void =>
+      void this.log.push(`${(clock.now / 1000).toFixed(3)} ${options.serverName} ${label} ${text}`);
+    const logger = {
+      log: (level: string, label: string, text: string) =>
+        level !== "debug" && log(level, label, text),
+      debugEnabled: false,
+      traceEnabled: false,
+    };
+    const deps = { platform, logger, origin, takesClients: false, defaultStore: "memory" } as const;
+    const server = new servers.FrondServer(options, deps);
+    await settled(server.start());
+    return server;
+  }
+
+  readonly #connector: Connector = {
+    connect: async (_url, { timeoutMs }) => {
+      // Without TLS, a listener uses only the members of `Wire`.
+      const wire = await this.line.dial(timeoutMs, (hub) => this.#accept(hub as never));
+      const webSocket = (): never => {
+        throw new Error("the simulation has no WebSockets");
+      };
+      return { wire, upgrade: { tls: (tls) => wire.startTls(tls.timeoutMs), webSocket } };
+    },
+  };
+}
+
+function streamOf(settings: object): object {
+  return {
+    name: "T",
+    subjects: SUBJECTS,
+    storage: "memory",
+    duplicate_window: DAY * 1e6,
+    ...settings,
+  };
+}

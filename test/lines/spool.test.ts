@@ -1,0 +1,236 @@
+/**
+ * The three rules of a spool, on simulated lines: a message that cannot be confirmed holds up only
+ * its own subject, everything but first transmissions is cheap, and nothing is lost uncounted.
+ */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { slowTest } from "../support/slow.ts";
+import { DAY, HOUR, MINUTE, RECIPE, SECOND, Site, users } from "./site.ts";
+import { run } from "./virtual-time.ts";
+
+const LINE = { up: 1000, roundTrip: 100 };
+const FULL = { max_msgs: 1, discard: "new" };
+
+function atMost(value: number, limit: number, what: string): void {
+  ok(value <= limit, `${what}: ${value} is above ${limit}`);
+}
+
+for (const remote of ["", RECIPE]) {
+  test(`messages above the account's payload limit close few links ${remote}`, async (t) => {
+    const hub = users("limits { max_payload: 4000 }");
+    const site = await Site.start(t, { up: 256, roundTrip: 600, hub, login: "edge:p", remote });
+    for (let i = 0; i < 30; i++) {
+      site.publish(10);
+      site.publish(1, "t.report", site.random.between(4001, 9000));
+      site.publish(1, "t.report", site.random.between(500, 3900));
+    }
+    await site.drain(90 * SECOND, 30);
+    await run(MINUTE);
+    equal(await site.stored(), 330);
+    atMost(site.remote.flaps, 5, "closed links");
+    match(site.spool.refusal, /"t.report".*max_payload of the link's account/);
+    await site.reload("hub", { hub: users() });
+    await site.drain(HOUR);
+    equal(await site.stored(), 360);
+  });
+}
+
+test("a subject that the hub maps away from its stream reaches its subscriber", async (t) => {
+  const site = await Site.start(t, { ...LINE, hub: 'mappings { "t.debug.>": "live.>" }' });
+  const live = site.atHub.subscribe("live.>");
+  for (let i = 0; i < 60; i++) {
+    site.publish(1, `t.debug.${i % 3}`);
+    const reading = site.publish();
+    await run(SECOND);
+    ok(i < 3 || site.seen.arrivals.has(reading), "other subjects do not wait");
+  }
+  await site.drain(SECOND);
+  deepEqual([live.count, site.spool.confirmed], [60, { stream: 60, hub: 60 }]);
+  atMost(live.repeats, 2, "repeats");
+  await site.reload("hub", { hub: "" });
+  for (let i = 0; i < 3; i++) {
+    site.publish(1, "t.debug.0");
+    await site.drain(SECOND);
+  }
+  equal(site.spool.confirmed?.hub, 60, "the stream confirms the subject again");
+});
+
+test("a subscription limit that leaves no inbox is named, and the spool recovers", async (t) => {
+  const hub = users("limits { max_subs: 10 }");
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p", spool: "confirm: stream" });
+  for (let i = 0; i < 10; i++) site.atLeaf.subscribe(`other.${i}`);
+  site.publish(3);
+  await run(10 * SECOND);
+  match(site.spool.refusal, /subscription limit/);
+  for (let i = 0; i < 10; i++) site.atLeaf.unsubscribe(i);
+  await site.drain(MINUTE);
+  equal(await site.stored(), 3);
+});
+
+test("a lifted denial is noticed at the account's leaf limit, in a pause of live traffic", async (t) => {
+  const allowed = users("limits { max_leafnodes: 1 }");
+  const denied = allowed.replace("edge,", 'edge, permissions { publish { deny: "t.secret" } },');
+  const site = await Site.start(t, { ...LINE, hub: denied, login: "edge:p" });
+  const live = site.atHub.subscribe("live");
+  await site.connect();
+  site.publish(1, "t.secret");
+  for (let i = 1; i <= 60; i++) {
+    await run(SECOND);
+    site.atLeaf.publish("live", site.body(i));
+  }
+  await run(500);
+  deepEqual([live.count, site.line.dials.length], [60, 1]);
+  await site.reload("hub", { hub: allowed });
+  await site.drain(MINUTE);
+});
+
+slowTest("a lasting denial costs no more than the budget", async (t) => {
+  const hub = users().replace("edge,", 'edge, permissions { publish { deny: "t.secret" } },');
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p" });
+  site.publish(1, "t.secret");
+  await run(DAY / 8);
+  atMost(site.line.bytes, 330_000, "the bytes of three hours");
+});
+
+for (const [name, hub] of [
+  ["with the API", users()],
+  ["without the API", users().replace("edge,", 'edge, permissions { publish: "t.>" },')],
+] as const) {
+  test(`a message that fits max_msg_size only without its ID is stored, ${name}`, async (t) => {
+    const site = await Site.start(t, {
+      ...LINE,
+      hub,
+      login: "edge:p",
+      stream: { max_msg_size: 1000 },
+    });
+    site.publish(20, "t.a", 990);
+    site.publish(1, "t.a", 1001);
+    site.publish(1);
+    await site.drain(MINUTE, 1);
+    equal(await site.stored(), 21);
+    match(site.spool.refusal, /message size exceeds/);
+  });
+
+  slowTest(`photos for a full stream cost no more than the budget, ${name}`, async (t) => {
+    const site = await Site.start(t, { ...LINE, hub, login: "edge:p", stream: FULL });
+    await site.warmUp();
+    site.publish(8, "t.photo", 100_000);
+    await run(MINUTE);
+    atMost(site.line.bytes, 1_200_000, "the bytes of a minute");
+    await run(DAY / 8);
+    atMost(site.line.bytes, 1_400_000, "the bytes of three hours");
+    await site.updateStream({});
+    await site.drain(name === "with the API" ? 3 * MINUTE : DAY / 4);
+    equal(await site.stored(), 9);
+  });
+}
+
+for (const stream of [
+  FULL,
+  { max_bytes: 250, discard: "new" },
+  { max_msgs_per_subject: 1, discard: "new", discard_new_per_subject: true },
+]) {
+  test(`subscribers get no retries while a stream is full: ${JSON.stringify(stream)}`, async (t) => {
+    const site = await Site.start(t, { ...LINE, stream });
+    await site.warmUp();
+    site.publish(6);
+    await run(MINUTE);
+    // The spool does not send a held subject again on a new link.
+    site.line.reset();
+    await run(MINUTE);
+    deepEqual([site.seen.messages.length, site.spool.msgs], [7, 6]);
+    await site.updateStream({});
+    await site.drain(MINUTE);
+    equal(await site.stored(), 7);
+  });
+}
+
+test("a full stream holds up no other stream", async (t) => {
+  const site = await Site.start(t, { ...LINE, stream: { ...FULL, subjects: ["t.full.>"] } });
+  await site.atHub.api("STREAM.CREATE.U", { name: "U", subjects: ["t.a"], storage: "memory" });
+  for (let i = 0; i < 2000; i++)
+    for (const subject of ["t.full.a", "t.a"]) site.publish(1, subject);
+  await site.drain(20 * SECOND, 1999);
+});
+
+test("lookups do not depend on the number of streams or subjects", async (t) => {
+  const site = await Site.start(t, { ...LINE, stream: { subjects: ["t.own.*"] } });
+  for (let i = 0; i < 300; i++) {
+    const stream = { name: `S${i}`, subjects: [`t.site${i}.>`], storage: "memory" };
+    await site.atHub.api(`STREAM.CREATE.S${i}`, stream);
+  }
+  for (let i = 0; i < 500; i++)
+    for (const subject of [`t.own.${i}`, `t.plain.${i}`, `state.${i}.a`]) site.publish(1, subject);
+  await site.drain(20 * SECOND);
+  deepEqual([site.spool.confirmed, site.seen.repeats], [{ stream: 500, hub: 1000 }, 0]);
+  atMost(site.spool.overheadBytes ?? Infinity, 10_000, "the overhead");
+});
+
+for (const stream of [{}, null]) {
+  const name = stream === null ? "a subscriber" : "a stream";
+  slowTest(`a reading every five minutes for ${name} costs under 200 KB a day`, async (t) => {
+    const pings = 'ping_interval: "10m"';
+    const site = await Site.start(t, {
+      ...LINE,
+      stream,
+      leafnodes: pings,
+      hub: pings,
+      remote: RECIPE,
+    });
+    await site.warmUp();
+    const before = site.line.bytes;
+    for (let i = 0; i < 72; i++) {
+      site.publish();
+      await run(5 * MINUTE);
+    }
+    equal(site.seen.count, 73);
+    atMost(
+      4 * (site.line.bytes - before),
+      150_000,
+      "the bytes of a day, without TCP's own packets",
+    );
+  });
+}
+
+for (const remote of ["", RECIPE, 'urgent: ["state.>", "t.>"]']) {
+  test(`a latest value that changes faster than the spool drains is sent ${remote}`, async (t) => {
+    const site = await Site.start(t, {
+      up: 64,
+      roundTrip: 300,
+      spool: 'latest: ["state.>"]',
+      remote,
+    });
+    const states = site.atHub.subscribe("state.>");
+    site.publish(30, "t.a", 1000);
+    for (let i = 0; i < 90; i++) {
+      site.publish(1, "state.valve");
+      site.publish(9, "t.a", 1000);
+      await run(SECOND);
+    }
+    ok(states.count >= 4, `${states.count} values arrived`);
+    const last = site.publish(1, "state.valve");
+    await site.drain(5 * MINUTE);
+    const numbers = [...states.arrivals.keys()];
+    deepEqual([numbers.at(-1), site.seen.repeats], [last, 0]);
+    deepEqual(
+      numbers,
+      numbers.toSorted((a, b) => a - b),
+    );
+    equal(site.seen.count + site.spool.replaced, site.published);
+  });
+}
+
+test("a photo that no contact is long enough for holds up only its subject", async (t) => {
+  const site = await Site.start(t, { up: 64, roundTrip: 300 });
+  site.publish(1, "t.photo", 500_000);
+  site.publish(10);
+  for (let i = 0; i < 8; i++) {
+    await site.connect();
+    await run(20 * SECOND);
+    site.line.reset();
+    await run(1);
+  }
+  deepEqual([site.spool.msgs, site.seen.count], [1, 10]);
+  atMost(site.line.up.bytes, 600_000, "the bytes of eight contacts");
+  await site.drain(5 * MINUTE);
+});
