@@ -262,7 +262,10 @@ interface RemoteOptionsInput {
     readonly requestIsolation?: boolean | undefined;
     /** Compression of this link. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
-    /** Timeout for the remote's first INFO. Default: `1s`. */
+    /**
+     * Timeout for the remote's first INFO. If it is not set, a slow line gets more time. Default:
+     * `1s`.
+     */
     readonly firstInfoTimeout?: number | string | undefined;
     /** Timeout for connecting. Defaults to the value in `leafnodes`. */
     readonly dialTimeout?: number | string | null | undefined;
@@ -277,8 +280,8 @@ interface RemoteOptionsInput {
     /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
     readonly required?: boolean | undefined;
     /**
-     * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
-     * Default: `30s`.
+     * The maximum delay between connection attempts. The delay doubles up to this value. If it is not
+     * set, attempts that the hub refuses are spaced further. Only Frond. Default: `30s`.
      */
     readonly reconnectMax?: number | string | undefined;
     /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
@@ -454,6 +457,10 @@ interface SpoolState {
     readonly refused: number;
     /** Why the other end does not take a stored message now, or "". */
     readonly refusal: string;
+    /** The messages that a stream has acknowledged, and those that only the hub has confirmed. */
+    readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+    /** The bytes of lookups, probes and messages that were sent again, before compression. */
+    readonly overheadBytes?: number;
     /** Messages that were lost to damaged files. */
     readonly damaged: number;
     /** A limit is reached, so new messages cause discards. */

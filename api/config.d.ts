@@ -904,6 +904,9 @@ interface LeafRemoteOptions extends Shaping {
     readonly requestIsolation: boolean;
     readonly compression: CompressionOptions;
     readonly firstInfoTimeout: Millis;
+    /** Set if `firstInfoTimeout` or `reconnectMax` was given. Their defaults follow the line. */
+    readonly hasInfoTimeout?: boolean;
+    readonly hasReconnectMax?: boolean;
     /** null uses the value in `leafnodes`. */
     readonly dialTimeout: Millis | null;
     readonly disabled: boolean;

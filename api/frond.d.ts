@@ -579,7 +579,10 @@ interface LeafNodesInput {
     readonly spools?: readonly LeafnodesSpoolsInput[] | undefined;
     /** The initial delay between attempts to connect to a remote. Default: `1s`. */
     readonly reconnect?: number | string | undefined;
-    /** Timeout for connecting to a remote. Default: `1s`. */
+    /**
+     * Timeout for connecting to a remote. If it is not set, a slow line gets up to 10 s. Default:
+     * `1s`.
+     */
     readonly dialTimeout?: number | string | undefined;
     /** TLS settings for incoming leaf node connections. */
     readonly tls?: TlsInput | null | undefined;
@@ -597,7 +600,10 @@ interface LeafNodesInput {
     readonly pingInterval?: number | string | null | undefined;
     /** Unanswered pings after which a leaf link is closed. Defaults to the top-level value. */
     readonly pingMax?: number | null | undefined;
-    /** Timeout for a write to a leaf link. Defaults to the top-level value. */
+    /**
+     * Timeout for a write to a leaf link. Defaults to the top-level value. If neither is set, a slow
+     * line gets the time that it needs.
+     */
     readonly writeDeadline?: number | string | null | undefined;
     /**
      * Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default:
@@ -1075,7 +1081,10 @@ interface RemoteOptionsInput {
     readonly requestIsolation?: boolean | undefined;
     /** Compression of this link. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
-    /** Timeout for the remote's first INFO. Default: `1s`. */
+    /**
+     * Timeout for the remote's first INFO. If it is not set, a slow line gets more time. Default:
+     * `1s`.
+     */
     readonly firstInfoTimeout?: number | string | undefined;
     /** Timeout for connecting. Defaults to the value in `leafnodes`. */
     readonly dialTimeout?: number | string | null | undefined;
@@ -1090,8 +1099,8 @@ interface RemoteOptionsInput {
     /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
     readonly required?: boolean | undefined;
     /**
-     * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
-     * Default: `30s`.
+     * The maximum delay between connection attempts. The delay doubles up to this value. If it is not
+     * set, attempts that the hub refuses are spaced further. Only Frond. Default: `30s`.
      */
     readonly reconnectMax?: number | string | undefined;
     /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
@@ -1454,6 +1463,10 @@ interface SpoolState {
     readonly refused: number;
     /** Why the other end does not take a stored message now, or "". */
     readonly refusal: string;
+    /** The messages that a stream has acknowledged, and those that only the hub has confirmed. */
+    readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+    /** The bytes of lookups, probes and messages that were sent again, before compression. */
+    readonly overheadBytes?: number;
     /** Messages that were lost to damaged files. */
     readonly damaged: number;
     /** A limit is reached, so new messages cause discards. */

@@ -57,6 +57,20 @@ interface WireMeter {
     /** Estimates the size of one write after compression, without sending it. */
     compressedSize(frames: readonly Uint8Array[]): number;
     traffic(): WireTraffic;
+    /**
+     * The latest report on the socket's send queue, or null if there is none. A call also asks for a
+     * new report, which is ready about a second later.
+     */
+    sendQueue?(): SendQueueReport | null;
+}
+/** What the operating system knows about the output of a TCP connection. */
+interface SendQueueReport {
+    /** The total bytes that the other end has acknowledged. */
+    readonly acknowledged: number;
+    /** TCP has repeated a packet and has had no answer yet. */
+    readonly isRetrying: boolean;
+    /** Another machine has acknowledged all output so far. */
+    readonly isDelivered: boolean;
 }
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */
 type CompressionMode = "not supported" | "off" | "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
@@ -603,6 +617,9 @@ interface LeafOptions {
     /** A link whose backlog would take longer than this is too slow, and the policy applies. */
     maxLag: Millis;
     writeDeadline: Millis;
+    /** The user has not set these timeouts, so a slow line gets more time. */
+    adaptsWriteDeadline?: boolean;
+    adaptsAuthTimeout?: boolean;
     writeTimeout: WriteTimeout;
 }
 /** The credentials of a server that wants to join the cluster. */
@@ -684,6 +701,37 @@ interface GatewayOptions {
     readonly writeTimeout: WriteTimeout;
 }
 
+declare class LineEstimate {
+    #private;
+    /** The smoothed round trip and its variation; 0 before the first sample. */
+    roundTrip: Millis;
+    variation: Millis;
+    /** A lower bound of the rate in bytes per millisecond; 0 before the first sample. */
+    rate: number;
+    /** When the line last delivered bytes in either direction. */
+    progressAt: Millis;
+    /** How long the answer to a small packet may take. */
+    get answerTime(): Millis;
+    /** How long a link may make no progress while its output waits. */
+    get patience(): Millis;
+    /** How long these bytes take at most, by what is known. */
+    timeFor(bytes: number): Millis;
+    /** The timeout for a TCP connection, where `base` suits a fast line. */
+    dialTime(base: Millis): Millis;
+    /** How long a handshake may wait for its next bytes, where `base` suits a fast line. */
+    stepTime(base: Millis, bytes?: number): Millis;
+    /** A connection was opened in this time. It may lead over another line than the last one. */
+    connected(time: Millis, now: Millis): void;
+    /** The round trip of a packet that had little in front of it. */
+    sample(measured: Millis): void;
+    /** The peer has answered these bytes in this time. */
+    delivered(bytes: number, time: Millis, now: Millis): void;
+    /** The handshake is complete. */
+    linked(): void;
+    /** The next attempt gets more time for the stage that has timed out. */
+    timedOut(stage: "dial" | "handshake" | "link"): void;
+}
+
 interface Shaping {
     /** The subjects whose messages overtake all others. */
     readonly urgent: readonly string[];
@@ -728,6 +776,12 @@ interface RemoteSpec {
     /** Milliseconds of RTT that separate the levels of `s2_auto`. */
     readonly rttThresholds: readonly number[];
     readonly firstInfoTimeout: number;
+    /** The user has not set `firstInfoTimeout`, so a slow line gets more time. */
+    readonly adaptsInfoTimeout?: boolean;
+    /** The timeout of the TLS handshake that follows the first INFO. */
+    readonly tlsTimeout?: Millis;
+    /** What the remote's earlier connections have shown of the line. The link updates it. */
+    readonly estimate?: LineEstimate;
     /** The backlog limit and policy of this link; null uses `EngineOptions.leaf`. */
     readonly maxPending: number | null;
     readonly pendingPolicy: "drop" | "pause" | "close" | null;
@@ -851,6 +905,8 @@ declare class VirtualClock {
     constructor(start?: number);
     /** Alarms that are set and not cancelled. */
     get pending(): number;
+    /** The time of the next callback, or Infinity. */
+    get nextAt(): number;
     at(time: number, fire: () => void): Alarm;
     after(delay: number, fire: () => void): Alarm;
     cancel(alarm: Alarm | null): void;

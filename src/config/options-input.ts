@@ -391,7 +391,10 @@ export interface LeafNodesInput {
   readonly spools?: readonly LeafnodesSpoolsInput[] | undefined;
   /** The initial delay between attempts to connect to a remote. Default: `1s`. */
   readonly reconnect?: number | string | undefined;
-  /** Timeout for connecting to a remote. Default: `1s`. */
+  /**
+   * Timeout for connecting to a remote. If it is not set, a slow line gets up to 10 s. Default:
+   * `1s`.
+   */
   readonly dialTimeout?: number | string | undefined;
   /** TLS settings for incoming leaf node connections. */
   readonly tls?: TlsInput | null | undefined;
@@ -409,7 +412,10 @@ export interface LeafNodesInput {
   readonly pingInterval?: number | string | null | undefined;
   /** Unanswered pings after which a leaf link is closed. Defaults to the top-level value. */
   readonly pingMax?: number | null | undefined;
-  /** Timeout for a write to a leaf link. Defaults to the top-level value. */
+  /**
+   * Timeout for a write to a leaf link. Defaults to the top-level value. If neither is set, a slow
+   * line gets the time that it needs.
+   */
   readonly writeDeadline?: number | string | null | undefined;
   /**
    * Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default:
@@ -899,7 +905,10 @@ export interface RemoteOptionsInput {
   readonly requestIsolation?: boolean | undefined;
   /** Compression of this link. Default: `s2_auto`. */
   readonly compression?: boolean | string | CompressionInput | undefined;
-  /** Timeout for the remote's first INFO. Default: `1s`. */
+  /**
+   * Timeout for the remote's first INFO. If it is not set, a slow line gets more time. Default:
+   * `1s`.
+   */
   readonly firstInfoTimeout?: number | string | undefined;
   /** Timeout for connecting. Defaults to the value in `leafnodes`. */
   readonly dialTimeout?: number | string | null | undefined;
@@ -914,8 +923,8 @@ export interface RemoteOptionsInput {
   /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
   readonly required?: boolean | undefined;
   /**
-   * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
-   * Default: `30s`.
+   * The maximum delay between connection attempts. The delay doubles up to this value. If it is not
+   * set, attempts that the hub refuses are spaced further. Only Frond. Default: `30s`.
    */
   readonly reconnectMax?: number | string | undefined;
   /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
