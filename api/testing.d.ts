@@ -701,37 +701,6 @@ interface GatewayOptions {
     readonly writeTimeout: WriteTimeout;
 }
 
-declare class LineEstimate {
-    #private;
-    /** The smoothed round trip and its variation; 0 before the first sample. */
-    roundTrip: Millis;
-    variation: Millis;
-    /** A lower bound of the rate in bytes per millisecond; 0 before the first sample. */
-    rate: number;
-    /** When the line last delivered bytes in either direction. */
-    progressAt: Millis;
-    /** How long the answer to a small packet may take. */
-    get answerTime(): Millis;
-    /** How long a link may make no progress while its output waits. */
-    get patience(): Millis;
-    /** How long these bytes take at most, by what is known. */
-    timeFor(bytes: number): Millis;
-    /** The timeout for a TCP connection, where `base` suits a fast line. */
-    dialTime(base: Millis): Millis;
-    /** How long a handshake may wait for its next bytes, where `base` suits a fast line. */
-    stepTime(base: Millis, bytes?: number): Millis;
-    /** A connection was opened in this time. It may lead over another line than the last one. */
-    connected(time: Millis, now: Millis): void;
-    /** The round trip of a packet that had little in front of it. */
-    sample(measured: Millis): void;
-    /** The peer has answered these bytes in this time. */
-    delivered(bytes: number, time: Millis, now: Millis): void;
-    /** The handshake is complete. */
-    linked(): void;
-    /** The next attempt gets more time for the stage that has timed out. */
-    timedOut(stage: "dial" | "handshake" | "link"): void;
-}
-
 interface Shaping {
     /** The subjects whose messages overtake all others. */
     readonly urgent: readonly string[];
@@ -780,8 +749,6 @@ interface RemoteSpec {
     readonly adaptsInfoTimeout?: boolean;
     /** The timeout of the TLS handshake that follows the first INFO. */
     readonly tlsTimeout?: Millis;
-    /** What the remote's earlier connections have shown of the line. The link updates it. */
-    readonly estimate?: LineEstimate;
     /** The backlog limit and policy of this link; null uses `EngineOptions.leaf`. */
     readonly maxPending: number | null;
     readonly pendingPolicy: "drop" | "pause" | "close" | null;

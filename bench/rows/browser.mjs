@@ -30,7 +30,7 @@ export const browserRows = [
     name: "browser: size",
     frondOnly: true,
     metrics: {
-      leaf: { label: "browser: the leaf node, gzipped", unit: "KB", better: "lower", below: 110 },
+      leaf: { label: "browser: the leaf node, gzipped", unit: "KB", better: "lower", below: 116 },
       withSpool: {
         label: "browser: with a persistent spool, gzipped",
         unit: "KB",

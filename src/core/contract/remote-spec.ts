@@ -1,6 +1,5 @@
 /** The settings of a leaf remote that the engine needs. The server handles URLs and dialling. */
 import type { Latin1 } from "./latin1.ts";
-import type { LineEstimate } from "./line-estimate.ts";
 import type { Credentials, Millis } from "./contract.ts";
 
 /** A message as a remote's filter sees it. Subject and reply are Latin-1. */
@@ -45,8 +44,6 @@ export interface RemoteSpec {
   readonly adaptsInfoTimeout?: boolean;
   /** The timeout of the TLS handshake that follows the first INFO. */
   readonly tlsTimeout?: Millis;
-  /** What the remote's earlier connections have shown of the line. The link updates it. */
-  readonly estimate?: LineEstimate;
   /** The backlog limit and policy of this link; null uses `EngineOptions.leaf`. */
   readonly maxPending: number | null;
   readonly pendingPolicy: "drop" | "pause" | "close" | null;

@@ -1,6 +1,7 @@
 /**
  * Describes where a connection comes from, and builds a new link's log label and initial values.
  */
+import type { LineEstimate } from "../contract/line-estimate.ts";
 import type { LinkId } from "../contract/contract.ts";
 import type { EngineOptions } from "../contract/options.ts";
 import type { Cookies } from "../model/link/credentials.ts";
@@ -9,6 +10,8 @@ import type { LinkKind } from "../model/link/kinds.ts";
 import type { Link, LinkCodec, LinkOrigin } from "../model/link/link.ts";
 
 export interface LinkPlace {
+  /** What a remote's earlier connections have shown of the line. The link updates it. */
+  readonly line?: LineEstimate;
   readonly host: string;
   readonly port: number;
   readonly connectionType: LinkOrigin["connectionType"];

@@ -468,6 +468,7 @@ export class Remote {
       port: wire.remotePort,
       connectionType: isWebSocketUrl(this.currentUrl) ? "LEAFNODE_WS" : "LEAFNODE",
       tls: wire.tls,
+      line: this.line,
     } as const;
     const link = hub.open(connection, () =>
       engine.open("leaf", place, platform.clock.now(), this.#spec()),
@@ -500,7 +501,6 @@ export class Remote {
       firstInfoTimeout: options.firstInfoTimeout,
       adaptsInfoTimeout: options.hasInfoTimeout !== true,
       tlsTimeout: options.tls?.timeout ?? 0,
-      estimate: this.line,
       maxPending: options.maxPending,
       pendingPolicy: options.pendingPolicy,
       maxLag: options.maxLag,

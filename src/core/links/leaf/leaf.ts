@@ -89,11 +89,11 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     this.#solicitor = new LeafSolicitor(engine);
   }
 
-  opened(link: Link, _place: LinkPlace, remote: RemoteSpec | null): void {
+  opened(link: Link, place: LinkPlace, remote: RemoteSpec | null): void {
     link.leaf = new LeafState(remote !== null, remote, remote?.hub === false);
     const output = link.paced as PacedOutput;
     output.meter = this.#engine.outlet.meter?.(link.id) ?? null;
-    if (remote?.estimate !== undefined) output.window.line = remote.estimate;
+    if (place.line !== undefined) output.window.line = place.line;
     if (remote === null) this.#acceptor?.opened(link);
     else this.#solicitor.dialled(link, remote);
   }

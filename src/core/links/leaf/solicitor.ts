@@ -86,11 +86,11 @@ export class LeafSolicitor {
 
   /** Each step gets the whole timeout, since TLS and compression add round trips. */
   #awaitInfo(link: Link, remote: RemoteSpec, bytes?: number): void {
-    this.#await(link, remote.firstInfoTimeout, remote.adaptsInfoTimeout === true, bytes);
+    this.#expectAnswer(link, remote.firstInfoTimeout, remote.adaptsInfoTimeout === true, bytes);
   }
 
   /** With `adapts`, the line's time is added to `timeout`, and each byte that arrives restarts it. */
-  #await(link: Link, timeout: Millis, adapts: boolean, bytes?: number): void {
+  #expectAnswer(link: Link, timeout: Millis, adapts: boolean, bytes?: number): void {
     const { deadlines } = link;
     const output = link.paced as PacedOutput;
     const time = adapts ? output.line.stepTime(timeout, bytes) : timeout;
@@ -125,7 +125,7 @@ export class LeafSolicitor {
       if (demanded) engine.observer.remoteNeedsTls?.(link);
       leaf.pendingInfo = fields;
       if (remote.adaptsInfoTimeout === true)
-        this.#await(link, Math.max(remote.firstInfoTimeout, remote.tlsTimeout ?? 0), true);
+        this.#expectAnswer(link, Math.max(remote.firstInfoTimeout, remote.tlsTimeout ?? 0), true);
       else this.#awaitInfo(link, remote);
       engine.log("debug", link, "Starting TLS leafnode client handshake");
       flushNow(engine, link);
@@ -224,7 +224,7 @@ export class LeafSolicitor {
     if (leaf === null) return;
     link.enter("answer");
     const given = remote.adaptsInfoTimeout === true ? 0 : remote.firstInfoTimeout;
-    this.#await(link, Math.max(LOGIN_TIME, given), true);
+    this.#expectAnswer(link, Math.max(LOGIN_TIME, given), true);
     beginStep(engine, link);
     let credentials: ReturnType<RemoteSpec["credentials"]>;
     try {
