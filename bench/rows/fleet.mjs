@@ -59,16 +59,16 @@ function fleet(devices) {
   return {
     name,
     metrics: {
-      idlePercent: cost("idle CPU, connected", "%", 2),
-      awayPercent: cost("idle CPU, away with a command each", "%", 2),
+      idlePercent: cost("idle CPU", "%", 2),
+      awayPercent: cost("idle CPU, all away", "%", 2),
       kilobytesEach: cost("memory for each device", "KB", 60),
       trafficPercent: {
-        label: `${name}: unrelated traffic, of an empty hub's`,
+        label: `${name}: traffic vs. an empty hub`,
         unit: "%",
         better: "higher",
         above: 90,
       },
-      restartMs: cost("restart with a command each", "ms", 5000),
+      restartMs: cost("restart with backlogs", "ms", 5000),
       reconnectMs: cost("all reconnect", "ms"),
     },
     run: async (context) => {
