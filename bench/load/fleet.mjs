@@ -126,11 +126,11 @@ async function commandAll(job, word, connected) {
 }
 
 /**
- * The hub's share of one core, after it has had as long again to settle.
+ * The hub's share of one core, after V8 has had time for the collections that follow a burst.
  * @param {Job} job
  */
 async function idle({ pid, idleSeconds }) {
-  await sleep(1000 * idleSeconds);
+  await sleep(2500 * idleSeconds);
   const before = cpuSeconds(pid);
   await sleep(1000 * idleSeconds);
   return (100 * (cpuSeconds(pid) - before)) / idleSeconds;

@@ -321,7 +321,7 @@ export class SpoolStore {
   async #saveOwner(entry: Entry, owner: SpoolOwner): Promise<void> {
     const { disk, folder } = entry;
     await entry.written;
-    if (disk === null || (entry.savedOwner !== null && isEqual(owner, entry.savedOwner))) return;
+    if (disk === null || (entry.savedOwner !== null && isCurrent(owner, entry.savedOwner))) return;
     entry.savedOwner = owner;
     await this.#writeOwner(disk, folder, owner);
   }
@@ -363,8 +363,13 @@ export class SpoolStore {
   }
 }
 
-const isEqual = (a: SpoolOwner, b: SpoolOwner): boolean =>
-  (Object.keys(a) as (keyof SpoolOwner)[]).every((key) => String(a[key]) === String(b[key]));
+/** The path of the configuration identifies only a server without a name. */
+const isCurrent = (owner: SpoolOwner, saved: SpoolOwner): boolean => {
+  // Rewriting the files of thousands of devices would delay the start.
+  const ignored = owner.kind === "leaf" && owner.server !== "" ? "config" : "";
+  const keys = Object.keys(owner) as (keyof SpoolOwner)[];
+  return keys.every((key) => key === ignored || String(owner[key]) === String(saved[key]));
+};
 
 function ownedOf(folders: readonly FolderEntry[]): Omit<Unused, "disk">[] {
   return folders.flatMap(({ folder, owner }) => (owner ? [{ folder, owner }] : []));

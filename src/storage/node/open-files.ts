@@ -141,10 +141,22 @@ export class OpenFiles {
   }
 }
 
+/** Each first read of a changed file would otherwise write its access time through the journal. */
+function openWithoutAtime(path: string, flags: number): number {
+  // Only Linux has the flag, and only a file's owner may use it.
+  const noAtime = "O_NOATIME" in fs.constants ? fs.constants.O_NOATIME : 0;
+  try {
+    return fs.openSync(path, flags | noAtime, FILE_MODE);
+  } catch (error) {
+    if (noAtime === 0 || codeOf(error) !== "EPERM") throw error;
+    return fs.openSync(path, flags, FILE_MODE);
+  }
+}
+
 function openFile(path: string, isWritable: boolean): number {
   const flags = isWritable ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDONLY;
   try {
-    return fs.openSync(path, flags, FILE_MODE);
+    return openWithoutAtime(path, flags);
   } catch (error) {
     if (!isWritable || !isMissing(error)) throw error;
     fs.mkdirSync(dirname(path), { recursive: true, mode: FOLDER_MODE });

@@ -65,3 +65,15 @@ test("a stop syncs only the spools that have had messages", async (t) => {
   const paths = mock.calls.map((call) => call.arguments[0]).join();
   deepEqual([paths.includes("user_a"), paths.includes("user_b")], [false, true]);
 });
+
+test("a named hub whose configuration file has moved rewrites no device's spool.json", async (t) => {
+  const hub = await Hub.start(t);
+  await hub.visit("a");
+  const configFile = join(hub.storeDir, "moved.conf");
+  const leafnodes = `leafnodes { listen: "127.0.0.1:-1", spools: [${JSON.stringify(TEMPLATE)}] }`;
+  const top = `server_name: hub, listen: "127.0.0.1:-1", store_dir: ${JSON.stringify(hub.storeDir)}`;
+  writeFileSync(configFile, `${top}\n${leafnodes}`);
+  const { mock } = t.mock.method(NodeDisk.prototype, "rename");
+  await hub.restart({ configFile });
+  deepEqual([hub.waiting, mock.callCount()], [{ "user a": 0 }, 0]);
+});
