@@ -86,26 +86,21 @@ function checkRecordable() {
 
 /**
  * A run with `--only` replaces its rows in the record and keeps the others. The docs describe the
- * record with one sentence, so the others must come from the same versions and machine.
- * @param {Omit<Report, "rows" | "steal">} setUp
- * @returns {Report | null}
+ * record with one sentence, so rows from another version or machine are dropped.
+ * @param {Report} report
  */
-function recordToExtend(setUp) {
-  if (!options.record || options.only === undefined) return null;
+function record(report) {
   /** @type {Report} */
   const earlier = JSON.parse(readFileSync(RECORDED, "utf8"));
-  for (const key of /** @type {const} */ (["frond", "other", "machine", "rounds"]))
-    if (earlier[key] !== setUp[key])
-      throw new Error(`the record has ${key} ${earlier[key]}: first use --record without --only`);
-  return earlier;
-}
-
-/** @param {Report} report @param {Report | null} earlier */
-function record(report, earlier) {
-  const known = [...report.rows, ...(earlier?.rows ?? [])];
+  const setUp = /** @type {const} */ (["frond", "other", "machine", "rounds"]);
+  const isPiece = options.only !== undefined && setUp.every((key) => earlier[key] === report[key]);
+  const known = isPiece ? [...report.rows, ...earlier.rows] : report.rows;
   const kept = rows.flatMap(({ name }) => known.find(({ row }) => row === name) ?? []);
-  const steal = Math.max(report.steal ?? 0, earlier?.steal ?? 0);
+  const steal = Math.max(report.steal ?? 0, (isPiece && earlier.steal) || 0);
   writeFileSync(RECORDED, `${JSON.stringify({ ...report, steal, rows: kept })}\n`);
+  for (const row of rows)
+    if (isPublished(row) && !kept.some((result) => result.row === row.name))
+      console.log(`The record still lacks "${row.name}".`);
 }
 
 /** @returns {Row[]} */
@@ -269,7 +264,9 @@ async function main() {
   console.log(
     `Frond ${frond?.version ?? "not run"}; ${otherName} ${other?.version ?? "not run"}; ${machine()}`,
   );
-  const setUp = {
+  const steal = stealMeter();
+  const results = await measureAll(sides, otherName);
+  const report = {
     date: new Date().toISOString().slice(0, 10),
     machine: machine(),
     frond: frond?.version ?? "not run",
@@ -277,17 +274,15 @@ async function main() {
     other: other?.version ?? "not run",
     generatorNode: nodeVersion,
     rounds,
+    steal: steal(),
+    rows: results,
   };
-  const earlier = recordToExtend(setUp);
-  const steal = stealMeter();
-  const results = await measureAll(sides, otherName);
-  const report = { ...setUp, steal: steal(), rows: results };
   const major = /Node (\d+)/.exec(report.frond)?.[1] ?? "none";
   mkdirSync(here("results"), { recursive: true });
   const raw = options.json ?? here(`results/tmp-node-${major}.json`);
   writeFileSync(raw, JSON.stringify(report, null, 2));
   const failed = results.filter(({ errors }) => errors.length > 0);
-  if (options.record) record(report, earlier);
+  if (options.record) record(report);
   const missed = results.flatMap(({ lines }) => lines.filter(({ pass }) => pass === false));
   const verdict = against === undefined ? "targets missed" : "lines slower";
   console.log(`\n${missed.length} ${verdict}, ${failed.length} rows did not run as a whole`);
