@@ -40,7 +40,7 @@ const MEASURE_TIMEOUT_MS = 300_000;
 const SMOKE_FIGURES = FIGURES.filter(
   ({ line, mosquitto }) => mosquitto ?? line.startsWith("executable"),
 );
-const STAGGER_MS = 1000;
+const STAGGER_MS = 700;
 const QUICK = { seconds: 0.15, warmupSeconds: 0.1 };
 const here = (/** @type {string} */ path) => fileURLToPath(new URL(path, import.meta.url));
 

@@ -39,7 +39,7 @@ export function cpuTime(label, atLeast) {
 export const roundTripShape = ({ side }) => ({
   payloadBytes: 16,
   seconds: 1.5,
-  warmupSeconds: side.name === "nats-server" ? 1 : 5,
+  warmupSeconds: side.name === "nats-server" ? 1 : 4,
 });
 
 /**

@@ -42,7 +42,7 @@ export interface S2Sink {
 
 /** A shorter chunk that spans reads does not take the spare accumulator, which may be large. */
 const MIN_SPARE_BYTES = 8 * 1024;
-/** The least size of the output buffer, so that it does not grow in small steps. */
+/** The output buffer's size is a power of two from this up, so that it seldom has to grow. */
 const MIN_OUTPUT_BYTES = 64 * 1024;
 const spareBody = new Spare<ByteWriter>();
 const spareOutput = new Spare<Uint8Array>();
@@ -161,7 +161,10 @@ export class S2Decoder {
     }
     // Reject an oversized block before allocating memory for it.
     if (length > this.#maxBlockBytes || length > sink.room()) return S2_ERRORS.tooLarge;
-    const output = takeBuffer(spareOutput, Math.max(length, MIN_OUTPUT_BYTES));
+    const output = takeBuffer(
+      spareOutput,
+      2 ** (32 - Math.clz32(Math.max(length, MIN_OUTPUT_BYTES) - 1)),
+    );
     const plain = output.subarray(0, length);
     const codec = codecFor(length);
     if (!codec.decode(body.subarray(at, end), plain)) return S2_ERRORS.corrupt;
