@@ -22,6 +22,7 @@ const TRAFFIC_ROUNDS = 3;
 const buffer = Buffer.alloc(64 * 1024);
 
 class Device extends RawClient {
+  /** @override */
   answersPings = true;
   #text = "";
   #arrived = () => {};
