@@ -598,8 +598,8 @@ export interface JetstreamInput {
    */
   readonly storeDir?: string | null | undefined;
   /**
-   * Total size of memory streams; by default 75 % of the machine's or container's memory, and less
-   * below 416 MiB. A reload may raise it.
+   * Total size of memory streams; by default 75 % of the machine's or container's memory. A reload
+   * may raise it.
    */
   readonly maxMemoryStore?: number | string | null | undefined;
   /**

@@ -176,7 +176,7 @@ export const JETSTREAM = defineSchema<JetStreamOptions>({
     max_memory_store: hot<number | null>(
       storageSize("max_mem_store"),
       null,
-      "Total size of memory streams; by default 75 % of the machine's or container's memory, and less below 416 MiB. A reload may raise it.",
+      "Total size of memory streams; by default 75 % of the machine's or container's memory. A reload may raise it.",
       "max_mem_store",
       "max_mem",
     ),

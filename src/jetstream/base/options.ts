@@ -13,6 +13,10 @@ export interface JetStreamOptions {
   readonly maxMemory: number;
   /** Bytes for the file streams of all accounts. */
   readonly maxStorage: number;
+  /** For each kind of stream: whether the process has enough memory to hold `used` bytes. */
+  readonly memoryGuards: {
+    readonly [Kind in "memory" | "file"]?: ((used: number) => boolean) | undefined;
+  };
   /** Publishes of one stream that may wait for the disk before their senders are paused. */
   readonly maxBufferedMsgs: number;
   readonly maxBufferedSize: number;
@@ -52,6 +56,7 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
   strict: true,
   maxMemory: 256 * 2 ** 20,
   maxStorage: 2 ** 40,
+  memoryGuards: {},
   maxBufferedMsgs: 100_000,
   maxBufferedSize: 128 * 2 ** 20,
   requestQueueLimit: 10_000,

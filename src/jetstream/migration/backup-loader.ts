@@ -205,7 +205,9 @@ export class BackupLoader implements ArchiveSink {
     const limit = kind === "memory" ? "maxMemory" : "maxStorage";
     const accountLimit = account.requireLimits()[limit];
     const fitsAccount = accountLimit < 0 || account.usage[kind].used <= accountLimit;
-    if (fitsAccount && account.server.usage[kind].used <= account.options[limit]) return;
+    const { used } = account.server.usage[kind];
+    const fitsServer = used <= account.options[limit];
+    if (fitsAccount && fitsServer && account.options.memoryGuards[kind]?.(used) !== false) return;
     throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
   }
 

@@ -15,6 +15,7 @@ const GLOBAL = "$G";
 export interface Capacity {
   readonly memory: number;
   readonly storage: number;
+  readonly guards: JetStreamOptions["memoryGuards"];
 }
 
 export function jetStreamOptions(
@@ -32,6 +33,10 @@ export function jetStreamOptions(
     strict: jetstream.strict,
     maxMemory: sizeOr(jetstream.maxMemoryStore, capacity.memory),
     maxStorage: sizeOr(jetstream.maxFileStore, capacity.storage),
+    memoryGuards: {
+      memory: isSet(jetstream.maxMemoryStore) ? undefined : capacity.guards.memory,
+      file: isSet(jetstream.maxFileStore) ? undefined : capacity.guards.file,
+    },
     maxBufferedMsgs: jetstream.maxBufferedMsgs,
     maxBufferedSize: jetstream.maxBufferedSize,
     requestQueueLimit: jetstream.requestQueueLimit,
@@ -54,8 +59,8 @@ export function jetStreamOptions(
   };
 }
 
-const sizeOr = (size: number | null, usual: number): number =>
-  size === null || size < 0 ? usual : size;
+const isSet = (size: number | null): size is number => size !== null && size >= 0;
+const sizeOr = (size: number | null, usual: number): number => (isSet(size) ? size : usual);
 const positiveOr = (value: number, usual: number): number => (value > 0 ? value : usual);
 
 /** The accounts of a configuration that have JetStream. Without accounts, that is the global one. */

@@ -12,11 +12,10 @@ import type { StorageHost } from "../../storage/index.ts";
 import { nodeEncryption, openNodeDisk } from "../../storage/node/index.ts";
 import type { Capacity } from "../jetstream/settings.ts";
 import type { DefaultStore } from "../jetstream/slot.ts";
+import { memoryGuard } from "./memory-guard.ts";
 
 /** The part of the machine's memory and disk that JetStream may use by default. */
 const DEFAULT_SHARE = 0.75;
-/** What Node, the server and a small store's index need. It matters below 416 MiB of memory. */
-const PROCESS_MEMORY = 104 * 2 ** 20;
 const UNKNOWN_DISK_SIZE = 2 ** 40;
 
 export interface StoreFolder {
@@ -33,12 +32,17 @@ export interface StoreFolder {
 /** Creates and locks the folder. Rejects if that fails. */
 export async function storeFolder(options: Options, usual: DefaultStore): Promise<StoreFolder> {
   const { storeDir, jetstream } = options;
-  const memory = memoryShare(Math.min(totalmem(), process.constrainedMemory() || Infinity));
+  const total = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const memory = share(total);
   if (storeDir === null && usual === "memory") {
     return {
       path: "",
       isTemporary: false,
-      capacity: { memory, storage: memory },
+      capacity: {
+        memory,
+        storage: memory,
+        guards: { memory: memoryGuard(total), file: memoryGuard(total) },
+      },
       open: (host) => Promise.resolve(memoryStorage(host)),
       close() {},
     };
@@ -53,7 +57,7 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
   return {
     path,
     isTemporary: storeDir === null,
-    capacity: { memory, storage: share(room) },
+    capacity: { memory, storage: share(room), guards: { memory: memoryGuard(total) } },
     open: (host) =>
       new Promise((resolve, reject) => {
         openStorage({ host, disk, syncInterval, encryption }, (result) =>
@@ -65,8 +69,3 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
 }
 
 const share = (bytes: number): number => Math.floor(bytes * DEFAULT_SHARE);
-
-function memoryShare(total: number): number {
-  const left = Math.max(total - PROCESS_MEMORY, Math.floor(total / 8));
-  return Math.min(share(total), left);
-}

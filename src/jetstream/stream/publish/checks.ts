@@ -110,8 +110,11 @@ export function checkBatchMember(
 export function checkServerLimit(stream: CheckedStream): ApiError | null {
   const { options, config, serverUsage } = stream;
   const { maxMemory, maxStorage } = options;
-  if (serverUsage.used <= (config.storage === "memory" ? maxMemory : maxStorage)) return null;
-  stream.warnRarely(`JetStream ${config.storage} resource limits exceeded for server`);
+  const { storage } = config;
+  const isWithinLimit = serverUsage.used <= (storage === "memory" ? maxMemory : maxStorage);
+  if (isWithinLimit && options.memoryGuards[storage]?.(serverUsage.used) !== false) return null;
+  const cause = isWithinLimit ? ": the process is almost out of memory" : "";
+  stream.warnRarely(`JetStream ${storage} resource limits exceeded for server${cause}`);
   return apiError("insufficientResources");
 }
 
