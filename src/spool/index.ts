@@ -11,7 +11,7 @@ export {
   type SpoolOwner,
   writeOwner,
 } from "./folder.ts";
-export { type Hub, RECONNECT_BYTES } from "./hub/hub.ts";
+export type { Hub } from "./hub/hub.ts";
 export { hasAt } from "./hub/publish-ack.ts";
 export type { HubLink } from "./hub/hub-link.ts";
 export { withRemainingExpiry } from "./mqtt-expiry.ts";

@@ -234,3 +234,100 @@ test("a photo that no contact is long enough for holds up only its subject", asy
   atMost(site.line.up.bytes, 600_000, "the bytes of eight contacts");
   await site.drain(5 * MINUTE);
 });
+
+test("a latest value keeps its place for a subscriber that appears during a replay", async (t) => {
+  const site = await Site.start(t, {
+    up: 64,
+    roundTrip: 300,
+    stream: null,
+    spool: 'latest: ["state.>"]',
+  });
+  // The subscription to `state.>`.
+  site.atHub.unsubscribe(2);
+  site.publish(1, "state.valve");
+  site.publish(1000, "t.a", 1000);
+  site.publish(1, "state.valve");
+  await site.connect();
+  await run(10 * SECOND);
+  const states = site.atHub.subscribe("state.>");
+  await site.timeUntil("the value", () => states.count === 1, 10 * SECOND);
+});
+
+test("several subjects that the hub maps away are released together", async (t) => {
+  const names = ["debug", "trace", "log", "dump"];
+  const hub = `mappings { ${names.map((name) => `"t.${name}": "live.${name}"`).join(", ")} }`;
+  const site = await Site.start(t, { ...LINE, hub });
+  for (const name of names) site.publish(1, `t.${name}`);
+  await site.drain(40 * SECOND);
+});
+
+for (const [name, count, size, limit] of [
+  ["photos", 30, 100_000, { max_msgs: 1 }],
+  ["photos in a stream with max_bytes", 30, 100_000, { max_bytes: 350_000 }],
+  ["readings", 6000, 0, { max_msgs: 200 }],
+] as const) {
+  test(`a stream that gets a little room again and again takes all ${name}`, async (t) => {
+    const stream = { ...limit, discard: "new" };
+    const site = await Site.start(t, { up: 10_000, roundTrip: 100, stream });
+    site.publish(count, "t.a", size);
+    let stored = 0;
+    for (let i = 0; i < 45; i++) {
+      await run(10 * SECOND);
+      stored += await site.stored();
+      await site.atHub.api("STREAM.PURGE.T");
+    }
+    equal(stored, count, site.describe());
+    atMost(site.seen.repeats, size > 0 ? 15 : 1500, "repeats");
+  });
+}
+
+test("without the API, photos are stored soon after a stream was full for two minutes", async (t) => {
+  const hub = users().replace("edge,", 'edge, permissions { publish: "t.>" },');
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p", stream: FULL });
+  await site.warmUp();
+  site.publish(8, "t.photo", 100_000);
+  await run(2 * MINUTE);
+  await site.updateStream({});
+  await site.drain(2 * MINUTE);
+});
+
+test("subscribers get no retries while the account's storage is full", async (t) => {
+  const limited = (bytes: number): string =>
+    users().replace("jetstream: enabled", `jetstream { max_mem: ${bytes} }`);
+  const site = await Site.start(t, { ...LINE, hub: limited(50_000), login: "edge:p" });
+  site.publish(3, "t.photo", 100_000);
+  await run(20 * MINUTE);
+  deepEqual([site.spool.msgs, site.seen.repeats], [3, 0]);
+  await site.reload("hub", { hub: limited(5_000_000) });
+  await site.drain(5 * MINUTE);
+});
+
+slowTest("a lasting denial leaves budget for the probes of another subject", async (t) => {
+  const hub = users().replace("edge,", 'edge, permissions { publish { deny: "t.secret" } },');
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p", stream: FULL });
+  site.publish(1, "t.secret");
+  site.publish(3);
+  await run(HOUR);
+  await site.updateStream({});
+  await site.drain(6 * MINUTE, 1);
+});
+
+test("without the API, a full stream is found among 300 streams and several subscribers", async (t) => {
+  const hub = users().replace("edge,", 'edge, permissions { publish: "t.>" },');
+  const stream = { ...FULL, subjects: ["t.site150.>"] };
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p", stream });
+  for (let i = 0; i < 300; i++) {
+    const other = { name: `S${i}`, subjects: [`t.other${i}.>`], storage: "memory" };
+    await site.atHub.api(`STREAM.CREATE.S${i}`, other);
+  }
+  for (let i = 0; i < 6; i++) site.atHub.subscribe(`t.plain.${i}`);
+  await site.connect();
+  await run(SECOND);
+  for (let i = 0; i < 6; i++) site.publish(1, `t.plain.${i}`);
+  for (let i = 0; i < 100; i++) site.publish(1, `t.site150.${i % 5}`);
+  await run(MINUTE);
+  deepEqual([site.spool.msgs, site.spool.confirmed], [99, { stream: 1, hub: 6 }]);
+  await site.updateStream({ subjects: stream.subjects });
+  await site.drain(MINUTE);
+  equal(await site.stored(), 100);
+});

@@ -410,3 +410,39 @@ test("the spool forgets a deleted stream that has no subscriber beside it", () =
   hub.run(20_000);
   deepEqual([h.spool.stored.all.list, h.spool.state.discarded.noInterest], [[], 1]);
 });
+
+test("a message that waited for its size is not confirmed with the ones that passed it", () => {
+  const [h, hub] = site(0);
+  hub.setLeader(false);
+  hub.subscribe("t.>");
+  h.publish("t.large", "x".repeat(8000));
+  hub.connect();
+  hub.run(500);
+  hub.line?.hub.payloadExceeded(false);
+  hub.cut();
+  const bodies = ["1", "x".repeat(2000), "3"];
+  for (const body of bodies) h.publish("t.a", body);
+  hub.connect();
+  hub.run(3000);
+  hub.streamSubject = "";
+  hub.setLeader(true);
+  hub.run(10_000);
+  const arrived = hub.arrived.filter(({ subject }) => subject === "t.a").map(({ body }) => body);
+  deepEqual([new Set(arrived), h.spool.state.msgs], [new Set(bodies), 1]);
+});
+
+test("lookups that fail for hours leave budget for the probes of a known stream", () => {
+  const [h, hub] = site(1);
+  hub.streamSubject = "t.a";
+  hub.subscribe("t.a");
+  hub.subscribe("t.b");
+  hub.connect();
+  hub.run(500);
+  hub.setLeader(false);
+  h.publish("t.a", "2");
+  h.publish("t.b", "plain");
+  hub.run(3_600_000, 500);
+  hub.setLeader(true);
+  hub.run(360_000, 500);
+  deepEqual([hub.stored, h.spool.state.msgs], [["1", "2"], 0]);
+});

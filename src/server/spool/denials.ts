@@ -5,7 +5,7 @@
  * `endRevokedLeaves` does it.
  */
 import type { Latin1, Millis } from "../../core/index.ts";
-import { RECONNECT_BYTES, type Spool, type SpoolRecord } from "../../spool/index.ts";
+import type { Spool, SpoolRecord } from "../../spool/index.ts";
 
 /** A reconnect follows after half the time that the denial has lasted, within these limits. */
 const MIN_INTERVAL: Millis = 5000;
@@ -59,8 +59,8 @@ export class Denials {
     if (this.#denied.size === 0) this.#since = this.#dueAt = Infinity;
     const isQuiet = isSettled && now - this.#quietSince >= QUIET_TIME;
     const isDue = this.#denied.size > 0 && (isQuiet || now - this.#dueAt > MAX_WAIT_FOR_QUIET);
-    if (!isDue || !memory.budget.allowsProbe) return false;
-    memory.budget.spend(RECONNECT_BYTES);
+    if (!isDue || !memory.budget.allowsReconnect) return false;
+    memory.budget.reconnected();
     this.#dueAt = Infinity;
     return true;
   }

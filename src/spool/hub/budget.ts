@@ -12,12 +12,16 @@ const EARNED_PART = 0.1;
 const MAX_BALANCE = 1024 * 1024;
 /** Probes leave this much, so that a lasting refusal cannot stop the lookups of other subjects. */
 const RESERVE = 32 * 1024;
+/** A message may be larger than the balance ever gets, so retries may run up this debt. */
+const CREDIT = 256 * 1024;
+/** A handshake with TLS and a credentials file, with its packet headers. */
+const RECONNECT_BYTES = 10_000;
 
 export class Budget {
   /** All bytes that were not first transmissions, including the retries that succeeded. */
   overhead = 0;
   #balance = ALLOWANCE;
-  /** What a large retry cost beyond its part of the balance. Half of the income repays it. */
+  /** What retries and reconnects cost beyond their part of the balance. Half of the income repays it. */
   #debt = 0;
   /** Spent bytes that the link has yet to report as output. They earn nothing. */
   #unearned = 0;
@@ -35,14 +39,28 @@ export class Budget {
     return this.#balance > RESERVE;
   }
 
-  /** A message may be larger than the balance ever gets, so one at a time may go on credit. */
-  allowsRetry(bytes: number): boolean {
-    return this.covers(bytes) || (this.#debt === 0 && this.#balance > 0);
+  /** Whether an attempt that can wait may go, whatever its size. */
+  get hasNoDebt(): boolean {
+    return this.#debt === 0;
+  }
+
+  get allowsReconnect(): boolean {
+    return this.hasNoDebt || this.covers(RECONNECT_BYTES);
+  }
+
+  /** A retry with a sign of success has more credit, so that those without one cannot block it. */
+  allowsRetry(bytes: number, isPromising: boolean): boolean {
+    return this.covers(bytes) || this.#debt <= CREDIT + (isPromising ? 2 * bytes : 0);
   }
 
   /** Whether retries of this size need no credit. */
   covers(bytes: number): boolean {
-    return bytes <= this.#balance / 2;
+    return bytes <= this.#spare;
+  }
+
+  /** Retries and reconnects take at most half of what probes may use, so probes always continue. */
+  get #spare(): number {
+    return Math.max(0, this.#balance - RESERVE) / 2;
   }
 
   /** Adds the income of the time until `now`, in which the link wrote these bytes. */
@@ -56,11 +74,17 @@ export class Budget {
     this.#balance = Math.min(this.#balance + income - repaid, MAX_BALANCE);
   }
 
-  /** Pays for a request, an answer or a reconnect. */
+  /** Pays for a request or an answer. */
   spend(bytes: number): void {
     this.overhead += bytes;
     this.#unearned += bytes;
     this.#balance -= bytes;
+  }
+
+  /** The link ends because of the spool. */
+  reconnected(): void {
+    this.repeated(RECONNECT_BYTES);
+    this.wasted(RECONNECT_BYTES);
   }
 
   /** A message is sent again. */
@@ -70,7 +94,7 @@ export class Budget {
 
   /** A message was sent again in vain. */
   wasted(bytes: number): void {
-    const paid = Math.min(bytes, Math.max(0, this.#balance / 2));
+    const paid = Math.min(bytes, this.#spare);
     this.#unearned += bytes;
     this.#balance -= paid;
     this.#debt += bytes - paid;

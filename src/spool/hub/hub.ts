@@ -20,7 +20,7 @@ import { Budget } from "./budget.ts";
 import type { HubLink } from "./hub-link.ts";
 import { MessageIds } from "./message-ids.ts";
 import { PayloadLimit } from "./payload-limit.ts";
-import { domainOf, readPublishAck } from "./publish-ack.ts";
+import { ACCOUNT_FULL, domainOf, readPublishAck } from "./publish-ack.ts";
 import { Requests } from "./requests.ts";
 import { Bypassed, FORGET_AFTER, type Silence, SilentSubjects } from "./silent-subjects.ts";
 import type { StoredSubjects } from "./stored-subjects.ts";
@@ -31,8 +31,6 @@ import { Trials } from "./trials.ts";
 
 /** Messages per second of a backlog for a nats-server stream that cannot acknowledge. */
 const FALLBACK_RATE = 10_000;
-/** A handshake with TLS and a credentials file, with its packet headers. */
-export const RECONNECT_BYTES = 10_000;
 const MAX_VERIFY_DELAY: Millis = 3_600_000;
 const UNAVAILABLE =
   "messages until the hub can say which streams store them: JetStream is unavailable (no leader)";
@@ -80,6 +78,8 @@ export class Hub implements LookupOwner {
   obstacle = "";
   /** That verdict may change at the next `review`. */
   mayReconsider = false;
+  /** A message was blocked for its size, so later ones on its subject may have passed it. */
+  hasSkippedLarge = false;
   readonly #spool: HubOwner;
   readonly #memory: HubMemory;
   readonly #lookup = new StreamLookup(this);
@@ -166,6 +166,7 @@ export class Hub implements LookupOwner {
     if (verdict === "unneeded") return verdict;
     if (verdict === "wanted" && record.size > payload.allowed) {
       payload.kept(record.size);
+      this.hasSkippedLarge = true;
       return this.#blocked(record, "error", payload.description, true);
     }
     const method = (this.#method = this.#methodOf(record, verdict));
@@ -206,7 +207,7 @@ export class Hub implements LookupOwner {
     const refusal = readPublishAck(bytes, start, end);
     if (refusal === undefined) return;
     if (refusal !== null) this.#memory.ids.refused(seq, refusal);
-    const subject = this.#trials.answered(seq) ?? this.#undecidedSubject(seq);
+    const subject = this.#trials.answered(seq) ?? this.#undecidedSubject(seq, refusal !== null);
     if (subject !== null) this.#learn(subject, domainOf(bytes.subarray(start, end)));
     this.#spool.answer(seq, refusal, isOfRetry);
     if (subject !== null) this.decided();
@@ -222,7 +223,7 @@ export class Hub implements LookupOwner {
    * Asks the hub about the stream behind a refusal, which costs less than a retry and reaches no
    * subscriber. Returns false if the budget does not allow it now.
    */
-  probe({ stream }: Refusal, subject: Latin1, done: (finding: Finding) => void): boolean {
+  probe({ stream, code }: Refusal, subject: Latin1, done: (finding: Finding) => void): boolean {
     const { api } = this;
     if (!api.isPermitted || api.state === "silent") done(UNKNOWN);
     else if (!this.budget.allowsProbe) return false;
@@ -232,8 +233,10 @@ export class Hub implements LookupOwner {
         const facts = finding.kind === "stream" ? finding.facts : null;
         // A stream in another account may have the name of one in this account.
         const isSame = facts?.subjects.some((one) => isSubset(subject, one)) === true;
-        if (isSame) this.learned(facts);
-        done(isSame ? finding : UNKNOWN);
+        if (!isSame) return done(UNKNOWN);
+        this.learned(facts);
+        if (code !== ACCOUNT_FULL) return done(finding);
+        api.withAccountRoom(facts, (more) => done({ kind: "stream", facts: more }));
       });
     }
     return true;
@@ -251,7 +254,7 @@ export class Hub implements LookupOwner {
   /** The hub has closed the link for a message above a limit that it did not announce. */
   payloadExceeded(mayBeOther: boolean): void {
     const { payload } = this.#memory;
-    this.budget.spend(RECONNECT_BYTES);
+    this.budget.reconnected();
     this.budget.wasted(payload.largest);
     payload.exceeded(this.now, mayBeOther);
   }
@@ -341,10 +344,14 @@ export class Hub implements LookupOwner {
     return "blocked";
   }
 
-  /** The subject of a message that no known stream stores, while lookups are not complete. */
-  #undecidedSubject(seq: number): Latin1 | null {
+  /**
+   * The subject of an answered message, if no known stream stores it. Reading the message costs time,
+   * so an acknowledgement is looked at only while lookups are not complete.
+   */
+  #undecidedSubject(seq: number, isRefused: boolean): Latin1 | null {
     const record = this.#record;
-    if (this.#lookup.state === "idle" || !this.#spool.queue.read(seq, record)) return null;
+    if (this.#lookup.state === "idle" && !isRefused) return null;
+    if (!this.#isAuto || !this.#spool.queue.read(seq, record)) return null;
     return this.stored.all.match(record) ? null : record.subject;
   }
 
@@ -376,7 +383,7 @@ export class Hub implements LookupOwner {
   #stepPayload(now: Millis): Millis {
     const { payload } = this.#memory;
     if (payload.allowed === Infinity || this.#isSteppingPayload) return Infinity;
-    const at = payload.nextStepAt(this.budget.allowsProbe && this.budget.allowsRetry(Infinity));
+    const at = payload.nextStepAt(this.budget.hasNoDebt);
     const isProving = payload.largest > payload.fits;
     if ((at > now && !isProving) || !this.#spool.isCaughtUp) return at > now ? at : Infinity;
     const { largest } = payload;

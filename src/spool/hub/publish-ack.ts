@@ -17,8 +17,10 @@ const SEQ = latin1Bytes('","seq":');
 const [QUOTE, ZERO, NINE, CLOSE] = [34, 48, 57, 125];
 const MAX_ANSWER_BYTES = 4096;
 const MAX_TEXT = 256;
-/** Errors with status 400 that hold for all messages: the account's limit, and a sealed stream. */
-const OF_STREAM = new Set([10002, 10109]);
+export const ACCOUNT_FULL = 10002;
+const SEALED = 10109;
+/** Errors with status 400 that hold for all messages. */
+const OF_STREAM = new Set([ACCOUNT_FULL, SEALED]);
 /** A forbidden `Nats-Rollup` header has status 500, although only its message is at fault. */
 const ROLLUP_FAILED = 10111;
 

@@ -42,6 +42,8 @@ const CONFIG = json.struct("StreamConfig", {
   subjects: json.listOf(json.string),
   no_ack: json.bool,
   sealed: json.bool,
+  storage: json.string,
+  num_replicas: json.int,
   discard: json.string,
   discard_new_per_subject: json.bool,
   allow_rollup_hdrs: json.bool,
@@ -56,10 +58,20 @@ const STATE = json.struct("StreamState", {
   last_seq: json.uint64,
   subjects: json.sortedMapOf(json.uint64),
 });
+const USAGE = {
+  memory: json.uint64,
+  storage: json.uint64,
+  limits: json.struct("JetStreamAccountLimits", { max_memory: json.int, max_storage: json.int }),
+};
+const RESPONSE = { type: json.string, error: json.nullable(API_ERROR) };
+const ACCOUNT = json.struct("AccountInfoResponse", {
+  ...RESPONSE,
+  ...USAGE,
+  tiers: json.sortedMapOf(json.struct("JetStreamTier", USAGE)),
+});
 /** The members of both `STREAM.NAMES` and `STREAM.INFO`. */
 const ANSWER = json.struct("ApiResponse", {
-  type: json.string,
-  error: json.nullable(API_ERROR),
+  ...RESPONSE,
   total: json.int,
   streams: json.listOf(json.string),
   config: CONFIG,
@@ -73,6 +85,8 @@ export interface StreamFacts {
   readonly acknowledges: boolean;
   readonly hasLeader: boolean;
   readonly maxMessageSize: number;
+  /** The bytes that the account's limit leaves for the stream, or Infinity if that is not known. */
+  readonly accountRoom: number;
   readonly config: json.ValueOf<typeof CONFIG>;
   readonly state: json.ValueOf<typeof STATE>;
 }
@@ -136,17 +150,26 @@ export class StreamApi {
     if (!isValid || link.apiPrefix === "" || !link.mayRequest(link.apiPrefix + api))
       return done(UNKNOWN);
     const body = subject === null ? null : { subjects_filter: latin1ToUtf8(subject) };
-    this.#request(api, body, (answer) => {
+    this.#request(api, body, ANSWER, (answer) => {
       if (answer?.config !== undefined) done({ kind: "stream", facts: factsOf(answer) });
       else done(answer?.error?.err_code === NOT_FOUND ? { kind: "none" } : UNKNOWN);
     });
+  }
+
+  /** Adds `accountRoom` to the facts of a stream. */
+  withAccountRoom(facts: StreamFacts, done: (facts: StreamFacts) => void): void {
+    const { link } = this.#hub;
+    if (!link.mayRequest(`${link.apiPrefix}INFO`)) return done(facts);
+    this.#request("INFO", null, ACCOUNT, (answer) =>
+      done(answer === null ? facts : { ...facts, accountRoom: accountRoomOf(answer, facts) }),
+    );
   }
 
   #names(body: object, answered: (answer: Answer) => void, failed: (why: Finding) => void): void {
     const { link, now } = this.#hub;
     const received = link.bytesAheadOfAnswers;
     this.#silentSince = Math.min(this.#silentSince, now);
-    this.#request("STREAM.NAMES", body, (answer) => {
+    this.#request("STREAM.NAMES", body, ANSWER, (answer) => {
       const error = answer?.error?.err_code;
       if (answer !== null || link.bytesAheadOfAnswers > received) this.#silentSince = Infinity;
       if (answer !== null && error === undefined) {
@@ -168,10 +191,15 @@ export class StreamApi {
   }
 
   /** `done` gets null at the timeout. */
-  #request(api: string, body: object | null, done: (answer: Answer | null) => void): void {
+  #request<T extends Pick<Answer, "type" | "error">>(
+    api: string,
+    body: object | null,
+    type: json.JsonType<T>,
+    done: (answer: T | null) => void,
+  ): void {
     const { link, requests } = this.#hub;
     let isAnswered = false;
-    requests.send(link.apiPrefix + api, body, ANSWER, (answer) => {
+    requests.send(link.apiPrefix + api, body, type, (answer) => {
       if (isAnswered || answer.type?.startsWith("io.nats.jetstream") !== true) return;
       // Another member of a cluster may still give a full answer.
       isAnswered = answer.error?.err_code !== UNAVAILABLE;
@@ -187,6 +215,16 @@ export class StreamApi {
   }
 }
 
+/** The usage of a tier counts every replica, and its limit counts one. */
+function accountRoomOf(answer: json.ValueOf<typeof ACCOUNT>, { config }: StreamFacts): number {
+  const replicas = Math.max(1, config.num_replicas ?? 1);
+  const tier = answer.tiers?.get(`R${replicas}`);
+  const { memory = 0, storage = 0, limits = {} } = tier ?? answer;
+  const [used, limit = 0] =
+    config.storage === "memory" ? [memory, limits.max_memory] : [storage, limits.max_storage];
+  return limit > 0 ? limit - used / (tier === undefined ? 1 : replicas) : Infinity;
+}
+
 function factsOf({ config = {}, state = {}, cluster }: Answer): StreamFacts {
   const { max_msg_size: size = 0 } = config;
   return {
@@ -194,6 +232,7 @@ function factsOf({ config = {}, state = {}, cluster }: Answer): StreamFacts {
     acknowledges: config.no_ack !== true,
     hasLeader: cluster === undefined || Boolean(cluster.leader),
     maxMessageSize: size > 0 ? size : Infinity,
+    accountRoom: Infinity,
     config,
     state,
   };

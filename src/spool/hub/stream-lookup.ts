@@ -91,9 +91,11 @@ export class StreamLookup {
     const { api, budget } = this.#owner;
     const canTell = api.state !== "silent" && this.#unstored.list.length < MAX_UNSTORED;
     if (!canTell || !api.isPermitted) return this.#addUnstored(EVERYTHING);
-    if (!budget.allowsLookup) return this.#pause();
+    // Lookups that keep failing must leave the budget's reserve, or probes would stop for long.
+    const isRepeat = this.#failingSince < Infinity;
+    if (!(isRepeat ? budget.allowsProbe : budget.allowsLookup)) return this.#pause();
     const id = ++this.#started;
-    this.#enter(id <= MAX_AWAITED && this.#failingSince === Infinity ? "await" : "start");
+    this.#enter(id <= MAX_AWAITED && !isRepeat ? "await" : "start");
     const isCurrent = (): boolean => id === this.#started && this.state !== "idle";
     api.find(subject, (finding) => {
       // A late answer is recorded too.

@@ -7,13 +7,14 @@
  * repeated while messages flow, at intervals that grow with the age of the link. They cost no packet.
  */
 import { intersect, isSubset, type Latin1, type Millis } from "../../core/index.ts";
-import { Patterns } from "../patterns.ts";
 import type { SpoolRecord } from "../record.ts";
 import type { HubContext } from "./hub-link.ts";
+import { Subscriptions } from "./subscriptions.ts";
 
 const ANSWER_WAIT: Millis = 250;
 /** Sending waits for a first trial, until this many on one link have had no answer. */
 const MAX_AWAITED = 4;
+/** So many trials stay listed after their timeout. */
 const MAX_TRIALS = 64;
 /**
  * One import or mapping may lead to both a stream and plain subscribers, so an answer counts only
@@ -24,7 +25,11 @@ const MIN_REPEAT: Millis = 5000;
 const MAX_REPEAT: Millis = 300_000;
 const DOMAIN_API = /^\$JS\.[^.]+\.API\./;
 
-export type TrialKind = "awaited" | "passing";
+/**
+ * - `awaited`: sending waits for the result. `passing`: it does not.
+ * - `follower`: a message for a subscription whose first trial is open. It shares that trial's timeout.
+ */
+export type TrialKind = "awaited" | "passing" | "follower";
 
 interface TrialOwner extends HubContext {
   readonly api: { readonly state: string };
@@ -34,19 +39,25 @@ interface TrialOwner extends HubContext {
 
 interface Trial {
   readonly subject: Latin1;
-  cancelTimeout(): void;
+  /** Ends the wait for its answer. */
+  close(): void;
 }
 
 export class Trials {
   readonly #hub: TrialOwner;
   readonly #startedAt: Millis;
   /** The subscriptions whose next message is a trial: new ones, and those that had one before. */
-  #untried = new Patterns();
-  #repeated = new Patterns();
+  readonly #untried = new Subscriptions();
+  #repeated = new Subscriptions();
+  /** The subscriptions whose first trial is open. */
+  readonly #followed = new Subscriptions();
+  #followers = 0;
   #repeatAt: Millis;
   /** By sequence. A trial stays listed after its timeout, because a late answer is as good. */
   readonly #trials = new Map<number, Trial>();
-  readonly #open = new Map<number, TrialKind>();
+  /** The numbers of timeouts that are running, and of those that sending waits for. */
+  #open = 0;
+  #awaited = 0;
   #unanswered = 0;
   /** There is a sign of JetStream at or behind the hub, whatever its API says. */
   #mayHideStreams: boolean;
@@ -60,16 +71,16 @@ export class Trials {
   }
 
   get isOpen(): boolean {
-    return this.#open.size > 0;
+    return this.#open > 0;
   }
 
   get isAwaited(): boolean {
-    return this.#open.size > 0 && [...this.#open.values()].includes("awaited");
+    return this.#awaited > 0;
   }
 
   subscribed(subject: Latin1): void {
     this.#mayHideStreams ||= DOMAIN_API.test(subject);
-    if (this.#hub.isSpooled(subject)) this.#untried = withMore(this.#untried, [subject]);
+    if (this.#hub.isSpooled(subject)) this.#untried.add([subject]);
   }
 
   /** A stream was forgotten, and may return without new interest. */
@@ -83,28 +94,32 @@ export class Trials {
     if (now >= this.#repeatAt) this.#repeat(now);
     if (record.replyEnd !== 0 || !link.hasInbox || !this.#mayHaveStreams) return null;
     if (this.#untried.match(record)) return this.#unanswered < MAX_AWAITED ? "awaited" : "passing";
+    if (this.#followed.match(record)) return "follower";
     return this.#repeated.match(record) ? "passing" : null;
   }
 
   sent({ seq, subject }: SpoolRecord, kind: TrialKind): void {
-    const without = ({ list }: Patterns): Patterns =>
-      new Patterns(list.filter((one) => !isSubset(subject, one)));
-    this.#untried = without(this.#untried);
-    this.#repeated = without(this.#repeated);
-    const cancelTimeout = this.#hub.requests.timeout(ANSWER_WAIT, () => {
-      this.#open.delete(seq);
-      if (kind === "awaited") this.#unanswered++;
-      this.#hub.decided();
+    if (kind === "follower") return void this.#followers++;
+    const subscriptions = this.#untried.take(subject);
+    const followers = this.#followers;
+    this.#repeated.take(subject);
+    this.#followed.add(subscriptions);
+    if (kind === "awaited") this.#awaited++;
+    const close = this.#wait((isAnswered) => {
+      this.#followed.delete(subscriptions);
+      if (kind === "awaited") this.#awaited--;
+      if (kind === "awaited" && !isAnswered) this.#unanswered++;
+      // The stream may also answer the followers that have other subjects.
+      if (isAnswered && this.#followers > followers) this.#wait(() => {});
     });
-    this.#open.set(seq, kind);
-    this.#list(seq, { subject, cancelTimeout });
+    this.#list(seq, { subject, close });
   }
 
   /** Notices an answer to a message whose confirmation does not wait for one. */
   watch({ seq, subject }: SpoolRecord): void {
     // Under a flood, the older entries must stay until their answers can have come.
     if (this.#trials.size < MAX_TRIALS || seq % MAX_TRIALS === 0)
-      this.#list(seq, { subject, cancelTimeout() {} });
+      this.#list(seq, { subject, close() {} });
   }
 
   /** HOT PATH. A stream has answered a message. Returns its subject if it was a trial. */
@@ -112,8 +127,7 @@ export class Trials {
     const trial = this.#trials.size === 0 ? undefined : this.#trials.get(seq);
     if (trial === undefined) return null;
     this.#trials.delete(seq);
-    this.#open.delete(seq);
-    trial.cancelTimeout();
+    trial.close();
     return trial.subject;
   }
 
@@ -124,7 +138,7 @@ export class Trials {
     const subscriptions = [...link.interest()].filter((one) => isSubset(subject, one));
     // The subscription's other subjects may reach the stream too.
     if (stored.add("acked", isLiteral ? subject : commonTo(subscriptions, subject)))
-      this.#untried = withMore(this.#untried, subscriptions);
+      this.#untried.add(subscriptions);
   }
 
   get #mayHaveStreams(): boolean {
@@ -138,13 +152,33 @@ export class Trials {
     const hub = this.#hub;
     this.#repeatAt = now + Math.min(Math.max(now - this.#startedAt, MIN_REPEAT), MAX_REPEAT);
     const subscriptions = [...hub.link.interest()].filter((one) => hub.isSpooled(one));
-    this.#repeated = withMore(new Patterns(), subscriptions);
+    this.#repeated = new Subscriptions(subscriptions);
+  }
+
+  /** Waits for answers to what was sent so far. Returns the function that reports an answer. */
+  #wait(ended: (isAnswered: boolean) => void): () => void {
+    let isOpen = true;
+    const end = (isAnswered: boolean): void => {
+      if (!isOpen) return;
+      isOpen = false;
+      cancelTimeout();
+      this.#open--;
+      ended(isAnswered);
+    };
+    const cancelTimeout = this.#hub.requests.timeout(ANSWER_WAIT, () => {
+      end(false);
+      this.#hub.decided();
+    });
+    this.#open++;
+    return () => end(true);
   }
 
   #list(seq: number, trial: Trial): void {
     this.#trials.set(seq, trial);
-    const [oldest = 0] = this.#trials.keys();
-    if (this.#trials.size > MAX_TRIALS) this.#trials.delete(oldest);
+    for (const oldest of this.#trials.keys()) {
+      if (this.#trials.size <= MAX_TRIALS + this.#open) break;
+      this.#trials.delete(oldest);
+    }
   }
 
   /** A stream on another leaf node of the link's account needs no import, so its interest is exact. */
@@ -154,9 +188,6 @@ export class Trials {
     return api !== link.apiPrefix && [...link.interest()].some((one) => one.startsWith(api));
   }
 }
-
-const withMore = ({ list }: Patterns, more: readonly Latin1[]): Patterns =>
-  new Patterns([...list, ...more].slice(-MAX_TRIALS));
 
 /** The subjects that reach all the subscriptions that `subject` reaches, and so the stream's. */
 function commonTo(subscriptions: readonly Latin1[], subject: Latin1): Latin1 {

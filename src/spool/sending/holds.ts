@@ -89,6 +89,13 @@ export class Holds {
     }
   }
 
+  /** Holds a subject from a message on that was not sent, because its stream would refuse it. */
+  addUnsent(record: SpoolRecord, { refusal, report }: Cause, now: Millis): void {
+    const undecided = this.#holds.get(record.subject);
+    if (undecided !== undefined) this.#remove(undecided);
+    this.#add(record.subject, undecided?.first ?? record.seq, record.seq - 1, refusal, report, now);
+  }
+
   /** Holds one message of a subject whose other messages are accepted. */
   addMessage(seq: number, { refusal, report }: Cause, now: Millis): void {
     if (!this.#holds.has(seq)) this.#add(seq, seq, seq, refusal, report, now);

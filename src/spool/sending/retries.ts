@@ -8,7 +8,7 @@
 import { isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import type { Hub } from "../hub/hub.ts";
 import { type Finding, type StreamFacts } from "../hub/stream-api.ts";
-import { conditionOf, isFullFor } from "../hub/stream-room.ts";
+import { conditionOf, isFullFor, StreamRoom } from "../hub/stream-room.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Cause, Hold } from "./holds.ts";
@@ -22,10 +22,14 @@ const MAX_DELAY: Millis = 30_000;
 const MAX_MESSAGE_DELAY: Millis = 600_000;
 /** A retry without a sign of success waits at least this long for each byte. */
 const DELAY_PER_BYTE: Millis = 0.2;
+/** That wait doubles up to this, so that the budget's few large retries cover a long time. */
+const MAX_DELAY_PER_BYTE: Millis = 20;
 /** A stream that has given a late answer is not probed for this long. */
 const LATE_ANSWER_DELAY: Millis = 10_000;
 /** After this time, the budget may pay for a large message on a link that is no longer than before. */
 const INTERRUPTED_DELAY: Millis = 600_000;
+/** A stream that is full again is probed once, and then after this part of its last wait. */
+const EXPECTED_PART = 0.9;
 const MESSAGES_PER_RETRY = 16;
 /** One message may be at fault for an error of the stream, so retries take up to this many. */
 const MAX_RETRIED = 8;
@@ -51,6 +55,8 @@ interface Schedule {
   condition: string;
   blindAt: Millis;
   silence: SilenceWatch;
+  /** The room that the stream has left after the last retry, if that is known and limited. */
+  room: StreamRoom | null;
 }
 
 export class Retries {
@@ -61,6 +67,8 @@ export class Retries {
   readonly #record = new SpoolRecord();
   readonly #schedules = new WeakMap<Cause, Schedule>();
   readonly #startedAt: Millis;
+  /** How long a stream was full before it last had some room. */
+  #lastWait: { readonly key: string; readonly wait: Millis } | null = null;
 
   constructor(owner: RetryOwner, lane: Lane, hub: Hub, queue: SpoolQueue) {
     this.#owner = owner;
@@ -101,6 +109,14 @@ export class Retries {
     schedule.at = now + LATE_ANSWER_DELAY;
   }
 
+  /** A stream has accepted a retry. Returns the room that it has left, if that is known and limited. */
+  accepted(cause: Cause): StreamRoom | null {
+    const { room } = this.#scheduleOf(cause);
+    const wait = Math.min(this.#hub.now - cause.since, MAX_DELAY);
+    this.#lastWait = room === null ? null : { key: cause.refusal.key, wait };
+    return room;
+  }
+
   /** Takes the steps that are due. Returns the holds whose `tried` messages are to be sent now. */
   takeDue(now: Millis): Hold[] {
     return this.#lane.holds.causes.flatMap((cause) => {
@@ -117,23 +133,35 @@ export class Retries {
       Math.min(Math.max((now - cause.since) * part, MIN_DELAY), limit);
     schedule.at = now + delayAt(1 / 3);
     const holds = this.#nextHolds(cause);
-    const evidence = holds.length === 0 ? null : this.#evidence(cause, schedule, holds[0] as Hold);
+    const [oldest] = holds;
+    if (oldest === undefined) return [];
+    const evidence = this.#evidence(cause, schedule, oldest);
     if (evidence === null) return [];
     schedule.evidence = null;
     const facts = evidence !== "likely" && evidence.kind === "stream" ? evidence.facts : null;
+    const condition = facts === null ? schedule.condition : conditionOf(facts, kind === "stream");
+    const isPromising = evidence === "likely" || condition !== schedule.condition;
     const mayWork =
-      evidence === "likely" || this.#mayWork(cause, schedule, holds[0] as Hold, evidence);
-    const due = this.#affordable(mayWork ? holds.filter((hold) => !this.#isFull(facts, hold)) : []);
+      evidence !== "likely" && kind === "silence"
+        ? this.#retriesSilence(schedule, oldest, evidence)
+        : isPromising || now >= schedule.blindAt;
+    const fitting = mayWork ? holds.filter((hold) => !this.#isFull(facts, hold)) : [];
+    const due = this.#affordable(fitting, isPromising);
     const bytes = due.reduce((sum, hold) => sum + this.#sizeOf(hold), 0);
     if (bytes > 0) {
-      schedule.blindAt = now + Math.max(delayAt(1 / 2), bytes * DELAY_PER_BYTE);
-      if (facts !== null) schedule.condition = conditionOf(facts, kind === "stream");
+      const doubled = Math.min(now - cause.since, bytes * MAX_DELAY_PER_BYTE);
+      schedule.blindAt = now + Math.max(delayAt(1 / 2), bytes * DELAY_PER_BYTE, doubled);
+      schedule.condition = condition;
+      schedule.room = facts !== null && kind === "stream" ? this.#roomAfter(facts, due) : null;
     }
     if (kind === "silence") {
       schedule.silence.retried(due[0] ?? null, facts?.hasLeader === true, now);
-      schedule.at = schedule.silence.nextProbeAt(now);
+      // What has settled one subject is likely to settle the next.
+      schedule.at = this.#lane.holds.has(oldest) ? schedule.silence.nextProbeAt(now) : now;
     } else if (kind === "staleId" && this.#record.addedBytes > 0) schedule.at = now + MIN_DELAY;
     else if (facts === null && schedule.blindAt > now) schedule.at = schedule.blindAt;
+    else if (facts !== null && bytes === 0 && this.#lastWait?.key === cause.refusal.key)
+      schedule.at = Math.max(schedule.at, cause.since + this.#lastWait.wait * EXPECTED_PART);
     for (const hold of holds) this.#rotate(hold, schedule, due.includes(hold), facts !== null);
     return due;
   }
@@ -145,7 +173,7 @@ export class Retries {
     const [{ first } = { first: 0 }] = cause.holds;
     const blindAt = cause.since + this.#queue.sizeOf(first) * DELAY_PER_BYTE;
     const at = this.#firstStepAt(cause);
-    schedule = { at, evidence: null, condition: "", blindAt, silence };
+    schedule = { at, evidence: null, condition: "", blindAt, silence, room: null };
     this.#schedules.set(cause, schedule);
     return schedule;
   }
@@ -154,7 +182,7 @@ export class Retries {
     const { now, budget } = this.#hub;
     if (refusal.kind === "undecided") return Infinity;
     if (refusal.kind !== "interrupted") return now + (refusal.kind === "silence" ? 0 : MIN_DELAY);
-    const isAffordable = now - since > INTERRUPTED_DELAY && budget.allowsRetry(Infinity);
+    const isAffordable = now - since > INTERRUPTED_DELAY && budget.hasNoDebt;
     return this.#startedAt + (isAffordable ? MIN_DELAY : 2 * this.#lane.longestInterrupted);
   }
 
@@ -188,15 +216,11 @@ export class Retries {
     return isAsked ? schedule.evidence : null;
   }
 
-  #mayWork({ refusal, since }: Cause, schedule: Schedule, hold: Hold, finding: Finding): boolean {
+  /** Draws the conclusion from the probe of a silent subject. Returns true if a retry is due. */
+  #retriesSilence({ silence }: Schedule, hold: Hold, finding: Finding): boolean {
     const hub = this.#hub;
     const { now } = hub;
-    if (refusal.kind !== "silence") {
-      const facts = finding.kind === "stream" ? finding.facts : null;
-      const condition = facts === null ? null : conditionOf(facts, refusal.kind === "stream");
-      return now >= schedule.blindAt || (condition !== null && condition !== schedule.condition);
-    }
-    const { silence } = schedule;
+    const { since } = hold.cause;
     if (!this.#queue.read(hold.tried[0] ?? 0, this.#record)) return false;
     const wasIgnored = silence.ignored === hold;
     if (hub.settlesSilence(this.#record.subject, finding, { since, wasIgnored })) return false;
@@ -204,13 +228,13 @@ export class Retries {
   }
 
   /** A message that waits for a longer link needs no budget, because that length doubles. */
-  #affordable(holds: readonly Hold[]): Hold[] {
+  #affordable(holds: readonly Hold[], isPromising: boolean): Hold[] {
     const { budget } = this.#hub;
     let bytes = 0;
     return holds.filter((hold, i) => {
       bytes += this.#sizeOf(hold);
       if (hold.cause.refusal.kind === "interrupted") return true;
-      return i === 0 ? budget.allowsRetry(bytes) : budget.covers(bytes);
+      return i === 0 ? budget.allowsRetry(bytes, isPromising) : budget.covers(bytes);
     });
   }
 
@@ -220,6 +244,13 @@ export class Retries {
       facts !== null &&
       tried.every((seq) => this.#queue.read(seq, record) && isFullFor(facts, record))
     );
+  }
+
+  #roomAfter(facts: StreamFacts, retried: readonly Hold[]): StreamRoom | null {
+    const room = StreamRoom.of(facts);
+    for (const seq of retried.flatMap(({ tried }) => tried))
+      if (this.#queue.read(seq, this.#record)) room?.take(this.#record);
+    return room;
   }
 
   #sizeOf({ tried }: Hold): number {

@@ -7,8 +7,9 @@
  * refused. When one of those can go, sending stops until nothing is in flight, and the cursor moves
  * back. So each subject keeps its order, and no message is in flight twice.
  */
-import { goQuote, type Latin1, type Millis } from "../../core/index.ts";
+import { collide, goQuote, type Latin1, type Millis } from "../../core/index.ts";
 import type { Change, Hub } from "../hub/hub.ts";
+import type { StreamRoom } from "../hub/stream-room.ts";
 import { withSubject } from "../patterns.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
@@ -79,6 +80,8 @@ export class Sender implements FlightOwner, RetryOwner {
   readonly #retried = new Map<number, Hold>();
   readonly #released = new Map<Key, Released>();
   #lastReleased = 0;
+  /** The room of each stream that was full, by its name, until the cursor has passed the backlog. */
+  readonly #rooms = new Map<string | undefined, { room: StreamRoom; cause: Cause }>();
   /** The position up to which `sendNewest` may send, or -1 if it has not asked since `run`. */
   #directEnd = -1;
   #cursor = 0;
@@ -134,6 +137,7 @@ export class Sender implements FlightOwner, RetryOwner {
   reconsider(pattern: Latin1): void {
     this.#rewind(this.#skipped.take(pattern));
     this.#retries.subscribed(pattern);
+    this.#revisitValues(pattern);
   }
 
   /** Judges again the skipped and held messages that a change may concern. */
@@ -148,7 +152,7 @@ export class Sender implements FlightOwner, RetryOwner {
         // Messages that were sent for a stream that is gone may have reached nobody.
         if (change === "forgotten" && confirmation !== BY_ACK && refusal.kind === "silence")
           this.release(hold);
-        else if (confirmation === BY_PONG) this.release(hold, true);
+        else if (confirmation === BY_PONG) this.release(hold, !this.#hub.hasSkippedLarge);
         else if (confirmation === BY_ACK && refusal.kind === "undecided") this.release(hold);
       }
     }
@@ -191,6 +195,7 @@ export class Sender implements FlightOwner, RetryOwner {
     const nextSend = this.#rewindTo < Infinity ? Infinity : this.#send(now);
     if (this.#released.size > 0 && this.cursor > this.#lastReleased && this.isIdle)
       this.#released.clear();
+    if (this.#rooms.size > 0 && this.cursor > this.#owner.queue.log.lastSeq) this.#rooms.clear();
     return Math.min(nextRetry, nextSend, this.#skipped.run(now));
   }
 
@@ -213,7 +218,7 @@ export class Sender implements FlightOwner, RetryOwner {
     const record = this.#owner.queue.newest;
     const isNext = record.seq === this.#cursor && this.#rewindTo === Infinity;
     if (!isNext || !this.#skipped.isEmpty || record.end - record.start > MAX_DIRECT_BYTES) return;
-    if (!peer.isReady || this.#isWindowFull) return;
+    if (!peer.isReady || this.#isWindowFull || this.#rooms.size > 0) return;
     if (this.#directEnd < 0) this.#directEnd = peer.position + peer.room();
     if (peer.position >= this.#directEnd) return;
     record.parse();
@@ -284,6 +289,7 @@ export class Sender implements FlightOwner, RetryOwner {
     this.#released.set(hold.key, { last: hold.last, isConfirmed });
     this.#lastReleased = Math.max(this.#lastReleased, hold.last);
     this.#rewind(this.#owner.queue.log.index.next(first) || Infinity);
+    if (typeof hold.key === "string") this.#revisitValues(hold.key);
   }
 
   judgeAgain(record: SpoolRecord): Verdict | null {
@@ -350,6 +356,11 @@ export class Sender implements FlightOwner, RetryOwner {
     if (seq < this.#cursor) this.#rewindTo = Math.min(this.#rewindTo, seq);
   }
 
+  /** A `latest` value that could not be sent at its place may go now. */
+  #revisitValues(pattern: Latin1): void {
+    if (this.#owner.index.latest.list.some((one) => collide(one, pattern))) this.#placeCursor = 0;
+  }
+
   #isOurs(record: SpoolRecord): boolean {
     return this.#owner.index.urgent.match(record) === this.#lane.isUrgent;
   }
@@ -366,7 +377,26 @@ export class Sender implements FlightOwner, RetryOwner {
   #hold(record: SpoolRecord, refusal: Refusal, isRetry = false): void {
     const report = reportOf(record, refusal.text);
     this.#lane.holds.add(record, refusal, report, this.#hub.now, isRetry);
+    if (refusal.kind === "stream") this.#rememberSent(record);
     if (refusal !== UNDECIDED) this.#owner.refused(refusal.key, report);
+  }
+
+  /** A subject is held again. What was sent under its last hold is still no first transmission. */
+  #rememberSent(record: SpoolRecord): void {
+    const hold = this.#lane.holds.of(record);
+    const before = hold === undefined ? undefined : this.#released.get(hold.key);
+    if (hold !== undefined && before !== undefined) hold.last = Math.max(hold.last, before.last);
+  }
+
+  /** Returns false, and holds the subject, if the message's stream is full again. */
+  #takeRoom(record: SpoolRecord): boolean {
+    for (const { room, cause } of this.#rooms.values()) {
+      if (room.take(record)) continue;
+      this.#lane.holds.addUnsent(record, cause, this.#hub.now);
+      this.#rememberSent(record);
+      return false;
+    }
+    return true;
   }
 
   #releaseAll(): void {
@@ -391,7 +421,12 @@ export class Sender implements FlightOwner, RetryOwner {
     if (cause.refusal.kind === "silence")
       this.#flights.abandon((one) => this.#causeOf(one) === cause);
     for (const other of cause.holds) this.release(other);
-    if (cause.refusal.kind === "stream") this.window.restart();
+    if (cause.refusal.kind === "stream") {
+      const room = this.#retries.accepted(cause);
+      if (room === null) this.#rooms.delete(cause.refusal.stream);
+      else this.#rooms.set(cause.refusal.stream, { room, cause });
+      this.window.restart();
+    }
     // The stream works, so the older messages of this retry were refused for their own sake.
     for (const older of hold.tried)
       if (older < seq && this.#owner.queue.has(older))
@@ -421,7 +456,8 @@ export class Sender implements FlightOwner, RetryOwner {
         const wait =
           rate > 0 && (value?.place ?? seq) <= this.#replayEnd ? this.#takeToken(rate, now) : 0;
         if (wait > 0) return now + wait;
-        this.#transmit(record, value === null ? this.#flights : this.#promoted);
+        if (this.#rooms.size === 0 || this.#takeRoom(record))
+          this.#transmit(record, value === null ? this.#flights : this.#promoted);
       }
       if (value === null) this.#cursor = this.candidate(seq + 1);
       else this.#placeCursor = value.place + 1;

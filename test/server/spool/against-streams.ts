@@ -59,6 +59,25 @@ export const STREAM_CASES: Record<string, Case> = {
     await fullStream(t, hub, far, "t.far");
   },
 
+  async "a full account is probed without a retry, until its limit is raised"(t, start) {
+    const limited = (limit: string): string => `A { jetstream { max_file: ${limit} }`;
+    const hub = await start(config().replace("A { jetstream: enabled", limited("250KB")));
+    await stream(hub.nc, "CREATE", {});
+    const photos = await Inbox.open(hub.nc, "t.a");
+    const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
+    await site.publish(
+      "t.a",
+      Array.from({ length: 3 }, () => "x".repeat(100_000)),
+    );
+    await site.up();
+    await logged(site.log, /resource limits exceeded for account/);
+    await until("some probes", () => (spoolOf(site.server).overheadBytes ?? 0) > 8000);
+    equal(photos.messages.length, 3);
+    await hub.reload((text) => text.replace(limited("250KB"), limited("5MB")));
+    await drained(site.server);
+    equal(await stream(hub.nc, "INFO"), 3);
+  },
+
   async "without an inbox, confirm: stream keeps messages and auto sends them"(t, start) {
     const hub = await start(config('subscribe { deny: ">" }'));
     const inbox = await Inbox.open(hub.nc, "t.a");
