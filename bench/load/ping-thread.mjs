@@ -12,7 +12,7 @@ const send = () => {
   sent = performance.now();
   client.socket.write("PING\r\n");
 };
-client.onChunk = (chunk) => {
+client.onChunk = (/** @type {Buffer} */ chunk) => {
   if (!chunk.includes("PONG")) {
     client.socket.write("PONG\r\n");
     return;

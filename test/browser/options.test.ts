@@ -38,6 +38,8 @@ test("a remote means the same as in Node, apart from the documented defaults", (
     const { options } = optionsFromObject({ leafnodes: { remotes: [remote] } });
     deepEqual(new BrowserRemoteReader().remote(input), {
       ...options.leafnodes.remotes[0],
+      hasInfoTimeout: false,
+      hasReconnectMax: "reconnectMax" in input,
       secrets: {},
     });
   }

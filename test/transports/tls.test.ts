@@ -203,6 +203,7 @@ describe("tls", () => {
         .digest("hex"),
       certSha256: createHash("sha256").update(x509.raw).digest("hex"),
       pem: x509.toString(),
+      notAfter: Date.parse(x509.validTo),
     });
   });
 
