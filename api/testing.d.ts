@@ -69,8 +69,10 @@ interface SendQueueReport {
     readonly acknowledged: number;
     /** TCP has repeated a packet and has had no answer yet. */
     readonly isRetrying: boolean;
-    /** Another machine has acknowledged all output so far. */
+    /** The other end has acknowledged all output so far. */
     readonly isDelivered: boolean;
+    /** The other end is on this machine. It may be a proxy, which acknowledges on a dead line too. */
+    readonly isLocal: boolean;
 }
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */
 type CompressionMode = "not supported" | "off" | "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";

@@ -10,6 +10,7 @@ import {
   type Link,
   type Millis,
   type Subscription,
+  waitingFor,
 } from "../core/index.ts";
 
 export interface SubscriptionSnapshot {
@@ -120,7 +121,7 @@ export function snapshotLink(link: Link, closed: ClosedFacts | null = null): Con
     stop: closed?.stop ?? null,
     reason: closed?.reason ?? null,
     rtt: link.rtt,
-    pendingBytes: link.queued + link.out.bytes,
+    pendingBytes: waitingFor(link),
     inMsgs: link.inMsgs,
     outMsgs: link.outMsgs,
     inBytes: link.inBytes,

@@ -27,6 +27,8 @@ export interface LineOptions {
   readonly loss?: number;
   /** False for a platform that cannot see a socket's send queue. */
   readonly showsSendQueue?: boolean;
+  /** Each socket leads to a proxy on its machine, which acknowledges all output at once. */
+  readonly hasProxy?: boolean;
 }
 
 /** One direction of a line. */
@@ -56,6 +58,8 @@ export class Line {
   roundTrip: number;
   /** While it is false, the line drops every packet. */
   isOn = true;
+  /** While it is true, a load balancer accepts each connection and closes it. */
+  isHubDown = false;
   /** The times at which the leaf dialled. */
   readonly dials: number[] = [];
   readonly random: Random;
@@ -100,7 +104,9 @@ export class Line {
         const [leaf, hub] = [new LineSocket(this, true), new LineSocket(this, false)];
         [leaf.peer, hub.peer] = [hub, leaf];
         this.#sockets.push(leaf, hub);
-        clock.at(this.up.carry(0) + this.roundTrip / 2, () => accept(hub));
+        clock.at(this.up.carry(0) + this.roundTrip / 2, () =>
+          this.isHubDown ? leaf.close(null) : accept(hub),
+        );
         resolve(leaf);
       };
       const sendSyn = (retryDelay: number): void => {
@@ -175,8 +181,11 @@ export class LineSocket implements Wire {
 
   sendQueue(): SendQueueReport | null {
     if (this.#line.options.showsSendQueue === false) return null;
+    if (this.#line.options.hasProxy === true)
+      return { acknowledged: this.written, isRetrying: false, isDelivered: true, isLocal: true };
     const acknowledged = this.#acknowledged;
     return {
+      isLocal: false,
       acknowledged,
       isRetrying: this.#retries > 0,
       isDelivered: acknowledged === this.written,

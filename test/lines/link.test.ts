@@ -1,13 +1,21 @@
 /** A leaf link on long, thin and broken lines, with default settings unless a case names others. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { snapshotLink } from "../../src/monitoring/connection-snapshot.ts";
 import { shortCause } from "../../src/monitoring/link-status.ts";
 import { slowTest } from "../support/slow.ts";
 import { DAY, HOUR, MINUTE, RECIPE, SECOND, Site, users } from "./site.ts";
 import { clock, run } from "./virtual-time.ts";
 
+const RARE_PINGS = 'ping_interval: "10m"';
+
 function within(value: number, least: number, limit: number, what = "the value"): void {
   ok(value >= least && value <= limit, `${what} is ${value}, and not in ${least} to ${limit}`);
+}
+
+async function redial(site: Site): Promise<void> {
+  const { length } = site.line.dials;
+  await site.timeUntil("a redial", () => site.line.dials.length > length, 45 * SECOND);
 }
 
 /** Each message arrived once, over one link. */
@@ -50,11 +58,12 @@ for (const [size, line] of [
   [55_000, { up: 9.6, down: 64 }],
   [500_000, { up: 64 }],
   [500_000, { up: 64, showsSendQueue: false }],
+  [300_000, { up: 9.6, down: 2000, roundTrip: 30, hasProxy: true }],
   [1_000_000, { up: 2.4, buffer: 64_000 }],
 ] as const) {
   for (const remote of ["", RECIPE]) {
     test(`${size} bytes cross on one link: ${JSON.stringify(line)} ${remote}`, async (t) => {
-      const site = await Site.start(t, { ...line, roundTrip: 600, remote });
+      const site = await Site.start(t, { roundTrip: 600, ...line, remote });
       site.publish(1, "t.photo", size);
       site.publish(10);
       await site.drain(2 * MINUTE + (10 * size) / line.up);
@@ -62,6 +71,24 @@ for (const [size, line] of [
     });
   }
 }
+
+test("a message gets more time after the line behind a proxy has slowed down", async (t) => {
+  const site = await Site.start(t, { up: 64, down: 2000, roundTrip: 30, hasProxy: true });
+  site.publish(10, "t.a", 10_000);
+  await site.drain(MINUTE);
+  site.line.up.rate = 1;
+  site.publish(1, "t.photo", 300_000);
+  await site.drain(20 * MINUTE);
+  equal(site.remote.flaps, 1);
+});
+
+test("messages that max_bandwidth stretches over minutes cross on one link", async (t) => {
+  const remote = "max_bandwidth: 4KB";
+  const site = await Site.start(t, { up: 4000, roundTrip: 1900, showsSendQueue: false, remote });
+  site.publish(4, "t.photo", 500_000);
+  await site.drain(15 * MINUTE);
+  await assertClean(site);
+});
 
 test("a large message from the hub crosses a thin line on one link", async (t) => {
   const site = await Site.start(t, { up: 9.6, roundTrip: 600 });
@@ -127,17 +154,67 @@ for (const showsSendQueue of [true, false]) {
   ] as const) {
     const name = `${subject} on a forgotten connection causes a redial within 45 s`;
     test(`${name}, ${showsSendQueue ? "with" : "without"} a view of the send queue`, async (t) => {
-      const leafnodes = 'ping_interval: "10m"';
+      const leafnodes = RARE_PINGS;
       const site = await Site.start(t, { up: 256, roundTrip: 600, leafnodes, showsSendQueue });
       site.atHub.subscribe("unspooled");
+      // Without the view, a large message gets its time from the rate that has been measured.
+      if (size > 0 && !showsSendQueue) site.publish(1, subject, size);
       await site.warmUp();
       site.line.forget();
       site.publish(1, subject, size);
-      await site.timeUntil("a redial", () => site.line.dials.length > 1, 45 * SECOND);
+      await redial(site);
       await site.drain(2 * MINUTE);
     });
   }
 }
+
+for (const view of [{}, { showsSendQueue: false }, { hasProxy: true }]) {
+  const options = { up: 256, roundTrip: 2000, ...view };
+
+  test(`earlier input does not confirm a message: ${JSON.stringify(view)}`, async (t) => {
+    const site = await Site.start(t, { ...options, leafnodes: RARE_PINGS, hub: RARE_PINGS });
+    site.atHub.subscribe("unspooled");
+    site.atLeaf.subscribe("command");
+    await site.warmUp();
+    site.atHub.publish("command", "start");
+    await run(500);
+    site.publish(1, "unspooled");
+    await run(700);
+    site.line.forget();
+    await redial(site);
+  });
+
+  test(`a message behind an unanswered keepalive causes a redial: ${JSON.stringify(view)}`, async (t) => {
+    const site = await Site.start(t, options);
+    await site.warmUp();
+    site.line.forget();
+    await run(130 * SECOND);
+    site.publish();
+    await redial(site);
+  });
+
+  test(`repeated alarms do not hide a dead line: ${JSON.stringify(view)}`, async (t) => {
+    const site = await Site.start(t, { ...options, remote: 'urgent: ["fire"]' });
+    site.atHub.subscribe("fire");
+    await site.warmUp();
+    site.line.forget();
+    const { length } = site.line.dials;
+    for (let i = 0; i < 9; i++) {
+      site.publish(1, "fire");
+      await run(5 * SECOND);
+    }
+    ok(site.line.dials.length > length);
+  });
+}
+
+test("a line that dies during a message that max_bandwidth stretches causes a redial", async (t) => {
+  const site = await Site.start(t, { up: 4000, roundTrip: 100, remote: "max_bandwidth: 4KB" });
+  await site.warmUp();
+  site.publish(1, "t.photo", 500_000);
+  await run(20 * SECOND);
+  site.line.forget();
+  await redial(site);
+});
 
 test("an idle link sends only its keepalives, and a rare message no PING", async (t) => {
   const pings = 'ping_interval: "1h"';
@@ -210,6 +287,31 @@ for (const remote of ["", RECIPE, `${RECIPE}, max_bandwidth: 4KB`]) {
   });
 }
 
+for (const inFlight of [70, 90, 110, 135]) {
+  test(`the spool has its share beside ${inFlight} requests that replace each other`, async (t) => {
+    const site = await Site.start(t, { up: 2000, roundTrip: 100 });
+    const requests = site.atHub.subscribe("job");
+    await site.warmUp();
+    site.publish(3000, "t.a", 1000);
+    for (let i = 0, sent = 0; i < 300; i++) {
+      while (sent - requests.count < inFlight)
+        site.atLeaf.publish("job", site.body(sent++, 1000), "reply");
+      await run(20);
+    }
+    within(site.seen.count / (requests.count + site.seen.count), 0.35, 0.65, "the spool's share");
+  });
+}
+
+test("monitoring counts the live messages that wait for their turn", async (t) => {
+  const site = await Site.start(t, { up: 64, roundTrip: 300 });
+  site.atHub.subscribe("video");
+  await site.warmUp();
+  for (let i = 0; i < 50; i++) site.atLeaf.publish("video", site.body(i, 1000));
+  await run(100);
+  ok(site.remote.link);
+  within(snapshotLink(site.remote.link).pendingBytes, 30_000, 52_000, "the pending bytes");
+});
+
 test("a spooled alarm advances during a flood of unspooled urgent messages", async (t) => {
   const remote = 'urgent: ["alarm.>", "flood"]';
   const site = await Site.start(t, { up: 64, roundTrip: 300, remote });
@@ -266,6 +368,30 @@ slowTest("a wrong password costs under 2 MB a day, and a reload retries at once"
   await site.reload("hub", { hub: users().replace("edge, password: p", "edge, password: wrong") });
   await site.reload("leaf", {});
   await site.connect(10 * SECOND);
+});
+
+test("a load balancer whose hub is down does not count as a refusal", async (t) => {
+  const site = await Site.start(t, { up: 1000, roundTrip: 20 });
+  site.line.isHubDown = true;
+  await run(20 * MINUTE);
+  const { dials } = site.line;
+  equal(site.remote.dialler.wasEverUp, false);
+  within(Math.max(...dials.map((at, i) => at - (dials[i - 1] ?? at))), 0, 32 * SECOND, "the pause");
+});
+
+test("a device that is refused at the leaf limit adds few PINGs to the link of another", async (t) => {
+  const hub = `${users("limits { max_leafnodes: 1 }")}\nping_interval: "24h"`;
+  const options = { up: 1000, roundTrip: 20, hub, login: "edge:p", isNamed: false };
+  const leafnodes = 'ping_interval: "24h"';
+  const site = await Site.start(t, { ...options, leafnodes, remote: "reconnect_max: 10s" });
+  await site.warmUp();
+  const { leaf, remote } = site;
+  const before = remote.wireTraffic.in.wire;
+  await site.startLeaf();
+  await run(20 * MINUTE);
+  equal(remote.flaps, 0);
+  within(remote.wireTraffic.in.wire - before, 1, 500, "the input of the idle link");
+  void leaf.stop();
 });
 
 test("a changed credentials file ends the pause after a refusal", async (t) => {

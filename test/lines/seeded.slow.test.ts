@@ -33,6 +33,8 @@ function optionsOf(seed: number): SiteOptions & { readonly limit: number } {
       maybe('latest: ["state.>"]'),
       `confirm: ${random.pick(["auto", "stream", "hub"])}`,
     ].join("\n"),
+    // A platform without the view needs longer to notice a dead line, so those runs have no breaks.
+    showsSendQueue: seed % 4 !== 1 || up < 9,
   };
 }
 

@@ -22,6 +22,10 @@ const MAX_EXTRA_PATIENCE: Millis = 15_000;
 const MAX_SAMPLE_RISE: Millis = 3000;
 /** A measured rate decays to zero over this time, so that a slower sample replaces it. */
 const RATE_MEMORY: Millis = 10_000;
+/** A message whose progress cannot be seen gets this multiple of the time that its size needs. */
+const SIZE_MARGIN = 2;
+/** A handshake can fit a line's burst allowance or its faster direction, so it proves no more. */
+const UNPROVEN_RATE = 2;
 
 export class LineEstimate {
   /** The smoothed round trip and its variation; 0 before the first sample. */
@@ -34,6 +38,9 @@ export class LineEstimate {
   #ratedAt: Millis = 0;
   /** The rate comes from the TCP handshake, which a proxy may have answered. */
   #isRateGuessed = true;
+  /** The highest rate that `messageTime` assumes, until one sample has `#provingBytes`. */
+  #rateLimit = UNPROVEN_RATE;
+  #provingBytes = STEP_BYTES;
   #dialBackoff = 1;
   #stepBackoff = 1;
 
@@ -53,6 +60,11 @@ export class LineEstimate {
     return bytes / Math.max(this.rate, MIN_RATE);
   }
 
+  /** How long messages of this size may take where neither TCP nor the peer reports progress. */
+  messageTime(bytes: number): Millis {
+    return (SIZE_MARGIN * bytes) / Math.max(Math.min(this.rate, this.#rateLimit), MIN_RATE);
+  }
+
   /** The timeout for a TCP connection, where `base` suits a fast line. */
   dialTime(base: Millis): Millis {
     const time = Math.max(base, this.answerTime) * this.#dialBackoff;
@@ -70,7 +82,10 @@ export class LineEstimate {
     this.#dialBackoff = 1;
     this.progressAt = now;
     const isSameLine = time < 2 * this.roundTrip && time > this.roundTrip / 2;
-    if (!isSameLine) this.roundTrip = this.variation = 0;
+    if (!isSameLine) {
+      this.roundTrip = this.variation = 0;
+      this.#rateLimit = Math.min(this.#rateLimit, UNPROVEN_RATE);
+    }
     this.sample(time);
     if (isSameLine && !this.#isRateGuessed) return;
     this.rate = SYN_BYTES / Math.max(time, 1);
@@ -97,6 +112,16 @@ export class LineEstimate {
     if (kept < 1) this.#ratedAt = now;
     this.#isRateGuessed = false;
     this.progressAt = now;
+    if (bytes < this.#provingBytes) return;
+    this.#rateLimit = Infinity;
+    this.#provingBytes = STEP_BYTES;
+  }
+
+  /** These bytes got no answer in time. The line may only be slow, so a repeat gets more time. */
+  stuck(bytes: number, now: Millis): void {
+    if (bytes < 2 * STEP_BYTES) return;
+    this.#rateLimit = bytes / (now - this.progressAt) / BACKOFF;
+    this.#provingBytes = bytes / 2;
   }
 
   /** The handshake is complete. */
@@ -105,9 +130,8 @@ export class LineEstimate {
   }
 
   /** The next attempt gets more time for the stage that has timed out. */
-  timedOut(stage: "dial" | "handshake" | "link"): void {
+  timedOut(stage: "dial" | "handshake"): void {
     if (stage === "dial") this.#dialBackoff = Math.min(this.#dialBackoff, 16) * BACKOFF;
-    else if (stage === "handshake") this.#stepBackoff = Math.min(this.#stepBackoff, 16) * BACKOFF;
-    else this.rate /= BACKOFF;
+    else this.#stepBackoff = Math.min(this.#stepBackoff, 16) * BACKOFF;
   }
 }

@@ -3,7 +3,14 @@
  * can be long are read from the engine, so that a scrape builds no JSON per connection.
  */
 import { DistinctLabels, isMetricName } from "../../core/bytes/prometheus.ts";
-import { each, KIND_CLIENT, KIND_LEAF, type Link, type Task } from "../../core/index.ts";
+import {
+  each,
+  KIND_CLIENT,
+  KIND_LEAF,
+  type Link,
+  type Task,
+  waitingFor,
+} from "../../core/index.ts";
 import { snapshotLink } from "../connection-snapshot.ts";
 import { accountStat } from "../endpoints/accountz.ts";
 import { gatewaySubscriptions } from "../endpoints/gatewayz.ts";
@@ -71,7 +78,7 @@ export function* connectionMetrics(scrape: Scrape): Task {
   yield* each(scrape.state.engine.links, (link) => {
     if (link.kind === KIND_LEAF ? !link.isRegistered : link.kind !== KIND_CLIENT) return;
     gauges.total++;
-    gauges.pending_bytes += link.queued + link.out.bytes;
+    gauges.pending_bytes += waitingFor(link);
     gauges.subscriptions += link.subs?.size ?? 0;
     counters.in_msgs += link.inMsgs;
     counters.out_msgs += link.outMsgs;
@@ -165,7 +172,7 @@ export function* gatewayMetrics(scrape: Scrape): Task {
       conn_uptime_seconds: Math.max(0, Math.floor(seconds(now - link.opened))),
       conn_idle_seconds: Math.max(0, Math.floor(seconds(now - link.lastActivity))),
       conn_rtt: seconds(link.rtt),
-      conn_pending_bytes: link.queued + link.out.bytes,
+      conn_pending_bytes: waitingFor(link),
       conn_in_msgs: link.inMsgs,
       conn_out_msgs: link.outMsgs,
       conn_in_bytes: link.inBytes,

@@ -11,20 +11,32 @@ const CUT_OFF = /^(EOF|Client Closed|Read Error|Write Error|tls: first record do
 const HANDLED = /maximum payload|authentication expired/i;
 
 export interface Ending {
-  /** `timeout`: this server gave up on the handshake. `loss`: a link that worked has ended. */
-  readonly kind: "timeout" | "refusal" | "loss";
+  /**
+   * `timeout`: this server gave up on the handshake. `unreachable`: the connection ended before any
+   * input, as at a load balancer whose hub is down. `loss`: a link that worked has ended.
+   */
+  readonly kind: "timeout" | "unreachable" | "refusal" | "loss";
   readonly error: string;
 }
 
-export function endingOf(link: Link, error: string, wasUp: boolean, now: Millis): Ending {
-  const age = now - link.opened;
-  if (wasUp) {
-    const isRefused = age < REFUSAL_TIME && Boolean(link.leaf?.lastError) && !HANDLED.test(error);
+interface Attempt {
+  readonly error: string;
+  /** When the link came up; null if it did not. */
+  readonly upSince: Millis | null;
+  readonly hasInput: boolean;
+}
+
+export function endingOf(link: Link, { error, upSince, hasInput }: Attempt, now: Millis): Ending {
+  if (upSince !== null) {
+    const isEarly = now - upSince < REFUSAL_TIME + (link.paced?.line.answerTime ?? 0);
+    const isRefused = isEarly && Boolean(link.leaf?.lastError) && !HANDLED.test(error);
     return { kind: isRefused ? "refusal" : "loss", error };
   }
   if (link.leaf?.hasTimedOut === true || /handshake timeout|i\/o timeout/.test(error))
     return { kind: "timeout", error };
-  if (age < MIN_HUB_TIMEOUT || !CUT_OFF.test(error)) return { kind: "refusal", error };
+  const kind = hasInput ? "refusal" : "unreachable";
+  const age = now - link.opened;
+  if (age < MIN_HUB_TIMEOUT || !CUT_OFF.test(error)) return { kind, error };
   const time = formatDuration(100 * Math.round(age / 100));
-  return { kind: "refusal", error: `${error}: the hub ended the handshake after ${time}` };
+  return { kind, error: `${error}: the hub ended the handshake after ${time}` };
 }

@@ -311,7 +311,9 @@ export class Remote {
     if (rejection)
       this.#host.log("error", link.label, `TLS leafnode handshake error: ${rejection}`);
     const said = stated || rejection || (link.shutdown.reason ?? "");
-    const { error, kind } = endingOf(link, said, this.state === "up", this.#host.engine.now);
+    const upSince = this.state === "up" ? this.since : null;
+    const attempt = { error: said, upSince, hasInput: wire.in.wire > 0 };
+    const { error, kind } = endingOf(link, attempt, this.#host.engine.now);
     this.#handshake = null;
     if (kind === "timeout") this.line.timedOut("handshake");
     if (kind === "loss") this.#refusals.reset();

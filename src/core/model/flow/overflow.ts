@@ -24,7 +24,8 @@ export class Overflow {
   }
 
   relayed(bytes: number): void {
-    if (this.frames.bytes > 0) this.#credit -= bytes;
+    // The relay owes nothing for what it sends while no live message waits.
+    this.#credit = this.frames.bytes > 0 ? this.#credit - bytes : 0;
   }
 
   /** Moves whole frames of about `room` bytes to the queue. Returns whether there were any. */
@@ -33,7 +34,7 @@ export class Overflow {
     const bytes = room > 0 && frames.bytes > 0 ? frames.moveTo(queue, room, new FrameWalk()) : 0;
     frames.settle();
     // The relay has had its turn. Credit that it did not use is not saved up.
-    if (bytes > 0) this.#credit = frames.bytes === 0 ? 0 : Math.min(this.#credit, 0) + bytes;
+    if (bytes > 0) this.#credit = Math.min(this.#credit, 0) + bytes;
     return bytes > 0;
   }
 }

@@ -11,6 +11,9 @@ import type { Link } from "../link/link.ts";
 import { Outbox } from "./outbox.ts";
 import type { Shaper } from "./shaper.ts";
 
+/** A proxy accepts small writes even if its line is dead, so only more than this is progress. */
+const PROXY_STEP_BYTES = 2048;
+
 export class PacedOutput {
   /** Bytes of control lines that were handed to the transport while it still held others. */
   forcedControl = 0;
@@ -21,6 +24,8 @@ export class PacedOutput {
   receivedAtPing = 0;
   /** When messages were last passed to the transport. */
   sentAt: Millis = 0;
+  /** The earliest time of the next PING that checks the link on behalf of a refused one. */
+  nextCheckAt: Millis = Number.NEGATIVE_INFINITY;
   /** The live messages that wait for the ordinary and the urgent queue, once any have had to. */
   overflows: readonly [Overflow, Overflow] | null = null;
   /** Set while the link has `urgent`, `linger` or `max_bandwidth`. It then writes all output. */
@@ -94,15 +99,15 @@ export class PacedOutput {
   observeSendQueue(now: Millis): SendQueueReport | null {
     const report = this.meter?.sendQueue?.() ?? null;
     if (report === null) return null;
-    if (report.acknowledged <= this.#acknowledged) return report;
-    this.line.progressAt = now;
+    const step = report.acknowledged - this.#acknowledged;
+    if (step > (report.isLocal ? PROXY_STEP_BYTES : 0)) this.line.progressAt = now;
     this.#acknowledged = report.acknowledged;
     return report;
   }
 
   /** Call it after writing, and after recording the PING of that write. */
-  wrote(): void {
-    if (this.meter !== null) this.window.wrote(this.meter.written);
+  wrote(now: Millis): void {
+    if (this.meter !== null) this.window.wrote(this.meter.written, now);
   }
 
   /** Excludes a pause in reading from the measurements of the link's speed. */

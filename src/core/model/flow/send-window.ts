@@ -79,6 +79,8 @@ interface Probe {
   wireOffset: number;
   /** How many of those were acknowledged when the PING was sent. */
   readonly wireAcknowledged: number;
+  /** When the other bytes began to be written. A full socket or a bandwidth limit delays the PING. */
+  writtenSince: Millis;
   /** The total bytes received when the PING was sent. */
   readonly received: number;
   /** The position in the link's outbox up to which output went before this PING. */
@@ -126,6 +128,8 @@ export class SendWindow {
   #remeasureBackoff = 1;
   #wireSent = 0;
   #wireAcknowledged = 0;
+  /** Hardly any of the unacknowledged bytes were written before this time. */
+  #writtenSince: Millis = 0;
   /** The window's bytes for each byte on the wire. */
   #compression = 1;
 
@@ -160,10 +164,13 @@ export class SendWindow {
   }
 
   /** Records the total bytes on the wire after a write. */
-  wrote(total: number): void {
+  wrote(total: number, now: Millis): void {
+    if (this.#wireSent - this.#wireAcknowledged < PROBE_BYTES) this.#writtenSince = now;
     this.#wireSent = total;
     const newest = this.#probes.at(-1);
-    if (newest?.wireOffset === -1) newest.wireOffset = total;
+    if (newest?.wireOffset !== -1) return;
+    newest.wireOffset = total;
+    newest.writtenSince = this.#writtenSince;
   }
 
   keepShort(isShort: boolean): void {
@@ -226,6 +233,7 @@ export class SendWindow {
       part,
       wireOffset: -1,
       wireAcknowledged: this.#wireAcknowledged,
+      writtenSince: now,
       received,
       position,
       urgentPosition,
@@ -289,7 +297,8 @@ export class SendWindow {
     const wireBytes =
       probe.wireOffset < 0 ? probe.flight : probe.wireOffset - probe.wireAcknowledged;
     this.#wireAcknowledged = Math.max(this.#wireAcknowledged, probe.wireOffset);
-    this.line.delivered(wireBytes, time, now);
+    this.#writtenSince = Math.max(this.#writtenSince, probe.at);
+    this.line.delivered(wireBytes, now - probe.writtenSince, now);
     if (probe.flight >= PROBE_BYTES)
       this.#compression = clamp(probe.flight / wireBytes, 1, MAX_COMPRESSION);
     this.#leastDelay = Math.min(this.#leastDelay, time);

@@ -13,7 +13,8 @@
  *   does.
  *
  * Messages keep their order. Output is split only between frames, so a frame larger than the window
- * goes out whole. `queue-share.ts` divides the outbox between live messages and a spool. A link with `urgent`, `linger` or `max_bandwidth` is written by `shaping/`.
+ * goes out whole. `queue-share.ts` divides the outbox between live messages and a spool. A link
+ * with `urgent`, `linger` or `max_bandwidth` is written by `shaping/`.
  */
 import { Slab } from "../../bytes/buffer-pool.ts";
 import type { Outlet } from "../../contract/contract.ts";
@@ -26,7 +27,7 @@ import { failed } from "../failure.ts";
 import type { OutputHost } from "../host.ts";
 import { easePressure, waitingFor } from "./leaf-backpressure.ts";
 import { admitLive } from "./queue-share.ts";
-import { messagesSent } from "../schedule/line-watch.ts";
+import { watchMessages } from "../schedule/line-watch.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import { watchWrite, writeBegan, writeEnded } from "./write-deadline.ts";
 
@@ -195,8 +196,9 @@ function flushLink(engine: OutputHost, link: Link): void {
     if (paced.shaper === null) flushPaced(engine, link, paced);
     else paced.shaper.flush();
     // A PONG is in the outbox too, but answering a keepalive must not start the watch.
-    if (paced.handedOver + paced.urgentHandedOver > before + PONG_BYTES)
-      messagesSent(engine, link, paced);
+    const hasSent = paced.handedOver + paced.urgentHandedOver > before + PONG_BYTES;
+    if (hasSent || (paced.isHeld && paced.window.unanswered > 0))
+      watchMessages(engine, link, paced);
     if (!paced.isHeld && link.queued === 0) paced.largeFrame = 0;
     if (paced.isDropping) easePressure(engine, link, paced);
     stalls.relieved(link);
@@ -239,7 +241,7 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   const left = output.waiting(link);
   output.isHeld = left > 0;
   ping(engine, link, output, left > 0 && link.queued === 0);
-  output.wrote();
+  output.wrote(engine.now);
   watchWrite(engine, link, output.isHeld);
 }
 
@@ -267,7 +269,7 @@ function handOverParts(engine: OutputHost, link: Link, output: PacedOutput, room
   while (left > 0 && link.queued === 0 && output.sendable(link) > 0) {
     handOverSome(engine, link, output, Math.min(left, window.part));
     ping(engine, link, output, false);
-    output.wrote();
+    output.wrote(engine.now);
     left = window.bytes - window.inFlight;
   }
   link.out.settle();

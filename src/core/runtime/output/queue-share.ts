@@ -5,6 +5,7 @@
 import type { Outbox } from "../../model/flow/outbox.ts";
 import { Overflow } from "../../model/flow/overflow.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
+import type { SendWindow } from "../../model/flow/send-window.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
 import { pendingLimit } from "./leaf-backpressure.ts";
@@ -30,8 +31,8 @@ export function sharedQueue(engine: OutputHost, link: Link, queue: Outbox, lengt
     return queue;
   }
   if (overflow !== null && overflow.frames.bytes > 0) return overflow.frames;
-  if (link.leaf?.relay === null || queue.bytes < (output.shaper?.queueBytes ?? output.window.bytes))
-    return queue;
+  if (link.leaf?.relay === null) return queue;
+  if (queue.bytes < (output.shaper?.queueBytes ?? queueBytes(output.window))) return queue;
   output.overflows ??= [new Overflow(engine.output.pool), new Overflow(engine.output.pool)];
   return (output.overflow(isUrgent) as Overflow).frames;
 }
@@ -47,9 +48,12 @@ export function admitLive(engine: OutputHost, link: Link, output: PacedOutput, a
 
 function roomIn(engine: OutputHost, link: Link, output: PacedOutput, isUrgent: boolean): number {
   if (output.shaper !== null) return output.shaper.room(isUrgent);
-  const { bytes, inFlight } = output.window;
-  // A little more than the window takes makes it grow.
-  const extra = Math.min(bytes / 4, MAX_WAITING_BYTES, pendingLimit(engine, link) / 2);
-  const room = Math.ceil(Math.max(0, bytes - inFlight) + extra);
-  return Math.min(room, MAX_BATCH_BYTES) - link.queued - output.sendable(link);
+  const size = queueBytes(output.window, pendingLimit(engine, link) / 2);
+  return size - link.queued - output.sendable(link);
+}
+
+/** The queue size of a link without a shaper. A little more than the window takes makes it grow. */
+function queueBytes({ bytes, inFlight }: SendWindow, maxExtra = Infinity): number {
+  const extra = Math.min(bytes / 4, MAX_WAITING_BYTES, maxExtra);
+  return Math.min(Math.ceil(Math.max(0, bytes - inFlight) + extra), MAX_BATCH_BYTES);
 }

@@ -6,6 +6,7 @@
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
 import { isOutputStuck } from "../schedule/line-watch.ts";
+import { waitingFor } from "./leaf-backpressure.ts";
 import { formatDuration } from "../../bytes/time.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -111,7 +112,7 @@ function report(engine: OutputHost, link: Link, writeDeadline: Millis): void {
 
 function amount(link: Link): string {
   const chunks = link.out.chunks + (link.queued > 0 ? 1 : 0);
-  return `${chunks} chunks of ${link.queued + link.out.bytes} total bytes.`;
+  return `${chunks} chunks of ${waitingFor(link)} total bytes.`;
 }
 
 function progressOf(engine: OutputHost, link: Link): number {

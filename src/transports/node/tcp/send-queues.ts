@@ -59,10 +59,8 @@ export function reportOn(
   checkSoon();
   const report = reports.get(queue);
   if (report === undefined) return null;
-  // A process on this machine may be a proxy, whose acknowledgement proves nothing.
-  const isLocal = isLoopback(queue.remoteHost);
-  const isDelivered = !isLocal && queue.queued === 0 && report.acknowledged === queue.taken;
-  return { ...report, isDelivered };
+  const isDelivered = queue.queued === 0 && report.acknowledged === queue.taken;
+  return { ...report, isDelivered, isLocal: isLoopback(queue.remoteHost) };
 }
 
 function checkSoon(): void {

@@ -367,7 +367,7 @@ export class LinkShaper implements Shaper {
     this.#write(Infinity);
     if (!hasPing) return true;
     output.pinged(engine.now, link, 0);
-    output.wrote();
+    output.wrote(engine.now);
     this.#hasUnprobed = false;
     if (this.#queues.isEmpty) this.#wantsConfirmation = false;
     if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
@@ -400,6 +400,6 @@ export class LinkShaper implements Shaper {
     const rate = Math.min(this.#bandwidth / SECOND, isUnchecked ? window.pace : Infinity);
     this.#freeAt = Math.max(this.#freeAt, now - SAVED_TIME) + onWire / rate;
     window.sent(onWire);
-    this.#output.wrote();
+    this.#output.wrote(now);
   }
 }
