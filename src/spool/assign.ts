@@ -17,9 +17,12 @@ const sameLink: Rule = (a, b) => (samePeers(a, b) || sharePeer(a, b)) && a.login
 export const isSameLink: Rule = (a, b) =>
   a.kind === b.kind && a.account === b.account && sameLink(a, b);
 
+/** Frond 0.1 kept a no-break space next to an unquoted `server_name`, and stored it with the spool. */
+export const isSameName = (a: string, b: string): boolean => a.trim() === b.trim();
+
 /** Whether both have the same `server_name`, or else the same configuration file. */
 export const isSameServer: Rule = (a, b) =>
-  (a.server !== "" && a.server === b.server) || (a.config !== "" && a.config === b.config);
+  (a.server !== "" && isSameName(a.server, b.server)) || (a.config !== "" && a.config === b.config);
 
 /** A program without a name or a file. At the same hub, a new login is probably a renewed one. */
 const isSameProgram: Rule = (a, b) =>

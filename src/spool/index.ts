@@ -1,5 +1,5 @@
 /** Store and forward for one link: a durable queue, and the sender that empties it. */
-export { assign, isSameLink, isSameServer } from "./assign.ts";
+export { assign, isSameLink, isSameName, isSameServer } from "./assign.ts";
 export {
   createOwner,
   deviceFolderName,

@@ -5,6 +5,7 @@ import {
   createOwner,
   deviceFolderName,
   type FolderEntry,
+  isSameName,
   isSameServer,
   newFolderName,
   PURGE_FILE,
@@ -277,7 +278,7 @@ export class SpoolStore {
 
   #refuseForeign(disk: LockedDisk, owned: readonly Omit<Unused, "disk">[], server: string): void {
     for (const { folder, owner } of owned) {
-      if (owner.server === "" || owner.server === server) continue;
+      if (owner.server === "" || isSameName(owner.server, server)) continue;
       // A clone of a device image has the empty spools of its original.
       const { count } = readSnapshot(this.#host, disk, folder);
       if (count === 0) continue;

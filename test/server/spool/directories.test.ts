@@ -104,3 +104,14 @@ test("a renamed clone starts if its spool is empty, and only then", async (t) =>
   await rejects(run(t, { name: "third" }), /another server, "clone", and holds 2 messages/);
   equal((await run(t, { name: "clone" })).msgs, 2);
 });
+
+test("a backlog that Frond 0.1 stored under a name with a no-break space is still found", async (t) => {
+  enterHome(t);
+  const { path } = await run(t, { name: '"site\u00a0"', count: 3 });
+  deepEqual(await run(t, { name: "site\u00a0" }), { msgs: 3, path, warnings: [] });
+  // Without the configuration file, only the name says that the hub has moved.
+  await run(t, { name: '"site\u00a0"' });
+  const remotes = [{ url: "nats://127.0.0.1:2", disabled: true, spool: { subjects: ["t.>"] } }];
+  const { server } = await start(t, { serverName: "site", leafnodes: { remotes } });
+  equal(spoolOf(server).msgs, 3);
+});
