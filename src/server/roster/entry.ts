@@ -75,10 +75,6 @@ const dateOf = (date: number | null = null): number | null =>
 /** The proven name of a link's user. A token is a shared secret, and so names nobody. */
 const loginOf = (link: Link): string => authenticatedName(link) || provenUser(link);
 
-/** A leaf node that only reads its permissions opens a second link with this server ID. */
-export const isPermissionCheck = ({ leaf }: Link): boolean =>
-  leaf?.remoteId.endsWith("-check") === true;
-
 /**
  * The name under which the roster lists an incoming link, or "" if it has no stable one. A server
  * without a `server_name` sends its ID, which changes at each start, so its login names it. That

@@ -4,7 +4,8 @@
  */
 import { detached, type Link, type Millis } from "../../core/index.ts";
 import { isOnline, LEFT_MEMBER, type RosterView } from "../../monitoring/index.ts";
-import { deviceName, isPermissionCheck, RosterEntry } from "./entry.ts";
+import { isPermissionCheck } from "../spool/leaf-entries.ts";
+import { deviceName, RosterEntry } from "./entry.ts";
 
 /** The limit for all accounts together, unless that of one account is higher. */
 const MAX_TOTAL_BYTES = 128 * 2 ** 20;
