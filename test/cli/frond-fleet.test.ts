@@ -9,6 +9,7 @@ import { hasProblem, renderLinks } from "../../src/cli/frond/commands/links/tabl
 import { until } from "../server/peers.ts";
 import { get, LEAFNODES, logIn, startHub, states, visit } from "../server/roster/devices.ts";
 import { isMesh, member } from "../server/routes/members.ts";
+import { Hub } from "../server/spool/fleet.ts";
 import { slowTest } from "../support/slow.ts";
 import { Desk } from "./frond-helpers.ts";
 
@@ -107,4 +108,15 @@ slowTest("access to the files forgets a device, whether the hub runs or not", as
   );
   match((await desk.run(["fleet", "forget", "a", "-c", "hub.conf"])).err, /no device is named "a"/);
   deepEqual(await states((await startHub(t, { storeDir })).server), ["c offline"]);
+});
+
+slowTest("access to the files deletes a spool that belongs to no listed device", async (t) => {
+  const hub = await Hub.start(t);
+  for (const user of ["a", "b"]) await (await hub.logIn(user, { name: "pump" })).leave();
+  const desk = new Desk(t);
+  const forget = (name: string) => desk.run(["fleet", "forget", name, "--store-dir", hub.storeDir]);
+  match((await forget("b")).err, /no device is named "b"/);
+  equal((await forget("a")).code, 0);
+  await until("the removal", () => hub.server.spools.length === 1);
+  deepEqual(hub.waiting, { "user b": 0 });
 });

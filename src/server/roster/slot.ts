@@ -116,6 +116,7 @@ export class RosterSlot extends FeatureSlot {
 
   async #forget(name: string, account: string): Promise<Forgotten> {
     await this.#asked();
+    if (this.roster.named(name, account).length === 0) return this.#forgetLogin(name, account);
     // The spool goes first. After a crash in between, the device can still be forgotten.
     let discarded = 0;
     for (const entry of this.roster.named(name, account))
@@ -136,10 +137,34 @@ export class RosterSlot extends FeatureSlot {
   /** Deletes the spool that a template has made for an offline device, unless others share the login. */
   async #deleteSpool(entry: RosterEntry): Promise<number> {
     const { account, login } = entry;
-    if (isOnline(entry) || this.isStopped) return 0;
-    for (const other of this.roster.devices())
-      if (other !== entry && other.account === account && other.login === login) return 0;
+    if (isOnline(entry) || this.isStopped || this.#isListed(account, login, entry)) return 0;
     return this.#server.spools.forget(account, login);
+  }
+
+  /**
+   * Deletes the template's spool of a login that no listed device has. Its device may be transient,
+   * evicted or have a new login, and the spool would otherwise count toward `max_devices` forever.
+   */
+  async #forgetLogin(login: string, account: string): Promise<Forgotten> {
+    const { spools } = this.#server;
+    const found = (spools.service?.active ?? []).filter(
+      (one) =>
+        one.wanted.template !== null &&
+        one.wanted.leaf?.user === login &&
+        ["", one.account].includes(account) &&
+        !this.#isListed(one.account, login),
+    );
+    let discarded = 0;
+    for (const one of found) discarded += await spools.forget(one.account, login);
+    if (this.isStopped) throw new Error("the server is stopping");
+    const online = found.filter(({ isActive }) => isActive).length;
+    return { forgotten: found.length - online, online, discarded };
+  }
+
+  #isListed(account: string, login: string, except?: RosterEntry): boolean {
+    for (const other of this.roster.devices())
+      if (other !== except && other.account === account && other.login === login) return true;
+    return false;
   }
 
   /** Only hubs serve the roster, so that a request to all servers does not reach each device. */

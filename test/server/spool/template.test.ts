@@ -157,6 +157,18 @@ test("forgetting a device keeps the spool of its replacement and of an explicit 
   deepEqual(hub.waiting, { "user a": 1, "user b": 1 });
 });
 
+test("the spool of a login that no listed device has is forgotten by that login", async (t) => {
+  const hub = await Hub.start(t);
+  for (const user of ["a", "b"]) await (await hub.logIn(user, { name: "pump" })).leave();
+  for (const user of ["a", "b"]) await hub.command(user, "1");
+  const { roster } = hub.server.inner;
+  deepEqual(await roster.forget("b", ""), { forgotten: 0, online: 0, discarded: 0 });
+  deepEqual(await roster.forget("a", "other"), { forgotten: 0, online: 0, discarded: 0 });
+  deepEqual(await roster.forget("a", ""), { forgotten: 1, online: 0, discarded: 1 });
+  await hub.restart();
+  deepEqual(hub.waiting, { "user b": 1 });
+});
+
 test("a request that waits for the hub's start deletes the spool too", async (t) => {
   const hub = await Hub.start(t);
   await hub.visit("a", "b");
@@ -195,6 +207,16 @@ test("of two links with one login, the older gets the spool when the newer close
   await hub.command("a", "1");
   deepEqual(await older.bodies(1), ["1"]);
   await until("the confirmation", () => hub.spool("a").msgs === 0);
+});
+
+test("a link that only checks its permissions leaves the spool to the device's link", async (t) => {
+  const hub = await Hub.start(t);
+  await hub.logIn("a");
+  const linked = hub.server.inner.spools.service?.active[0];
+  const id = linked?.link?.leaf?.remoteId;
+  ok(id !== undefined);
+  await hub.logIn("a", { server_id: `${id}-check`, name: `${id}-check` });
+  equal(linked?.link?.leaf?.remoteId, id);
 });
 
 test("a JWT's name selects the spool within its account, also with a renewed key", async (t) => {

@@ -2,12 +2,14 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { loadConfig } from "../../../../config/index.ts";
+import { isSpoolTemplate, loadConfig, spoolDirectory } from "../../../../config/index.ts";
 import { messageOf } from "../../../../core/index.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { writeRequest } from "../../../../server/node/roster-folder.ts";
+import type { RosterEntry } from "../../../../server/roster/entry.ts";
 import { type Forgotten, rosterPath } from "../../../../server/roster/slot.ts";
 import { RosterStore } from "../../../../server/roster/store.ts";
+import { deviceFolderName, readFolders } from "../../../../spool/index.ts";
 import type { StorageHost } from "../../../../storage/index.ts";
 import type { Target } from "../../client/connect.ts";
 import { askAll, hasLogin } from "../../client/reports.ts";
@@ -40,7 +42,7 @@ export interface ForgetFlags {
 /** Returns the line to print. */
 export async function forgetDevice(to: Target, name: string, flags: ForgetFlags): Promise<string> {
   const { config, storeDir, account = "" } = flags;
-  if (storeDir !== undefined) return inFiles(storeDir, name, account);
+  if (storeDir !== undefined) return inFiles(storeDir, [resolve(storeDir, "spool")], name, account);
   if (config === undefined) return onSystemAccount(to, name, account);
   const { options } = loadConfig(nodeHost(), config);
   const { server, user, token, creds, nkey, jwt } = to.globals;
@@ -48,7 +50,9 @@ export async function forgetDevice(to: Target, name: string, flags: ForgetFlags)
     const url = server ?? `nats://${reachable(options.host, options.port)}`;
     return onSystemAccount({ ...to, settings: { ...to.settings, url } }, name, account);
   }
-  if (options.storeDir !== null) return inFiles(options.storeDir, name, account);
+  const templates = options.leafnodes.spools.filter(isSpoolTemplate);
+  const spoolDirs = templates.map((one) => spoolDirectory(one, options.storeDir));
+  if (options.storeDir !== null) return inFiles(options.storeDir, spoolDirs, name, account);
   throw new CliError(`${config} has no store_dir: log in as a user of the system account`);
 }
 
@@ -71,14 +75,39 @@ async function onSystemAccount(to: Target, name: string, account: string): Promi
   return `Forgot ${name}${discarded > 0 ? ` and discarded ${discarded} waiting messages` : ""}`;
 }
 
-async function inFiles(storeDir: string, name: string, account: string): Promise<string> {
+/** The accounts in which a template has made a spool for this login. */
+function accountsWithSpool(spoolDirs: readonly string[], login: string): string[] {
+  return spoolDirs
+    .flatMap((dir) => (existsSync(dir) ? readUnlocked(resolve(dir), readFolders) : []))
+    .flatMap(({ folder, owner }) =>
+      owner?.peers[0] === `user ${login}` && folder === deviceFolderName(owner)
+        ? owner.account
+        : [],
+    );
+}
+
+async function inFiles(
+  storeDir: string,
+  spoolDirs: readonly string[],
+  name: string,
+  account: string,
+): Promise<string> {
   const path = resolve(rosterPath(storeDir));
   if (!existsSync(path)) throw new CliError(`there is no roster in ${path}, or no access to it`);
+  const entries = (): RosterEntry[] =>
+    readUnlocked(path, (disk) => [...new RosterStore(disk, READER_HOST).read()]);
   const isListed = (): boolean =>
-    readUnlocked(path, (disk) => [...new RosterStore(disk, READER_HOST).read()]).some(
+    entries().some(
       (entry) => entry.name === name && ["", entry.account, entry.accountName].includes(account),
     );
-  if (!isListed()) throw unknown(name);
+  const hasOnlySpool = (): boolean =>
+    accountsWithSpool(spoolDirs, name).some(
+      (own) =>
+        ["", own].includes(account) &&
+        !entries().some((entry) => entry.account === own && entry.login === name),
+    );
+  const isKnown = isListed() ? isListed : hasOnlySpool;
+  if (!isKnown()) throw unknown(name);
   let request: string;
   try {
     request = writeRequest(path, name, account);
@@ -89,6 +118,6 @@ async function inFiles(storeDir: string, name: string, account: string): Promise
     if (performance.now() > end) return `The hub will forget ${name} when it runs again`;
     await sleep(POLL_INTERVAL);
   }
-  if (isListed()) throw online(name);
+  if (isKnown()) throw online(name);
   return `Forgot ${name}`;
 }
