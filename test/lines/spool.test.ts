@@ -67,6 +67,41 @@ test("a subscription limit that leaves no inbox is named, and the spool recovers
   equal(await site.stored(), 3);
 });
 
+test("auto asks for acknowledgements again when the subscription limit leaves room", async (t) => {
+  const hub = users("limits { max_subs: 10 }");
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p" });
+  for (let i = 0; i < 10; i++) site.atLeaf.subscribe(`other.${i}`);
+  for (let i = 0; i < 60; i++) {
+    if (i === 20) for (let sid = 0; sid < 10; sid++) site.atLeaf.unsubscribe(sid);
+    site.publish();
+    await run(2 * SECOND);
+  }
+  deepEqual([await site.stored(), site.spool.msgs, site.seen.repeats], [60, 0, 0]);
+  atMost(site.spool.confirmed?.hub ?? Infinity, 45, "messages that only the hub confirmed");
+});
+
+test("a message that fits the account's payload limit only without its ID is stored", async (t) => {
+  const hub = users("limits { max_payload: 4000 }");
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p" });
+  for (const size of [9000, 4001, 4000, 3960, 100]) site.publish(1, "t.report", size);
+  await site.drain(MINUTE, 2);
+  equal(await site.stored(), 3);
+});
+
+test("a full stream is probed after lookups have used up the budget", async (t) => {
+  const site = await Site.start(t, { ...LINE, stream: { ...FULL, subjects: ["t.a"] } });
+  for (let i = 0; i < 100; i++) {
+    const stream = { name: `S${i}`, subjects: [`t.site${i}.>`], storage: "memory" };
+    await site.atHub.api(`STREAM.CREATE.S${i}`, stream);
+    site.publish(1, `t.site${i}.a`);
+    await site.drain(MINUTE);
+  }
+  site.publish(3);
+  await site.drain(MINUTE, 2);
+  await site.updateStream({ subjects: ["t.a"] });
+  await site.drain(5 * MINUTE);
+});
+
 test("a lifted denial is noticed at the account's leaf limit, in a pause of live traffic", async (t) => {
   const allowed = users("limits { max_leafnodes: 1 }");
   const denied = allowed.replace("edge,", 'edge, permissions { publish { deny: "t.secret" } },');

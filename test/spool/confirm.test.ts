@@ -415,7 +415,7 @@ test("a message that waited for its size is not confirmed with the ones that pas
   const [h, hub] = site(0);
   hub.setLeader(false);
   hub.subscribe("t.>");
-  h.publish("t.large", "x".repeat(8000));
+  h.publish("t.large", "x".repeat(8500));
   hub.connect();
   hub.run(500);
   hub.line?.hub.payloadExceeded(false);

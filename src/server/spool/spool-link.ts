@@ -33,6 +33,9 @@ const MIN_PAYLOAD_FOR_ACKS = 512;
 const MIN_PAYLOAD_FOR_REQUESTS = 16 * 1024;
 const MAX_REQUEST_BYTES = 256;
 const INBOX_WAIT: Millis = 1000;
+/** With `confirm: auto`, a refused inbox is tried again at doubling intervals. */
+const MIN_INBOX_RETRY: Millis = 10_000;
+const MAX_INBOX_RETRY: Millis = 300_000;
 const [ZERO, NINE, LOWER_Q, LOWER_R] = [48, 57, 113, 114];
 const NO_INBOX = 'no acknowledgement could return, because the link may not receive "_INBOX.>"';
 const AT_LIMIT = "gets no acknowledgements: the link has reached its subscription limit";
@@ -69,6 +72,8 @@ export class SpoolLink implements HubLink {
   readonly #logged = new Set<string>();
   #inbox: Inbox | null = null;
   #inboxState: "unused" | "announced" | "working" | "refused" = "unused";
+  #inboxRetryAt: Millis = 0;
+  #inboxRetryDelay = MIN_INBOX_RETRY;
   /** The ID of the last request, until an answer to it arrives. */
   #unanswered = 0;
   #sendFilter: SubjectFilter | null = null;
@@ -249,6 +254,10 @@ export class SpoolLink implements HubLink {
       spool.hub?.rulesChanged();
       spool.review("rules");
     }
+    if (this.#inboxState === "refused" && !this.hasInbox && engine.now >= this.#inboxRetryAt) {
+      this.#announceInbox(false);
+      this.#inboxState = "unused";
+    }
     spool.run();
     // A spool with messages runs twice a second, so this needs no timer.
     const remote = this.denials.isEmpty ? undefined : server.remotes.of(link);
@@ -290,7 +299,9 @@ export class SpoolLink implements HubLink {
     spool.hub?.requests.timeout(INBOX_WAIT, () => {
       if (this.#inboxState === "working" || !/maximum subscr/i.test(this.leaf.lastError)) return;
       this.#inboxState = "refused";
-      this.log("warn", AT_LIMIT);
+      this.#inboxRetryAt = this.engine.now + this.#inboxRetryDelay;
+      this.#inboxRetryDelay = Math.min(2 * this.#inboxRetryDelay, MAX_INBOX_RETRY);
+      if (this.isNews(AT_LIMIT)) this.log("warn", AT_LIMIT);
       spool.review("decided");
     });
   }

@@ -12,6 +12,8 @@ const EARNED_PART = 0.1;
 const MAX_BALANCE = 1024 * 1024;
 /** Probes leave this much, so that a lasting refusal cannot stop the lookups of other subjects. */
 const RESERVE = 32 * 1024;
+/** A probe that has waited this long may overdraw the balance, so that lookups cannot stop probes. */
+const MAX_PROBE_WAIT: Millis = 240_000;
 /** A message may be larger than the balance ever gets, so retries may run up this debt. */
 const CREDIT = 256 * 1024;
 /** A handshake with TLS and a credentials file, with its packet headers. */
@@ -26,6 +28,7 @@ export class Budget {
   /** Spent bytes that the link has yet to report as output. They earn nothing. */
   #unearned = 0;
   #updatedAt: Millis;
+  #probedAt: Millis = -Infinity;
 
   constructor(now: Millis) {
     this.#updatedAt = now;
@@ -35,7 +38,8 @@ export class Budget {
     return this.#balance > 0;
   }
 
-  get allowsProbe(): boolean {
+  /** Whether a request that is not urgent may go. */
+  get exceedsReserve(): boolean {
     return this.#balance > RESERVE;
   }
 
@@ -46,6 +50,14 @@ export class Budget {
 
   get allowsReconnect(): boolean {
     return this.hasNoDebt || this.covers(RECONNECT_BYTES);
+  }
+
+  /** Returns true if a probe may go now. */
+  takeProbe(): boolean {
+    const isOverdue = this.#updatedAt - this.#probedAt >= MAX_PROBE_WAIT;
+    if (this.#balance <= (isOverdue ? -RESERVE : RESERVE)) return false;
+    this.#probedAt = this.#updatedAt;
+    return true;
   }
 
   /** A retry with a sign of success has more credit, so that those without one cannot block it. */

@@ -158,8 +158,7 @@ export class Hub implements LookupOwner {
   judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
     const { ids, payload } = this.#memory;
     let record = ids.apply(stored);
-    const isOver = record.size > payload.allowed;
-    if (isOver && record.addedBytes > 0 && record.size - record.addedBytes <= payload.fits)
+    if (record.size > payload.allowed && payload.mayFitWithout(record.size, record.addedBytes))
       record = record.withoutId();
     const verdict = peer.judge((this.#judged = record));
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
@@ -226,7 +225,7 @@ export class Hub implements LookupOwner {
   probe({ stream, code }: Refusal, subject: Latin1, done: (finding: Finding) => void): boolean {
     const { api } = this;
     if (!api.isPermitted || api.state === "silent") done(UNKNOWN);
-    else if (!this.budget.allowsProbe) return false;
+    else if (!this.budget.takeProbe()) return false;
     else if (stream === undefined) api.find(subject, done);
     else {
       api.describe(stream, subject, (finding) => {

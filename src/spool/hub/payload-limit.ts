@@ -10,6 +10,7 @@ const STEP_PART = 1 / 8;
 /** The limit may be raised, so the smallest refused size is tried again at doubling intervals. */
 const FIRST_RETEST: Millis = 120_000;
 const MAX_RETEST: Millis = 6 * 3_600_000;
+const SMALL_BYTES = 4096;
 
 export class PayloadLimit {
   /** The largest size that may be sent now. */
@@ -33,6 +34,16 @@ export class PayloadLimit {
   nextStepAt(mayRetest: boolean): Millis {
     if (this.#smallestKept < this.#refused) return 0;
     return mayRetest && this.#smallestKept < Infinity ? this.#retestAt : Infinity;
+  }
+
+  /** Whether a message that is not allowed has a better chance without its generated ID. */
+  mayFitWithout(size: number, idBytes: number): boolean {
+    const rest = size - idBytes;
+    if (idBytes === 0 || rest <= this.fits) return idBytes > 0;
+    if (size < this.#refused || rest >= this.#refused) return false;
+    // Another closed link is worth it for a small message, or if a round limit would explain the last.
+    const isRound = (unit: number): boolean => Math.ceil(rest / unit) * unit < this.#refused;
+    return size <= SMALL_BYTES || isRound(1000) || isRound(1024);
   }
 
   kept(size: number): void {

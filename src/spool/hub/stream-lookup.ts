@@ -77,7 +77,8 @@ export class StreamLookup {
   /** A stream has answered on a subject without one. If it is new, the API lists all its subjects. */
   recheck(subject: Latin1): void {
     const { api, budget } = this.#owner;
-    if (api.state !== "answering" || !budget.allowsProbe || ++this.#rechecks > MAX_RECHECKS) return;
+    if (api.state !== "answering" || !budget.exceedsReserve || ++this.#rechecks > MAX_RECHECKS)
+      return;
     api.find(subject, (finding) => {
       if (finding.kind === "stream" && finding.facts !== null) this.#list(subject, finding.facts);
     });
@@ -91,9 +92,9 @@ export class StreamLookup {
     const { api, budget } = this.#owner;
     const canTell = api.state !== "silent" && this.#unstored.list.length < MAX_UNSTORED;
     if (!canTell || !api.isPermitted) return this.#addUnstored(EVERYTHING);
-    // Lookups that keep failing must leave the budget's reserve, or probes would stop for long.
+    // Lookups that keep failing leave the budget's reserve to new ones.
     const isRepeat = this.#failingSince < Infinity;
-    if (!(isRepeat ? budget.allowsProbe : budget.allowsLookup)) return this.#pause();
+    if (!(isRepeat ? budget.exceedsReserve : budget.allowsLookup)) return this.#pause();
     const id = ++this.#started;
     this.#enter(id <= MAX_AWAITED && !isRepeat ? "await" : "start");
     const isCurrent = (): boolean => id === this.#started && this.state !== "idle";
@@ -135,7 +136,7 @@ export class StreamLookup {
   /** From the second subject without a stream on, asks about the patterns around it. */
   #widen(subject: Latin1, done: () => void): void {
     const { api, budget } = this.#owner;
-    const isFirst = this.#unstored.list.length === 1 || !budget.allowsProbe;
+    const isFirst = this.#unstored.list.length === 1 || !budget.exceedsReserve;
     const untried = widenings(subject).filter((one) => !this.#mixed.has(one));
     const patterns = isFirst ? [] : untried.slice(0, MAX_WIDENINGS);
     const open = new Set(patterns);
