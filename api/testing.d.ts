@@ -71,8 +71,6 @@ interface SendQueueReport {
     readonly isRetrying: boolean;
     /** The other end has acknowledged all output so far. */
     readonly isDelivered: boolean;
-    /** The other end is on this machine. It may be a proxy, which acknowledges on a dead line too. */
-    readonly isLocal: boolean;
 }
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */
 type CompressionMode = "not supported" | "off" | "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";

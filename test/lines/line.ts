@@ -134,7 +134,7 @@ interface Write {
 }
 
 export class LineSocket implements Wire {
-  readonly remoteHost = "192.0.2.1";
+  readonly remoteHost: string;
   readonly remotePort = 7422;
   readonly meter = this;
   readonly isOfLeaf: boolean;
@@ -161,6 +161,7 @@ export class LineSocket implements Wire {
   constructor(line: Line, isOfLeaf: boolean) {
     this.#line = line;
     this.isOfLeaf = isOfLeaf;
+    this.remoteHost = line.options.hasProxy === true ? "127.0.0.1" : "192.0.2.1";
   }
 
   get queued(): number {
@@ -182,10 +183,9 @@ export class LineSocket implements Wire {
   sendQueue(): SendQueueReport | null {
     if (this.#line.options.showsSendQueue === false) return null;
     if (this.#line.options.hasProxy === true)
-      return { acknowledged: this.written, isRetrying: false, isDelivered: true, isLocal: true };
+      return { acknowledged: this.written, isRetrying: false, isDelivered: true };
     const acknowledged = this.#acknowledged;
     return {
-      isLocal: false,
       acknowledged,
       isRetrying: this.#retries > 0,
       isDelivered: acknowledged === this.written,

@@ -33,8 +33,9 @@ function optionsOf(seed: number): SiteOptions & { readonly limit: number } {
       maybe('latest: ["state.>"]'),
       `confirm: ${random.pick(["auto", "stream", "hub"])}`,
     ].join("\n"),
-    // A platform without the view needs longer to notice a dead line, so those runs have no breaks.
-    showsSendQueue: seed % 4 !== 1 || up < 9,
+    // TCP shows no progress in these runs. A dead line takes longer then, so they have no breaks.
+    showsSendQueue: seed % 4 !== 1,
+    hasProxy: seed % 4 === 3,
   };
 }
 

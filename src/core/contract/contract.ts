@@ -104,8 +104,6 @@ export interface SendQueueReport {
   readonly isRetrying: boolean;
   /** The other end has acknowledged all output so far. */
   readonly isDelivered: boolean;
-  /** The other end is on this machine. It may be a proxy, which acknowledges on a dead line too. */
-  readonly isLocal: boolean;
 }
 
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */

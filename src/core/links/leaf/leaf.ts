@@ -12,6 +12,7 @@
  *     INFO #2 {connect_info, import …}   ->
  *     LS+ …                              <->   LS+ …
  */
+import { isLoopback } from "../../bytes/network.ts";
 import { buildResult, Match, partOf } from "../../model/account/match.ts";
 import {
   goQuote,
@@ -93,6 +94,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     link.leaf = new LeafState(remote !== null, remote, remote?.hub === false);
     const output = link.paced as PacedOutput;
     output.meter = this.#engine.outlet.meter?.(link.id) ?? null;
+    output.isPeerLocal = isLoopback(link.host);
     if (place.line !== undefined) output.window.line = place.line;
     if (remote === null) this.#acceptor?.opened(link);
     else this.#solicitor.dialled(link, remote);

@@ -20,6 +20,8 @@ export class PacedOutput {
   readonly window = new SendWindow();
   /** The transport's byte counts. Null if it has none. */
   meter: WireMeter | null = null;
+  /** The socket leads to this machine, perhaps to a proxy that acknowledges on a dead line too. */
+  isPeerLocal = false;
   /** `wireBytesIn` at the last keepalive. */
   receivedAtPing = 0;
   /** When messages were last passed to the transport. */
@@ -100,7 +102,7 @@ export class PacedOutput {
     const report = this.meter?.sendQueue?.() ?? null;
     if (report === null) return null;
     const step = report.acknowledged - this.#acknowledged;
-    if (step > (report.isLocal ? PROXY_STEP_BYTES : 0)) this.line.progressAt = now;
+    if (step > (this.isPeerLocal ? PROXY_STEP_BYTES : 0)) this.line.progressAt = now;
     this.#acknowledged = report.acknowledged;
     return report;
   }

@@ -32,7 +32,7 @@ function watchLine(engine: OutputHost, link: Link, output: PacedOutput): void {
   output.line.progressAt = engine.now;
   output.hasInput(link);
   // This asks for a report, so that the first check has a recent one.
-  output.observeSendQueue(engine.now);
+  if (!output.isPeerLocal) output.observeSendQueue(engine.now);
   link.deadlines.line = engine.now + CHECK_INTERVAL;
   link.deadlines.schedule();
 }
@@ -62,7 +62,7 @@ export function isLineDead(engine: OutputHost, link: Link): boolean {
     line.stuck(window.wireBytesBeforePing, now);
     return true;
   }
-  const report = output.observeSendQueue(now);
+  const report = output.isPeerLocal ? null : output.observeSendQueue(now);
   if (output.shaper?.isInFrame === true) {
     // No PING fits into a message that is written in pieces, so only TCP can show a dead line.
     if (report?.isRetrying !== true) line.progressAt = now;
@@ -75,7 +75,7 @@ export function isLineDead(engine: OutputHost, link: Link): boolean {
 
 /** Whether the last messages have arrived: TCP says so, or input came late enough to answer them. */
 function hasArrived(link: Link, output: PacedOutput, report: SendQueueReport | null): boolean {
-  if (report?.isLocal === false) return report.isDelivered;
+  if (report !== null) return report.isDelivered;
   const { roundTrip, variation } = output.line;
   return link.lastByte >= output.sentAt + Math.max(0, roundTrip - variation);
 }

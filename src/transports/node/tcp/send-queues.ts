@@ -8,7 +8,7 @@
  * - A leaf link asks for reports to tell a dead line from a slow one.
  */
 import { createReadStream, readlinkSync } from "node:fs";
-import { isLoopback, type SendQueueReport } from "../../../core/index.ts";
+import type { SendQueueReport } from "../../../core/index.ts";
 import { setTimeout, unref } from "../../timers.ts";
 import { poolThreads } from "../threads.ts";
 
@@ -51,16 +51,14 @@ export function watchSendQueue(queue: SendQueue): void {
 }
 
 /** Returns the last report on a socket, and asks for a new one. */
-export function reportOn(
-  queue: SendQueue & { readonly remoteHost: string },
-): SendQueueReport | null {
+export function reportOn(queue: SendQueue): SendQueueReport | null {
   if (!hasLists) return null;
   asked.add(queue);
   checkSoon();
   const report = reports.get(queue);
   if (report === undefined) return null;
   const isDelivered = queue.queued === 0 && report.acknowledged === queue.taken;
-  return { ...report, isDelivered, isLocal: isLoopback(queue.remoteHost) };
+  return { ...report, isDelivered };
 }
 
 function checkSoon(): void {
