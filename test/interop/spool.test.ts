@@ -94,7 +94,7 @@ test(
     );
     await site.up();
     // The later requests are those of a spool that has stopped sending.
-    await requests.bodies(8);
+    await requests.bodies(6);
     let bytes = 0;
     reader.on("data", (chunk) => (bytes += chunk.length));
     await until(
@@ -138,7 +138,7 @@ for (const [name, hubSide, leafSide] of [
     const reader = createConnection(await to.clientPort(), "127.0.0.1");
     t.after(() => reader.destroy());
     reader.write('CONNECT {"verbose":false}\r\nSUB t.a 1\r\n');
-    await requests.bodies(8);
+    await requests.bodies(6);
     let bytes = 0;
     reader.on("data", (chunk) => (bytes += chunk.length));
     await until(

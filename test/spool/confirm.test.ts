@@ -324,7 +324,7 @@ test("a replay follows the speed of a plain subscriber", () => {
   for (let i = 0; i < 200; i++) h.publish("t.a", "x".repeat(50_000));
   hub.onArrival = ({ body }) => void (hub.pending += body.length);
   hub.connect();
-  for (let time = 0; time < 8000; time += 20) {
+  for (let time = 0; time < 10_000; time += 20) {
     hub.run(20);
     ok(hub.pending < 4_400_000, `${hub.pending} bytes wait at the hub`);
     hub.pending = Math.max(0, hub.pending - 20_000);
@@ -445,4 +445,26 @@ test("lookups that fail for hours leave budget for the probes of a known stream"
   hub.setLeader(true);
   hub.run(360_000, 500);
   deepEqual([hub.stored, h.spool.state.msgs], [["1", "2"], 0]);
+});
+
+test("a subscriber that reads in bursts gets its speed, for one request in 2 MB", () => {
+  for (const [burst, period] of [
+    [2_000_000, 1000],
+    [1_500_000, 3000],
+    [3_000_000, 200],
+  ] as const) {
+    const [h, hub] = site(0);
+    Object.assign(hub, { streamSubject: "", hasJetStream: false });
+    hub.subscribe("t.>");
+    for (let i = 0; i < 600; i++) h.publish("t.a", "x".repeat(50_000));
+    hub.onArrival = ({ body }) => void (hub.pending += body.length);
+    hub.connect();
+    for (let time = 20; hub.arrived.length < 600; time += 20) {
+      hub.run(20);
+      ok(hub.pending < 4_400_000, `${hub.pending} bytes wait at the hub`);
+      ok(time < (2 * period * 30_000_000) / burst, `${hub.arrived.length} have arrived in time`);
+      if (time % period === 0) hub.pending = Math.max(0, hub.pending - burst);
+    }
+    ok(hub.requests.length <= 18, `${hub.requests.length} requests for 30 MB`);
+  }
 });

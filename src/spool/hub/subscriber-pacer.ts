@@ -2,9 +2,10 @@
  * HOT PATH. Keeps a spool from overrunning plain subscribers at a nats-server. That server never
  * slows down a leaf link: it buffers for a slow subscriber, and then closes its connection.
  *
- * After every 2 MB, the pacer asks the account's `CONNZ` service for the largest such buffer. Two
- * answers also give the subscriber's speed, from which the pacer estimates the buffer in between.
- * Sending stops while the estimate is above a limit.
+ * After every 2 MB, the pacer asks the account's `CONNZ` service for the largest such buffer, and
+ * sends only what keeps that buffer below a limit. Once a subscriber is behind, the requests follow
+ * at an interval in which it reads a little more than 2 MB. Its speed is never extrapolated, because
+ * socket buffers make it appear to read in bursts.
  */
 import { json, type Latin1, latin1ToUtf8, type Millis } from "../../core/index.ts";
 import type { HubContext } from "./hub-link.ts";
@@ -16,12 +17,13 @@ const ASK_AFTER_BYTES = 2 * 1024 * 1024;
 const MAX_PENDING = 3.5 * 1024 * 1024;
 /** The bytes per millisecond that every subscriber is assumed to read. Slower traffic needs no requests. */
 const MIN_RATE = 256;
-/** The part of its measured speed that a subscriber is trusted to keep. */
-const TRUSTED_PART = 0.75;
-const MIN_PAUSE: Millis = 5;
+/** The interval between requests starts here, and adapts until each one allows `TARGET_BYTES`. */
+const FIRST_INTERVAL: Millis = 250;
+const MIN_INTERVAL: Millis = 20;
+const MAX_INTERVAL: Millis = 4000;
+const TARGET_BYTES = 2.75 * 1024 * 1024;
+const MAX_GROWTH = 3;
 const ANSWER_WAIT: Millis = 2000;
-/** A subscriber that does not read is checked again after half the time that this has lasted. */
-const MIN_CHECK_DELAY: Millis = 500;
 /** After a request without an answer, the spool runs unpaced for this time. */
 const PAUSE_AFTER_SILENCE: Millis = 60_000;
 /** A buffer that stays full this long is filled by other publishers, so waiting does not help. */
@@ -35,12 +37,9 @@ const ANSWER = json.struct("ServerAPIResponse", {
 
 /** One server's largest buffer. */
 interface Report {
-  readonly pending: number;
-  /** The total bytes that were sent before the request. */
-  readonly sent: number;
+  /** The total bytes sent at which the buffer could reach `MAX_PENDING`. */
+  readonly limit: number;
   readonly at: Millis;
-  /** The bytes per millisecond by which the buffer is expected to shrink. 0 if it does not. */
-  readonly rate: number;
 }
 
 /** `asking`: a request is unanswered. `off`: the spool runs unpaced for a while. */
@@ -59,6 +58,8 @@ export class SubscriberPacer {
   #covered = 0;
   #coveredAt: Millis;
   #askedAt: Millis;
+  /** The time between the last two requests, or 0 while the subscribers keep up. */
+  #interval: Millis = 0;
   #stalledSince: Millis = Infinity;
 
   constructor(hub: HubContext) {
@@ -80,33 +81,40 @@ export class SubscriberPacer {
     if (this.#state === "off") [this.#state, this.#covered] = ["idle", this.#sent];
     this.#covered = Math.min(this.#sent, this.#covered + (now - this.#coveredAt) * MIN_RATE);
     this.#coveredAt = now;
-    const { limit, openAt } = this.#estimate(now);
-    this.#limit = Math.min(limit, this.#covered + MAX_PENDING);
-    const isStalled = this.isFull && openAt === Infinity;
-    this.#stalledSince = isStalled ? Math.min(this.#stalledSince, now) : Infinity;
-    const checkAt =
-      this.#askedAt + Math.max(MIN_CHECK_DELAY, (this.#askedAt - this.#stalledSince) / 2);
-    this.nextAt = this.isFull && this.#state === "idle" ? (isStalled ? checkAt : openAt) : Infinity;
-    if (now - this.#stalledSince > MAX_STALL) this.#turnOff("a subscriber does not catch up");
+    this.#limit = Math.min(this.#reportedLimit(now), this.#covered + MAX_PENDING);
+    this.#stalledSince = this.isFull ? Math.min(this.#stalledSince, now) : Infinity;
+    this.nextAt = Infinity;
+    if (this.#state !== "idle") return;
+    if (now - this.#stalledSince > MAX_STALL)
+      return this.#turnOff("a subscriber does not catch up");
     const unasked = this.#sent - Math.max(this.#covered, this.#sentAtRequest);
-    const isDue = unasked >= ASK_AFTER_BYTES || (isStalled && now >= checkAt);
-    if (isDue && this.#state === "idle") this.#ask(now);
+    if (this.#interval === 0 && unasked >= ASK_AFTER_BYTES) return this.#ask(now);
+    if (!this.isFull) return;
+    const interval = this.#nextInterval;
+    if (now < this.#askedAt + interval) this.nextAt = this.#askedAt + interval;
+    else {
+      this.#interval = interval < MIN_INTERVAL ? 0 : interval;
+      this.#ask(now);
+    }
   }
 
-  /** The total that the fullest buffer allows now, and when it has room for more than is sent. */
-  #estimate(now: Millis): { limit: number; openAt: Millis } {
-    let [limit, openAt] = [Infinity, now + MIN_PAUSE];
-    for (const [id, { pending, sent, at, rate }] of this.#reports) {
-      if (at < this.#askedAt && this.#state === "idle" && now - this.#askedAt > ANSWER_WAIT) {
-        this.#reports.delete(id);
-        continue;
-      }
-      const atReport = sent + MAX_PENDING - pending;
-      limit = Math.min(limit, atReport + (now - at) * rate);
-      if (this.#sent >= atReport)
-        openAt = Math.max(openAt, at + (this.#sent - atReport + 1) / rate);
+  get #nextInterval(): Millis {
+    if (this.#interval === 0) return FIRST_INTERVAL;
+    const allowed = this.#sent - this.#sentAtRequest;
+    // A buffer that was empty does not show how much faster its subscriber is.
+    const factor = allowed > 0.9 * MAX_PENDING ? 0.5 : TARGET_BYTES / Math.max(1, allowed);
+    return Math.min(this.#interval * Math.min(factor, MAX_GROWTH), MAX_INTERVAL);
+  }
+
+  /** The total that the fullest buffer allows. */
+  #reportedLimit(now: Millis): number {
+    const isComplete = this.#state === "idle" && now - this.#askedAt > ANSWER_WAIT;
+    let lowest = Infinity;
+    for (const [id, { limit, at }] of this.#reports) {
+      if (isComplete && at < this.#askedAt) this.#reports.delete(id);
+      else lowest = Math.min(lowest, limit + (this.#interval === 0 ? (now - at) * MIN_RATE : 0));
     }
-    return { limit, openAt };
+    return lowest;
   }
 
   #ask(now: Millis): void {
@@ -134,21 +142,15 @@ export class SubscriberPacer {
   }
 
   #report(server: string, pending: number, sent: number): void {
-    const at = this.#hub.now;
-    const before = this.#reports.get(server);
-    if (before === undefined && this.#reports.size >= MAX_SERVERS) return;
-    const read = before === undefined ? 0 : before.pending + sent - before.sent - pending;
-    const speed = read / Math.max(1, at - (before?.at ?? 0));
-    // A buffer that does not shrink, or that other publishers fill, needs a new report.
-    const isStuck = pending > (speed < MIN_RATE ? MAX_PENDING / 2 : 2 * MAX_PENDING);
-    const rate = isStuck ? 0 : Math.max(MIN_RATE, speed * TRUSTED_PART);
-    this.#reports.set(server, { pending, sent, at, rate });
+    if (this.#reports.has(server) || this.#reports.size < MAX_SERVERS)
+      this.#reports.set(server, { limit: sent + MAX_PENDING - pending, at: this.#hub.now });
   }
 
   #turnOff(why: string): void {
     const { link, now } = this.#hub;
     this.#state = "off";
     this.#askedAt = now;
+    this.#interval = 0;
     this.#limit = this.nextAt = this.#stalledSince = Infinity;
     this.#reports.clear();
     if (!link.isNews(CONNZ)) return;
