@@ -160,7 +160,8 @@ export class SendWindow {
       this.line.sample(time);
     this.line.delivered(bytes, time, now);
     const fitting = this.line.rate * (this.#delay + SLOW_TIME);
-    this.bytes = clamp(Math.ceil(fitting), MIN_BYTES, START_BYTES);
+    // A transport that counts no bytes gives no rate.
+    if (bytes > 0) this.bytes = clamp(Math.ceil(fitting), MIN_BYTES, START_BYTES);
   }
 
   /** Records the total bytes on the wire after a write. */
