@@ -354,6 +354,17 @@ test("linger counts from the publish, so a short contact delivers", async (t) =>
   within(await site.drain(MINUTE), 29 * SECOND, 33 * SECOND, "the delay of a new message");
 });
 
+test("each contact of 20 s after a long outage delivers the backlog", async (t) => {
+  const site = await Site.start(t, { up: 64, roundTrip: 600, remote: "linger: 30s" });
+  for (let i = 0; i < 20; i++) {
+    site.line.isOn = false;
+    site.publish(10);
+    await run(site.random.between(5 * MINUTE, 6 * MINUTE));
+    site.line.isOn = true;
+    await site.drain(20 * SECOND);
+  }
+});
+
 slowTest("a wrong password costs under 2 MB a day, and a reload retries at once", async (t) => {
   const site = await Site.start(t, { up: 64, roundTrip: 600, hub: users(), login: "edge:wrong" });
   await run(HOUR);

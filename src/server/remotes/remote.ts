@@ -63,6 +63,8 @@ export interface RemoteHost extends HandshakeHost {
 }
 
 const MAX_RTT_SAMPLES = 128;
+/** While the line is down, a remote with a spool dials this often, so that a short contact is used. */
+const CONTACT_JITTER: Millis = 7000;
 
 export class Remote {
   readonly id: number;
@@ -80,6 +82,8 @@ export class Remote {
   readonly #renewal: Renewal;
   readonly #refusals: RefusalBackoff;
   #connector: Connector;
+  /** The last attempt did not reach the hub's machine. */
+  #isLineDown = false;
   #secrets: Secrets = {};
   #handshake: Handshake | null = null;
   /** Messages dropped on this remote's earlier links. */
@@ -341,7 +345,9 @@ export class Remote {
 
   #policy(): DialPolicy {
     const delay = this.#host.options.leafnodes.reconnect;
-    const jitterMax = Math.max(this.options.reconnectMax, delay);
+    const { reconnectMax, hasReconnectMax, spool } = this.options;
+    const awaitsContact = spool !== null && hasReconnectMax !== true && this.#isLineDown;
+    const jitterMax = Math.max(awaitsContact ? CONTACT_JITTER : reconnectMax, delay);
     return {
       delay,
       jitterMax,
@@ -436,11 +442,14 @@ export class Remote {
     try {
       const outgoing = await this.#connector.connect(url, { signal, timeoutMs });
       const now = platform.clock.now();
+      this.#isLineDown = false;
       // A connection within this machine shows only how busy the machine is.
       line.connected(isLoopback(outgoing?.wire.remoteHost ?? "") ? 1 : now - began, now);
       return outgoing;
     } catch (error) {
-      if (/timeout|timed out/.test(messageOf(error))) line.timedOut("dial");
+      const isTimeout = /timeout|timed out/.test(messageOf(error));
+      if (isTimeout) line.timedOut("dial");
+      this.#isLineDown = isTimeout || /unreachable|no route/.test(messageOf(error));
       throw error;
     }
   }
