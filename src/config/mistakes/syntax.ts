@@ -17,7 +17,8 @@ export function syntaxAdvice(before: string): Advice | null {
   const [, key = "", digits = "", space = "", unit = ""] = [...code.matchAll(NUMBER)].at(-1) ?? [];
   const number = isSecretKey(key) ? null : numberAdvice(digits, space, unit);
   if (number !== null) return { ...number, problem: `${key}: ${number.problem}` };
-  const invisible = invisibleIn(code.replace(/\p{Zs}/gu, " "));
+  // A run of zero bytes is a damaged file, and not a pasted character.
+  const invisible = code.includes("\0\0") ? null : invisibleIn(code.replace(/\p{Zs}/gu, " "));
   if (invisible === null) return null;
   return { problem: `the line includes ${invisible}`, fix: "remove that character" };
 }
