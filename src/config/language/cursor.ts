@@ -36,7 +36,7 @@ export interface Token {
   readonly text: string;
   readonly line: number;
   readonly column: number;
-  /** A string together with the Unicode spaces beside it, if it has any. */
+  /** The string with its leading and trailing Unicode spaces. Absent if there are none. */
   readonly padded?: string;
 }
 
