@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { deflateRawSync } from "node:zlib";
 import { S2Workspace } from "../../src/core/bytes/s2/block.ts";
 import { S2Encoder } from "../../src/core/bytes/s2/encode.ts";
@@ -115,6 +116,26 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
     pair.server.arrived(pack(Array.from({ length: 50 }, () => letters("a", 50_000))));
     pair.server.ended();
     assert.equal(await atEnd, 2_500_000);
+  });
+
+  test(`${kind} of busy links that share a spare buffer arrive intact`, async (t) => {
+    const links = [0, 1, 2].map(async () => {
+      const pair = await socketPair(t);
+      const saw = new Picky();
+      pair.server.handler = saw;
+      reader(pair.server).resume();
+      const blocks = Array.from({ length: 180 }, () => Buffer.alloc(50_000, randomBytes(500)));
+      const packed = pack(blocks);
+      // Each piece needs more than one turn. Some arrive while the one before is partly decoded.
+      const size = Math.ceil(packed.length / 4);
+      for (let piece = 0; piece < 4; piece++) {
+        pair.server.arrived(packed.subarray(piece * size, (piece + 1) * size));
+        await (piece % 2 === 0 ? nextTurn() : turns());
+      }
+      await saw.until(() => saw.bytes >= 9_000_000);
+      assert.ok(saw.text === Buffer.concat(blocks).toString("latin1"));
+    });
+    await Promise.all(links);
   });
 
   test(`${kind} above the size limit close the link without being delivered`, async (t) => {

@@ -5,12 +5,16 @@
  * loop after a fixed number of bytes. The remaining input stays compressed, and the socket is not
  * read meanwhile.
  */
+import { ByteWriter } from "../../core/bytes/byte-writer.ts";
+import { Spare } from "../../core/bytes/spare.ts";
 import { setImmediate } from "../timers.ts";
 
 /** The bytes that one wire may decompress in one event loop iteration. */
 const TURN_BYTES = 1024 * 1024;
 /** The fixed cost of a block or frame, in bytes, however small it is. */
 const UNIT_BYTES = 1024;
+/** A busy link buffers input in every iteration, so it reuses this buffer. */
+const spareRest = new Spare<ByteWriter>();
 
 export interface Decompressor {
   /** Decodes `chunk` while there is room. Returns the number of bytes consumed. */
@@ -26,8 +30,9 @@ export interface Decompressor {
 
 export class DecompressionGuard {
   readonly #host: Decompressor;
-  /** The compressed input that is still to be decoded, in a buffer that the guard owns. */
-  #rest: Uint8Array | null = null;
+  /** The buffered input. Its bytes from `#restStart` on are still to be decoded. */
+  #rest: ByteWriter | null = null;
+  #restStart = 0;
   #left = 0;
   #decompressed = 0;
   #isScheduled = false;
@@ -44,7 +49,7 @@ export class DecompressionGuard {
 
   /** The memory of the buffered input. */
   get held(): number {
-    return this.#rest?.buffer.byteLength ?? 0;
+    return this.#rest?.memory ?? 0;
   }
 
   /** The size limit for the next block or frame; 0 means that it must wait. */
@@ -60,8 +65,13 @@ export class DecompressionGuard {
 
   /** Decodes a chunk. The chunk is borrowed, so any remainder is copied. */
   feed(chunk: Uint8Array): void {
-    if (this.#rest === null) this.#run(chunk, false);
-    else this.#rest = Buffer.concat([this.#rest, chunk]);
+    if (this.#rest !== null) return this.#append(this.#rest, chunk);
+    const taken = this.#run(chunk);
+    if (taken === chunk.length && !this.#isSuspended) return;
+    // A link that has paused may wait for long, so it must not keep the large spare buffer.
+    const spare = this.#left <= 0 && !this.#isSuspended ? spareRest.take() : undefined;
+    this.#hold((spare ?? new ByteWriter()).put(chunk, taken), 0);
+    this.#host.flow();
   }
 
   /** Decodes the buffered input in a later iteration. Call it when the reader resumes. */
@@ -98,21 +108,34 @@ export class DecompressionGuard {
     if (rest === null || this.#isSuspended || this.#host.readerRoom(this.#decompressed) === 0)
       return;
     this.#rest = null;
-    this.#run(rest, true);
+    const start = this.#restStart + this.#run(rest.bytes.subarray(this.#restStart, rest.length));
+    if (start < rest.length || this.#isSuspended) this.#hold(rest, start);
+    else {
+      rest.length = 0;
+      spareRest.give(rest);
+    }
     this.#host.flow();
     if (this.#afterRest !== null) this.afterRest(this.#afterRest);
   }
 
-  #run(chunk: Uint8Array, isOurs: boolean): void {
+  #run(chunk: Uint8Array): number {
     this.#left = TURN_BYTES;
-    const taken = this.#host.decompress(chunk);
-    if (taken === chunk.length && !this.#isSuspended) return;
-    const rest = chunk.subarray(taken);
-    // Do not use `slice`: on a Buffer it returns a view of the borrowed memory.
-    this.#rest = isOurs ? rest : new Uint8Array(rest);
-    if (!isOurs) this.#host.flow();
+    return this.#host.decompress(chunk);
+  }
+
+  #hold(rest: ByteWriter, start: number): void {
+    this.#rest = rest;
+    this.#restStart = start;
     // If the budget is not used up, the reader has paused and calls `resume` itself.
     if (this.#left <= 0) this.resume();
+  }
+
+  /** Removes the decoded bytes first, so that the buffer grows only with the waiting ones. */
+  #append(rest: ByteWriter, chunk: Uint8Array): void {
+    if (this.#restStart > 0) rest.bytes.copyWithin(0, this.#restStart, rest.length);
+    rest.length -= this.#restStart;
+    this.#restStart = 0;
+    rest.put(chunk);
   }
 }
 

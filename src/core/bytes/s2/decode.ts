@@ -8,8 +8,8 @@
  */
 import { crc32c, maskedCrc } from "../crc32c.ts";
 import { ByteWriter } from "../byte-writer.ts";
+import { Spare, takeBuffer } from "../spare.ts";
 import { codecFor } from "./block.ts";
-import { Spare, takeBuffer } from "./spare.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,
