@@ -67,7 +67,7 @@ async function play(line, arrivals, scenario) {
 }
 
 /**
- * Only today's Frond gets the options for slow links.
+ * A Frond leaf gets the options for slow links, so `--against` needs a commit that has them.
  * @param {Side} leafSide @param {Side} hubSide @param {Setup} setup @param {Scenario} scenario
  */
 export function overLeafLink(leafSide, hubSide, setup, scenario) {
@@ -81,13 +81,13 @@ export function overLeafLink(leafSide, hubSide, setup, scenario) {
     const hub = await startServer(hubSide, `${config}\n${store}\nleafnodes { ${listener} }`);
     const proxy = await FaultProxy.start({ port, delay, passGossip: true });
     ends.push(hub.stop, () => proxy.close());
-    const isToday = leafSide.name === "frond";
+    const isFrond = leafSide.name !== "nats-server";
     const subjects = JSON.stringify(TOKENS.map((token) => `${token}.>`));
-    const spool = `subjects: ${subjects}, dir: "${folder}/edge"${isToday ? ', latest: "state.>"' : ""}`;
+    const spool = `subjects: ${subjects}, dir: "${folder}/edge", latest: "state.>"`;
     const remote = [
       `url: "tls://127.0.0.1:${proxy.port}", tls { ca_file: "${ca}", timeout: 10 }`,
-      isToday ? 'urgent: "alarm.>", linger: 5s' : "",
-      hasSpool && leafSide.name !== "nats-server" ? `spool { ${spool} }` : "",
+      isFrond ? 'urgent: "alarm.>", linger: 5s' : "",
+      hasSpool && isFrond ? `spool { ${spool} }` : "",
     ].join("\n");
     const leaf = await startServer(leafSide, `${config}\nleafnodes { remotes: [{ ${remote} }] }`);
     ends.push(leaf.stop);

@@ -31,15 +31,18 @@ const reading = () =>
       `"pressure":101.${randomInt(10)},"status":"good"}`,
   );
 
-/** @type {Scenario} */
+/** The first reading is not counted, because a spool looks up its stream once. @type {Scenario} */
 async function bytesPerReading(line, quick) {
   const count = quick ? 20 : 300;
+  line.publish("telemetry.site7.pump17", reading());
+  await until(() => line.arrived("telemetry") === 1);
+  await sleep(500);
   const [before, start] = [cost(line), performance.now()];
   for (let i = 1; i <= count; i++) {
     line.publish("telemetry.site7.pump17", reading());
     await sleep(start + 50 * i - performance.now());
   }
-  await until(() => line.arrived("telemetry") === count);
+  await until(() => line.arrived("telemetry") === 1 + count);
   await sleep(200);
   return (cost(line) - before) / count;
 }
