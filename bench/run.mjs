@@ -120,10 +120,11 @@ function chosenRows() {
 /**
  * Rejects after a timeout or an uncaught error, which then fails the current measurements and not the run.
  * @param {AbortSignal} signal
+ * @param {number} [timeoutMs]
  * @returns {Promise<never>}
  */
-async function failure(signal) {
-  const late = sleep(MEASURE_TIMEOUT_MS, [new Error("the measurement timed out")], { signal });
+async function failure(signal, timeoutMs = MEASURE_TIMEOUT_MS) {
+  const late = sleep(timeoutMs, [new Error("the measurement timed out")], { signal });
   const [error] = await Promise.race([late, once(process, "uncaughtException", { signal })]);
   throw error;
 }
@@ -149,10 +150,15 @@ async function measure(row, side) {
         return server;
       },
       load: (name, job) =>
-        generate(newest, name, { compiles: side.name !== "nats-server", ...job, ...shorten }),
+        generate(
+          newest,
+          name,
+          { compiles: side.name !== "nats-server", ...job, ...shorten },
+          row.timeoutMs,
+        ),
       loadInFrondsNode: (name, job) => generate(frondNode, name, job),
     });
-    return await Promise.race([measured, failure(ended.signal)]);
+    return await Promise.race([measured, failure(ended.signal, row.timeoutMs)]);
   } finally {
     ended.abort();
     await Promise.all(servers.map((server) => server.stop()));

@@ -13,12 +13,17 @@ import { run as throughput } from "./throughput.mjs";
 
 /**
  * @typedef {{ step: "first" | "again", leafPort: number, clientPort: number, emptyPort: number,
- *   pid: number, devices: number, hasSpools: boolean, idleSeconds: number, seconds?: number }} Job
+ *   pid: number, devices: number, hasSpools: boolean, isQuick: boolean, seconds?: number }} Job
  */
 
 /** More logins at once would overflow the listen backlog, and TCP's retries would be measured. */
 const CONCURRENT_LOGINS = 200;
-const TRAFFIC_ROUNDS = 3;
+const TRAFFIC_ROUNDS = 10;
+/** V8 compacts the heap once after a burst, up to 40 s later. That is not a cost of being idle. */
+const SETTLE_SECONDS = 50;
+/** The default `ping_interval`, so that the sample includes one PING to each device. */
+const CONNECTED_SECONDS = 120;
+const AWAY_SECONDS = 20;
 const buffer = Buffer.alloc(64 * 1024);
 
 class Device extends RawClient {
@@ -63,7 +68,7 @@ async function first(job) {
   const devices = await connectAll(job, null);
   const firstLoginsMs = performance.now() - began;
   await commandAll(job, "now", devices);
-  const idlePercent = await idle(job);
+  const idlePercent = await idle(job, CONNECTED_SECONDS);
   const kilobytesEach = (memory(job.pid).residentBytes - before) / job.devices / 1024;
   const trafficPercent = await relativeRate(job);
   for (const device of devices) device.close();
@@ -73,7 +78,7 @@ async function first(job) {
 
 /** @param {Job} job */
 async function again(job) {
-  const awayPercent = job.hasSpools ? await idle(job) : Number.NaN;
+  const awayPercent = job.hasSpools ? await idle(job, AWAY_SECONDS) : Number.NaN;
   const began = performance.now();
   await connectAll(job, job.hasSpools ? "later" : null);
   return { awayPercent, reconnectMs: performance.now() - began };
@@ -127,14 +132,16 @@ async function commandAll(job, word, connected) {
 }
 
 /**
- * The hub's share of one core, after V8 has had time for the collections that follow a burst.
+ * The hub's share of one core.
  * @param {Job} job
+ * @param {number} fullSeconds the length of the sample, except in a smoke run
  */
-async function idle({ pid, idleSeconds }) {
-  await sleep(2500 * idleSeconds);
+async function idle({ pid, isQuick }, fullSeconds) {
+  const seconds = isQuick ? 0.1 : fullSeconds;
+  await sleep(isQuick ? 0 : 1000 * SETTLE_SECONDS);
   const before = cpuSeconds(pid);
-  await sleep(1000 * idleSeconds);
-  return (100 * (cpuSeconds(pid) - before)) / idleSeconds;
+  await sleep(1000 * seconds);
+  return (100 * (cpuSeconds(pid) - before)) / seconds;
 }
 
 /**

@@ -28,7 +28,7 @@ async function measure({ start, load, side, quick }, devices, dir) {
       authorization { timeout: 60, users: [${users.join("\n")}] }
       ${hasSpools ? TEMPLATE : ""}
     }`;
-  const job = { leafPort, devices, hasSpools, idleSeconds: quick ? 0.1 : 10 };
+  const job = { leafPort, devices, hasSpools, isQuick: quick };
   let first = {};
   if (hasSpools) {
     const [empty, hub] = [await start(""), await start(config)];
@@ -58,6 +58,7 @@ function fleet(devices) {
   });
   return {
     name,
+    timeoutMs: 600_000,
     metrics: {
       idlePercent: cost("idle CPU", "%", 2),
       awayPercent: cost("idle CPU, all away", "%", 2),

@@ -15,8 +15,9 @@ import { freePort } from "../lib/servers.mjs";
  *   load: (name: string, job: object) => Promise<Record<string, number>>,
  *   loadInFrondsNode: (name: string, job: object) => Promise<Record<string, number>> }} Context
  * @typedef {{ name: string, metrics: Record<string, Metric>, frondOnly?: boolean, mostlyWaits?: boolean,
- *   run: (context: Context) => Promise<Record<string, number>> }} Row
- *   Rows that mostly wait run at the same time, with both sides, after all others.
+ *   timeoutMs?: number, run: (context: Context) => Promise<Record<string, number>> }} Row
+ *   Rows that mostly wait run at the same time, with both sides, after all others. `timeoutMs` replaces
+ *   the time limits of a measurement and of each of its loads.
  */
 
 /**
