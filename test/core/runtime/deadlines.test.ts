@@ -40,3 +40,24 @@ test("short deadlines of a link, set again and again, leave nothing in the queue
     `${engine.scheduler.timers.pending.length} deadlines of one link`,
   );
 });
+
+test("a server with many idle links sends their PINGs together, one in each interval", () => {
+  const interval = 120_000;
+  const rig = new Rig({ pingInterval: interval, pingMax: 100 });
+  const runUntil = (end: number): number => {
+    let wakeUps = 0;
+    for (; (rig.engine.nextDeadline() ?? end) < end; wakeUps++)
+      rig.engine.advance((rig.now = Math.max(rig.now, rig.engine.nextDeadline() ?? end)));
+    rig.now = end;
+    return wakeUps;
+  };
+  const links = Array.from({ length: 2000 }, () => {
+    runUntil(rig.now + 59);
+    return rig.client("PING\r\n");
+  });
+  runUntil(rig.now + 2 * interval);
+  const before = links.map((link) => link.pingsOut);
+  const wakeUps = runUntil(rig.now + 5 * interval);
+  assert.ok(wakeUps <= 5 * 128, `${wakeUps} wake-ups`);
+  assert.deepEqual(new Set(links.map((link, i) => link.pingsOut - (before[i] ?? 0))), new Set([5]));
+});

@@ -20,6 +20,8 @@ const MAX_OVERLOAD = 30_000;
 const RTT_TIME: Millis = 1000;
 const STEP: Millis = 1;
 const PACKET_BYTES = 1500;
+/** The number of times in a ping interval at which a server with many links sends its PINGs. */
+const PING_SLOTS = 128;
 
 /** Gives a new link the timer that checks its deadlines. */
 export function watchDeadlines(engine: OutputHost, link: Link): void {
@@ -102,7 +104,7 @@ export function expireWithUser(engine: OutputHost, link: Link): void {
 function pingTimer(engine: OutputHost, link: Link): void {
   const now = engine.now;
   const interval = pingInterval(engine, link);
-  link.deadlines.ping = now + interval;
+  link.deadlines.ping = nextPing(engine, interval);
   // A paused producer is not read, so its PONG could not be seen.
   if (link.stalled) return;
   if (link.kind.carriesManyAccounts && !link.isRegistered) {
@@ -142,6 +144,16 @@ function pingTimer(engine: OutputHost, link: Link): void {
     return;
   }
   sendPing(engine, link);
+}
+
+/**
+ * Waking the process costs several times as much as sending a PING, so with more links than slots,
+ * each deadline moves to the nearest slot. It moves once, by at most 0.4 % of the interval.
+ */
+function nextPing({ now, links }: OutputHost, interval: Millis): Millis {
+  if (links.size <= PING_SLOTS) return now + interval;
+  const slot = interval / PING_SLOTS;
+  return Math.round((now + interval) / slot) * slot;
 }
 
 /**
