@@ -9,7 +9,8 @@ import { freePort } from "../lib/servers.mjs";
 
 /** @typedef {import("./row.mjs").Row} Row */
 
-const TEMPLATE = 'spools: [{ user: "*", subjects: ["commands.{{name()}}.>"] }]';
+/** With the default `sync`, the fsync of the first commands would fall into the idle sample. */
+const TEMPLATE = 'spools: [{ user: "*", subjects: ["commands.{{name()}}.>"], sync: "30s" }]';
 const QUICK_DEVICES = 20;
 
 /**
