@@ -296,6 +296,8 @@ slowTest("a hub's INFO fields are logged safely", async (t) => {
   const hub = await saying(t, lines);
   const remotes = Array.from({ length: 40 }, (_, i) => ({
     url: `nats://u${i}:${SECRET}@${hub.at}`,
+    // Without it, the pause doubles with each refused attempt.
+    reconnectMax: 1,
   }));
   const { log } = await start(t, { ...OPTIONS, leafnodes: { remotes, reconnect: 1 } });
   await until("every INFO was sent", () => hub.isDone());
