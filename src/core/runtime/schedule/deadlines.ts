@@ -147,8 +147,8 @@ function pingTimer(engine: OutputHost, link: Link): void {
 }
 
 /**
- * Waking the process costs several times as much as sending a PING, so with more links than slots,
- * each deadline moves to the nearest slot. It moves once, by at most 0.4 % of the interval.
+ * The time of a link's next PING. Waking the process for each PING is expensive, so a server with
+ * many links rounds this time to a shared slot. That shifts it by at most 0.4 % of the interval.
  */
 function nextPing({ now, links }: OutputHost, interval: Millis): Millis {
   if (links.size <= PING_SLOTS) return now + interval;
