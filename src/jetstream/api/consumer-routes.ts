@@ -33,6 +33,7 @@ import {
 } from "../consumer/create.ts";
 import { PullOutlet } from "../consumer/outlet/pull.ts";
 import { STREAM_IDENTITY } from "../consumer/reset.ts";
+import { untilCommitted } from "../stream/commit-wait.ts";
 import type { Stream } from "../stream/stream.ts";
 import { type ApiCall, type ApiRoute } from "./call.ts";
 import { EMPTY_PAGE, page, writeItems } from "./paging.ts";
@@ -209,7 +210,7 @@ function* names(call: ApiCall): Task<JsonObject> {
   return { ...paging, consumers: items };
 }
 
-function* list(call: ApiCall): Task<JsonObject> {
+function* list(call: ApiCall): Work<JsonObject> {
   const { offset } = call.decodeOptional(PAGE_REQUEST);
   const stream = call.stream();
   const all = yield* sorted(listed(stream), (a, b) => compareNames(a.name, b.name));
@@ -219,18 +220,22 @@ function* list(call: ApiCall): Task<JsonObject> {
     yield;
   }
   const offline = new Map([...stream.offlineConsumers].map(([name, { reason }]) => [name, reason]));
+  const consumers = yield* writeItems(items, (consumer) => writeJson(consumer.info(true)));
+  if (!stream.isStopped) yield* untilCommitted([stream]);
   return {
     ...paging,
-    consumers: yield* writeItems(items, (consumer) => writeJson(consumer.info(true))),
+    consumers,
     ...(offline.size > 0 && { missing: [...offline.keys()], offline }),
   };
 }
 
-function* info(call: ApiCall): Task<JsonObject> {
+function* info(call: ApiCall): Work<JsonObject> {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
   call.checkLevel();
   yield* requireConsumer(call).cursor.counted();
-  return requireConsumer(call).info();
+  const response = requireConsumer(call).info();
+  yield* untilCommitted([call.stream()]);
+  return response;
 }
 
 function remove(call: ApiCall): JsonObject {

@@ -25,6 +25,7 @@ import {
   loadNearest,
   MessageView,
 } from "../store/index.ts";
+import { untilCommitted } from "./commit-wait.ts";
 import type { StreamContext } from "./context.ts";
 import {
   filterOf,
@@ -144,13 +145,14 @@ export class DirectGet {
       if (hasPosition(request) || hasBatchMembers(request)) return this.#sendStatus(BAD_REQUEST);
       isBare = request.no_hdr;
     }
-    const { store } = this.#stream;
+    const { store, commits } = this.#stream;
     const { bytes, subjectEnd } = message;
     const start = message.subjectStart + prefixLength;
     const handle = store.findSubject(bytes, start, subjectEnd);
     const seq = store.subjectLastSeq(handle);
     if (
       seq !== 0 &&
+      !commits.isNeeded(seq) &&
       store.sizeAt(seq) < BYTES_PER_CHECK &&
       store.load(seq, this.#view, ignoreWake)
     ) {
@@ -239,9 +241,31 @@ export class DirectGet {
 
   *#sendOne(to: Requester, load: Work<boolean>, isBare: boolean): Work<Uint8Array | null> {
     if (!(yield* load)) return NOT_FOUND;
+    const message = this.#mustWait() ? yield* this.#copyUntilCommitted() : this.#view;
     this.#response.setSubject(to.reply);
-    yield* this.#pace(to, this.#sendLoaded(isBare));
+    yield* this.#pace(to, this.#sendLoaded(isBare, message));
     return null;
+  }
+
+  /** Whether the loaded message is uncommitted, and there is memory to hold it until it is. */
+  #mustWait(): boolean {
+    const { commits, memory, store } = this.#stream;
+    const { seq } = this.#view;
+    return commits.isNeeded(seq) && memory.requests.fits(store.sizeAt(seq));
+  }
+
+  /** Returns a copy of the loaded message, which a newer one may replace during the wait. */
+  *#copyUntilCommitted(): Work<MessageView> {
+    const { memory, store } = this.#stream;
+    const copy = this.#view.copy();
+    const size = store.sizeAt(copy.seq);
+    memory.requests.charge(size);
+    try {
+      yield* untilCommitted([this.#stream]);
+    } finally {
+      memory.requests.release(size);
+    }
+    return copy;
   }
 
   *#sendBatch(to: Requester, request: GetRequest): Work<Uint8Array> {
@@ -262,10 +286,13 @@ export class DirectGet {
         if (count === 0) return NOT_FOUND;
         break;
       }
+      const message = this.#mustWait() ? yield* this.#copyUntilCommitted() : view;
       this.#response.setSubject(to.reply);
-      const size = request.no_hdr ? this.#sendLoaded(true) : this.#sendMember(--pending, last);
+      const size = request.no_hdr
+        ? this.#sendLoaded(true, message)
+        : this.#sendMember(--pending, last, message);
       room -= size;
-      last = view.seq;
+      last = message.seq;
       if (!(yield* this.#pace(to, size))) break;
       // Each search may have taken a whole step.
       if (filter !== null) yield;
@@ -285,6 +312,8 @@ export class DirectGet {
         // The replacements were just written, so they are in the page cache.
         finishBlocking(held.load(selection.seqs, maxBytes));
       }
+      if (this.#stream.commits.isNeeded(selection.seqs.at(-1) ?? 0))
+        yield* untilCommitted([this.#stream]);
       return yield* this.#sendSelection(to, request, selection, held);
     } finally {
       held.release();
@@ -362,10 +391,10 @@ export class DirectGet {
     return this.#sendBody(view);
   }
 
-  #sendLoaded(isBare: boolean): number {
+  #sendLoaded(isBare: boolean, view = this.#view): number {
     if (isBare) this.#response.setHeader();
-    else this.#headers.begin(this.#view).finish(this.#response);
-    return this.#sendBody(this.#view);
+    else this.#headers.begin(view).finish(this.#response);
+    return this.#sendBody(view);
   }
 
   /** Returns the size that counts towards `max_bytes`. */

@@ -23,6 +23,7 @@ import type { AccountWorker } from "../base/worker.ts";
 import { MAX_SUBJECT_BYTES, type MessageStore } from "../store/index.ts";
 import type { RemovalReason, StreamConsumer, StreamSourcing } from "./attachments.ts";
 import { BulkRemovals, PURGED_NOTE } from "./bulk-removals.ts";
+import { CommitWait } from "./commit-wait.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig, streamMemory } from "./config.ts";
 import { ConsumerSet } from "./consumer-set.ts";
 import type { StreamContext } from "./context.ts";
@@ -69,6 +70,7 @@ export class Stream implements StreamContext {
   readonly worker: AccountWorker;
   readonly memory: AccountMemory;
   readonly store: MessageStore;
+  readonly commits: CommitWait;
   /** Every comparison of a stored time with the date goes through this clock. */
   readonly clock: LogClock;
   readonly name: string;
@@ -104,6 +106,7 @@ export class Stream implements StreamContext {
     this.worker = account.worker;
     this.memory = account.memory;
     this.store = store;
+    this.commits = new CommitWait(store, this.host);
     this.name = config.name;
     this.label = `${account.name} > ${config.name}`;
     this.created = created;
