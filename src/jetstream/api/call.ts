@@ -21,6 +21,7 @@ import { needsHigherLevel } from "../base/headers.ts";
 import type { Bus } from "../base/host.ts";
 import { jsonSizeFault } from "../base/json-size.ts";
 import type { Work } from "../base/worker.ts";
+import type { CommitGate } from "../stream/commit-gate.ts";
 import type { Stream } from "../stream/stream.ts";
 
 const PIECE_LENGTH = 128 * 1024;
@@ -75,6 +76,7 @@ export class ApiCall {
   /** A header block for the response. */
   responseHeader = "";
   readonly #route: ApiRoute;
+  readonly #shown: { readonly gate: CommitGate; readonly seq: number }[] = [];
 
   constructor(js: ApiServer, route: ApiRoute, request: ApiRequest, args: readonly string[]) {
     this.js = js;
@@ -135,6 +137,16 @@ export class ApiCall {
     return new RawJson(this.request.client());
   }
 
+  /** The response shows a stream's messages up to `seq`, and is held until they are committed. */
+  shows({ gate, store }: Stream, seq = store.lastSeq): void {
+    this.#shown.push({ gate, seq });
+  }
+
+  /** Waits while the streams of the response hold too many responses. */
+  *room(): Work {
+    for (const { gate } of this.#shown) yield* gate.room();
+  }
+
   /** Sends the response. Only a handler that returned null calls this itself. */
   succeed(members: JsonObject): void {
     finish(this.respond(members));
@@ -151,7 +163,7 @@ export class ApiCall {
       type: `io.nats.jetstream.api.v1.${this.#route.type}`,
       ...members,
     });
-    request.respond(yield* encoded(response), this.responseHeader);
+    this.#send(yield* encoded(response));
     if (!isError && this.#route.isUnaudited === true) return;
     for (const stats of [js.apiStats, js.accounts.get(request.bus.accountName)?.apiStats]) {
       if (stats === undefined) continue;
@@ -166,6 +178,18 @@ export class ApiCall {
       response: response.slice(0, js.options.maxPayload),
       domain: omitEmpty(js.options.domain),
     }));
+  }
+
+  #send(body: Uint8Array): void {
+    const { request, responseHeader } = this;
+    const holders = this.#shown.filter(({ gate, seq }) => gate.holds(seq));
+    let left = holders.length;
+    if (left === 0) return request.respond(body, responseHeader);
+    const released = (): void => {
+      if (--left === 0) request.respond(body, responseHeader);
+    };
+    const share = Math.ceil((request.size + body.length) / left);
+    for (const { gate, seq } of holders) gate.hold(seq, share, released);
   }
 }
 

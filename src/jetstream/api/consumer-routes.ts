@@ -33,7 +33,6 @@ import {
 } from "../consumer/create.ts";
 import { PullOutlet } from "../consumer/outlet/pull.ts";
 import { STREAM_IDENTITY } from "../consumer/reset.ts";
-import { untilCommitted } from "../stream/commit-wait.ts";
 import type { Stream } from "../stream/stream.ts";
 import { type ApiCall, type ApiRoute } from "./call.ts";
 import { EMPTY_PAGE, page, writeItems } from "./paging.ts";
@@ -210,7 +209,7 @@ function* names(call: ApiCall): Task<JsonObject> {
   return { ...paging, consumers: items };
 }
 
-function* list(call: ApiCall): Work<JsonObject> {
+function* list(call: ApiCall): Task<JsonObject> {
   const { offset } = call.decodeOptional(PAGE_REQUEST);
   const stream = call.stream();
   const all = yield* sorted(listed(stream), (a, b) => compareNames(a.name, b.name));
@@ -221,7 +220,7 @@ function* list(call: ApiCall): Work<JsonObject> {
   }
   const offline = new Map([...stream.offlineConsumers].map(([name, { reason }]) => [name, reason]));
   const consumers = yield* writeItems(items, (consumer) => writeJson(consumer.info(true)));
-  if (!stream.isStopped) yield* untilCommitted([stream]);
+  call.shows(stream);
   return {
     ...paging,
     consumers,
@@ -229,12 +228,12 @@ function* list(call: ApiCall): Work<JsonObject> {
   };
 }
 
-function* info(call: ApiCall): Work<JsonObject> {
+function* info(call: ApiCall): Task<JsonObject> {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
   call.checkLevel();
   yield* requireConsumer(call).cursor.counted();
   const response = requireConsumer(call).info();
-  yield* untilCommitted([call.stream()]);
+  call.shows(call.stream());
   return response;
 }
 

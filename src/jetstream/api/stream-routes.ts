@@ -26,7 +26,6 @@ import { compareNames, hasPathSeparator } from "../base/names.ts";
 import { formatTimestamp } from "../base/time.ts";
 import type { Work } from "../base/worker.ts";
 import { type MessageStore, MessageView, loadFirstTime } from "../store/index.ts";
-import { untilCommitted } from "../stream/commit-wait.ts";
 import { isSameConfig, refuseIf, STREAM_CONFIG } from "../stream/config.ts";
 import { GET_REQUEST, hasPosition, isContradictory, loadRequested } from "../stream/get-request.ts";
 import type { Stream } from "../stream/stream.ts";
@@ -167,7 +166,8 @@ function* info(call: ApiCall): Work<JsonObject> {
   const gaps = request.deleted_details ? yield* store.deleted(MAX_DELETED_DETAILS) : [];
   const deleted = yield* writeItems(gaps, String);
   yield* loadFirstTime(store);
-  const response = {
+  call.shows(call.stream());
+  return {
     ...(all.length === 0 ? EMPTY_PAGE : { ...paging, offset: Math.max(request.offset, 0) }),
     ...call.stream().info({
       subjects: items.length === 0 ? undefined : subjects,
@@ -175,8 +175,6 @@ function* info(call: ApiCall): Work<JsonObject> {
       cluster: { name: omitEmpty(clusterName), leader: serverName },
     }),
   };
-  yield* untilCommitted([call.stream()]);
-  return response;
 }
 
 function* subjectsOf(store: MessageStore, filter: string): Task<Latin1[]> {
@@ -218,14 +216,15 @@ function* list(call: ApiCall): Work<JsonObject> {
   const { items, ...paging } = page(all, offset, LIST_PAGE_SIZE);
   for (const { store } of items) yield* loadFirstTime(store);
   const offline = new Map([...call.account().offline].map(([name, { reason }]) => [name, reason]));
-  const streams = yield* writeItems(
-    items.filter((stream) => !stream.isStopped),
-    (stream) => writeJson(stream.info({ isListed: true })),
-  );
-  yield* untilCommitted(items.filter((stream) => !stream.isStopped));
   return {
     ...paging,
-    streams,
+    streams: yield* writeItems(
+      items.filter((stream) => !stream.isStopped),
+      (stream) => {
+        call.shows(stream);
+        return writeJson(stream.info({ isListed: true }));
+      },
+    ),
     ...(offline.size > 0 && { missing: [...offline.keys()], offline }),
   };
 }
@@ -261,7 +260,7 @@ function* getMessage(call: ApiCall): Work<JsonObject> {
   const view = new MessageView();
   const stream = call.stream();
   if (!(yield* loadRequested(stream, request, view))) throw apiError("noMessageFound");
-  if (stream.commits.isNeeded(view.seq)) yield* untilCommitted([stream]);
+  call.shows(stream, view.seq);
   const header = request.no_hdr ? null : view.header();
   return {
     message: {

@@ -1,5 +1,12 @@
 /** Sending and reading messages as text, for code off the hot path. */
-import { latin1, latin1Bytes, type Latin1, latin1ToUtf8, utf8Bytes } from "../../core/index.ts";
+import {
+  copyOf,
+  latin1,
+  latin1Bytes,
+  type Latin1,
+  latin1ToUtf8,
+  utf8Bytes,
+} from "../../core/index.ts";
 import { type Bus, type Inbound, Outbound } from "./host.ts";
 
 interface SendOptions {
@@ -61,6 +68,15 @@ export function copyOfMessage(message: Inbound): Inbound {
     size,
     ...(message.traced && { traced: message.traced }),
   };
+}
+
+/** The same for a message to send. */
+export function copyOfOutbound(m: Outbound): Outbound {
+  return new Outbound()
+    .setSubject(copyOf(m.subject, m.subjectStart, m.subjectEnd))
+    .setReply(copyOf(m.reply, m.replyStart, m.replyEnd))
+    .setHeader(copyOf(m.header, m.headerStart, m.headerEnd))
+    .setBody(copyOf(m.body, m.bodyStart, m.bodyEnd));
 }
 
 /** The memory that a message takes while it waits, with the objects that refer to it. */

@@ -5,7 +5,6 @@ import type { AccountContext } from "../base/context.ts";
 import type { ApiError } from "../base/errors.ts";
 import type { MessageStore } from "../store/index.ts";
 import type { RemovalReason } from "./attachments.ts";
-import type { CommitWait } from "./commit-wait.ts";
 import type { StreamConfig } from "./config.ts";
 
 export interface StreamContext extends Pick<
@@ -16,7 +15,6 @@ export interface StreamContext extends Pick<
   readonly label: string;
   readonly config: StreamConfig;
   readonly store: MessageStore;
-  readonly commits: CommitWait;
   readonly clock: LogClock;
   readonly account: AccountContext;
   readonly isStopped: boolean;

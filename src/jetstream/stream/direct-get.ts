@@ -16,7 +16,7 @@ import { ApiError } from "../base/errors.ts";
 import { headerOf, needsHigherLevel } from "../base/headers.ts";
 import { type Closable, type Inbound, Outbound } from "../base/host.ts";
 import { jsonSizeFault } from "../base/json-size.ts";
-import { bodyTextOf, waitingSize } from "../base/messaging.ts";
+import { bodyTextOf, copyOfOutbound, waitingSize } from "../base/messaging.ts";
 import type { Work } from "../base/worker.ts";
 import {
   findByTime,
@@ -25,7 +25,7 @@ import {
   loadNearest,
   MessageView,
 } from "../store/index.ts";
-import { untilCommitted } from "./commit-wait.ts";
+import type { CommitGate } from "./commit-gate.ts";
 import type { StreamContext } from "./context.ts";
 import {
   filterOf,
@@ -78,6 +78,7 @@ const ignoreWake = (): void => {};
 
 export class DirectGet {
   readonly #stream: StreamContext;
+  readonly #gate: CommitGate;
   readonly #view = new MessageView({ isTransient: true });
   readonly #response = new Outbound();
   readonly #headers: OriginHeaders;
@@ -85,8 +86,9 @@ export class DirectGet {
   readonly #subscriptions = new Map<string, readonly Closable[]>();
   #isMirrorCurrent = false;
 
-  constructor(stream: StreamContext) {
+  constructor(stream: StreamContext, gate: CommitGate) {
     this.#stream = stream;
+    this.#gate = gate;
     this.#headers = new OriginHeaders(stream.name);
   }
 
@@ -145,14 +147,14 @@ export class DirectGet {
       if (hasPosition(request) || hasBatchMembers(request)) return this.#sendStatus(BAD_REQUEST);
       isBare = request.no_hdr;
     }
-    const { store, commits } = this.#stream;
+    const { store } = this.#stream;
     const { bytes, subjectEnd } = message;
     const start = message.subjectStart + prefixLength;
     const handle = store.findSubject(bytes, start, subjectEnd);
     const seq = store.subjectLastSeq(handle);
     if (
       seq !== 0 &&
-      !commits.isNeeded(seq) &&
+      !this.#gate.isFull &&
       store.sizeAt(seq) < BYTES_PER_CHECK &&
       store.load(seq, this.#view, ignoreWake)
     ) {
@@ -230,9 +232,11 @@ export class DirectGet {
     progress: { isDone: boolean; ended(): void },
   ): Work {
     try {
+      if (this.#gate.isFull) yield* this.#gate.room();
       const last = yield* work;
       this.#response.setSubject(to.reply);
-      if (last !== null) this.#sendStatus(last);
+      if (last !== null)
+        this.#send(this.#response.setHeader(last).setBody(), this.#stream.store.lastSeq);
     } finally {
       progress.isDone = true;
       progress.ended();
@@ -241,31 +245,9 @@ export class DirectGet {
 
   *#sendOne(to: Requester, load: Work<boolean>, isBare: boolean): Work<Uint8Array | null> {
     if (!(yield* load)) return NOT_FOUND;
-    const message = this.#mustWait() ? yield* this.#copyUntilCommitted() : this.#view;
     this.#response.setSubject(to.reply);
-    yield* this.#pace(to, this.#sendLoaded(isBare, message));
+    yield* this.#pace(to, this.#sendLoaded(isBare));
     return null;
-  }
-
-  /** Whether the loaded message is uncommitted, and there is memory to hold it until it is. */
-  #mustWait(): boolean {
-    const { commits, memory, store } = this.#stream;
-    const { seq } = this.#view;
-    return commits.isNeeded(seq) && memory.requests.fits(store.sizeAt(seq));
-  }
-
-  /** Returns a copy of the loaded message, which a newer one may replace during the wait. */
-  *#copyUntilCommitted(): Work<MessageView> {
-    const { memory, store } = this.#stream;
-    const copy = this.#view.copy();
-    const size = store.sizeAt(copy.seq);
-    memory.requests.charge(size);
-    try {
-      yield* untilCommitted([this.#stream]);
-    } finally {
-      memory.requests.release(size);
-    }
-    return copy;
   }
 
   *#sendBatch(to: Requester, request: GetRequest): Work<Uint8Array> {
@@ -286,13 +268,10 @@ export class DirectGet {
         if (count === 0) return NOT_FOUND;
         break;
       }
-      const message = this.#mustWait() ? yield* this.#copyUntilCommitted() : view;
       this.#response.setSubject(to.reply);
-      const size = request.no_hdr
-        ? this.#sendLoaded(true, message)
-        : this.#sendMember(--pending, last, message);
+      const size = request.no_hdr ? this.#sendLoaded(true) : this.#sendMember(--pending, last);
       room -= size;
-      last = message.seq;
+      last = view.seq;
       if (!(yield* this.#pace(to, size))) break;
       // Each search may have taken a whole step.
       if (filter !== null) yield;
@@ -312,8 +291,6 @@ export class DirectGet {
         // The replacements were just written, so they are in the page cache.
         finishBlocking(held.load(selection.seqs, maxBytes));
       }
-      if (this.#stream.commits.isNeeded(selection.seqs.at(-1) ?? 0))
-        yield* untilCommitted([this.#stream]);
       return yield* this.#sendSelection(to, request, selection, held);
     } finally {
       held.release();
@@ -371,6 +348,7 @@ export class DirectGet {
     to.uncheckedBytes += sent + ENVELOPE_BYTES;
     if (to.uncheckedBytes < interval) return true;
     to.uncheckedBytes = 0;
+    yield* this.#gate.room();
     const target = this.#stream.bus.target(latin1(to.reply, 0, to.reply.length));
     yield target.isCongested() ? (resume) => target.whenDrained(resume) : undefined;
     return target.hasInterest();
@@ -388,26 +366,39 @@ export class DirectGet {
       .add("Nats-Num-Pending", pending)
       .add("Nats-Last-Sequence", last)
       .finish(this.#response);
-    return this.#sendBody(view);
+    // The headers count later messages.
+    return this.#sendBody(view, this.#stream.store.lastSeq);
   }
 
-  #sendLoaded(isBare: boolean, view = this.#view): number {
+  #sendLoaded(isBare: boolean): number {
     if (isBare) this.#response.setHeader();
-    else this.#headers.begin(view).finish(this.#response);
-    return this.#sendBody(view);
+    else this.#headers.begin(this.#view).finish(this.#response);
+    return this.#sendBody(this.#view, this.#view.seq);
   }
 
   /** Returns the size that counts towards `max_bytes`. */
-  #sendBody(view: MessageView): number {
+  #sendBody(view: MessageView, shownSeq: number): number {
     const { payloadStart, payloadEnd } = view;
-    this.#stream.bus.publish(this.#response.setBody(view.payloadBytes, payloadStart, payloadEnd));
+    this.#send(this.#response.setBody(view.payloadBytes, payloadStart, payloadEnd), shownSeq);
     const envelope = view.subjectEnd - view.subjectStart + view.headerEnd - view.headerStart;
     effort.steps += 16 + ((envelope + payloadEnd - payloadStart) >> 6);
     return envelope + payloadEnd - payloadStart;
   }
 
+  /** Answers a request at once. It shows no message, so it may overtake a full gate. */
   #sendStatus(header: Uint8Array): void {
-    this.#stream.bus.publish(this.#response.setHeader(header).setBody());
+    const response = this.#response.setHeader(header).setBody();
+    if (this.#gate.isFull) this.#stream.bus.publish(response);
+    else this.#send(response, 0);
+  }
+
+  /** Sends a response that shows the stream up to `shownSeq`. */
+  #send(response: Outbound, shownSeq: number): void {
+    const { bus } = this.#stream;
+    if (!this.#gate.holds(shownSeq)) return bus.publish(response);
+    const copy = copyOfOutbound(response);
+    const bytes = copy.subjectEnd + copy.headerEnd + copy.bodyEnd;
+    this.#gate.hold(shownSeq, bytes, () => bus.publish(copy));
   }
 }
 

@@ -23,7 +23,7 @@ import type { AccountWorker } from "../base/worker.ts";
 import { MAX_SUBJECT_BYTES, type MessageStore } from "../store/index.ts";
 import type { RemovalReason, StreamConsumer, StreamSourcing } from "./attachments.ts";
 import { BulkRemovals, PURGED_NOTE } from "./bulk-removals.ts";
-import { CommitWait } from "./commit-wait.ts";
+import { CommitGate } from "./commit-gate.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig, streamMemory } from "./config.ts";
 import { ConsumerSet } from "./consumer-set.ts";
 import type { StreamContext } from "./context.ts";
@@ -70,7 +70,6 @@ export class Stream implements StreamContext {
   readonly worker: AccountWorker;
   readonly memory: AccountMemory;
   readonly store: MessageStore;
-  readonly commits: CommitWait;
   /** Every comparison of a stored time with the date goes through this clock. */
   readonly clock: LogClock;
   readonly name: string;
@@ -82,6 +81,7 @@ export class Stream implements StreamContext {
   readonly writer: Writer;
   readonly expiry: Expiry;
   readonly removals: BulkRemovals = new BulkRemovals(this);
+  readonly gate: CommitGate = new CommitGate(this);
   readonly direct: DirectGet;
   readonly accountUsage: StorageUsage;
   readonly serverUsage: StorageUsage;
@@ -106,7 +106,6 @@ export class Stream implements StreamContext {
     this.worker = account.worker;
     this.memory = account.memory;
     this.store = store;
-    this.commits = new CommitWait(store, this.host);
     this.name = config.name;
     this.label = `${account.name} > ${config.name}`;
     this.created = created;
@@ -116,7 +115,7 @@ export class Stream implements StreamContext {
     this.clock = openClock(store, this.host, { config, created }, () => this.#dateJumped());
     this.expiry = new Expiry(this);
     this.writer = new Writer(this);
-    this.direct = new DirectGet(this);
+    this.direct = new DirectGet(this, this.gate);
     this.#ingest = new Ingest(this);
     store.configure(settingsOf(config));
     store.listener = { removed: (seq, subject) => this.#removed(seq, subject) };

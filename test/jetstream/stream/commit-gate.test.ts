@@ -78,7 +78,6 @@ test("a get of a written message does not wait for newer ones", () => {
   holdWrites(h);
   h.send("s.b", "new");
   equal(ask(h, "DIRECT.GET.S.s.a")[0].body, "old");
-  equal(ask(h, "DIRECT.GET.S", '{"multi_last":["s.a"]}')[0].body, "old");
   equal(ask(h, "STREAM.MSG.GET.S", '{"seq":1}')[0].json.message.seq, 1);
 });
 
@@ -134,3 +133,72 @@ test("a waiting request is answered when its stream is deleted", () => {
   equal(h.api("STREAM.DELETE.S").success, true);
   equal(responses.length, 1);
 });
+
+test("held responses share one write and do not delay the account's other requests", () => {
+  const h = withOneMessage();
+  const release = holdWrites(h);
+  h.send("s.b", "new");
+  const all = READS.flatMap(([subject, body, showsNew]) =>
+    Array.from({ length: 10 }, () => ({ responses: ask(h, subject, body), showsNew })),
+  );
+  h.addStream({ name: "M", subjects: ["m"], storage: "memory" });
+  equal(h.state("M").messages, 0);
+  ok(all.every(({ responses }) => responses.length === 0));
+  release();
+  h.advance();
+  ok(all.every(({ responses, showsNew }) => showsNew(responses)));
+});
+
+test("direct gets are answered in order, each as soon as its message is written", () => {
+  const h = withOneMessage();
+  const write = h.disk.write.bind(h.disk);
+  h.disk.write = (...args) => void h.clock.after(100, () => write(...args));
+  const responses = h.subscribe("answers");
+  const get = (key: string) => h.send(`$JS.API.DIRECT.GET.S.s.${key}`, "", "", "answers");
+  h.send("s.b", "new");
+  ["b", "a", "missing"].forEach(get);
+  h.advance(50);
+  h.send("s.c", "newer");
+  get("c");
+  h.advance(60);
+  const seen = () => responses.map(({ body, status }) => body || status.slice(0, 3));
+  deepEqual(seen(), ["new", "old", "404"]);
+  h.advance(100);
+  deepEqual(seen(), ["new", "old", "404", "newer"]);
+});
+
+for (const request of ['{"seq":1,"batch":60}', '{"multi_last":["s.>"]}']) {
+  test(`${request} returns every key, also if all change before the write`, () => {
+    const h = withOneMessage({ max_msgs_per_subject: 1 });
+    const release = holdWrites(h);
+    const keys = ["a", "b", "c", "d"];
+    for (const key of keys) h.send(`s.${key}`, key);
+    const responses = ask(h, "DIRECT.GET.S", request);
+    for (const key of keys) h.send(`s.${key}`, "replaced");
+    h.advance();
+    release();
+    h.advance();
+    deepEqual(
+      responses.map(({ body, status }: Loose) => body || status),
+      [...keys, "204 EOB"],
+    );
+  });
+}
+
+for (const subject of ["DIRECT.GET.S", "STREAM.MSG.GET.S"]) {
+  test(`${subject} pauses when a stream holds 4 MiB, and answers all after the write`, () => {
+    const h = withOneMessage();
+    const release = holdWrites(h);
+    h.send("s.b", "x".repeat(500_000));
+    h.advance();
+    const before = h.memory.used;
+    const all = Array.from({ length: 40 }, () => ask(h, subject, '{"seq":2}'));
+    h.advance(500);
+    const held = h.memory.used - before;
+    ok(held > 4 * 2 ** 20 && held < 5 * 2 ** 20, `${held}`);
+    release();
+    h.advance(100);
+    ok(all.every((responses) => responses.length === 1 && responses[0].body.length >= 500_000));
+    equal(h.memory.used, before);
+  });
+}

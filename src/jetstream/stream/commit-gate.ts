@@ -1,0 +1,86 @@
+/**
+ * Holds finished responses until the messages that they show are committed, so that a crash cannot
+ * lose a message that a client has seen. Requests go on meanwhile, and their responses share one
+ * write. A failing or stalled disk does not block reads.
+ */
+import { LinkedQueue, type Millis } from "../../core/index.ts";
+import type { Work } from "../base/worker.ts";
+import type { StreamContext } from "./context.ts";
+
+/** A slower commit counts as stalled. This leaves most of a client's usual 5 s for the network. */
+const MAX_WAIT: Millis = 1000;
+/** Readers pause while a stream holds more bytes than this. */
+const MAX_HELD_BYTES = 4 * 2 ** 20;
+/** The memory of a held response besides its bytes. */
+const ENTRY_BYTES = 1024;
+
+interface Held {
+  readonly seq: number;
+  readonly bytes: number;
+  readonly send: () => void;
+}
+
+export class CommitGate {
+  readonly #stream: Pick<StreamContext, "store" | "host" | "memory">;
+  readonly #held = new LinkedQueue<Held>();
+  readonly #paused: (() => void)[] = [];
+  #bytes = 0;
+  #commit: "none" | "awaited" | "stalled" = "none";
+
+  constructor(stream: Pick<StreamContext, "store" | "host" | "memory">) {
+    this.#stream = stream;
+  }
+
+  /** Whether a response that shows messages up to `seq` must be held. Responses keep their order. */
+  holds(seq: number): boolean {
+    if (this.#commit !== "none") return this.#commit === "awaited";
+    const { store } = this.#stream;
+    return seq > store.committedSeq && store.failure === null;
+  }
+
+  /** Only if `holds(seq)`. `bytes` is the memory that `send` keeps. */
+  hold(seq: number, bytes: number, send: () => void): void {
+    const held = { seq, bytes: bytes + ENTRY_BYTES, send };
+    this.#held.add(held);
+    this.#bytes += held.bytes;
+    this.#stream.memory.requests.charge(held.bytes);
+    if (this.#commit === "none") this.#awaitCommit();
+  }
+
+  get isFull(): boolean {
+    if (this.#bytes === 0) return false;
+    return this.#bytes > MAX_HELD_BYTES || !this.#stream.memory.requests.fits(0);
+  }
+
+  /** Backpressure for those who produce responses. */
+  *room(): Work {
+    while (this.isFull) yield (resume) => void this.#paused.push(resume);
+  }
+
+  #awaitCommit(): void {
+    const { store, host } = this.#stream;
+    const { lastSeq } = store;
+    const timer = host.timer(() => {
+      this.#commit = "stalled";
+      this.#sendUpTo(Infinity);
+    });
+    this.#commit = "awaited";
+    timer.set(MAX_WAIT);
+    store.whenCommitted((error) => {
+      timer.clear();
+      this.#sendUpTo(error === null ? Math.max(lastSeq, store.committedSeq) : Infinity);
+      if (this.#held.size > 0) this.#awaitCommit();
+      else this.#commit = "none";
+    });
+  }
+
+  #sendUpTo(seq: number): void {
+    for (let held; (held = this.#held.oldest) !== undefined && held.seq <= seq;) {
+      this.#held.shift();
+      this.#bytes -= held.bytes;
+      this.#stream.memory.requests.release(held.bytes);
+      held.send();
+    }
+    for (const resume of this.#paused.splice(0)) resume();
+  }
+}
