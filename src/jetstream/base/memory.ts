@@ -20,6 +20,8 @@ export interface AccountMemory {
   readonly transfers: MemoryShare;
   /** API requests, direct gets, publishes and rollups that wait for their turn. */
   readonly requests: MemoryShare;
+  /** Responses that wait for a write. */
+  readonly responses: MemoryShare;
 }
 
 export function accountMemory(bus: Bus): AccountMemory {
@@ -32,6 +34,7 @@ export function accountMemory(bus: Bus): AccountMemory {
     pulls: share(),
     transfers: share(),
     requests: share(),
+    responses: share(),
   };
 }
 

@@ -21,13 +21,13 @@ interface Held {
 }
 
 export class CommitGate {
-  readonly #stream: Pick<StreamContext, "store" | "host" | "memory">;
+  readonly #stream: StreamContext;
   readonly #held = new LinkedQueue<Held>();
   readonly #paused: (() => void)[] = [];
   #bytes = 0;
   #commit: "none" | "awaited" | "stalled" = "none";
 
-  constructor(stream: Pick<StreamContext, "store" | "host" | "memory">) {
+  constructor(stream: StreamContext) {
     this.#stream = stream;
   }
 
@@ -43,13 +43,16 @@ export class CommitGate {
     const held = { seq, bytes: bytes + ENTRY_BYTES, send };
     this.#held.add(held);
     this.#bytes += held.bytes;
-    this.#stream.memory.requests.charge(held.bytes);
+    this.#stream.memory.responses.charge(held.bytes);
     if (this.#commit === "none") this.#awaitCommit();
   }
 
   get isFull(): boolean {
     if (this.#bytes === 0) return false;
-    return this.#bytes > MAX_HELD_BYTES || !this.#stream.memory.requests.fits(0);
+    const { options, memory } = this.#stream;
+    // All held responses may go to one client at once, which must not become a slow consumer.
+    const limit = Math.min(MAX_HELD_BYTES, options.maxPending / 4);
+    return this.#bytes > limit || !memory.responses.fits(0);
   }
 
   /** Backpressure for those who produce responses. */
@@ -78,7 +81,7 @@ export class CommitGate {
     for (let held; (held = this.#held.oldest) !== undefined && held.seq <= seq;) {
       this.#held.shift();
       this.#bytes -= held.bytes;
-      this.#stream.memory.requests.release(held.bytes);
+      this.#stream.memory.responses.release(held.bytes);
       held.send();
     }
     for (const resume of this.#paused.splice(0)) resume();

@@ -202,3 +202,32 @@ for (const subject of ["DIRECT.GET.S", "STREAM.MSG.GET.S"]) {
     equal(h.memory.used, before);
   });
 }
+
+test("at the memory limit, a held response makes a get wait and refuses no request", () => {
+  const h = withOneMessage({ allow_rollup_hdrs: true });
+  const release = holdWrites(h);
+  h.send("s.b", "x".repeat(300_000));
+  h.advance();
+  h.memoryLimit = 1;
+  const [large, small] = [ask(h, "DIRECT.GET.S.s.b"), ask(h, "DIRECT.GET.S.s.a")];
+  const acks = h.subscribe("acks");
+  h.send("s.c", "", { "Nats-Rollup": "sub" }, "acks");
+  h.advance();
+  release();
+  h.advance();
+  deepEqual([large[0].body.length, small[0].body, acks[0]?.json.seq], [300_000, "old", 3]);
+});
+
+test("a stream holds only a part of a small max_pending", () => {
+  const h = withOneMessage({}, { maxPending: 1_000_000 });
+  for (let i = 0; i < 9; i++) h.publish("s.a", "x".repeat(100_000));
+  const release = holdWrites(h);
+  h.send("s.b", "new");
+  h.advance();
+  const before = h.memory.used;
+  const responses = ask(h, "DIRECT.GET.S", '{"seq":1,"batch":20}');
+  ok(h.memory.used - before < 400_000, `${h.memory.used - before}`);
+  release();
+  h.advance(10);
+  equal(responses.length, 12);
+});
