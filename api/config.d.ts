@@ -100,7 +100,7 @@ declare const LIMITS: {
         readonly default: 0;
         readonly min: 0;
         readonly zero: "means a third of the JavaScript heap";
-        readonly description: "Memory for all authenticated clients and leaf nodes.";
+        readonly description: "Memory for all authenticated clients and leaf nodes. One account may use eight ninths.";
         readonly effect: "The accounts that use the most get no new connections.";
         readonly notice: "accounts that hold much get no more connections";
     };
@@ -118,7 +118,7 @@ declare const LIMITS: {
         readonly default: 0;
         readonly min: 0;
         readonly zero: "means a third of the JavaScript heap";
-        readonly description: "Memory that JetStream and MQTT keep besides stored messages.";
+        readonly description: "Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.";
         readonly effect: "The accounts that use the most can add no state, and their oldest message ids are evicted.";
         readonly notice: "JetStream and MQTT refuse what needs more memory, and evict the oldest message ids";
     };

@@ -52,7 +52,8 @@ interface S2Platform {
 declare class S2Encoder {
     #private;
     mode: CompressionMode;
-    constructor(mode: CompressionMode, _workspace?: S2Workspace, platform?: S2Platform);
+    /** `workspace` is ignored. It remains for programs that pass one. */
+    constructor(mode: CompressionMode, workspace?: S2Workspace, platform?: S2Platform);
     /**
      * Encodes `frames` and appends the output buffers to `pieces`. Some buffers may be views of the
      * frames, so the frames must not change until they are sent.

@@ -151,8 +151,8 @@ export interface OptionsInput {
    */
   readonly maxCacheSize?: number | string | undefined;
   /**
-   * Memory for all authenticated clients and leaf nodes. 0 means a third of the JavaScript heap.
-   * Only Frond. Default: `0`.
+   * Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means
+   * a third of the JavaScript heap. Only Frond. Default: `0`.
    */
   readonly maxConnectionMemory?: number | string | undefined;
   /**
@@ -160,8 +160,8 @@ export interface OptionsInput {
    */
   readonly maxSubscriptionMemory?: number | string | undefined;
   /**
-   * Memory that JetStream and MQTT keep besides stored messages. 0 means a third of the JavaScript
-   * heap. Only Frond. Default: `0`.
+   * Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.
+   * 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
    */
   readonly maxFeatureMemory?: number | string | undefined;
   /** Number of closed connections that monitoring keeps. Default: `10000`. */

@@ -112,7 +112,8 @@ export const LIMITS = {
     default: 0,
     min: 0,
     zero: "means a third of the JavaScript heap",
-    description: "Memory for all authenticated clients and leaf nodes.",
+    description:
+      "Memory for all authenticated clients and leaf nodes. One account may use eight ninths.",
     effect: "The accounts that use the most get no new connections.",
     notice: "accounts that hold much get no more connections",
   },
@@ -130,7 +131,8 @@ export const LIMITS = {
     default: 0,
     min: 0,
     zero: "means a third of the JavaScript heap",
-    description: "Memory that JetStream and MQTT keep besides stored messages.",
+    description:
+      "Memory that JetStream and MQTT keep besides stored messages. One account may use eight ninths.",
     effect:
       "The accounts that use the most can add no state, and their oldest message ids are evicted.",
     notice: "JetStream and MQTT refuse what needs more memory, and evict the oldest message ids",

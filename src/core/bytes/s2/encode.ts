@@ -34,6 +34,8 @@ export class S2Encoder {
   readonly #platform: S2Platform;
   #identified = false;
 
+  /** `workspace` is ignored. It remains for programs that pass one. */
+  constructor(mode: CompressionMode, workspace?: S2Workspace, platform?: S2Platform);
   constructor(mode: CompressionMode, _workspace?: S2Workspace, platform: S2Platform = PORTABLE) {
     this.#platform = platform;
     this.mode = mode;
