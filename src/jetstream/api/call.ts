@@ -142,9 +142,9 @@ export class ApiCall {
     this.#shown.push({ gate, seq });
   }
 
-  /** Waits while the streams of the response hold too many responses. */
-  *room(): Work {
-    for (const { gate } of this.#shown) yield* gate.room();
+  /** Waits while the gate of a stream that the response shows is full. */
+  *waitForRoom(): Work {
+    for (const { gate } of this.#shown) yield* gate.waitForRoom();
   }
 
   /** Sends the response. Only a handler that returned null calls this itself. */

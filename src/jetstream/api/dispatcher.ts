@@ -116,7 +116,7 @@ export class ApiDispatcher {
       const result = route.handle(call);
       const members = isWork(result) ? yield* result : result;
       if (members !== null) yield* call.respond(members);
-      yield* call.room();
+      yield* call.waitForRoom();
     } catch (cause) {
       if (cause instanceof ApiError) {
         call.fail(cause);

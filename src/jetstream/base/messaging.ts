@@ -70,7 +70,7 @@ export function copyOfMessage(message: Inbound): Inbound {
   };
 }
 
-/** The same for a message to send. */
+/** A copy of a message to send, which owns its bytes. */
 export function copyOfOutbound(m: Outbound): Outbound {
   return new Outbound()
     .setSubject(copyOf(m.subject, m.subjectStart, m.subjectEnd))

@@ -7,7 +7,7 @@ import { LinkedQueue, type Millis } from "../../core/index.ts";
 import type { Work } from "../base/worker.ts";
 import type { StreamContext } from "./context.ts";
 
-/** A slower commit counts as stalled. This leaves most of a client's usual 5 s for the network. */
+/** After this time, responses are sent without the commit. Clients usually time out after 5 s. */
 const MAX_WAIT: Millis = 1000;
 /** Readers pause while a stream holds more bytes than this. */
 const MAX_HELD_BYTES = 4 * 2 ** 20;
@@ -38,7 +38,7 @@ export class CommitGate {
     return seq > store.committedSeq && store.failure === null;
   }
 
-  /** Only if `holds(seq)`. `bytes` is the memory that `send` keeps. */
+  /** Queues a response for which `holds(seq)` is true. `bytes` is the size of the response. */
   hold(seq: number, bytes: number, send: () => void): void {
     const held = { seq, bytes: bytes + ENTRY_BYTES, send };
     this.#held.add(held);
@@ -55,8 +55,8 @@ export class CommitGate {
     return this.#bytes > limit || !memory.responses.fits(0);
   }
 
-  /** Backpressure for those who produce responses. */
-  *room(): Work {
+  /** Applies backpressure: a request waits here while the gate is full. */
+  *waitForRoom(): Work {
     while (this.isFull) yield (resume) => void this.#paused.push(resume);
   }
 

@@ -232,7 +232,7 @@ export class DirectGet {
     progress: { isDone: boolean; ended(): void },
   ): Work {
     try {
-      if (this.#gate.isFull) yield* this.#gate.room();
+      if (this.#gate.isFull) yield* this.#gate.waitForRoom();
       const last = yield* work;
       this.#response.setSubject(to.reply);
       if (last !== null)
@@ -348,7 +348,7 @@ export class DirectGet {
     to.uncheckedBytes += sent + ENVELOPE_BYTES;
     if (to.uncheckedBytes < interval) return true;
     to.uncheckedBytes = 0;
-    yield* this.#gate.room();
+    yield* this.#gate.waitForRoom();
     const target = this.#stream.bus.target(latin1(to.reply, 0, to.reply.length));
     yield target.isCongested() ? (resume) => target.whenDrained(resume) : undefined;
     return target.hasInterest();
@@ -366,7 +366,7 @@ export class DirectGet {
       .add("Nats-Num-Pending", pending)
       .add("Nats-Last-Sequence", last)
       .finish(this.#response);
-    // The headers count later messages.
+    // `Nats-Num-Pending` counts later messages, so those must be committed too.
     return this.#sendBody(view, this.#stream.store.lastSeq);
   }
 
@@ -385,7 +385,7 @@ export class DirectGet {
     return envelope + payloadEnd - payloadStart;
   }
 
-  /** Answers a request at once. It shows no message, so it may overtake a full gate. */
+  /** A status shows no message, so it skips the queue of held responses when that is full. */
   #sendStatus(header: Uint8Array): void {
     const response = this.#response.setHeader(header).setBody();
     if (this.#gate.isFull) this.#stream.bus.publish(response);
