@@ -4,8 +4,6 @@ import type { BaseEngine } from "../core/index.ts";
 import type { Clock } from "./clock.ts";
 import { Timer } from "./timer.ts";
 
-/** The longest time that waiting input may delay a shutdown. */
-const FINISH_TIME = 1000;
 /** The deadline of a timer that fires in the next turn of the event loop. */
 const SOON = -1;
 
@@ -39,17 +37,6 @@ export class EngineTimer {
       if (deadline <= this.#clock.now()) this.#timer.soon();
       else this.#timer.at(deadline);
     }
-  }
-
-  /** Processes the input that has been read and waits for its turn, and ignores all later input. */
-  finishInput(): void {
-    const engine = this.#engine;
-    const { deferredInput } = engine.scheduler;
-    const until = this.#clock.now() + FINISH_TIME;
-    while (!engine.isGuarded && !deferredInput.isEmpty && this.#clock.now() < until)
-      engine.advance(this.#clock.now());
-    engine.stopInput();
-    this.update();
   }
 
   stop(): void {

@@ -56,6 +56,7 @@ import { publishTrace } from "./system/trace-events.ts";
 import { Unauthenticated, type UnauthenticatedHost } from "./listen/unauthenticated.ts";
 import type { MonitorState } from "../monitoring/index.ts";
 import { EngineTimer } from "./engine-timer.ts";
+import { finishInput } from "./finish-input.ts";
 import { closingLine } from "./close-log-line.ts";
 import { Monitoring } from "./monitor/monitoring.ts";
 import type { Authenticate } from "./program/authenticate.ts";
@@ -570,7 +571,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.log("notice", "", "Initiating Shutdown...");
     // Wills and sessions are stored while JetStream and the links still run.
     if (this.mqtt.service !== null) await this.mqtt.stop();
-    this.#timer.finishInput();
+    finishInput(this.engine, now);
+    this.#timer.update();
     this.system.stop();
     this.dashboard.stop();
     this.slices.stop();

@@ -39,6 +39,22 @@ test("a shutdown stores the input that was waiting for its turn", async (t) => {
   assert.equal((await again.state("S")).messages, 2000);
 });
 
+test("a shutdown logs the messages that it drops because their publisher is paused", async (t) => {
+  const { server, log } = await start(t, {});
+  const peer = dialPlain(t, server.inner.clientPort);
+  peer.send('CONNECT {"verbose":false,"name":"paused"}\r\nPING\r\n');
+  await peer.until(/PONG/);
+  const { engine, hub } = server.inner;
+  const link = [...engine.links.values()].find(({ name }) => name === "paused");
+  assert.ok(link);
+  engine.scheduler.deferredInput.hold(link, {});
+  const input = "PUB a 9\r\nPUB b 0\r\n\r\nPING\r\nhpub a 12 13\r\nNATS/1.0\r\n\r\nx\r\n";
+  hub.received(link.id, Buffer.from(input));
+  await server.stop();
+  const expected = `Shutdown drops ${input.length} bytes of unprocessed input, with 2 messages`;
+  assert.equal(log.filter((line) => line.includes(expected)).length, 1);
+});
+
 for (const isFed of [true, false]) {
   const which = isFed ? "closes a leaf link that feeds a stream" : "keeps other leaf links";
   test(`a reload that disables JetStream ${which}`, async (t) => {

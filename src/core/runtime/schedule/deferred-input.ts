@@ -51,6 +51,11 @@ export class DeferredInput {
     return this.#input.size > 0 && this.#input.has(link);
   }
 
+  /** The unparsed input of each link that is queued or held. */
+  get waiting(): ReadonlyMap<Link, Uint8Array> {
+    return this.#input;
+  }
+
   hasInput(link: Link): boolean {
     return (this.#input.get(link) ?? NOTHING).length > 0;
   }
