@@ -7,9 +7,12 @@ export default async function* summary(events) {
   const stderr = new Map();
   /** @type {Map<string, number>} */
   const skips = new Map();
+  // Node 20 reports the tests that `--test-only` leaves out as skipped.
+  let unselected = 0;
   for await (const { type, data } of events) {
     if (type === "test:stderr") stderr.set(data.file, (stderr.get(data.file) ?? "") + data.message);
-    if (type === "test:pass" && typeof data.skip === "string")
+    if (type === "test:pass" && data.skip === "'only' option not set") unselected++;
+    else if (type === "test:pass" && typeof data.skip === "string")
       skips.set(data.skip, (skips.get(data.skip) ?? 0) + 1);
     if (type === "test:fail") {
       const { error } = data.details;
@@ -24,6 +27,7 @@ export default async function* summary(events) {
     if (!isTotal) continue;
     for (const [reason, count] of skips) yield `${count} skipped: ${reason}\n`;
     skips.clear();
-    yield `ℹ ${data.message}\n`;
+    const [name, total] = data.message.split(" ");
+    yield `ℹ ${name} ${Number(total) - (name === "tests" || name === "skipped" ? unselected : 0)}\n`;
   }
 }

@@ -2,27 +2,36 @@
  * Runs the compiled tests.
  *
  *     node scripts/test.mjs           the quick tests, with a short summary
- *     node scripts/test.mjs --slow    the files that have slow tests
+ *     node scripts/test.mjs --slow    the slow tests
  *     node scripts/test.mjs --all     both
  *     node scripts/test.mjs WORD…     every test in the files whose path contains a word, listed
  *
- * Tests that need other programs (nats-server, nsc, browsers, the executables) run only when a word names them.
+ * Tests that need other programs (nats-server, nsc, browsers, the executables) or the npm registry run only
+ * when a word names them.
  * Other flags are passed on to `node --test`.
  */
-import { spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 
-const WITH_OTHERS = ["executables", "interop", "reference", "walk-through", "chromium/"];
+const WITH_OTHERS = [
+  "executables",
+  "interop",
+  "reference",
+  "walk-through",
+  "chromium/",
+  "release/installed",
+];
 /** These start no programs and keep no global state, so many files share one warmed-up process. */
 const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|spool|storage|wire)\//;
 /** These depend on real time, so they run after all others. */
 const ALONE = /^interop\/slow-line/;
 
 const root = fileURLToPath(new URL("../dist/test/", import.meta.url));
-const together = `${root}together`;
-rmSync(together, { recursive: true, force: true });
+const together = `together-${process.pid}`;
+process.on("exit", () => rmSync(root + together, { recursive: true, force: true }));
 const parts = process.argv.slice(2).filter((a) => !a.startsWith("--"));
 const onlySlow = process.argv.includes("--slow");
 const onlyQuick = parts.length === 0 && !onlySlow && !process.argv.includes("--all");
@@ -60,28 +69,43 @@ flags.push(`--test-concurrency=${2 * cores + 1}`);
  */
 function joined(all) {
   const count = Math.min(all.length, 2 * cores);
-  mkdirSync(together, { recursive: true });
+  mkdirSync(root + together, { recursive: true });
   return Array.from({ length: count }, (_, i) => {
     const own = all.filter((_file, at) => at % count === i);
-    const name = `together/${i + 1}.test.js`;
+    const name = `${together}/${i + 1}.test.js`;
     writeFileSync(`${root}${name}`, own.map((file) => `import "../${file}";\n`).join(""));
     return name;
   });
 }
 
-const others = files.filter((file) => !SHARING.test(file) && !ALONE.test(file));
-const batches = [
-  [...joined(files.filter((file) => SHARING.test(file))), ...others],
-  files.filter((file) => ALONE.test(file)),
-];
-let code = 0;
-for (const batch of batches) {
-  if (batch.length === 0) continue;
+/**
+ * @param {string[]} batch
+ * @param {"quick" | "slow" | "all"} selection
+ * @returns {Promise<number>} the exit code
+ */
+async function run(batch, selection) {
+  if (batch.length === 0) return 0;
+  const only = selection === "slow" ? ["--test-only"] : [];
   const paths = batch.map((file) => root + file);
-  const run = spawnSync(process.execPath, ["--test", ...flags, ...paths], {
+  const child = spawn(process.execPath, ["--test", ...only, ...flags, ...paths], {
     stdio: "inherit",
-    env: { ...process.env, FROND_QUICK_TESTS: onlyQuick ? "1" : "0" },
+    env: { ...process.env, FROND_TESTS: selection },
   });
-  code ||= run.status ?? 1;
+  const [code] = await once(child, "exit");
+  return code ?? 1;
 }
-process.exit(code);
+
+// Node 20's `--test-only` skips the slow tests inside a suite, so such a file runs whole.
+const hasSuites = (/** @type {string} */ file) =>
+  /^\s*(describe|suite)\(/m.test(readFileSync(root + file, "utf8"));
+const alone = files.filter((file) => ALONE.test(file));
+const whole = files.filter((file) => onlySlow && (isSlowFile(file) || hasSuites(file)));
+const rest = files.filter((file) => !alone.includes(file) && !whole.includes(file));
+const sharing = joined(rest.filter((file) => SHARING.test(file)));
+const selection = onlyQuick ? "quick" : onlySlow ? "slow" : "all";
+const codes = await Promise.all([
+  run([...sharing, ...rest.filter((file) => !SHARING.test(file))], selection),
+  run(whole, "all"),
+]);
+codes.push(await run(alone, selection));
+process.exit(codes.find((code) => code !== 0) ?? 0);

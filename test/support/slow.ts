@@ -4,7 +4,8 @@ import { test, type TestContext, type TestOptions } from "node:test";
 type Body = (t: TestContext) => unknown;
 
 export function slowTest(name: string, ...rest: [Body] | [TestOptions, Body]): void {
-  if (process.env["FROND_QUICK_TESTS"] === "1") return;
+  const selection = process.env["FROND_TESTS"];
+  if (selection === "quick") return;
   const [options, body] = rest.length === 1 ? [{}, rest[0]] : rest;
-  test(name, options, async (t) => void (await body(t)));
+  test(name, { ...options, only: selection === "slow" }, async (t) => void (await body(t)));
 }
