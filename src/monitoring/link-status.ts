@@ -137,7 +137,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/no such host|ENOTFOUND/, "host name not found"],
   [/no route to host|network is unreachable/, "host unreachable"],
   [/i\/o timeout|connection timed out/, "connection timed out"],
-  [/^Authorization Violation/i, "the hub rejected the credentials"],
+  [/^Authorization Violation(?!: the credentials)/i, "the hub rejected the credentials"],
   [/Authentication Expired/i, "credentials expired"],
   [/Authentication Revoked/i, "credentials revoked"],
   [/^Duplicate Remote LeafNode Connection/, DUPLICATE_NAME],
@@ -150,7 +150,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 /** The cause of a `last_error` in a few words. An unknown error is returned as it is. */
 export function shortCause(error: string, peer = "the hub"): string {
   const cause = CAUSES.find(([pattern]) => pattern.test(error))?.[1];
-  return cause?.replace("the hub", peer) ?? error.replace(/\.$/, "");
+  return cause?.replace("the hub", peer) ?? error.replace(/^Authorization Violation: |\.$/g, "");
 }
 
 /** A duration in milliseconds, in its largest unit: "12 s", "3 min", "5 h", "2 d". */

@@ -28,6 +28,7 @@ import {
 import { addTraffic, NO_TRAFFIC, type Traffic } from "../../monitoring/connection-snapshot.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { inBackground } from "../background-errors.ts";
+import { date } from "../clock.ts";
 import { Connection, type ConnectionHub } from "../connection.ts";
 import { DialLoop } from "../dial-loop.ts";
 import type { Connector, Outgoing, LeafPlatform } from "../platform.ts";
@@ -35,6 +36,7 @@ import { crossingFilter } from "../program/link-filter.ts";
 import { fetchSecrets, remoteCredentials, type Secrets } from "./credentials.ts";
 import { Handshake, type HandshakeHost, isWebSocketUrl, wantsTls } from "./handshake.ts";
 import { endingOf } from "./link-ending.ts";
+import { datedRefusal } from "./login-dates.ts";
 import { RefusalBackoff } from "./refusal-backoff.ts";
 import { Renewal } from "./renewal.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
@@ -85,6 +87,8 @@ export class Remote {
   /** The last attempt did not reach the hub's machine. */
   #isLineDown = false;
   #secrets: Secrets = {};
+  /** The JWT or token of the last CONNECT. */
+  #sentJwt = "";
   #handshake: Handshake | null = null;
   /** Messages dropped on this remote's earlier links. */
   #droppedBefore = 0;
@@ -323,7 +327,9 @@ export class Remote {
     if (kind === "loss") this.#refusals.reset();
     const backsOff = kind === "refusal" && this.options.hasReconnectMax !== true;
     const pause = kind === "refusal" ? this.#refusals.refused(wire.in.wire + wire.out.wire) : 0;
-    this.#loop.down(error, Math.max(link.leaf?.connectDelay ?? 0, backsOff ? pause : 0));
+    const dated = datedRefusal(error, this.#sentJwt, date());
+    if (dated !== null) this.#host.log("error", link.label, dated);
+    this.#loop.down(dated ?? error, Math.max(link.leaf?.connectDelay ?? 0, backsOff ? pause : 0));
     if (this.#renewal.linkClosed(error) && this.options.secrets !== undefined) this.#logInAgain();
   }
 
@@ -519,8 +525,17 @@ export class Remote {
       tls: wantsTls(this),
       websocket: isWebSocketUrl(url),
       // Read when CONNECT is sent, because the credentials may have been rotated by then.
-      credentials: (nonce) =>
-        remoteCredentials(this.options, url, nonce, this.#host.platform, this.#secrets),
+      credentials: (nonce) => {
+        const sent = remoteCredentials(
+          this.options,
+          url,
+          nonce,
+          this.#host.platform,
+          this.#secrets,
+        );
+        this.#sentJwt = sent.jwt ?? sent.authToken ?? sent.pass ?? "";
+        return sent;
+      },
     };
   }
 }

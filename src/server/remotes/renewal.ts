@@ -3,14 +3,13 @@
  * login, so it must be replaced, and messages for the leaf node are lost while it has no link.
  */
 import { decoratedJwt } from "../../auth/keys/creds.ts";
-import { decodeBase64Url } from "../../core/bytes/base64.ts";
-import { any, readStruct, struct } from "../../core/bytes/json-struct.ts";
-import { latin1, type Millis } from "../../core/index.ts";
+import type { Millis } from "../../core/index.ts";
 import { WIRE_ERRORS } from "../../core/protocol/errors.ts";
 import { type Clock, date } from "../clock.ts";
 import type { Outgoing } from "../platform.ts";
 import { Timer } from "../timer.ts";
 import type { Secrets } from "./credentials.ts";
+import { type Validity, validityOf } from "./login-dates.ts";
 
 /** A renewal starts when a quarter of the login's time is left, or else this long before its end. */
 const MAX_MARGIN: Millis = 60_000;
@@ -107,20 +106,4 @@ export class Renewal {
     if (credentials !== undefined) return validityOf(decoratedJwt(credentials));
     return validityOf((this.#hubEndsLogins && (token ?? password)) || "");
   }
-}
-
-/** Dates in milliseconds. `issued` is NaN and `expires` is infinite if they are not known. */
-interface Validity {
-  readonly issued: number;
-  readonly expires: number;
-}
-
-/** A token that is not a NATS JWT may have fractions of a second. */
-const DATES = struct("ClaimsData", { iat: any, exp: any });
-
-function validityOf(jwt: string): Validity {
-  const claims = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
-  const read = readStruct(latin1(claims, 0, claims.length), DATES);
-  const { iat, exp } = read.ok ? read.value : {};
-  return { issued: Number(iat) * 1000, expires: Number(exp) * 1000 || Infinity };
 }
