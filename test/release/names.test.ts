@@ -54,7 +54,13 @@ for (const release of RELEASES) {
   });
 
   test(`${release}: system requests have a responder`, async (t) => {
-    const server = await startServer({ port: null, systemAccount: "SYS", accounts: { SYS: {} } });
+    // Only a hub serves the roster.
+    const server = await startServer({
+      port: null,
+      leafnodes: { port: -1 },
+      systemAccount: "SYS",
+      accounts: { SYS: {} },
+    });
     t.after(() => server.stop());
     const missing: string[] = [];
     for (const pattern of recorded(release, "system-subjects")) {

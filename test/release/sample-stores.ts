@@ -8,6 +8,7 @@ import { headers } from "@nats-io/nats-core";
 import { connectAsync } from "mqtt";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { pack } from "./releases.ts";
+import { writeSampleFleet } from "./sample-fleet.ts";
 
 /** The folders with streams, and the JetStream options that open each. */
 export const STREAM_FOLDERS = { streams: {}, "encrypted-streams": { key: "protects nothing" } };
@@ -45,6 +46,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeLearnedStreams(join(folder, "learned-streams"));
   const others = ["spool", "mqtt", "clock-jump", "learned-streams"];
   for (const name of [...Object.keys(STREAM_FOLDERS), ...others]) pack(join(folder, name));
+  await writeSampleFleet(folder);
 }
 
 /** A stream and a spool, each with a message from before and after the clock was set from 1970. */

@@ -1,73 +1,86 @@
 /** A program written against this release. It must compile against every later one. */
 import {
-  type MqttInput,
-  type RemoteCredentials,
-  type RemoteOptionsInput,
-  type SecretFunction,
+  type Device,
+  type DeviceSpool,
+  type DrainOptions,
+  type Fleet,
+  type FleetFilter,
+  FROND_VERSION,
   type SpoolState,
   type StartOptions,
   startServer,
 } from "frond";
-import { type LeafRemoteInput, startLeaf } from "frond/browser";
-import { defaultOptions, type Options, type LeafRemoteOptions, type UiOptions } from "frond/config";
-import { FaultProxy } from "frond/testing";
+import { type DrainOptions as PageDrainOptions, startLeaf } from "frond/browser";
+import type { ConfigHost, LeafRemoteOptions, Options } from "frond/config";
+import type { RemoteInput, VirtualClock } from "frond/testing";
 
-const token: SecretFunction = async () => "fresh";
-const remote: RemoteOptionsInput = {
-  url: "nats://hub",
-  credentials: token,
-  urgent: "alarms.>",
-  linger: "2s",
-  maxBandwidth: "10KB",
-  spool: { subjects: ["telemetry.>"], confirm: "stream", latest: "state.>", maxBytes: "1GB" },
+const version: string = FROND_VERSION;
+const options: StartOptions = {
+  storeDir: "data",
+  leafnodes: {
+    port: 7422,
+    maxRosterSize: "16MB",
+    spools: [
+      { user: "*", subjects: ["commands.{{name()}}.>"], maxDevices: 100, maxTotalBytes: "1GB" },
+    ],
+  },
 };
 
-export async function run(withMqtt: boolean): Promise<void> {
-  const o: StartOptions = {
-    mqtt: withMqtt,
-    maxCacheSize: "1MB",
-    maxFeatureMemory: "64MB",
-    bounds: { backupEntry: "16MB", waitingPulls: 100 },
-    ui: { messages: true },
-    leafnodes: { remotes: [remote] },
-  };
-  const server = await startServer(o);
-  await server.reload({ ...o, mqtt: true });
-  const given: MqttInput | boolean | null | undefined = o.mqtt;
-  const isOn: boolean = o.mqtt === true || (typeof o.mqtt === "object" && o.mqtt?.port !== 0);
-  const flag: boolean = typeof o.mqtt === "boolean" ? o.mqtt : false;
-  const port: number | undefined = typeof o.mqtt === "boolean" ? 1883 : o.mqtt?.port;
-  console.log(given, isOn, flag, port, { mqtt: given } satisfies StartOptions);
-  if (typeof remote.credentials === "function") console.log(await remote.credentials());
-  const login: RemoteCredentials = { user: "a", password: token };
-  server.remotes.rotate(1, login);
-  // @ts-expect-error A port alone is neither a block nor a boolean.
-  await startServer({ mqtt: 1883 });
-  // @ts-expect-error The block has no such member.
-  await startServer({ mqtt: { prot: 1883 } });
+export async function run(): Promise<void> {
+  const hub = await startServer(options);
+  await hub.update({ leafnodes: { maxRosterSize: 2 ** 20 } });
+  const filter: FleetFilter = { account: "fleet", online: false };
+  const devices: Device[] = await hub.fleet.list(filter);
+  for (const device of devices) {
+    const isOnline: boolean = device.online;
+    const waiting: DeviceSpool | null = device.spool;
+    const expires: number | null = device.jwtExpires ?? device.certExpires;
+    const isGone: boolean = await hub.fleet.forget(device.name, { account: device.account });
+    console.log(version, isOnline, waiting?.msgs, expires, isGone);
+  }
+  const drain: DrainOptions = { signal: AbortSignal.timeout(1000) };
+  await hub.drainSpools(drain);
+  await hub.drainSpools();
 }
 
 /** Programs build these types by hand in their own tests, so a new member must be optional. */
-export const state: SpoolState = {
-  msgs: 0,
-  bytes: 0,
-  oldestAge: 0,
-  inFlight: 0,
-  resent: 0,
-  discarded: { maxBytes: 0, maxMsgs: 0, maxAge: 0, noInterest: 0 },
-  replaced: 0,
-  refused: 0,
-  refusal: "",
-  damaged: 0,
-  isFull: false,
-  error: "",
+export const device: Device = {
+  name: "pump-1",
+  account: "fleet",
+  accountName: "",
+  login: "pump-1",
+  online: false,
+  server: "hub",
+  ip: "192.0.2.7",
+  port: 50_123,
+  version: "2.15.3",
+  firstSeen: 0,
+  lastSeen: 0,
+  since: 0,
+  closeReason: "",
+  reconnects: 0,
+  inMsgs: 0,
+  inBytes: 0,
+  outMsgs: 0,
+  outBytes: 0,
+  spool: { peer: "user pump-1", msgs: 0, bytes: 0, full: false },
+  jwtExpires: null,
+  certExpires: null,
 };
-const ui: UiOptions = { token: null, maxPages: 4, keepHistory: true, messages: true, hosts: [] };
-export const options: Options = { ...defaultOptions().options, ui };
-export const shown: boolean[] = [ui.messages, options.ui.messages];
-type SpoolOptions = NonNullable<LeafRemoteOptions["spool"]>;
-export const confirmOf = (spool: SpoolOptions): "auto" | "stream" | "hub" => spool.confirm;
+export const fleet: Fleet = { list: async () => [device], forget: async () => false };
+export const counters: Pick<SpoolState, "confirmed" | "overheadBytes"> = {
+  confirmed: { stream: 1, hub: 2 },
+  overheadBytes: 3,
+};
 
-const inPage: LeafRemoteInput = { url: "wss://hub", token, urgent: ["alarms.>"] };
-await startLeaf({ remotes: [inPage] });
-export const segmentsOf = (proxy: FaultProxy): number => proxy.segments;
+export const confirmedOf = ({ confirmed }: SpoolState): number =>
+  confirmed === undefined ? 0 : confirmed.stream + confirmed.hub;
+export const rosterSizeOf = ({ leafnodes }: Options): number => leafnodes.maxRosterSize ?? 0;
+export const isTuned = (remote: LeafRemoteOptions): boolean =>
+  remote.hasInfoTimeout === true || remote.hasReconnectMax === true;
+export const exists = (host: ConfigHost, path: string): boolean => host.exists?.(path) ?? false;
+export const nextAt = (clock: VirtualClock): number => clock.nextAt;
+export const timeouts: Partial<RemoteInput> = { adaptsInfoTimeout: true, tlsTimeout: 2000 };
+
+const leaf = await startLeaf({ remotes: [{ url: "wss://hub" }] });
+await leaf.drainSpools({ signal: undefined } satisfies PageDrainOptions);
