@@ -203,6 +203,7 @@ export type { LinkCodec, Receiver } from "./model/link/link.ts";
 export type { Relay } from "./model/link/relay.ts";
 export { IMPORTED_NOT, Message, replyOf, subjectOf } from "./model/message.ts";
 export { type Match, MatchResult, type QueueGroup } from "./model/account/match.ts";
+export { causeOf, type DialCause, type DialFailure, withCause } from "./contract/dial-cause.ts";
 export { LineEstimate } from "./contract/line-estimate.ts";
 export { roomForRelay } from "./runtime/output/queue-share.ts";
 export type { PacedOutput } from "./model/flow/paced-output.ts";
