@@ -40,6 +40,7 @@ export { type Accepted, serviceCycle } from "./checks/accounts.ts";
 export { patternOf } from "./checks/transform.ts";
 export { allNkeys, allUsers, validateOptions } from "./checks/validate.ts";
 export { findMistakes, mistakeWarnings } from "./mistakes/find.ts";
+export { onlySuggestsTls } from "./mistakes/schemes.ts";
 export { keepPorts } from "./reload/normalize.ts";
 export { calloutInputsChanged, diffOptions } from "./reload/reload.ts";
 export type { OptionChange, OptionsDiff } from "./reload/block.ts";

@@ -234,3 +234,16 @@ test("Frond's own options report a wrong type without Go's type names", () => {
       assert.doesNotMatch(problemsOf(set(value)).join("\n"), /interface|int64|float64/, set(value));
   }
 });
+
+test("a remote's scheme that only suggests TLS is reported, without the password", () => {
+  const withUrl = (url: string, more = "") => `leafnodes { remotes: [ { ${url}, ${more} } ] }`;
+  for (const scheme of ["https", "SSL", "mqtts", "nats+tls"]) {
+    const warning = onlyWarning(withUrl(`urls: ["tls://a:1", "${scheme}://u:s3cret@b:1"]`));
+    assert.ok(warning.includes(`${scheme.toLowerCase()}:// does not enable TLS`), warning);
+    assert.ok(!warning.includes("s3cret"));
+  }
+  assert.match(onlyWarning(withUrl('url: "https://hub:1"')), /plain text.*write tls:\/\//);
+  assert.deepEqual(warningsOf(withUrl('url: "https://hub:1"', "tls { timeout: 2 }")), []);
+  for (const scheme of ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"])
+    assert.deepEqual(warningsOf(withUrl(`url: "${scheme}://hub:1"`)), []);
+});

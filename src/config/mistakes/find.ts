@@ -11,6 +11,7 @@ import { OPTIONS } from "../tables/schema.ts";
 import { type Advice, type Mistake, mistakeLines, type Setting } from "./mistake.ts";
 import { numberAdvice } from "./numbers.ts";
 import { repeatedKeys } from "./repeats.ts";
+import { schemeMistakes } from "./schemes.ts";
 import { shellAdvice } from "./shell.ts";
 import { subjectAdvice } from "./subjects.ts";
 import { paddingAdvice, textAdvice } from "./text.ts";
@@ -79,6 +80,8 @@ function visit(node: ConfigNode, option: Option, report: Report): void {
   } else {
     const nameOf = (key: string): string => memberOf(option, key, node)?.name ?? key;
     for (const mistake of repeatedKeys(value.entries, nameOf)) report(mistake.place, mistake);
+    if (option.name === "remotes")
+      for (const mistake of schemeMistakes(value.entries, nameOf)) report(mistake.place, mistake);
     for (const [key, child] of value.entries) {
       // Any other key is a variable, which is checked where it is used, or an error.
       const member = memberOf(option, key, child);

@@ -1,7 +1,11 @@
 /**
  * The doctor's checks of leaf remotes: URLs, accounts, subject lists, compression and duplicates.
  */
-import type { LeafRemoteOptions, ServerUrl } from "../../../../config/index.ts";
+import {
+  type LeafRemoteOptions,
+  onlySuggestsTls,
+  type ServerUrl,
+} from "../../../../config/index.ts";
 import { textsCollide } from "../../../../core/index.ts";
 import { checkCredentials } from "./credential-files.ts";
 import type { Examination } from "./finding.ts";
@@ -71,7 +75,8 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
   const authority = raw.replace(/^[a-z0-9+.-]+:\/\//i, "").replace(/[/?].*$/, "");
   const [, userinfo = ""] = /^(.*)@/.exec(authority) ?? [];
   const address = authority.slice(userinfo === "" ? 0 : userinfo.length + 1);
-  if (!SCHEMES.includes(url.scheme)) {
+  // The configuration's own warnings cover the schemes that suggest TLS.
+  if (!SCHEMES.includes(url.scheme) && !onlySuggestsTls(url.scheme)) {
     exam.add("warning", at, [
       `the scheme ${url.scheme}:// is treated as plain TCP`,
       "unknown schemes are accepted, so a typo connects without TLS or WebSocket",
