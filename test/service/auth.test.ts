@@ -2,9 +2,10 @@
 import { equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { decode } from "@nats-io/jwt";
+import { type Account, decode } from "@nats-io/jwt";
 import { credsAuthenticator } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
+import { decoratedJwt } from "../../src/auth/index.ts";
 import { frondServer, natsServer, ServerUnderTest, skipWithout } from "../interop/servers.ts";
 import { frondCli } from "../interop/servers.ts";
 import { nsc, Person } from "./rig.ts";
@@ -132,3 +133,60 @@ for (const kind of [frondServer, natsServer]) {
     },
   );
 }
+
+async function withAccount() {
+  const person = new Person();
+  await person.frond("auth operator add O");
+  await person.frond("auth account add A");
+  /** Runs `frond auth user`, which must succeed, and returns its standard error. */
+  const user = async (words: string) => {
+    const { code, err } = await person.attempt(frondCli, "auth", "user", ...words.split(" "));
+    equal(code, 0, err);
+    return err;
+  };
+  return { person, user };
+}
+
+slowTest(
+  "a name that adds tokens or wildcards to a template is issued with a warning",
+  async () => {
+    const { person, user } = await withAccount();
+    await person.frond(
+      "auth account keys add A device --pub-allow t.{{name()}}.> --sub-allow news",
+    );
+    await person.frond("auth account keys add A reader --sub-allow news");
+    match(await user("add * A --key device"), /may publish to t\.\*\.>\. .*every other user/);
+    match(await user("add p.old A --key device"), /publish to t\.p\.old\.>\. .*user named "p"/);
+    match(await user("creds old.creds p.old A"), /t\.p\.old\.>/);
+    equal(await user("add p A --key device"), "");
+    equal(await user("add ann.lee A --key reader"), "");
+  },
+);
+
+slowTest("a revoked user stays revoked until it is reinstated", async () => {
+  const { person, user } = await withAccount();
+  const claims = (file: string) =>
+    decode(decoratedJwt(readFileSync(join(person.home, file), "utf8")));
+  const isRevoked = async (file: string) => {
+    const config = await person.frond("auth operator config");
+    const accounts = config.match(/eyJ[\w.-]+/g)?.map((jwt) => decode<Account>(jwt)) ?? [];
+    const { sub, iat } = claims(file);
+    return (accounts.find(({ name }) => name === "A")?.nats.revocations?.[sub] ?? 0) >= iat;
+  };
+  await user("add p A");
+  await user("revoke p A");
+  const revoked = Math.floor(Date.now() / 1000);
+  while (Date.now() < (revoked + 1) * 1000) await new Promise((done) => setTimeout(done, 50));
+
+  match(await user("edit p A --payload 100"), /p is revoked.*--reinstate/);
+  match(await user("creds renewed.creds p A --expire 1d"), /p is revoked.*--reinstate/);
+  ok(await isRevoked("renewed.creds"));
+
+  equal(await user("creds back.creds p A --reinstate"), "");
+  equal(await user("creds later.creds p A --expire 1d"), "");
+  ok(!(await isRevoked("back.creds")) && !(await isRevoked("later.creds")));
+  ok(await isRevoked("renewed.creds"));
+
+  await user("revoke p A");
+  ok(await isRevoked("later.creds"));
+});

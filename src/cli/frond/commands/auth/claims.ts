@@ -6,15 +6,23 @@ import { crypto, type Entry, type NscStore } from "../../client/nsc-store.ts";
 
 export type Claims = Readonly<Record<string, unknown>>;
 
+export const nowSeconds = (): number => Math.floor(Date.now() / 1000);
+
 /** Signs a copy of a JWT with these fields of its `nats` object replaced. */
-export function resign(by: NewKey, token: WholeJwt, changes: Claims): string {
+export function resign(
+  by: NewKey,
+  token: WholeJwt,
+  changes: Claims,
+  issuedAt = nowSeconds(),
+): string {
   const { subject, name, expires, notBefore, nats } = token;
-  return sign(by, { subject, name, expires, notBefore, nats: { ...nats, ...changes } });
+  return sign(by, { subject, name, issuedAt, expires, notBefore, nats: { ...nats, ...changes } });
 }
 
 interface JwtFields {
   readonly subject: string;
   readonly name: string;
+  readonly issuedAt?: number;
   readonly expires?: number;
   readonly notBefore?: number;
   readonly nats: Claims;
@@ -22,10 +30,10 @@ interface JwtFields {
 
 export function sign(
   by: NewKey,
-  { subject, name, expires = 0, notBefore = 0, nats }: JwtFields,
+  { subject, name, issuedAt = nowSeconds(), expires = 0, notBefore = 0, nats }: JwtFields,
 ): string {
   return encodeJwt(crypto, by.seed, by.key, {
-    iat: Math.floor(Date.now() / 1000),
+    iat: issuedAt,
     name,
     sub: subject,
     ...(expires > 0 && { exp: expires }),

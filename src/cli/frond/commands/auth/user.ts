@@ -20,6 +20,8 @@ import {
 } from "./claims.ts";
 import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
+import { issueDate, revocationDate, revokedAt } from "./revocation.ts";
+import { warnAboutUser } from "./user-warnings.ts";
 import { givenRights, NO_LIMITS, type RightsFlags, withRights } from "./rights.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
 import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
@@ -30,9 +32,14 @@ interface Flags extends RightsFlags {
   readonly credential?: string;
   readonly expire?: number;
   readonly force?: boolean;
+  readonly reinstate?: boolean;
 }
 
 const EXPIRE = ["--expire <duration>", "How long the .creds file is valid, such as 90d"] as const;
+const REINSTATE = [
+  "--reinstate",
+  "Let a revoked user in again; its older credentials stay revoked",
+] as const;
 
 interface Place {
   readonly store: NscStore;
@@ -53,7 +60,7 @@ export function addAuthUser(auth: Command): void {
     addUser(placeOf(add, account), checkName(name), flags),
   );
   const edit = withRights(verb(user, "edit", "Change a user's rights", "The user's name"));
-  edit.action((name: string, account?: string) => {
+  edit.option(...REINSTATE).action((name: string, account: string | undefined, flags: Flags) => {
     const place = placeOf(edit, account);
     const { token } = place.store.user(place.operator.name, place.account.name, name);
     const role = roleOf(place.account, token.issuer);
@@ -61,9 +68,10 @@ export function addAuthUser(auth: Command): void {
       const text = `the role ${role} sets the permissions of ${name}: change them with nsc edit signing-key`;
       throw new CliError(text);
     }
-    const changes = { ...givenRights(edit.opts<Flags>(), token.nats), ...issuerOf(place) };
-    const jwt = resign(signerOf(place.store, place.account, place.operator), token, changes);
-    save(place, name, jwt, place.store.seed(token.subject));
+    const changes = { ...givenRights(flags, token.nats), ...issuerOf(place) };
+    const by = signerOf(place.store, place.account, place.operator);
+    const jwt = resign(by, token, changes, issueDate(place.account, token, flags.reinstate));
+    announce(place, save(place, name, jwt, place.store.seed(token.subject)));
   });
   const list = ofOperator(user.command("ls").aliases(["list"]))
     .description("Print the users of an account")
@@ -118,24 +126,31 @@ function addUser(place: Place, name: string, flags: Flags): void {
     type: "user",
     ...(by.key !== account.token.subject && { issuer_account: account.token.subject }),
   };
-  save(place, name, sign(by, { subject: key.key, name, nats }), key.seed);
-  if (credential !== undefined) writeCreds(place, name, credential, flags);
+  const user = save(place, name, sign(by, { subject: key.key, name, nats }), key.seed);
+  announce(place, user);
+  if (credential !== undefined) writeCreds(place, user, credential, flags);
 }
 
-/** With `expire`, the file gets a new JWT for the same key. The stored JWT stays as it is. */
-function writeCreds(place: Place, name: string, file: string, { expire, force }: Flags): void {
-  const { store, operator, account } = place;
-  const { jwt, token } = store.user(operator.name, account.name, name);
+/**
+ * With `expire`, the file gets a new JWT for the same key. The stored JWT stays as it is, unless the
+ * user is reinstated: then it gets a new date, so that later renewals are valid too.
+ */
+function writeCreds(place: Place, user: Entry, file: string, flags: Flags): Entry {
+  const { store, account } = place;
+  const { name, token } = user;
+  const { expire, force, reinstate } = flags;
   const seed = store.seed(token.subject);
   if (seed === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
   if (expire !== undefined && expire <= 0) throw new CliError("--expire must be above 0");
-  const expires = Math.ceil((Date.now() + (expire ?? 0)) / 1000);
-  const issued =
-    expire === undefined
-      ? jwt
-      : resign(keyOf(store, account, token.issuer), { ...token, expires }, {});
+  const issuedAt = issueDate(account, token, reinstate);
+  const reissue = (expires: number): string =>
+    resign(keyOf(store, account, token.issuer), { ...token, expires }, {}, issuedAt);
+  const reinstates = reinstate === true && revokedAt(account, token) !== null;
+  const stored = reinstates ? reissue(token.expires) : user.jwt;
+  const issued = expire === undefined ? stored : reissue(Math.ceil((Date.now() + expire) / 1000));
   writeFileSync(file, credsText(issued, seed), { mode: 0o600, flag: force === true ? "w" : "wx" });
   outLine(`Wrote credential for ${name} to ${file}`);
+  return reinstates ? save(place, name, stored, seed) : user;
 }
 
 function addRevoke(user: Command): void {
@@ -147,9 +162,9 @@ function addRevoke(user: Command): void {
   );
   revoke.action((name: string, account?: string) => {
     const { store, operator, account: of } = placeOf(revoke, account);
-    const { subject } = store.user(operator.name, of.name, name).token;
+    const { token } = store.user(operator.name, of.name, name);
     const before = membersOf(of.token.nats["revocations"]);
-    const revocations = { ...before, [subject]: Math.floor(Date.now() / 1000) };
+    const revocations = { ...before, [token.subject]: revocationDate(of, token) };
     changeAccount(store, operator, of, { revocations });
     outLine(
       `Revoked user ${name}; give the servers the new account JWT, with nsc push or frond auth operator config`,
@@ -164,10 +179,13 @@ function addCreds(user: Command): void {
     .argument("<name>", "The user's name")
     .argument("[account]", "The account's name")
     .option("-f, --force", "Replace the file if it exists")
-    .option(...EXPIRE, duration);
-  creds.action((file: string, name: string, account: string | undefined, flags: Flags) =>
-    writeCreds(placeOf(creds, account), name, file, flags),
-  );
+    .option(...EXPIRE, duration)
+    .option(...REINSTATE);
+  creds.action((file: string, name: string, account: string | undefined, flags: Flags) => {
+    const place = placeOf(creds, account);
+    const user = place.store.user(place.operator.name, place.account.name, name);
+    warnAboutUser(place.account, writeCreds(place, user, file, flags));
+  });
 }
 
 function verb(user: Command, name: string, description: string, which: string): Command {
@@ -189,11 +207,16 @@ function issuerOf({ store, account, operator }: Place): Claims {
   return signerOf(store, account, operator).key === subject ? {} : { issuer_account: subject };
 }
 
-function save(place: Place, name: string, jwt: string, seed: string | null): void {
+function save(place: Place, name: string, jwt: string, seed: string | null): Entry {
   const { store, operator, account } = place;
   store.saveUser(operator.name, account.name, name, jwt);
   if (seed !== null) store.saveCreds(operator.name, account.name, name, credsText(jwt, seed));
-  outLine(userText(place, store.user(operator.name, account.name, name)));
+  return store.user(operator.name, account.name, name);
+}
+
+function announce(place: Place, user: Entry): void {
+  outLine(userText(place, user));
+  warnAboutUser(place.account, user);
 }
 
 function userText({ account }: Place, { name, token }: Entry): string {

@@ -1,0 +1,26 @@
+/**
+ * A revocation covers the JWTs that were issued up to its date, so a JWT with a new date would let
+ * a revoked user in again. This file chooses the date of a user JWT that is signed again.
+ */
+import type { WholeJwt } from "../../../../auth/index.ts";
+import type { Entry } from "../../client/nsc-store.ts";
+import { membersOf, nowSeconds } from "./claims.ts";
+
+/** The Unix time up to which the user is revoked, or null if its stored JWT is newer than that. */
+export function revokedAt(account: Entry, user: WholeJwt): number | null {
+  const revocations = membersOf(account.token.nats["revocations"]);
+  const at = Math.max(...[user.subject, "*"].map((key) => Number(revocations[key] ?? -1)));
+  return at >= user.issuedAt ? at : null;
+}
+
+/** The `iat` for another JWT of this user. A revoked user keeps its date, and so stays revoked. */
+export function issueDate(account: Entry, user: WholeJwt, reinstates = false): number {
+  const revoked = revokedAt(account, user);
+  if (revoked === null) return Math.max(nowSeconds(), user.issuedAt);
+  return reinstates ? Math.max(nowSeconds(), revoked + 1) : user.issuedAt;
+}
+
+/** A date that covers every JWT of this user. A reinstated one may be dated after the present. */
+export function revocationDate(account: Entry, user: WholeJwt): number {
+  return Math.max(nowSeconds(), revokedAt(account, user) ?? user.issuedAt);
+}
