@@ -467,6 +467,13 @@ interface SpoolState {
     readonly isFull: boolean;
     /** Why the disk cannot be written, or "". */
     readonly error: string;
+    /** The milliseconds since a limit or a damaged file last cost a message, or null if none has. */
+    readonly lastLossAge?: number | null;
+    /** The limit that the backlog will reach first at its present rate, and in how many milliseconds. */
+    readonly nextDiscard?: {
+        readonly reason: "maxBytes" | "maxMsgs" | "maxAge";
+        readonly delay: number;
+    } | null;
 }
 type SpoolEvent = 
 /** A limit was reached. */
@@ -554,6 +561,47 @@ type ServerEvent = At & ({
     readonly count: number;
 });
 
+/** What a spool has lost since the server started, and what it is about to lose. */
+interface SpoolHealth {
+    /** The messages that wait. */
+    readonly msgs: number;
+    readonly bytes: number;
+    /** In milliseconds; 0 if the spool is empty. */
+    readonly oldestAge: number;
+    /** Discarded and damaged messages together. */
+    readonly lost: number;
+    /**
+     * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`
+     * or `damaged`. `text` is such as "older than max_age".
+     */
+    readonly losses: readonly {
+        readonly cause: string;
+        readonly count: number;
+        readonly text: string;
+    }[];
+    /** A limit or a damaged file cost a message in the last minute, or during the present outage. */
+    readonly isLosing: boolean;
+    readonly isFull: boolean;
+    /** The milliseconds until discarding begins at the present rate, or null if it will not. */
+    readonly discardsIn: number | null;
+    /** The limit that `discardsIn` is about, such as `max_age`, or "". */
+    readonly nextLimit: string;
+    /** A sentence about a spool that is losing messages, is full or cannot be written, or "". */
+    readonly alarm: string;
+}
+interface LinkHealth {
+    /** `warning`: up, with a problem. `off`: disabled or stopped on purpose. */
+    readonly level: "up" | "warning" | "down" | "off";
+    /** Everything in a few sentences. A spool's alarm comes first. */
+    readonly text: string;
+    /** Only the connection: "Down for 3 min: the hub's certificate expired. Next attempt in 12 s". */
+    readonly connection: string;
+    /** The messages that the link dropped outside a spool. */
+    readonly dropped: number;
+    /** Null without a spool. */
+    readonly spool: SpoolHealth | null;
+}
+
 interface DrainOptions {
     /** Ends the wait, which then rejects with the signal's reason. The messages stay in the spools. */
     readonly signal?: AbortSignal | undefined;
@@ -612,6 +660,8 @@ interface RemoteSnapshot {
     readonly link: RemoteLink | null;
     /** Null if the remote has no spool. */
     readonly spool: SpoolState | null;
+    /** What `frond links` and the dashboard show: a level, sentences, and the spool's losses. */
+    readonly health?: LinkHealth;
 }
 interface RemoteLink {
     readonly id: number;

@@ -39,10 +39,27 @@ groups:
         annotations:
           summary: "A spool of {{ $labels.server_name }} is full or cannot be written"
       - alert: FrondSpoolDiscarding
-        expr: increase(frond_link_spool_discarded_messages_total{reason!="no_interest"}[5m]) > 0
+        expr: increase(frond_link_spool_discarded_messages_total{reason!="no_interest",reason!="damaged"}[5m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "A spool of {{ $labels.server_name }} discards messages ({{ $labels.reason }})"
+      # Damage is usually found at the start, before the first scrape, so the counter never increases.
+      - alert: FrondSpoolDamaged
+        expr: frond_link_spool_discarded_messages_total{reason="damaged"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A spool of {{ $labels.server_name }} has lost {{ $value }} messages to damaged files"
+      - alert: FrondSpoolWillDiscard
+        expr: frond_link_spool_discards_in_seconds < 6 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A spool of {{ $labels.server_name }} begins to discard in {{ $value | humanizeDuration }}"
+      - alert: FrondSpoolBacklogOld
+        expr: frond_link_spool_oldest_age_seconds > 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "A message has waited {{ $value | humanizeDuration }} in a spool of {{ $labels.server_name }}"
   - name: frond-devices
     rules:
       # Several cluster members can remember one device, so both rules combine their series.

@@ -33,13 +33,14 @@ export {
   type Explanation,
 } from "./endpoints/explainz.ts";
 export * from "./link-status.ts";
+export { type LinkHealth, linkHealth, type SpoolHealth } from "./link-health.ts";
 export { connectedDevices, fleetz } from "./endpoints/fleetz.ts";
 export type { Device, DeviceSpool } from "./roster/device.ts";
 export { HUB_CRASHED, LEFT_MEMBER } from "./roster/device-status.ts";
 export { isOnline, type KnownDevice, listDevices, type RosterView } from "./roster/devices.ts";
 export { membersFault } from "./members.ts";
 export { encodeJson, jsonPieces, omit, sortedObject, type Json, type JsonObject } from "./json.ts";
-export { roundTripStats } from "./endpoints/linkz.ts";
+export { remoteHealth, roundTripStats } from "./endpoints/linkz.ts";
 export { MonitorError, type Query } from "./query.ts";
 export { routeLinks } from "./endpoints/routez.ts";
 export type {

@@ -1,6 +1,6 @@
 /**
- * The types of `/linkz` entries, and an entry's state in words. This file imports only types, so
- * the terminal and a web page can both bundle it. Its texts can contain what a peer sent: escape them.
+ * The types of `/linkz` entries, and the words for their errors and times. The terminal and a web page both
+ * bundle this file. Its texts can contain what a peer sent: escape them.
  */
 import type { DeviceCounts, DeviceEntry } from "./roster/device-status.ts";
 
@@ -92,12 +92,21 @@ export interface SpoolEntry {
   readonly bytes: number;
   readonly full: boolean;
   /** 0 means no limit. */
-  readonly limits?: { readonly max_bytes: number; readonly max_msgs: number };
+  readonly limits?: {
+    readonly max_bytes: number;
+    readonly max_msgs: number;
+    readonly max_age?: string;
+  };
   readonly error?: string;
   /** Which messages the other side refuses now, and why. */
   readonly refusal?: string;
   readonly refused?: number;
   readonly replaced?: number;
+  readonly oldest_age?: string;
+  readonly discarded?: Readonly<Record<string, number>>;
+  readonly damaged?: number;
+  readonly last_loss_age?: string;
+  readonly next_discard?: { readonly reason: string; readonly in: string };
 }
 
 export interface LinkStatus {
@@ -107,7 +116,7 @@ export interface LinkStatus {
   readonly text: string;
 }
 
-const DUPLICATE_NAME = "another server uses the same server_name";
+export const DUPLICATE_NAME = "another server uses the same server_name";
 
 /** Short causes for error texts. The first match applies. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
@@ -160,35 +169,4 @@ export function roughDuration(ms: number): string {
   if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
   if (seconds < 2 * 86_400) return `${Math.floor(seconds / 3600)} h`;
   return `${Math.floor(seconds / 86_400)} d`;
-}
-
-/** Describes an entry of `remotes` or `accepted`. `now` is the report's `now`. */
-export function linkStatus(entry: RemoteEntry | AcceptedEntry, now: string): LinkStatus {
-  const isRemote = "state" in entry;
-  const age = roughDuration(Date.parse(now) - Date.parse(isRemote ? entry.changed : entry.since));
-  if (!isRemote || entry.state === "up") {
-    const problem = entry.duplicate_name === undefined ? spoolProblem(entry) : DUPLICATE_NAME;
-    if (problem === null) return { level: "up", text: `Up for ${age}` };
-    return { level: "warning", text: `Up for ${age}, but ${problem}` };
-  }
-  if (entry.state === "disabled") return { level: "off", text: `Disabled for ${age}` };
-  if (entry.state === "stopped") return { level: "off", text: `Stopped for ${age}` };
-  const cause = entry.last_error === undefined ? "" : `: ${shortCause(entry.last_error)}`;
-  const sentences = [`Down for ${age}${cause}`];
-  const spool = spoolProblem(entry);
-  if (spool !== null) sentences.push(`Also, ${spool}`);
-  if (entry.state !== "waiting") sentences.push("Connecting now");
-  else if (entry.next_retry !== undefined) {
-    // Round up, so that a pending attempt is never "in 0 s".
-    const wait = Math.max(1, Date.parse(entry.next_retry) - Date.parse(now)) + 999;
-    sentences.push(`Next attempt in ${roughDuration(wait)}`);
-  }
-  return { level: "down", text: sentences.join(". ") };
-}
-
-function spoolProblem({ spool }: EntryBase): string | null {
-  if (spool?.error !== undefined) return `the spool cannot be written: ${spool.error}`;
-  if (spool?.refusal !== undefined)
-    return `the spool ${spool.full ? "is full and " : ""}keeps ${spool.refusal}`;
-  return spool?.full === true ? "the spool is full" : null;
 }

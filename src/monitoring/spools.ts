@@ -3,6 +3,8 @@ import type { Latin1, Link, Millis } from "../core/index.ts";
 import { formatDuration, latin1ToUtf8 } from "../core/index.ts";
 import { type JsonObject, omit } from "./json.ts";
 
+const LIMIT_NAMES = { maxBytes: "max_bytes", maxMsgs: "max_msgs", maxAge: "max_age" } as const;
+
 export interface SpoolView {
   /** The ID of the spool's remote, or null for a hub's spool. */
   readonly remoteId: number | null;
@@ -27,12 +29,17 @@ export interface SpoolView {
     readonly damaged: number;
     readonly isFull: boolean;
     readonly error: string;
+    readonly lastLossAge?: Millis | null;
+    readonly nextDiscard?: {
+      readonly reason: keyof typeof LIMIT_NAMES;
+      readonly delay: Millis;
+    } | null;
   };
   readonly confirm: string;
   /** The subjects that a stream at the other end is known to store. */
   readonly streamSubjects: readonly Latin1[];
   /** 0 means no limit. */
-  readonly limits: { readonly maxBytes: number; readonly maxMsgs: number };
+  readonly limits: { readonly maxBytes: number; readonly maxMsgs: number; readonly maxAge: Millis };
   /** Whether the spool takes messages on this subject. */
   covers(subject: Latin1): boolean;
   /** Whether `latest` covers this subject. */
@@ -43,6 +50,7 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
   if (view === undefined) return undefined;
   const { state, limits } = view;
   const { maxBytes, maxMsgs, maxAge, noInterest } = state.discarded;
+  const { lastLossAge = null, nextDiscard = null } = state;
   return {
     msgs: state.msgs,
     bytes: state.bytes,
@@ -50,6 +58,11 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     in_flight: state.inFlight,
     resent: state.resent,
     discarded: { max_bytes: maxBytes, max_msgs: maxMsgs, max_age: maxAge, no_interest: noInterest },
+    last_loss_age: lastLossAge === null ? undefined : formatDuration(Math.ceil(lastLossAge)),
+    next_discard:
+      nextDiscard === null
+        ? undefined
+        : { reason: LIMIT_NAMES[nextDiscard.reason], in: formatDuration(nextDiscard.delay) },
     replaced: state.replaced,
     confirm: view.confirm,
     stream_subjects: omit(view.streamSubjects.map(latin1ToUtf8)),
@@ -59,7 +72,11 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     refusal: omit(state.refusal),
     damaged: state.damaged,
     full: state.isFull,
-    limits: { max_bytes: limits.maxBytes, max_msgs: limits.maxMsgs },
+    limits: {
+      max_bytes: limits.maxBytes,
+      max_msgs: limits.maxMsgs,
+      max_age: formatDuration(limits.maxAge),
+    },
     error: omit(state.error),
     path: omit(view.path),
   };

@@ -63,6 +63,7 @@ export type {
   ExplainedVerdict,
   Explanation,
 } from "../monitoring/index.ts";
+export type { LinkHealth, SpoolHealth } from "../monitoring/link-health.ts";
 export type { RemoteCredentials, RemoteLink, Remotes, RemoteSnapshot } from "./remotes/remotes.ts";
 
 export interface ReadyOptions {

@@ -12,6 +12,7 @@ import { PURGE_FILE } from "./folder.ts";
 import type { HubLink } from "./hub/hub-link.ts";
 import { type Change, Hub, HubMemory, type HubOwner } from "./hub/hub.ts";
 import { StoredSubjects } from "./hub/stored-subjects.ts";
+import { Outlook } from "./outlook.ts";
 import { type QueuePlace, type SpoolHost, SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
 import type { Peer, Refusal } from "./sending/peer.ts";
@@ -46,6 +47,7 @@ export class Spool implements SenderOwner, HubOwner {
   readonly #host: SpoolHost;
   readonly #place: QueuePlace;
   readonly #notify: (event: SpoolEvent) => void;
+  readonly #outlook: Outlook;
   readonly #record = new SpoolRecord();
   readonly #discarded = { maxBytes: 0, maxMsgs: 0, maxAge: 0, noInterest: 0 };
   readonly #confirmed = { stream: 0, hub: 0 };
@@ -86,6 +88,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.#notify = notify;
     this.settings = settings;
     this.queue = new SpoolQueue(host, place);
+    this.#outlook = new Outlook(this.queue);
     this.stored = new StoredSubjects(this.queue.log);
     this.memory = new HubMemory(host.now());
     this.index = this.#newIndex();
@@ -116,6 +119,7 @@ export class Spool implements SenderOwner, HubOwner {
       damaged: queue.log.lost.count,
       isFull: this.#isFull,
       error: queue.log.failure?.message ?? "",
+      ...this.#outlook.read(this.#host.now(), this.hub !== null, this.settings),
     };
   }
 
@@ -212,6 +216,7 @@ export class Spool implements SenderOwner, HubOwner {
     for (const sender of this.#senders) sender.end();
     this.#senders = [];
     this.hub = null;
+    this.#outlook.restart();
   }
 
   /** The peer subscribed to `pattern`. */
@@ -333,6 +338,7 @@ export class Spool implements SenderOwner, HubOwner {
 
   #countDiscard(reason: DiscardReason, cause?: string): void {
     this.#discarded[reason]++;
+    if (reason !== "noInterest") this.#outlook.lost(this.#host.now());
     if (!this.#isNews(reason)) return;
     const { failure, pendingBytes } = this.queue.log;
     const isOfDisk =
@@ -458,6 +464,7 @@ export class Spool implements SenderOwner, HubOwner {
   /** Checks the clock and requests to purge. Call it now and then while the spool has messages. */
   upkeep(): void {
     this.queue.checkClock();
+    this.#outlook.sample(this.#host.now(), this.hub !== null);
     const { disk, folder, label } = this.#place;
     const path = `${folder}/${PURGE_FILE}`;
     try {

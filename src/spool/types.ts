@@ -52,6 +52,13 @@ export interface SpoolState {
   readonly isFull: boolean;
   /** Why the disk cannot be written, or "". */
   readonly error: string;
+  /** The milliseconds since a limit or a damaged file last cost a message, or null if none has. */
+  readonly lastLossAge?: number | null;
+  /** The limit that the backlog will reach first at its present rate, and in how many milliseconds. */
+  readonly nextDiscard?: {
+    readonly reason: "maxBytes" | "maxMsgs" | "maxAge";
+    readonly delay: number;
+  } | null;
 }
 
 export type SpoolEvent =

@@ -4,7 +4,7 @@ import {
   type LinkzReport,
   type RemoteEntry,
   type RemoteView,
-  linkStatus,
+  linkHealth,
   roughDuration,
   shortCause,
 } from "../../src/monitoring/index.ts";
@@ -14,7 +14,8 @@ function statusOf(fields: Partial<RemoteView>) {
   const f = new Fixture();
   f.remotes = [remote(fields)];
   const report = f.get("/linkz") as unknown as LinkzReport;
-  return linkStatus(report.remotes[0] as RemoteEntry, report.now);
+  const { level, text } = linkHealth(report.remotes[0] as RemoteEntry, report.now);
+  return { level, text };
 }
 
 test("a remote that is down says for how long, why, and when it tries again", () => {

@@ -22,9 +22,16 @@ export async function startServers(t: TestContext): Promise<Server[]> {
   const hub = await startServer({
     httpPort: -1,
     authenticate: () => ({ name: "edge", expires: Date.now() + 30 * 86_400_000 }),
-    leafnodes: { port: -1, spools: [{ name: "edge", ...spool("down.>") }] },
+    leafnodes: {
+      port: -1,
+      spools: [
+        { name: "edge", ...spool("down.>") },
+        { name: "away", ...spool("away") },
+      ],
+    },
   });
   t.after(() => hub.stop());
+  hub.publish("away", "a backlog");
   const leaf = await startServer({
     serverName: "edge",
     httpPort: -1,

@@ -86,9 +86,15 @@ function Details({
   );
 }
 
-function Charts({ link: { spool }, times, series }: LinkView): VNode {
+function Charts({ link: { spool, level }, times, series }: LinkView): VNode {
+  const backlog = spool && (
+    <Chart title="Spool size" times={times} lines={{ Size: series.spool }} format={size} />
+  );
+  // The other charts are empty while the link is down.
+  const isBacklogFirst = level !== "up";
   return (
     <div class="charts">
+      {isBacklogFirst && backlog}
       <Chart
         title="Messages per second"
         times={times}
@@ -102,9 +108,7 @@ function Charts({ link: { spool }, times, series }: LinkView): VNode {
         format={size}
       />
       <Chart title="Round-trip time" times={times} lines={{ RTT: series.rtt }} format={roundTrip} />
-      {spool && (
-        <Chart title="Spool size" times={times} lines={{ Size: series.spool }} format={size} />
-      )}
+      {!isBacklogFirst && backlog}
     </div>
   );
 }

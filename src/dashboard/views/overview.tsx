@@ -79,20 +79,35 @@ export function Overview(frame: { status: Status }): VNode {
 
 const totalOf = ({ links }: Status): number => links.up + links.warning + links.down + links.off;
 
+/** What a headline says about one spool or link, and about several. */
+const PREDICATES = {
+  losing: ["is losing messages", "are losing messages"],
+  failing: ["cannot be written", "cannot be written"],
+  full: ["is full", "are full"],
+  down: ["is down", "are down"],
+  warning: ["has a problem", "have a problem"],
+} as const;
+
+function headlineOf(status: Status): string {
+  const { alarms, links } = status;
+  const alarm = (["losing", "failing", "full"] as const).find((one) => alarms[one] > 0);
+  const level = (["down", "warning"] as const).find((one) => links[one] > 0);
+  const say = (key: keyof typeof PREDICATES, affected: number): string =>
+    PREDICATES[key][affected === 1 ? 0 : 1];
+  return [
+    alarm && `${plural(alarms[alarm], "spool")} ${say(alarm, alarms[alarm])}`,
+    level &&
+      (!alarm || level === "down") &&
+      `${count(links[level])} of ${plural(totalOf(status), "link")} ${say(level, links[level])}`,
+  ]
+    .filter(Boolean)
+    .join(", and ");
+}
+
 function Problems({ status }: { status: Status }): VNode {
-  const { links, problems, problemsElsewhere } = status;
-  const level = links.down > 0 ? "down" : "warning";
-  const affected = links[level];
-  const verb =
-    level === "down"
-      ? affected === 1
-        ? "is down"
-        : "are down"
-      : affected === 1
-        ? "has a problem"
-        : "have a problem";
-  const headline =
-    affected === 0 ? "" : `${count(affected)} of ${plural(totalOf(status), "link")} ${verb}`;
+  const { links, alarms, problems, problemsElsewhere } = status;
+  const level = links.down + alarms.losing > 0 ? "down" : "warning";
+  const headline = headlineOf(status);
   const unlisted = links.down + links.warning - problems.length;
   return (
     <>
@@ -100,7 +115,7 @@ function Problems({ status }: { status: Status }): VNode {
       <p role="status" class="unseen">
         {headline || "No link is down"}
       </p>
-      {affected + problemsElsewhere > 0 && (
+      {problems.length + problemsElsewhere > 0 && (
         <section class={`banner ${level}`} aria-label="Problems">
           <Icon level={level} />
           <div>
@@ -145,6 +160,7 @@ function Figures({ status }: { status: Status }): VNode {
     ...(spooled
       ? [["Waiting in spools", count(spooled.msgs), `msgs, ${size(spooled.bytes)}`]]
       : []),
+    ...(spooled?.lost ? [["Lost from spools", count(spooled.lost), "msgs"]] : []),
   ];
   return (
     <dl class="figures">

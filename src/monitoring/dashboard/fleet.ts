@@ -46,7 +46,22 @@ const LEAF = {
   in: COUNTS,
   out: COUNTS,
   link: struct("link", { id: int, remote_server: string }),
-  spool: struct("spool", { msgs: int, bytes: int, full: bool, error: string }),
+  spool: struct("spool", {
+    msgs: int,
+    bytes: int,
+    full: bool,
+    error: string,
+    oldest_age: string,
+    discarded: struct("discarded", {
+      max_bytes: int,
+      max_msgs: int,
+      max_age: int,
+      no_interest: int,
+    }),
+    damaged: int,
+    last_loss_age: string,
+    next_discard: struct("next_discard", { reason: string, in: string }),
+  }),
 };
 const DIAL = { attempts: int, last_error: string };
 const REMOTE = { id: int, state: string, changed: string, url: string, duplicate_name: bool };

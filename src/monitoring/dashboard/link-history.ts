@@ -5,7 +5,7 @@ import type { MonitorState } from "../state.ts";
 import { serverTraffic } from "../traffic.ts";
 import { type BackgroundSamples, COLUMNS, HISTORY } from "./background-samples.ts";
 import { type FullReport, linkSamples } from "./link-samples.ts";
-import { compareNames, SEVERITY } from "./paging.ts";
+import { compareNames, severityOf } from "./paging.ts";
 import { RateMeter } from "./rates.ts";
 import type { LinkRow, LinkView, Series } from "./views.ts";
 
@@ -90,7 +90,7 @@ export class LinkHistory {
     if (isNew) this.#times[this.#count++ % SLOTS] = now;
     this.rows = yield* sorted(
       rows,
-      (a, b) => SEVERITY[a.level] - SEVERITY[b.level] || compareNames(a.name, b.name),
+      (a, b) => severityOf(a) - severityOf(b) || compareNames(a.name, b.name),
     );
   }
 

@@ -1,8 +1,14 @@
 /** Turns a `/linkz` report, of this server or another, into one sample per link of any kind. */
 import { each, friendlyBytes, gather, parseDuration, type Task } from "../../core/index.ts";
 import {
+  absentLeafText,
+  linkHealth,
+  lossCauses,
+  type SpoolHealth,
+  spoolHealth,
+} from "../link-health.ts";
+import {
   type AcceptedEntry,
-  linkStatus,
   type LinkzReport,
   type RemoteEntry,
   roughDuration,
@@ -86,30 +92,66 @@ export function* linkSamples(report: FullReport): Task<LinkSample[]> {
     samples.push(keys.has(sample.key) ? { ...sample, key: sample.key + entry.link.id } : sample);
     keys.add(sample.key);
   });
-  const unused = new Map<string, LinkSample>();
+  const unused = new Map<string, { spool: SpoolEntry; sample: LinkSample }>();
   yield* each(report.spools ?? [], ({ peer, account, link_id: id, moved_to: member, spool }) => {
     const absent = plainSample("leaf", peer, account);
     if (typeof id === "number" || keys.has(absent.key)) return;
     if (member !== undefined && spool.msgs === 0) return;
-    unused.set(absent.key, {
-      ...absent,
-      level: member === undefined ? "down" : "warning",
-      status:
-        member === undefined ? "Not connected" : `Connected to ${member}, but its spool is here`,
-      spool: sizeOf(spool),
-    });
+    const sample: LinkSample =
+      member === undefined
+        ? { ...absent, level: "down", status: "Not connected" }
+        : { ...absent, level: "warning", status: `Connected to ${member}, but its spool is here` };
+    unused.set(absent.key, { spool, sample });
   });
   const claimed = new Set<string>();
   yield* each(report.offline ?? [], (device) => {
     const key = device.spool ? linkKey("leaf", device.account, device.spool.peer) : "";
-    const sample = { ...offlineSample(device, now), spool: unused.get(key)?.spool ?? null };
+    const outage = Date.parse(now) - Date.parse(device.since);
+    const sample = withWaitingSpool(offlineSample(device, now), unused.get(key)?.spool, outage);
     claimed.add(key);
     // A browser tab may use the name of an offline device.
     if (!keys.has(sample.key)) samples.push(sample);
     keys.add(sample.key);
   });
-  yield* each(unused, ([key, sample]) => claimed.has(key) || keys.has(key) || samples.push(sample));
+  yield* each(unused, ([key, { spool, sample }]) => {
+    if (!claimed.has(key) && !keys.has(key)) samples.push(withWaitingSpool(sample, spool, 0));
+  });
   return [...samples, ...routeSamples(report), ...gatewaySamples(report)];
+}
+
+/** Adds the hub's spool to the sample of a leaf node that is not connected. */
+function withWaitingSpool(
+  sample: LinkSample,
+  spool: SpoolEntry | undefined,
+  outage: number,
+): LinkSample {
+  if (spool === undefined) return sample;
+  const health = spoolHealth(spool, outage);
+  return {
+    ...sample,
+    status: absentLeafText(sample.status, health),
+    spool: sizeOf(spool, health),
+    details: [...lossDetails(health, 0), ...sample.details],
+  };
+}
+
+function lossDetails(spool: SpoolHealth | null, dropped: number): LinkSample["details"] {
+  const losses = [...(spool?.losses ?? [])];
+  if (dropped > 0) losses.push({ cause: "dropped", count: dropped, text: "dropped by the link" });
+  const {
+    msgs = 0,
+    oldestAge = 0,
+    discardsIn = null,
+    isLosing = false,
+    isFull = false,
+  } = spool ?? {};
+  const forecast =
+    discardsIn === null ? "" : `In ${roughDuration(discardsIn)} (${spool?.nextLimit})`;
+  return [
+    ["Messages lost", lossCauses({ losses }) || "0"],
+    ["Oldest message", msgs > 0 ? `${roughDuration(oldestAge)} old` : ""],
+    ["Discarding begins", isLosing || isFull ? "" : forecast],
+  ];
 }
 
 function offlineSample(device: DeviceEntry, now: string): LinkSample {
@@ -128,7 +170,7 @@ function offlineSample(device: DeviceEntry, now: string): LinkSample {
 
 function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample {
   const { link, out } = entry;
-  const { level, text } = linkStatus(entry, now);
+  const { level, text, spool, dropped } = linkHealth(entry, now);
   const isUp = level === "up" || level === "warning";
   return {
     ...plainSample("leaf", link?.remote_server ?? "", entry.account),
@@ -137,10 +179,10 @@ function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample
     status: text,
     rtt: isUp ? millis(entry.rtt.last) : null,
     totals: isUp ? flowOf(entry.in, out) : null,
-    spool: entry.spool ? sizeOf(entry.spool) : null,
+    spool: entry.spool && spool ? sizeOf(entry.spool, spool) : null,
     details: [
+      ...lossDetails(spool, dropped),
       ["Pending bytes", String(link?.pending_bytes ?? 0)],
-      ["Messages dropped", String(out.dropped)],
       ["Blocked by permissions", String((entry.in?.refused ?? 0) + (out.refused ?? 0))],
       ["Spooled messages refused", String(entry.spool?.refused || "")],
       ["Replaced by newer values", String(entry.spool?.replaced || "")],
@@ -174,9 +216,9 @@ function remoteSample(entry: RemoteEntry, now: string): LinkSample {
     address,
     error: entry.last_error ?? "",
     details: [
+      ...sample.details,
       ["Failed attempts", String(entry.attempts)],
       ["Connections lost", String(entry.flaps)],
-      ...sample.details,
     ],
   };
 }
@@ -228,8 +270,11 @@ function downSample(kind: LinkKind, name: string, address: string, dial: Dialled
   };
 }
 
-function sizeOf({ msgs, bytes, limits }: SpoolEntry): LinkRow["spool"] {
-  return { msgs, bytes, maxMsgs: limits?.max_msgs ?? 0, maxBytes: limits?.max_bytes ?? 0 };
+function sizeOf({ msgs, bytes, limits, error }: SpoolEntry, health: SpoolHealth): LinkRow["spool"] {
+  const [maxMsgs, maxBytes] = [limits?.max_msgs ?? 0, limits?.max_bytes ?? 0];
+  const stopped = error === undefined ? "full" : "failing";
+  const alarm = health.alarm === "" ? null : health.isLosing ? "losing" : stopped;
+  return { msgs, bytes, maxMsgs, maxBytes, lost: health.lost, alarm };
 }
 
 /** Null for a round trip that has not been measured. */

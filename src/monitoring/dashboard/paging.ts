@@ -1,15 +1,17 @@
 /** Filters and pages the dashboard's tables, so that an answer is small however large the server. */
 import { gather, type Task } from "../../core/index.ts";
 import { type Query, queryInt, queryText } from "../query.ts";
-import type { Level, Paged } from "./views.ts";
+import type { Level, LinkRow, Paged } from "./views.ts";
 
 const PAGE_SIZE = 25;
 
-/** The order in which links are listed. */
 export const SEVERITY: Readonly<Record<Level, number>> = { down: 0, warning: 1, off: 2, up: 3 };
 
-export const isProblem = ({ level }: { readonly level: Level }): boolean =>
-  level === "down" || level === "warning";
+/** The order in which links are listed. Lost messages matter more than a lost connection. */
+export const severityOf = ({ level, spool }: LinkRow): number =>
+  spool?.alarm ? -1 : SEVERITY[level];
+
+export const isProblem = (row: LinkRow): boolean => severityOf(row) <= SEVERITY.warning;
 
 /** Compares names so that `leaf-2` precedes `leaf-10`. */
 export const compareNames = new Intl.Collator("en", { numeric: true }).compare;

@@ -23,12 +23,18 @@ export interface Paged<Row> {
   readonly rows: readonly Row[];
 }
 
+/** The spool is losing messages, is full, or cannot be written. */
+export type SpoolAlarm = "losing" | "full" | "failing";
+
 /** A limit of 0 means none. */
 export interface SpoolSize {
   readonly msgs: number;
   readonly bytes: number;
   readonly maxMsgs: number;
   readonly maxBytes: number;
+  /** Discarded and damaged messages since the server started. */
+  readonly lost: number;
+  readonly alarm: SpoolAlarm | null;
 }
 
 export interface LinkRow {
@@ -61,8 +67,10 @@ export interface Status {
   readonly clients: number;
   readonly rates: Flow | null;
   readonly links: Readonly<Record<Level, number>>;
-  readonly spooled: { readonly msgs: number; readonly bytes: number } | null;
-  /** The first few links that are down or have a warning. */
+  readonly spooled: { readonly msgs: number; readonly bytes: number; readonly lost: number } | null;
+  /** The number of spools with each alarm. */
+  readonly alarms: Readonly<Record<SpoolAlarm, number>>;
+  /** The first few links that are down or have a warning, those with a spool's alarm first. */
   readonly problems: readonly LinkRow[];
   /** The number of such links on other servers. */
   readonly problemsElsewhere: number;

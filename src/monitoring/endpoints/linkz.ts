@@ -3,10 +3,20 @@
  * with its last error and next retry if it is down, followed by the incoming links and the
  * offline devices. The counters of a link that is down are null, not zero.
  */
-import { each, gather, type Link, type Millis, type Task, WIRE_ERRORS } from "../../core/index.ts";
+import {
+  type BaseEngine,
+  each,
+  gather,
+  type Link,
+  type Millis,
+  type Task,
+  WIRE_ERRORS,
+} from "../../core/index.ts";
 import { sourcingEntries } from "../domains.ts";
 import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
+import { type LinkHealth, linkHealth } from "../link-health.ts";
+import type { RemoteEntry } from "../link-status.ts";
 import { membersView } from "../members.ts";
 import { type Query, queryText } from "../query.ts";
 import { deviceCounts, deviceEntry, listDevices, movedSpools } from "../roster/devices.ts";
@@ -17,6 +27,8 @@ import { gatewaysView } from "./gatewayz.ts";
 import { shapingJson, wireEntry } from "../link-bytes.ts";
 
 const MINUTE: Millis = 60_000;
+
+type LinkState = Pick<MonitorState, "now" | "spools"> & { readonly engine: BaseEngine };
 
 export interface LinkzOptions {
   readonly account?: string;
@@ -133,7 +145,7 @@ export function isDown(remote: RemoteView): boolean {
 }
 
 /** Whether the hub recently replaced this remote's link with another server of the same name. */
-export function hasDuplicateName({ now }: MonitorState, remote: RemoteView): boolean {
+export function hasDuplicateName({ now }: LinkState, remote: RemoteView): boolean {
   const isRecent = remote.lastErrorAt !== null && now - remote.lastErrorAt < MINUTE;
   return isRecent && remote.lastError === WIRE_ERRORS.duplicateLeaf.text;
 }
@@ -143,7 +155,13 @@ export function remoteAddress(remote: RemoteView): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-function remoteEntry(state: MonitorState, remote: RemoteView): JsonObject {
+/** The health of a remote, as `frond links` would show it. */
+export function remoteHealth(state: LinkState, remote: RemoteView): LinkHealth {
+  const entry = remoteEntry(state, remote) as unknown as RemoteEntry;
+  return linkHealth(entry, dated(state, state.now));
+}
+
+function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
   const { link } = remote;
   return {
     id: remote.id,
@@ -176,7 +194,7 @@ function remoteEntry(state: MonitorState, remote: RemoteView): JsonObject {
   };
 }
 
-function linkEntry(state: MonitorState, link: Link): JsonObject {
+function linkEntry(state: LinkState, link: Link): JsonObject {
   const { leaf, tls } = link;
   return {
     account: link.account.name,

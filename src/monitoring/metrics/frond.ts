@@ -37,6 +37,9 @@ const HELP = {
   link_spool_max_messages: "The spool's max_msgs. Absent without that limit.",
   link_spool_max_bytes: "The spool's max_bytes. Absent without that limit.",
   link_spool_oldest_age_seconds: "The age of the oldest message in the spool.",
+  link_spool_max_age_seconds: "The spool's max_age. Absent without that limit.",
+  link_spool_discards_in_seconds:
+    "Time until the backlog reaches a limit at its present rate. Absent if it will not.",
   link_spool_full: "1 if the spool is full.",
   link_spool_failing: "1 if the spool cannot be written.",
   link_spool_resent_messages_total: "Messages that the spool sent again.",
@@ -217,6 +220,8 @@ function addSpool(scrape: Scrape, labels: string, { state, limits }: SpoolView):
     link_spool_max_messages: limits.maxMsgs || null,
     link_spool_max_bytes: limits.maxBytes || null,
     link_spool_oldest_age_seconds: seconds(Math.ceil(state.oldestAge)),
+    link_spool_max_age_seconds: seconds(limits.maxAge) || null,
+    link_spool_discards_in_seconds: state.nextDiscard ? seconds(state.nextDiscard.delay) : null,
     link_spool_full: state.isFull,
     link_spool_failing: state.error !== "",
     link_spool_resent_messages_total: state.resent,

@@ -6,9 +6,15 @@ import type { LeafRemoteOptions, RemoteOptionsInput } from "../../config/index.t
 import { type RemoteLogin, secretFunctions, withLogin } from "../../config/remote-login.ts";
 import type { SecretFunction } from "../../config/secret-function.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
-import type { DialState, Millis } from "../../core/index.ts";
-import { roundTripStats, type CredentialsKind } from "../../monitoring/index.ts";
+import type { BaseEngine, DialState, Millis } from "../../core/index.ts";
+import {
+  type CredentialsKind,
+  type LinkHealth,
+  remoteHealth,
+  roundTripStats,
+} from "../../monitoring/index.ts";
 import type { SpoolState } from "../../spool/types.ts";
+import { now } from "../clock.ts";
 import type { SpoolSlot } from "../spool/slot.ts";
 import type { LeafRemotes } from "./leaf-remotes.ts";
 import type { Remote } from "./remote.ts";
@@ -49,6 +55,8 @@ export interface RemoteSnapshot {
   readonly link: RemoteLink | null;
   /** Null if the remote has no spool. */
   readonly spool: SpoolState | null;
+  /** What `frond links` and the dashboard show: a level, sentences, and the spool's losses. */
+  readonly health?: LinkHealth;
 }
 
 export interface RemoteLink {
@@ -76,6 +84,7 @@ export interface RemoteReader<Input> {
 }
 
 interface RemotesServer {
+  readonly engine: BaseEngine;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
 }
@@ -151,8 +160,10 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
   }
 
   #snapshot(remote: Remote): RemoteSnapshot {
-    const spool = this.#server.spools.service?.views().find((one) => one.remoteId === remote.id);
-    return { ...snapshot(remote), spool: spool?.state ?? null };
+    const { engine, spools: slot } = this.#server;
+    const spools = slot.service?.views().filter((one) => one.remoteId === remote.id) ?? [];
+    const health = remoteHealth({ engine, now: now(), spools }, remote);
+    return { ...snapshot(remote), spool: spools[0]?.state ?? null, health };
   }
 
   #find(id: number): Remote {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { linkStatus, type LinkzReport } from "../../../src/monitoring/index.ts";
+import { linkHealth, type LinkzReport } from "../../../src/monitoring/index.ts";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
 import { RuntimeMeter } from "../../../src/server/node/diagnostics/runtime-meter.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -183,7 +183,7 @@ test("a link's state says whose certificate is at fault", async (t) => {
     const { server: leaf } = await leafOf(t, hub, {}, { tls: atLeaf });
     await until("the link's status", async () => {
       const { remotes, now } = await linkz(leaf);
-      return remotes.some((remote) => expected.test(linkStatus(remote, now).text));
+      return remotes.some((remote) => expected.test(linkHealth(remote, now).text));
     });
     await leaf.stop();
   }

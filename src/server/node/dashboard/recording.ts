@@ -126,7 +126,9 @@ export class Recording {
     const { name, cluster, clients, memory, rates, links: rows } = this.#self(state);
     const links = { up: 0, warning: 0, down: 0, off: 0 };
     for (const { level } of rows) links[level]++;
-    const sum = (member: "msgs" | "bytes"): number =>
+    const alarms = { losing: 0, full: 0, failing: 0 };
+    for (const { spool } of rows) if (spool?.alarm) alarms[spool.alarm]++;
+    const sum = (member: "msgs" | "bytes" | "lost"): number =>
       rows.reduce((total, { spool }) => total + (spool?.[member] ?? 0), 0);
     return {
       name,
@@ -137,7 +139,11 @@ export class Recording {
       clients,
       rates,
       links,
-      spooled: state.spools.length === 0 ? null : { msgs: sum("msgs"), bytes: sum("bytes") },
+      spooled:
+        state.spools.length === 0
+          ? null
+          : { msgs: sum("msgs"), bytes: sum("bytes"), lost: sum("lost") },
+      alarms,
       problems: rows.slice(0, MAX_LISTED_PROBLEMS).filter(isProblem),
       problemsElsewhere: (others ?? []).reduce(
         (total, server) => total + server.links.filter(isProblem).length,

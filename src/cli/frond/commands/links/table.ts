@@ -1,8 +1,8 @@
 /** Renders `/linkz` reports as tables. Names and errors come from peers, so every cell is escaped. */
 import { printable } from "../../../../core/index.ts";
+import { absentLeafText, linkHealth, spoolHealth } from "../../../../monitoring/link-health.ts";
 import {
   type AcceptedEntry,
-  linkStatus,
   type LinkzReport,
   type RemoteEntry,
   type SpoolEntry,
@@ -19,7 +19,7 @@ const SUBJECTS_SHOWN = 3;
 /** Whether a link is down or has a warning. An offline device is no link, and does not count. */
 export function hasProblem({ remotes, accepted, now }: LinkzReport): boolean {
   return [...remotes, ...accepted].some((entry) =>
-    ["down", "warning"].includes(linkStatus(entry, now).level),
+    ["down", "warning"].includes(linkHealth(entry, now).level),
   );
 }
 
@@ -30,17 +30,25 @@ export function renderLinks(reports: readonly LinkzReport[]): string {
 function renderServer(report: LinkzReport): string {
   const { remotes, accepted, spools = [], offline = [], now } = report;
   const listed = new Set(offline.map(({ account, spool }) => `${account} ${spool?.peer}`));
+  const waiting = new Map(spools.map(({ account, peer, spool }) => [`${account} ${peer}`, spool]));
   const name = colour("bold", printable(report.server_name));
   const rows: Row[] = [
     ...[...remotes, ...accepted].map((entry) => linkRow(entry, now)),
-    ...offline.map((device) => offlineRow(device, now)),
+    ...offline.map((device) =>
+      offlineRow(device, waiting.get(`${device.account} ${device.spool?.peer}`), now),
+    ),
     ...spools
       .filter(({ link_id, account, peer }) => link_id === null && !listed.has(`${account} ${peer}`))
       .map(({ peer, account, spool, moved_to: member }) => ({
         cells: ["incoming", peer, account, "-", "-", "-", spoolText(spool)],
         state: colour(
           "cyan",
-          member === undefined ? "Not connected" : `Connected to ${printable(member)}`,
+          printable(
+            absentLeafText(
+              member === undefined ? "Not connected" : `Connected to ${member}`,
+              spoolHealth(spool, 0),
+            ),
+          ),
         ),
       })),
   ];
@@ -83,13 +91,15 @@ function linkRow(entry: RemoteEntry | AcceptedEntry, now: string): Row {
     count(entry.out.msgs),
     spoolText(entry.spool),
   ];
-  return { cells, state: stateText(linkStatus(entry, now)) };
+  return { cells, state: stateText(linkHealth(entry, now)) };
 }
 
-function offlineRow(device: DeviceEntry, now: string): Row {
+function offlineRow(device: DeviceEntry, waiting: SpoolEntry | undefined, now: string): Row {
   const { name, ip, account, spool } = device;
   const cells = ["incoming", `${name} (${ip})`, account, "-", "-", "-", spoolText(spool)];
-  return { cells, state: stateText(deviceStatus(device, now)) };
+  const { level, text } = deviceStatus(device, now);
+  const health = waiting && spoolHealth(waiting, Date.parse(now) - Date.parse(device.since));
+  return { cells, state: stateText({ level, text: absentLeafText(text, health ?? null) }) };
 }
 
 function spoolText(spool: Pick<SpoolEntry, "msgs" | "bytes"> | undefined): string {
