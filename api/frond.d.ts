@@ -1841,7 +1841,8 @@ interface Fleet {
      * Removes an offline device from this server's roster, in all accounts unless one is given. It
      * also deletes the spool that a template has made for the device, unless others share its login.
      * A template's spool that belongs to no listed device is deleted by giving its login as `name`.
-     * Resolves with false if there is no such device, or if it is online.
+     * Resolves with false if there is no such device, or if one of that name is online.
+     * Rejects if a deletion fails.
      */
     forget(name: string, options?: {
         readonly account?: string | undefined;

@@ -36,7 +36,13 @@ export * from "./link-status.ts";
 export { type LinkHealth, linkHealth, type SpoolHealth } from "./link-health.ts";
 export { connectedDevices, fleetz } from "./endpoints/fleetz.ts";
 export type { Device, DeviceSpool } from "./roster/device.ts";
-export { HUB_CRASHED, LEFT_MEMBER } from "./roster/device-status.ts";
+export {
+  announcedName,
+  hasName,
+  HUB_CRASHED,
+  LEFT_MEMBER,
+  qualifiedName,
+} from "./roster/device-status.ts";
 export { isOnline, type KnownDevice, listDevices, type RosterView } from "./roster/devices.ts";
 export { membersFault } from "./members.ts";
 export { encodeJson, jsonPieces, omit, sortedObject, type Json, type JsonObject } from "./json.ts";

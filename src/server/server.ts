@@ -192,6 +192,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       routeUp: (link, isFirst) => {
         this.#settle(link);
         this.routes.observer.routeUp?.(link, isFirst);
+        this.roster.routeUp();
       },
       routeDown: (link, isLast) => {
         this.routes.observer.routeDown?.(link, isLast);

@@ -1,13 +1,21 @@
 /** `frond fleet`: filters, exit codes, clusters, and who may forget a device. */
 import { deepEqual, equal, match } from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { mergeReports, select } from "../../src/cli/frond/commands/fleet/select.ts";
 import { renderFleet } from "../../src/cli/frond/commands/fleet/table.ts";
 import { hasProblem, renderLinks } from "../../src/cli/frond/commands/links/table.ts";
 import { until } from "../server/peers.ts";
-import { get, LEAFNODES, logIn, startHub, states, visit } from "../server/roster/devices.ts";
+import {
+  failDeletions,
+  get,
+  LEAFNODES,
+  logIn,
+  startHub,
+  states,
+  visit,
+} from "../server/roster/devices.ts";
 import { isMesh, member } from "../server/routes/members.ts";
 import { Hub } from "../server/spool/fleet.ts";
 import { slowTest } from "../support/slow.ts";
@@ -93,6 +101,65 @@ slowTest("the system account combines a cluster's rosters, and alone may forget"
   equal((await desk.run(["fleet", "-s", one.server.monitoringUrl])).code, 0);
 });
 
+const SYSTEM = {
+  systemAccount: "SYS",
+  accounts: Object.fromEntries(
+    ["SYS", "north", "south"].map((user) => [user, { users: [{ user, password: "p" }] }]),
+  ),
+};
+const asSystem = ({ clientUrl }: { clientUrl: string }) =>
+  `-s ${clientUrl} --user SYS --password p --timeout 60s`.split(" ");
+
+slowTest("a name that is online at one server is forgotten at no other", async (t) => {
+  const spools = [{ user: "*", subjects: ["cmd.{{name()}}"], store: "memory" as const }];
+  const options = { ...SYSTEM, leafnodes: { ...LEAFNODES, spools } };
+  const one = await member(t, "n1", [], options);
+  const two = await member(t, "n2", [one], options);
+  await until("the other roster", () => one.server.inner.roster.otherHubs.length === 1);
+  await visit(one.server, { name: "pump", user: "south", pass: "p" });
+  await logIn(two.server, { name: "pump", user: "north", pass: "p" });
+  one.server.publish("cmd.south", "stop", { account: "south" });
+  const desk = new Desk(t);
+  const forget = (...more: string[]) =>
+    desk.run(["fleet", "forget", "pump", ...more, ...asSystem(one.server)]);
+  match((await forget()).err, /is online/);
+  deepEqual([await states(one.server), one.server.spools[0]?.msgs], [["pump offline"], 1]);
+  equal((await forget("-A", "south")).out, "Forgot pump and discarded 1 waiting messages\n");
+});
+
+slowTest("the devices of a dead member are unknown until it is forgotten", async (t) => {
+  const options = { ...SYSTEM, leafnodes: LEAFNODES };
+  const one = await member(t, "n1", [], options);
+  const two = await member(t, "n2", [one], options);
+  await until("the other roster", () => one.server.inner.roster.roster.members.names.length === 1);
+  await visit(two.server, { name: "pump", user: "south", pass: "p" });
+  await two.server.stop();
+  await isMesh(one);
+  const desk = new Desk(t);
+  const fleet = (...args: string[]) => desk.run(["fleet", ...args, ...asSystem(one.server)]);
+  const { code, out, err } = await fleet();
+  deepEqual([code, out], [1, "n1: 0 online, offline unknown\n"]);
+  match(err, /unknown: n2\./);
+  equal((await fleet("forget", "n2")).code, 0);
+  equal((await fleet()).code, 0);
+});
+
+slowTest("a deletion that fails in the hub is the command's error", async (t) => {
+  const hub = await Hub.start(t);
+  await hub.visit("a");
+  failDeletions(t);
+  const { code, err } = await new Desk(t).run([
+    "fleet",
+    "forget",
+    "a",
+    "--store-dir",
+    hub.storeDir,
+  ]);
+  equal(code, 1);
+  match(err, /cannot delete .*user_a/);
+  deepEqual(readdirSync(join(hub.storeDir, "roster/forget")), []);
+});
+
 slowTest("access to the files forgets a device, whether the hub runs or not", async (t) => {
   const desk = new Desk(t);
   const storeDir = join(desk.home, "data");
@@ -110,7 +177,7 @@ slowTest("access to the files forgets a device, whether the hub runs or not", as
   deepEqual(await states((await startHub(t, { storeDir })).server), ["c offline"]);
 });
 
-slowTest("access to the files deletes a spool that belongs to no listed device", async (t) => {
+slowTest("access to the files deletes the spool of a device's former login", async (t) => {
   const hub = await Hub.start(t);
   for (const user of ["a", "b"]) await (await hub.logIn(user, { name: "pump" })).leave();
   const desk = new Desk(t);

@@ -68,7 +68,12 @@ slowTest("no system request exceeds the work limit of a slice, for any requester
   };
   const bus = new SystemBus(host as unknown as SystemBusHost);
   const services = new SystemServices(bus, {
-    roster: { otherHubs: [], whenCurrent: (done) => done(), forget: () => Promise.resolve({}) },
+    roster: {
+      otherHubs: [],
+      whenCurrent: (done) => done(),
+      check: async () => ({}),
+      forget: () => Promise.resolve({}),
+    },
     requestReload: () => Promise.resolve(),
     log: () => {},
     profile: () => Promise.resolve(new Uint8Array(0)),

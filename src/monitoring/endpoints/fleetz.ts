@@ -3,7 +3,7 @@ import { gather, type Task } from "../../core/index.ts";
 import { dated } from "../formats.ts";
 import type { JsonObject } from "../json.ts";
 import { MonitorError, type Query, queryText } from "../query.ts";
-import type { FleetzReport } from "../roster/device-status.ts";
+import { announcedName, type FleetzReport } from "../roster/device-status.ts";
 import { deviceCounts, deviceEntry, type DeviceFilter, listDevices } from "../roster/devices.ts";
 import type { MonitorState } from "../state.ts";
 
@@ -16,19 +16,21 @@ export function fleetzOptions(query: Query): DeviceFilter {
 
 export function* fleetz(state: MonitorState, filter: DeviceFilter): Task<FleetzReport> {
   const { serverId, serverName } = state.engine.options;
+  const { missing } = state.roster.members;
   return {
     server_id: serverId,
     server_name: serverName,
     now: dated(state, state.now),
     ...(yield* deviceCounts(state, filter.account)),
     devices: yield* gather(yield* listDevices(state, filter), deviceEntry),
+    missing_members: missing.length > 0 ? missing : undefined,
   };
 }
 
 /** The devices that are connected to this server, in the form of `/leafz`, for another member. */
 export function* connectedDevices({ roster }: MonitorState): Task<JsonObject> {
-  const leafs = yield* gather(roster.devices(), ({ name, account, links }) =>
-    links.length > 0 ? { name, account } : undefined,
+  const leafs = yield* gather(roster.devices(), ({ name, account, login, links }) =>
+    links.length > 0 ? { name: announcedName({ name, login }), account, login } : undefined,
   );
   return { leafs };
 }

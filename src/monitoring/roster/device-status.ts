@@ -53,7 +53,24 @@ export type FleetzReport = DeviceCounts & {
   readonly server_name: string;
   readonly now: string;
   readonly devices: readonly DeviceEntry[];
+  /** The cluster members whose roster cannot be read, so that `offline` may be too low. */
+  readonly missing_members?: readonly string[] | undefined;
 };
+
+type Named = Pick<DeviceEntry, "name" | "login">;
+
+/** The roster lists a device as `name@login` if another login has used its name first. */
+export const qualifiedName = (name: string, login: string): string => `${name}@${login}`;
+
+/** The name that the device itself announced. */
+export function announcedName({ name, login = "" }: Named): string {
+  const suffix = qualifiedName("", login);
+  return login !== "" && name.endsWith(suffix) ? name.slice(0, -suffix.length) : name;
+}
+
+/** A device answers to its listed name, and always to `name@login`. */
+export const hasName = (device: Named, name: string): boolean =>
+  device.name === name || qualifiedName(announcedName(device), device.login ?? "") === name;
 
 const CAUSES: Readonly<Record<string, string>> = {
   "Client Closed": "disconnected",

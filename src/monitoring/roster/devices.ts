@@ -3,7 +3,7 @@ import { each, gather, type Link, rfc3339, type Task, wallTime } from "../../cor
 import { omit } from "../json.ts";
 import type { SpoolView } from "../spools.ts";
 import type { MonitorState } from "../state.ts";
-import type { DeviceCounts, DeviceEntry } from "./device-status.ts";
+import { announcedName, type DeviceCounts, type DeviceEntry } from "./device-status.ts";
 import type { Device } from "./device.ts";
 
 /** The traffic counters cover only the links that have closed. `server` is "" for this server. */
@@ -19,6 +19,8 @@ export interface RosterView {
   devices(): Iterable<KnownDevice>;
   /** By account, the number of incoming leaf links that belong to no listed device. */
   readonly transient: ReadonlyMap<string, number>;
+  /** The other cluster members that keep a roster. */
+  readonly members: { readonly missing: readonly string[] };
 }
 
 export interface DeviceFilter {
@@ -75,9 +77,11 @@ function* spoolFinder(
     if (spool.link !== null) byLink.set(spool.link, spool);
     else if (spool.remoteId === null) byPeer.set(`${spool.account} ${spool.peer}`, spool);
   });
-  return ({ links, account, identity, login, name }) => {
+  return (known) => {
+    const { links, account, identity, login } = known;
     if (links.length > 0) return links.map((link) => byLink.get(link)).find(Boolean);
     if (byPeer.size === 0) return undefined;
+    const name = announcedName(known);
     const user = `user ${identity.slice(identity.indexOf(":") + 1)}`;
     const peers = [`${user}, leaf ${name}`, user, `leaf ${name}`, `user ${login}`];
     return peers.map((peer) => byPeer.get(`${account} ${peer}`)).find(Boolean);

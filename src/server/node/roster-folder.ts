@@ -3,7 +3,7 @@
  * request file, which the server applies at once or at its next start.
  */
 import { randomUUID } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, rmSync, watch } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { int, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
 import type { StorageHost } from "../../storage/index.ts";
@@ -19,10 +19,13 @@ const REQUEST = struct("request", { format: int, name: string, account: string }
 const POLL_INTERVAL = 1000;
 
 interface ForgetRequest {
+  readonly file: string;
   readonly name: string;
   /** "" for all accounts. */
   readonly account: string;
   remove(): void;
+  /** Leaves the cause beside the request, for the command that waits. */
+  fail(cause: string): void;
 }
 
 export interface RosterFolder {
@@ -78,16 +81,29 @@ function readRequests(path: string): ForgetRequest[] {
   const folder = join(path, REQUESTS);
   return querySystem(() => readdirSync(folder), []).flatMap((file) => {
     if (!file.endsWith(".json")) return [];
-    const text = querySystem(() => readFileSync(join(folder, file), "utf8"), "");
+    const request = join(folder, file);
+    const text = querySystem(() => readFileSync(request, "utf8"), "");
     const read = readStruct(text, REQUEST);
     if (!read.ok || read.value.format !== 1) return [];
     const { name = "", account = "" } = read.value;
     return {
+      file,
       name,
       account,
-      remove: () => querySystem(() => rmSync(join(folder, file)), undefined),
+      remove: () => removeRequest(request),
+      fail: (cause) => querySystem(() => writeFileSync(failureFile(request), cause), undefined),
     };
   });
+}
+
+const failureFile = (request: string): string => request.replace(/\.json$/, ".error");
+
+/** Why the server could not apply a request, or null. A full disk can leave the text empty. */
+export const readFailure = (request: string): string | null =>
+  querySystem(() => readFileSync(failureFile(request), "utf8"), null);
+
+export function removeRequest(request: string): void {
+  for (const file of [request, failureFile(request)]) querySystem(() => rmSync(file), undefined);
 }
 
 /** Returns the request's file, which the server removes when it has stored the result. */

@@ -1,7 +1,7 @@
 /** What the roster remembers of one device, and which leaf links count as a device. */
 import { grantOf } from "../../auth/index.ts";
 import { detached, type Link } from "../../core/index.ts";
-import type { KnownDevice } from "../../monitoring/index.ts";
+import { announcedName, hasName, type KnownDevice } from "../../monitoring/index.ts";
 import { authenticatedName, provenUser } from "../spool/leaf-entries.ts";
 
 /** The memory of an entry without its strings. */
@@ -12,7 +12,7 @@ const LAST_DATE = Date.UTC(9999, 11, 31);
 const NO_LINKS: readonly Link[] = [];
 
 export class RosterEntry implements KnownDevice {
-  readonly name: string;
+  name: string;
   readonly account: string;
   accountName = "";
   login = "";
@@ -73,7 +73,29 @@ const dateOf = (date: number | null = null): number | null =>
   date === null || Number.isNaN(date) ? null : Math.max(0, Math.min(Math.floor(date), LAST_DATE));
 
 /** The proven name of a link's user. A token is a shared secret, and so names nobody. */
-const loginOf = (link: Link): string => authenticatedName(link) || provenUser(link);
+export const loginOf = (link: Link): string => authenticatedName(link) || provenUser(link);
+
+/** Whether two logins can be those of one device. A device may have had no named login so far. */
+export const isSameLogin = (a: string, b: string): boolean => a === b || a === "" || b === "";
+
+/**
+ * The entries that `frond fleet forget NAME` means, in one account or, with "", in all. An account
+ * may be given by name. A login means the entry that a device left behind when its login changed.
+ */
+export function entriesNamed(
+  entries: Iterable<RosterEntry>,
+  name: string,
+  account: string,
+): RosterEntry[] {
+  const all = [...entries].filter((one) => ["", one.account, one.accountName].includes(account));
+  const named = all.filter((one) => hasName(one, name));
+  if (named.length > 0) return named;
+  const keyOf = (one: RosterEntry): string => `${one.account} ${announcedName(one)}`;
+  const latest = new Map<string, number>();
+  for (const one of all)
+    latest.set(keyOf(one), Math.max(one.firstSeen, latest.get(keyOf(one)) ?? 0));
+  return all.filter((one) => one.login === name && one.firstSeen < (latest.get(keyOf(one)) ?? 0));
+}
 
 /**
  * The name under which the roster lists an incoming link, or "" if it has no stable one. A server

@@ -23,15 +23,22 @@ const MIN_REUSE: Millis = 500;
 const REUSE_PER_DEVICE: Millis = 1;
 /** Further readers get the earlier answers at once. */
 const MAX_WAITING = 256;
+/** A new member's subscriptions follow its route. The delay between looks doubles within this range. */
+const FIRST_LOOK: Millis = 50;
+const LAST_LOOK: Millis = 30_000;
 
 const ANSWER = struct("answer", {
-  data: struct("data", { leafs: listOf(struct("leaf", { name: string, account: string })) }),
+  data: struct("data", {
+    leafs: listOf(struct("leaf", { name: string, account: string, login: string })),
+  }),
 });
 
 export class MemberSightings {
   readonly #roster: Roster;
   readonly #bus: SystemBus;
   readonly #timer = new Timer(() => this.#release(), { unref: true });
+  readonly #look = new Timer(() => this.#lookAgain(), { unref: true });
+  #lookDelay = FIRST_LOOK;
   /** The members that have answered, by ID, with the number of their devices. */
   readonly #answered = new Map<string, number>();
   readonly #awaited = new Set<string>();
@@ -46,6 +53,7 @@ export class MemberSightings {
 
   /** Calls `done` when the roster has recent answers: at once, if there is nothing to ask. */
   whenCurrent(done: () => void): void {
+    this.#noteHubs();
     if (!this.#timer.isSet) this.#ask();
     if (this.#awaited.size === 0 || this.#waiting.length >= MAX_WAITING) done();
     else this.#waiting.push(done);
@@ -59,8 +67,24 @@ export class MemberSightings {
     );
   }
 
+  routeUp(): void {
+    this.#look.after((this.#lookDelay = FIRST_LOOK));
+  }
+
   stop(): void {
+    this.#look.cancel();
     this.#release();
+  }
+
+  #lookAgain(): void {
+    this.#noteHubs();
+    if ((this.#lookDelay *= 2) <= LAST_LOOK) this.#look.after(this.#lookDelay);
+  }
+
+  #noteHubs(): void {
+    if (this.#bus.engine.options.route === null) return;
+    const members = this.#members();
+    this.#roster.members.update(this.hubs.map((id) => members.get(id) || id));
   }
 
   #members(): Map<string, string> {
@@ -101,7 +125,9 @@ export class MemberSightings {
     const read = readStruct(latin1ToUtf8(latin1(payload, 0, payload.length)), ANSWER);
     if (name !== undefined && read.ok && read.value.data !== undefined) {
       const sightings = (read.value.data.leafs ?? []).flatMap((leaf) =>
-        leaf.name && leaf.account ? { name: leaf.name, account: leaf.account } : [],
+        leaf.name && leaf.account
+          ? { name: leaf.name, account: leaf.account, login: leaf.login ?? "" }
+          : [],
       );
       this.#answered.set(id, sightings.length);
       this.#roster.seenAt({ id, name }, sightings);

@@ -25,6 +25,8 @@ export class RosterPersistence {
   readonly #changed = new Set<RosterEntry>();
   readonly #writer = new Timer(() => this.#write(BATCH));
   readonly #running = new Timer(() => this.#noteRunning(), { unref: true });
+  /** The files of the requests that have failed. They are tried again at the next start. */
+  readonly #failed = new Set<string>();
   #requests: Promise<void> = Promise.resolve();
   #isClosed = false;
 
@@ -58,6 +60,7 @@ export class RosterPersistence {
       if (roster.get(entry.account, entry.name) === undefined) roster.restore(entry);
       else folder.store.remove(entry);
     }
+    roster.members.restore(folder.store.readMembers());
   }
 
   /** Applies the requests of `frond fleet forget`: those that wait now, and later ones. */
@@ -75,6 +78,10 @@ export class RosterPersistence {
   removed(entry: RosterEntry): void {
     this.#changed.delete(entry);
     if (!this.#isClosed) this.#folder.store.remove(entry);
+  }
+
+  membersChanged(): void {
+    if (!this.#isClosed) this.#folder.store.writeMembers(this.#roster.members.names);
   }
 
   /** Resolves when the removals so far are on the disk, with the error that prevents it. */
@@ -96,11 +103,14 @@ export class RosterPersistence {
   async #serve(): Promise<void> {
     for (const request of this.#folder.requests()) {
       if (this.#isClosed) return;
-      // A request that could not be stored stays for the next start.
-      await this.#host.forget(request.name, request.account).then(
-        () => request.remove(),
-        () => {},
-      );
+      if (this.#failed.has(request.file)) continue;
+      try {
+        await this.#host.forget(request.name, request.account);
+        request.remove();
+      } catch (error) {
+        this.#failed.add(request.file);
+        request.fail(messageOf(error));
+      }
     }
   }
 

@@ -3,9 +3,16 @@
  * closes, so a device that stays online or offline costs no work. All times are dates.
  */
 import { detached, type Link, type Millis } from "../../core/index.ts";
-import { isOnline, LEFT_MEMBER, type RosterView } from "../../monitoring/index.ts";
+import {
+  announcedName,
+  isOnline,
+  LEFT_MEMBER,
+  qualifiedName,
+  type RosterView,
+} from "../../monitoring/index.ts";
 import { isPermissionCheck } from "../spool/leaf-entries.ts";
-import { deviceName, RosterEntry } from "./entry.ts";
+import { deviceName, isSameLogin, loginOf, RosterEntry } from "./entry.ts";
+import { KnownMembers } from "./known-members.ts";
 
 /** The limit for all accounts together, unless that of one account is higher. */
 const MAX_TOTAL_BYTES = 128 * 2 ** 20;
@@ -23,13 +30,18 @@ export interface RosterHost {
   date(at: Millis): number;
   changed(entry: RosterEntry): void;
   removed(entry: RosterEntry): void;
+  membersChanged(): void;
   limitReached(account: string): void;
+  /** A new entry has the name of one with another login. */
+  nameTaken(link: Link, entry: RosterEntry, first: RosterEntry): void;
 }
 
 /** A device that another member reports. `name` is a server ID if the device has no name. */
 export interface Sighting {
   readonly account: string;
   readonly name: string;
+  /** "" if the member does not report logins. */
+  readonly login: string;
 }
 
 class AccountRoster {
@@ -40,6 +52,7 @@ class AccountRoster {
 
 export class Roster implements RosterView {
   readonly transient = new Map<string, number>();
+  readonly members = new KnownMembers(() => this.#host.membersChanged());
   readonly #host: RosterHost;
   readonly #accounts = new Map<string, AccountRoster>();
   /** Each open link's entry, or for a transient link its account. */
@@ -70,13 +83,6 @@ export class Roster implements RosterView {
     return this.#accounts.get(account)?.entries.get(name);
   }
 
-  /** The entries of a name in one account or, with "", in all. An account may be given by name. */
-  named(name: string, account: string): RosterEntry[] {
-    return [...this.#accounts.values()]
-      .flatMap(({ entries }) => entries.get(name) ?? [])
-      .filter((entry) => ["", entry.account, entry.accountName].includes(account));
-  }
-
   /** Adds a stored entry, even beyond the limit. The next new device then makes room. */
   restore(entry: RosterEntry): void {
     let own = this.#accounts.get(entry.account);
@@ -92,11 +98,14 @@ export class Roster implements RosterView {
     this.linkClosed(link, "Client Closed");
     if (isPermissionCheck(link)) return;
     const account = link.account.name;
-    const name = isBrowser ? "" : deviceName(link);
+    const announced = isBrowser ? "" : deviceName(link);
+    const name = announced && this.#listedName(link, announced);
     const known = this.get(account, name);
     const entry = name === "" ? null : (known ?? this.#admit(link, name));
     this.#links.set(link, entry ?? account);
     if (entry === null) return this.#countTransient(account, 1);
+    const first = known === undefined ? this.get(account, announced) : undefined;
+    if (first !== undefined && first !== entry) this.#host.nameTaken(link, entry, first);
     const date = this.#host.date(this.#host.now());
     // A device may connect several of its own accounts to one account here.
     const isFurther =
@@ -136,13 +145,18 @@ export class Roster implements RosterView {
   /** Takes the list of all leaf nodes that are connected to another cluster member. */
   seenAt(member: { id: string; name: string }, sightings: readonly Sighting[]): void {
     const date = this.#host.date(this.#host.now());
-    const names = new Map<string, Set<string>>();
-    for (const { account, name } of sightings)
-      names.set(account, (names.get(account) ?? new Set<string>()).add(name));
+    const logins = new Map<string, Set<string>>();
+    for (const { account, name, login } of sightings) {
+      const key = `${account} ${name}`;
+      logins.set(key, (logins.get(key) ?? new Set<string>()).add(login));
+    }
+    const isThere = ({ account, login }: RosterEntry, name: string): boolean => {
+      const there = logins.get(`${account} ${name}`);
+      return there !== undefined && (login === "" || there.has(login) || there.has(""));
+    };
     for (const entry of this.devices()) {
       if (entry.links.length > 0) continue;
-      const there = names.get(entry.account);
-      if (there?.has(entry.name) === true || there?.has(entry.serverId) === true) {
+      if ([entry.name, announcedName(entry), entry.serverId].some((one) => isThere(entry, one))) {
         entry.lastSeen = date;
         if (entry.member === member.id) continue;
         if (entry.member === "") entry.since = date;
@@ -165,6 +179,32 @@ export class Roster implements RosterView {
     if (own?.entries.size === 0) this.#accounts.delete(entry.account);
     this.#count--;
     this.#host.removed(entry);
+  }
+
+  /**
+   * A name belongs to the first login that used it, so that a clone cannot hide a dead device. Only
+   * a running server, which keeps its ID, can be recognised after its login has changed.
+   */
+  #listedName(link: Link, name: string): string {
+    const [account, login] = [link.account.name, loginOf(link)];
+    const first = this.get(account, name);
+    if (first?.login === login) return name;
+    const qualified = qualifiedName(name, login);
+    const own = this.get(account, qualified);
+    if (own?.login === login) return first === undefined ? this.#rename(own, name) : qualified;
+    const isSame =
+      first === undefined ||
+      isSameLogin(first.login, login) ||
+      first.serverId === link.leaf?.remoteId;
+    return isSame ? name : this.#listedName(link, qualified);
+  }
+
+  #rename(entry: RosterEntry, name: string): string {
+    const entries = this.#accounts.get(entry.account)?.entries;
+    entries?.delete(entry.name);
+    entry.name = detached(name);
+    entries?.set(entry.name, entry);
+    return name;
   }
 
   /** A new entry for a link, or null if there is no room. */

@@ -3,14 +3,15 @@
  * cluster. The code for the disk is loaded only by a hub with a `store_dir`.
  */
 import type { Options } from "../../config/index.ts";
-import { type Engine, type Link, type LogLevel, quoteText } from "../../core/index.ts";
+import { type Engine, type Link, type LogLevel, messageOf, quoteText } from "../../core/index.ts";
 import { isOnline } from "../../monitoring/index.ts";
 import { inBackground } from "../background-errors.ts";
 import { date, now } from "../clock.ts";
 import { type FeatureService, FeatureSlot } from "../feature-slot.ts";
+import type { LinkSpool } from "../spool/link-spool.ts";
 import type { SpoolSlot } from "../spool/slot.ts";
 import type { System } from "../system/system.ts";
-import type { RosterEntry } from "./entry.ts";
+import { entriesNamed, type RosterEntry } from "./entry.ts";
 import { MemberSightings } from "./members.ts";
 import type { RosterPersistence } from "./persistence.ts";
 import { Roster } from "./roster.ts";
@@ -32,6 +33,15 @@ export type Forgotten = {
   readonly discarded: number;
 };
 
+/** What a request to forget a name refers to. The first kind that has the name counts. */
+interface Targets {
+  readonly devices: readonly RosterEntry[];
+  /** The template's spools of a login that no listed device has. */
+  readonly spools: readonly LinkSpool[];
+  /** Missing cluster members. */
+  readonly members: readonly string[];
+}
+
 export const rosterPath = (storeDir: string): string => `${storeDir}/roster`;
 
 export class RosterSlot extends FeatureSlot {
@@ -52,7 +62,14 @@ export class RosterSlot extends FeatureSlot {
       date: (at) => Math.floor(date(at)),
       changed: (entry) => this.#persistence?.changed(entry),
       removed: (entry) => this.#persistence?.removed(entry),
+      membersChanged: () => this.#persistence?.membersChanged(),
       limitReached: (account) => server.engine.limits.report("max_roster_size", account),
+      nameTaken(link, entry, first) {
+        const [name, login, listed] = [first.name, first.login, entry.name].map(quoteText);
+        const cause = `The name ${name} belongs to a device with the login ${login}`;
+        const advice = 'rename a clone, or run "frond fleet forget" if the login has changed';
+        server.log("warn", link.label, `${cause}, so this one is listed as ${listed}; ${advice}`);
+      },
     });
     this.service = {
       linkUp: (link) => {
@@ -87,6 +104,10 @@ export class RosterSlot extends FeatureSlot {
     if (link.leaf !== null && origin !== undefined) this.#browsers.add(link);
   }
 
+  routeUp(): void {
+    if (!this.isStopped) this.#members?.routeUp();
+  }
+
   get otherHubs(): readonly string[] {
     return this.#members?.hubs ?? [];
   }
@@ -104,7 +125,13 @@ export class RosterSlot extends FeatureSlot {
     await this.#asked();
   }
 
-  /** Removes the offline devices of a name. Rejects if the removal cannot be stored. */
+  /** What `forget` would do. It changes nothing. */
+  async check(name: string, account: string): Promise<Forgotten> {
+    await this.current();
+    return outcomeOf(this.#targets(name, account));
+  }
+
+  /** Removes the devices of a name, unless one of them is online. Rejects if a deletion fails. */
   async forget(name: string, account: string): Promise<Forgotten> {
     await this.#activated;
     return this.#forget(name, account);
@@ -116,49 +143,64 @@ export class RosterSlot extends FeatureSlot {
 
   async #forget(name: string, account: string): Promise<Forgotten> {
     await this.#asked();
-    if (this.roster.named(name, account).length === 0) return this.#forgetLogin(name, account);
-    // The spool goes first. After a crash in between, the device can still be forgotten.
-    let discarded = 0;
-    for (const entry of this.roster.named(name, account))
-      discarded += await this.#deleteSpool(entry);
     if (this.isStopped) throw new Error("the server is stopping");
-    const found = this.roster.named(name, account);
-    const offline = found.filter((entry) => !isOnline(entry));
-    for (const entry of offline) {
+    const targets = this.#targets(name, account);
+    const outcome = outcomeOf(targets);
+    if (outcome.online > 0) return outcome;
+    try {
+      return await this.#delete(targets);
+    } catch (error) {
+      this.#server.log("error", "", `Cannot forget ${quoteText(name)}: ${messageOf(error)}`);
+      throw error;
+    }
+  }
+
+  #targets(name: string, account: string): Targets {
+    const none = { devices: [], spools: [], members: [] };
+    const devices = entriesNamed(this.roster.devices(), name, account);
+    if (devices.length > 0) return { ...none, devices };
+    // Its device may be transient or evicted, and it would count toward `max_devices` forever.
+    const spools = (this.#server.spools.service?.active ?? []).filter(
+      (one) =>
+        one.wanted.template !== null &&
+        one.wanted.leaf?.user === name &&
+        ["", one.account].includes(account) &&
+        !this.#isListed(one.account, name),
+    );
+    if (spools.length > 0 || account !== "") return { ...none, spools };
+    return { ...none, members: this.roster.members.missing.filter((one) => one === name) };
+  }
+
+  /** A device that logs in meanwhile stays, and counts as online. */
+  async #delete({ devices, spools, members }: Targets): Promise<Forgotten> {
+    const counts = { forgotten: members.length, online: 0, discarded: 0 };
+    for (const member of members) {
+      this.roster.members.forget(member);
+      this.#server.log("notice", "", `Forgot the cluster member ${quoteText(member)}`);
+    }
+    for (const spool of spools) {
+      counts.discarded += await this.#deleteSpool(spool.account, spool.wanted.leaf?.user ?? "");
+      counts[spool.isActive ? "online" : "forgotten"]++;
+    }
+    for (const entry of devices) {
+      const { account, name, login } = entry;
+      // The spool goes first. After a crash in between, the device can still be forgotten.
+      if (!isOnline(entry) && !this.#isListed(account, login, entry))
+        counts.discarded += await this.#deleteSpool(account, login);
+      counts[isOnline(entry) ? "online" : "forgotten"]++;
+      if (isOnline(entry) || this.roster.get(account, name) !== entry) continue;
       this.roster.remove(entry);
-      const text = `Forgot the device ${quoteText(name)} of account ${entry.account}`;
-      this.#server.log("notice", "", text);
+      this.#server.log("notice", "", `Forgot the device ${quoteText(name)} of account ${account}`);
     }
     const error = (await this.#persistence?.synced()) ?? null;
     if (error !== null) throw new Error(`cannot write the roster: ${error.message}`);
-    return { forgotten: offline.length, online: found.length - offline.length, discarded };
+    return counts;
   }
 
-  /** Deletes the spool that a template has made for an offline device, unless others share the login. */
-  async #deleteSpool(entry: RosterEntry): Promise<number> {
-    const { account, login } = entry;
-    if (isOnline(entry) || this.isStopped || this.#isListed(account, login, entry)) return 0;
-    return this.#server.spools.forget(account, login);
-  }
-
-  /**
-   * Deletes the template's spool of a login that no listed device has. Its device may be transient,
-   * evicted or have a new login, and the spool would otherwise count toward `max_devices` forever.
-   */
-  async #forgetLogin(login: string, account: string): Promise<Forgotten> {
-    const { spools } = this.#server;
-    const found = (spools.service?.active ?? []).filter(
-      (one) =>
-        one.wanted.template !== null &&
-        one.wanted.leaf?.user === login &&
-        ["", one.account].includes(account) &&
-        !this.#isListed(one.account, login),
-    );
-    let discarded = 0;
-    for (const one of found) discarded += await spools.forget(one.account, login);
+  async #deleteSpool(account: string, login: string): Promise<number> {
+    const discarded = this.isStopped ? 0 : await this.#server.spools.forget(account, login);
     if (this.isStopped) throw new Error("the server is stopping");
-    const online = found.filter(({ isActive }) => isActive).length;
-    return { forgotten: found.length - online, online, discarded };
+    return discarded;
   }
 
   #isListed(account: string, login: string, except?: RosterEntry): boolean {
@@ -183,4 +225,10 @@ export class RosterSlot extends FeatureSlot {
       });
     }));
   }
+}
+
+function outcomeOf({ devices, spools, members }: Targets): Forgotten {
+  const online = devices.filter(isOnline).length + spools.filter(({ link }) => link).length;
+  const forgotten = online > 0 ? 0 : devices.length + spools.length + members.length;
+  return { forgotten, online, discarded: 0 };
 }

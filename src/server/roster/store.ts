@@ -1,5 +1,5 @@
 /** Keeps the roster in a record log, as one JSON record for each device. See docs/storage.md. */
-import { bool, int, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
+import { bool, int, listOf, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
 import { type Millis, utf8Bytes } from "../../core/index.ts";
 import { HUB_CRASHED, LEFT_MEMBER } from "../../monitoring/index.ts";
 import {
@@ -16,6 +16,8 @@ const FORMAT_VERSION = 1;
 const LOG_FOLDER = "devices";
 /** The note with the last date at which the server is known to have run. */
 const RUNNING_NOTE = "running";
+/** The note with the other cluster members that keep a roster. */
+const MEMBERS_NOTE = "members";
 const SYNC_INTERVAL: Millis = 10_000;
 const SEGMENT_BYTES = 2 ** 20;
 
@@ -44,6 +46,7 @@ const NUMBERS = {
 };
 const FIELDS = Object.keys({ ...TEXTS, ...NUMBERS }) as (keyof (typeof TEXTS & typeof NUMBERS))[];
 const HEAD = struct("head", { format: int });
+const MEMBERS = struct("members", { format: int, names: listOf(string) });
 const RECORD = struct("device", {
   format: int,
   account: string,
@@ -97,6 +100,15 @@ export class RosterStore {
 
   remove({ seq }: RosterEntry): void {
     if (seq !== 0) this.log.remove(seq, true);
+  }
+
+  readMembers(): string[] {
+    const read = readStruct(this.log.getNote(MEMBERS_NOTE) ?? "", MEMBERS);
+    return read.ok && read.value.format === FORMAT_VERSION ? [...(read.value.names ?? [])] : [];
+  }
+
+  writeMembers(names: readonly string[]): void {
+    this.log.setNote(MEMBERS_NOTE, JSON.stringify({ format: FORMAT_VERSION, names }));
   }
 
   /** After a crash, the devices that were online count as last seen at this date. */

@@ -141,11 +141,29 @@ export class LeafSpools {
     if (linked === undefined || linked.wanted.template === null || linked.link !== null) return 0;
     const { count } = linked.spool.queue;
     const text = `Deleted ${linked.label}: ${contentOf(linked)} are discarded`;
-    this.#server.log(count > 0 ? "warn" : "notice", "", text);
     this.#server.drive(() => this.#host.deactivate(linked));
-    await this.#host.store.delete(linked);
-    this.closed();
+    try {
+      await this.#host.store.delete(linked);
+    } catch (error) {
+      this.#reopen(linked.wanted);
+      throw error;
+    } finally {
+      this.closed();
+    }
+    this.#server.log(count > 0 ? "warn" : "notice", "", text);
     return count;
+  }
+
+  /** What a failed deletion has left would return at the next start, so it must stay visible. */
+  #reopen(wanted: WantedSpool): void {
+    this.#server.drive(() => {
+      try {
+        this.#host.activate(this.#host.store.create(wanted), wanted);
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error;
+        this.#server.log("error", "", `Can't open the spool for ${wanted.peer}: ${error.message}`);
+      }
+    });
   }
 
   #templatesOf(configured: readonly WantedSpool[]): Templates {

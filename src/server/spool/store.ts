@@ -162,14 +162,15 @@ export class SpoolStore {
     return linked;
   }
 
-  /** Closes a spool that takes no messages, and deletes its folder. */
+  /** Closes a spool that takes no messages, and deletes its folder. Rejects if that fails. */
   async delete(linked: LinkSpool): Promise<void> {
     const entry = this.#entries.get(linked) as Entry;
     await entry.written;
     await this.#await(linked.path, (done) => linked.spool.close(done));
     const { disk, folder } = entry;
-    if (disk !== null) await this.#await(linked.path, (done) => disk.remove(folder, done));
+    const error = disk && (await new Promise<Error | null>((done) => disk.remove(folder, done)));
     this.#forget(linked);
+    if (error) throw new Error(`cannot delete ${linked.path}: ${error.message}`, { cause: error });
   }
 
   /** Closes the spools that take no messages, and records in each folder what it belongs to now. */

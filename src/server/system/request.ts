@@ -66,6 +66,7 @@ const REQUEST = struct("server.EventFilterOptions", {
   links: bool,
   members: int,
   brief: bool,
+  check: string,
 });
 
 export type Members = ValueOf<typeof REQUEST>;

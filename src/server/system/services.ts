@@ -44,6 +44,7 @@ export interface SystemRoster {
   /** The IDs of the other members that keep a roster. Answers name them, so that callers wait. */
   readonly otherHubs: readonly string[];
   whenCurrent(done: () => void): void;
+  check(name: string, account: string): Promise<JsonObject>;
   forget(name: string, account: string): Promise<JsonObject>;
 }
 
@@ -127,10 +128,12 @@ export class SystemServices {
     const body = this.#read(request);
     if (isBad(body)) return bus.reply(request, this.#refusal(body), false);
     if (!isForThisServer(bus.state(), body)) return;
-    if (!body.name) return this.#fail(request, "the request names no device");
+    // A check has no `name`, so that a hub of 0.2 refuses it instead of deleting.
+    const name = body.check || body.name;
+    if (!name) return this.#fail(request, "the request names no device");
     const { roster } = this.#host;
     const own = { server_id: bus.engine.options.serverId, members: roster.otherHubs };
-    roster.forget(body.name, body.account ?? "").then(
+    roster[body.check ? "check" : "forget"](name, body.account ?? "").then(
       (counts) => bus.reply(request, { server: bus.info(), data: { ...own, ...counts } }),
       (error: unknown) => this.#fail(request, messageOf(error)),
     );

@@ -1,5 +1,6 @@
 /** Hubs, and leaf nodes that are only a socket, for the tests of the roster. */
 import { once } from "node:events";
+import fs from "node:fs";
 import { connect } from "node:net";
 import type { TestContext } from "node:test";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
@@ -55,3 +56,10 @@ export const untilStates = (hub: Server, ...wanted: string[]): Promise<unknown> 
 
 export const get = async (hub: Server, path: string): Promise<ReturnType<typeof JSON.parse>> =>
   JSON.parse(await (await fetch(hub.monitoringUrl + path)).text());
+
+/** No file of a spool can be deleted until the returned function is called. */
+export function failDeletions(t: TestContext): () => void {
+  const error = Object.assign(new Error("operation not permitted"), { code: "EPERM" });
+  const { mock } = t.mock.method(fs.promises, "unlink", () => Promise.reject(error));
+  return () => mock.restore();
+}

@@ -187,10 +187,11 @@ test("a device that logs in while its spool is being deleted gets a new one", as
   const spool = hub.server.inner.spools.service?.active[0]?.spool;
   ok(spool !== undefined);
   const close = spool.close.bind(spool);
-  let finish = () => {};
-  spool.close = (done) => void (finish = () => close(done));
+  const closing = new Promise<() => void>((resolve) => {
+    spool.close = (done) => resolve(() => close(done));
+  });
   const forgotten = hub.server.fleet.forget("a");
-  await logged(hub.log, /Deleted the spool/);
+  const finish = await closing;
   const device = await hub.logIn("a");
   finish();
   await forgotten;

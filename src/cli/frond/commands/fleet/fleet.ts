@@ -3,6 +3,7 @@ import { type Command, Option } from "commander";
 import { printable } from "../../../../core/index.ts";
 import type { FleetzReport } from "../../../../monitoring/roster/device-status.ts";
 import { target } from "../../client/connect.ts";
+import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
@@ -38,7 +39,7 @@ export function addFleet(program: Command): void {
       "after",
       `
 The hub is chosen as for frond links. With a user of the system account, the lists of all cluster
-members are combined. The exit code is 1 if a listed device is offline.`,
+members are combined. The exit code is 1 if a listed device is offline or a member is missing.`,
     );
   list.action(async (words: string[], flags: ListFlags) => {
     // Imported lazily, so that other commands do not load the server's code.
@@ -48,6 +49,12 @@ members are combined. The exit code is 1 if a listed device is offline.`,
     const devices = select(report, words, flags);
     outLine(flags.json === true ? safeJson(devices, 2) : renderFleet(report, devices));
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
+    const missing = printable((report.missing_members ?? []).join(", "));
+    if (missing === "") return;
+    const advice = 'If a member will not return, run "frond fleet forget MEMBER"';
+    throw new CliError(
+      `the offline devices of missing cluster members are unknown: ${missing}. ${advice}`,
+    );
   });
   const forget = fleet
     .command("forget")

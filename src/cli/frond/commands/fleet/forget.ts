@@ -3,15 +3,16 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isSpoolTemplate, loadConfig, spoolDirectory } from "../../../../config/index.ts";
-import { messageOf } from "../../../../core/index.ts";
+import { messageOf, printable } from "../../../../core/index.ts";
+import { type FleetzReport, hasName } from "../../../../monitoring/roster/device-status.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
-import { writeRequest } from "../../../../server/node/roster-folder.ts";
-import type { RosterEntry } from "../../../../server/roster/entry.ts";
+import { readFailure, removeRequest, writeRequest } from "../../../../server/node/roster-folder.ts";
+import { entriesNamed, type RosterEntry } from "../../../../server/roster/entry.ts";
 import { type Forgotten, rosterPath } from "../../../../server/roster/slot.ts";
 import { RosterStore } from "../../../../server/roster/store.ts";
 import { deviceFolderName, readFolders } from "../../../../spool/index.ts";
 import type { StorageHost } from "../../../../storage/index.ts";
-import type { Target } from "../../client/connect.ts";
+import type { Link, Target } from "../../client/connect.ts";
 import { askAll, hasLogin } from "../../client/reports.ts";
 import { connectToSystem, givenMonitor } from "../../client/monitoring.ts";
 import { readUnlocked } from "../../client/stored-data.ts";
@@ -23,6 +24,8 @@ const FILE_TIMEOUT = 3000;
 const POLL_INTERVAL = 50;
 const FILES = "give the hub's file with -c FILE";
 const WAYS = `log in as a user of the system account, or ${FILES}`;
+/** The answer of a 0.2 hub to a check. */
+const CHECK_UNSUPPORTED = "the request names no device";
 
 const ignore = (): void => {};
 /** A reader runs no tasks. A running hub's last write may look torn, so nothing is logged. */
@@ -58,21 +61,50 @@ export async function forgetDevice(to: Target, name: string, flags: ForgetFlags)
 
 const unknown = (name: string): CliError => new CliError(`no device is named "${name}"`);
 const online = (name: string): CliError =>
-  new CliError(`"${name}" is online: switch it off or revoke its credentials first`);
+  new CliError(
+    `"${name}" is online: switch it off or revoke its credentials first. If several devices have this name, choose one with -A ACCOUNT or as NAME@LOGIN`,
+  );
 
 async function onSystemAccount(to: Target, name: string, account: string): Promise<string> {
   if (givenMonitor(to) !== null)
     throw new CliError(`the monitoring port cannot forget a device: ${WAYS}`);
   if (!hasLogin(to) && to.globals.server === undefined) throw new CliError(WAYS);
   const link = await connectToSystem(to, WAYS);
-  const body = { name, account };
-  const answers = await askAll<Forgotten>(to, link, "FORGET", body, FILES).finally(() =>
-    link.close(),
-  );
-  if (answers.some((answer) => answer.online > 0)) throw online(name);
-  if (answers.every((answer) => answer.forgotten === 0)) throw unknown(name);
-  const discarded = answers.reduce((sum, answer) => sum + answer.discarded, 0);
-  return `Forgot ${name}${discarded > 0 ? ` and discarded ${discarded} waiting messages` : ""}`;
+  let answers: Forgotten[];
+  try {
+    if (await isOnlineAnywhere(to, link, name, account)) throw online(name);
+    answers = await askAll<Forgotten>(to, link, "FORGET", { name, account }, FILES);
+  } finally {
+    await link.close();
+  }
+  const sum = (of: keyof Forgotten): number => answers.reduce((n, answer) => n + answer[of], 0);
+  const discarded =
+    sum("discarded") > 0 ? ` and discarded ${sum("discarded")} waiting messages` : "";
+  if (sum("online") > 0 && sum("forgotten") + sum("discarded") > 0)
+    throw new CliError(`forgot a part of "${name}"${discarded}, but it came online meanwhile`);
+  if (sum("online") > 0) throw online(name);
+  if (sum("forgotten") === 0) throw unknown(name);
+  return `Forgot ${name}${discarded}`;
+}
+
+/** Asks every hub before any of them deletes. It rejects if a cluster member does not answer. */
+async function isOnlineAnywhere(
+  to: Target,
+  link: Link,
+  name: string,
+  account: string,
+): Promise<boolean> {
+  try {
+    const answers = await askAll<Forgotten>(to, link, "FORGET", { check: name, account }, FILES);
+    return answers.some((answer) => answer.online > 0);
+  } catch (error) {
+    if (messageOf(error) !== CHECK_UNSUPPORTED) throw error;
+  }
+  const reports = await askAll<FleetzReport>(to, link, "FLEETZ", {}, FILES);
+  return reports
+    .flatMap(({ devices }) => devices)
+    .filter((device) => ["", device.account, device.account_name].includes(account))
+    .some((device) => device.state === "online" && hasName(device, name));
 }
 
 /** The accounts in which a template has made a spool for this login. */
@@ -94,20 +126,20 @@ async function inFiles(
 ): Promise<string> {
   const path = resolve(rosterPath(storeDir));
   if (!existsSync(path)) throw new CliError(`there is no roster in ${path}, or no access to it`);
-  const entries = (): RosterEntry[] =>
-    readUnlocked(path, (disk) => [...new RosterStore(disk, READER_HOST).read()]);
-  const isListed = (): boolean =>
-    entries().some(
-      (entry) => entry.name === name && ["", entry.account, entry.accountName].includes(account),
-    );
+  const read = <T>(part: (store: RosterStore) => T): T =>
+    readUnlocked(path, (disk) => part(new RosterStore(disk, READER_HOST)));
+  const entries = (): RosterEntry[] => read((store) => [...store.read()]);
+  const isListed = (): boolean => entriesNamed(entries(), name, account).length > 0;
+  const isMember = (): boolean =>
+    account === "" && read((store) => store.readMembers()).includes(name);
   const hasOnlySpool = (): boolean =>
     accountsWithSpool(spoolDirs, name).some(
       (own) =>
         ["", own].includes(account) &&
         !entries().some((entry) => entry.account === own && entry.login === name),
     );
-  const isKnown = isListed() ? isListed : hasOnlySpool;
-  if (!isKnown()) throw unknown(name);
+  const isKnown = [isListed, hasOnlySpool, isMember].find((has) => has());
+  if (isKnown === undefined) throw unknown(name);
   let request: string;
   try {
     request = writeRequest(path, name, account);
@@ -115,6 +147,11 @@ async function inFiles(
     throw new CliError(`cannot write to ${path}: ${messageOf(error)}`, 1, error);
   }
   for (const end = performance.now() + FILE_TIMEOUT; existsSync(request);) {
+    const failure = readFailure(request);
+    if (failure !== null) {
+      removeRequest(request);
+      throw new CliError(printable(failure) || `the hub could not forget ${name}; see its log`);
+    }
     if (performance.now() > end) return `The hub will forget ${name} when it runs again`;
     await sleep(POLL_INTERVAL);
   }

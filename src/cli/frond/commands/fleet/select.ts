@@ -1,5 +1,6 @@
 /** Combines the rosters of several servers, and filters and sorts their devices. */
 import {
+  announcedName,
   type DeviceEntry,
   firstExpiry,
   type FleetzReport,
@@ -58,12 +59,17 @@ export function select(
 export function mergeReports(reports: readonly FleetzReport[]): FleetzReport {
   const answered = new Set(reports.map((report) => report.server_name));
   const merged = new Map<string, { device: DeviceEntry; rank: number }>();
+  const nameOf = (device: DeviceEntry): string => `${device.account} ${announcedName(device)}`;
+  // One server may know a device from the time before it had a login.
+  const logins = new Map<string, string>();
+  for (const device of reports.flatMap(({ devices }) => devices))
+    if (device.login !== undefined) logins.set(nameOf(device), device.login);
   for (const report of reports) {
     for (const device of report.devices) {
       // The server where a device was last connected knows more than one that only heard of it.
       const isFirstHand = device.server === report.server_name || !answered.has(device.server);
       const rank = 2 * Number(device.state === "online") + Number(isFirstHand);
-      const key = `${device.account} ${device.name}`;
+      const key = JSON.stringify([nameOf(device), device.login ?? logins.get(nameOf(device))]);
       const known = merged.get(key);
       if (known === undefined) {
         merged.set(key, { device, rank });
@@ -76,6 +82,7 @@ export function mergeReports(reports: readonly FleetzReport[]): FleetzReport {
   }
   const devices = [...merged.values()].map(({ device }) => device);
   const online = devices.filter(({ state }) => state === "online").length;
+  const missing = new Set(reports.flatMap((report) => report.missing_members ?? []));
   return {
     ...(reports[0] as FleetzReport),
     server_name: [...answered].join(", "),
@@ -83,6 +90,7 @@ export function mergeReports(reports: readonly FleetzReport[]): FleetzReport {
     offline: devices.length - online,
     transient: reports.reduce((sum, { transient }) => sum + transient, 0),
     devices,
+    missing_members: [...missing].filter((name) => !answered.has(name)),
   };
 }
 

@@ -35,7 +35,10 @@ export function renderFleet(report: FleetzReport, devices: readonly DeviceEntry[
   const { online, offline, transient, now } = report;
   const apart = transient === 0 ? "" : `, ${commas(transient)} transient`;
   const name = colour("bold", printable(report.server_name));
-  const title = `${name}: ${commas(online)} online, ${commas(offline)} offline${apart}`;
+  const isPartial = (report.missing_members ?? []).length > 0;
+  const known = offline === 0 ? "" : ` (at least ${commas(offline)})`;
+  const absent = isPartial ? `offline unknown${known}` : `${commas(offline)} offline`;
+  const title = `${name}: ${commas(online)} online, ${absent}${apart}`;
   if (devices.length === 0) return online + offline === 0 ? title : `${title}\nNo device matches`;
   const columns = Object.entries(COLUMNS).filter(([, cell]) =>
     devices.some((device) => cell(device, report) !== ""),
