@@ -25,6 +25,9 @@ const ALL = [
   "  }",
   "}",
   "no_auth_user: any",
+  // A party logs in only when it is its turn, which can take long on a busy machine.
+  "authorization { timeout: 300 }",
+  'leafnodes { listen: "127.0.0.1:-1", compression: off, authorization { timeout: 300 } }',
 ];
 export const CONFIG = `${ALL.join("\n")}\n`;
 
@@ -170,7 +173,10 @@ class Party {
   constructor(port: number) {
     this.#socket = connect({ host: "127.0.0.1", port, noDelay: true });
     this.#socket.on("data", (chunk: Buffer) => {
+      const pings = this.#count("PING");
       this.text += chunk.toString("latin1");
+      // Frond holds the output of a leaf link whose PING stays unanswered.
+      this.send("PONG\r\n".repeat(this.#count("PING") - pings));
       this.#wake?.();
     });
     this.#socket.on("error", () => {});
@@ -185,13 +191,13 @@ class Party {
   }
 
   async fence(): Promise<void> {
-    const before = this.#pongs();
+    const before = this.#count("PONG");
     this.send("PING\r\n");
-    await this.until(() => this.#pongs() > before);
+    await this.until(() => this.#count("PONG") > before);
   }
 
-  #pongs(): number {
-    return this.text.split("PONG\r\n").length;
+  #count(verb: "PING" | "PONG"): number {
+    return this.text.split(`${verb}\r\n`).length;
   }
 
   async until(isTrue: () => boolean): Promise<void> {

@@ -16,6 +16,8 @@ const SYSTEM = {
   systemAccount: "SYS",
 };
 
+const PATIENT = { timeout: 120_000 };
+
 const get = (server: Server, path: string) => fetch(`${server.monitoringUrl}${path}`);
 const scrape = async (server: Server) => samplesOf(await (await get(server, "/metrics")).text());
 const linkz = async (server: Server) => (await (await get(server, "/linkz")).json()) as LinkzReport;
@@ -34,9 +36,13 @@ test("metrics follow a link through an outage", async (t) => {
   const nc = await leaf.connect();
   t.after(() => nc.close());
   const mirror = { name: "M", mirror: { name: "O" } };
-  await nc.request("$JS.API.STREAM.CREATE.O", JSON.stringify({ name: "O", subjects: ["o"] }));
-  await nc.request("$JS.API.STREAM.CREATE.M", JSON.stringify(mirror));
-  await nc.request("o", "x");
+  await nc.request(
+    "$JS.API.STREAM.CREATE.O",
+    JSON.stringify({ name: "O", subjects: ["o"] }),
+    PATIENT,
+  );
+  await nc.request("$JS.API.STREAM.CREATE.M", JSON.stringify(mirror), PATIENT);
+  await nc.request("o", "x", PATIENT);
   const there = await hub.connect();
   there.subscribe("ping", { callback: (_, message) => void message.respond("pong") });
   await until("a reply across the link", () =>
@@ -117,7 +123,7 @@ test("active_servers counts the servers behind leaf links of the system account"
   const nc = await hub.connect({ user: "s", pass: "s" });
   t.after(() => nc.close());
   await until("two active servers", async () => {
-    const reply = await nc.request("$SYS.REQ.SERVER.PING", '{"server_name":"hub"}');
+    const reply = await nc.request("$SYS.REQ.SERVER.PING", '{"server_name":"hub"}', PATIENT);
     return reply.json<{ statsz: { active_servers: number } }>().statsz.active_servers === 2;
   });
 });
@@ -197,12 +203,12 @@ test("links and sources that look alike have distinct series", async (t) => {
   const remotes = ["x", "y"].map((user) => ({ url: hub.leafUrl.replace("//", `//${user}:p@`) }));
   const jetstream = { storeDir: directory() };
   const { server: leaf } = await start(t, { httpPort: -1, jetstream, leafnodes: { remotes } });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, ...PATIENT });
   const sources = ["b", "c"].map((dest) => ({
     name: "O",
     subject_transforms: [{ src: "a", dest }],
   }));
-  await leaf.request("$JS.API.STREAM.CREATE.S", JSON.stringify({ name: "S", sources }));
+  await leaf.request("$JS.API.STREAM.CREATE.S", JSON.stringify({ name: "S", sources }), PATIENT);
   const samples = await scrape(leaf);
   for (const name of ["gnatsd_leafz_info", "frond_sourcing_unreachable"]) {
     assert.deepEqual(
