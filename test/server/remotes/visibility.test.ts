@@ -103,10 +103,13 @@ test("two leaf nodes with one name are reported at both ends", async (t) => {
 });
 
 test("a leaf node that restarts is not a duplicate", async (t) => {
-  const { server: hub, log } = await start(t, HUB);
+  const { timeout } = PATIENT;
+  const accepting = { ...HUB.leafnodes, authorization: { timeout } };
+  const { server: hub, log } = await start(t, { ...HUB, leafnodes: accepting });
   const replaced = () => log.filter((line) => line.includes("Replacing connection")).length;
   // Each earlier process leaves its link open, as after a power cut, and never dials again.
-  const leafnodes = { reconnect: 600_000, remotes: [{ url: hub.leafUrl }] };
+  const remotes = [{ url: hub.leafUrl, firstInfoTimeout: timeout }];
+  const leafnodes = { reconnect: 600_000, dialTimeout: timeout, remotes };
   for (let restarts = 0; restarts < 3; restarts++) {
     const leaf = await startServer({ serverName: "edge", leafnodes });
     t.after(() => leaf.stop());
