@@ -4,7 +4,6 @@
  * it only reports whether they are current.
  */
 import { readFileSync, writeFileSync } from "node:fs";
-import ts from "@typescript/typescript6";
 import { format } from "oxfmt";
 import {
   allCells,
@@ -18,6 +17,7 @@ import {
 } from "../bench/lib/pages.mjs";
 import { createProgram } from "../dist/src/cli/frond/program.js";
 import { usageText } from "../dist/src/cli/server/usage.js";
+import { eventCells, memberCells } from "./library-tables.mjs";
 
 const path = (/** @type {string} */ name) => new URL(`../${name}`, import.meta.url);
 const read = (/** @type {string} */ name) => readFileSync(path(name), "utf8");
@@ -57,32 +57,20 @@ function argumentText(argument) {
   return argument.required ? `<${name}>` : `[${name}]`;
 }
 
-/** The documented members of a class or interface of the library. @param {string} name */
-function memberTable(name) {
-  const source = ts.createSourceFile(
-    "frond.d.ts",
-    read("api/frond.d.ts"),
-    ts.ScriptTarget.Latest,
-    true,
-  );
-  const type = source.statements
-    .filter((node) => ts.isClassDeclaration(node) || ts.isInterfaceDeclaration(node))
-    .find((node) => node.name?.text === name);
-  if (type === undefined) throw new Error(`api/frond.d.ts does not declare ${name}`);
-  const rows = [...type.members].flatMap((member) => {
-    const doc = ts.getJSDocCommentsAndTags(member).find(ts.isJSDoc)?.comment;
-    if (doc === undefined) return [];
-    const parameters = ts.isMethodDeclaration(member)
-      ? `(${member.parameters.map((p) => `${p.name.getText()}${p.questionToken ? "?" : ""}`).join(", ")})`
-      : "";
-    const text = (ts.getTextOfJSDocComment(doc) ?? "").replaceAll(/\{@link (\S+?) ?\}/g, "`$1`");
-    return [[`\`${member.name?.getText()}${parameters}\``, text]];
-  });
-  return table(["Name", "Description"], rows);
-}
-
 /** @param {string[][]} cells */
 const tableOf = ([head = [], ...rows]) => table(head, rows);
+
+const LIBRARY_TYPES = [
+  "StartOptions",
+  "Server",
+  "ReadyOptions",
+  "Remotes",
+  "RemoteSnapshot",
+  "ProgramSpool",
+  "SpoolState",
+  "Fleet",
+  "FleetFilter",
+];
 
 const PAGES = {
   "README.md": { speed: `${runText}\n\n${tableOf(headlineCells)}` },
@@ -92,7 +80,10 @@ const PAGES = {
   },
   "docs/slow-links.md": { results: tableOf(slowLinkCells) },
   "bench/results/README.md": { results: [tableOf(allCells), "", ...failures].join("\n") },
-  "docs/api.md": { StartOptions: memberTable("StartOptions"), Server: memberTable("Server") },
+  "docs/api-reference.md": {
+    ...Object.fromEntries(LIBRARY_TYPES.map((name) => [name, tableOf(memberCells(name))])),
+    ServerEvent: tableOf(eventCells("ServerEvent")),
+  },
   "docs/cli.md": {
     "frond-server": `\`\`\`text\n${usageText().trim()}\n\`\`\``,
     frond: commandSections(createProgram(), "frond").join("\n\n"),

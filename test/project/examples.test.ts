@@ -4,6 +4,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { buildSync } from "esbuild";
 import { ROOT } from "./tree.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -63,6 +64,23 @@ slowTest("mqtt-sensor.mjs: readings reach the hub after an outage", () => {
       "hub receives sensors.cellar.temperature: 12.1 °C",
     ],
   });
+});
+
+slowTest("leaf-with-spool.ts: readings wait through an outage, and events report the link", () => {
+  // Node 20 does not run TypeScript.
+  const entryPoints = [`${ROOT}/examples/leaf-with-spool.ts`];
+  const [program] = buildSync({ entryPoints, format: "esm", write: false }).outputFiles;
+  const { code, lines } = run("--input-type=module", "--eval", program?.text ?? "");
+  equal(code, 0);
+  deepEqual(lines.toSorted(), [
+    "hub receives 21",
+    "hub receives 22",
+    "link to hub is down",
+    "link to hub is down",
+    "link to hub is up",
+    "link to hub is up",
+    "offline: 2 readings wait",
+  ]);
 });
 
 slowTest("cluster.mjs: a service that goes on when its server stops", () => {
