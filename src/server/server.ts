@@ -256,7 +256,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.listeners.open();
     } catch (error) {
       await this.jetstream.stop();
-      await Promise.all([this.spools.stop(), this.roster.stop()]);
+      await Promise.all([this.spools.abandon(), this.roster.stop()]);
       await this.listeners.close();
       await this.#monitoring.close();
       throw error;

@@ -4,12 +4,12 @@
  */
 import type { LeafSpoolOptions } from "../../config/index.ts";
 import { friendlyBytes, type Link, NAME_RULE, quoteText } from "../../core/index.ts";
-import { SharedLimit } from "../../spool/index.ts";
+import { deviceFolderName, SharedLimit, type SpoolOwner } from "../../spool/index.ts";
 import { StorageError } from "../../storage/index.ts";
 import { authenticatedName, explicitEntries, isPermissionCheck } from "./leaf-entries.ts";
 import type { LinkSpool } from "./link-spool.ts";
 import type { SpoolServer } from "./slot.ts";
-import { contentOf, type KnownSpool, type SpoolStore } from "./store.ts";
+import { contentOf, type KnownSpool, type SpoolStore, type UnownedFolder } from "./store.ts";
 import { deviceSpool, Templates } from "./templates.ts";
 import { peersOf, type WantedSpool } from "./wanted.ts";
 
@@ -52,13 +52,19 @@ export class LeafSpools {
   }
 
   /** The spools that the templates of a configuration want for the devices that they already know. */
-  devices(configured: readonly WantedSpool[], known: Iterable<KnownSpool>): WantedSpool[] {
+  devices(
+    configured: readonly WantedSpool[],
+    known: Iterable<KnownSpool | UnownedFolder>,
+  ): WantedSpool[] {
     const templates = this.#templatesOf(configured);
     const keys = new Set(configured.flatMap((one) => (one.isTemplate ? [] : keyOf(one.owner))));
     const devices: WantedSpool[] = [];
-    for (const { owner, mayServe } of templates.all.length === 0 ? [] : known) {
+    const recover = this.#ownerFinder(templates);
+    for (const one of templates.all.length === 0 ? [] : known) {
+      const owner = "owner" in one ? one.owner : recover(one.folder);
+      if (owner === undefined) continue;
       const device = keys.has(keyOf(owner)) ? null : templates.forOwner(owner);
-      if (device === null || !mayServe(device)) continue;
+      if (device === null || !one.mayServe(device)) continue;
       keys.add(keyOf(owner));
       devices.push(device);
     }
@@ -164,6 +170,30 @@ export class LeafSpools {
         this.#server.log("error", "", `Can't open the spool for ${wanted.peer}: ${error.message}`);
       }
     });
+  }
+
+  /**
+   * Finds the device of a folder without a `spool.json`. The folder's name has a hash of the exact
+   * account and login, so a guess from the roster or from the name's readable part can be checked.
+   */
+  #ownerFinder(templates: Templates): (folder: string) => SpoolOwner | undefined {
+    const ownerOf = (account: string, user: string): SpoolOwner[] => {
+      const owner = templates.of(account)?.owner;
+      return owner ? [{ ...owner, account, peers: peersOf({ user, name: null }) }] : [];
+    };
+    let listed: Map<string, SpoolOwner> | undefined;
+    return (folder) => {
+      listed ??= new Map(
+        [...(this.#server.roster?.roster.devices() ?? [])]
+          .flatMap(({ account, login }) => (login === "" ? [] : ownerOf(account, login)))
+          .map((owner) => [deviceFolderName(owner), owner]),
+      );
+      const user = /_user_(.+)-\w+$/.exec(folder)?.[1];
+      if (listed.has(folder) || user === undefined) return listed.get(folder);
+      return [...this.#server.engine.accounts.keys()]
+        .flatMap((account) => ownerOf(account, user))
+        .find((owner) => deviceFolderName(owner) === folder);
+    };
   }
 
   #templatesOf(configured: readonly WantedSpool[]): Templates {

@@ -20,6 +20,9 @@ export interface SpoolServer {
   /** Servers with different names may use the same spools, as the tabs of a site do. */
   readonly sharesSpools?: boolean;
   readonly mqtt?: { readonly spoolPolicy: SubjectPolicy | undefined };
+  readonly roster?: {
+    readonly roster: { devices(): Iterable<{ account: string; login: string }> };
+  };
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
 }
@@ -34,11 +37,13 @@ export type OpenDisk = (directory: string) => Promise<LockedDisk>;
 /** What a browser does without: spools for incoming leaf nodes, and following a new directory. */
 export interface SpoolExtras {
   readonly LeafSpools: typeof LeafSpools;
+  /** Resolves with a function that undoes it. */
   adoptMovedSpools(
     server: SpoolServer,
+    options: SpoolsOptions,
     wanted: readonly WantedSpool[],
     configFile: string,
-  ): Promise<void>;
+  ): Promise<() => Promise<void>>;
   rememberSpools(wanted: readonly WantedSpool[], configFile: string): void;
 }
 
@@ -50,6 +55,8 @@ export class SpoolSlot extends FeatureSlot {
   readonly #openDisk: OpenDisk;
   readonly #configFile: () => string;
   readonly #loadExtras: (() => Promise<SpoolExtras>) | undefined;
+  /** Restores the folders that were moved for the first spools. Null until those are open. */
+  #undoMoves: (() => Promise<void>) | null = null;
 
   /** `configFile` returns an absolute path, or "" if the options come from no file. */
   constructor(
@@ -71,6 +78,12 @@ export class SpoolSlot extends FeatureSlot {
       () => [options, options.leafnodes.remotes],
       () => (this.hasStarted = true),
     );
+  }
+
+  /** Stops after the server's start has failed, and restores the folders that the start has moved. */
+  async abandon(): Promise<void> {
+    await this.stop();
+    await this.#undoMoves?.();
   }
 
   /**
@@ -129,8 +142,9 @@ export class SpoolSlot extends FeatureSlot {
     const { SpoolService, wantedSpools } = await import("./service.ts");
     const wanted = wantedSpools(options, remotes, this.#server.mqtt?.spoolPolicy);
     const extras = await this.#loadExtras?.();
-    if (this.service === null)
-      await extras?.adoptMovedSpools(this.#server, wanted, this.#configFile());
+    const undoMoves = await (this.#undoMoves === null ? extras : undefined)
+      ?.adoptMovedSpools(this.#server, options, wanted, this.#configFile())
+      .catch(cannotOpen);
     const service = (this.service ??= new SpoolService(this.#server, this.#openDisk, extras));
     let isCommitted = false;
     try {
@@ -144,9 +158,11 @@ export class SpoolSlot extends FeatureSlot {
       apply();
       service.commit(configured, plan);
       isCommitted = true;
+      this.#undoMoves ??= undoMoves ?? null;
       extras?.rememberSpools(wanted, this.#configFile());
     } finally {
       await service.closeUnused(isCommitted);
+      if (!isCommitted) await undoMoves?.();
     }
   }
 }

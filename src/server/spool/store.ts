@@ -1,16 +1,14 @@
 /** The open spools of a server and their folders: finds, opens, closes and deletes them. */
-import { friendlyBytes, quoteText } from "../../core/index.ts";
+import { friendlyBytes, type Millis } from "../../core/index.ts";
 import {
   assign,
   createOwner,
   deviceFolderName,
   type FolderEntry,
-  isSameName,
   isSameServer,
   newFolderName,
   PURGE_FILE,
   readFolders,
-  readSnapshot,
   type SpoolOwner,
   writeOwner,
 } from "../../spool/index.ts";
@@ -21,6 +19,7 @@ import {
   runSteps,
   StorageError,
 } from "../../storage/index.ts";
+import { foreignBacklog } from "./foreign-backlog.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import { labelOf, type LinkSpool } from "./link-spool.ts";
 import type { LockedDisk, OpenDisk, SpoolServer } from "./slot.ts";
@@ -29,6 +28,7 @@ import type { WantedSpool } from "./wanted.ts";
 const MAX_LOGGED_FOLDERS = 10;
 /** The number of spools whose files are written at the same time. */
 const CONCURRENCY = 16;
+const OWNER_RETRY: Millis = 1000;
 
 /** An open spool. Without a disk, it is in memory. */
 interface Entry {
@@ -54,6 +54,11 @@ export interface KnownSpool {
   readonly mayServe: (wanted: WantedSpool) => boolean;
 }
 
+/** A folder whose `spool.json` is missing or damaged. */
+export interface UnownedFolder extends Pick<KnownSpool, "mayServe"> {
+  readonly folder: string;
+}
+
 export type Plan = ReadonlyMap<WantedSpool, LinkSpool>;
 export type OpenSpool = (
   wanted: WantedSpool,
@@ -72,6 +77,9 @@ export class SpoolStore {
   readonly #openPaths = new Set<string>();
   /** The folders that the last plan left without a link. They count once it is committed. */
   #orphans: Unused[] = [];
+  /** The new spools whose `spool.json` could not be written yet, as on a full disk. */
+  readonly #ownerless = new Set<Entry>();
+  #cancelRetry: (() => void) | null = null;
 
   constructor(
     server: SpoolServer,
@@ -102,7 +110,7 @@ export class SpoolStore {
   /** Finds or opens a spool for each configured one, and for each of `devicesOf`. */
   plan(
     configured: readonly WantedSpool[],
-    devicesOf: (known: Iterable<KnownSpool>) => WantedSpool[],
+    devicesOf: (known: Iterable<KnownSpool | UnownedFolder>) => WantedSpool[],
   ): Plan {
     const open = [...this.#entries.keys()].map((linked) => ({
       linked,
@@ -149,16 +157,9 @@ export class SpoolStore {
     const folder = deviceFolderName(wanted.owner);
     const disk = this.#disks.get(this.#normal(wanted.directory));
     if (disk === undefined) return this.#open(wanted, null, "memory", null);
-    const linked = this.#open(wanted, disk, folder, wanted.owner);
+    const linked = this.#open(wanted, disk, folder, null);
     const entry = this.#entries.get(linked) as Entry;
-    // Without its spool.json, the folder is still found at the next login.
-    const syncs = wanted.options.sync === "always";
-    entry.written = this.#await(linked.path, (done) =>
-      runSteps(this.#host, createOwner(disk, folder, wanted.owner, syncs), (error) => {
-        if (error !== null) entry.savedOwner = null;
-        done(error);
-      }),
-    );
+    entry.written = this.#await(linked.path, (done) => this.#createOwner(entry, disk, done));
     return linked;
   }
 
@@ -208,6 +209,7 @@ export class SpoolStore {
         await this.#saveOwner(entry, linked.wanted.owner);
       await this.#close(entry);
     });
+    this.#cancelRetry?.();
     this.#unlockExcept([]);
   }
 
@@ -225,13 +227,16 @@ export class SpoolStore {
     return asked.length > 0;
   }
 
-  *#known(closed: ReadonlyMap<string, readonly FolderEntry[]>): Iterable<KnownSpool> {
+  *#known(
+    closed: ReadonlyMap<string, readonly FolderEntry[]>,
+  ): Iterable<KnownSpool | UnownedFolder> {
     for (const { wanted } of this.#entries.keys())
       yield { owner: wanted.owner, mayServe: () => true };
     for (const [directory, folders] of closed) {
       const mayServe = (wanted: WantedSpool): boolean =>
         this.#normal(wanted.directory) === directory;
-      for (const { owner } of ownedOf(folders)) yield { owner, mayServe };
+      for (const { folder, owner } of folders)
+        yield owner ? { owner, mayServe } : { folder, mayServe };
     }
   }
 
@@ -244,7 +249,9 @@ export class SpoolStore {
     plan: Map<WantedSpool, LinkSpool>,
   ): void {
     const owned = ownedOf(folders);
-    if (!this.#server.sharesSpools) this.#refuseForeign(disk, owned, own.server);
+    const refusal =
+      !this.#server.sharesSpools && foreignBacklog(this.#host, disk, owned, own.server);
+    if (refusal) throw new Error(refusal);
     const found = assign(wanted, owned);
     const owners = new Map(folders.map(({ folder, owner }) => [folder, owner]));
     const isTaken = (name: string): boolean =>
@@ -275,18 +282,6 @@ export class SpoolStore {
       "warn",
       `${more} more spools in ${disk.describe("")} belong to no configured link`,
     );
-  }
-
-  #refuseForeign(disk: LockedDisk, owned: readonly Omit<Unused, "disk">[], server: string): void {
-    for (const { folder, owner } of owned) {
-      if (owner.server === "" || isSameName(owner.server, server)) continue;
-      // A clone of a device image has the empty spools of its original.
-      const { count } = readSnapshot(this.#host, disk, folder);
-      if (count === 0) continue;
-      const whose = `${disk.describe(folder)} belongs to another server, ${quoteText(owner.server)}`;
-      const advice = `use that server_name or another dir, or run "frond spool purge" on that folder`;
-      throw new Error(`${whose}, and holds ${count} messages; ${advice}`);
-    }
   }
 
   #normal(directory: string): string {
@@ -320,17 +315,52 @@ export class SpoolStore {
     return linked;
   }
 
+  #createOwner(entry: Entry, disk: LockedDisk, done: Completion): void {
+    const { owner, options } = entry.linked.wanted;
+    const steps = createOwner(disk, entry.folder, owner, options.sync === "always");
+    this.#ownerless.delete(entry);
+    runSteps(this.#host, steps, (error) => {
+      if (error === null) entry.savedOwner = owner;
+      else {
+        this.#ownerless.add(entry);
+        this.#cancelRetry ??= this.#host.after(OWNER_RETRY, () => void this.#retryOwners());
+      }
+      done(error);
+    });
+  }
+
+  /** It ends at the first failure, because the others would fail too. */
+  async #retryOwners(): Promise<void> {
+    this.#cancelRetry = null;
+    for (const entry of this.#ownerless) {
+      const { disk, linked, savedOwner } = entry;
+      if (disk === null || savedOwner !== null || !linked.isActive) this.#ownerless.delete(entry);
+      else {
+        await (entry.written = new Promise((done) => this.#createOwner(entry, disk, () => done())));
+        if (entry.savedOwner === null) return;
+      }
+    }
+  }
+
   async #saveOwner(entry: Entry, owner: SpoolOwner): Promise<void> {
     const { disk, folder } = entry;
     await entry.written;
     if (disk === null || (entry.savedOwner !== null && isCurrent(owner, entry.savedOwner))) return;
-    entry.savedOwner = owner;
-    await this.#writeOwner(disk, folder, owner);
+    await this.#writeOwner(disk, folder, owner, () => (entry.savedOwner = owner));
   }
 
-  #writeOwner(disk: LockedDisk, folder: string, owner: SpoolOwner): Promise<void> {
-    const steps = writeOwner(disk, folder, owner);
-    return this.#await(disk.describe(folder), (done) => runSteps(this.#host, steps, done));
+  #writeOwner(
+    disk: LockedDisk,
+    folder: string,
+    owner: SpoolOwner,
+    saved?: () => void,
+  ): Promise<void> {
+    return this.#await(disk.describe(folder), (done) =>
+      runSteps(this.#host, writeOwner(disk, folder, owner), (error) => {
+        if (error === null) saved?.();
+        done(error);
+      }),
+    );
   }
 
   async #close({ linked, written }: Entry): Promise<void> {

@@ -27,7 +27,7 @@ export async function logIn(hub: Server, members: object = {}): Promise<FakeLeaf
   const send = async (text: string) => {
     received = "";
     socket.write(`${text}PING\r\n`);
-    while (!received.includes("PONG")) await once(socket, "data");
+    while (!received.includes("PONG\r\n")) await once(socket, "data");
   };
   const fields = { server_id: id, name: id, version: "2.11.4", remote_account: "$G", ...members };
   await send(`CONNECT ${JSON.stringify(fields)}\r\n`);

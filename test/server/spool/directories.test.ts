@@ -1,9 +1,20 @@
 /** Spools whose directory or server name changes between two starts. */
-import { deepEqual, equal, ok, rejects } from "node:assert/strict";
-import fs, { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import fs, {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { loadConfig } from "../../../src/config/index.ts";
+import { nodeHost } from "../../../src/server/node/host.ts";
+import { predictSpoolStart } from "../../../src/server/node/spool/prediction.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start } from "../peers.ts";
 import { spoolOf } from "./site.ts";
@@ -22,13 +33,17 @@ function enterHome(t: TestContext): void {
   process.env = { ...env, STATE_DIRECTORY: "", XDG_STATE_HOME: join(home, "state") };
 }
 
-/** Starts a leaf node, publishes `count` messages and stops it. Reports what it found at the start. */
-async function run(t: TestContext, { top = "", spool = "", name = "site", hub = 1, count = 0 }) {
+function writeConfig({ top = "", spool = "", name = "site", hub = 1, port = -1 }): string {
   const configFile = join(home, "leaf.conf");
   const remote = `url: "nats://127.0.0.1:${hub}", disabled: true, spool { subjects: "t.>", ${spool} }`;
-  const text = `server_name: ${name}\nlisten: "127.0.0.1:-1"\nleafnodes { remotes: [{ ${remote} }] }`;
-  writeFileSync(configFile, `${text}\n${top}`);
-  const { server, log } = await start(t, { configFile });
+  const text = `listen: "127.0.0.1:${port}"\nleafnodes { remotes: [{ ${remote} }] }`;
+  writeFileSync(configFile, `${name && `server_name: ${name}`}\n${text}\n${top}`);
+  return configFile;
+}
+
+/** Starts a leaf node, publishes `count` messages and stops it. Reports what it found at the start. */
+async function run(t: TestContext, { count = 0, flags = {}, ...config }) {
+  const { server, log } = await start(t, { configFile: writeConfig(config), ...flags });
   const { msgs, path } = spoolOf(server);
   for (let i = 0; i < count; i++) server.publish("t.a", "1");
   await server.flush();
@@ -114,4 +129,131 @@ test("a backlog that Frond 0.1 stored under a name with a no-break space is stil
   const remotes = [{ url: "nats://127.0.0.1:2", disabled: true, spool: { subjects: ["t.>"] } }];
   const { server } = await start(t, { serverName: "site", leafnodes: { remotes } });
   equal(spoolOf(server).msgs, 3);
+});
+
+const contentOf = (folder: string) =>
+  readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .map((name) => join(folder, name))
+    .map((path) => [path, statSync(path).isFile() && readFileSync(path, "hex")]);
+
+for (const [way, config] of [
+  ["variables", { name: "$DEVICE", top: "store_dir: $DEVICE" }],
+  ["flags", { name: "" }],
+  ["flags, without names", { name: "" }],
+  ["variables, without names", { name: "", top: "store_dir: $DEVICE" }],
+] as const) {
+  test(`servers that share a file keep their own backlogs (${way})`, async (t) => {
+    enterHome(t);
+    const device = (name: string, count: number) => {
+      process.env["DEVICE"] = name;
+      const named = way === "flags" ? { serverName: name } : {};
+      const flags = way.startsWith("flags") ? { ...named, storeDir: name } : {};
+      return run(t, { ...config, flags, count });
+    };
+    const { path } = await device("one", 3);
+    const before = contentOf(path);
+    equal((await device("two", 2)).msgs, 0);
+    deepEqual(contentOf(path), before);
+    deepEqual([(await device("one", 0)).msgs, (await device("two", 0)).msgs], [3, 2]);
+  });
+}
+
+test("the backlog of a server without a name follows an edit, but no other working directory", async (t) => {
+  enterHome(t);
+  await run(t, { name: "", count: 3 });
+  const { msgs, path } = await run(t, { name: "", top: "store_dir: data" });
+  process.chdir(directory());
+  const elsewhere = await run(t, { name: "", top: "store_dir: data" });
+  deepEqual([msgs, elsewhere.msgs, existsSync(path)], [3, 0, true]);
+  match(elsewhere.warnings.join(), /holds 3 messages .* another server may have written it/);
+});
+
+test("an edit of both the name and the directory leaves the backlog, and names it", async (t) => {
+  enterHome(t);
+  await run(t, { count: 3 });
+  const { msgs, warnings } = await run(t, { name: "other", top: "store_dir: data" });
+  match(warnings.join(), /holds 3 messages .* belongs to the server "site"/);
+  deepEqual([msgs, (await run(t, {})).msgs], [0, 3]);
+});
+
+test("a start that fails leaves the backlog where it was, with its owner", async (t) => {
+  enterHome(t);
+  const { server: other } = await start(t, {});
+  const port = Number(new URL(other.clientUrl).port);
+  await run(t, { name: "stranger", top: "store_dir: taken", hub: 2, count: 1 });
+  const { path } = await run(t, { name: "", count: 3 });
+  const owner = () => JSON.parse(readFileSync(join(path, "spool.json"), "utf8"));
+  const before = owner();
+  await rejects(run(t, { top: "store_dir: data", port }), { code: "PORT_IN_USE" });
+  deepEqual([owner(), readdirSync("data/spool")], [before, []]);
+  await rejects(run(t, { top: "store_dir: taken" }), /another server, "stranger"/);
+  deepEqual(owner(), before);
+  equal((await run(t, { top: "store_dir: data" })).msgs, 3);
+});
+
+test("a reload that is refused moves no backlog, and the next one does", async (t) => {
+  enterHome(t);
+  const { path } = await run(t, { count: 3 });
+  const configFile = join(home, "leaf.conf");
+  writeFileSync(configFile, 'server_name: site, listen: "127.0.0.1:-1", store_dir: data');
+  const { server } = await start(t, { configFile });
+  writeFileSync("file", "");
+  writeConfig({ top: "store_dir: data", spool: "dir: file" });
+  await rejects(server.reload({ configFile }), { code: "STORE_FAILED" });
+  equal(existsSync(path), true);
+  writeConfig({ top: "store_dir: data" });
+  await server.reload({ configFile });
+  equal(spoolOf(server).msgs, 3);
+});
+
+test("a packaged device keeps its backlog through each change of its name", async (t) => {
+  enterHome(t);
+  process.env["FROND_DEFAULT_NAME"] = "pi-3f2a";
+  const unnamed = { name: "", flags: { serverName: "pi-3f2a" } };
+  await run(t, { ...unnamed, count: 3 });
+  for (const edit of [
+    { name: "pump-7" },
+    { name: "pump-8" },
+    unnamed,
+    { name: "pump-9", top: "store_dir: data" },
+  ]) {
+    const { msgs, warnings } = await run(t, edit);
+    deepEqual([msgs, warnings], [3, []]);
+  }
+});
+
+test("a server starts although its working directory has been deleted", async (t) => {
+  enterHome(t);
+  const gone = directory();
+  process.chdir(gone);
+  rmSync(gone, { recursive: true });
+  const top = `store_dir: ${JSON.stringify(join(home, "data"))}`;
+  await run(t, { top, count: 3 });
+  equal((await run(t, { top })).msgs, 3);
+  await run(t, { top: "store_dir: data", spool: "store: memory" });
+  await rejects(run(t, {}), {
+    code: "STORE_FAILED",
+    message: /working directory has been deleted/,
+  });
+});
+
+test("the prediction agrees with the start, and changes nothing", async (t) => {
+  enterHome(t);
+  const { path } = await run(t, { count: 3 });
+  const predict = (config: object, defaultName?: string) => {
+    const file = writeConfig(config);
+    const before = contentOf(home);
+    const prediction = predictSpoolStart(loadConfig(nodeHost(), file).options, file, defaultName);
+    deepEqual(contentOf(home), before);
+    return prediction;
+  };
+  deepEqual(predict({}), { failure: null, notices: [], warnings: [] });
+  match(predict({ top: "store_dir: data" }).notices.join(), /moves the spool/);
+  match(predict({ spool: "store: memory" }).warnings.join(), /holds 3 messages/);
+  match(predict({ name: "new" }, "pi").notices.join(), /former name "site"/);
+  await rejects(run(t, { name: "new" }), { message: predict({ name: "new" }).failure });
+  match(predict({ top: 'store_dir: "leaf.conf"' }).failure ?? "", /leaf.conf is not a directory/);
+  await rejects(run(t, { top: 'store_dir: "leaf.conf"' }), { code: "STORE_FAILED" });
+  writeFileSync(join(path, "spool.json"), '{"version":2}');
+  await rejects(run(t, {}), { message: predict({}).failure });
 });

@@ -39,7 +39,7 @@ export async function logIn(
   const signed = sign(JSON.parse(received.slice(5, received.indexOf("\n"))).nonce);
   const fields = { server_id: id, name: id, remote_account: "$G", ...members, ...signed };
   socket.write(`CONNECT ${JSON.stringify(fields)}\r\nLS+ commands.>\r\nPING\r\n`);
-  await until("the login", () => received.includes("PONG") || socket.closed);
+  await until("the login", () => received.includes("PONG\r\n") || socket.closed);
   equal(socket.closed, false, received);
   const link = [...hub.inner.engine.links.values()].find((one) => one.leaf?.remoteId === id);
   const bodies = () => [...received.matchAll(/^LMSG commands.*\r\n(.*)\r\n/gm)].map((m) => m[1]);

@@ -1,60 +1,48 @@
-/**
- * Finds the spools that an edit has left in another directory: a new or removed `store_dir` or
- * `dir`, another working directory, or `store: memory`. A folder that certainly belongs to a
- * configured link is moved to that link's directory. Any other backlog is named in the log.
- */
-import { dirname, join, resolve } from "node:path";
-import { friendlyBytes, messageOf } from "../../../core/index.ts";
-import {
-  type FolderEntry,
-  isSameLink,
-  isSameServer,
-  readFolders,
-  readSnapshot,
-  type SpoolOwner,
-} from "../../../spool/index.ts";
-import { StorageError } from "../../../storage/index.ts";
-import { NodeDisk, openNodeDisk } from "../../../storage/node/index.ts";
-import { withIdentity } from "../../spool/identity.ts";
+/** Moves and renames the spools that a survey has found, and undoes that if the start fails. */
+import { join } from "node:path";
+import { messageOf, quoteText } from "../../../core/index.ts";
+import { type SpoolOwner, writeOwner } from "../../../spool/index.ts";
+import { runSteps } from "../../../storage/index.ts";
+import { type NodeDisk, nodeHost, openNodeDisk } from "../../../storage/node/index.ts";
 import type { SpoolServer } from "../../spool/slot.ts";
-import { Templates } from "../../spool/templates.ts";
-import type { WantedSpool } from "../../spool/wanted.ts";
-import { knownDirectories, rememberDirectory } from "./known-directories.ts";
+import type { SpoolsOptions, WantedSpool } from "../../spool/wanted.ts";
+import { querySystem } from "../system-query.ts";
+import { rememberDirectory } from "./known-directories.ts";
 import { moveFolder } from "./move-folder.ts";
+import { type Change, directoriesOf, leftBehind, type Remark, Survey } from "./survey.ts";
 
 const MAX_LOGGED_FOLDERS = 10;
 
-/** A folder in a directory that the configuration does not use. */
-interface Stray {
-  readonly folder: string;
-  readonly owner: SpoolOwner;
-  /** The configured spool with the same peer and login. */
-  readonly wanted: WantedSpool | undefined;
-}
-
-/** Call it before the spools are opened. */
+/**
+ * Call it before the spools are opened. It resolves with a function that restores the folders,
+ * which needs the spools to be closed.
+ */
 export async function adoptMovedSpools(
   server: SpoolServer,
-  configured: readonly WantedSpool[],
+  options: SpoolsOptions,
+  wanted: readonly WantedSpool[],
   configFile: string,
-): Promise<void> {
-  const wanted = configured.map((one) => withIdentity(one, configFile));
-  const used = directoriesOf(wanted);
-  const { storeDir } = server.options;
-  const candidates = new Set([
-    resolve("spool"),
-    ...(storeDir === null ? [] : [resolve(storeDir, "spool")]),
-    ...(configFile ? [join(dirname(configFile), "spool"), ...knownDirectories(configFile)] : []),
-  ]);
-  for (const directory of candidates) {
-    if (used.has(directory)) continue;
-    try {
-      await new Search(server, directory).run(wanted);
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
-      server.log("debug", "", `Cannot look for spools in ${directory}: ${error.message}`);
+): Promise<() => Promise<void>> {
+  const { systemAccount } = server.engine.options;
+  const defaultName = process.env["FROND_DEFAULT_NAME"];
+  const survey = new Survey({ options, wanted, systemAccount, configFile, defaultName });
+  const willFail = survey.changes.length > 0 && querySystem(() => survey.refusal() !== null, true);
+  const remarks = [...survey.remarks];
+  const done: Change[] = [];
+  await withLocks(async (lock) => {
+    for (const change of willFail ? [] : survey.changes) {
+      const { directory, target, owner } = change;
+      try {
+        await transfer(lock, change, directory, target, { ...owner, server: change.server });
+        done.push(change);
+        remarks.push({ level: "notice", text: describeChange(change) });
+      } catch (error) {
+        remarks.push(...leftBehind(change, messageOf(error)));
+      }
     }
-  }
+  });
+  log(server, remarks);
+  return async () => log(server, await undo(done.splice(0)));
 }
 
 /** Call it when the spools are open, so that a later start knows where to search. */
@@ -63,102 +51,79 @@ export function rememberSpools(wanted: readonly WantedSpool[], configFile: strin
   for (const directory of directoriesOf(wanted)) rememberDirectory(configFile, directory);
 }
 
-function directoriesOf(wanted: readonly WantedSpool[]): Set<string> {
-  return new Set(wanted.flatMap(({ directory }) => (directory ? resolve(directory) : [])));
+function describeChange({ directory, folder, owner, target }: Change): string {
+  const [from, to] = [join(directory, folder), join(target, folder)];
+  if (from !== to) return `Moved the spool for ${owner.peers[0]} from ${from} to ${to}`;
+  return `The server has been renamed from ${quoteText(owner.server)}, and keeps the spool in ${to}`;
 }
 
-/** The search of one directory. */
-class Search {
-  readonly #server: SpoolServer;
-  readonly #directory: string;
-  /** The locked directories: this one, and those that folders move to. */
-  readonly #locked = new Map<string, { disk: NodeDisk; folders: FolderEntry[] }>();
-  #logged = 0;
-
-  constructor(server: SpoolServer, directory: string) {
-    this.#server = server;
-    this.#directory = directory;
-  }
-
-  async run(wanted: readonly WantedSpool[]): Promise<void> {
-    const reader = new NodeDisk(this.#directory, () => {});
-    try {
-      const templates = new Templates(wanted, this.#server.engine.options.systemAccount);
-      const strays = readFolders(reader).flatMap((entry) => strayOf(entry, wanted, templates));
-      for (const stray of strays) {
-        const obstacle = await this.#adopt(stray).catch(messageOf);
-        if (obstacle !== null) this.#name(reader, stray, obstacle);
+async function undo(changes: readonly Change[]): Promise<Remark[]> {
+  const remarks: Remark[] = [];
+  await withLocks(async (lock) => {
+    for (const change of changes) {
+      const { directory, folder, owner, target } = change;
+      const path = join(directory, folder);
+      try {
+        await transfer(lock, change, target, directory, owner);
+        remarks.push({
+          level: "notice",
+          text: `Restored the spool in ${path}, because the start failed`,
+        });
+      } catch (error) {
+        const text = `Cannot restore the spool in ${path} from ${target}: ${messageOf(error)}`;
+        remarks.push({ level: "error", text });
       }
-    } finally {
-      reader.close();
-      for (const { disk } of this.#locked.values()) disk.close();
     }
-    const more = this.#logged - MAX_LOGGED_FOLDERS;
-    if (more <= 0) return;
-    this.#server.log("warn", "", `${more} more spools in ${this.#directory} were moved or left`);
-  }
+  });
+  return remarks;
+}
 
-  /** Returns why the folder stays where it is, or null if it has been moved. */
-  async #adopt({ folder, owner, wanted }: Stray): Promise<string | null> {
-    if (wanted === undefined) return "no configured link has its address and login";
-    if (wanted.directory === "") return "its link now has store: memory";
-    if (!isSameServer(wanted.owner, owner)) return "another configuration may have written it";
-    await this.#lock(this.#directory);
-    const { disk, folders } = await this.#lock(resolve(wanted.directory));
-    // The old folder may be the original of a copy, and its messages would then be sent twice.
-    const rival = folders.find(
-      (other) => other.folder === folder || (other.owner && isSameLink(other.owner, owner)),
-    );
-    if (rival !== undefined) return `its link already has ${disk.describe(rival.folder)}`;
-    const [from, to] = [join(this.#directory, folder), disk.describe(folder)];
-    await moveFolder(from, to);
-    this.#log("notice", `Moved the spool for ${owner.peers[0]} from ${from} to ${to}`);
-    return null;
-  }
+type Lock = (directory: string) => Promise<NodeDisk>;
 
-  async #lock(directory: string): Promise<{ disk: NodeDisk; folders: FolderEntry[] }> {
-    const known = this.#locked.get(directory);
-    if (known !== undefined) return known;
-    const locked = { disk: await openNodeDisk(directory), folders: new Array<FolderEntry>() };
-    this.#locked.set(directory, locked);
-    locked.folders = readFolders(locked.disk);
-    return locked;
+/** The owner is written first, so that a failure leaves the folder where it is. */
+async function transfer(
+  lock: Lock,
+  { folder, owner: found }: Change,
+  from: string,
+  to: string,
+  owner: SpoolOwner,
+): Promise<void> {
+  const source = await lock(from);
+  await lock(to);
+  // A start rewrites the owner, so an undo must write it even if the name was kept.
+  if (owner === found || owner.server !== found.server) {
+    const host = nodeHost(() => {});
+    await new Promise<void>((resolve, reject) => {
+      runSteps(host, writeOwner(source, folder, owner), (error) =>
+        error ? reject(error) : resolve(),
+      );
+    });
   }
+  if (from !== to) await moveFolder(join(from, folder), join(to, folder));
+}
 
-  #name(reader: NodeDisk, { folder }: Stray, obstacle: string): void {
-    const path = reader.describe(folder);
-    const { engine } = this.#server;
-    const clocks = { now: () => engine.now, date: () => engine.world.date(engine.now) };
-    let content: string;
-    try {
-      const { count, bytes } = readSnapshot(clocks, reader, folder);
-      if (count === 0) return;
-      content = `holds ${count} messages (${friendlyBytes(bytes)}) that are not sent`;
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
-      content = `cannot be read (${error.message}) and is not used`;
-    }
-    const advice = `Set the spool's dir to ${this.#directory} to send them, or delete the folder`;
-    this.#log("warn", `The spool in ${path} ${content}: ${obstacle}. ${advice}`);
-  }
-
-  #log(level: "notice" | "warn", text: string): void {
-    if (++this.#logged <= MAX_LOGGED_FOLDERS) this.#server.log(level, "", text);
+async function withLocks(work: (lock: Lock) => Promise<void>): Promise<void> {
+  const locked = new Map<string, Promise<NodeDisk>>();
+  try {
+    await work((directory) => {
+      const disk = locked.get(directory) ?? openNodeDisk(directory);
+      locked.set(directory, disk);
+      return disk;
+    });
+  } finally {
+    for (const result of await Promise.allSettled(locked.values()))
+      if (result.status === "fulfilled") result.value.close();
   }
 }
 
-/** Nothing if the folder belongs to another server. */
-function strayOf(
-  { folder, owner }: FolderEntry,
-  all: readonly WantedSpool[],
-  templates: Templates,
-): Stray[] {
-  const own = all[0]?.owner;
-  if (owner === null || own === undefined) return [];
-  const wanted =
-    all.find((one) => !one.isTemplate && isSameLink(one.owner, owner)) ??
-    templates.forOwner(owner) ??
-    undefined;
-  const mayBeOurs = wanted !== undefined && (owner.server === "" || own.server === "");
-  return isSameServer(own, owner) || mayBeOurs ? [{ folder, owner, wanted }] : [];
+/** Warnings come first, because only some lines are logged. */
+function log(server: SpoolServer, remarks: readonly Remark[]): void {
+  const at = (...levels: string[]): Remark[] =>
+    remarks.filter(({ level }) => levels.includes(level));
+  const shown = [...at("error", "warn"), ...at("notice")];
+  for (const { level, text } of [...at("debug"), ...shown.slice(0, MAX_LOGGED_FOLDERS)])
+    server.log(level, "", text);
+  const [next, ...rest] = shown.slice(MAX_LOGGED_FOLDERS);
+  if (next !== undefined)
+    server.log(next.level, "", `${rest.length + 1} more spools were moved or left`);
 }

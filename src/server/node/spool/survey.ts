@@ -1,0 +1,212 @@
+/**
+ * Finds the spools that an edit has left under another name or in another directory: a new or
+ * removed `store_dir` or `dir`, another working directory, or `store: memory`. It only reads.
+ */
+import { dirname, join } from "node:path";
+import { friendlyBytes, type LogLevel, quoteText } from "../../../core/index.ts";
+import {
+  type FolderEntry,
+  isSameLink,
+  isSameServer,
+  readFolders,
+  readSnapshot,
+  type SpoolOwner,
+} from "../../../spool/index.ts";
+import { StorageError } from "../../../storage/index.ts";
+import { NodeDisk } from "../../../storage/node/index.ts";
+import { date, now } from "../../clock.ts";
+import { foreignBacklog } from "../../spool/foreign-backlog.ts";
+import { withIdentity } from "../../spool/identity.ts";
+import { Templates } from "../../spool/templates.ts";
+import type { SpoolsOptions, WantedSpool } from "../../spool/wanted.ts";
+import { knownDirectories } from "./known-directories.ts";
+import { absolutePath, Ownership } from "./ownership.ts";
+
+const CLOCKS = { now, date: () => date() };
+
+export interface SpoolSite {
+  readonly options: SpoolsOptions;
+  readonly wanted: readonly WantedSpool[];
+  readonly systemAccount: string;
+  /** An absolute path, or "". */
+  readonly configFile: string;
+  readonly defaultName: string | undefined;
+}
+
+/** A folder and the directory that holds it. */
+export interface Found {
+  readonly directory: string;
+  readonly folder: string;
+  readonly owner: SpoolOwner;
+}
+
+/** The folder gets the name `server`, and moves to `target` unless it is there. */
+export interface Change extends Found {
+  readonly target: string;
+  readonly server: string;
+}
+
+export interface Remark {
+  readonly level: LogLevel;
+  readonly text: string;
+}
+
+export class Survey {
+  readonly changes: Change[] = [];
+  /** The backlogs that stay where they are. */
+  readonly remarks: Remark[] = [];
+  readonly wanted: readonly WantedSpool[];
+  readonly templates: Templates;
+  /** The absolute paths of the configured directories. */
+  readonly used: readonly string[];
+  readonly #name: string;
+  readonly #ownership: Ownership;
+  readonly #folders = new Map<string, FolderEntry[]>();
+  /** By directory, the folders that move there. */
+  readonly #planned = new Map<string, FolderEntry[]>();
+
+  /** Throws if a configured directory cannot be resolved. */
+  constructor({ options, wanted, systemAccount, configFile, defaultName }: SpoolSite) {
+    this.wanted = wanted.map((one) => withIdentity(one, configFile));
+    this.templates = new Templates(this.wanted, systemAccount);
+    this.used = directoriesOf(wanted);
+    this.#name = options.serverName ?? "";
+    this.#ownership = new Ownership(options, configFile, defaultName);
+    const candidates = [
+      absolutePath("spool"),
+      options.storeDir === null ? null : absolutePath(join(options.storeDir, "spool")),
+      ...(configFile ? [join(dirname(configFile), "spool"), ...knownDirectories(configFile)] : []),
+    ];
+    for (const directory of new Set([...this.used, ...candidates])) {
+      try {
+        if (directory === null) continue;
+        if (this.used.includes(directory)) this.#findRenamed(directory);
+        else for (const found of this.ownedIn(directory)) this.#judge(found);
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error;
+        const text = `Cannot look for spools in ${directory}: ${error.message}`;
+        this.remarks.push({ level: "debug", text });
+      }
+    }
+  }
+
+  /** Throws a `StorageError` if the directory cannot be read. */
+  ownedIn(directory: string): Found[] {
+    return this.#foldersIn(directory).flatMap(({ folder, owner }) =>
+      owner === null ? [] : { directory, folder, owner },
+    );
+  }
+
+  /** Why a start would refuse a configured directory even after the changes, or null. */
+  refusal(): string | null {
+    for (const directory of this.used) {
+      const kept = this.ownedIn(directory).filter(
+        (one) => !this.#ownership.hasFormerName(one.owner),
+      );
+      const text = reading(directory, (disk) => foreignBacklog(CLOCKS, disk, kept, this.#name));
+      if (text !== null) return text;
+    }
+    return null;
+  }
+
+  #foldersIn(directory: string): FolderEntry[] {
+    const folders = this.#folders.get(directory) ?? reading(directory, readFolders);
+    this.#folders.set(directory, folders);
+    return folders;
+  }
+
+  /** An empty spool needs no change, because it stops no start. */
+  #findRenamed(directory: string): void {
+    for (const found of this.#ownership.isPackaged ? this.ownedIn(directory) : []) {
+      if (this.#ownership.hasFormerName(found.owner) && snapshotOf(found).count > 0)
+        this.changes.push({ ...found, target: directory, server: this.#name });
+    }
+  }
+
+  #judge(found: Found): void {
+    const { directory, owner } = found;
+    const own = this.wanted[0]?.owner;
+    const wanted =
+      this.wanted.find((one) => !one.isTemplate && isSameLink(one.owner, owner)) ??
+      this.templates.forOwner(owner);
+    const mayBeOurs = wanted !== null && (owner.server === "" || this.#name === "");
+    const isRelated = own !== undefined && isSameServer(own, owner);
+    if (!isRelated && !mayBeOurs && !this.#ownership.hasFormerName(owner)) return;
+    const leave = (obstacle: string): void =>
+      void this.remarks.push(...leftBehind(found, obstacle));
+    const isOurs = wanted !== null && this.#ownership.mayMove(owner, directory, wanted.directory);
+    if (!isOurs && this.#ownership.isForeign(owner)) return this.#leaveForeign(found);
+    if (wanted === null) return leave("no configured link has its address and login");
+    if (wanted.directory === "") return leave("its link now has store: memory");
+    if (!isOurs) return leave("it has no server_name, so another server may have written it");
+    const target = absolutePath(wanted.directory) as string;
+    const planned = this.#planned.get(target) ?? [];
+    // The old folder may be the original of a copy, and its messages would then be sent twice.
+    const isRival = (other: FolderEntry): boolean =>
+      other.folder === found.folder || (other.owner !== null && isSameLink(other.owner, owner));
+    const rival = this.#foldersIn(target).find(isRival) ?? planned.find(isRival);
+    if (rival !== undefined) return leave(`its link already has ${join(target, rival.folder)}`);
+    const server = this.#ownership.isForeign(owner) ? this.#name : owner.server;
+    planned.push(found);
+    this.#planned.set(target, planned);
+    this.changes.push({ ...found, target, server });
+  }
+
+  /** With a shared file, the other server's backlog is no fault of this one. */
+  #leaveForeign(found: Found): void {
+    const whose = `it belongs to the server ${quoteText(found.owner.server)}`;
+    const level = this.#ownership.hasOwnFile || this.#name === "" ? "warn" : "notice";
+    const remarks = leftBehind(found, whose, "Only a server with that name sends them");
+    for (const { text } of remarks) this.remarks.push({ level, text });
+  }
+}
+
+/** Throws if a directory is relative, and the working directory has been deleted. */
+export function directoriesOf(wanted: readonly WantedSpool[]): string[] {
+  const paths = [...new Set(wanted.flatMap(({ directory }) => directory || []))].map(
+    (directory) => {
+      const path = absolutePath(directory);
+      if (path !== null) return path;
+      const cause = `${quoteText(directory)} is relative, and the working directory has been deleted`;
+      throw new Error(`${cause}; give store_dir or dir as an absolute path`);
+    },
+  );
+  return [...new Set(paths)];
+}
+
+/** The warning for a folder that stays where it is. An empty one gets none. */
+export function leftBehind(
+  found: Found,
+  obstacle: string,
+  advice = `Set the spool's dir to ${found.directory} to send them, or delete the folder`,
+): Remark[] {
+  let content: string;
+  try {
+    const { count, bytes } = snapshotOf(found);
+    if (count === 0) return [];
+    content = `holds ${count} messages (${friendlyBytes(bytes)}) that are not sent`;
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error;
+    content = `cannot be read (${error.message}) and is not used`;
+  }
+  const path = join(found.directory, found.folder);
+  return [{ level: "warn", text: `The spool in ${path} ${content}: ${obstacle}. ${advice}` }];
+}
+
+/** Throws a `StorageError` if the files cannot be read. */
+export function snapshotOf({ directory, folder }: Found): { count: number; bytes: number } {
+  return reading(directory, (disk) => {
+    const { count, bytes } = readSnapshot(CLOCKS, disk, folder);
+    return { count, bytes };
+  });
+}
+
+/** Takes no lock. */
+function reading<T>(directory: string, read: (disk: NodeDisk) => T): T {
+  const disk = new NodeDisk(directory, () => {});
+  try {
+    return read(disk);
+  } finally {
+    disk.close();
+  }
+}
