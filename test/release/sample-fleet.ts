@@ -8,7 +8,7 @@ import { writeRequest } from "../../src/server/node/roster-folder.ts";
 import { pack } from "./releases.ts";
 
 /** The sample has a request to forget each of these: one names an account, the other does not. */
-export const TO_FORGET = { retired: "", twin: "south" };
+const TO_FORGET = { retired: "", twin: "south" };
 /** The account, login and `server_name` of each device. */
 const DEVICES = [
   ["north", "north-1", "pümp-1"],

@@ -3,7 +3,7 @@
  * a device's first login. A browser does not load this code.
  */
 import type { LeafSpoolOptions } from "../../config/index.ts";
-import { friendlyBytes, type Link, NAME_RULE, quoteText } from "../../core/index.ts";
+import { friendlyBytes, type Link, messageOf, NAME_RULE, quoteText } from "../../core/index.ts";
 import { deviceFolderName, SharedLimit, type SpoolOwner } from "../../spool/index.ts";
 import { StorageError } from "../../storage/index.ts";
 import { authenticatedName, explicitEntries, isPermissionCheck } from "./leaf-entries.ts";
@@ -151,8 +151,9 @@ export class LeafSpools {
     try {
       await this.#host.store.delete(linked);
     } catch (error) {
-      this.#reopen(linked.wanted);
-      throw error;
+      const lost = count - (this.#reopen(linked.wanted)?.spool.queue.count ?? count);
+      if (lost <= 0) throw error;
+      throw new Error(`${messageOf(error)}; ${lost} messages were discarded`, { cause: error });
     } finally {
       this.closed();
     }
@@ -161,7 +162,7 @@ export class LeafSpools {
   }
 
   /** What a failed deletion has left would return at the next start, so it must stay visible. */
-  #reopen(wanted: WantedSpool): void {
+  #reopen(wanted: WantedSpool): LinkSpool | undefined {
     this.#server.drive(() => {
       try {
         this.#host.activate(this.#host.store.create(wanted), wanted);
@@ -170,6 +171,7 @@ export class LeafSpools {
         this.#server.log("error", "", `Can't open the spool for ${wanted.peer}: ${error.message}`);
       }
     });
+    return this.#active.get(keyOf(wanted.owner));
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Forgetting a device: a refusal changes nothing, and a failure is reported. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { existsSync, readdirSync } from "node:fs";
+import fs, { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readFailure, writeRequest } from "../../../src/server/node/roster-folder.ts";
@@ -53,6 +53,15 @@ test("a failed deletion is reported, keeps the device, and can be repeated", asy
   allow();
   equal(await hub.server.fleet.forget("a"), true);
   equal(existsSync(path), false);
+});
+
+test("a deletion that fails halfway counts the messages that it has discarded", async (t) => {
+  const hub = await Hub.start(t);
+  await hub.visit("a");
+  await hub.command("a", "1", "2");
+  t.mock.method(fs.promises, "rmdir", () => Promise.reject(new Error("busy")));
+  await rejects(hub.server.fleet.forget("a"), /busy; 2 messages were discarded/);
+  deepEqual(hub.waiting, { "user a": 0 });
 });
 
 test("a request file that fails gets the cause, and is tried again at the next start", async (t) => {
