@@ -254,10 +254,13 @@ interface RemoteOptionsInput {
     readonly wsNoMasking?: boolean | undefined;
     /** Has no effect: only JetStream clusters use it. */
     readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
-    /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
+    /**
+     * Do not forward other leaf nodes' subscriptions and messages to this remote. Default: `false`.
+     */
     readonly isolateLeafnodeInterest?: boolean | undefined;
     /**
-     * Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`.
+     * Ask the remote not to forward other leaf nodes' subscriptions and messages to this server.
+     * Default: `false`.
      */
     readonly requestIsolation?: boolean | undefined;
     /** Compression of this link. Default: `s2_auto`. */

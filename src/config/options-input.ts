@@ -406,7 +406,10 @@ export interface LeafNodesInput {
   readonly minVersion?: string | null | undefined;
   /** Compression of incoming leaf links. Default: `s2_auto`. */
   readonly compression?: boolean | string | CompressionInput | undefined;
-  /** Do not forward one leaf node's subscriptions to other leaf nodes. Default: `false`. */
+  /**
+   * Do not forward one leaf node's subscriptions and messages to other leaf nodes. Default:
+   * `false`.
+   */
   readonly isolateLeafnodeInterest?: boolean | undefined;
   /** Interval between pings on leaf links. Defaults to the top-level value. */
   readonly pingInterval?: number | string | null | undefined;
@@ -897,10 +900,13 @@ export interface RemoteOptionsInput {
   readonly wsNoMasking?: boolean | undefined;
   /** Has no effect: only JetStream clusters use it. */
   readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
-  /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
+  /**
+   * Do not forward other leaf nodes' subscriptions and messages to this remote. Default: `false`.
+   */
   readonly isolateLeafnodeInterest?: boolean | undefined;
   /**
-   * Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`.
+   * Ask the remote not to forward other leaf nodes' subscriptions and messages to this server.
+   * Default: `false`.
    */
   readonly requestIsolation?: boolean | undefined;
   /** Compression of this link. Default: `s2_auto`. */

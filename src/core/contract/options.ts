@@ -126,7 +126,7 @@ export interface RouteOptions {
   poolSize: number;
   /** The accounts with dedicated routes. */
   accounts: readonly string[];
-  /** Accounts are resolved on demand, so a member's interest in an unknown account creates it. */
+  /** Accounts are loaded at their first use, so it is no error if a member names an unknown one. */
   accountsComeLater: boolean;
   compression: string;
   rttThresholds: readonly number[];

@@ -134,6 +134,8 @@ const ALWAYS = new Set<keyof InfoFields>([
   "max_payload",
   "import",
   "export",
+  // Leaf nodes before 2.15 recognise a leaf port by this member, so `no_advertise` sends it empty.
+  "leafnode_urls",
 ]);
 
 /** The INFO line with its CRLF, as UTF-8 text. */

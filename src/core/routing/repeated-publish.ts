@@ -147,6 +147,7 @@ export class RepeatedPublish {
       source.account.mappings === null &&
       (source.leaf === null ||
         (source.leaf.receiveFilter === null && source.leaf.filter === null)) &&
+      (source.route === null || source.route.importFilter === null) &&
       (filter === null || (match.lastFilter === filter.key && match.lastAllowed))
     );
   }

@@ -131,11 +131,6 @@ export class OperatorMode {
     this.#built = true;
   }
 
-  /** Whether accounts are fetched on demand, as opposed to being preloaded. */
-  get accountsComeLater(): boolean {
-    return this.#resolver.kind !== "memory";
-  }
-
   authenticator(options: OperatorAuthOptions): OperatorAuthenticator {
     return new OperatorAuthenticator(options, this.accounts, this.#host.crypto, this.#host.log);
   }

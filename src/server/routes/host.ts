@@ -10,7 +10,7 @@ export interface RoutesHost {
   readonly engine: Engine;
   readonly platform: Platform;
   readonly options: Options;
-  readonly authentication: { readonly operator: { readonly accountsComeLater: boolean } | null };
+  readonly authentication: { readonly operator: object | null };
   readonly listeners: Listeners;
   readonly takesClients: boolean;
   log(level: LogLevel, label: string, text: string): void;

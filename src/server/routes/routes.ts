@@ -105,7 +105,7 @@ export class Routes {
       isNameDynamic: name === null && this.#isNameDynamic,
       urls: this.#addresses.own,
       authorize: routeAuthorizer(cluster, this.#host.platform.crypto),
-      accountsComeLater: this.#host.authentication.operator?.accountsComeLater ?? false,
+      accountsComeLater: this.#host.authentication.operator !== null,
     });
     return this.#addresses.amend({ ...options, clusterName, route });
   }

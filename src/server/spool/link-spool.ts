@@ -161,6 +161,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const before = this.#absentLink.leaf;
     const absent = new LeafState(remote !== null, null, remote?.options.hub === false);
     absent.remoteCluster = before?.remoteCluster ?? leaf?.name ?? "";
+    absent.isolated =
+      this.server.engine.options.leaf.isolated ||
+      (remote?.options.isolateLeafnodeInterest ?? before?.isolated ?? false);
     this.#absentLink.leaf = absent;
     this.#subscriptions = options.subjects.map((text, index) => {
       const subject = utf8ToLatin1(text);
@@ -187,6 +190,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const shared = (this.#peer = new SpoolLink(this, link));
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
+    absent.isolated = leaf.isolated;
     const peerOf = (isUrgent: boolean): LinkPeer =>
       new LinkPeer(shared, this.spool, policy, isUrgent);
     this.spool.connect(shared, peerOf).configure(options.subjects.map(utf8ToLatin1));

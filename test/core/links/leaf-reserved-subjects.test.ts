@@ -264,7 +264,7 @@ test("answers to requests at another member of the cluster pass the rights of th
   rig.send(member, "RMSG $G svc _R_.abcdef.ghijkl 1\r\nq\r\n");
   assert.match(rig.textOf(low.id), /LMSG svc _R_\.abcdef\.ghijkl 1\r\nq/);
   rig.send(low, "LMSG _R_.abcdef.ghijkl 1\r\nr\r\nLMSG _R_.others.ghijkl 1\r\nr\r\n");
-  assert.match(rig.textOf(member.id), /RMSG \$G _R_\.abcdef\.ghijkl 1\r\nr/);
+  assert.match(rig.textOf(member.id), /LMSG _ \$G _R_\.abcdef\.ghijkl 0 1\r\nr/);
   assert.doesNotMatch(rig.textOf(member.id), /others/);
 });
 

@@ -283,7 +283,7 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
       kind: flag,
       fallback: false,
       reload: "restart",
-      doc: "Do not forward one leaf node's subscriptions to other leaf nodes.",
+      doc: "Do not forward one leaf node's subscriptions and messages to other leaf nodes.",
     },
     ping_interval: {
       aliases: [],

@@ -346,14 +346,14 @@ export const REMOTE = defineSchema<
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Do not forward other leaf nodes' subscriptions to this remote.",
+      doc: "Do not forward other leaf nodes' subscriptions and messages to this remote.",
     },
     request_isolation: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Ask the remote not to forward other leaf nodes' subscriptions to this server.",
+      doc: "Ask the remote not to forward other leaf nodes' subscriptions and messages to this server.",
     },
     compression: {
       aliases: [],

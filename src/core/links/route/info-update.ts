@@ -54,15 +54,17 @@ function announceNewlyExported(
 ): void {
   if (JSON.stringify(before) === JSON.stringify(after)) return;
   const [was, is] = [new SubjectFilter(before), after && new SubjectFilter(after)];
+  // nats-server refuses a wildcard as a pattern from 2.15.4 on, and as a literal before.
   const isNew = (subject: Latin1): boolean =>
-    !was.allowsSubscription(subject, "") && is?.allowsSubscription(subject, "") !== false;
+    !(was.allowsSubscription(subject, "") && was.allows(subject)) &&
+    is?.allowsOnRoute(subject) !== false;
   for (const account of accountsOn(engine, link)) announceWhere(engine, link, account, isNew);
 }
 
 /** Confirms a member's request for a dedicated route by echoing its INFO without the account. */
 function agree(engine: LinksHost, link: Link, info: MemberInfo): void {
   const options = engine.options.route;
-  if (options === null || !engine.accounts.has(info.account)) return;
+  if (options === null || !(options.accountsComeLater || engine.accounts.has(info.account))) return;
   if (!options.accounts.includes(info.account))
     options.accounts = [...options.accounts, info.account];
   const member = engine.cluster.members.get(link.route?.remoteId ?? "");

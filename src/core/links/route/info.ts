@@ -41,7 +41,7 @@ export function ownInfo(engine: LinksHost, link: Link, occasion: InfoOccasion): 
     domain: options.domain,
     connect_urls: route.connectUrls,
     ws_connect_urls: route.websocketUrls,
-    leafnode_urls: route.leafnodeUrls,
+    leafnode_urls: route.leafnodeUrls.length > 0 ? route.leafnodeUrls : undefined,
     gateway_url: route.gatewayUrl,
     ldm: engine.output.lameDuck,
     api_lvl: API_LEVEL,

@@ -87,8 +87,7 @@ function changePermissions(
   for (const account of accountsOn(engine, link)) announceDifference(engine, link, account, before);
   const { exportFilter } = route;
   for (const sub of link.subs?.values() ?? [])
-    if (exportFilter?.allowsSubscription(sub.subject, "") === false)
-      removeSubscription(engine, sub);
+    if (exportFilter?.allowsOnRoute(sub.subject) === false) removeSubscription(engine, sub);
 }
 
 export function setPermissions(route: RouteState, permissions: RouteOptions["permissions"]): void {

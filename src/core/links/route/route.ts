@@ -20,7 +20,7 @@ import type { MemberInfo, RouteSpec } from "../../contract/route-spec.ts";
 import type { LinksHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Link } from "../../model/link/link.ts";
-import type { Message } from "../../model/message.ts";
+import { type Message, subjectOf } from "../../model/message.ts";
 import { RouteState } from "../../model/link/route-state.ts";
 import { logPeerError } from "../../runtime/log/peer-text.ts";
 import type { LinkPlace } from "../../registry/link-origin.ts";
@@ -112,7 +112,7 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
     if (link.account.mappedReplies !== null && takePrefixed(engine, link, m)) return;
-    if (isForgedReply(link, m)) return;
+    if (isForgedReply(link, m) || !isImported(engine, link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
     takeFromPeer(engine, link, m, match);
@@ -222,7 +222,7 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     }
     link.lastActivity = engine.now;
     const subject = this.#token(bytes, first);
-    if (route.exportFilter?.allowsSubscription(subject, "") === false) {
+    if (route.exportFilter?.allowsOnRoute(subject) === false) {
       const quoted = goQuote(subject);
       engine.log("debug", link, `Can not export ${quoted}, ignoring remote subscription request`);
       return;
@@ -230,7 +230,6 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     const account = route.isDedicated
       ? link.account
       : this.#accountOf(link, bytes, first - 1, subject);
-    if (account === null) return;
     const member = route.isDedicated ? undefined : engine.cluster.members.get(route.remoteId);
     if (member?.leftPool.has(account.name) === true) return;
     const queue = names === 3 ? this.#token(bytes, first + 1) : "";
@@ -285,7 +284,7 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     return (isRouted ? key : ` ${key}`) as Latin1;
   }
 
-  #accountOf(link: Link, bytes: Uint8Array, token: number, subject: Latin1): Account | null {
+  #accountOf(link: Link, bytes: Uint8Array, token: number, subject: Latin1): Account {
     const engine = this.#engine;
     const { starts, ends } = this.#tokens;
     const named = this.#named;
@@ -302,7 +301,8 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     const isLater = engine.options.route?.accountsComeLater === true;
     const text = `Unknown account ${goQuote(name)} for remote subject ${goQuote(subject)}`;
     engine.log(isLater ? "debug" : "error", link, text);
-    return isLater ? engine.accounts.of(latin1ToUtf8(name)) : null;
+    // A member announces its interest only once, so keep it for the first login or a reload.
+    return engine.accounts.of(latin1ToUtf8(name));
   }
 
   #token(bytes: Uint8Array, k: number): Latin1 {
@@ -315,6 +315,15 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     refuse(this.#engine, link, "authorization");
     return false;
   }
+}
+
+/** HOT PATH. Checks the cluster's import permissions, since wildcard interest may exceed them. */
+function isImported(engine: LinksHost, link: Link, m: Message): boolean {
+  const filter = link.route?.importFilter ?? null;
+  if (filter === null || filter.allows(subjectOf(m))) return true;
+  if (engine.world.wantsDebug?.() !== false)
+    engine.log("debug", link, `Not permitted to import ${goQuote(subjectOf(m))}`);
+  return false;
 }
 
 function traceLine(engine: LinksHost, link: Link, verb: Verb, line: Latin1): void {

@@ -1,6 +1,6 @@
 /**
- * Compiles the permissions of a user or leaf link into tries. The rules are nats-server's, for
- * queue groups and for matching a wildcard subscription as if it were a literal subject.
+ * Compiles the permissions of a user or leaf link into tries. The rules are nats-server's, also
+ * for queue groups. An entry applies to a wildcard subscription only if it covers all of it.
  *
  * The match cache stores each filter's result per subject, under the filter's `key`. A filter must
  * therefore never change: new permissions create new filters.
@@ -171,11 +171,23 @@ export class SubjectFilter {
     return this.#judge(full).isAllowed;
   }
 
-  /** Whether a subscription to `subject`, with queue group `queue` ("" = plain), is permitted. */
+  /**
+   * Whether a subscription to `subject`, with queue group `queue` ("" = plain), is permitted. An
+   * allow entry must cover all of it, so that deliveries need a check only against the deny list.
+   */
   allowsSubscription(subject: Latin1, queue: Latin1): boolean {
     const { allow, deny, deniedQueues } = this.#tries;
-    if (allow !== null && !queueAllowed(allow.match(subject, []), queue)) return false;
-    return deny === null || !new Denial(deny.match(subject, [])).covers(queue, deniedQueues);
+    if (allow !== null && !queueAllowed(covering(allow, subject), queue)) return false;
+    return deny === null || !new Denial(covering(deny, subject)).covers(queue, deniedQueues);
+  }
+
+  /**
+   * Whether a cluster's `import` or `export` lets interest cross a route. The entry `a.*` admits
+   * `a.>`, so each message must be checked too.
+   */
+  allowsOnRoute(subject: Latin1): boolean {
+    const isAllowed = this.#tries.allow?.match(subject, []).some(isPlain) !== false;
+    return isAllowed && !this.coversDenied(subject);
   }
 
   /** Whether a delivery on `subject` for `queue` ("" = plain) is held back by a deny list. */
@@ -227,10 +239,16 @@ export class SubjectFilter {
 
   /** Whether one deny entry covers everything that `subject` stands for. */
   coversDenied(subject: Latin1): boolean {
-    // The trie treats `>` as an ordinary token that `*` matches, so confirm with `isSubset`.
-    const covers = (rule: Rule): boolean => isPlain(rule) && isSubset(subject, rule.subject);
-    return this.#tries.deny?.match(subject, []).some(covers) === true;
+    const { deny } = this.#tries;
+    return deny !== null && covering(deny, subject).some(isPlain);
   }
+}
+
+/** The entries that match every subject that `pattern` matches. */
+function covering(list: Sublist<Rule>, pattern: Latin1): readonly Rule[] {
+  const rules = list.match(pattern, []);
+  // The trie treats `>` as an ordinary token that `*` matches.
+  return pattern.endsWith(">") ? rules.filter((rule) => isSubset(pattern, rule.subject)) : rules;
 }
 
 /** The longest subject that a filter caches. Filters are numerous and outlive their links. */

@@ -39,7 +39,7 @@ export class RouteState extends PeerState {
   origin: Latin1 = "";
   /** The current message belongs to an account that this server does not know. */
   isUnknownAccount = false;
-  /** The interest that may be announced, and the subjects that may be sent. Null allows all. */
+  /** The subjects that may be received and announced, and those that may be sent. Null allows all. */
   importFilter: SubjectFilter | null = null;
   exportFilter: SubjectFilter | null = null;
   /** Runs at the peer's next PONG, for example to dial the next route of the pool. */

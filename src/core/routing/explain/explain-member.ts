@@ -69,9 +69,9 @@ function* explainIn(account: Account, subject: Latin1, member: Member, link: Lin
     isSubset(subject, entry.subject) ? entry : undefined,
   );
   const filter = link.route?.importFilter ?? null;
-  if (yield* some(announced, (entry) => filter?.allowsSubscription(entry.subject, "") !== false)) {
-    return { crosses: true, reasons: [], note: "" };
-  }
+  const isImported = (entry: { subject: Latin1 }): boolean =>
+    filter === null || (filter.allowsOnRoute(entry.subject) && filter.allows(subject));
+  if (yield* some(announced, isImported)) return { crosses: true, reasons: [], note: "" };
   if (announced.length > 0) {
     const text = `cluster { permissions { import } } keeps it from ${quoteText(member.name)}`;
     return stopped("import", `there is interest here, but ${text}`);

@@ -18,6 +18,8 @@ import { IMPORTED_AS_REQUEST, IMPORTED_NOT, type Message } from "../../model/mes
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK } from "../deliver/deliver-one.ts";
 import { writeArguments } from "./server-frame.ts";
+import { isOfLeaf } from "./to-leaf.ts";
+import { NO_CLUSTER } from "../../model/interest/member-interest.ts";
 import { isExported } from "./export-permissions.ts";
 import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 
@@ -44,22 +46,26 @@ function isRouteEcho(source: Link | null, m: Message): boolean {
   return source.leaf?.isSpoke === true && isForAll;
 }
 
-/** A member in the leaf cluster that the message came from is never chosen. */
+/**
+ * A member in the leaf cluster that the message came from is never chosen. With `isolate`, no member
+ * behind a leaf link is chosen for a leaf's message, because its server would drop the message.
+ */
 function permitsMember(
-  _engine: RoutingHost,
+  engine: RoutingHost,
   source: Link | null,
   m: Message,
   { link, queue, origin }: Subscription,
 ): boolean {
   if (!isExported(link, m, queue)) return false;
-  if (origin === "" || m.imported !== IMPORTED_NOT) return true;
-  return origin !== (source?.leaf?.remoteCluster ?? source?.route?.origin);
+  if (origin === "" || source === null || m.imported !== IMPORTED_NOT) return true;
+  if (engine.options.leaf.isolated && isOfLeaf(source, m)) return false;
+  return origin === NO_CLUSTER || origin !== (source.leaf?.remoteCluster ?? source.route?.origin);
 }
 
-/** The cluster of the leaf node that a message came from, as routes name it; "" if none. */
+/** The cluster of the leaf node that a message came from, as routes name it; "" if no leaf's. */
 function originOf(source: Link | null): Latin1 {
   if (source === null) return "";
-  if (source.leaf !== null) return utf8ToLatin1(source.leaf.remoteCluster);
+  if (source.leaf !== null) return utf8ToLatin1(source.leaf.remoteCluster || NO_CLUSTER);
   return source.route?.origin ?? "";
 }
 
@@ -116,8 +122,8 @@ function writeIfExported(
   const { route, out } = link;
   if (!isExported(link, m, "")) return 0;
   const isDedicated = route !== null && route.isDedicated;
-  const origin =
-    m.imported === IMPORTED_NOT && route?.knowsOrigins === true ? originOf(source) : "";
+  let origin = m.imported === IMPORTED_NOT && route?.knowsOrigins === true ? originOf(source) : "";
+  if (origin === NO_CLUSTER && route?.knowsNameless !== true) origin = "";
   if (origin !== "" || (m.headerEnd !== 0 && !link.headers)) {
     writeSlowly(engine, link, m, account, origin, groups);
   } else {

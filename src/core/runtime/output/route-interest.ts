@@ -100,8 +100,8 @@ export function announceDifference(
   const { members } = account.interest;
   if (members === null) return;
   for (const [entry, origin, weight] of known(link, members)) {
-    const was = before?.allowsSubscription(entry.subject, "") !== false;
-    const is = link.route?.importFilter?.allowsSubscription(entry.subject, "") !== false;
+    const was = before?.allowsOnRoute(entry.subject) !== false;
+    const is = link.route?.importFilter?.allowsOnRoute(entry.subject) !== false;
     if (was !== is) write(engine, link, account, entry, origin, is ? weight : 0);
   }
 }
@@ -170,7 +170,7 @@ function writeIfImported(
   origin: Latin1,
   weight: number,
 ): void {
-  if (link.route?.importFilter?.allowsSubscription(entry.subject, "") === false) return;
+  if (link.route?.importFilter?.allowsOnRoute(entry.subject) === false) return;
   write(engine, link, account, entry, origin, weight);
 }
 

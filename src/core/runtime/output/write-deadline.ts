@@ -103,7 +103,9 @@ function isPeerPaused(engine: OutputHost, link: Link, since: Millis): boolean {
 }
 
 function report(engine: OutputHost, link: Link, writeDeadline: Millis): void {
-  engine.output.counters.slowConsumers[link.kind.countedAs]++;
+  // A route counts once until it recovers, as in nats-server.
+  if (link.route === null || !link.slow)
+    engine.output.counters.slowConsumers[link.kind.countedAs]++;
   engine.observer.slow?.(link);
   const state = link.slow ? "State" : "Detected";
   const after = `WriteDeadline of ${formatDuration(writeDeadline)} exceeded with ${amount(link)}`;

@@ -233,6 +233,6 @@ test("a member's interest applies to an account that is created later", () => {
     const subscriber = one.client("SUB foo 1\r\n", "a");
     mesh.dial(one, two);
     two.client("PUB foo 2\r\nhi\r\n", "a");
-    equal(one.taken(subscriber), accountsComeLater ? "MSG foo 1 2\r\nhi\r\n" : "");
+    equal(one.taken(subscriber), "MSG foo 1 2\r\nhi\r\n");
   }
 });
