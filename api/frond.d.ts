@@ -1147,7 +1147,8 @@ interface RemoteOptionsInput {
     readonly required?: boolean | undefined;
     /**
      * The maximum delay between connection attempts. The delay doubles up to this value. If it is not
-     * set, attempts that the hub refuses are spaced further. Only Frond. Default: `30s`.
+     * set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login.
+     * Only Frond. Default: `30s`.
      */
     readonly reconnectMax?: number | string | undefined;
     /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
@@ -1640,6 +1641,10 @@ interface RemoteSnapshot {
     /** Why the last attempt failed or the last link closed; "" if neither has happened. */
     readonly lastError: string;
     readonly lastErrorAt: Millis | null;
+    /** When the link became suspect: it is up, but the hub does not answer. Otherwise null. */
+    readonly suspectSince?: Millis | null;
+    /** The unspooled messages that were sent on links which ended before the hub confirmed them. */
+    readonly unconfirmed?: number;
     /** Failed attempts since the link was last up. */
     readonly attempts: number;
     readonly nextRetry: Millis | null;

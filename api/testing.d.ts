@@ -69,7 +69,7 @@ interface SendQueueReport {
     readonly acknowledged: number;
     /** TCP has repeated a packet and has had no answer yet. */
     readonly isRetrying: boolean;
-    /** The other end has acknowledged all output so far. */
+    /** The other end had acknowledged all output. It may be a relay, so this proves no arrival. */
     readonly isDelivered: boolean;
 }
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */
@@ -760,6 +760,13 @@ interface RemoteSpec {
      * under another name, so that the hub does not take it for a duplicate of the remote's real link.
      */
     readonly permissionsRead?: (() => void) | undefined;
+    /**
+     * Asked when the hub's first INFO has arrived, and again before CONNECT is sent. If it returns
+     * false, the remote has closed the link.
+     */
+    readonly proceeds?: ((stage: "answered" | "login") => boolean) | undefined;
+    /** Called when the link becomes suspect, and when it is heard again. */
+    readonly suspicionChanged?: (() => void) | undefined;
     /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
     readonly tls: boolean;
     /** Whether the transport is a WebSocket, already past its upgrade. */

@@ -26,7 +26,7 @@ import { PrintableLogger } from "../server/logger.ts";
 import { Events } from "../server/program/events.ts";
 import { ProgramLog } from "../server/program/log.ts";
 import { LeafRemotes } from "../server/remotes/leaf-remotes.ts";
-import type { RemoteHost } from "../server/remotes/remote.ts";
+import type { RemoteHost } from "../server/remotes/host.ts";
 import { type LockedDisk, SpoolSlot } from "../server/spool/slot.ts";
 import { StartError } from "../server/start-error.ts";
 import type { Wire } from "../transports/wire.ts";
@@ -238,7 +238,7 @@ export class LeafNode implements RemoteHost {
 
   #ready(link: Link): void {
     if (link.kind === KIND_LEAF) {
-      this.remotes.of(link)?.ready();
+      this.remotes.of(link)?.ready(link);
       this.spools.service?.linkUp(link);
       void this.#collect();
     }

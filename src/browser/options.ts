@@ -2,7 +2,7 @@
 import { remoteIdentity } from "../config/remote-options.ts";
 import { DEFAULT_LIMITS } from "../core/contract/limits.ts";
 import type { EngineOptions } from "../core/index.ts";
-import type { DialOptions } from "../server/remotes/remote.ts";
+import type { DialOptions } from "../server/remotes/host.ts";
 import type { SpoolsOptions } from "../server/spool/wanted.ts";
 import { NATS_VERSION, RUNTIME_VERSION } from "../server/version.ts";
 import { callback, COUNT, Fields, FLAG, type Kind, list, OBJECT, where } from "./fields.ts";

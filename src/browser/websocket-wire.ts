@@ -1,4 +1,5 @@
 /** A `Wire` over the browser's WebSocket. */
+import { type DialCause, withCause } from "../core/contract/dial-cause.ts";
 import type { ServerUrl } from "../config/index.ts";
 import type { TlsState } from "../core/index.ts";
 import type { ConnectOptions } from "../server/platform.ts";
@@ -26,14 +27,14 @@ export function openWebSocket(
     target.hash = "";
     const socket = new WebSocket(target);
     const settled = new AbortController();
-    const settle = (fault: string | null): void => {
+    const settle = (fault: string | null, cause: DialCause = "closed"): void => {
       settled.abort();
       timer.cancel();
       if (fault === null) return resolve(new WebSocketWire(socket, url));
       socket.close();
-      reject(new Error(fault));
+      reject(withCause(new Error(fault), cause));
     };
-    const timer = new Timer(() => settle("i/o timeout")).after(timeoutMs);
+    const timer = new Timer(() => settle("i/o timeout", "timeout")).after(timeoutMs);
     const until = { signal: settled.signal };
     signal.addEventListener("abort", () => settle("cancelled"), until);
     socket.addEventListener("open", () => settle(null), until);

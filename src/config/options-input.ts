@@ -930,7 +930,8 @@ export interface RemoteOptionsInput {
   readonly required?: boolean | undefined;
   /**
    * The maximum delay between connection attempts. The delay doubles up to this value. If it is not
-   * set, attempts that the hub refuses are spaced further. Only Frond. Default: `30s`.
+   * set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login.
+   * Only Frond. Default: `30s`.
    */
   readonly reconnectMax?: number | string | undefined;
   /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */

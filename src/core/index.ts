@@ -105,9 +105,10 @@ export {
   DIALLER_STATES,
   type DialPolicy,
   type DialState,
-  type DialUrl,
-  isAddress,
+  isDialling,
+  jitterRange,
 } from "./links/dialler.ts";
+export { type DialUrl, DialUrls, isAddress } from "./links/dial-urls.ts";
 export {
   copyOf,
   decodeUtf8,

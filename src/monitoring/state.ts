@@ -4,6 +4,7 @@
  * Endpoints do not modify it; only the HTTP listener updates the request counters.
  */
 import type {
+  DialFailure,
   DialState,
   Engine,
   Link,
@@ -215,6 +216,12 @@ export interface RemoteView {
   /** Why the last attempt failed or the last link ended; kept while the link is up. */
   readonly lastError: string;
   readonly lastErrorAt: Millis | null;
+  /** The same with its cause. */
+  readonly lastFailure?: DialFailure | null;
+  /** When the link became suspect: it is up, but the hub does not answer. */
+  readonly suspectSince?: Millis | null;
+  /** The unspooled messages that were sent on links which ended before the hub confirmed them. */
+  readonly unconfirmed?: number;
   /** Failed attempts since the last success. */
   readonly attempts: number;
   readonly nextRetry: Millis | null;
@@ -225,7 +232,7 @@ export interface RemoteView {
   readonly rtts: readonly Millis[];
   /** The traffic of all connections so far. */
   readonly traffic: Traffic;
-  /** The number of messages dropped because the link's output buffer was full. */
+  /** The number of messages dropped because the link's queue was full, or was unsent when it ended. */
   readonly dropped: number;
   readonly required: boolean;
   readonly credentials: CredentialsKind;

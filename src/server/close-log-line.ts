@@ -12,5 +12,8 @@ export function closingLine(
   const address = leaf?.remote?.address ?? "";
   const about = [name && `Remote: ${name}`, address && `Host: ${address}`].filter(Boolean);
   const tail = about.length === 0 ? "" : ` - ${about.join(", ")}`;
+  // The remote's link is still open, so this must not read as its end.
+  if (leaf?.isSpare === true && !link.isRegistered)
+    return { level: "notice", text: `Second connection to the hub ended: ${reason}${tail}` };
   return { level: "notice", text: `${kind.shownAs} connection closed: ${reason}${tail}` };
 }

@@ -53,8 +53,8 @@ export interface ConnectorSettings {
 /** Opens connections to other servers with one set of TLS and proxy settings. */
 export interface Connector {
   /**
-   * Rejects with an error whose message is fit for the log. Resolves with null if the host name
-   * leads only to addresses in `avoid`.
+   * Rejects with an error whose message is fit for the log, and whose `causeOf` tells the kind.
+   * Resolves with null if the host name leads only to addresses in `avoid`.
    */
   connect(url: ServerUrl, options: ConnectOptions): Promise<Outgoing | null>;
 }
@@ -66,6 +66,8 @@ export interface ConnectOptions {
   readonly avoid?: ReadonlySet<string>;
   /** With `avoid`: called with the `host:port` that is dialled. */
   resolved?(address: string): void;
+  /** Called once a proxy is reached. Returns the time that the line adds to its default timeouts. */
+  readonly lineTime?: () => Millis;
 }
 
 /** An open connection to another server. Its wire delivers nothing before `resume`. */

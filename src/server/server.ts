@@ -532,7 +532,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       if (connection.wire instanceof WebSocketWire) connection.wire.setMaxPayload(-1);
     }
     if (link.kind === KIND_LEAF) {
-      this.remotes.of(link)?.ready();
+      this.remotes.of(link)?.ready(link);
       shapeIncoming(this, link);
       for (const { service } of this.features) service?.linkUp(link);
     }

@@ -3,7 +3,12 @@
  * the line loses, and reports its send queue as Linux does. S2 is the real codec. TLS is only its
  * bytes: a handshake, and a header on each write.
  */
-import type { CompressionMode, SendQueueReport, TlsState } from "../../src/core/index.ts";
+import {
+  type CompressionMode,
+  type SendQueueReport,
+  type TlsState,
+  withCause,
+} from "../../src/core/index.ts";
 import { S2Reader, S2Writer, sizeOnWire } from "../../src/transports/node/s2-stream.ts";
 import type { Random } from "../../src/testing/simulator/random.ts";
 import { NO_HANDLER, type Wire, type WireHandler } from "../../src/transports/wire.ts";
@@ -29,6 +34,8 @@ export interface LineOptions {
   readonly showsSendQueue?: boolean;
   /** Each socket leads to a proxy on its machine, which acknowledges all output at once. */
   readonly hasProxy?: boolean;
+  /** The same with a relay on another machine, such as a gateway or a satellite modem. */
+  readonly hasRelay?: boolean;
 }
 
 /** One direction of a line. */
@@ -37,6 +44,7 @@ class Way {
   rate: number;
   /** The IP bytes, as a carrier bills them. */
   bytes = 0;
+  packets = 0;
   #freeAt = 0;
 
   constructor(kbits: number) {
@@ -47,6 +55,7 @@ class Way {
   carry(payload: number): number {
     const size = payload + HEADER_BYTES * Math.max(1, Math.ceil(payload / SEGMENT_BYTES));
     this.bytes += size;
+    this.packets++;
     return (this.#freeAt = Math.max(this.#freeAt, clock.now) + size / this.rate);
   }
 }
@@ -60,10 +69,18 @@ export class Line {
   isOn = true;
   /** While it is true, a load balancer accepts each connection and closes it. */
   isHubDown = false;
+  /** While it is true, a load balancer accepts each connection and never answers it. */
+  isHubStuck = false;
+  /** While it is true, the hub's host name does not resolve. */
+  isNameUnknown = false;
+  /** How often a socket's send queue was read. */
+  reports = 0;
   /** The times at which the leaf dialled. */
   readonly dials: number[] = [];
   readonly random: Random;
   #sockets: LineSocket[] = [];
+  /** What waits for a hub that is paused. */
+  #backlog: (() => void)[] | null = null;
 
   constructor(options: LineOptions, random: Random) {
     this.options = options;
@@ -75,6 +92,28 @@ export class Line {
 
   get bytes(): number {
     return this.up.bytes + this.down.bytes;
+  }
+
+  get isHubPaused(): boolean {
+    return this.#backlog !== null;
+  }
+
+  /** The hub's process stops, while its kernel accepts connections and acknowledges input. */
+  pauseHub(): void {
+    this.#backlog = [];
+  }
+
+  /** The new connections are served first, which is the worst order for the old one. */
+  resumeHub(): void {
+    const backlog = this.#backlog ?? [];
+    this.#backlog = null;
+    for (const work of backlog) work();
+    for (const socket of this.#sockets) clock.after(100, () => socket.flow());
+  }
+
+  #atHub(work: () => void): void {
+    if (this.#backlog === null) work();
+    else this.#backlog.push(work);
   }
 
   /** A NAT forgets the open connections, and drops their packets from now on. */
@@ -92,11 +131,13 @@ export class Line {
   /** Resolves with the leaf's socket. A lost SYN is repeated after 1, 2, 4 … seconds. */
   dial(timeout: number, accept: (socket: LineSocket) => void): Promise<LineSocket> {
     this.dials.push(clock.now);
+    if (this.isNameUnknown)
+      return Promise.reject(withCause(new Error("lookup hub: EAI_AGAIN"), "lookup"));
     return new Promise((resolve, reject) => {
       let isOver = false;
       const timer = clock.after(timeout, () => {
         isOver = true;
-        reject(new Error("dial tcp: i/o timeout"));
+        reject(withCause(new Error("dial tcp: i/o timeout"), "timeout"));
       });
       const connected = (): void => {
         if (isOver) return;
@@ -104,9 +145,10 @@ export class Line {
         const [leaf, hub] = [new LineSocket(this, true), new LineSocket(this, false)];
         [leaf.peer, hub.peer] = [hub, leaf];
         this.#sockets.push(leaf, hub);
-        clock.at(this.up.carry(0) + this.roundTrip / 2, () =>
-          this.isHubDown ? leaf.close(null) : accept(hub),
-        );
+        clock.at(this.up.carry(0) + this.roundTrip / 2, () => {
+          if (this.isHubDown) leaf.close(null);
+          else if (!this.isHubStuck) this.#atHub(() => accept(hub));
+        });
         resolve(leaf);
       };
       const sendSyn = (retryDelay: number): void => {
@@ -182,7 +224,8 @@ export class LineSocket implements Wire {
 
   sendQueue(): SendQueueReport | null {
     if (this.#line.options.showsSendQueue === false) return null;
-    if (this.#line.options.hasProxy === true)
+    this.#line.reports++;
+    if (this.#line.options.hasProxy === true || this.#line.options.hasRelay === true)
       return { acknowledged: this.written, isRetrying: false, isDelivered: true };
     const acknowledged = this.#acknowledged;
     return {
@@ -208,7 +251,9 @@ export class LineSocket implements Wire {
   /** Exchanges the bytes of a TLS handshake with the hub. */
   startTls(timeout: number): Promise<TlsState> {
     return new Promise((resolve, reject) => {
-      const timer = clock.after(timeout, () => reject(new Error("TLS handshake timeout")));
+      const timer = clock.after(timeout, () =>
+        reject(withCause(new Error("TLS handshake timeout"), "timeout")),
+      );
       this.whenClosed(() => reject(new Error("EOF")));
       const done = (): void => {
         clock.cancel(timer);
@@ -282,6 +327,7 @@ export class LineSocket implements Wire {
     const line = this.#line;
     const way = this.isOfLeaf ? line.up : line.down;
     const timeout = 200 + 1.5 * line.roundTrip;
+    if (!this.isOfLeaf && line.isHubPaused) return void clock.after(200, () => this.#sendSegment());
     const isDead = !line.isOn || this.isForgotten;
     this.#isSending = this.#unsent.length > 0 && !(isDead && this.#state === "closed");
     if (!this.#isSending) return;
@@ -342,6 +388,7 @@ export class LineSocket implements Wire {
   }
 
   #read(): void {
+    if (!this.isOfLeaf && this.#line.isHubPaused) return;
     const isReading = (): boolean => this.#state === "open" && !this.#isPaused;
     if (isReading() && this.#reader?.guard.isHolding === true) this.#reader.guard.resume();
     while (isReading() && this.#reader?.guard.isHolding !== true && this.#unread.length > 0) {

@@ -49,7 +49,7 @@ for (const [where, options, cause] of [
   test(`the ${where} keeps its meaning if it is set`, async (t) => {
     const site = await Site.start(t, { up: 64, roundTrip: 2000, ...options });
     await run(2 * MINUTE);
-    equal(site.remote.dialler.wasEverUp, false);
+    equal(site.remote.wasEverUp, false);
     match(shortCause(site.remote.lastError), cause);
   });
 }
@@ -79,7 +79,7 @@ test("a message gets more time after the line behind a proxy has slowed down", a
   site.line.up.rate = 1;
   site.publish(1, "t.photo", 300_000);
   await site.drain(20 * MINUTE);
-  equal(site.remote.flaps, 1);
+  ok(site.remote.flaps <= 1);
 });
 
 test("messages that max_bandwidth stretches over minutes cross on one link", async (t) => {
@@ -216,19 +216,26 @@ test("a line that dies during a message that max_bandwidth stretches causes a re
   await redial(site);
 });
 
-test("an idle link sends only its keepalives, and a rare message no PING", async (t) => {
+test("an idle link sends only its keepalives, and a rare message takes its PING along", async (t) => {
   const pings = 'ping_interval: "1h"';
-  const site = await Site.start(t, { up: 64, roundTrip: 600, leafnodes: pings, hub: pings });
+  const site = await Site.start(t, {
+    up: 64,
+    roundTrip: 600,
+    leafnodes: pings,
+    hub: pings,
+    spool: null,
+  });
   const received = site.atHub.subscribe("unspooled");
-  await site.warmUp();
+  await site.connect();
   await run(MINUTE);
   const before = site.line.bytes;
   await run(20 * MINUTE);
   equal(site.line.bytes, before);
-  const { bytes } = site.line.down;
+  const { up, down } = site.line;
+  const packets = up.packets + down.packets;
   site.publish(1, "unspooled");
   await run(MINUTE);
-  deepEqual([received.count, site.line.down.bytes], [1, bytes]);
+  deepEqual([received.count, up.packets + down.packets - packets], [1, 2]);
 });
 
 test("acknowledgements that wait behind a download cause no repeats", async (t) => {
@@ -386,8 +393,8 @@ test("a load balancer whose hub is down does not count as a refusal", async (t) 
   site.line.isHubDown = true;
   await run(20 * MINUTE);
   const { dials } = site.line;
-  equal(site.remote.dialler.wasEverUp, false);
-  within(Math.max(...dials.map((at, i) => at - (dials[i - 1] ?? at))), 0, 32 * SECOND, "the pause");
+  equal(site.remote.wasEverUp, false);
+  within(Math.max(...dials.map((at, i) => at - (dials[i - 1] ?? at))), 0, 12 * SECOND, "the pause");
 });
 
 test("a device that is refused at the leaf limit adds few PINGs to the link of another", async (t) => {

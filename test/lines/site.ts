@@ -33,10 +33,12 @@ export interface SiteOptions extends LineOptions {
   /** Further lines of the hub's file, and of its `leafnodes` block. */
   readonly hub?: string;
   readonly hubLeafnodes?: string;
-  /** Further lines of the leaf's `leafnodes` block, of its remote, and of its spool. */
+  /** Further lines of the leaf's `leafnodes` block, of its remote, and of its spool (null for none). */
   readonly leafnodes?: string;
   readonly remote?: string;
-  readonly spool?: string;
+  readonly spool?: string | null;
+  /** The remote also has this many addresses that drop every packet, as a cluster may announce. */
+  readonly deadAddresses?: number;
   /** Further settings of the stream T, or null for a hub without it. */
   readonly stream?: object | null;
   /** The user and password in the remote's URL. The hub's own client logs in as `app`. */
@@ -61,6 +63,7 @@ export class Site {
   seen!: Tally;
   /** The number of the last message. */
   published = 0;
+  readonly #deadLine: Line;
   #options: SiteOptions;
   #accept: (wire: SocketWire) => void = () => {};
 
@@ -68,6 +71,7 @@ export class Site {
     this.#options = options;
     this.random = new Random(options.seed ?? 1);
     this.line = new lines.Line(options, this.random.fork());
+    this.#deadLine = Object.assign(new lines.Line(options, new Random(1)), { isOn: false });
     seedMathRandom(options.seed ?? 1);
   }
 
@@ -101,6 +105,11 @@ export class Site {
   async startLeaf(): Promise<void> {
     this.leaf = await this.#start(this.#leafConfig);
     this.atLeaf = new Client(this.leaf);
+    const { deadAddresses: length = 0 } = this.#options;
+    this.remote.discovered(
+      Array.from({ length }, (_, i) => `10.0.0.${i}:7422`),
+      false,
+    );
   }
 
   async stop(): Promise<void> {
@@ -170,7 +179,13 @@ export class Site {
 
   describe(): string {
     const { state, lastError, flaps } = this.remote;
-    const figures = { state, lastError, flaps, seen: this.seen.count, spool: this.spool };
+    const figures = {
+      state,
+      lastError,
+      flaps,
+      seen: this.seen.count,
+      spool: this.#options.spool === null ? null : this.spool,
+    };
     return `${JSON.stringify(figures)}\n${this.log.slice(-8).join("\n")}`;
   }
 
@@ -185,7 +200,7 @@ export class Site {
     return `${isNamed ? "server_name: leaf" : ""}
       leafnodes {\n${leafnodes}
         remotes: [{ url: "tls://${login ? `${login}@` : ""}192.0.2.1:7422"\n${remote}
-          spool { subjects: ${JSON.stringify(SUBJECTS)}, store: memory\n${spool}\n} }] }`;
+          ${spool === null ? "" : spoolBlock(spool)} }] }`;
   }
 
   async #start(config: string): Promise<FrondServer> {
@@ -215,9 +230,10 @@ export class Site {
   }
 
   readonly #connector: Connector = {
-    connect: async (_url, { timeoutMs }) => {
+    connect: async ({ host }, { timeoutMs }) => {
+      const line = host.startsWith("10.") ? this.#deadLine : this.line;
       // Without TLS, a listener uses only the members of `Wire`.
-      const wire = await this.line.dial(timeoutMs, (hub) => this.#accept(hub as never));
+      const wire = await line.dial(timeoutMs, (hub) => this.#accept(hub as never));
       const webSocket = (): never => {
         throw new Error("the simulation has no WebSockets");
       };
@@ -225,6 +241,9 @@ export class Site {
     },
   };
 }
+
+const spoolBlock = (more: string): string =>
+  `spool { subjects: ${JSON.stringify(SUBJECTS)}, store: memory\n${more}\n}`;
 
 function streamOf(settings: object): object {
   return {

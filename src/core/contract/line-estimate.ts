@@ -1,9 +1,9 @@
 /**
- * What is known about the line below a leaf link: its round trip, its rate, and when it last made
- * progress. Every timeout of the link that the user has not set is derived from it, as in RFC 9002.
+ * What is known about the line below a leaf link: its round trip and its rate.
+ * Every timeout of the link that the user has not set is derived from it, as in RFC 9002.
  *
- * The handshake gives the first samples, and PONGs give the later ones. A remote keeps its estimate
- * from one connection to the next. Sizes are bytes on the wire.
+ * The handshake gives the first samples, and PONGs give the later ones. A remote keeps an estimate
+ * for each address from one connection to the next. Sizes are bytes on the wire.
  */
 import type { Millis } from "./contract.ts";
 
@@ -16,8 +16,8 @@ const STEP_BYTES = 3000;
 const BACKOFF = 4;
 const MAX_DIAL_TIME: Millis = 10_000;
 const MAX_STEP_TIME: Millis = 60_000;
-/** A link that makes no progress is dead after the first of these, plus up to the second. */
-const MIN_PATIENCE: Millis = 20_000;
+/** A link that makes no progress is suspect after the first of these, plus up to the second. */
+const MIN_PATIENCE: Millis = 14_000;
 const MAX_EXTRA_PATIENCE: Millis = 15_000;
 const MAX_SAMPLE_RISE: Millis = 3000;
 /** A measured rate decays to zero over this time, so that a slower sample replaces it. */
@@ -33,8 +33,6 @@ export class LineEstimate {
   variation: Millis = 0;
   /** A lower bound of the rate in bytes per millisecond; 0 before the first sample. */
   rate = 0;
-  /** When the line last delivered bytes in either direction. */
-  progressAt: Millis = 0;
   #ratedAt: Millis = 0;
   /** The rate comes from the TCP handshake, which a proxy may have answered. */
   #isRateGuessed = true;
@@ -78,9 +76,8 @@ export class LineEstimate {
   }
 
   /** A connection was opened in this time. It may lead over another line than the last one. */
-  connected(time: Millis, now: Millis): void {
+  connected(time: Millis): void {
     this.#dialBackoff = 1;
-    this.progressAt = now;
     const isSameLine = time < 2 * this.roundTrip && time > this.roundTrip / 2;
     if (!isSameLine) {
       this.roundTrip = this.variation = 0;
@@ -111,16 +108,15 @@ export class LineEstimate {
     this.rate = Math.max(sample, this.#isRateGuessed ? 0 : this.rate * kept);
     if (kept < 1) this.#ratedAt = now;
     this.#isRateGuessed = false;
-    this.progressAt = now;
     if (bytes < this.#provingBytes) return;
     this.#rateLimit = Infinity;
     this.#provingBytes = STEP_BYTES;
   }
 
-  /** These bytes got no answer in time. The line may only be slow, so a repeat gets more time. */
-  stuck(bytes: number, now: Millis): void {
+  /** These bytes got no answer in this time. The line may only be slow, so a repeat gets more time. */
+  stuck(bytes: number, time: Millis): void {
     if (bytes < 2 * STEP_BYTES) return;
-    this.#rateLimit = bytes / (now - this.progressAt) / BACKOFF;
+    this.#rateLimit = bytes / time / BACKOFF;
     this.#provingBytes = bytes / 2;
   }
 

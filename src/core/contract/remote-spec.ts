@@ -55,6 +55,13 @@ export interface RemoteSpec {
    * under another name, so that the hub does not take it for a duplicate of the remote's real link.
    */
   readonly permissionsRead?: (() => void) | undefined;
+  /**
+   * Asked when the hub's first INFO has arrived, and again before CONNECT is sent. If it returns
+   * false, the remote has closed the link.
+   */
+  readonly proceeds?: ((stage: "answered" | "login") => boolean) | undefined;
+  /** Called when the link becomes suspect, and when it is heard again. */
+  readonly suspicionChanged?: (() => void) | undefined;
   /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
   readonly tls: boolean;
   /** Whether the transport is a WebSocket, already past its upgrade. */

@@ -5,6 +5,7 @@
  */
 import type { Millis } from "../contract/contract.ts";
 import { nextState, type StateTable } from "../contract/state-table.ts";
+import { type DialUrl, DialUrls, type UrlsHost } from "./dial-urls.ts";
 
 export type DialState = "disabled" | "waiting" | "connecting" | "handshake" | "up" | "stopped";
 
@@ -38,21 +39,11 @@ export interface DialPolicy {
   readonly retries: number;
 }
 
-export interface DialUrl {
-  readonly host: string;
-  readonly port: number;
-}
-
-export interface DialHost<Url extends DialUrl> {
+export interface DialHost<Url extends DialUrl> extends UrlsHost<Url> {
   /** Read again for each delay, because a reload may change it. */
   readonly policy: DialPolicy;
-  /** Returns a random number in [0, 1). */
-  random(): number;
-  /** Builds the URL of a discovered server, with the same settings as `like`. */
-  discovered(address: DialUrl, like: Url): Url;
 }
 
-const MAX_DISCOVERED = 256;
 /** The number of failures after which the jitter starts to double. */
 const FAILURES_BEFORE_BACKOFF = 4;
 const MAX_DOUBLINGS = 16;
@@ -75,15 +66,10 @@ export class Dialler<Url extends DialUrl> {
   wasEverUp = false;
   /** The peer has required TLS before, so later connections use it. */
   needsTls = false;
-  /** The next attempt dials `currentUrl` again, because its server is known to be reachable. */
-  keepsUrl = false;
   /** The URL in use, or the one tried last. */
   currentUrl: Url;
   readonly #host: DialHost<Url>;
-  #configured: readonly Url[] = [];
-  #urls: Url[] = [];
-  /** A host name from the URLs, used to verify the certificate when an IP address is dialled. */
-  #tlsName = "";
+  readonly #urls: DialUrls<Url>;
   #deadline: Millis | null = null;
   /** The next attempt is made without a delay. */
   #skipsDelay = false;
@@ -94,19 +80,18 @@ export class Dialler<Url extends DialUrl> {
     this.#host = host;
     this.since = now;
     this.changed = now;
-    this.currentUrl = urls[0];
+    this.#urls = new DialUrls(host);
     this.setUrls(urls, shuffle);
-    this.currentUrl = this.#urls[0] ?? urls[0];
+    this.currentUrl = this.urls[0] ?? urls[0];
   }
 
   get urls(): readonly Url[] {
-    return this.#urls;
+    return this.#urls.all;
   }
 
   /** The name that the peer's certificate must have. */
   get serverName(): string {
-    const { host } = this.currentUrl;
-    return isAddress(host) && this.#tlsName !== "" ? this.#tlsName : host;
+    return this.#urls.serverName(this.currentUrl);
   }
 
   /** When `dial` must be called next, or null if no attempt is scheduled. */
@@ -125,13 +110,8 @@ export class Dialler<Url extends DialUrl> {
   dial(now: Millis): Url | null {
     const deadline = this.nextDeadline();
     if (deadline === null || deadline > now) return null;
-    const urls = this.#urls;
-    const wasTried = this.wasEverUp || this.attempts > 0;
-    if (!this.keepsUrl) {
-      if (wasTried && urls[0] === this.currentUrl) urls.push(urls.shift() as Url);
-      this.currentUrl = urls[0] ?? this.currentUrl;
-    }
-    this.keepsUrl = false;
+    if (this.wasEverUp || this.attempts > 0) this.#urls.rotate(this.currentUrl);
+    this.currentUrl = this.urls[0] ?? this.currentUrl;
     this.#skipsDelay = false;
     this.#enter("dial", now);
     return this.currentUrl;
@@ -200,34 +180,15 @@ export class Dialler<Url extends DialUrl> {
 
   /** Replaces the configured URLs, from the next attempt on. */
   setUrls(urls: readonly Url[], shuffle: boolean): void {
-    this.#configured = shuffle ? shuffled(urls, () => this.#host.random()) : urls;
-    this.#urls = [...this.#configured];
-    this.keepsUrl = false;
-    this.#tlsName = this.#configured.find(({ host }) => !isAddress(host))?.host ?? "";
+    this.#urls.configure(urls, shuffle);
   }
 
-  /**
-   * Sets the `host:port` addresses of the peer's cluster. They are dialled before configured URLs.
-   */
   discovered(addresses: readonly string[]): void {
-    if (addresses.length === 0) return;
-    const known = new Set(this.#configured.map(addressOf));
-    const fresh: Url[] = [];
-    for (const text of addresses.slice(0, MAX_DISCOVERED)) {
-      const address = parseAddress(text);
-      if (address === null || known.has(addressOf(address))) continue;
-      known.add(addressOf(address));
-      fresh.push(this.#host.discovered(address, this.currentUrl));
-      if (this.#tlsName === "" && !isAddress(address.host)) this.#tlsName = address.host;
-    }
-    this.#urls = [...fresh, ...this.#configured];
+    this.#urls.discovered(addresses, this.currentUrl);
   }
 
-  /**
-   * Reports a certificate name mismatch, so that the next attempt drops the remembered host name.
-   */
   wrongName(): void {
-    if (isAddress(this.currentUrl.host)) this.#tlsName = "";
+    this.#urls.wrongName(this.currentUrl);
   }
 
   #note(now: Millis, error: string): void {
@@ -242,8 +203,7 @@ export class Dialler<Url extends DialUrl> {
       this.#enter("end", now);
       return;
     }
-    const doublings = Math.max(0, Math.min(this.attempts - FAILURES_BEFORE_BACKOFF, MAX_DOUBLINGS));
-    const jitter = Math.min(jitterMax, base * 2 ** doublings);
+    const jitter = jitterRange(base, this.attempts, jitterMax);
     this.#pause(now, delay + base + this.#host.random() * jitter);
   }
 
@@ -259,35 +219,12 @@ export class Dialler<Url extends DialUrl> {
   }
 }
 
-function isDialling(state: DialState): boolean {
+/** The most jitter after this many failures in a row. */
+export function jitterRange(base: Millis, failures: number, limit: Millis): Millis {
+  const doublings = Math.max(0, Math.min(failures - FAILURES_BEFORE_BACKOFF, MAX_DOUBLINGS));
+  return Math.min(limit, base * 2 ** doublings);
+}
+
+export function isDialling(state: DialState): boolean {
   return state === "waiting" || state === "connecting" || state === "handshake";
-}
-
-/** Whether a host is an IP address rather than a name. */
-export function isAddress(host: string): boolean {
-  return /^[\d.]+$/.test(host) || host.includes(":");
-}
-
-const addressOf = ({ host, port }: DialUrl): string => `${host} ${port}`;
-
-/**
- * Parses `host:port`; null if it is malformed. The check is strict because a peer supplies the
- * text, which ends up in DNS queries and HTTP requests.
- */
-function parseAddress(text: string): DialUrl | null {
-  const at = text.lastIndexOf(":");
-  const host = text.slice(0, at).replace(/^\[|\]$/g, "");
-  const port = /:\d+$/.test(text) ? Number(text.slice(at + 1)) : 0;
-  return !/^[\p{L}\p{N}_.:%-]{1,255}$/u.test(host) || port < 1 || port > 65535
-    ? null
-    : { host, port };
-}
-
-function shuffled<T>(list: readonly T[], random: () => number): T[] {
-  const out = [...list];
-  for (let i = out.length - 1; i > 0; i--) {
-    const j = Math.floor(random() * (i + 1));
-    [out[i], out[j]] = [out[j] as T, out[i] as T];
-  }
-  return out;
 }

@@ -175,6 +175,8 @@ function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
     credentials: remote.credentials,
     last_error: omit(remote.lastError),
     last_error_at: remote.lastErrorAt === null ? undefined : dated(state, remote.lastErrorAt),
+    last_cause: remote.lastFailure?.cause,
+    suspect_since: remote.suspectSince ? dated(state, remote.suspectSince) : undefined,
     attempts: remote.attempts,
     next_retry: remote.nextRetry === null ? undefined : dated(state, remote.nextRetry),
     next_retry_in:
@@ -188,6 +190,7 @@ function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
       bytes: link?.outBytes ?? null,
       refused: link?.leaf?.refusedOut ?? null,
       dropped: remote.dropped,
+      unconfirmed: remote.unconfirmed,
       ...(link && wireEntry(state.engine, link, "out")),
     },
     spool: spoolJson(state.spools.find((spool) => spool.remoteId === remote.id)),

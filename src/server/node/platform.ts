@@ -121,6 +121,8 @@ async function dial(
       targetHost: host,
       targetPort: port,
       timeoutMs: proxy.timeout > 0 ? proxy.timeout : timeoutMs,
+      isTimeoutFixed: proxy.timeout > 0,
+      lineTime: options.lineTime,
       tls: buildClientTls(proxy.tls, settings.limits()),
       tlsTimeoutMs: proxy.tls?.timeout,
       signal,

@@ -4,12 +4,13 @@
  */
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import {
+  causeOf,
   type ClosedState,
+  type DialCause,
   type LineEstimate,
   type Link,
   type LogLevel,
   messageOf,
-  type Millis,
 } from "../../core/index.ts";
 import type { TlsState } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
@@ -22,7 +23,7 @@ import type { Upgrade } from "../platform.ts";
 /** The upgrade times out this much before the wait for INFO, so that the log names the upgrade. */
 const UPGRADE_MARGIN = 20;
 /** Both directions of a handshake with a chain of certificates, and some repeated packets. */
-const TLS_BYTES = 12_000;
+export const TLS_BYTES = 12_000;
 
 const PROXY_TLS_MISMATCH =
   "TLS configuration mismatch: Hub requires TLS but leafnode remote is not configured for TLS. " +
@@ -44,49 +45,39 @@ export interface HandshakeHost {
   transportFailed(link: Link, reason: ClosedState): void;
 }
 
-/** The parts of a remote that its handshakes use. */
-interface HandshakeRemote {
+/** The parts of an attempt that its handshakes use. */
+interface HandshakeAttempt {
   readonly options: LeafRemoteOptions;
+  readonly url: ServerUrl;
   readonly line: LineEstimate;
-  readonly dialler: {
-    readonly currentUrl: ServerUrl;
-    readonly needsTls: boolean;
-    readonly serverName: string;
-    wrongName(): void;
-  };
+  /** Whether TLS is used even if the hub's INFO does not require it. */
+  readonly wantsTls: boolean;
+  /** The name that the hub's certificate must have. */
+  readonly serverName: string;
 }
 
 export function isWebSocketUrl(url: ServerUrl): boolean {
   return url.scheme.startsWith("ws");
 }
 
-/** Whether the remote uses TLS even if the hub's INFO does not require it. */
-export function wantsTls({ options, dialler }: HandshakeRemote): boolean {
-  const { scheme } = dialler.currentUrl;
-  return options.tls !== null || scheme === "tls" || scheme === "wss" || dialler.needsTls;
-}
-
-function tlsTimeoutOf({ options, line }: HandshakeRemote): Millis {
-  return options.tls?.timeout ?? line.stepTime(TLS_TIMEOUT, TLS_BYTES);
-}
-
 export class Handshake {
   /** Why the handshake failed; "" if it has not. */
   error = "";
+  cause: DialCause | null = null;
   readonly #host: HandshakeHost;
-  readonly #remote: HandshakeRemote;
+  readonly #attempt: HandshakeAttempt;
   readonly #connection: Connection;
   readonly #upgrade: Upgrade;
   #ownNotAfter: number | undefined;
 
   constructor(
     host: HandshakeHost,
-    remote: HandshakeRemote,
+    attempt: HandshakeAttempt,
     connection: Connection,
     upgrade: Upgrade,
   ) {
     this.#host = host;
-    this.#remote = remote;
+    this.#attempt = attempt;
     this.#connection = connection;
     this.#upgrade = upgrade;
   }
@@ -97,8 +88,8 @@ export class Handshake {
   async beforeInfo(): Promise<void> {
     const connection = this.#connection;
     const { link } = connection;
-    const { options, dialler } = this.#remote;
-    const isWebSocket = isWebSocketUrl(dialler.currentUrl);
+    const { options, url } = this.#attempt;
+    const isWebSocket = isWebSocketUrl(url);
     if (!isWebSocket && options.tls?.handshakeFirst.enabled !== true) {
       connection.wire.resume();
       return;
@@ -106,7 +97,7 @@ export class Handshake {
     if (link === null) return;
     // If the connection ends during a handshake, its promise reports that.
     connection.wire.handler = NO_HANDLER;
-    if (wantsTls(this.#remote)) {
+    if (this.#attempt.wantsTls) {
       this.#host.log("debug", link.label, "Starting TLS leafnode client handshake");
       try {
         await this.#startTls(link);
@@ -128,9 +119,9 @@ export class Handshake {
   async afterInfo(): Promise<void> {
     const { link, wire } = this.#connection;
     if (link === null) return;
-    const { options, dialler } = this.#remote;
-    if (options.proxy !== null && options.tls === null && dialler.currentUrl.scheme !== "tls") {
-      this.#fail(link, PROXY_TLS_MISMATCH, "TLS Handshake Failure");
+    const { options, url } = this.#attempt;
+    if (options.proxy !== null && options.tls === null && url.scheme !== "tls") {
+      this.#fail(link, PROXY_TLS_MISMATCH, "tls", "TLS Handshake Failure");
       return;
     }
     try {
@@ -142,34 +133,41 @@ export class Handshake {
   }
 
   /**
-   * Why the hub ended the connection before the link was up, or "". In TLS 1.3 a hub rejects a
+   * Why the hub ended the connection before the link was up, if known. In TLS 1.3 a hub rejects a
    * client certificate only after the client's handshake has ended, and not always with an alert.
    */
-  rejection(): string {
+  rejection(): { readonly error: string; readonly cause: DialCause } | null {
     const { loss } = this.#connection;
-    if (loss === null) return "";
+    if (loss === null) return null;
     const code = loss.error !== null && "code" in loss.error ? String(loss.error.code) : "";
     const alert = /^ERR_SSL_.*_ALERT_(\w+)$/.exec(code)?.[1];
-    if (alert !== undefined)
-      return `remote error: tls: ${ALERT_NAMES[alert] ?? alert.toLowerCase().replaceAll("_", " ")}`;
-    if (this.#ownNotAfter === undefined) return "";
-    return this.#ownNotAfter < date()
-      ? `${CLOSED_AFTER_TLS}: this server's certificate has expired`
-      : `${CLOSED_AFTER_TLS}: it may not accept this server's certificate`;
+    if (alert !== undefined) {
+      const name = ALERT_NAMES[alert] ?? alert.toLowerCase().replaceAll("_", " ");
+      const cause = /CERTIFICATE|UNKNOWN_CA/.test(alert) ? "authentication" : "tls";
+      return { error: `remote error: tls: ${name}`, cause };
+    }
+    if (this.#ownNotAfter === undefined) return null;
+    const hasExpired = this.#ownNotAfter < date();
+    const why = hasExpired
+      ? "this server's certificate has expired"
+      : "it may not accept this server's certificate";
+    return {
+      error: `${CLOSED_AFTER_TLS}: ${why}`,
+      cause: hasExpired ? "authentication" : "closed",
+    };
   }
 
   async #startTls(link: Link): Promise<void> {
-    const { dialler } = this.#remote;
-    const timeoutMs = tlsTimeoutOf(this.#remote);
-    const state = await this.#upgrade.tls({ serverName: dialler.serverName, timeoutMs });
+    const { options, line, serverName } = this.#attempt;
+    const timeoutMs = options.tls?.timeout ?? line.stepTime(TLS_TIMEOUT, TLS_BYTES);
+    const state = await this.#upgrade.tls({ serverName, timeoutMs });
     this.#ownNotAfter = state.ownNotAfter;
     this.#host.tlsEstablished(link, state);
   }
 
   /** Resolves with null if the upgrade failed. */
   async #startWebSocket(link: Link): Promise<Wire | null> {
-    const { options, dialler, line } = this.#remote;
-    const url = dialler.currentUrl;
+    const { options, url, line } = this.#attempt;
     const { firstInfoTimeout, hasInfoTimeout } = options;
     const timeout = hasInfoTimeout === true ? firstInfoTimeout : line.stepTime(firstInfoTimeout);
     try {
@@ -187,23 +185,24 @@ export class Handshake {
       return wire;
     } catch (error) {
       const text = `Error soliciting websocket connection: ${messageOf(error)}`;
-      if (this.#connection.link !== null) this.#fail(link, text, "Read Error");
+      if (this.#connection.link !== null)
+        this.#fail(link, text, causeOf(error) ?? "closed", "Read Error");
       return null;
     }
   }
 
   #tlsFailed(link: Link, error: unknown): void {
     this.error = messageOf(error);
-    // The certificate is for another name: the next attempt must not use the remembered one.
-    if (/x509: certificate is/.test(this.error)) this.#remote.dialler.wrongName();
+    this.cause = causeOf(error) ?? "closed";
     const { certificates = "" } = error as { certificates?: string };
     const line = `TLS leafnode handshake error: ${this.error}${certificates}`;
     this.#host.log("error", link.label, line);
     this.#host.transportFailed(link, "TLS Handshake Failure");
   }
 
-  #fail(link: Link, error: string, reason: ClosedState): void {
+  #fail(link: Link, error: string, cause: DialCause, reason: ClosedState): void {
     this.error = error;
+    this.cause = cause;
     this.#host.log("error", link.label, error);
     this.#host.transportFailed(link, reason);
   }

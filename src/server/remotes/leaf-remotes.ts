@@ -3,7 +3,8 @@ import { type LeafRemoteOptions, remoteIdentity, remoteName } from "../../config
 import type { Link } from "../../core/index.ts";
 import { StartError } from "../start-error.ts";
 import { credentialsFault, credentialsWarning } from "./credentials.ts";
-import { Remote, type RemoteHost } from "./remote.ts";
+import type { RemoteHost } from "./host.ts";
+import { Remote } from "./remote.ts";
 
 export class LeafRemotes {
   readonly all: Remote[] = [];

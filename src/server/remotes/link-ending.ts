@@ -1,42 +1,62 @@
-/** Tells why a remote's link or attempt ended, which decides when the next attempt follows. */
-import { formatDuration, type Link, type Millis } from "../../core/index.ts";
+/** Finds the cause with which a remote's link ended. Only the texts of `-ERR` lines are matched. */
+import { type DialCause, formatDuration, type Link, type Millis } from "../../core/index.ts";
+import type { Handshake } from "./handshake.ts";
 
 /** The shortest default timeout of a hub is 2 s. */
 const MIN_HUB_TIMEOUT: Millis = 1500;
 /** A hub may accept a link, and close it with an error as soon as it has read its interest. */
 const REFUSAL_TIME: Millis = 10_000;
-/** What a hub's timeout looks like here. Its `-ERR` is unreadable once TLS or S2 has started. */
-const CUT_OFF = /^(EOF|Client Closed|Read Error|Write Error|tls: first record does not look)/;
 /** The spool and the renewal of logins act on these themselves. */
 const HANDLED = /maximum payload|authentication expired/i;
 
+/** The first match applies. Any other `-ERR` is a protocol error. */
+const HUB_ERRORS: readonly (readonly [RegExp, DialCause])[] = [
+  [/authentication timeout|stale/i, "timeout"],
+  [/authorization|authentication|permissions violation/i, "authentication"],
+  [/maximum .* exceeded|throttling/i, "limit"],
+];
+
 export interface Ending {
-  /**
-   * `timeout`: this server gave up on the handshake. `unreachable`: the connection ended before any
-   * input, as at a load balancer whose hub is down. `loss`: a link that worked has ended.
-   */
-  readonly kind: "timeout" | "unreachable" | "refusal" | "loss";
+  readonly cause: DialCause;
   readonly error: string;
+  /** This server gave up on the handshake, so the next one gets more time. */
+  readonly hasTimedOut?: boolean;
 }
 
-interface Attempt {
-  readonly error: string;
-  /** When the link came up; null if it did not. */
-  readonly upSince: Millis | null;
-  readonly hasInput: boolean;
+const causeOfError = (text: string): DialCause =>
+  HUB_ERRORS.find(([pattern]) => pattern.test(text))?.[1] ?? "protocol";
+
+/** The ending of a link that had been up for `age`. */
+export function endingOfLink(link: Link, age: Millis): Ending {
+  const error = link.leaf?.lastError ?? "";
+  if (error === "") return { cause: "lost", error: link.shutdown.reason ?? "" };
+  const isEarly = age < REFUSAL_TIME + (link.paced?.line.answerTime ?? 0);
+  return { cause: isEarly && !HANDLED.test(error) ? causeOfError(error) : "lost", error };
 }
 
-export function endingOf(link: Link, { error, upSince, hasInput }: Attempt, now: Millis): Ending {
-  if (upSince !== null) {
-    const isEarly = now - upSince < REFUSAL_TIME + (link.paced?.line.answerTime ?? 0);
-    const isRefused = isEarly && Boolean(link.leaf?.lastError) && !HANDLED.test(error);
-    return { kind: isRefused ? "refusal" : "loss", error };
-  }
-  if (link.leaf?.hasTimedOut === true || /handshake timeout|i\/o timeout/.test(error))
-    return { kind: "timeout", error };
-  const kind = hasInput ? "refusal" : "unreachable";
+/** The ending of a link in its handshake. `rejection` is that of `handshake`. */
+export function endingOfHandshake(
+  link: Link,
+  handshake: Handshake | null,
+  rejection: Ending | null,
+  hasAnswered: boolean,
+  now: Millis,
+): Ending {
+  const { reason } = link.shutdown;
+  const said = link.leaf?.lastError ?? "";
+  const error = said || handshake?.error || rejection?.error || (reason ?? "");
+  if (link.leaf?.hasTimedOut === true || handshake?.cause === "timeout")
+    return { cause: "timeout", error, hasTimedOut: true };
+  // This server closes with that reason when it cannot read its credentials.
+  if (said !== "")
+    return { cause: reason === "Authentication Failure" ? "local" : causeOfError(said), error };
+  if (rejection !== null) return rejection;
+  const isUnreadable = reason === "Protocol Violation" || reason === "Parse Error";
+  const cause = handshake?.cause ?? (isUnreadable ? "protocol" : "closed");
   const age = now - link.opened;
-  if (age < MIN_HUB_TIMEOUT || !CUT_OFF.test(error)) return { kind, error };
+  const hasBegun = hasAnswered || Boolean(handshake?.error);
+  if (cause !== "closed" || age < MIN_HUB_TIMEOUT || !hasBegun) return { cause, error };
+  // The `-ERR` of a hub's timeout is unreadable once TLS or S2 has started.
   const time = formatDuration(100 * Math.round(age / 100));
-  return { kind, error: `${error}: the hub ended the handshake after ${time}` };
+  return { cause, error: `${error}: the hub ended the handshake after ${time}` };
 }

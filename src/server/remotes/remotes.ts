@@ -42,6 +42,10 @@ export interface RemoteSnapshot {
   /** Why the last attempt failed or the last link closed; "" if neither has happened. */
   readonly lastError: string;
   readonly lastErrorAt: Millis | null;
+  /** When the link became suspect: it is up, but the hub does not answer. Otherwise null. */
+  readonly suspectSince?: Millis | null;
+  /** The unspooled messages that were sent on links which ended before the hub confirmed them. */
+  readonly unconfirmed?: number;
   /** Failed attempts since the link was last up. */
   readonly attempts: number;
   readonly nextRetry: Millis | null;
@@ -187,6 +191,8 @@ function snapshot(remote: Remote): Omit<RemoteSnapshot, "spool"> {
     credentials: remote.credentials,
     lastError: remote.lastError,
     lastErrorAt: remote.lastErrorAt,
+    suspectSince: remote.suspectSince,
+    unconfirmed: remote.unconfirmed,
     attempts: remote.attempts,
     nextRetry: remote.nextRetry,
     flaps: remote.flaps,

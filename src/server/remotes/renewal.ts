@@ -25,7 +25,7 @@ interface RenewalOwner {
 }
 
 /** A new login, and the connection that is already open for it. */
-interface Renewed {
+export interface Renewed {
   readonly secrets: Secrets;
   readonly outgoing: Outgoing;
 }

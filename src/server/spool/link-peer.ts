@@ -80,6 +80,8 @@ export class LinkPeer implements Peer {
   get isReady(): boolean {
     // Without a shaper, the link has no urgent queue whose positions a PONG could confirm.
     if (this.#isUrgent && this.#output.shaper === null) return false;
+    // Interest that was copied from a replaced link may be out of date.
+    if (this.#leaf.inheritance !== null) return false;
     return this.link.state === "active" && !this.#engine.router.rewriter.isFull;
   }
 

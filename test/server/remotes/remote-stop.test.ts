@@ -6,7 +6,8 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type LeafRemoteOptions, optionsFromObject } from "../../../src/config/index.ts";
 import { nodePlatform } from "../../../src/server/node/platform.ts";
-import { Remote, type RemoteHost } from "../../../src/server/remotes/remote.ts";
+import type { RemoteHost } from "../../../src/server/remotes/host.ts";
+import { Remote } from "../../../src/server/remotes/remote.ts";
 
 /** A port that takes connections, and a remote's options for it. */
 async function listener(t: TestContext): Promise<LeafRemoteOptions> {

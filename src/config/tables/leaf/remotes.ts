@@ -409,7 +409,7 @@ export const REMOTE = defineSchema<
       kind: ownDuration("reconnect_max"),
       fallback: 30_000,
       reload: "hot",
-      doc: "The maximum delay between connection attempts. The delay doubles up to this value. If it is not set, attempts that the hub refuses are spaced further. Only Frond.",
+      doc: "The maximum delay between connection attempts. The delay doubles up to this value. If it is not set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login. Only Frond.",
     },
     ...shapingRows("the remote"),
     max_pending: {

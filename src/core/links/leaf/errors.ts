@@ -18,7 +18,8 @@ export function reactToError(engine: LinksHost, link: Link, text: string): void 
   } else if (!leaf.solicited) {
     return;
   } else if (leaf.lastError === WIRE_ERRORS.duplicateLeaf.text) {
-    reportReplaced(engine, link);
+    if (leaf.successor === null) reportReplaced(engine, link);
+    else engine.close(link, "Stale Connection", false);
   } else if (text.includes("remote leafnode has same cluster name")) {
     leaf.connectDelay = LONG_DELAY;
     engine.log(

@@ -12,7 +12,6 @@
  *     INFO #2 {connect_info, import …}   ->
  *     LS+ …                              <->   LS+ …
  */
-import { isLoopback } from "../../bytes/network.ts";
 import { buildResult, Match, partOf } from "../../model/account/match.ts";
 import {
   goQuote,
@@ -45,6 +44,7 @@ import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
 import type { LeafAcceptor } from "./acceptor.ts";
 import { levelForRtt, S2_MODES } from "./compression.ts";
 import { endHandshake } from "./handshake-common.ts";
+import { endInheritance, inherit } from "./inheritance.ts";
 import { LeafSolicitor } from "./solicitor.ts";
 import {
   awaitedBy,
@@ -87,14 +87,15 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     super(engine);
     this.#engine = engine;
     this.#acceptor = acceptor;
-    this.#solicitor = new LeafSolicitor(engine);
+    this.#solicitor = new LeafSolicitor(engine, (link) =>
+      inherit(engine, link, (names) => this.addPeerInterest(link, names, 1)),
+    );
   }
 
   opened(link: Link, place: LinkPlace, remote: RemoteSpec | null): void {
     link.leaf = new LeafState(remote !== null, remote, remote?.hub === false);
     const output = link.paced as PacedOutput;
     output.meter = this.#engine.outlet.meter?.(link.id) ?? null;
-    output.isPeerLocal = isLoopback(link.host);
     if (place.line !== undefined) output.window.line = place.line;
     if (remote === null) this.#acceptor?.opened(link);
     else this.#solicitor.dialled(link, remote);
@@ -298,6 +299,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (engine.options.trace) traceOperation(engine, link, "<<-", verb);
     if (verb === "PONG") {
       gotPong(engine, link);
+      if (link.leaf?.inheritance) endInheritance(engine, link, link.leaf);
       link.leaf?.relay?.wake?.();
       this.#adaptCompression(link);
     } else if (verb === "PING") {
@@ -458,6 +460,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       return;
     }
     this.addPeerInterest(link, { subject, queue, sid: key }, weight);
+    leaf.inheritance?.interest.delete(key);
     leaf.relay?.subscribed(subject, queue);
     engine.hooks.leafInterest?.(link, subject);
   }

@@ -44,8 +44,11 @@ const LONG_DELAY = 30_000;
 
 export class LeafSolicitor {
   readonly #engine: LinksHost;
+  readonly #inherit: (link: Link) => void;
 
-  constructor(engine: LinksHost) {
+  /** `inherit` is called for a link that has replaced another, once it is registered. */
+  constructor(engine: LinksHost, inherit: (link: Link) => void) {
+    this.#inherit = inherit;
     this.#engine = engine;
   }
 
@@ -109,6 +112,7 @@ export class LeafSolicitor {
     const leaf = link.leaf;
     const remote = leaf?.remote ?? null;
     if (leaf === null || remote === null) return;
+    if (remote.proceeds?.("answered") === false) return;
     if (leaf.agreedCompression !== null) endStep(engine, link);
     else if (link.tls === null && !remote.websocket) {
       // A proxy may send this INFO early, so the send window does not rely on its time.
@@ -187,6 +191,7 @@ export class LeafSolicitor {
     if (link.paced !== null)
       link.paced.window.trusted = remote.hub || !fields.string("go").startsWith("go");
     gossip(engine, link, fields);
+    if (remote.proceeds?.("login") === false) return;
     this.#spokePermissions(link, fields, remote);
     this.#sendConnect(link, remote);
     if (remote.permissionsRead !== undefined) return;
@@ -292,6 +297,8 @@ export class LeafSolicitor {
     this.#spokePermissions(link, fields, remote);
     gossip(engine, link, fields);
     const account = link.account;
+    for (const other of account.leaves)
+      if (other.leaf?.successor === link) engine.close(other, "Stale Connection", false);
     const leaves = account.leaves.size + account.elsewhere.leaves + 1;
     if (isBeyond(account.limits.maxLeafNodes, leaves)) {
       refuseHandshake(engine, link, "maxAccountConnections");
@@ -317,6 +324,7 @@ export class LeafSolicitor {
     }
     bind(engine, link, account);
     register(engine, link);
+    if (leaf.inheritance !== null && link.state === "active") this.#inherit(link);
   }
 
   /**

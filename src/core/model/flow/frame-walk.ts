@@ -63,6 +63,13 @@ export class FrameWalk implements Cuts {
   }
 }
 
+/** The number of messages in the pieces of an outbox. */
+export function messagesIn(pieces: readonly Uint8Array[]): number {
+  const walk = new FrameWalk();
+  for (const piece of pieces) walk.advance(piece, 0, piece.length, Infinity);
+  return walk.messages;
+}
+
 /** Parses the size at the end of a control line, whose LF is at `lf`. */
 function sizeBefore(bytes: Uint8Array, lf: number): number {
   let size = 0;

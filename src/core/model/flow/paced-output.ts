@@ -11,8 +11,11 @@ import type { Link } from "../link/link.ts";
 import { Outbox } from "./outbox.ts";
 import type { Shaper } from "./shaper.ts";
 
-/** A proxy accepts small writes even if its line is dead, so only more than this is progress. */
-const PROXY_STEP_BYTES = 2048;
+/**
+ * Messages get a PING once the peer has been silent for this long. It joins their write if it can,
+ * because a packet of its own costs more than a short message.
+ */
+export const PING_DELAY: Millis = 6000;
 
 export class PacedOutput {
   /** Bytes of control lines that were handed to the transport while it still held others. */
@@ -20,8 +23,16 @@ export class PacedOutput {
   readonly window = new SendWindow();
   /** The transport's byte counts. Null if it has none. */
   meter: WireMeter | null = null;
-  /** The socket leads to this machine, perhaps to a proxy that acknowledges on a dead line too. */
-  isPeerLocal = false;
+  /** When the link became suspect, or 0. Only a link that this server dialled can be suspect. */
+  suspectAt: Millis = 0;
+  /** When the link last delivered bytes in either direction, as far as its watch has seen. */
+  progressAt: Millis = 0;
+  /** The messages that were passed to the transport, including a relay's. */
+  sentMsgs = 0;
+  /** Where a relay's unconfirmed frames start in the ordinary and the urgent queue. */
+  relayed: readonly [number[], number[]] | null = null;
+  /** Set when the link closes: the sent messages that the peer has not confirmed, except a relay's. */
+  unconfirmedMsgs = 0;
   /** `wireBytesIn` at the last keepalive. */
   receivedAtPing = 0;
   /** When messages were last passed to the transport. */
@@ -70,7 +81,7 @@ export class PacedOutput {
   #controlBytes = 0;
   /** The transport's counters when they were last read. */
   #received = 0;
-  #acknowledged = 0;
+  #report: SendQueueReport | null = null;
 
   get line(): LineEstimate {
     return this.window.line;
@@ -97,14 +108,48 @@ export class PacedOutput {
     return this.#received !== before;
   }
 
-  /** Reads the state of the socket's send queue, and records its progress. */
+  /** Whether the link is suspect, and has had no input since its last check. */
+  isSuspect(link: Link): boolean {
+    return this.suspectAt > 0 && this.wireBytesIn(link) === this.#received;
+  }
+
+  /**
+   * Reads the state of the socket's send queue, and records its progress. A relay acknowledges
+   * small writes at once even if its line is dead, so only a backlog that moves is progress.
+   */
   observeSendQueue(now: Millis): SendQueueReport | null {
     const report = this.meter?.sendQueue?.() ?? null;
     if (report === null) return null;
-    const step = report.acknowledged - this.#acknowledged;
-    if (step > (this.isPeerLocal ? PROXY_STEP_BYTES : 0)) this.line.progressAt = now;
-    this.#acknowledged = report.acknowledged;
-    return report;
+    const before = this.#report;
+    const isBacklog = before?.isDelivered === false || !(report.isDelivered || report.isRetrying);
+    if (isBacklog && report.acknowledged > (before?.acknowledged ?? 0)) this.progressAt = now;
+    return (this.#report = report);
+  }
+
+  /** Whether the messages that are being written should take a PING along. See `PING_DELAY`. */
+  wantsAnswer(link: Link, now: Millis): boolean {
+    const { window } = this;
+    if (window.unanswered > 0 || this.sentMsgs === window.confirmedMsgs) return false;
+    // A relay asks for its own confirmations.
+    return (
+      link.leaf?.solicited === true && link.leaf.relay === null && now - link.lastByte > PING_DELAY
+    );
+  }
+
+  /** Records that a relay's frame is about to be added to a queue. */
+  relays(link: Link, isUrgent: boolean): void {
+    (this.relayed ??= [[], []])[isUrgent ? 1 : 0].push(this.position(link, isUrgent));
+  }
+
+  /** Records a PONG. Returns the round-trip time, or -1 if no PING was outstanding. */
+  ponged(now: Millis, link: Link): Millis {
+    const time = this.window.ponged(now, link.inBytes);
+    this.progressAt = now;
+    this.relayed?.forEach((starts, queue) => {
+      const first = starts.findIndex((start) => start >= this.confirmed(queue === 1));
+      starts.splice(0, first < 0 ? starts.length : first);
+    });
+    return time;
   }
 
   /** Call it after writing, and after recording the PING of that write. */
@@ -172,6 +217,13 @@ export class PacedOutput {
   /** Records a PING that follows all output so far. `size` is charged to the window. */
   pinged(now: Millis, link: Link, size: number): void {
     this.pingWanted = false;
-    this.window.pinged(now, link.inBytes, size, this.handedOver, this.urgentHandedOver);
+    this.window.pinged(
+      now,
+      link.inBytes,
+      size,
+      this.handedOver,
+      this.urgentHandedOver,
+      this.sentMsgs,
+    );
   }
 }

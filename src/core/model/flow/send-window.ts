@@ -86,6 +86,8 @@ interface Probe {
   /** The position in the link's outbox up to which output went before this PING. */
   readonly position: number;
   readonly urgentPosition: number;
+  /** The number of messages before this PING. */
+  readonly messages: number;
 }
 
 export class SendWindow {
@@ -102,6 +104,8 @@ export class SendWindow {
   confirmed = -1;
   /** The same for the urgent queue. */
   confirmedUrgent = -1;
+  /** The same as a number of messages, for both queues. */
+  confirmedMsgs = 0;
   /** The number of PINGs that the peer has answered. */
   answered = 0;
   /** The recent round-trip time without the time spent behind data. Infinity before any PONG. */
@@ -222,7 +226,14 @@ export class SendWindow {
   }
 
   /** Records that a PING of `size` bytes was sent. */
-  pinged(now: Millis, received: number, size: number, position = 0, urgentPosition = 0): void {
+  pinged(
+    now: Millis,
+    received: number,
+    size: number,
+    position = 0,
+    urgentPosition = 0,
+    messages = 0,
+  ): void {
     this.#sent += size;
     const part = this.#sent - this.#probed;
     this.#probed = this.#sent;
@@ -238,6 +249,7 @@ export class SendWindow {
       received,
       position,
       urgentPosition,
+      messages,
     });
   }
 
@@ -248,6 +260,7 @@ export class SendWindow {
     const time = Math.max(now - probe.at, MIN_TIME);
     this.confirmed = probe.position;
     this.confirmedUrgent = probe.urgentPosition;
+    this.confirmedMsgs = probe.messages;
     this.answered++;
     this.#acknowledged = Math.max(this.#acknowledged, probe.offset);
     const isIdle = probe.flight + received - probe.received < MIN_BYTES;

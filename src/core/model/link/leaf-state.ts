@@ -1,7 +1,7 @@
 /** The state of a leaf link: its role, what it knows of the peer, and its permissions. */
 import { detached, type Latin1 } from "../../bytes/ascii.ts";
 import type { InterestEntry } from "../interest/interest.ts";
-import type { Link } from "./link.ts";
+import type { Link, Subscription } from "./link.ts";
 import type { SubjectFilter } from "./permissions.ts";
 import { PeerState } from "./peer-state.ts";
 import type { Relay } from "./relay.ts";
@@ -11,6 +11,18 @@ import type { CrossingFilter, RemoteSpec } from "../../contract/remote-spec.ts";
 import { SubjectCosts } from "./subject-costs.ts";
 
 const MAX_ERROR = 1024;
+
+export interface Inheritance {
+  /** The unsent messages, until they have joined the link's queues. */
+  frames: UnsentFrame[];
+  /** The hub's interest by its key, less what the hub has announced again. */
+  readonly interest: Map<Latin1, Pick<Subscription, "subject" | "queue" | "sid">>;
+}
+
+export interface UnsentFrame {
+  readonly bytes: Uint8Array;
+  readonly payloadSize: number;
+}
 
 export class LeafState extends PeerState {
   /** The peer announces each service import reply subject singly, not as one wildcard. */
@@ -80,6 +92,12 @@ export class LeafState extends PeerState {
   connectDelay: Millis = 0;
   /** If this link was refused as a duplicate, the link to the same cluster that was kept. */
   duplicateOf: Link | null = null;
+  /** The connection was opened beside a suspect link. */
+  isSpare = false;
+  /** The link that has logged in to replace this suspect one. */
+  successor: Link | null = null;
+  /** What this link takes over from the one that it replaces. Null after its first PONG. */
+  inheritance: Inheritance | null = null;
   /** The IDs of the last servers whose links were replaced under this link's `server_name`. */
   replacedIds: readonly string[] = [];
   /** Another running server with this link's `server_name`, whose link this one replaced. */

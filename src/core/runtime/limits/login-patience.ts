@@ -9,23 +9,24 @@ import type { MoreTime } from "../../model/link/link-parts.ts";
 const MAX_LOGIN_TIME: Millis = 120_000;
 /** The time without input that a line of 2.4 kbit/s needs, or one with a 3 s round trip and loss. */
 const MAX_SILENCE: Millis = 30_000;
-/** A peer on this machine may be a proxy for a slow line. After a timeout, it counts as one this long. */
-const PROXY_MEMORY: Millis = 60_000;
 
 export class LoginPatience {
-  #localTimeoutAt: Millis = -Infinity;
+  /**
+   * A silent peer on this machine gets nats-server's short timeout. It may be a proxy for a slow
+   * line, though. After the first such timeout, local peers therefore count as slow for good.
+   */
+  #hasLocalProxy = false;
 
   /** `timeout` is the one for a fast line. It first expires at `opened + timeout`. */
   of(host: string, opened: Millis, timeout: Millis): MoreTime {
-    const isLocal = isLoopback(host);
-    const mayBeSlow = !isLocal || opened - this.#localTimeoutAt < PROXY_MEMORY;
+    const mayBeSlow = !isLoopback(host) || this.#hasLocalProxy;
     const silence = Math.max(timeout, mayBeSlow ? MAX_SILENCE : 0);
     let [progressAt, before] = [opened, 0];
     return (now, received) => {
       if (received !== before) [progressAt, before] = [now, received];
       const left = Math.min(progressAt + silence, opened + MAX_LOGIN_TIME) - now;
       if (left >= 1) return Math.min(left, timeout);
-      if (isLocal && !mayBeSlow) this.#localTimeoutAt = now;
+      if (!mayBeSlow) this.#hasLocalProxy = true;
       return 0;
     };
   }

@@ -19,7 +19,7 @@
 import { Slab } from "../../bytes/buffer-pool.ts";
 import type { Outlet } from "../../contract/contract.ts";
 import type { Task } from "../../contract/task.ts";
-import { ANYWHERE, FrameWalk } from "../../model/flow/frame-walk.ts";
+import { ANYWHERE, FrameWalk, messagesIn } from "../../model/flow/frame-walk.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import type { Batch } from "../../model/flow/outbox.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
@@ -140,8 +140,9 @@ export function flushControlLines(engine: OutputHost, link: Link): void {
   const control = paced.lastControl - paced.handedOver;
   if (link.queued > 0) paced.forcedControl += paced.waitingControl(link);
   if (paced.lane !== null && paced.lane.bytes > 0) link.queued = paced.lane.flush(outlet, link.id);
-  if (control > 0 && inOutbox > 0)
-    link.queued = out.flushSome(outlet, link.id, control, new FrameWalk());
+  const walk = new FrameWalk();
+  if (control > 0 && inOutbox > 0) link.queued = out.flushSome(outlet, link.id, control, walk);
+  paced.sentMsgs += walk.messages;
   paced.handedOver += inOutbox - out.bytes;
   paced.window.sent(waiting - paced.waiting(link));
   if (waiting > paced.waiting(link) && !link.dirty) engine.output.markDirty(link);
@@ -257,6 +258,9 @@ function handOverAll(engine: OutputHost, link: Link, output: PacedOutput, mayPin
   if (bytes === 0) return;
   window.sent(bytes);
   output.handedOver += bytes;
+  if (output.overflowBytes === 0) output.sentMsgs = link.outMsgs;
+  else output.sentMsgs += messagesIn(link.out.peek(bytes));
+  if (mayPing && output.wantsAnswer(link, engine.now)) output.pingWanted = true;
   if (mayPing && beginPing(engine, link, output, false))
     link.out.append(PING, 0, PING.bytes.length);
   link.queued = link.out.flush(engine.outlet, link.id);
@@ -285,11 +289,14 @@ function handOverSome(engine: OutputHost, link: Link, output: PacedOutput, room:
     left -= before - lane.bytes;
   }
   if (left <= 0 || link.queued > 0) return;
+  const walk = new FrameWalk();
+  const { sentMsgs } = output;
   // A PING in a write of its own would cost a packet.
   const writev: Outlet["writev"] = (id, frames) => {
     const bytes = frames.reduce((sum, { length }) => sum + length, 0);
     window.sent(bytes);
     output.handedOver += bytes;
+    output.sentMsgs = sentMsgs + walk.messages;
     const hasPing = beginPing(engine, link, output, false);
     return engine.outlet.writev(id, hasPing ? [...frames, PING.bytes] : frames);
   };
@@ -297,7 +304,7 @@ function handOverSome(engine: OutputHost, link: Link, output: PacedOutput, room:
     writev,
     write: (id, one) => writev(id, [one]),
   };
-  link.queued = link.out.flushSome(withPing, link.id, left, new FrameWalk());
+  link.queued = link.out.flushSome(withPing, link.id, left, walk);
 }
 
 /**

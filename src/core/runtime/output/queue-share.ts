@@ -28,6 +28,7 @@ export function sharedQueue(engine: OutputHost, link: Link, queue: Outbox, lengt
   const overflow = output.overflow(isUrgent);
   if (link.leaf?.relay?.isSending === true) {
     overflow?.relayed(length);
+    if (link.leaf.solicited) output.relays(link, isUrgent);
     return queue;
   }
   if (overflow !== null && overflow.frames.bytes > 0) return overflow.frames;

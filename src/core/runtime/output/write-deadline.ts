@@ -18,6 +18,11 @@ const SLOW_PEER_DEADLINES = 2;
  * receivers, but an untrusted peer must not block us forever.
  */
 const PAUSED_PEER_DEADLINES = 10;
+/**
+ * nats-server's deadline starts only when the socket's buffers are full. The send window keeps that
+ * much output here instead, which must not close the link to a peer that has paused.
+ */
+const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** Starts the deadline when the transport could not write everything. */
 export function writeBegan(engine: OutputHost, link: Link): void {
@@ -26,7 +31,7 @@ export function writeBegan(engine: OutputHost, link: Link): void {
   link.deadlines.writeStarted = engine.now;
   link.deadlines.write = engine.now + writeDeadline;
   link.deadlines.writeProgress = progressOf(engine, link);
-  if (link.paced !== null && link.deadlines.line === 0) link.paced.line.progressAt = engine.now;
+  if (link.paced !== null && link.deadlines.line === 0) link.paced.progressAt = engine.now;
   link.deadlines.schedule();
 }
 
@@ -83,7 +88,12 @@ export function checkWrite(engine: OutputHost, link: Link): boolean {
 function isExcused(engine: OutputHost, link: Link, since: Millis): boolean {
   const output = link.paced;
   if (output === null) return false;
-  if (engine.options.leaf.adaptsWriteDeadline === true && !isOutputStuck(engine, link)) return true;
+  if (engine.options.leaf.adaptsWriteDeadline === true) {
+    // A remote keeps its silent link until it has a better one.
+    if (link.leaf?.remote?.suspicionChanged !== undefined) return true;
+    if (link.queued === 0 && waitingFor(link) < SOCKET_BUFFER_BYTES) return true;
+    if (!isOutputStuck(engine, link)) return true;
+  }
   if (link.queued > 0) return false;
   const { writeDeadline } = link.kind.options(engine.options);
   return (

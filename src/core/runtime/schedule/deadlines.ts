@@ -7,7 +7,7 @@ import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { failed } from "../failure.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
-import { isLineDead } from "./line-watch.ts";
+import { checkLine } from "./line-watch.ts";
 import { checkWrite } from "../output/write-deadline.ts";
 import { send, fail, refuse } from "../output/send.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
@@ -78,7 +78,7 @@ function fire(engine: OutputHost, link: Link): void {
     fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
     return;
   }
-  if (link.deadlines.line > 0 && link.deadlines.line <= now && isLineDead(engine, link))
+  if (link.deadlines.line > 0 && link.deadlines.line <= now && checkLine(engine, link))
     staleLink(engine, link);
   else if (link.deadlines.ping > 0 && link.deadlines.ping <= now) pingTimer(engine, link);
 }
@@ -167,7 +167,7 @@ function isCarrying({ now }: OutputHost, link: Link): boolean {
   if (output.shaper?.isInFrame === true || received !== output.receivedAtPing) return true;
   if (output.window.wireBytesBeforePing <= PACKET_BYTES) return false;
   output.observeSendQueue(now);
-  return output.line.progressAt > link.pingSent;
+  return output.progressAt > link.pingSent;
 }
 
 function staleLink(engine: OutputHost, link: Link): void {
@@ -218,7 +218,7 @@ export function gotPong(engine: OutputHost, link: Link): void {
   link.pingsOut = 0;
   const output = link.paced;
   if (output !== null) {
-    const time = output.window.ponged(engine.now, link.inBytes);
+    const time = output.ponged(engine.now, link);
     engine.output.heldPongs.answered(link, engine.now - time);
     // A busy link sends many PINGs, so update the reported RTT at most once a second.
     if (time >= 0 && engine.now - link.rttAt >= RTT_TIME) measured(engine, link, time);

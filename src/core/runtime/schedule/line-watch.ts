@@ -1,21 +1,22 @@
 /**
- * Tells a dead line from a slow one. A leaf link whose output is unconfirmed must show progress:
- * input, or bytes that TCP reports as acknowledged. Otherwise it is closed, so that the remote dials
- * again. Keepalives do not start the watch, so an idle link sends and waits as configured.
+ * Tells a dead line from a slow one. Only input from the peer proves that a leaf link's output
+ * arrives. When an answer is overdue, bytes that TCP reports as moving extend the wait.
+ *
+ * A silent link that this server dialled becomes suspect and stays open, and its remote looks for a
+ * better one. Keepalives do not start the watch, so an idle link sends and waits as configured.
  */
-import type { Millis, SendQueueReport } from "../../contract/contract.ts";
-import type { PacedOutput } from "../../model/flow/paced-output.ts";
+import type { Millis } from "../../contract/contract.ts";
+import { type PacedOutput, PING_DELAY } from "../../model/flow/paced-output.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
 
 const CHECK_INTERVAL: Millis = 2000;
-/** Messages that nothing has confirmed get a PING after this, which leaves TCP time for a report. */
-const PING_DELAY: Millis = 3000;
 /** A link that was heard this recently needs no check. */
 const HEARD_TIME: Millis = 10_000;
 /** A lasting refusal of one device must not keep the others busy, so checks of a link are limited. */
 const TIME_PER_CHECK: Millis = 3_600_000;
 const SAVED_CHECKS = 4;
+const SUSPECT = "Leafnode link is suspect: the hub does not answer. Dialling a second connection";
 
 /**
  * HOT PATH. Messages were passed to the transport, or they wait for a PONG to open the window. Only
@@ -29,10 +30,8 @@ export function watchMessages(engine: OutputHost, link: Link, output: PacedOutpu
 /** Starts the deadline for the link's output so far. */
 function watchLine(engine: OutputHost, link: Link, output: PacedOutput): void {
   if (link.deadlines.line > 0 || !link.isRegistered) return;
-  output.line.progressAt = engine.now;
+  output.progressAt = engine.now;
   output.hasInput(link);
-  // This asks for a report, so that the first check has a recent one.
-  if (!output.isPeerLocal) output.observeSendQueue(engine.now);
   link.deadlines.line = engine.now + CHECK_INTERVAL;
   link.deadlines.schedule();
 }
@@ -48,36 +47,42 @@ export function checkAlive(engine: OutputHost, link: Link): void {
   ping(engine, link, output);
 }
 
-/** Handles the watch's timer. Returns true if the line is dead. */
-export function isLineDead(engine: OutputHost, link: Link): boolean {
-  const { now } = engine;
+/** Handles the watch's timer. Returns true if an accepted link is dead. */
+export function checkLine(engine: OutputHost, link: Link): boolean {
   const output = link.paced as PacedOutput;
-  const { line, window } = output;
-  link.deadlines.line = now + CHECK_INTERVAL;
-  // A paused link is not read.
-  const wasHeard = output.hasInput(link) || link.stalled;
-  if (wasHeard) line.progressAt = now;
-  if (window.unanswered > 0) {
-    if (wasHeard || !isOutputStuck(engine, link)) return false;
-    line.stuck(window.wireBytesBeforePing, now);
-    return true;
+  link.deadlines.line = engine.now + CHECK_INTERVAL;
+  // Only progress ends a suspicion. A second connection may change the estimate of the line.
+  const isSilent = hasFallenSilent(engine, link, output) || output.suspectAt > output.progressAt;
+  const remote = link.leaf?.remote ?? null;
+  if (remote?.suspicionChanged === undefined) return isSilent;
+  if (isSilent !== output.suspectAt > 0) {
+    output.suspectAt = isSilent ? engine.now : 0;
+    if (isSilent) engine.log("warn", link, SUSPECT);
+    else engine.log("notice", link, "Leafnode link is no longer suspect");
+    remote.suspicionChanged();
   }
-  const report = output.isPeerLocal ? null : output.observeSendQueue(now);
-  if (output.shaper?.isInFrame === true) {
-    // No PING fits into a message that is written in pieces, so only TCP can show a dead line.
-    if (report?.isRetrying !== true) line.progressAt = now;
-    return now - line.progressAt > line.patience;
-  }
-  if (window.inFlight === 0 || hasArrived(link, output, report)) link.deadlines.line = 0;
-  else if (now - line.progressAt > PING_DELAY + line.roundTrip) ping(engine, link, output);
   return false;
 }
 
-/** Whether the last messages have arrived: TCP says so, or input came late enough to answer them. */
-function hasArrived(link: Link, output: PacedOutput, report: SendQueueReport | null): boolean {
-  if (report !== null) return report.isDelivered;
-  const { roundTrip, variation } = output.line;
-  return link.lastByte >= output.sentAt + Math.max(0, roundTrip - variation);
+function hasFallenSilent(engine: OutputHost, link: Link, output: PacedOutput): boolean {
+  const { now } = engine;
+  const { line, window } = output;
+  // A paused link is not read.
+  if (output.hasInput(link) || link.stalled) output.progressAt = now;
+  if (window.unanswered > 0) {
+    const wait = Math.min(window.silence(now), now - link.lastByte);
+    return wait > line.answerTime + CHECK_INTERVAL && isOutputStuck(engine, link);
+  }
+  if (output.shaper?.isInFrame === true) {
+    // No PING fits into a message that is written in pieces, so only TCP can show a dead line.
+    if (output.observeSendQueue(now)?.isRetrying !== true) output.progressAt = now;
+    return now - output.progressAt > line.patience;
+  }
+  // Input that came late enough may be the answer to the last messages.
+  const isAnswered = link.lastByte >= output.sentAt + Math.max(0, line.roundTrip - line.variation);
+  if (window.inFlight === 0 || isAnswered) link.deadlines.line = 0;
+  else if (now - output.progressAt > PING_DELAY + line.roundTrip) ping(engine, link, output);
+  return false;
 }
 
 /** Whether the line has made no progress for longer than its estimate allows. */
@@ -87,7 +92,7 @@ export function isOutputStuck({ now }: OutputHost, link: Link): boolean {
   const report = output.observeSendQueue(now);
   const sizeTime =
     report?.isRetrying === true ? 0 : line.messageTime(output.window.wireBytesBeforePing);
-  return now - line.progressAt > line.patience + sizeTime;
+  return now - output.progressAt > line.patience + sizeTime;
 }
 
 function ping(engine: OutputHost, link: Link, output: PacedOutput): void {

@@ -11,6 +11,7 @@ import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
 import { errorOf } from "../../../core/bytes/error-text.ts";
+import { withCause } from "../../../core/contract/dial-cause.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
 import { poolThreads } from "../threads.ts";
 import {
@@ -187,5 +188,9 @@ function lookupError(host: string, thrown: unknown): Error {
   const cause: NodeJS.ErrnoException = errorOf(thrown);
   const { code = "" } = cause;
   const error = new Error(`lookup ${host}: ${LOOKUP_TEXTS[code] ?? cause.message}`, { cause });
-  return Object.assign(error, { code, syscall: "getaddrinfo", hostname: host });
+  return Object.assign(withCause(error, "lookup"), {
+    code,
+    syscall: "getaddrinfo",
+    hostname: host,
+  });
 }

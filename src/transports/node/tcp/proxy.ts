@@ -3,6 +3,7 @@
  * resulting wire behaves like a direct connection to the target.
  */
 import { messageOf } from "../../../core/bytes/error-text.ts";
+import { withCause } from "../../../core/contract/dial-cause.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { joinHostPort } from "../../address-format.ts";
 import { dialTcp } from "./tcp.ts";
@@ -28,6 +29,10 @@ export interface ProxyDialOptions {
   readonly tls: ClientTls | null;
   /** `tls.timeout` of the proxy block; absent, null or 0 for the default. */
   readonly tlsTimeoutMs?: number | null | undefined;
+  /** Called once the proxy is reached. Returns the time that the line adds to each default timeout. */
+  readonly lineTime?: (() => number) | undefined;
+  /** `timeoutMs` is the user's, and also applies to the proxy's answer. */
+  readonly isTimeoutFixed?: boolean;
   readonly localAddress?: string;
   readonly signal?: AbortSignal;
 }
@@ -61,8 +66,9 @@ export async function dialThroughProxy(
   const abort = (): void => wire.destroy();
   signal?.addEventListener("abort", abort);
   try {
-    if (secure) await secureProxy(wire, options, host);
-    await openTunnel(wire, options);
+    const lineTime = options.lineTime?.() ?? 0;
+    if (secure) await secureProxy(wire, options, host, lineTime);
+    await openTunnel(wire, options, options.isTimeoutFixed === true ? 0 : lineTime);
   } catch (error) {
     wire.destroy();
     throw error;
@@ -78,10 +84,11 @@ async function secureProxy(
   wire: SocketWire,
   options: ProxyDialOptions,
   serverName: string,
+  lineTime: number,
 ): Promise<void> {
   if (options.tls === null) throw new Error("proxy TLS handshake failed: no TLS settings");
   try {
-    const timeoutMs = options.tlsTimeoutMs || PROXY_TLS_TIMEOUT_MS;
+    const timeoutMs = options.tlsTimeoutMs || PROXY_TLS_TIMEOUT_MS + lineTime;
     await upgradeClientTls(wire, options.tls, { serverName, timeoutMs });
     // The wire's `tls` must describe the connection to the target, not the one to the proxy.
     wire.tunnelled();
@@ -90,7 +97,11 @@ async function secureProxy(
   }
 }
 
-async function openTunnel(wire: SocketWire, options: ProxyDialOptions): Promise<void> {
+async function openTunnel(
+  wire: SocketWire,
+  options: ProxyDialOptions,
+  lineTime: number,
+): Promise<void> {
   const target = joinHostPort(options.targetHost, options.targetPort);
   const lines = [`CONNECT ${target} HTTP/1.1`, `Host: ${target}`, "User-Agent: Go-http-client/1.1"];
   if (options.username !== "") {
@@ -98,15 +109,17 @@ async function openTunnel(wire: SocketWire, options: ProxyDialOptions): Promise<
     lines.push(`Proxy-Authorization: Basic ${credentials}`);
   }
   wire.write(Buffer.from(`${lines.join("\r\n")}\r\n\r\n`));
-  const answer = await readResponse(wire, options.timeoutMs);
-  if (answer === "timeout") throw new Error("failed to read proxy response: i/o timeout");
+  const answer = await readResponse(wire, options.timeoutMs + lineTime);
+  if (answer === "timeout")
+    throw withCause(new Error("failed to read proxy response: i/o timeout"), "timeout");
   if (answer === "closed") throw new Error("failed to read proxy response: unexpected EOF");
   if (answer.status === 0) {
     throw new Error(
       `failed to read proxy response: malformed HTTP response ${JSON.stringify(answer.statusLine)}`,
     );
   }
-  if (answer.status !== 200) throw new Error(`proxy CONNECT failed: ${answer.statusLine}`);
+  if (answer.status !== 200)
+    throw withCause(new Error(`proxy CONNECT failed: ${answer.statusLine}`), "http");
 }
 
 function prefixed(prefix: string, error: unknown): Error {

@@ -5,7 +5,7 @@
  *
  * - The kernel accepts more output only when a third of its buffer is free, which can be over a
  *   megabyte. A peer that reads 50 KB/s would therefore look stalled, and hit `write_deadline`.
- * - A leaf link asks for reports to tell a dead line from a slow one.
+ * - A leaf link whose PONG is overdue asks for reports, to tell a dead line from a slow one.
  */
 import { createReadStream, readlinkSync } from "node:fs";
 import type { SendQueueReport } from "../../../core/index.ts";
@@ -40,7 +40,7 @@ const watched = new Map<SendQueue, Seen>();
 
 /** The sockets whose report is wanted, and the last report of each. */
 const asked = new Set<SendQueue>();
-const reports = new WeakMap<SendQueue, { acknowledged: number; isRetrying: boolean }>();
+const reports = new WeakMap<SendQueue, SendQueueReport>();
 let isChecking = false;
 
 /** Watches a socket's peer until the socket has no queued output. */
@@ -55,10 +55,7 @@ export function reportOn(queue: SendQueue): SendQueueReport | null {
   if (!hasLists) return null;
   asked.add(queue);
   checkSoon();
-  const report = reports.get(queue);
-  if (report === undefined) return null;
-  const isDelivered = queue.queued === 0 && report.acknowledged === queue.taken;
-  return { ...report, isDelivered };
+  return reports.get(queue) ?? null;
 }
 
 function checkSoon(): void {
@@ -105,7 +102,8 @@ async function read(list: string, wanted: Wanted): Promise<void> {
         if (found === undefined) continue;
         const left = Number.parseInt(hex, 16);
         const isRetrying = Number.parseInt(retries, 16) > 0;
-        reports.set(found.queue, { acknowledged: found.taken - left, isRetrying });
+        const isDelivered = left === 0 && found.queue.queued === 0;
+        reports.set(found.queue, { acknowledged: found.taken - left, isRetrying, isDelivered });
         compare(found.queue, left);
       }
     }

@@ -5,6 +5,7 @@
  */
 import { connect, createServer, isIP, type Server, type Socket } from "node:net";
 import { errorOf } from "../../../core/bytes/error-text.ts";
+import { type DialCause, withCause } from "../../../core/contract/dial-cause.ts";
 import { bind, type BindOptions } from "./listen.ts";
 import { acceptShared, SocketWire } from "./socket-wire.ts";
 import type { WireHandler } from "../../wire.ts";
@@ -95,7 +96,8 @@ export async function resolveHost(options: DialOptions): Promise<string> {
   );
   const from = allowed.length > 0 ? allowed : all;
   const picked = from[Math.floor((options.random ?? Math.random)() * from.length)];
-  if (picked === undefined) throw new Error(`lookup ${options.host}: no such host`);
+  if (picked === undefined)
+    throw withCause(new Error(`lookup ${options.host}: no such host`), "lookup");
   return picked.address;
 }
 
@@ -136,13 +138,12 @@ function connectSocket(options: DialOptions): Promise<Socket> {
       resolve(socket);
     });
   });
-  return withDeadline(connected, options, () => new Error(`dial tcp ${where}: i/o timeout`)).catch(
-    (error: unknown) => {
-      socket.on("error", ignore);
-      socket.destroy();
-      throw error;
-    },
-  );
+  const late = (): Error => withCause(new Error(`dial tcp ${where}: i/o timeout`), "timeout");
+  return withDeadline(connected, options, late).catch((error: unknown) => {
+    socket.on("error", ignore);
+    socket.destroy();
+    throw error;
+  });
 }
 
 function ignore(): void {}
@@ -157,11 +158,17 @@ const SYSTEM_TEXTS: Readonly<Record<string, string>> = {
   EINVAL: "connect: invalid argument",
 };
 
+const CAUSES: Readonly<Record<string, DialCause>> = {
+  ECONNREFUSED: "closed",
+  ECONNRESET: "closed",
+  ETIMEDOUT: "timeout",
+};
+
 function dialError(where: string, error: Error): Error {
   const code = errorCode(error);
   const known = SYSTEM_TEXTS[code];
   const out = new Error(`dial tcp ${where}: ${known ?? error.message}`, { cause: error });
-  return Object.assign(out, { code });
+  return Object.assign(withCause(out, CAUSES[code] ?? "unreachable"), { code });
 }
 
 function errorCode(error: unknown): string {

@@ -7,6 +7,7 @@ import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
 import { errorOf } from "../../../core/bytes/error-text.ts";
+import type { DialCause } from "../../../core/contract/dial-cause.ts";
 import type { PeerCertificate, TlsState } from "../../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
 import { KEY_USAGE_ADVICE } from "./key-usage.ts";
@@ -31,13 +32,18 @@ export class TlsHandshakeError extends Error {
   readonly timedOut: boolean;
   /** The rejected certificates, formatted as ` (CN=x SHA-256: ..; ..)`, or "". */
   readonly certificates: string;
+  readonly dialCause: DialCause;
 
-  constructor(text: string, more: { probe?: boolean; timedOut?: boolean; certificates?: string }) {
+  constructor(
+    text: string,
+    more: Partial<Pick<TlsHandshakeError, "probe" | "timedOut" | "certificates" | "dialCause">>,
+  ) {
     super(text);
     this.name = "TlsHandshakeError";
     this.probe = more.probe ?? false;
     this.timedOut = more.timedOut ?? false;
     this.certificates = more.certificates ?? "";
+    this.dialCause = more.dialCause ?? (this.timedOut ? "timeout" : this.probe ? "closed" : "tls");
   }
 }
 
@@ -337,10 +343,17 @@ function translate(error: Error, socket: TLSSocket): TlsHandshakeError {
   const { code, host, cert } = error as Error & NodeTlsError;
   const known = GO_TEXTS[code ?? ""];
   const wrongName = code === "ERR_TLS_CERT_ALTNAME_INVALID";
+  // Up to TLS 1.2, a peer rejects this side's certificate within the handshake.
+  const isRejected = /_ALERT_.*(CERTIFICATE|UNKNOWN_CA)/.test(code ?? "");
   const peer = peerOf(socket, cert?.raw);
   return new TlsHandshakeError(
     known?.text ?? (wrongName ? hostnameText(host ?? "", peer) : error.message),
-    { probe: known?.probe ?? false, certificates: certificateText(peer) },
+    {
+      probe: known?.probe ?? false,
+      certificates: certificateText(peer),
+      ...(wrongName && { dialCause: "certificate_name" }),
+      ...(isRejected && { dialCause: "authentication" }),
+    },
   );
 }
 

@@ -3,6 +3,7 @@
  * encrypted for `wss`. The request and the checks match nats-server's.
  */
 import { randomBytes } from "node:crypto";
+import { withCause } from "../../../core/contract/dial-cause.ts";
 import { peek } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import { acceptKey } from "./websocket-accept.ts";
@@ -31,7 +32,7 @@ export async function dialWebSocket(
     const key = randomBytes(16).toString("base64");
     wire.write(Buffer.from(requestText(options, key), "latin1"));
     const response = await readResponse(wire, options.timeoutMs);
-    if (response === "timeout") throw new Error("i/o timeout");
+    if (response === "timeout") throw withCause(new Error("i/o timeout"), "timeout");
     if (response === "closed") throw new Error("unexpected EOF");
     return agree(wire, options, key, response);
   } catch (error) {
@@ -123,7 +124,7 @@ function agree(
     header("upgrade").toLowerCase() === "websocket" &&
     header("connection").toLowerCase() === "upgrade" &&
     header("sec-websocket-accept") === acceptKey(key);
-  if (!valid) throw new Error("invalid websocket connection");
+  if (!valid) throw withCause(new Error("invalid websocket connection"), "http");
   const deflate = header("sec-websocket-extensions")
     .split(",")
     .map((extension) => extension.split(";").map((part) => part.trim().toLowerCase()))
@@ -132,7 +133,7 @@ function agree(
     const complete =
       deflate.includes("server_no_context_takeover") &&
       deflate.includes("client_no_context_takeover");
-    if (!complete) throw new Error("compression negotiation error");
+    if (!complete) throw withCause(new Error("compression negotiation error"), "protocol");
   }
   return new WebSocketWire(wire, {
     role: "client",

@@ -380,6 +380,7 @@ export class LinkShaper implements Shaper {
     // A PING of its own costs a packet, so the window gets one only when it is full.
     const mayProbe = bytes > 0 || this.#isWindowFull;
     if (mayProbe && window.wantsProbe(this.#engine.now, this.#isWindowFull, bytes)) return true;
+    if (bytes > 0 && this.#output.wantsAnswer(this.#link, this.#engine.now)) return true;
     const mayConfirm = window.unanswered === 0 || (this.linger > 0 && window.mayPing);
     return pingWanted || (this.#wantsConfirmation && this.#hasUnprobed && mayConfirm);
   }

@@ -140,7 +140,9 @@ export class Queues {
 
   /** Moves whole frames of at least `budget` bytes from a queue to `block`. */
   take(queue: Outbox, budget: number, block: Outbox): void {
-    const bytes = queue.moveTo(block, budget, new FrameWalk());
+    const walk = new FrameWalk();
+    const bytes = queue.moveTo(block, budget, walk);
+    this.#output.sentMsgs += walk.messages;
     if (queue === this.urgent) {
       this.#output.urgentHandedOver += bytes;
       if (this.due(this.#link.out) > 0) this.#earned += bytes * ORDINARY_SHARE;

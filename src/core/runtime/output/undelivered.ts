@@ -1,0 +1,82 @@
+/**
+ * Accounts for the output of a solicited leaf link that ends. Unsent messages pass to the link that
+ * replaces it, or count as dropped. Sent ones that no PONG has confirmed are counted and never sent
+ * again, because they may have arrived. A relay's messages are left out, as it still has them.
+ */
+import { FrameWalk } from "../../model/flow/frame-walk.ts";
+import type { Outbox } from "../../model/flow/outbox.ts";
+import type { PacedOutput } from "../../model/flow/paced-output.ts";
+import type { Inheritance, UnsentFrame } from "../../model/link/leaf-state.ts";
+import { isOpen, type Link } from "../../model/link/link.ts";
+import type { OutputHost } from "../host.ts";
+
+/** Passes the unsent messages and the hub's interest to the link's successor, if it has one. */
+export function bequeath(link: Link): void {
+  const successor = link.leaf?.successor;
+  if (!successor?.leaf || !isOpen(successor) || successor.leaf.inheritance !== null) return;
+  const interest: Inheritance["interest"] = new Map();
+  for (const { subject, queue, sid } of link.subs?.values() ?? [])
+    interest.set(sid, { subject, queue, sid });
+  successor.leaf.inheritance = { frames: takeUnsent(link), interest };
+}
+
+/** Counts the messages that the hub will not get, or may not have got. */
+export function countUndelivered(engine: OutputHost, link: Link): void {
+  const output = link.paced;
+  if (output === null || link.leaf?.solicited !== true) return;
+  const unsent = [...takeUnsent(link), ...(link.leaf.inheritance?.frames.splice(0) ?? [])];
+  for (const frame of unsent) dropFrame(engine, output, frame);
+  const isSent = (end: number) => (start: number) => start < end;
+  const relayed = [
+    ...(output.relayed?.[0].filter(isSent(output.handedOver)) ?? []),
+    ...(output.relayed?.[1].filter(isSent(output.urgentHandedOver)) ?? []),
+  ];
+  const unconfirmed = output.sentMsgs - output.window.confirmedMsgs - relayed.length;
+  output.unconfirmedMsgs = unconfirmed;
+  if (unsent.length === 0 && (unconfirmed === 0 || output.suspectAt === 0)) return;
+  const text = `${unconfirmed} messages that the hub has not confirmed, and ${unsent.length} unsent ones`;
+  engine.log("warn", link, `Leafnode link ends with ${text} that are dropped`);
+}
+
+export function dropFrame(engine: OutputHost, output: PacedOutput, frame: UnsentFrame): void {
+  output.droppedMsgs++;
+  output.droppedBytes += frame.payloadSize;
+  engine.output.counters.dropped.msgs++;
+  engine.output.counters.dropped.bytes += frame.payloadSize;
+}
+
+/** Empties the link's queues, and returns their live messages. Each subject keeps its order. */
+function takeUnsent(link: Link): UnsentFrame[] {
+  const output = link.paced as PacedOutput;
+  const frames = [
+    ...take(output.shaper?.urgentQueue, output.urgentHandedOver, output.relayed?.[1]),
+    ...take(output.overflow(true)?.frames),
+    ...take(link.out, output.handedOver, output.relayed?.[0]),
+    ...take(output.overflow(false)?.frames),
+  ];
+  link.outMsgs -= frames.length;
+  for (const { payloadSize } of frames) link.outBytes -= payloadSize;
+  return frames;
+}
+
+/** The queue starts at `position`. `relayed` has the positions of the frames to leave out. */
+function take(queue: Outbox | undefined, position = 0, relayed: number[] = []): UnsentFrame[] {
+  if (queue === undefined || queue.bytes === 0) return [];
+  const all = new Uint8Array(queue.bytes);
+  let length = 0;
+  for (const piece of queue.peek(all.length)) {
+    all.set(piece, length);
+    length += piece.length;
+  }
+  queue.clear();
+  const skipped = new Set(relayed);
+  const frames: UnsentFrame[] = [];
+  for (let at = 0; at < length;) {
+    const walk = new FrameWalk();
+    const end = walk.advance(all, at, length, 1);
+    if (walk.messages > 0 && !skipped.has(position + at))
+      frames.push({ bytes: all.subarray(at, end), payloadSize: walk.payloadBytes });
+    at = end;
+  }
+  return frames;
+}
