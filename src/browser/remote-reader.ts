@@ -74,6 +74,8 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
 
   remote(input: LeafRemoteInput, path = "remote"): LeafRemoteOptions {
     const fields: Fields = new Fields(input, path);
+    if (fields.get("fleet", either<boolean, object>(FLAG, OBJECT)))
+      fields.fail("fleet", "frond/browser does not support fleet; use a leaf node on Node.js");
     const urls = [fields.get("url", URLS) ?? [], fields.get("urls", URLS) ?? []].flat();
     const login = readLogin(fields);
     const spool = fields.get("spool", OBJECT);

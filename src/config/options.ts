@@ -18,6 +18,7 @@ import type { Limits } from "../core/contract/limits.ts";
 import type { AccountJetStreamOptions, JetStreamOptions } from "./jetstream-options.ts";
 import type { SecretFunctions } from "./secret-function.ts";
 import type { LinkFilter } from "./link-filter.ts";
+import type { FleetOptions } from "./tables/leaf/fleet.ts";
 import type { LeafSpoolOptions, SpoolOptions } from "./spool-options.ts";
 
 /** All options of a server, with defaults applied. */
@@ -336,6 +337,7 @@ export interface LeafRemoteOptions extends Shaping {
   readonly maxLag: Millis | null;
   readonly filter: LinkFilter | null;
   readonly spool: SpoolOptions | null;
+  readonly fleet?: FleetOptions | null;
 }
 
 export interface HttpProxyOptions {

@@ -84,6 +84,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   maxPacketSize = Infinity;
   /** Null until CONNACK has been sent. */
   session: Session | null = null;
+  onRead: ((isRead: boolean) => void) | null = null;
   readonly #host: ConnectionHost;
   /** The CONNECT, until it has been answered. */
   #connect: Connect | null = null;
@@ -131,7 +132,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   }
 
   deliver(source: Link | null, m: Message, sub: Subscription): number {
-    return this.session?.deliveries.live(source, m, sub) ?? 0;
+    return this.session?.deliveries.live(source, m, sub, this.onRead) ?? 0;
   }
 
   checkHeader(first: number, length: number): void {

@@ -34,7 +34,7 @@ import { System } from "./system/system.ts";
 import { date, now, watchClock } from "./clock.ts";
 import { Connection, ConnectionHub } from "./connection.ts";
 import { engineOptions } from "./engine-options.ts";
-import { type DefaultStore, JetStreamSlot } from "./jetstream/slot.ts";
+import { JetStreamSlot } from "./jetstream/slot.ts";
 import { LameDuck } from "./lame-duck.ts";
 import type { ListenersHost } from "./listen/listener-kinds.ts";
 import { Listeners } from "./listen/listeners.ts";
@@ -51,6 +51,8 @@ import type { StreamWatcher } from "../jetstream/index.ts";
 import { RosterSlot } from "./roster/slot.ts";
 import { MqttSlot } from "./mqtt/slot.ts";
 import { SpoolSlot } from "./spool/slot.ts";
+import { FleetSlot } from "./fleet/slot.ts";
+import type { ServerDeps } from "./server-deps.ts";
 import { StartError } from "./start-error.ts";
 import { publishTrace } from "./system/trace-events.ts";
 import { Unauthenticated, type UnauthenticatedHost } from "./listen/unauthenticated.ts";
@@ -66,26 +68,6 @@ import { Routes } from "./routes/routes.ts";
 import type { IncomingHttpHeaders } from "node:http";
 import { Gateways } from "./gateways/gateways.ts";
 import { shapeIncoming } from "./remotes/shaping.ts";
-
-export interface ServerDeps {
-  /** The Node platform by default. */
-  readonly platform?: ServerPlatform;
-  readonly logger: Logger;
-  readonly origin: OptionsOrigin | null;
-  /**
-   * The command line that monitoring shows. By default it omits the embedding program's arguments.
-   */
-  readonly commandLine?: readonly string[];
-  /** False opens no client port. Clients can still connect in-process or over WebSockets. */
-  readonly takesClients?: boolean;
-  /**
-   * A folder of account JWTs that other code in this process maintains. The resolver reads them
-   * from there and does not store copies.
-   */
-  readonly sharedTokens?: string;
-  /** Where file streams go without a `store_dir`; the temporary folder by default. */
-  readonly defaultStore?: DefaultStore;
-}
 
 export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly serverId: string;
@@ -123,6 +105,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   );
   readonly mqtt: MqttSlot = new MqttSlot(this);
   readonly roster: RosterSlot = new RosterSlot(this);
+  readonly fleet: FleetSlot = new FleetSlot(this);
   /** In the order in which they learn of links and reloads. */
   readonly features: readonly FeatureSlot[];
   /** The source of `server.events()`. */
@@ -146,7 +129,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.crypto = this.platform.crypto;
     this.routes = new Routes(this);
     this.jetstream = new JetStreamSlot(this, deps.defaultStore ?? "temporary folder");
-    this.features = [this.jetstream, this.spools, this.mqtt, this.roster];
+    this.features = [this.jetstream, this.spools, this.mqtt, this.roster, this.fleet];
     const operator = operatorSettings(options, this.crypto);
     this.options = withOperator(options, operator);
     this.logger = new PrintableLogger(deps.logger);
@@ -252,11 +235,12 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.spools.start();
       await this.roster.serveRequests();
       await this.jetstream.start();
+      await this.fleet.start();
       this.checkRunning();
       await this.listeners.open();
     } catch (error) {
       await this.jetstream.stop();
-      await Promise.all([this.spools.abandon(), this.roster.stop()]);
+      await Promise.all([this.spools.abandon(), this.roster.stop(), this.fleet.stop()]);
       await this.listeners.close();
       await this.#monitoring.close();
       throw error;
@@ -564,12 +548,16 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
         this.engine.refuse(link, "userExpired");
     this.authentication.operator?.clockSet();
     this.jetstream.service?.clockSet(slept);
+    this.fleet.devices?.clockSet(slept);
     this.#timer.update();
   }
 
   async #stop(): Promise<void> {
     this.#unwatchClock();
     this.log("notice", "", "Initiating Shutdown...");
+    // Subscribers confirm their last commands while their links still run.
+    const fleetStopped = this.fleet.stop();
+    if (this.fleet.devices !== null) await fleetStopped;
     // Wills and sessions are stored while JetStream and the links still run.
     if (this.mqtt.service !== null) await this.mqtt.stop();
     finishInput(this.engine, now);

@@ -87,6 +87,7 @@ function remoteLines(old: LeafRemoteOptions, next: LeafRemoteOptions, name: stri
     lines.push(`${prefix} Compression value is: ${showCompression(next.compression)}`);
   }
   if (!same(old.spool, next.spool)) lines.push(`${prefix} Spool`);
+  if (!same(old.fleet, next.fleet)) lines.push(`${prefix} Fleet`);
   if (old.disabled !== next.disabled) lines.push(`${prefix} Disabled value is: ${next.disabled}`);
   for (const one of diffBlock(REMOTE, old, next)) {
     if (!CUSTOM_LOGGED.has(one.member)) lines.push(`${prefix} ${one.field} value is: ${one.next}`);
@@ -101,6 +102,7 @@ const CUSTOM_LOGGED = new Set<keyof LeafRemoteOptions>([
   "disabled",
   "proxy",
   "spool",
+  "fleet",
 ]);
 
 /** The options that are fixed when a link is set up, so changing one needs a reconnect. */

@@ -70,6 +70,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   "public account nkey": text,
   "nkey seed": text,
   boolean,
+  "boolean or block": either(boolean, block),
   "boolean or `optional`": either(boolean, words("optional")),
   "`false` or empty": either({ is: "false" }, block),
   "boolean, `enabled`, `disabled` or block": either(boolean, words("enabled", "disabled"), block),

@@ -7,7 +7,8 @@ import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
 import type { Match, QueueGroup } from "../model/account/match.ts";
 import type { FeatureIdentity, Identity } from "../model/link/identity.ts";
-import { mayAnnounceTo } from "../model/link/leaf-state.ts";
+import { permitsInterest } from "../model/link/leaf-state.ts";
+import type { Intake } from "../model/link/relay.ts";
 import { Link, type Receiver, type Subscription } from "../model/link/link.ts";
 import { Message, subjectOf } from "../model/message.ts";
 import { FrameBuilder, type FrameParts } from "../protocol/frame-builder.ts";
@@ -19,6 +20,7 @@ import { mayAnswer } from "../routing/replies/reply-permissions.ts";
 import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { flushControlLines } from "../runtime/output/flush.ts";
 import { send } from "../runtime/output/send.ts";
+import { writePing } from "../runtime/schedule/deadlines.ts";
 import { FeatureRunner } from "./runner.ts";
 
 /**
@@ -131,6 +133,26 @@ export class FeaturePort extends FeatureRunner {
     this.requestFlush();
   }
 
+  /**
+   * Sends a PING to a link without a send window. `answered` runs while its PONG is parsed, so the
+   * peer has read all earlier output. It never runs if the link closes first.
+   */
+  ping(link: Link, answered: () => void): void {
+    const { deadlines } = link;
+    writePing(this.engine, link);
+    (deadlines.pongWaiters ??= []).push({ left: deadlines.unansweredPings, answered });
+    this.requestFlush();
+  }
+
+  /** Sets the intake of a leaf link, and announces or withdraws the interest that this changes. */
+  setIntake(link: Link, intake: Intake | null): void {
+    if (link.leaf === null || link.state !== "active") return;
+    link.leaf.intake = intake;
+    this.engine.output.announcer.reannounce(link);
+    this.engine.output.announcer.finish(link);
+    this.requestFlush();
+  }
+
   /** Makes sure that a PING follows a leaf link's messages. With `atOnce`, they stop lingering. */
   confirmMessages(link: Link, atOnce: boolean): void {
     if (atOnce) link.paced?.shaper?.release();
@@ -145,11 +167,8 @@ export class FeaturePort extends FeatureRunner {
    */
   askPeer(link: Link, subject: string, reply: string, body: string): void {
     const payload = utf8ToLatin1(body);
-    send(
-      this.engine,
-      link,
-      `LMSG ${utf8ToLatin1(subject)} ${reply} ${payload.length}\r\n${payload}\r\n`,
-    );
+    const names = utf8ToLatin1(reply === "" ? subject : `${subject} ${reply}`);
+    send(this.engine, link, `LMSG ${names} ${payload.length}\r\n${payload}\r\n`);
     this.requestFlush();
   }
 
@@ -165,7 +184,7 @@ export class FeaturePort extends FeatureRunner {
    */
   announceMarker(link: Link, subject: Latin1, isOn: boolean): boolean {
     if (link.leaf === null || link.state !== "active") return false;
-    if (isOn && !mayAnnounceTo(link.leaf, subject)) return false;
+    if (isOn && !permitsInterest(link.leaf, subject)) return false;
     this.#announceNow();
     send(this.engine, link, `${isOn ? "LS+" : "LS-"} ${subject}\r\n`);
     this.requestFlush();

@@ -99,8 +99,11 @@ export class Deliveries {
     this.#outgoing?.close();
   }
 
-  /** Returns 1 if the subscription took the message, else 0. */
-  live(source: Link | null, m: Message, sub: Subscription): number {
+  /**
+   * Returns 1 if the subscription took the message, else 0. With `onRead`, the sender keeps the
+   * message until the client has it, so it is sent at QoS 1 if the filter allows that.
+   */
+  live(source: Link | null, m: Message, sub: Subscription, onRead: OutgoingPublish["onRead"]): number {
     const filter = this.filters.get(sub);
     if (filter === undefined) return 0;
     const { encoder, frames, engine } = this.#context;
@@ -112,7 +115,7 @@ export class Deliveries {
     const { facts } = encoder;
     // The stored copy of a message stays in the account and on the subject where it was published.
     const isImported = m.imported !== IMPORTED_NOT;
-    if (facts.qos > 0 && filter.qos > 0 && !isImported && !facts.isRepublished) {
+    if (facts.qos > 0 && filter.qos > 0 && !isImported && !facts.isRepublished && onRead === null) {
       // In a shared subscription, another member may get the stored copy.
       if (filter.queue === "") this.outgoing.order.expect(encoder.topicHash);
       return 1;
@@ -121,13 +124,19 @@ export class Deliveries {
     const retain = isRetained || isCertificate(m.bytes, m.subjectStart, m.subjectEnd) ? RETAIN : 0;
     const isRequest = client.isV5 && m.replyEnd !== 0 && !facts.hasResponseTopic;
     const more = isRequest ? replyProperty(replyOf(m)) : "";
-    const qos = Math.min(filter.qos, facts.qos || facts.requestedQos);
+    const qos = Math.min(filter.qos, facts.qos || facts.requestedQos || Number(onRead !== null));
     sub.delivered++;
     if (facts.hasResponseTopic) this.#allowAnswer(m);
-    if (qos === 0) this.#sendInOrder(retain, filter.id, more);
-    else if (this.hasBacklog(Infinity))
+    if (qos === 0) {
+      this.#sendInOrder(retain, filter.id, more);
+      onRead?.(true);
+    } else if (this.hasBacklog(Infinity))
       this.#context.port.defer(() => engine.close(client.link, "Slow Consumer (Pending Bytes)"));
-    else this.outgoing.add(deliveryOf(encoder.keep(more), filter, qos, retain));
+    else {
+      const delivery = deliveryOf(encoder.keep(more), filter, qos, retain);
+      delivery.onRead = onRead;
+      this.outgoing.add(delivery);
+    }
     return 1;
   }
 

@@ -41,6 +41,8 @@ export class OutgoingPublish {
   retained: Latin1 = "";
   /** Its subscription. A delivery that has not been sent ends with it. */
   filter: { readonly isRemoved: boolean; readonly id: number } | null = null;
+  /** Set if the sender keeps the message until it learns that the client has it. */
+  onRead: ((isRead: boolean) => void) | null = null;
 
   constructor(message: KeptMessage | null, qos: number) {
     this.message = message;
@@ -116,6 +118,7 @@ export class Outgoing {
     if (delivery?.qos !== qos) return;
     this.#inFlight.delete(id);
     this.#inFlightBytes -= sizeOf(delivery);
+    delivery.onRead?.(true);
     this.#settle(delivery);
     this.#fill();
   }
@@ -132,6 +135,7 @@ export class Outgoing {
     if (delivery.sentAt === Infinity) return;
     this.#inFlightBytes -= sizeOf(delivery);
     this.#uncount(delivery);
+    delivery.onRead?.(true);
     delivery.message = null;
     delivery.sentAt = Infinity;
     this.#save(() => {
@@ -171,8 +175,8 @@ export class Outgoing {
   /** The unacknowledged messages that neither the stream nor the session record has. */
   unfinished(): LocalMessage[] {
     return [...this.#inFlight.values(), ...this.#waiting.values()].flatMap(
-      ({ message, receipt, retained, qos, id }) =>
-        message === null || receipt !== null || retained !== "" ? [] : { message, qos, id },
+      ({ message, receipt, retained, onRead, qos, id }) =>
+        message === null || receipt !== null || retained !== "" || onRead !== null ? [] : { message, qos, id },
     );
   }
 
@@ -206,9 +210,10 @@ export class Outgoing {
         (receipt === null ? this.#unstoredId() : usualId(receipt.seq, delivery.copy));
       while (this.#inFlight.has(id)) id = (id % MAX_PACKET_ID) + 1;
       delivery.id = id;
-      if (delivery.filter?.isRemoved === true || hasExpired || !this.#transmit(delivery))
+      if (delivery.filter?.isRemoved === true || hasExpired || !this.#transmit(delivery)) {
+        delivery.onRead?.(false);
         this.#settle(delivery);
-      else {
+      } else {
         this.#inFlightBytes += sizeOf(delivery);
         if (receipt !== null && delivery.copy >= 0) this.lastSent = receipt.seq;
       }

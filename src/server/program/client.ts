@@ -331,7 +331,9 @@ export class ProgramClient implements Wire {
     const sub = this.#subs.get(frame.sid);
     if (sub === undefined) return;
     const { bytes, subjectStart, subjectEnd, replyStart, replyEnd, start, dataStart, end } = frame;
-    const subject = sub.literal ?? latin1ToUtf8(latin1(bytes, subjectStart, subjectEnd));
+    // A consumer's delivery, which always has a reply subject, shows the subject that was stored.
+    const known = replyEnd === 0 ? sub.literal : null;
+    const subject = known ?? latin1ToUtf8(latin1(bytes, subjectStart, subjectEnd));
     const reply = replyEnd === 0 ? "" : latin1ToUtf8(latin1(bytes, replyStart, replyEnd));
     try {
       sub.handler(new Message(subject, reply, { bytes, start, dataStart, end }, this));

@@ -32,6 +32,7 @@ import { spool } from "../spool.ts";
 import { serverUrls } from "../url-list.ts";
 import { type ConfigNode, display, quote, typeName } from "../../language/value.ts";
 import { ownDuration, ownSize } from "../quantities.ts";
+import { fleet } from "./fleet.ts";
 import { shapingRows } from "./shaping.ts";
 
 const DEFAULT_LEAF_PORT = 7422;
@@ -439,6 +440,13 @@ export const REMOTE = defineSchema<
       fallback: null,
       reload: "hot",
       doc: "Stores messages on some subjects until the remote has them, also while the link is down. Only Frond.",
+    },
+    fleet: {
+      aliases: [],
+      kind: fleet,
+      fallback: null,
+      reload: "hot",
+      doc: "Makes this server a device of a fleet: it takes its commands from the hub's JetStream, and reports its status there. Only Frond.",
     },
     filter: {
       aliases: [],

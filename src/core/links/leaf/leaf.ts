@@ -221,6 +221,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (m.replyEnd !== 0) link.paced?.shaper?.requested(m);
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, m.headerEnd === 0 ? "LMSG" : "HMSG");
+    if (leaf.intake !== null && leaf.intake.takes(m)) return;
     if (leaf.relay !== null) {
       const rest = leaf.relay.incoming(m);
       if (rest === null) return;

@@ -4,7 +4,7 @@ import type { InterestEntry } from "../interest/interest.ts";
 import type { Link, Subscription } from "./link.ts";
 import type { SubjectFilter } from "./permissions.ts";
 import { PeerState } from "./peer-state.ts";
-import type { Relay } from "./relay.ts";
+import type { Intake, Relay } from "./relay.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { CrossingFilter, RemoteSpec } from "../../contract/remote-spec.ts";
@@ -38,6 +38,8 @@ export class LeafState extends PeerState {
   isolated = false;
   /** Sends some subjects over this link in place of routing. */
   relay: Relay | null = null;
+  /** Takes some subjects from this link in place of routing. */
+  intake: Intake | null = null;
   /** The `max_payload` that a hub announced, or 0. */
   peerMaxPayload = 0;
   remoteCluster = "";
@@ -123,6 +125,11 @@ export class LeafState extends PeerState {
 
 /** Whether interest in `subject` may be announced: the peer may send at least part of it. */
 export function mayAnnounceTo(leaf: LeafState, subject: Latin1): boolean {
+  return leaf.intake?.covers(subject) !== true && permitsInterest(leaf, subject);
+}
+
+/** The same by the link's permissions alone. */
+export function permitsInterest(leaf: LeafState, subject: Latin1): boolean {
   // All subjects confined to a JetStream domain start with "$".
   if (subject.startsWith("$") && leaf.quietReceive?.coversDenied(subject) === true) return false;
   return leaf.receiveFilter === null || leaf.receiveFilter.allowsAnnouncement(subject);

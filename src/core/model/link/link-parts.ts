@@ -75,6 +75,10 @@ export class Deadlines {
   /** When that write began, and the transport's progress at the last check. */
   writeStarted: Millis = 0;
   writeProgress = 0;
+  /** The PINGs that wait for their PONG, on a link without a send window. */
+  unansweredPings = 0;
+  /** For those of `FeaturePort.ping`: the PONGs that are still to come, and the call after the last. */
+  pongWaiters: { left: number; readonly answered: () => void }[] | null = null;
   /** Fires no later than the earliest deadline. Null for internal and closed links. */
   timer: Timer | null = null;
 

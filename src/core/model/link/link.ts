@@ -80,6 +80,8 @@ export interface LinkCodec {
   readonly id: string;
   /** The time that the client has to log in. */
   readonly connectTimeout: Millis;
+  /** While this is set, each delivery calls it when the client has the message, or will not get it. */
+  onRead?: ((isRead: boolean) => void) | null;
   /** Like `parseChunk`: returns the number of bytes consumed. */
   parse(chunk: Uint8Array): number;
   /** Returns 1 if the subscription took the message, else 0. */

@@ -1,4 +1,4 @@
-/** The hook by which a layer above the core sends some messages over a leaf link itself. */
+/** The hooks by which a layer above the core sends or receives some messages of a leaf link itself. */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Message } from "../message.ts";
@@ -22,4 +22,11 @@ export interface Relay {
   subscribed(subject: Latin1, queue: Latin1): void;
   /** A feature's rules for these subjects have changed, so their waiting messages are judged again. */
   reconsider?(pattern: Latin1): void;
+}
+
+export interface Intake {
+  /** HOT PATH. Sees each message from the peer. If this returns true, the message is not routed. */
+  takes(m: Message): boolean;
+  /** Whether it takes all messages of a subject, whose local interest the peer then does not learn. */
+  covers(subject: Latin1): boolean;
 }

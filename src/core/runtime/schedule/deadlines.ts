@@ -187,7 +187,12 @@ function sendPing(engine: OutputHost, link: Link): void {
     return;
   }
   // A half-closed peer cannot answer.
-  if (link.shutdown.transport === "flushing") return;
+  if (link.shutdown.transport !== "flushing") writePing(engine, link);
+}
+
+/** For a link without a send window. */
+export function writePing(engine: OutputHost, link: Link): void {
+  link.deadlines.unansweredPings++;
   send(engine, link, "PING\r\n");
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
 }
@@ -223,6 +228,17 @@ export function gotPong(engine: OutputHost, link: Link): void {
     // A busy link sends many PINGs, so update the reported RTT at most once a second.
     if (time >= 0 && engine.now - link.rttAt >= RTT_TIME) measured(engine, link, time);
     return;
+  }
+  const { deadlines } = link;
+  if (deadlines.unansweredPings > 0) deadlines.unansweredPings--;
+  const waiters = deadlines.pongWaiters;
+  if (waiters !== null) {
+    for (const waiter of waiters) waiter.left--;
+    if (waiters[0]?.left === 0) {
+      if (waiters.length === 1) deadlines.pongWaiters = null;
+      // This PING was no keepalive, so `pingSent` is not its time.
+      return waiters.shift()?.answered();
+    }
   }
   // At least a microsecond, because 0 means not measured.
   if (link.pingSent > 0) measured(engine, link, Math.max(engine.now - link.pingSent, 0.001));

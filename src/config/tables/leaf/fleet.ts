@@ -1,0 +1,82 @@
+/** The option table of a remote's `fleet`. */
+import { withName } from "../../../core/index.ts";
+import { asWritten, quote } from "../../language/value.ts";
+import { subjectList } from "../permissions.ts";
+import { ownSize } from "../quantities.ts";
+import { defaultsOf, defineSchema, type Kind, readBlock, type Row } from "../rows.ts";
+import { dataFolder, oneOf, text } from "../value-readers.ts";
+
+export interface FleetOptions {
+  /** Null: the name of the login. */
+  readonly name: string | null;
+  /** `{{name()}}` stands for the device's name. */
+  readonly subjects: readonly string[];
+  readonly store: "file" | "memory";
+  /** Null: `fleet` in `store_dir`, or in the working directory. */
+  readonly dir: string | null;
+  readonly maxBytes: number;
+}
+
+/** Why a name cannot be both a token of a subject and the name of a consumer, or null. */
+export function deviceNameFault(name: string): string | null {
+  if (withName("a.{{name()}}", name) !== null && !/[/\\]/.test(name)) return null;
+  return `${quote(name)} cannot name a device: use 1 to 255 characters, without spaces or any of . * > / \\`;
+}
+
+const row = <T>(kind: Kind<T>, fallback: T, doc: string): Row<T, FleetOptions> => ({
+  aliases: [],
+  kind,
+  fallback,
+  reload: "hot",
+  doc,
+});
+
+const FLEET = defineSchema<FleetOptions>({
+  name: "leafnodes.fleet",
+  computed: {},
+  rows: {
+    name: row<string | null>(
+      text,
+      null,
+      "The device's name. Defaults to the name in its JWT, its user name or its public nkey, or else to `server_name`.",
+    ),
+    subjects: row(
+      subjectList,
+      ["commands.{{name()}}.>"],
+      "The subjects of the device's commands. `{{name()}}` stands for its name.",
+    ),
+    store: row(
+      oneOf(["file", "memory"], "fleet store must be file or memory"),
+      "file",
+      "Where commands wait for their subscriber.",
+    ),
+    dir: row<string | null>(
+      dataFolder,
+      null,
+      "The directory, which several devices may share. Defaults to `fleet` in `store_dir`, or in the working directory.",
+    ),
+    max_bytes: row(
+      ownSize,
+      64 * 2 ** 20,
+      "While the waiting commands have this size, further ones stay at the hub. 0 means no limit.",
+    ),
+  },
+  finish({ name, subjects }, node, reading) {
+    const fault = name === null ? null : deviceNameFault(name);
+    if (fault !== null) reading.error(node, fault);
+    if (subjects.length === 0) reading.error(node, "fleet subjects must not be empty");
+    for (const subject of subjects.filter((one) => withName(one, "a")?.includes("{{")))
+      reading.error(node, `the only placeholder in fleet subjects is {{name()}}, got ${quote(subject)}`);
+  },
+});
+
+export const fleet: Kind<FleetOptions | null> = {
+  label: "boolean or block",
+  schema: FLEET,
+  read(node, reading) {
+    const { value } = node;
+    if (value.kind === "boolean") return value.value ? defaultsOf(FLEET) : null;
+    if (value.kind === "map") return readBlock(FLEET, node, reading);
+    return reading.error(node, `fleet must be true, false or a block, got ${asWritten(node)}`);
+  },
+};

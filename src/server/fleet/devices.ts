@@ -1,0 +1,154 @@
+/** Opens and closes the command queues of a server to match its remotes, and gives each its link. */
+import { deviceNameFault, type FleetOptions, remoteName } from "../../config/index.ts";
+import { type Link, messageOf, type Millis } from "../../core/index.ts";
+import type { JsonObject } from "../../monitoring/index.ts";
+import { folderName, MemoryDisk } from "../../storage/index.ts";
+import { openNodeDisk } from "../../storage/node/node-disk.ts";
+import { certificateExpiry, soleDeviceIn } from "../node/fleet-files.ts";
+import type { Remote } from "../remotes/remote.ts";
+import { StartError } from "../start-error.ts";
+import { FleetDevice } from "./device.ts";
+import { configuredLogin, type DeviceLogin, loginOf } from "./login.ts";
+import type { FleetServer } from "./slot.ts";
+
+interface Entry {
+  readonly device: FleetDevice;
+  /** "" for a queue in memory. */
+  readonly path: string;
+  unlock(): void;
+}
+
+export class FleetDevices {
+  readonly #server: FleetServer;
+  readonly #open = new Map<Remote, Entry>();
+  /** The login of each remote's last link. */
+  readonly #logins = new WeakMap<Remote, DeviceLogin & { readonly link: number }>();
+
+  constructor(server: FleetServer) {
+    this.#server = server;
+  }
+
+  /** Rejects with a `StartError` for the first remote that fails, after it has tried all. */
+  async update(): Promise<void> {
+    const remotes = this.#server.remotes.all.filter(({ options }) => options.fleet);
+    for (const remote of this.#open.keys()) if (!remotes.includes(remote)) await this.#close(remote);
+    const errors: unknown[] = [];
+    for (const remote of remotes) await this.#update(remote).catch((error: unknown) => errors.push(error));
+    if (errors.length > 0) throw errors[0];
+  }
+
+  /** Returns false if `update` must open a queue first. */
+  linkUp(remote: Remote, link: Link): boolean {
+    const device = this.#open.get(remote)?.device;
+    if (device === undefined || device.isClosing || device.name !== this.#nameOf(remote)) return false;
+    const cert = certificateExpiry(remote.options.tls);
+    device.connect(link, { jwt: this.#loginOf(remote)?.expires ?? 0, cert });
+    return true;
+  }
+
+  linkClosed(link: Link): void {
+    if (link.leaf?.solicited !== true) return;
+    for (const { device } of this.#open.values()) if (device.link === link) device.disconnect();
+  }
+
+  clockSet(slept: Millis): void {
+    for (const { device } of this.#open.values()) if (!device.isClosing) device.clockSet(slept);
+  }
+
+  view(remoteId: number): JsonObject | undefined {
+    return [...this.#open.values()].find(({ device }) => device.remote.id === remoteId)?.device.view();
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#open.keys()].map((remote) => this.#close(remote)));
+  }
+
+  async #update(remote: Remote): Promise<void> {
+    const options = remote.options.fleet;
+    const name = this.#nameOf(remote);
+    if (!options || name === null) return;
+    const fault = name === "" ? "its login has no name" : deviceNameFault(name);
+    if (fault !== null) {
+      const text = `The remote ${remoteName(remote.options)} cannot join the fleet: ${fault}`;
+      throw new StartError("BAD_OPTIONS", `${text}. Give it a name with fleet { name: … }`);
+    }
+    const path = options.store === "memory" ? "" : `${this.#directory(options)}/${folderName(name)}`;
+    const known = this.#open.get(remote);
+    if (known !== undefined && (known.device.name !== name || known.path !== path)) await this.#close(remote);
+    const { device } = this.#open.get(remote) ?? (await this.#openQueue(remote, name, options, path));
+    const hasChanged = String(device.options.subjects) !== String(options.subjects);
+    this.#server.drive(() => {
+      device.configure(options);
+      const link = upLinkOf(remote);
+      if (link !== null && (hasChanged || device.link !== link)) this.linkUp(remote, link);
+    });
+  }
+
+  async #openQueue(remote: Remote, name: string, options: FleetOptions, path: string): Promise<Entry> {
+    let unlock = (): void => {};
+    try {
+      const disk = path === "" ? null : await openNodeDisk(path);
+      unlock = () => disk?.close();
+      const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());
+      const entry = { device, path, unlock };
+      this.#open.set(remote, entry);
+      const content = `${device.waiting} waiting in ${disk?.describe("") ?? "memory"}`;
+      this.#server.log("notice", "", `Opened the commands of the device ${name}: ${content}`);
+      return entry;
+    } catch (error) {
+      unlock();
+      const text = `Can't open the commands of the device ${name} in ${path}: ${messageOf(error)}`;
+      throw new StartError("STORE_FAILED", text, error);
+    }
+  }
+
+  async #close(remote: Remote): Promise<void> {
+    const { device, path, unlock } = this.#open.get(remote) as Entry;
+    const server = this.#server;
+    const error = await device.close();
+    this.#open.delete(remote);
+    unlock();
+    const { link, name, waiting } = device;
+    // Without `fleet`, the link routes the subjects of commands as any others.
+    if (link !== null && !remote.options.fleet) server.drive(() => device.port.setIntake(link, null));
+    if (error !== null) server.log("error", "", `Cannot write ${path}: ${error.message}`);
+    if (waiting === 0) return;
+    const text = `Closed the commands of the device ${name}: ${waiting} waiting`;
+    server.log(path === "" ? "warn" : "notice", "", `${text} ${path === "" ? "are lost" : `stay in ${path}`}`);
+  }
+
+  #directory({ dir }: FleetOptions): string {
+    const { storeDir } = this.#server.options;
+    return dir ?? (storeDir === null ? "fleet" : `${storeDir}/fleet`);
+  }
+
+  /** Null while the name is not known yet. */
+  #nameOf(remote: Remote): string | null {
+    const { serverName, storeDir } = this.#server.options;
+    const options = remote.options.fleet as FleetOptions;
+    if (options.name !== null) return options.name;
+    const login = this.#loginOf(remote);
+    if (login !== null) return login.name || (serverName ?? "");
+    // The commands of the last run must not wait for the hub. The working directory may be shared.
+    const isOwn = options.store === "file" && (options.dir ?? storeDir) !== null;
+    return isOwn ? soleDeviceIn(this.#directory(options)) : null;
+  }
+
+  #loginOf(remote: Remote): DeviceLogin | null {
+    const link = upLinkOf(remote);
+    const known = this.#logins.get(remote);
+    if (link === null || known?.link === link.id)
+      return known ?? configuredLogin(remote.options, this.#server.platform);
+    try {
+      const login = { ...loginOf(link.leaf?.remote?.credentials("") ?? {}), link: link.id };
+      this.#logins.set(remote, login);
+      return login;
+    } catch {
+      // The credentials file has been removed since the link read it.
+      return known ?? null;
+    }
+  }
+}
+
+const upLinkOf = ({ link }: Remote): Link | null =>
+  link?.isRegistered === true && link.state === "active" ? link : null;

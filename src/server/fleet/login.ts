@@ -1,0 +1,42 @@
+/** What a remote's login says about its device: the name, and when the JWT expires. */
+import { decodeBase64Url, decoratedJwt, publicKeyOfSeed } from "../../auth/index.ts";
+import type { LeafRemoteOptions } from "../../config/index.ts";
+import { type Credentials, json } from "../../core/index.ts";
+import { textOf } from "../../storage/index.ts";
+import type { LeafPlatform } from "../platform.ts";
+import { credentialsInUrl } from "../remotes/credentials.ts";
+
+const CLAIMS = json.struct("claims", { name: json.string, sub: json.string, exp: json.int });
+
+export interface DeviceLogin {
+  /** "" if the login has no name. */
+  readonly name: string;
+  /** In seconds since 1970, or 0. */
+  readonly expires: number;
+}
+
+/** A user without a password is a token, and no name. */
+export function loginOf({ jwt = "", user = "", pass, nkey = "" }: Partial<Credentials>): DeviceLogin {
+  const read = json.readStruct(textOf(decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array()), CLAIMS);
+  const { name = "", sub = "", exp = 0 } = read.ok ? read.value : {};
+  return { name: name || (pass === undefined ? "" : user) || nkey || sub, expires: exp };
+}
+
+/** The login by the options alone. Null if only a connection attempt can tell it. */
+export function configuredLogin(
+  remote: LeafRemoteOptions,
+  { files, crypto }: Pick<LeafPlatform, "files" | "crypto">,
+): DeviceLogin | null {
+  const [url] = remote.urls;
+  if (url === undefined || remote.secrets?.credentials !== undefined) return null;
+  const given = { ...credentialsInUrl(remote, url) };
+  if (remote.nkey !== null) given.nkey = publicKeyOfSeed(crypto, remote.nkey) ?? "";
+  if (remote.credentials === null) return loginOf(given);
+  try {
+    const login = loginOf({ ...given, jwt: decoratedJwt(files.readCredentials(remote.credentials)) });
+    return login.name === "" ? null : login;
+  } catch {
+    // The remote logs this error, and reads the file again at each attempt.
+    return null;
+  }
+}

@@ -1,0 +1,90 @@
+/** Decides when a device publishes its status: at link-up, on an important change, and hourly. */
+import { type Millis, utf8Bytes } from "../../core/index.ts";
+import type { Status } from "./status.ts";
+
+const HOUR: Millis = 3_600_000;
+/** No 24 hours cost more than the sum of these two, which stays below 30 KB. */
+const BURST_BYTES = 7000;
+const BYTES_PER_DAY = 22_000;
+/** A flapping link leaves this much of the burst for a change. */
+const RESERVE_BYTES = 2500;
+/** The hub's receipt, the control lines, and the headers of TLS, TCP and IP. */
+const OVERHEAD_BYTES = 520;
+/** Each change and each retry doubles the pause before the next, until an hour passes without one. */
+const MIN_PAUSE: Millis = 1000;
+const RECEIPT_TIMEOUT: Millis = 30_000;
+/** Messages that are younger than this, in seconds, are on their way and are no backlog. */
+const BACKLOG_AGE = 10;
+
+export interface ReporterOwner {
+  readonly name: string;
+  status(): Status;
+  /** Returns whether a receipt is to be expected. `isRetry`: the last status got none. */
+  send(text: string, isRetry: boolean): boolean;
+}
+
+const refill = (time: Millis): number => (time * BYTES_PER_DAY) / (24 * HOUR);
+
+export class Reporter {
+  readonly #owner: ReporterOwner;
+  /** The used part of the budget at `#sentAt`. */
+  #debt: number;
+  #sentAt: Millis;
+  #sent: Status | null = null;
+  #isLinkNew = true;
+  #awaitsReceipt = false;
+  #pause = MIN_PAUSE;
+
+  /** The budget outlives a restart, or a device that keeps crashing would exceed it. */
+  constructor(owner: ReporterOwner, now: Millis, savedDebt: number, downtime: Millis) {
+    this.#owner = owner;
+    this.#sentAt = now;
+    this.#debt = Math.max(0, savedDebt - refill(downtime));
+  }
+
+  debt(now: Millis): number {
+    return Math.max(0, Math.ceil(this.#debt - refill(now - this.#sentAt)));
+  }
+
+  linkUp(): void {
+    this.#isLinkNew = true;
+  }
+
+  stored(): void {
+    this.#awaitsReceipt = false;
+  }
+
+  /** Call it every few seconds while the link is up. */
+  check(now: Millis): void {
+    const silence = now - this.#sentAt;
+    const mayRepeat = silence >= this.#pause;
+    if (!mayRepeat && !this.#isLinkNew) return;
+    const status = this.#owner.status();
+    const hasChanged = this.#sent === null ? hasNews(status) : differs(this.#sent, status);
+    const isLost = this.#awaitsReceipt && silence >= RECEIPT_TIMEOUT;
+    const isImportant = (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;
+    if (!isImportant && !isLost && !this.#isLinkNew) return;
+    const text = JSON.stringify(status);
+    const size = utf8Bytes(text + this.#owner.name.repeat(3)).length;
+    const debt = this.debt(now) + size + OVERHEAD_BYTES;
+    if (debt > BURST_BYTES - (isImportant ? 0 : RESERVE_BYTES)) return;
+    if (silence >= HOUR) this.#pause = MIN_PAUSE;
+    else if (!this.#isLinkNew) this.#pause = Math.min(HOUR, 2 * (isLost ? silence : this.#pause));
+    [this.#debt, this.#sentAt, this.#sent, this.#isLinkNew] = [debt, now, status, false];
+    this.#awaitsReceipt = this.#owner.send(text, this.#awaitsReceipt);
+  }
+}
+
+const hasNews = ({ discards = {}, problem }: Status): boolean =>
+  Object.keys(discards).length > 0 || problem !== undefined;
+
+function differs(sent: Status, status: Status): boolean {
+  const facts = ({ discards, problem, jwt_expires, cert_expires }: Status): string =>
+    JSON.stringify([discards, problem, jwt_expires, cert_expires]);
+  const hasMoved = (part: "backlog" | "commands"): boolean => {
+    const [had, { oldest_age: age = 0, msgs = 0 } = {}] = [sent[part]?.msgs ?? 0, status[part]];
+    const hadAge = sent[part]?.oldest_age ?? 0;
+    return age >= BACKLOG_AGE ? had === 0 : hadAge >= BACKLOG_AGE || (had > 0 && msgs === 0);
+  };
+  return facts(sent) !== facts(status) || hasMoved("backlog") || hasMoved("commands");
+}

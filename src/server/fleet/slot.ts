@@ -1,0 +1,61 @@
+/** Loads the device's side of a fleet when a remote first has `fleet`. */
+import type { Options } from "../../config/index.ts";
+import { type BaseEngine, type Link, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
+import { type FeatureService, FeatureSlot } from "../feature-slot.ts";
+import type { Platform } from "../platform.ts";
+import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
+import type { SpoolSlot } from "../spool/slot.ts";
+import type { FleetDevices } from "./devices.ts";
+
+export interface FleetServer {
+  readonly engine: BaseEngine;
+  readonly options: Pick<Options, "serverName" | "storeDir">;
+  readonly platform: Platform;
+  readonly remotes: LeafRemotes;
+  readonly spools: SpoolSlot;
+  readonly started: Millis;
+  log(level: LogLevel, label: string, text: string): void;
+  drive(work: () => void): void;
+}
+
+export class FleetSlot extends FeatureSlot {
+  /** Null until a remote has `fleet`. */
+  devices: FleetDevices | null = null;
+  readonly service: FeatureService;
+  readonly #server: FleetServer;
+
+  constructor(server: FleetServer) {
+    super();
+    this.#server = server;
+    this.service = {
+      linkUp: (link) => this.#linkUp(link),
+      linkClosed: (link) => this.devices?.linkClosed(link),
+      stop: async () => this.devices?.stop(),
+    };
+  }
+
+  start(): Promise<void> {
+    return this.inTurn(async () => {
+      if (this.isStopped) return;
+      if (this.#server.remotes.all.some(({ options }) => options.fleet))
+        await this.#load();
+      await this.devices?.update();
+    });
+  }
+
+  /** A queue that cannot be opened is logged, and tried again when the link next comes up. */
+  override reloaded(): Promise<void> {
+    return this.start().catch((error: unknown) => this.#server.log("error", "", messageOf(error)));
+  }
+
+  async #load(): Promise<void> {
+    const { FleetDevices } = await import("./devices.ts");
+    if (!this.isStopped) this.devices ??= new FleetDevices(this.#server);
+  }
+
+  #linkUp(link: Link): void {
+    const remote = this.#server.remotes.of(link);
+    if (!remote?.options.fleet || this.isStopped) return;
+    if (this.devices?.linkUp(remote, link) !== true) void this.reloaded();
+  }
+}

@@ -1,0 +1,25 @@
+/** What the code that creates a server gives it besides its options. */
+import type { OptionsOrigin } from "../config/index.ts";
+import type { DefaultStore } from "./jetstream/slot.ts";
+import type { Logger } from "./logger.ts";
+import type { ServerPlatform } from "./node/platform.ts";
+
+export interface ServerDeps {
+  /** The Node platform by default. */
+  readonly platform?: ServerPlatform;
+  readonly logger: Logger;
+  readonly origin: OptionsOrigin | null;
+  /**
+   * The command line that monitoring shows. By default it omits the embedding program's arguments.
+   */
+  readonly commandLine?: readonly string[];
+  /** False opens no client port. Clients can still connect in-process or over WebSockets. */
+  readonly takesClients?: boolean;
+  /**
+   * A folder of account JWTs that other code in this process maintains. The resolver reads them
+   * from there and does not store copies.
+   */
+  readonly sharedTokens?: string;
+  /** Where file streams go without a `store_dir`; the temporary folder by default. */
+  readonly defaultStore?: DefaultStore;
+}
