@@ -963,6 +963,11 @@ export interface RemoteOptionsInput {
    */
   readonly spool?: LeafnodesSpoolInput | null | undefined;
   /**
+   * Makes this server a device of a fleet: it takes its commands from the hub's JetStream, and
+   * reports its status there. Only Frond.
+   */
+  readonly fleet?: boolean | LeafnodesFleetInput | null | undefined;
+  /**
    * A function that keeps, drops or changes each message on the link. Not available in
    * configuration files.
    */
@@ -1196,6 +1201,28 @@ export interface LeafnodesSpoolInput {
   readonly confirm?: "auto" | "stream" | "hub" | undefined;
   /** Spooled subjects of which only the newest message waits. */
   readonly latest?: string | readonly string[] | undefined;
+}
+
+export interface LeafnodesFleetInput {
+  /**
+   * The device's name. Defaults to the name in its JWT, its user name or its public nkey, or else
+   * to `server_name`.
+   */
+  readonly name?: string | null | undefined;
+  /** The subjects of the device's commands. `{{name()}}` stands for its name. */
+  readonly subjects?: string | readonly string[] | undefined;
+  /** Where commands wait for their subscriber. Default: `file`. */
+  readonly store?: "file" | "memory" | undefined;
+  /**
+   * The directory, which several devices may share. Defaults to `fleet` in `store_dir`, or in the
+   * working directory.
+   */
+  readonly dir?: string | null | undefined;
+  /**
+   * While the waiting commands have this size, further ones stay at the hub. 0 means no limit.
+   * Default: `67108864`.
+   */
+  readonly maxBytes?: number | string | undefined;
 }
 
 export interface JetstreamLimitsBatchInput {

@@ -3,8 +3,12 @@ import { render } from "preact";
 import { closePage, refreshViews } from "./api.ts";
 import { App } from "./app.tsx";
 import { logOut } from "./messages/session.ts";
+import { FleetPage } from "./views/fleet.tsx";
 
 document.addEventListener("visibilitychange", refreshViews);
-addEventListener("pagehide", closePage);
-addEventListener("pagehide", logOut);
-render(<App />, document.body);
+if (document.body.hasAttribute("data-fleet")) render(<FleetPage />, document.body);
+else {
+  addEventListener("pagehide", closePage);
+  addEventListener("pagehide", logOut);
+  render(<App />, document.body);
+}

@@ -44,6 +44,8 @@ export interface MonitorState {
   /** Every configured remote, up or down, in the configuration's order. */
   readonly remotes: readonly RemoteView[];
   readonly spools: readonly SpoolView[];
+  /** The command queues of the remotes that have `fleet`. */
+  readonly fleet?: { view(remoteId: number): Json | undefined } | null;
   readonly roster: RosterView;
   readonly isOpeningSpools?: boolean;
   /** The outgoing routes that are still connecting. */

@@ -121,7 +121,7 @@ const ROWS: readonly Row[] = [
   {
     to: "jsApiPrefix",
     flag: "--js-api-prefix <prefix>",
-    doc: "JetStream API prefix (only saved in contexts, not used)",
+    doc: "JetStream API prefix, for frond fleet",
   },
   {
     to: "jsEventPrefix",
@@ -131,7 +131,7 @@ const ROWS: readonly Row[] = [
   {
     to: "jsDomain",
     flag: "--js-domain <domain>",
-    doc: "JetStream domain (only saved in contexts, not used)",
+    doc: "JetStream domain, for frond fleet",
   },
   { to: "inboxPrefix", flag: "--inbox-prefix <prefix>", doc: "Prefix for reply subjects" },
   {

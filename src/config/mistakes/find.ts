@@ -8,6 +8,7 @@ import { type ConfigNode, quote } from "../language/value.ts";
 import type { ConfigPlaces } from "../source-positions.ts";
 import { type AnySchema, snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
+import { fleetMistakes } from "./fleets.ts";
 import { type Advice, type Mistake, mistakeLines, type Setting } from "./mistake.ts";
 import { numberAdvice } from "./numbers.ts";
 import { repeatedKeys } from "./repeats.ts";
@@ -52,6 +53,7 @@ export function findMistakes(places: ConfigPlaces): Mistake[] {
     found.set(identityOf(mistake), mistake);
   };
   if (root !== null) visit(root, top, report);
+  for (const mistake of fleetMistakes(places)) report(mistake.place, mistake);
   return [...found.values()].sort(({ place: a }, { place: b }) =>
     a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1,
   );

@@ -11,6 +11,8 @@ import { cleaned, hasCurlyQuote, invisibleIn } from "./text.ts";
 const TEMPLATE = /\{\{[^{}]*\)\s*\}\}/g;
 /** Replaces a template during the checks. It is a private-use character, which no rule matches. */
 const MASK = "\ue000";
+/** Stands for `{{name()}}` in a repaired subject. */
+const NAME_MASK = "\ue001";
 /** Real subjects are far shorter, and some patterns below need quadratic time. */
 const MAX_LENGTH = 1024;
 
@@ -34,6 +36,15 @@ const ESCAPED_WILDCARDS: Rule = {
   repair(subject) {
     const plain = subject.replace(/&gt;|＞|\\>/g, ">").replace(/[＊∗]|\\\*/g, "*");
     return plain === subject ? null : [plain];
+  },
+};
+
+/** A wildcard in its place would give each login the subjects of all. */
+const NAME_WITHOUT_CALL: Rule = {
+  reason: "the name of a login is written {{name()}}",
+  repair(subject) {
+    const called = subject.replace(/\$?\{+ ?name ?\}+|<name>/gi, NAME_MASK);
+    return called === subject ? null : [called];
   },
 };
 
@@ -95,6 +106,7 @@ const PARTIAL_WILDCARDS: Rule = {
 const RULES = [
   QUOTES,
   ESCAPED_WILDCARDS,
+  NAME_WITHOUT_CALL,
   PLACEHOLDERS,
   ALTERNATIVES,
   LIST,
@@ -117,8 +129,9 @@ function wholeWildcard(token: string, isLast: boolean): string {
 /** A subscribe permission may name a queue group after its subject. */
 const WITH_QUEUE = /^(\S*[^\s,;|])[ \t]+[^\s,;|]+$/;
 
-export function subjectAdvice(written: string, { key, label }: Setting): Advice | null {
+export function subjectAdvice(written: string, { key, name, label }: Setting): Advice | null {
   const hasQueues = label.startsWith("permissions");
+  const expandsNames = hasQueues || ["subjects", "latest", "urgent"].includes(name);
   const text = (hasQueues ? WITH_QUEUE.exec(written)?.[1] : undefined) ?? written;
   if (text.length > MAX_LENGTH || /^[\w$-]+(?:\.(?:[\w$-]+|[*>]))*$/.test(text)) return null;
   const templates: readonly string[] = text.match(TEMPLATE) ?? [];
@@ -130,6 +143,7 @@ export function subjectAdvice(written: string, { key, label }: Setting): Advice 
   for (const rule of RULES) {
     // A mapping is the way to rename the subjects of a client that uses slashes.
     if (rule === MQTT_LEVELS && label === "mapping") continue;
+    if (rule === NAME_WITHOUT_CALL && !expandsNames) continue;
     subjects = subjects.flatMap((subject) => {
       const repaired = rule.repair(subject);
       if (repaired !== null) reason ??= rule.reason;
@@ -138,7 +152,9 @@ export function subjectAdvice(written: string, { key, label }: Setting): Advice 
   }
   if (reason === null) return null;
   const unmask = (subject: string): string =>
-    subject.replace(/\ue000(\d+)_/g, (_, at: string) => templates[Number(at)] ?? "");
+    subject
+      .replace(/\ue000(\d+)_/g, (_, at: string) => templates[Number(at)] ?? "")
+      .replaceAll(NAME_MASK, "{{name()}}");
   const meant = subjects.filter(isValidSubject).map((subject) => quote(unmask(subject)));
   const spelling = meant.length > 1 ? `[${meant.join(", ")}]` : meant[0];
   return {

@@ -28,7 +28,7 @@ import { shapingJson, wireEntry } from "../link-bytes.ts";
 
 const MINUTE: Millis = 60_000;
 
-type LinkState = Pick<MonitorState, "now" | "spools"> & { readonly engine: BaseEngine };
+type LinkState = Pick<MonitorState, "now" | "spools" | "fleet"> & { readonly engine: BaseEngine };
 
 export interface LinkzOptions {
   readonly account?: string;
@@ -194,6 +194,7 @@ function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
       ...(link && wireEntry(state.engine, link, "out")),
     },
     spool: spoolJson(state.spools.find((spool) => spool.remoteId === remote.id)),
+    fleet: state.fleet?.view(remote.id),
   };
 }
 

@@ -103,7 +103,12 @@ export class Deliveries {
    * Returns 1 if the subscription took the message, else 0. With `onRead`, the sender keeps the
    * message until the client has it, so it is sent at QoS 1 if the filter allows that.
    */
-  live(source: Link | null, m: Message, sub: Subscription, onRead: OutgoingPublish["onRead"]): number {
+  live(
+    source: Link | null,
+    m: Message,
+    sub: Subscription,
+    onRead: OutgoingPublish["onRead"],
+  ): number {
     const filter = this.filters.get(sub);
     if (filter === undefined) return 0;
     const { encoder, frames, engine } = this.#context;

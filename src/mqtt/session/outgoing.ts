@@ -176,7 +176,9 @@ export class Outgoing {
   unfinished(): LocalMessage[] {
     return [...this.#inFlight.values(), ...this.#waiting.values()].flatMap(
       ({ message, receipt, retained, onRead, qos, id }) =>
-        message === null || receipt !== null || retained !== "" || onRead !== null ? [] : { message, qos, id },
+        message === null || receipt !== null || retained !== "" || onRead !== null
+          ? []
+          : { message, qos, id },
     );
   }
 

@@ -46,7 +46,9 @@ export interface Received {
 
 export function isRepeat(had: Received, { stream, seq, time }: Delivery): boolean {
   if (stream !== had.stream || seq < had.first_seq || seq > had.last_seq) return false;
-  return seq === had.last_seq ? time === had.last_time : time >= had.min_time && time <= had.max_time;
+  return seq === had.last_seq
+    ? time === had.last_time
+    : time >= had.min_time && time <= had.max_time;
 }
 
 /** Adds a delivery that is no repeat. One that does not continue the range begins a new one. */

@@ -20,6 +20,7 @@ import type { Remote } from "../remotes/remote.ts";
 import type { Delivery } from "./delivery.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
+import { hasConsumer } from "./link-checks.ts";
 import { CommandQueue, type QueueHost } from "./queue.ts";
 import { Reporter } from "./reporter.ts";
 import type { FleetServer } from "./slot.ts";
@@ -28,6 +29,8 @@ import { commandLosses, deviceStatus, type Expiries } from "./summary.ts";
 const CHECK_INTERVAL: Millis = 2000;
 /** While the queue is full, the hub is asked to keep the next command back for this time. */
 const FULL_DELAY: Millis = 600_000;
+/** A consumer that the hub does not announce is missing after these times: on a new link, and later. */
+const [MISSING_AT_FIRST, MISSING_LATER]: readonly [Millis, Millis] = [5000, 30_000];
 const INFO_INTERVAL: Millis = 60_000;
 /** A stop waits this long for subscribers to confirm the commands that they have got. */
 const STOP_TIMEOUT: Millis = 1000;
@@ -53,12 +56,19 @@ export class FleetDevice implements HubLinkOwner {
   /** When the stream's `max_age` may be asked for again. Infinite until a command or link is new. */
   #infoDueAt: Millis = Infinity;
   #askedAt: Millis = -Infinity;
+  #consumerMissingAt: Millis = Infinity;
   #loggedProblem = "";
   #whenIdle: (() => void) | null = null;
   #isLogClosed = false;
 
   /** Throws if the queue cannot be opened. */
-  constructor(server: FleetServer, remote: Remote, name: string, options: FleetOptions, disk: Disk) {
+  constructor(
+    server: FleetServer,
+    remote: Remote,
+    name: string,
+    options: FleetOptions,
+    disk: Disk,
+  ) {
     const { engine } = server;
     const port = (this.port = new FeaturePort(engine, "the fleet's commands"));
     this.#server = server;
@@ -66,7 +76,11 @@ export class FleetDevice implements HubLinkOwner {
     this.name = name;
     this.options = options;
     this.#path = disk.isVolatile ? "" : disk.describe("");
-    const queue = (this.#queue = new CommandQueue(queueHost(server, port), disk, `the commands of ${name}`));
+    const queue = (this.#queue = new CommandQueue(
+      queueHost(server, port),
+      disk,
+      `the commands of ${name}`,
+    ));
     const account = (): Account | undefined => engine.accounts.get(remote.account);
     const mayDeliver = (subject: Latin1): boolean => this.#mayDeliver(subject);
     this.#dispatcher = new Dispatcher({ engine, port, account, mayDeliver }, queue);
@@ -101,7 +115,9 @@ export class FleetDevice implements HubLinkOwner {
   /** Call `connect` afterwards if the link is up. */
   configure(options: FleetOptions): void {
     this.options = options;
-    this.subjects = options.subjects.flatMap((one) => withName(one, this.name) ?? []).map(utf8ToLatin1);
+    this.subjects = options.subjects
+      .flatMap((one) => withName(one, this.name) ?? [])
+      .map(utf8ToLatin1);
     if (this.#timer.at === 0) this.#timer.set(this.now() + CHECK_INTERVAL);
     this.#dispatcher.retry();
     this.port.requestFlush();
@@ -111,6 +127,8 @@ export class FleetDevice implements HubLinkOwner {
     this.disconnect();
     const hub = (this.#hub = new HubLink(this, link, this.#server.platform.random()));
     this.#expiries = expiries;
+    this.#consumerMissingAt =
+      this.now() + MISSING_AT_FIRST + 4 * (link.paced?.line.answerTime ?? 0);
     hub.check();
     this.#reporter.linkUp();
     this.#reporter.check(this.now());
@@ -208,6 +226,8 @@ export class FleetDevice implements HubLinkOwner {
     this.#dispatcher.retry();
     this.#run();
     if (hub !== null || this.waiting > 0) this.#timer.set(now + CHECK_INTERVAL);
+    if (hub !== null && hasConsumer(hub.link, this.name, this.#queue.state.stream || undefined))
+      this.#consumerMissingAt = now + MISSING_LATER;
     this.#logProblem();
     if (hub === null) return;
     hub.check();
@@ -232,13 +252,20 @@ export class FleetDevice implements HubLinkOwner {
     return (
       this.subjects.some((pattern) => isSubset(subject, pattern)) &&
       !denyImports.some((rule) => isTextSubset(text, rule)) &&
-      allowImports?.some((rule) => isTextSubset(text, rule)) !== false);
+      allowImports?.some((rule) => isTextSubset(text, rule)) !== false
+    );
   }
 
   get #problem(): string {
     const queue = this.#queue;
     const missing = this.#hub?.missingPermissions ?? [];
     if (missing.length > 0) return `may not ${missing.join(", or ")}`;
+    if (this.#hub !== null && this.now() > this.#consumerMissingAt) {
+      const isolation = this.remote.options.requestIsolation
+        ? ", or request_isolation cuts it off from the hub"
+        : "";
+      return `finds no consumer at the hub: it needs "frond fleet add"${isolation}`;
+    }
     if (queue.error !== "") return `cannot store commands: ${queue.error}`;
     if (queue.isFull(this.options.maxBytes)) return "has a full command queue";
     const [refused] = this.#dispatcher.refused;

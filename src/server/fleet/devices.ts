@@ -31,16 +31,19 @@ export class FleetDevices {
   /** Rejects with a `StartError` for the first remote that fails, after it has tried all. */
   async update(): Promise<void> {
     const remotes = this.#server.remotes.all.filter(({ options }) => options.fleet);
-    for (const remote of this.#open.keys()) if (!remotes.includes(remote)) await this.#close(remote);
+    for (const remote of this.#open.keys())
+      if (!remotes.includes(remote)) await this.#close(remote);
     const errors: unknown[] = [];
-    for (const remote of remotes) await this.#update(remote).catch((error: unknown) => errors.push(error));
+    for (const remote of remotes)
+      await this.#update(remote).catch((error: unknown) => errors.push(error));
     if (errors.length > 0) throw errors[0];
   }
 
   /** Returns false if `update` must open a queue first. */
   linkUp(remote: Remote, link: Link): boolean {
     const device = this.#open.get(remote)?.device;
-    if (device === undefined || device.isClosing || device.name !== this.#nameOf(remote)) return false;
+    if (device === undefined || device.isClosing || device.name !== this.#nameOf(remote))
+      return false;
     const cert = certificateExpiry(remote.options.tls);
     device.connect(link, { jwt: this.#loginOf(remote)?.expires ?? 0, cert });
     return true;
@@ -56,7 +59,9 @@ export class FleetDevices {
   }
 
   view(remoteId: number): JsonObject | undefined {
-    return [...this.#open.values()].find(({ device }) => device.remote.id === remoteId)?.device.view();
+    return [...this.#open.values()]
+      .find(({ device }) => device.remote.id === remoteId)
+      ?.device.view();
   }
 
   async stop(): Promise<void> {
@@ -72,10 +77,13 @@ export class FleetDevices {
       const text = `The remote ${remoteName(remote.options)} cannot join the fleet: ${fault}`;
       throw new StartError("BAD_OPTIONS", `${text}. Give it a name with fleet { name: … }`);
     }
-    const path = options.store === "memory" ? "" : `${this.#directory(options)}/${folderName(name)}`;
+    const path =
+      options.store === "memory" ? "" : `${this.#directory(options)}/${folderName(name)}`;
     const known = this.#open.get(remote);
-    if (known !== undefined && (known.device.name !== name || known.path !== path)) await this.#close(remote);
-    const { device } = this.#open.get(remote) ?? (await this.#openQueue(remote, name, options, path));
+    if (known !== undefined && (known.device.name !== name || known.path !== path))
+      await this.#close(remote);
+    const { device } =
+      this.#open.get(remote) ?? (await this.#openQueue(remote, name, options, path));
     const hasChanged = String(device.options.subjects) !== String(options.subjects);
     this.#server.drive(() => {
       device.configure(options);
@@ -84,7 +92,12 @@ export class FleetDevices {
     });
   }
 
-  async #openQueue(remote: Remote, name: string, options: FleetOptions, path: string): Promise<Entry> {
+  async #openQueue(
+    remote: Remote,
+    name: string,
+    options: FleetOptions,
+    path: string,
+  ): Promise<Entry> {
     let unlock = (): void => {};
     try {
       const disk = path === "" ? null : await openNodeDisk(path);
@@ -110,11 +123,16 @@ export class FleetDevices {
     unlock();
     const { link, name, waiting } = device;
     // Without `fleet`, the link routes the subjects of commands as any others.
-    if (link !== null && !remote.options.fleet) server.drive(() => device.port.setIntake(link, null));
+    if (link !== null && !remote.options.fleet)
+      server.drive(() => device.port.setIntake(link, null));
     if (error !== null) server.log("error", "", `Cannot write ${path}: ${error.message}`);
     if (waiting === 0) return;
     const text = `Closed the commands of the device ${name}: ${waiting} waiting`;
-    server.log(path === "" ? "warn" : "notice", "", `${text} ${path === "" ? "are lost" : `stay in ${path}`}`);
+    server.log(
+      path === "" ? "warn" : "notice",
+      "",
+      `${text} ${path === "" ? "are lost" : `stay in ${path}`}`,
+    );
   }
 
   #directory({ dir }: FleetOptions): string {

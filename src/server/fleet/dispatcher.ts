@@ -2,7 +2,14 @@
  * Decides which waiting command is handed over next. Each subject has one command under way at most,
  * and so does each connection, so that a program which leaves after one command takes no second.
  */
-import type { Account, BaseEngine, FeaturePort, Latin1, Link, Subscription } from "../../core/index.ts";
+import type {
+  Account,
+  BaseEngine,
+  FeaturePort,
+  Latin1,
+  Link,
+  Subscription,
+} from "../../core/index.ts";
 import { Handover, readerOf, subscribersOf } from "./handover.ts";
 import type { Command, CommandQueue } from "./queue.ts";
 

@@ -40,7 +40,13 @@ export class Handover {
   readonly #copies: Copy[];
   readonly #port: FeaturePort;
 
-  constructor(port: FeaturePort, pool: BufferPool, account: Account, subs: readonly Subscription[], command: CommandRecord) {
+  constructor(
+    port: FeaturePort,
+    pool: BufferPool,
+    account: Account,
+    subs: readonly Subscription[],
+    command: CommandRecord,
+  ) {
     this.#port = port;
     const copies = new Map<Link, Copy>();
     const before = new Map<Subscription, number>();
@@ -53,7 +59,12 @@ export class Handover {
     }
     for (const copy of copies.values()) this.#before(copy);
     const { subject, header, payload } = command;
-    const m = port.frame({ subject, reply: "", header: header.length > 0 ? header : null, payload });
+    const m = port.frame({
+      subject,
+      reply: "",
+      header: header.length > 0 ? header : null,
+      payload,
+    });
     port.publishPermitted(port.own(account), m, buildResult([partOf(subs)], pool).shared);
     this.#copies = [...copies.values()].filter((copy) => {
       if (copy.link.codec !== null) copy.link.codec.onRead = null;
@@ -72,7 +83,8 @@ export class Handover {
     for (const copy of this.#copies) {
       const { link, position } = copy;
       if (copy.state !== "sent") continue;
-      if (position !== undefined && (link.paced?.confirmed(false) ?? 0) >= position) copy.state = "read";
+      if (position !== undefined && (link.paced?.confirmed(false) ?? 0) >= position)
+        copy.state = "read";
       else if (!isOpen(link)) copy.state = "missed";
       else if (position !== undefined && link.paced?.shaper === null) this.#port.requestPong(link);
     }

@@ -22,7 +22,8 @@ import {
 } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
-import { ACK_WAIT, ackPrefix, deliverSubject, inboxPrefix, statusSubject } from "./names.ts";
+import { missingPermissions } from "./link-checks.ts";
+import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "./names.ts";
 
 /** The rest of `ACK_WAIT` is for the first packet, and for the way back to the hub. */
 const MAX_BLIND_TIME: Millis = 0.4 * ACK_WAIT;
@@ -107,7 +108,11 @@ export class HubLink implements Intake {
     const { bytes, subjectStart, subjectEnd } = m;
     const patterns = this.#patterns;
     let at = 0;
-    while (at < patterns.length && !matchesBytes(patterns[at] as Uint8Array, bytes, subjectStart, subjectEnd)) at++;
+    while (
+      at < patterns.length &&
+      !matchesBytes(patterns[at] as Uint8Array, bytes, subjectStart, subjectEnd)
+    )
+      at++;
     if (at < 2 && !this.#isClosed) this.#take(m, at === 0);
     return at < patterns.length;
   }
@@ -163,14 +168,19 @@ export class HubLink implements Intake {
   /** Asks for a stream's `max_age`, if the login may. */
   askForInfo(stream: string, maxPayload: number): void {
     if (!this.#hasInbox || maxPayload < MIN_PAYLOAD_FOR_INFO) return;
-    this.#send(`$JS.API.STREAM.INFO.${stream}`, inboxPrefix(this.#owner.name) + this.#infoToken, "");
+    this.#send(
+      `$JS.API.STREAM.INFO.${stream}`,
+      inboxPrefix(this.#owner.name) + this.#infoToken,
+      "",
+    );
   }
 
   /** Stops asking for commands. Those that still arrive are left to the consumer. */
   close(): void {
     this.#isClosed = true;
     this.#listen(false);
-    if (this.#hasInbox) this.#owner.port.announceMarker(this.link, `${this.#inbox}*` as Latin1, false);
+    if (this.#hasInbox)
+      this.#owner.port.announceMarker(this.link, `${this.#inbox}*` as Latin1, false);
     this.#hasInbox = false;
   }
 
@@ -214,7 +224,9 @@ export class HubLink implements Intake {
     if (link.lastByte !== last.decodedAt || now - grewAt > ACK_WAIT) this.#blind = null;
     else if (grewAt === now) this.#blind ??= { since: last.checkedAt, wire: last.wire };
     const blind = this.#blind;
-    return blind !== null && now - blind.since >= MAX_BLIND_TIME && wire - blind.wire >= MIN_BLIND_BYTES;
+    return (
+      blind !== null && now - blind.since >= MAX_BLIND_TIME && wire - blind.wire >= MIN_BLIND_BYTES
+    );
   }
 
   /** The delivery of which the parser has the control line, but not the whole payload. */
@@ -223,11 +235,16 @@ export class HubLink implements Intake {
     if (carry === null || need === 0) return null;
     const [line = ""] = latin1(carry.bytes, 0, Math.min(length, MAX_CONTROL_LINE)).split("\r\n", 1);
     const [, subject, second = "", third = ""] = line.split(" ");
-    return subject === this.#deliverSubject ? readDelivery((second === "+" ? third : second) as Latin1) : null;
+    return subject === this.#deliverSubject
+      ? readDelivery((second === "+" ? third : second) as Latin1)
+      : null;
   }
 
   #listen(isOn: boolean): void {
-    if (isOn !== this.#isListening && this.#owner.port.announceMarker(this.link, this.#deliverSubject, isOn))
+    if (
+      isOn !== this.#isListening &&
+      this.#owner.port.announceMarker(this.link, this.#deliverSubject, isOn)
+    )
       this.#isListening = isOn;
   }
 
@@ -238,26 +255,12 @@ export class HubLink implements Intake {
 
   #send(subject: string, reply: string, body: string): boolean {
     const isAllowed = this.#leaf.sendFilter?.allows(utf8ToLatin1(subject)) !== false;
-    if (isAllowed && this.link.state === "active") this.#owner.port.askPeer(this.link, subject, reply, body);
+    if (isAllowed && this.link.state === "active")
+      this.#owner.port.askPeer(this.link, subject, reply, body);
     return isAllowed;
   }
 
   #mayReceive(subject: Latin1): boolean {
     return this.#leaf.receiveFilter?.allows(subject) !== false;
   }
-}
-
-/** What a device cannot do without, and what the permissions of this link deny. */
-export function missingPermissions(
-  { sendFilter, receiveFilter }: Pick<LeafState, "sendFilter" | "receiveFilter">,
-  name: string,
-): string[] {
-  const needs = [
-    ["subscribe to", receiveFilter, deliverSubject(name)],
-    ["publish to", sendFilter, `${ackPrefix(name)}>`],
-    ["publish to", sendFilter, statusSubject(name)],
-  ] as const;
-  return needs
-    .filter(([, filter, subject]) => filter?.allows(utf8ToLatin1(subject.replace(/>$/, "1.1.1.1.0"))) === false)
-    .map(([action, , subject]) => `${action} ${subject}`);
 }

@@ -16,8 +16,16 @@ export interface DeviceLogin {
 }
 
 /** A user without a password is a token, and no name. */
-export function loginOf({ jwt = "", user = "", pass, nkey = "" }: Partial<Credentials>): DeviceLogin {
-  const read = json.readStruct(textOf(decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array()), CLAIMS);
+export function loginOf({
+  jwt = "",
+  user = "",
+  pass,
+  nkey = "",
+}: Partial<Credentials>): DeviceLogin {
+  const read = json.readStruct(
+    textOf(decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array()),
+    CLAIMS,
+  );
   const { name = "", sub = "", exp = 0 } = read.ok ? read.value : {};
   return { name: name || (pass === undefined ? "" : user) || nkey || sub, expires: exp };
 }
@@ -33,7 +41,10 @@ export function configuredLogin(
   if (remote.nkey !== null) given.nkey = publicKeyOfSeed(crypto, remote.nkey) ?? "";
   if (remote.credentials === null) return loginOf(given);
   try {
-    const login = loginOf({ ...given, jwt: decoratedJwt(files.readCredentials(remote.credentials)) });
+    const login = loginOf({
+      ...given,
+      jwt: decoratedJwt(files.readCredentials(remote.credentials)),
+    });
     return login.name === "" ? null : login;
   } catch {
     // The remote logs this error, and reads the file again at each attempt.

@@ -5,7 +5,15 @@
  * the hub's timestamps, and its time here. Where the hub's time is uncertain, the age is too low.
  */
 import { getHeader, type Latin1, latin1, type Millis, parseDuration } from "../../core/index.ts";
-import { type Completion, DATES_NOTE, type Disk, Log, LogClock, RecordView, type StorageHost } from "../../storage/index.ts";
+import {
+  type Completion,
+  DATES_NOTE,
+  type Disk,
+  Log,
+  LogClock,
+  RecordView,
+  type StorageHost,
+} from "../../storage/index.ts";
 import { type Delivery, isRepeat, withDelivery } from "./delivery.ts";
 import { DEFAULT_MAX_AGE } from "./names.ts";
 import { type CommandRecord, decode, emptyState, encodeCommand, encodeState } from "./records.ts";
@@ -59,7 +67,14 @@ export class CommandQueue {
   constructor(host: QueueHost, disk: Disk, label: string) {
     this.#host = host;
     const settings = { syncInterval: SYNC_INTERVAL, segmentBytes: SEGMENT_BYTES, isQueue: true };
-    const log = new Log({ disk, host, folder: LOG_FOLDER, label, vitalNotes: [DATES_NOTE], ...settings });
+    const log = new Log({
+      disk,
+      host,
+      folder: LOG_FOLDER,
+      label,
+      vitalNotes: [DATES_NOTE],
+      ...settings,
+    });
     this.#log = log;
     let savedAt = 0;
     try {
@@ -112,7 +127,13 @@ export class CommandQueue {
       this.save();
       return null;
     }
-    const record = { date: Math.floor(this.#clock.date()), hubTime: time, subject, header, payload };
+    const record = {
+      date: Math.floor(this.#clock.date()),
+      hubTime: time,
+      subject,
+      header,
+      payload,
+    };
     let seq = 0;
     this.#log.atomically(() => {
       seq = this.#log.append(encodeCommand(record));

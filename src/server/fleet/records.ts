@@ -1,6 +1,12 @@
 /** The two kinds of record in a command queue. `docs/fleet-reference.md` describes the format. */
 import { json, type Latin1, latin1, utf8Bytes } from "../../core/index.ts";
-import { ByteReader, ByteWriter, MalformedError, StorageError, textOf } from "../../storage/index.ts";
+import {
+  ByteReader,
+  ByteWriter,
+  MalformedError,
+  StorageError,
+  textOf,
+} from "../../storage/index.ts";
 
 const FORMAT_VERSION = 1;
 const [COMMAND, STATE] = [1, 2];
@@ -44,15 +50,26 @@ interface StateRecord {
 }
 
 const begin = (kind: number, date: number): ByteWriter =>
-  new ByteWriter().byte(FORMAT_VERSION).byte(kind).varint(Math.max(0, Math.floor(date)));
+  new ByteWriter()
+    .byte(FORMAT_VERSION)
+    .byte(kind)
+    .varint(Math.max(0, Math.floor(date)));
 
-export function encodeCommand({ date, hubTime, subject, header, payload }: CommandRecord): Uint8Array {
+export function encodeCommand({
+  date,
+  hubTime,
+  subject,
+  header,
+  payload,
+}: CommandRecord): Uint8Array {
   const head = begin(COMMAND, date).varint(hubTime).varint(subject.length).varint(header.length);
   return head.text(subject).put(header).put(payload).written();
 }
 
 export function encodeState({ date, state }: StateRecord): Uint8Array {
-  return begin(STATE, date).put(utf8Bytes(JSON.stringify(state))).written();
+  return begin(STATE, date)
+    .put(utf8Bytes(JSON.stringify(state)))
+    .written();
 }
 
 /** Null for a malformed record. Throws a `StorageError` for a newer format. */
@@ -66,7 +83,11 @@ export function decode(bytes: Uint8Array): CommandRecord | StateRecord | null {
       const read = json.readStruct(textOf(reader.take(reader.remaining)), STATE_JSON);
       return read.ok ? { date, state: read.value } : null;
     }
-    const [hubTime, subjectLength, headerLength] = [reader.varint(), reader.varint(), reader.varint()];
+    const [hubTime, subjectLength, headerLength] = [
+      reader.varint(),
+      reader.varint(),
+      reader.varint(),
+    ];
     const subject = latin1(reader.take(subjectLength), 0, subjectLength);
     const header = reader.take(headerLength);
     return { date, hubTime, subject, header, payload: reader.take(reader.remaining) };

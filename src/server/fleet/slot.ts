@@ -1,6 +1,13 @@
 /** Loads the device's side of a fleet when a remote first has `fleet`. */
 import type { Options } from "../../config/index.ts";
-import { type BaseEngine, type Link, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
+import {
+  type Account,
+  type BaseEngine,
+  type Link,
+  type LogLevel,
+  messageOf,
+  type Millis,
+} from "../../core/index.ts";
 import { type FeatureService, FeatureSlot } from "../feature-slot.ts";
 import type { Platform } from "../platform.ts";
 import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
@@ -23,6 +30,7 @@ export class FleetSlot extends FeatureSlot {
   devices: FleetDevices | null = null;
   readonly service: FeatureService;
   readonly #server: FleetServer;
+  readonly #warned = new WeakSet<Account>();
 
   constructor(server: FleetServer) {
     super();
@@ -37,8 +45,7 @@ export class FleetSlot extends FeatureSlot {
   start(): Promise<void> {
     return this.inTurn(async () => {
       if (this.isStopped) return;
-      if (this.#server.remotes.all.some(({ options }) => options.fleet))
-        await this.#load();
+      if (this.#server.remotes.all.some(({ options }) => options.fleet)) await this.#load();
       await this.devices?.update();
     });
   }
@@ -55,7 +62,21 @@ export class FleetSlot extends FeatureSlot {
 
   #linkUp(link: Link): void {
     const remote = this.#server.remotes.of(link);
-    if (!remote?.options.fleet || this.isStopped) return;
+    if (remote === undefined) return this.#warnIfCutOff(link);
+    if (!remote.options.fleet || this.isStopped) return;
     if (this.devices?.linkUp(remote, link) !== true) void this.reloaded();
+  }
+
+  /** A leaf node cannot know that its server is not the hub. The options' own `isolate` has a warning. */
+  #warnIfCutOff({ leaf, account, label }: Link): void {
+    const { engine, remotes } = this.#server;
+    if (leaf?.isolated !== true || engine.options.leaf.isolated || this.#warned.has(account))
+      return;
+    if (!remotes.all.some(({ options }) => options.account === account.name && !options.hub))
+      return;
+    this.#warned.add(account);
+    const text =
+      "This leaf node has request_isolation, which cuts it off from the hub above this server: it learns none of the hub's subscriptions";
+    this.#server.log("warn", label, text);
   }
 }

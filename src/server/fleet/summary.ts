@@ -36,10 +36,14 @@ export function deviceStatus(
   const discards = [
     ...(spool?.losses ?? []).map(({ cause, count }) => [cause, count] as const),
     ["dropped", dropped] as const,
-    ...Object.entries(commandLosses(queue)).map(([cause, count]) => [`command_${cause}`, count] as const),
+    ...Object.entries(commandLosses(queue)).map(
+      ([cause, count]) => [`command_${cause}`, count] as const,
+    ),
   ].filter(([, count]) => count > 0);
   const spoolError = spools[0]?.state.error;
-  const spoolProblem = spoolError ? `cannot write its spool: ${spoolError}` : spool?.isFull && "has a full spool";
+  const spoolProblem = spoolError
+    ? `cannot write its spool: ${spoolError}`
+    : spool?.isFull && "has a full spool";
   const trouble = problem || spoolProblem;
   return {
     version: STATUS_VERSION,
@@ -52,7 +56,9 @@ export function deviceStatus(
       ...(spool && spool.discardsIn !== null && { discards_in: seconds(spool.discardsIn) }),
     },
     discards: Object.fromEntries(discards),
-    ...(oldest && { commands: { msgs: queue.commands.size, oldest_age: seconds(queue.ageOf(oldest)) } }),
+    ...(oldest && {
+      commands: { msgs: queue.commands.size, oldest_age: seconds(queue.ageOf(oldest)) },
+    }),
     ...(trouble && { problem: short(trouble) }),
     ...(remote.lastError && { last_error: short(shortCause(remote.lastError)) }),
     ...(expiries.jwt > 0 && { jwt_expires: expiries.jwt }),

@@ -113,6 +113,7 @@ export class Monitoring {
       listeners: listeners.views,
       remotes: remotes.all,
       spools: this.#server.spools.service?.views() ?? [],
+      fleet: this.#server.fleet.devices,
       roster: this.#server.roster.roster,
       isOpeningSpools: !this.#server.spools.hasStarted,
       routeDials: this.#server.routes.dials,

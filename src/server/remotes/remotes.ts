@@ -91,6 +91,7 @@ interface RemotesServer {
   readonly engine: BaseEngine;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
+  readonly fleet?: { reloaded(): Promise<void> };
 }
 
 export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnapshot> {
@@ -125,6 +126,7 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     const options = this.#reader.remote(input);
     const remote = server.remotes.addByProgram(options);
     if (options.spool !== null) server.spools.remotesChanged();
+    if (options.fleet) void server.fleet?.reloaded();
     return this.#snapshot(remote);
   }
 
@@ -133,6 +135,7 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     const remote = this.#find(id);
     this.#server.remotes.remove(remote);
     if (remote.options.spool !== null) this.#server.spools.remotesChanged();
+    if (remote.options.fleet) void this.#server.fleet?.reloaded();
   }
 
   /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */

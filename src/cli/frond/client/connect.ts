@@ -57,6 +57,8 @@ function contextSettings(globals: Globals): ContextSettings {
 export class Link {
   readonly nc: NatsConnection;
   readonly target: Target;
+  /** False for a command whose requests report the server's errors themselves. */
+  logsErrors = true;
   #error: Error | undefined;
   #closing = false;
   readonly #waiters = new Set<(error: Error) => void>();
@@ -117,7 +119,8 @@ export class Link {
     const { trace } = this.target.globals;
     if (status.type === "error") {
       this.#error = status.error;
-      if (this.#waiters.size === 0) log(`>>> Unexpected NATS error: ${errorText(status.error)}`);
+      if (this.#waiters.size === 0 && this.logsErrors)
+        log(`>>> Unexpected NATS error: ${errorText(status.error)}`);
       for (const waiter of this.#waiters) waiter(status.error);
       this.#waiters.clear();
     } else if (status.type === "disconnect") {

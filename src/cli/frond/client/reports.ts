@@ -57,12 +57,12 @@ export function hasLogin({ settings }: Target): boolean {
   return [user, token, creds, nkey, jwt].some((value) => value !== "");
 }
 
+/** Whether the command has neither a server nor a login. */
+export const isUnset = (to: Target): boolean =>
+  !hasLogin(to) && to.globals.server === undefined && to.settings.url === DEFAULT_URL;
+
 function serverOf(to: Target, file: string | undefined): Monitor | Target {
-  if (file === undefined) {
-    const isUnset =
-      !hasLogin(to) && to.globals.server === undefined && to.settings.url === DEFAULT_URL;
-    return isUnset ? DEFAULT_MONITOR : (givenMonitor(to) ?? to);
-  }
+  if (file === undefined) return isUnset(to) ? DEFAULT_MONITOR : (givenMonitor(to) ?? to);
   const server = configuredServer(to, loadConfig(nodeHost(), file).options);
   if (server === null) throw new CliError(noMonitorText(file));
   return "settings" in server ? (givenMonitor(server) ?? server) : server;

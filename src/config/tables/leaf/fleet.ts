@@ -66,7 +66,10 @@ const FLEET = defineSchema<FleetOptions>({
     if (fault !== null) reading.error(node, fault);
     if (subjects.length === 0) reading.error(node, "fleet subjects must not be empty");
     for (const subject of subjects.filter((one) => withName(one, "a")?.includes("{{")))
-      reading.error(node, `the only placeholder in fleet subjects is {{name()}}, got ${quote(subject)}`);
+      reading.error(
+        node,
+        `the only placeholder in fleet subjects is {{name()}}, got ${quote(subject)}`,
+      );
   },
 });
 

@@ -32,7 +32,7 @@ const TYPES: Readonly<Record<string, string>> = {
   svg: "image/svg+xml",
 };
 
-interface Reply {
+export interface Reply {
   readonly status: number;
   readonly headers?: OutgoingHttpHeaders;
   readonly body?: string;
@@ -188,7 +188,7 @@ export class Dashboard {
  * Escapes texts as the log does. A bidirectional control in a name would otherwise reorder the text
  * next to it. The page sends keys back, so they stay as they are.
  */
-function escapeText(member: string, value: unknown): unknown {
+export function escapeText(member: string, value: unknown): unknown {
   return typeof value === "string" && member !== "key" ? printable(value) : value;
 }
 
@@ -198,7 +198,7 @@ const json = (body: string): Reply => ({
   body,
 });
 
-function refusal(error: unknown): Reply {
+export function refusal(error: unknown): Reply {
   if (!(error instanceof MonitorError)) throw error;
   const headers = { "Content-Type": "text/plain; charset=utf-8" };
   return { status: error.status, headers, body: `${error.message}\n` };
@@ -206,7 +206,7 @@ function refusal(error: unknown): Reply {
 
 const etags = new Map<string, string>();
 
-async function asset(name: string, request: IncomingMessage): Promise<Reply> {
+export async function asset(name: string, request: IncomingMessage): Promise<Reply> {
   const { ASSETS } = await import("./assets.js").catch(() => {
     throw new MonitorError(500, "this build of Frond lacks the dashboard's files");
   });

@@ -26,7 +26,11 @@ const LIMITS = [
   ["exports", "exports", "Limit on exports"],
 ] as const;
 
-type LimitFlags = { readonly [name in (typeof LIMITS)[number][0]]?: number };
+const JETSTREAM_LIMITS = ["mem_storage", "disk_storage", "streams", "consumer"];
+
+type LimitFlags = { readonly [name in (typeof LIMITS)[number][0]]?: number } & {
+  readonly jetstream?: boolean;
+};
 type Flags = LimitFlags & { readonly operator?: string };
 
 export function addAuthAccount(auth: Command): Command {
@@ -58,7 +62,8 @@ export function addAuthAccount(auth: Command): Command {
     const store = new NscStore();
     const operator = store.operator(edit.opts<Flags>().operator);
     const entry = store.account(operator.name, name);
-    const limits = { ...membersOf(entry.token.nats["limits"]), ...given(edit.opts<Flags>()) };
+    const before = membersOf(entry.token.nats["limits"]);
+    const limits = { ...before, ...given(edit.opts<Flags>(), before) };
     changeAccount(store, operator, entry, { limits });
     outLine(accountText(store, operator, store.account(operator.name, entry.name)));
   });
@@ -117,14 +122,26 @@ function withLimits(command: Command): Command {
   for (const [flag, , doc] of LIMITS) {
     command.option(`--${flag} <number>`, `${doc}, -1 for unlimited`, wholeNumber);
   }
-  return command;
+  return command
+    .option("--jetstream", "Let the account use JetStream; it gets no limits unless it has some")
+    .option("--no-jetstream", "Take JetStream away from the account");
 }
 
-function given(flags: LimitFlags): Claims {
-  return Object.fromEntries(
-    LIMITS.flatMap(([flag, claim]) => (flags[flag] === undefined ? [] : [[claim, flags[flag]]])),
+function given(flags: LimitFlags, before: Claims = {}): Claims {
+  const limits = LIMITS.flatMap(([flag, claim]) =>
+    flags[flag] === undefined ? [] : [[claim, flags[flag]]],
   );
+  if (flags.jetstream === undefined || flags.jetstream === hasJetStream(before))
+    return Object.fromEntries(limits);
+  const storage = JETSTREAM_LIMITS.map((claim) => [
+    claim,
+    flags.jetstream === true ? -1 : undefined,
+  ]);
+  return { ...Object.fromEntries([...limits, ...storage]), tiered_limits: undefined };
 }
+
+const hasJetStream = ({ mem_storage, disk_storage, tiered_limits }: Claims): boolean =>
+  Boolean(mem_storage) || Boolean(disk_storage) || Object.keys(membersOf(tiered_limits)).length > 0;
 
 function accountText(store: NscStore, operator: Entry, { name, token }: Entry): string {
   const { nats, subject, issuer } = token;
@@ -136,7 +153,7 @@ function accountText(store: NscStore, operator: Entry, { name, token }: Entry): 
     ["Issuer", issuer],
     ["Operator", operator.name],
     ["System Account", String(operator.token.nats["system_account"] === subject)],
-    ["JetStream", String(Number(limits["disk_storage"] ?? 0) !== 0)],
+    ["JetStream", String(hasJetStream(limits))],
     ["Users", String(store.users(operator.name, name).length)],
     ["Revocations", String(Object.keys(membersOf(nats["revocations"])).length)],
     ["Service Exports", shared("exports", "service")],

@@ -1,6 +1,7 @@
 /** `frond auth account keys`: scoped signing keys, which set the rights of all users they sign. */
 import type { Command } from "commander";
 import { printable } from "../../../../core/index.ts";
+import { devicePermissions } from "../../../../server/fleet/names.ts";
 import { NscStore } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";
 import { outLine, renderTable } from "../../text/output.ts";
@@ -8,7 +9,17 @@ import { changeAccount, ofOperator } from "./account.ts";
 import { checkName, createKey, membersOf, signingKeys, texts } from "./claims.ts";
 import { givenRights, NO_LIMITS, type RightsFlags, withRights } from "./rights.ts";
 
-type Flags = RightsFlags & { readonly operator?: string };
+type Flags = RightsFlags & { readonly operator?: string; readonly fleet?: boolean };
+
+function withFleet(flags: Flags): Flags {
+  const { publish, subscribe } = devicePermissions("{{name()}}");
+  const { pubAllow = [], subAllow = [] } = flags;
+  return {
+    ...flags,
+    pubAllow: [...new Set([...publish, ...pubAllow])],
+    subAllow: [...new Set([...subscribe, ...subAllow])],
+  };
+}
 
 export function addAccountKeys(account: Command): void {
   const keys = account
@@ -17,7 +28,8 @@ export function addAccountKeys(account: Command): void {
   const add = withRights(ofOperator(keys.command("add").aliases(["new"])))
     .description("Create a scoped signing key; {{name()}} in a subject is each user's name")
     .argument("<account>", "The account's name")
-    .argument("<role>", "A name for the key, for user add --key");
+    .argument("<role>", "A name for the key, for user add --key")
+    .option("--fleet", "Allow what a device of a fleet needs, besides --pub-allow and --sub-allow");
   add.action((name: string, role: string, flags: Flags) => {
     const store = new NscStore();
     const operator = store.operator(flags.operator);
@@ -26,7 +38,10 @@ export function addAccountKeys(account: Command): void {
     if (before.some((scope) => membersOf(scope)["role"] === checkName(role)))
       throw new CliError(`account ${entry.name} already has the role ${role}`);
     const { key } = createKey(store, "account");
-    const template = { ...NO_LIMITS, ...givenRights(flags, {}) };
+    const template = {
+      ...NO_LIMITS,
+      ...givenRights(flags.fleet === true ? withFleet(flags) : flags, {}),
+    };
     const scope = { kind: "user_scope", key, role: checkName(role), template };
     changeAccount(store, operator, entry, { signing_keys: [...before, scope] });
     outLine(`Added the signing key ${key} with the role ${role} to ${entry.name}`);

@@ -22,7 +22,10 @@ export function addDoctor(program: Command): void {
   command.action(async (options: { config: string[]; quiet?: boolean; json?: boolean }) => {
     // Imported lazily, so that other commands do not load the server's code.
     const { examine } = await import("./run-checks.ts");
-    const findings = examine(options.config).filter(
+    const { examineFleets } = await import("./fleet.ts");
+    const ofFiles = examine(options.config);
+    const ofHubs = await Promise.all(options.config.map(examineFleets));
+    const findings = [...ofFiles, ...ofHubs.flat()].filter(
       ({ severity }) => options.quiet !== true || severity !== "note",
     );
     if (options.json === true) printJson(findings);

@@ -1,14 +1,15 @@
-/** `frond fleet`: lists the devices that a hub remembers, and retires one. */
+/** `frond fleet`: lists and retires devices, in a hub's streams or in the roster of a Frond hub. */
 import { type Command, Option } from "commander";
 import { printable } from "../../../../core/index.ts";
 import type { FleetzReport } from "../../../../monitoring/roster/device-status.ts";
-import { target } from "../../client/connect.ts";
+import { type Target, target } from "../../client/connect.ts";
 import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
 import type { ForgetFlags } from "./forget.ts";
 import { mergeReports, ORDERS, type Selection, select } from "./select.ts";
+import { addStreamCommands } from "./streams/commands.ts";
 import { renderFleet } from "./table.ts";
 
 interface ListFlags extends Selection {
@@ -17,9 +18,7 @@ interface ListFlags extends Selection {
 }
 
 export function addFleet(program: Command): void {
-  const fleet = program
-    .command("fleet")
-    .description("List the leaf nodes that have logged in to a hub, online or offline");
+  const fleet = program.command("fleet").description("List and manage the devices below a hub");
   const list = fleet
     .command("ls", { isDefault: true })
     .alias("list")
@@ -38,27 +37,19 @@ export function addFleet(program: Command): void {
     .addHelpText(
       "after",
       `
-The hub is chosen as for frond links. With a user of the system account, the lists of all cluster
-members are combined. The exit code is 1 if a listed device is offline or a member is missing.`,
+An ordinary login reads the streams of frond fleet init. The roster of a Frond hub is reached as for
+frond links; with a user of the system account, the rosters of all cluster members are combined.
+The exit code is 1 if a listed device is offline, or if something is unknown.`,
     );
   list.action(async (words: string[], flags: ListFlags) => {
     // Imported lazily, so that other commands do not load the server's code.
-    const { openSource } = await import("../../client/reports.ts");
-    const source = await openSource<FleetzReport>(target(list), flags.config, "fleetz", "");
-    const report = mergeReports(await source.read().finally(() => source.close()));
-    const devices = select(report, words, flags);
-    outLine(flags.json === true ? safeJson(devices, 2) : renderFleet(report, devices));
-    if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
-    const missing = printable((report.missing_members ?? []).join(", "));
-    if (missing === "") return;
-    const advice = 'If a member will not return, run "frond fleet forget MEMBER"';
-    throw new CliError(
-      `the offline devices of missing cluster members are unknown: ${missing}. ${advice}`,
-    );
+    const streams = await import("./streams/run.ts");
+    const to = target(list);
+    await streams.list(to, words, flags, () => listRoster(to, words, flags));
   });
   const forget = fleet
     .command("forget")
-    .description("Retire a device that is offline, so that it is no longer reported")
+    .description("Retire a device, so that it is no longer reported")
     .argument("<name>", "The device's name, as frond fleet lists it")
     .option("-c, --config <file>", "The hub's configuration file, which names its store_dir")
     .option("--store-dir <dir>", "The hub's store_dir")
@@ -66,13 +57,36 @@ members are combined. The exit code is 1 if a listed device is offline or a memb
     .addHelpText(
       "after",
       `
-This needs a user of the system account, which reaches all cluster members, or write access to one
-hub's store_dir. The monitoring port cannot change anything. The spool that a template has made for
-the device is deleted. A device that logs in again is listed again: revoke its credentials to keep
-it out.`,
+With an ordinary login, this deletes the device's consumer, commands and status from the streams.
+
+The roster of a Frond hub forgets only an offline device, and needs a user of the system account,
+which reaches all cluster members, or write access to one hub's store_dir. The monitoring port
+cannot change anything. The spool that a template has made for the device is deleted.
+A device that logs in again is listed again: revoke its credentials to keep it out.`,
     );
   forget.action(async (name: string, flags: ForgetFlags) => {
-    const { forgetDevice } = await import("./forget.ts");
-    outLine(printable(await forgetDevice(target(forget), name, flags)));
+    const streams = await import("./streams/run.ts");
+    const to = target(forget);
+    const isOfRoster = (flags.config ?? flags.storeDir ?? flags.account) !== undefined;
+    await streams.forget(to, name, isOfRoster, async () => {
+      const { forgetDevice } = await import("./forget.ts");
+      outLine(printable(await forgetDevice(to, name, flags)));
+    });
   });
+  addStreamCommands(fleet);
+}
+
+async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<void> {
+  const { openSource } = await import("../../client/reports.ts");
+  const source = await openSource<FleetzReport>(to, flags.config, "fleetz", "");
+  const report = mergeReports(await source.read().finally(() => source.close()));
+  const devices = select(report, words, flags);
+  outLine(flags.json === true ? safeJson(devices, 2) : renderFleet(report, devices));
+  if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
+  const missing = printable((report.missing_members ?? []).join(", "));
+  if (missing === "") return;
+  const advice = 'If a member will not return, run "frond fleet forget MEMBER"';
+  throw new CliError(
+    `the offline devices of missing cluster members are unknown: ${missing}. ${advice}`,
+  );
 }

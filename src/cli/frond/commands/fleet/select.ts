@@ -23,6 +23,9 @@ export const ORDERS = {
   reconnects: (a, b) => b.reconnects - a.reconnects,
   bytes: (a, b) => bytesOf(b) - bytesOf(a),
   spool: (a, b) => (b.spool?.msgs ?? -1) - (a.spool?.msgs ?? -1),
+  // These two are columns of a fleet in streams.
+  waiting: (a, b) => (b.spool?.msgs ?? -1) - (a.spool?.msgs ?? -1),
+  discarded: () => 0,
   expires: (a, b) => expiryOf(a) - expiryOf(b),
 } satisfies Record<string, Order>;
 

@@ -1,0 +1,172 @@
+/**
+ * The doctor's check of a remote with `fleet`. It logs in to the hub under another name, takes no
+ * commands, and reads the permissions and the interest that the hub announces.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  deviceNameFault,
+  type LeafRemoteOptions,
+  type LoadedOptions,
+  loadConfig,
+} from "../../../../config/index.ts";
+import { type LeafState, type Link, printable, utf8ToLatin1 } from "../../../../core/index.ts";
+import { shortCause } from "../../../../monitoring/link-status.ts";
+import {
+  hasConsumer,
+  hasInterest,
+  missingPermissions,
+} from "../../../../server/fleet/link-checks.ts";
+import { configuredLogin } from "../../../../server/fleet/login.ts";
+import {
+  COMMANDS_STREAM,
+  inboxPrefix,
+  STATUS_STREAM,
+  statusSubject,
+} from "../../../../server/fleet/names.ts";
+import { nodeHost } from "../../../../server/node/host.ts";
+import { nodePlatform } from "../../../../server/node/platform.ts";
+import { Examination, type Finding } from "./finding.ts";
+
+const POLL_INTERVAL = 50;
+/** The hub's interest is taken to be complete after this time, and four round trips. */
+const INTEREST_TIME = 1500;
+const LOGIN_TIMEOUT = 15_000;
+
+/** The other checks report a file that cannot be loaded. */
+export async function examineFleets(file: string): Promise<Finding[]> {
+  let loaded: LoadedOptions;
+  try {
+    loaded = loadConfig(nodeHost(), file);
+  } catch {
+    return [];
+  }
+  const exam = new Examination(file, loaded);
+  for (const [i, remote] of loaded.options.leafnodes.remotes.entries())
+    if (remote.fleet && !remote.disabled)
+      await checkDevice(exam, ["leafnodes", "remotes", i, "fleet"], remote);
+  return exam.findings;
+}
+
+async function checkDevice(
+  exam: Examination,
+  at: readonly (string | number)[],
+  options: LeafRemoteOptions,
+): Promise<void> {
+  const login = configuredLogin(options, nodePlatform());
+  const name =
+    options.fleet?.name ?? (login && (login.name || (exam.loaded.options.serverName ?? "")));
+  // Another check reports credentials that cannot be read.
+  if (name === null) return;
+  const fault =
+    name === "" ? "this remote's login gives the device no name" : deviceNameFault(name);
+  if (fault !== null)
+    return exam.add("error", at, [
+      printable(fault),
+      "the server will not start",
+      "add fleet { name: … }",
+    ]);
+  const failure = await withHub(exam.loaded, options, name, (link) =>
+    judge(exam, at, link, name, options),
+  );
+  if (failure === null) return;
+  exam.add("warning", at, [
+    `the hub could not be asked about the device ${name}: ${printable(shortCause(failure))}`,
+    "its consumer and its permissions were not checked",
+    "run the doctor again when the device can log in",
+  ]);
+}
+
+/** Resolves with null after `use`, or with the reason why there was no link. */
+async function withHub(
+  loaded: LoadedOptions,
+  options: LeafRemoteOptions,
+  name: string,
+  use: (link: Link) => void,
+): Promise<string | null> {
+  const { FrondServer } = await import("../../../../server/server.ts");
+  const logger = { debugEnabled: false, traceEnabled: false, log: () => undefined };
+  // A server that is not started opens no port and no store.
+  const server = new FrondServer(loaded.options, { logger, origin: loaded.origin });
+  // These names keep the hub from replacing the device's link, and a Frond hub from listing this one.
+  const { engine } = server;
+  const serverId = `${server.serverId}-check`;
+  Object.assign(engine.options, { serverId, serverName: serverId, clusterName: "" });
+  await server.prepare();
+  const remote = server.remotes.add({ ...options, fleet: null, spool: null });
+  try {
+    for (
+      const end = performance.now() + LOGIN_TIMEOUT;
+      remote.state !== "up";
+      await sleep(POLL_INTERVAL)
+    )
+      if (remote.attempts >= options.urls.length || performance.now() > end)
+        return remote.lastError || "timeout";
+    const { link } = remote;
+    const end = performance.now() + INTEREST_TIME + 4 * remote.line.answerTime;
+    while (
+      link !== null &&
+      performance.now() < end &&
+      !(hasConsumer(link, name) && hasInterest(link, statusSubject(name)))
+    )
+      await sleep(POLL_INTERVAL);
+    if (link === null || remote.link !== link) return remote.lastError;
+    use(link);
+    return null;
+  } finally {
+    await server.stop();
+  }
+}
+
+function judge(
+  exam: Examination,
+  at: readonly (string | number)[],
+  link: Link,
+  name: string,
+  options: LeafRemoteOptions,
+): void {
+  const leaf = link.leaf as LeafState;
+  const missing = missingPermissions(leaf, name);
+  const grant =
+    "allow it in the login's permissions, as a key from frond auth account keys add --fleet does";
+  for (const action of missing) {
+    const why = action.includes("status")
+      ? "frond fleet shows no status of the device"
+      : "the device gets no commands, or only its first";
+    exam.add("error", at, [
+      `the device lacks the permission to ${action}`,
+      why,
+      `${grant}, and in the remote's own lists`,
+    ]);
+  }
+  const inbox = `_INBOX.${name}.>`;
+  if (leaf.receiveFilter?.allows(utf8ToLatin1(`${inboxPrefix(name)}0`)) === false) {
+    const why =
+      "it cannot learn how long a command has waited at the hub, or whether its status was stored";
+    exam.add("warning", at, [
+      `the device lacks the permission to subscribe to ${inbox}`,
+      why,
+      grant,
+    ]);
+  }
+  const isolation = options.requestIsolation
+    ? "remove request_isolation if the hub is behind another server, or else "
+    : "";
+  if (!hasConsumer(link, name) && !missing.some((action) => action.includes("$JS.ACK"))) {
+    exam.add("error", at, [
+      `the hub shows no consumer ${name} on the stream ${COMMANDS_STREAM}`,
+      "the device gets no commands; a consumer is also hidden while its cluster member is down, or by isolate on a server in between",
+      `${isolation}run "frond fleet add ${name}" with a login of the device's account`,
+    ]);
+  }
+  if (
+    !hasInterest(link, statusSubject(name)) &&
+    !missing.some((action) => action.includes("status"))
+  ) {
+    const problem = `no stream at the hub stores ${statusSubject(name)}`;
+    exam.add("error", at, [
+      problem,
+      "frond fleet shows no status of the device",
+      `run "frond fleet init", which creates ${STATUS_STREAM}`,
+    ]);
+  }
+}

@@ -1,0 +1,202 @@
+/** Calls a hub's JetStream API with an ordinary login, and explains its refusals. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { errors, type Msg } from "@nats-io/transport-node";
+import { printable } from "../../../../../core/index.ts";
+import { COMMANDS_STREAM } from "../../../../../server/fleet/names.ts";
+import type { Link } from "../../../client/connect.ts";
+import { CliError, errorText } from "../../../errors.ts";
+
+/** JetStream's error codes, and negative ones for a request that got no answer. */
+export const CODES = {
+  noResponders: -1,
+  denied: -2,
+  timeout: -3,
+  noPeers: 10_005,
+  unavailable: 10_008,
+  consumerNotFound: 10_014,
+  noResources: 10_023,
+  maxConsumers: 10_026,
+  maxStreams: 10_027,
+  noAccount: 10_035,
+  noMessage: 10_037,
+  notEnabledForAccount: 10_039,
+  noStorage: 10_047,
+  streamNotFound: 10_059,
+  subjectsOverlap: 10_065,
+  notClustered: 10_074,
+  notEnabled: 10_076,
+  needsMaxBytes: 10_113,
+  noTier: 10_120,
+  maxBytesTooLarge: 10_122,
+} as const;
+
+const NO_JETSTREAM =
+  "The login's account needs JetStream: frond auth account edit ACCOUNT --jetstream";
+const NO_QUORUM = "Most members of the hub's cluster must be running";
+
+const ADVICE: ReadonlyMap<number, string> = new Map([
+  [CODES.noResponders, "If JetStream runs behind a leaf link, name its domain with --js-domain"],
+  [CODES.timeout, NO_QUORUM],
+  [CODES.unavailable, NO_QUORUM],
+  [CODES.noAccount, NO_JETSTREAM],
+  [CODES.notEnabledForAccount, NO_JETSTREAM],
+  [
+    CODES.maxConsumers,
+    `Each device needs a consumer: raise max_consumers of the account or of ${COMMANDS_STREAM}`,
+  ],
+  [CODES.maxStreams, "A fleet needs two streams: raise the account's limit on streams"],
+  [
+    CODES.noStorage,
+    "Raise the account's limit on disk storage, or give a lower --max-bytes or --replicas",
+  ],
+  [CODES.maxBytesTooLarge, "Give a lower --max-bytes"],
+  [
+    CODES.subjectsOverlap,
+    "Another stream stores these subjects: change it, or choose others with --subjects",
+  ],
+  [CODES.noPeers, "Start all members of the hub's cluster, or give a lower --replicas"],
+]);
+
+const RETRY_PAUSE = 500;
+const MAX_RETRY_TIME = 10_000;
+
+export class ApiError extends CliError {
+  readonly code: number;
+  readonly reason: string;
+
+  constructor(code: number, reason: string) {
+    super(`${reason}${ADVICE.has(code) ? `. ${ADVICE.get(code)}` : ""}`);
+    this.code = code;
+    this.reason = reason;
+  }
+}
+
+export const hasCode = (error: unknown, ...codes: readonly number[]): error is ApiError =>
+  error instanceof ApiError && codes.includes(error.code);
+
+/** Turns a rejection into an error that begins with what could not be done. */
+export const cannot =
+  (what: string) =>
+  (error: unknown): never => {
+    throw new CliError(`cannot ${what}: ${errorText(error)}`, 1, error);
+  };
+
+export interface StreamConfig {
+  readonly name: string;
+  readonly subjects?: readonly string[];
+  readonly num_replicas: number;
+  readonly max_age: number;
+  readonly max_bytes: number;
+  readonly duplicate_window?: number;
+  readonly allow_direct?: boolean;
+  readonly allow_msg_ttl?: boolean;
+  readonly republish?: {
+    readonly src: string;
+    readonly dest: string;
+    readonly headers_only?: boolean;
+  };
+  readonly metadata?: Readonly<Record<string, string>>;
+}
+
+export interface StreamInfo {
+  readonly config: StreamConfig;
+  readonly state: { readonly consumer_count: number };
+  readonly ts?: string;
+}
+
+export class JetStreamApi {
+  readonly link: Link;
+  readonly #prefix: string;
+
+  constructor(link: Link) {
+    this.link = link;
+    link.logsErrors = false;
+    const { jetstream_api_prefix: prefix, jetstream_domain: domain } = link.target.settings;
+    this.#prefix = prefix.replace(/\.$/, "") || (domain === "" ? "$JS.API" : `$JS.${domain}.API`);
+  }
+
+  /** Rejects with an `ApiError` if there is no answer. The timeout is at least `minTimeout`. */
+  async request(subject: string, body?: object, minTimeout = 0): Promise<Msg> {
+    const { nc, target } = this.link;
+    const full = `${this.#prefix}.${subject}`;
+    const timeout = Math.max(minTimeout, target.globals.timeoutMs);
+    try {
+      return await nc.request(full, body === undefined ? "" : JSON.stringify(body), { timeout });
+    } catch (error) {
+      const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+      if (cause instanceof errors.PermissionViolationError) {
+        const action = cause.operation === "publish" ? "publish" : "subscribe";
+        throw new ApiError(
+          CODES.denied,
+          `the login lacks the permission to ${action} to ${cause.subject}`,
+        );
+      }
+      if (cause instanceof errors.NoRespondersError)
+        throw new ApiError(CODES.noResponders, "no JetStream answers this login");
+      if (cause instanceof errors.TimeoutError)
+        throw new ApiError(CODES.timeout, "JetStream did not answer in time");
+      throw error;
+    }
+  }
+
+  async call<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
+    const reply = await this.request(subject, body, minTimeout);
+    const answer = reply.json<T & { error?: { err_code?: number; description?: string } }>();
+    if (answer.error === undefined) return answer;
+    throw new ApiError(answer.error.err_code ?? 0, printable(answer.error.description ?? "error"));
+  }
+
+  /** For a request that may be repeated. It waits for a cluster that is electing a leader. */
+  async callPatiently<T>(subject: string, body?: object): Promise<T> {
+    for (const end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
+      try {
+        return await this.call<T>(subject, body);
+      } catch (error) {
+        const isPassing = hasCode(error, CODES.timeout, CODES.unavailable, CODES.noPeers);
+        if (!isPassing || performance.now() > end) throw error;
+      }
+    }
+  }
+
+  /** Null if there is no such stream. */
+  stream(name: string, isPatient = true): Promise<StreamInfo | null> {
+    const subject = `STREAM.INFO.${name}`;
+    const asked = isPatient
+      ? this.callPatiently<StreamInfo>(subject)
+      : this.call<StreamInfo>(subject);
+    return asked.catch((error: unknown) =>
+      hasCode(error, CODES.streamNotFound) ? null : Promise.reject(error),
+    );
+  }
+
+  async consumerNames(): Promise<string[]> {
+    const names: string[] = [];
+    for (;;) {
+      const page = await this.callPatiently<{ total: number; consumers: string[] | null }>(
+        `CONSUMER.NAMES.${COMMANDS_STREAM}`,
+        { offset: names.length },
+      );
+      for (const name of page.consumers ?? []) names.push(name);
+      if (names.length >= page.total || !page.consumers?.length) return names;
+    }
+  }
+}
+
+export const noFleet = (): CliError =>
+  new CliError(`this account has no stream ${COMMANDS_STREAM}: run "frond fleet init" first`);
+
+/** Runs `work` for each item, `width` at a time. After a failure it begins no more, and rejects. */
+export async function inParallel<T>(
+  items: readonly T[],
+  width: number,
+  work: (item: T) => Promise<void>,
+): Promise<void> {
+  const failures: unknown[] = [];
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    while (next < items.length && failures.length === 0)
+      await work(items[next++] as T).catch((error: unknown) => failures.push(error));
+  };
+  await Promise.all(Array.from({ length: Math.min(width, items.length) }, worker));
+  if (failures.length > 0) throw failures[0];
+}

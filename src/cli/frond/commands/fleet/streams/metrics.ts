@@ -1,0 +1,67 @@
+/** The metrics of `frond fleet serve`. Those that a Frond hub has too keep their names. */
+import { labelSet, MetricsWriter } from "../../../../../core/bytes/prometheus.ts";
+import {
+  countStates,
+  expiryOf,
+  silenceOf,
+  type StreamDevice,
+  type StreamFleet,
+} from "../../../../../monitoring/roster/stream-device.ts";
+
+type Gauge = readonly [
+  help: string,
+  value: (device: StreamDevice, now: number) => number | null | undefined,
+];
+
+const seconds = (time: number | null): number | null =>
+  time === null || time === Infinity ? null : Math.floor(time / 1000);
+
+const GAUGES: Readonly<Record<string, Gauge>> = {
+  up: [
+    "1 if the device listens for commands. Absent while that is unknown.",
+    ({ state }) => (state === "unknown" ? null : Number(state === "online")),
+  ],
+  last_seen_age_seconds: [
+    "Time since an offline device last sent a status or an acknowledgement.",
+    (device, now) => (device.state === "online" ? null : seconds(silenceOf(device, now))),
+  ],
+  credentials_left_seconds: [
+    "Time until the device's JWT or certificate expires.",
+    (device, now) => seconds(expiryOf(device) - now),
+  ],
+  waiting_commands: ["Commands that wait for the device at the hub.", ({ waiting }) => waiting],
+  queued_commands: ["Commands that wait on the device for a subscriber.", ({ queued }) => queued],
+  backlog_messages: ["Messages in the device's spool.", ({ backlog }) => backlog?.msgs],
+  backlog_oldest_age_seconds: [
+    "The age of the oldest message in the device's spool.",
+    ({ backlog }) => backlog?.oldest_age,
+  ],
+  discarded_messages: [
+    "Messages and commands that the device has lost. A restart resets those of its spool.",
+    ({ discarded }) => discarded,
+  ],
+};
+
+/** `fleet` is null if the hub could not be read. */
+export function fleetMetrics(fleet: StreamFleet | null): string {
+  const out = new MetricsWriter();
+  out
+    .metric("frond_fleet_complete", "gauge", "1 if the hub has reported on all devices.")
+    .add("", fleet?.gaps.length === 0);
+  if (fleet === null) return out.text();
+  const counts = out.metric(
+    "frond_devices",
+    "gauge",
+    "The devices that are online, offline or unknown.",
+  );
+  for (const [state, count] of Object.entries(countStates(fleet.devices)))
+    counts.add(labelSet({ state }), count);
+  const labels = fleet.devices.map(({ name }) => labelSet({ name }));
+  for (const [name, [help, value]] of Object.entries(GAUGES)) {
+    const metric = out.metric(`frond_device_${name}`, "gauge", help);
+    fleet.devices.forEach((device, i) =>
+      metric.add(labels[i] as string, value(device, fleet.now) ?? null),
+    );
+  }
+  return out.text();
+}

@@ -1,0 +1,54 @@
+/** Finds settings of a hub that are each valid, but together lose or repeat the messages of its devices. */
+import type { ConfigNode } from "../language/value.ts";
+import type { ConfigPlaces } from "../source-positions.ts";
+import type { Mistake } from "./mistake.ts";
+
+const isTrue = (node: ConfigNode | null): boolean =>
+  node?.value.kind === "boolean" && node.value.value;
+const lengthOf = (node: ConfigNode | null): number =>
+  node?.value.kind === "array" ? node.value.items.length : 0;
+
+export function fleetMistakes(places: ConfigPlaces): Mistake[] {
+  return [...templatesInCluster(places), ...isolatedDevices(places)];
+}
+
+const listens = (places: ConfigPlaces, block: string): boolean =>
+  (places.node(block, "port") ?? places.node(block, "listen")) !== null;
+
+function templatesInCluster(places: ConfigPlaces): Mistake[] {
+  if (!listens(places, "cluster")) return [];
+  const mistakes: Mistake[] = [];
+  for (let i = 0; i < lengthOf(places.node("leafnodes", "spools")); i++) {
+    const place = places.node("leafnodes", "spools", i, "user");
+    const hasSubjects = places.node("leafnodes", "spools", i, "subjects") !== null;
+    if (place?.value.kind !== "string" || place.value.text !== "*" || !hasSubjects) continue;
+    mistakes.push({
+      place,
+      problem:
+        "in a cluster, a spool template repeats commands, because each member that a device has used keeps its own copy for it",
+      fix: "use a single hub, or keep the commands in the JetStream of a nats-server cluster with fleet: true (docs/fleets.md)",
+    });
+  }
+  return mistakes;
+}
+
+/** Isolation applies to all leaf links, so on a server in between it also separates devices and hub. */
+function isolatedDevices(places: ConfigPlaces): Mistake[] {
+  if (!listens(places, "leafnodes")) return [];
+  const remotes = Array.from(
+    { length: lengthOf(places.node("leafnodes", "remotes")) },
+    (_, i) => i,
+  );
+  const upward = remotes.filter((i) => !isTrue(places.node("leafnodes", "remotes", i, "hub")));
+  if (upward.length === 0) return [];
+  const options = [
+    places.node("leafnodes", "isolateLeafnodeInterest"),
+    ...upward.map((i) => places.node("leafnodes", "remotes", i, "isolateLeafnodeInterest")),
+  ];
+  return options.filter(isTrue).map((place) => ({
+    place: place as ConfigNode,
+    problem:
+      "isolate cuts this server's leaf nodes off from the hub above it, because their subscriptions do not cross the remote's link",
+    fix: "remove it, and keep the leaf nodes apart with permissions",
+  }));
+}
