@@ -3,9 +3,9 @@ import { deviceNameFault, type FleetOptions, remoteName } from "../../config/ind
 import { type Link, messageOf, type Millis } from "../../core/index.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
 import { folderName, MemoryDisk } from "../../storage/index.ts";
-import { openNodeDisk } from "../../storage/node/node-disk.ts";
 import { certificateExpiry, soleDeviceIn } from "../node/fleet-files.ts";
 import type { Remote } from "../remotes/remote.ts";
+import type { OpenDisk } from "../spool/slot.ts";
 import { StartError } from "../start-error.ts";
 import { FleetDevice } from "./device.ts";
 import { configuredLogin, type DeviceLogin, loginOf } from "./login.ts";
@@ -20,12 +20,14 @@ interface Entry {
 
 export class FleetDevices {
   readonly #server: FleetServer;
+  readonly #openDisk: OpenDisk;
   readonly #open = new Map<Remote, Entry>();
   /** The login of each remote's last link. */
   readonly #logins = new WeakMap<Remote, DeviceLogin & { readonly link: number }>();
 
-  constructor(server: FleetServer) {
+  constructor(server: FleetServer, openDisk: OpenDisk) {
     this.#server = server;
+    this.#openDisk = openDisk;
   }
 
   /** Rejects with a `StartError` for the first remote that fails, after it has tried all. */
@@ -100,7 +102,7 @@ export class FleetDevices {
   ): Promise<Entry> {
     let unlock = (): void => {};
     try {
-      const disk = path === "" ? null : await openNodeDisk(path);
+      const disk = path === "" ? null : await this.#openDisk(path);
       unlock = () => disk?.close();
       const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());
       const entry = { device, path, unlock };

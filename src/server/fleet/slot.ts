@@ -11,7 +11,7 @@ import {
 import { type FeatureService, FeatureSlot } from "../feature-slot.ts";
 import type { Platform } from "../platform.ts";
 import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
-import type { SpoolSlot } from "../spool/slot.ts";
+import type { OpenDisk, SpoolSlot } from "../spool/slot.ts";
 import type { FleetDevices } from "./devices.ts";
 
 export interface FleetServer {
@@ -29,6 +29,9 @@ export class FleetSlot extends FeatureSlot {
   /** Null until a remote has `fleet`. */
   devices: FleetDevices | null = null;
   readonly service: FeatureService;
+  /** A simulation replaces it before the start. */
+  openDisk: OpenDisk = async (path) =>
+    (await import("../../storage/node/node-disk.ts")).openNodeDisk(path);
   readonly #server: FleetServer;
   readonly #warned = new WeakSet<Account>();
 
@@ -57,7 +60,7 @@ export class FleetSlot extends FeatureSlot {
 
   async #load(): Promise<void> {
     const { FleetDevices } = await import("./devices.ts");
-    if (!this.isStopped) this.devices ??= new FleetDevices(this.#server);
+    if (!this.isStopped) this.devices ??= new FleetDevices(this.#server, this.openDisk);
   }
 
   #linkUp(link: Link): void {

@@ -1,0 +1,174 @@
+/** `frond fleet` and `frond doctor` with a fleet that lives in the streams of a Frond hub. */
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { devicePermissions } from "../../src/server/fleet/names.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
+import { Client } from "../server/jetstream/client.ts";
+import { start, until } from "../server/peers.ts";
+import { slowTest } from "../support/slow.ts";
+import { Desk } from "./frond-helpers.ts";
+
+async function office(t: TestContext, limits: object = {}) {
+  const users = [
+    { user: "office", password: "p" },
+    {
+      user: "viewer",
+      password: "p",
+      permissions: { publish: ["$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.NAMES.*"] },
+    },
+    {
+      user: "mute",
+      password: "p",
+      permissions: { ...devicePermissions("mute"), publish: ["telemetry.>"] },
+    },
+    ...["a", "b"].map((user) => ({ user, password: "p", permissions: devicePermissions(user) })),
+  ];
+  const accounts = {
+    APP: { jetstream: limits, users },
+    PLAIN: { users: [{ user: "plain", password: "p" }] },
+  };
+  const leafnodes = { host: "127.0.0.1", port: -1 };
+  const { server: hub } = await start(t, {
+    port: -1,
+    jetstream: true,
+    storeDir: directory(),
+    accounts,
+    leafnodes,
+  });
+  const desk = new Desk(t);
+  const login = (user: string) => ["-s", hub.clientUrl, "--user", user, "--password", "p", "fleet"];
+  const fleet = (...args: string[]) => desk.run([...login("office"), ...args]);
+  const js = await Client.of(t, hub, { user: "office", pass: "p" });
+  const device = async (user: string) => {
+    const remotes = [
+      { url: hub.leafUrl, user, password: "p", fleet: { store: "memory" as const } },
+    ];
+    const { server } = await start(t, { leafnodes: { remotes } });
+    await js.holds("FLEET_STATUS", 1);
+    return server;
+  };
+  return { hub, desk, login, fleet, js, device };
+}
+
+slowTest(
+  "init and add can be repeated, and the list shows each device until it is forgotten",
+  async (t) => {
+    const { fleet, js, device, desk, login } = await office(t);
+    match((await fleet()).err, /run "frond fleet init"/);
+    match(
+      (await fleet("init", "--max-age", "2d", "a")).out,
+      /Created FLEET_COMMANDS: commands.>, 1 replica, kept for 2 d\n.*\nAdded 1 device\n/,
+    );
+    match((await fleet("init")).out, /^Kept FLEET_COMMANDS.*2 d\nKept FLEET_STATUS/);
+    equal((await fleet("add", "a", "b", "b")).out, "Added 1 device; 1 had been added before\n");
+    match((await fleet("add", "c", "d.*")).err, /"d\.\*" cannot name a device/);
+    await device("a");
+    for (const name of ["a", "b", "b"]) await js.nc.request(`commands.${name}.valve`, "close");
+    const hostile = {
+      version: 2,
+      frond: "\u001b[2J",
+      jwt_expires: 9e18,
+      discards: { max_age: 7, "\u0007": 1 },
+      other: [],
+    };
+    await js.nc.request("fleet.status.b", JSON.stringify(hostile));
+
+    const all = await fleet();
+    equal(all.code, 1);
+    match(
+      all.out,
+      /^1 online, 1 offline\n.*\nb +\\x1b\[2J .* 2 .*Offline, last seen .* discarded 8 messages \(7 max_age\)\na +\d.* now .*Online\n$/,
+    );
+    const online = await fleet("--online", "--json");
+    deepEqual(
+      [online.code, JSON.parse(online.out).map((one: { name: string }) => one.name)],
+      [0, ["a"]],
+    );
+    await js.nc.request("fleet.status.b", "[[[");
+    match((await fleet("b")).out, /Its status cannot be read/);
+
+    const blind = await desk.run([...login("viewer"), "--json"]);
+    deepEqual(
+      [blind.code, JSON.parse(blind.out).map((one: { state: string }) => one.state)],
+      [1, ["unknown", "unknown"]],
+    );
+    match(
+      blind.err,
+      /^[^\n]*lacks the permission to publish to \$JS\.API\.CONSUMER\.LIST[^\n]*\n$/,
+    );
+
+    equal((await fleet("forget", "b")).out, "Forgot b and discarded 2 waiting commands\n");
+    deepEqual(
+      [(await js.state("FLEET_COMMANDS")).messages, (await js.state("FLEET_STATUS")).messages],
+      [1, 1],
+    );
+    match((await fleet("forget", "b")).err, /no device is named "b"/);
+    equal((await fleet()).code, 0);
+  },
+);
+
+slowTest("init and add say which limit or permission stops them", async (t) => {
+  const { fleet, desk, login } = await office(t, { maxConsumers: 2, maxBytesRequired: true });
+  match((await desk.run([...login("plain"), "init"])).err, /account needs JetStream/);
+  match(
+    (await desk.run([...login("viewer"), "init"])).err,
+    /cannot create FLEET_COMMANDS: .* publish to \$JS\.API\.STREAM\.CREATE/,
+  );
+  match(
+    (await fleet("init", "--subjects", "c.{{name()}}", "all.>")).out,
+    /Created FLEET_COMMANDS: c.>, all.>, .* up to 64 MiB/,
+  );
+  const added = await fleet("add", "a", "b", "c");
+  deepEqual([added.code, added.out], [1, "Added 2 devices\n"]);
+  match(added.err, /cannot add c: .*raise max_consumers/);
+});
+
+slowTest("serve gives the device list and metrics on 127.0.0.1", async (t) => {
+  const { hub, fleet, device, desk, login } = await office(t);
+  await fleet("init", "a", "b");
+  await device("a");
+  const serving = desk.start([...login("office"), "serve", "--port", "0", "--timeout", "1s"]);
+  await serving.says("/metrics");
+  const url = /http:\/\/127\.0\.0\.1:\d+/.exec(serving.out)?.[0];
+  const get = async (path: string) => (await fetch(url + path)).text();
+  const metrics = await get("/metrics");
+  match(metrics, /^frond_fleet_complete 1$/m);
+  match(metrics, /^frond_device_up\{name="a"\} 1\nfrond_device_up\{name="b"\} 0$/m);
+  match(await get("/"), /<body data-fleet/);
+  const { rows, online } = JSON.parse(await get("/ui/api/devices?q=offline"));
+  deepEqual([online, rows.length, rows[0].status], [1, 1, "Offline, never seen"]);
+  await hub.stop();
+  await until("the hub to be missed", async () =>
+    /^frond_fleet_complete 0$/m.test(await get("/metrics")),
+  );
+  doesNotMatch(await get("/metrics"), /frond_device_up/);
+  serving.signal("SIGTERM");
+  equal((await serving.ended).code, 0);
+});
+
+slowTest(
+  "the doctor names a missing consumer or permission, and leaves the device alone",
+  async (t) => {
+    const { hub, fleet, device, desk } = await office(t);
+    await fleet("init", "a", "mute");
+    const running = await device("a");
+    const doctor = (user: string) => {
+      const url = hub.leafUrl.replace("//", `//${user}:p@`);
+      writeFileSync(
+        join(desk.home, "d.conf"),
+        `server_name: ${user}\nleafnodes { remotes: [{ url: "${url}", fleet: true }] }`,
+      );
+      return desk.run(["doctor", "-q", "-c", "d.conf"]);
+    };
+    equal((await doctor("a")).code, 0);
+    deepEqual([running.remotes.list()[0]?.flaps, (await hub.fleet.list()).length], [0, 1]);
+    match((await doctor("b")).out, /error: the hub shows no consumer b [^]*frond fleet add b/);
+    match(
+      (await doctor("mute")).out,
+      /error: .* permission to publish to \$JS\.ACK\.FLEET_COMMANDS\.mute\.>[^]*publish to fleet\.status\.mute/,
+    );
+    match((await doctor("nobody")).out, /warning: the hub could not be asked/);
+  },
+);

@@ -1,0 +1,278 @@
+/**
+ * A hub with a fleet's streams and one device, at the ends of a simulated line. The device has the
+ * permissions of `frond auth account keys add --fleet`, a disk that tears, and a clock of its own.
+ */
+import { ok } from "node:assert/strict";
+import type { TestContext } from "node:test";
+import type { ServerPlatform } from "../../src/server/node/platform.ts";
+import type { ProgramClient } from "../../src/server/program/client.ts";
+import type { FrondServer } from "../../src/server/server.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
+import type { Line, LineOptions } from "./line.ts";
+import { clock, run, runUntil, seedMathRandom, settled } from "./virtual-time.ts";
+
+const { loadConfigText } = await import("../../src/config/index.ts");
+const { SimulatedDisk, StorageError } = await import("../../src/storage/index.ts");
+const { nodePlatform } = await import("../../src/server/node/platform.ts");
+const { ProgramClients } = await import("../../src/server/program/clients.ts");
+const names = await import("../../src/server/fleet/names.ts");
+const servers = await import("../../src/server/server.ts");
+const lines = await import("./line.ts");
+
+export const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+
+export interface FleetSiteOptions extends LineOptions {
+  readonly seed?: number;
+  readonly maxAge?: number;
+  /** Further lines of the device's remote, and of its `fleet` block. */
+  readonly remote?: string;
+  readonly fleet?: string;
+  /** The device's login may use all subjects. */
+  readonly isUnrestricted?: boolean;
+}
+
+export class FleetSite {
+  readonly line: Line;
+  readonly random: Random;
+  readonly disk: InstanceType<typeof SimulatedDisk>;
+  readonly log: string[] = [];
+  /** What the device's programs have received, as `subject body`. */
+  readonly got: string[] = [];
+  readonly statuses: { at: number; status: Record<string, unknown> }[] = [];
+  /** How far the device's clock is ahead, from its next start on. */
+  clockError = 0;
+  hub!: FrondServer;
+  device!: FrondServer;
+  office!: ProgramClient;
+  program!: ProgramClient;
+  readonly #options: FleetSiteOptions;
+  #power = { isOn: true };
+  #accept: (wire: never) => void = () => {};
+
+  private constructor(options: FleetSiteOptions) {
+    this.#options = options;
+    const random = (this.random = new Random(options.seed ?? 1));
+    this.line = new lines.Line(options, random.fork());
+    seedMathRandom(options.seed ?? 1);
+    const after = (delay: number, task: () => void) => {
+      const alarm = clock.after(delay, task);
+      return () => clock.cancel(alarm);
+    };
+    this.disk = new SimulatedDisk({
+      after,
+      defer: (task) => after(0, task),
+      random: () => random.next(),
+      log() {},
+    });
+    Object.assign(this.disk, { writeDelay: 5, syncDelay: 30 });
+  }
+
+  /** Starts the hub with its streams. The device is still off. */
+  static async start(t: TestContext, options: FleetSiteOptions): Promise<FleetSite> {
+    const site = new FleetSite(options);
+    t.after(() => site.#stop());
+    const permissions = options.isUnrestricted ? {} : names.devicePermissions("pump");
+    site.hub = await site.#start(
+      `server_name: hub, jetstream { max_mem: 1GB }, leafnodes { port: 7422, no_advertise: true }
+       accounts { A { jetstream: enabled, users: [{ user: pump, password: p, permissions: ${JSON.stringify(permissions)} }] } }`,
+      0,
+    );
+    site.office = new ProgramClients(site.hub, () => true).of("A");
+    site.office.subscribe("fleet.status.pump", (m) =>
+      site.statuses.push({ at: clock.now, status: m.json() }),
+    );
+    const dest = names.receiptSubject("{{wildcard(1)}}", options.maxAge ?? 7 * DAY);
+    await site.api("STREAM.CREATE.FLEET_STATUS", {
+      name: "FLEET_STATUS",
+      subjects: ["fleet.status.*"],
+      storage: "memory",
+      max_msgs_per_subject: 1,
+      republish: { src: "fleet.status.*", dest, headers_only: true },
+    });
+    await site.createStream();
+    return site;
+  }
+
+  async createStream(verb = "CREATE", maxAge = this.#options.maxAge ?? 7 * DAY): Promise<void> {
+    const stream = {
+      name: "FLEET_COMMANDS",
+      subjects: ["commands.>"],
+      storage: "memory",
+      allow_msg_ttl: true,
+    };
+    await this.api(`STREAM.${verb}.FLEET_COMMANDS`, {
+      ...stream,
+      max_age: maxAge * 1e6,
+      duplicate_window: 1e9,
+    });
+    if (verb === "CREATE") await this.createConsumer();
+  }
+
+  async createConsumer(): Promise<void> {
+    const config = {
+      durable_name: "pump",
+      deliver_subject: "fleet.deliver.pump",
+      filter_subject: "commands.pump.>",
+      ack_policy: "explicit",
+      ack_wait: names.ACK_WAIT * 1e6,
+      max_ack_pending: 1,
+    };
+    await this.api("CONSUMER.CREATE.FLEET_COMMANDS.pump", {
+      stream_name: "FLEET_COMMANDS",
+      config,
+    });
+  }
+
+  async api(subject: string, body?: object): Promise<Record<string, unknown>> {
+    const answers: Record<string, unknown>[] = [];
+    const reply = this.office.newInbox();
+    this.office.subscribe(reply, (m) => answers.push(m.json()), "", 1);
+    this.office.publish(`$JS.API.${subject}`, body === undefined ? "" : JSON.stringify(body), {
+      reply,
+    });
+    await runUntil(() => answers.length > 0, 5000);
+    const [answer = { error: "no answer" }] = answers;
+    ok(answer["error"] === undefined, `${subject}: ${JSON.stringify(answer)}`);
+    return answer;
+  }
+
+  /** The number of commands that wait at the hub. */
+  async waiting(): Promise<number> {
+    const info = await this.api("CONSUMER.INFO.FLEET_COMMANDS.pump");
+    return Number(info["num_pending"]) + Number(info["num_ack_pending"]);
+  }
+
+  send(subject: string, body: string | Uint8Array, headers?: Record<string, string>): void {
+    this.office.publish(`commands.pump.${subject}`, body, { headers });
+  }
+
+  get queue(): {
+    msgs: number;
+    delivered: number;
+    discarded: Record<string, number>;
+    problem?: string;
+  } {
+    return this.device.fleet.devices?.view(1) as never;
+  }
+
+  async startDevice(): Promise<void> {
+    const { remote = "", fleet = "" } = this.#options;
+    const config = `server_name: pump, leafnodes { remotes: [{ url: "tls://pump:p@192.0.2.1:7422"\n${remote}\n fleet {\n${fleet}\n} }] }`;
+    this.#power = { isOn: true };
+    this.device = await this.#start(config, this.clockError);
+    this.program = new ProgramClients(this.device, () => true).of();
+  }
+
+  async wake(): Promise<void> {
+    await this.startDevice();
+    await this.until("a link", () => this.device.remotes.all[0]?.state === "up", 5 * MINUTE);
+  }
+
+  subscribe(subject = "commands.pump.>"): { unsubscribe(): void } {
+    const power = this.#power;
+    return this.program.subscribe(subject, (m) => {
+      if (power.isOn)
+        this.got.push(`${m.subject.slice("commands.pump.".length)} ${m.string().slice(0, 20)}`);
+    });
+  }
+
+  stopDevice(): Promise<void> {
+    return this.#stopServer(this.device);
+  }
+
+  /** The hub learns nothing of it. */
+  async cutPower(): Promise<void> {
+    this.#power.isOn = false;
+    this.disk.powerOff();
+    this.line.forget();
+    this.device.remotes.all[0]?.stop("Client Closed", true);
+    await this.stopDevice();
+  }
+
+  async until(what: string, isDone: () => boolean, limit: number): Promise<number> {
+    const start = clock.now;
+    const isInTime = await runUntil(isDone, limit);
+    ok(
+      isInTime,
+      `${what}: not within ${limit} ms. ${JSON.stringify([this.got.slice(-5), this.queue])}\n${this.log.slice(-8).join("\n")}`,
+    );
+    return clock.now - start;
+  }
+
+  /** Waits for a number of commands, and then for any repeat. */
+  async received(count: number, limit = MINUTE): Promise<string[]> {
+    await this.until(`${count} commands`, () => this.got.length >= count, limit);
+    await run(MINUTE);
+    return this.got.splice(0);
+  }
+
+  async #stop(): Promise<void> {
+    this.line.reset();
+    for (const server of [this.device, this.hub]) await this.#stopServer(server);
+    const errors = this.log.filter((line) => line.includes("Internal error"));
+    ok(errors.length === 0, errors.join("\n"));
+  }
+
+  async #stopServer(server: FrondServer): Promise<void> {
+    let isStopped = false;
+    void server.stop().then(() => (isStopped = true));
+    ok(await runUntil(() => isStopped, 5 * MINUTE), "the server stops");
+  }
+
+  async #start(config: string, clockError: number): Promise<FrondServer> {
+    const real = nodePlatform();
+    const platform: ServerPlatform = {
+      ...real,
+      world(log, debug) {
+        const world = real.world(log, debug);
+        return { ...world, date: (at) => (world.date(at) + clockError) as never };
+      },
+      connector: () => ({
+        connect: async (_url, { timeoutMs }) => {
+          const wire = await this.line.dial(timeoutMs, (hub) => this.#accept(hub as never));
+          return {
+            wire,
+            upgrade: { tls: (tls) => wire.startTls(tls.timeoutMs), webSocket: null as never },
+          };
+        },
+      }),
+      listen: (_, accept) => {
+        this.#accept = accept;
+        return Promise.resolve({ host: "0.0.0.0", port: 7422, close: () => Promise.resolve() });
+      },
+    };
+    const { options, origin } = loadConfigText(platform.files.config, config);
+    const log = (level: string, _label: string, text: string) =>
+      level !== "debug" &&
+      this.log.push(`${(clock.now / 1000).toFixed(3)} ${options.serverName} ${text}`);
+    const logger = { log, debugEnabled: false, traceEnabled: false };
+    const server = new servers.FrondServer(options, {
+      platform,
+      logger,
+      origin,
+      takesClients: false,
+      defaultStore: "memory",
+    });
+    server.fleet.openDisk = () => Promise.resolve(this.#poweredDisk());
+    await settled(server.start());
+    return server;
+  }
+
+  /** A process that has lost its power changes no file. */
+  #poweredDisk(): never {
+    const [disk, power] = [this.disk, this.#power];
+    const fail = (...args: unknown[]): void => {
+      const [done, error] = [args.at(-1), new StorageError("io", "no power")];
+      if (typeof done !== "function") throw error;
+      done(error);
+    };
+    return new Proxy(disk, {
+      get(_, member) {
+        const value: unknown = member === "close" ? () => {} : Reflect.get(disk, member);
+        if (typeof value !== "function") return value;
+        const changes = /^(write|sync|truncate|rename|remove)/.test(String(member));
+        return changes && !power.isOn ? fail : value.bind(disk);
+      },
+    }) as never;
+  }
+}

@@ -1,0 +1,240 @@
+/** The invariants of a fleet's commands and statuses, over slow and broken lines and with wrong clocks. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { slowTest } from "../support/slow.ts";
+import { DAY, FleetSite, type FleetSiteOptions, HOUR, MINUTE, SECOND } from "./fleet-site.ts";
+import { clock, run } from "./virtual-time.ts";
+
+const MOBILE = { up: 1000, roundTrip: 100 };
+
+async function online(t: TestContext, options: Partial<FleetSiteOptions> = {}): Promise<FleetSite> {
+  const site = await FleetSite.start(t, { ...MOBILE, ...options });
+  await site.wake();
+  await run(10 * SECOND);
+  return site;
+}
+
+test("a short contact takes all commands, which outlive a power failure and wait for the program", async (t) => {
+  const site = await FleetSite.start(t, MOBILE);
+  for (const n of "123") site.send("valve", n);
+  await site.wake();
+  await run(SECOND);
+  equal(await site.waiting(), 0);
+  await site.cutPower();
+  site.line.isOn = false;
+  await site.startDevice();
+  site.subscribe();
+  deepEqual(await site.received(3), ["valve 1", "valve 2", "valve 3"]);
+});
+
+test("a command without a subscriber does not hold up other subjects", async (t) => {
+  const site = await online(t);
+  site.subscribe("commands.pump.light");
+  for (const subject of ["valve", "light", "valve", "light"]) site.send(subject, "on");
+  deepEqual(await site.received(2), ["light on", "light on"]);
+  site.subscribe();
+  deepEqual(await site.received(2), ["valve on", "valve on"]);
+});
+
+test("a device without permissions gets no live copy, and returns no command to the hub", async (t) => {
+  const site = await online(t, { isUnrestricted: true });
+  site.subscribe(">");
+  await run(SECOND);
+  site.send("valve", "once");
+  deepEqual(await site.received(1), ["valve once"]);
+  const { state } = await site.api("STREAM.INFO.FLEET_COMMANDS");
+  equal((state as { messages: number }).messages, 1);
+});
+
+test("a new consumer repeats nothing, and a new stream loses nothing", async (t) => {
+  const site = await online(t);
+  site.subscribe();
+  for (const n of "123") site.send("valve", n);
+  await site.received(3);
+  await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
+  await site.createConsumer();
+  site.send("valve", "4");
+  deepEqual(await site.received(1), ["valve 4"]);
+  for (const body of ["5", "6"]) {
+    await site.api("STREAM.DELETE.FLEET_COMMANDS");
+    await site.createStream();
+    site.send("valve", body);
+    deepEqual(await site.received(1), [`valve ${body}`]);
+  }
+});
+
+for (const clockError of [0, 400 * DAY, -HOUR]) {
+  test(`a command expires by its time at the hub and on the device, with a clock error of ${clockError} ms`, async (t) => {
+    const site = await FleetSite.start(t, { ...MOBILE, maxAge: HOUR });
+    site.clockError = clockError;
+    site.send("ttl", "old", { "Nats-TTL": "45m" });
+    site.send("age", "old");
+    site.send("age", "never", { "Nats-TTL": "never" });
+    await run(40 * MINUTE);
+    site.send("ttl", "new", { "Nats-TTL": "45m" });
+    site.send("age", "new");
+    await site.wake();
+    await run(4 * MINUTE);
+    deepEqual([site.queue.msgs, await site.waiting()], [5, 0]);
+    await site.stopDevice();
+    site.line.isOn = false;
+    await run(17 * MINUTE);
+    await site.startDevice();
+    site.subscribe();
+    deepEqual(await site.received(3), ["age never", "ttl new", "age new"]);
+    site.line.isOn = true;
+    await run(2 * MINUTE);
+    deepEqual(site.statuses.at(-1)?.status["discards"], { command_max_age: 1, command_ttl: 1 });
+  });
+}
+
+test("a clock that is far ahead after a restart expires no new command", async (t) => {
+  const site = await online(t);
+  await site.stopDevice();
+  site.clockError = 400 * DAY;
+  site.send("valve", "close", { "Nats-TTL": "10m" });
+  await site.wake();
+  await run(MINUTE);
+  site.subscribe();
+  deepEqual(await site.received(1), ["valve close"]);
+});
+
+test("a device that may read the stream follows a max_age that was changed by hand", async (t) => {
+  const site = await online(t, { isUnrestricted: true });
+  await site.createStream("UPDATE", MINUTE);
+  site.send("valve", "close");
+  await run(2 * MINUTE);
+  deepEqual([site.queue.msgs, site.queue.discarded["max_age"]], [0, 1]);
+});
+
+for (const compression of ["off", "s2_fast"]) {
+  test(`a large command crosses a thin line once, with compression ${compression}`, async (t) => {
+    const site = await online(t, {
+      up: 9.6,
+      roundTrip: 2000,
+      remote: `compression: ${compression}`,
+    });
+    site.subscribe();
+    for (const size of [30_000, 200_000]) {
+      const before = site.line.down.bytes;
+      site.send("firmware", site.random.bytes(size));
+      site.send("reboot", "now");
+      equal((await site.received(2, 10 * MINUTE)).length, 2);
+      const sent = site.line.down.bytes - before;
+      ok(sent < 1.2 * size, `${sent} bytes for a command of ${size}`);
+    }
+    equal((await site.api("CONSUMER.INFO.FLEET_COMMANDS.pump"))["push_bound"], true);
+  });
+}
+
+test("a full queue leaves further commands at the hub, at little cost, until it has room", async (t) => {
+  const site = await online(t, { fleet: "max_bytes: 3000" });
+  for (let n = 1; n <= 6; n++) site.send("valve", `${n}`.padEnd(1000));
+  await run(MINUTE);
+  const before = site.device.remotes.all[0]?.link?.inMsgs ?? 0;
+  await run(30 * MINUTE);
+  equal(site.device.remotes.all[0]?.link?.inMsgs, before);
+  deepEqual([site.queue.msgs, site.queue.problem], [3, "has a full command queue"]);
+  site.subscribe();
+  equal((await site.received(6, 10 * SECOND)).map((one) => one[6]).join(""), "123456");
+});
+
+test("a command that cannot be stored is not acknowledged until the disk works again", async (t) => {
+  const site = await online(t);
+  site.disk.capacity = site.disk.usedBytes;
+  for (const n of "12") site.send("valve", n);
+  await run(MINUTE);
+  equal(await site.waiting(), 2);
+  match(String(site.statuses.at(-1)?.status["problem"]), /^cannot store commands/);
+  site.disk.capacity = Infinity;
+  await run(2 * MINUTE);
+  equal(await site.waiting(), 0);
+  site.subscribe();
+  deepEqual(await site.received(2), ["valve 1", "valve 2"]);
+});
+
+test("waiting for commands sends only the hourly status", async (t) => {
+  const site = await online(t);
+  await run(3 * HOUR);
+  const link = site.device.remotes.all[0]?.link;
+  deepEqual([site.statuses.length, link?.inMsgs], [4, 5]);
+});
+
+slowTest(
+  "statuses cost less than 30 KB in a day of lost links, restarts and discards",
+  async (t) => {
+    const site = await online(t);
+    for (const end = clock.now + DAY - MINUTE; clock.now < end; await run(5 * MINUTE)) {
+      site.send("valve", "late", { "Nats-TTL": "10s" });
+      if (site.random.next() < 0.7) site.line.reset();
+      else await site.stopDevice().then(() => site.wake());
+    }
+    // Each status has its receipt, and each of the two has its control line and packet headers.
+    const bytes = site.statuses.reduce(
+      (sum, { status }) => sum + JSON.stringify(status).length + 520,
+      0,
+    );
+    ok(bytes < 30_000, `${site.statuses.length} statuses with ${bytes} bytes`);
+    const gaps = site.statuses.map(({ at }, i) => at - (site.statuses[i - 1]?.at ?? at));
+    ok(Math.max(...gaps) < 70 * MINUTE);
+  },
+);
+
+const SEEDS = Number(process.env["FROND_FLEET_SEEDS"] ?? 6);
+
+for (let seed = 1; seed <= SEEDS; seed++) {
+  slowTest(
+    `random faults lose no command, and only power failures repeat one (seed ${seed})`,
+    async (t) => {
+      const site = await FleetSite.start(t, { up: 256, roundTrip: 300, loss: 0.02, seed });
+      const { random, line } = site;
+      const hasCrashes = seed % 2 === 0;
+      await site.startDevice();
+      let subscription: { unsubscribe(): void } | null = null;
+      let sent = 0;
+      /** The commands that the program had got in the seconds before a power failure. */
+      const mayRepeat = new Set<string>();
+      let settled = 0;
+      for (let step = 0; step < 150; step++) {
+        for (let n = 3 * random.next(); n > 1; n--)
+          site.send(`s${Math.floor(3 * random.next())}`, `${++sent}`);
+        const pause = 10 ** (4 * random.next());
+        if (pause > 3000) await run(0).then(() => (settled = site.got.length));
+        await run(pause);
+        const fault = Math.floor(12 * random.next());
+        if (fault === 0) line.reset(random.next() < 0.5);
+        else if (fault === 1) line.isOn = !line.isOn || random.next() < 0.5;
+        else if (fault < 4) {
+          const crashes = fault === 3 && hasCrashes;
+          for (const one of crashes ? site.got.slice(settled) : []) mayRepeat.add(one);
+          await (crashes ? site.cutPower() : site.stopDevice());
+          await site.startDevice();
+          subscription = null;
+        } else if (fault < 8) subscription ??= site.subscribe();
+        else if (fault === 8) {
+          subscription?.unsubscribe();
+          subscription = null;
+        }
+      }
+      line.isOn = true;
+      subscription ??= site.subscribe();
+      await site.until("all commands", () => new Set(site.got).size === sent, 30 * MINUTE);
+      await run(MINUTE);
+      const firsts = [...new Set(site.got)];
+      deepEqual(
+        site.got.filter((one, i) => site.got.indexOf(one) < i && !mayRepeat.has(one)),
+        [],
+      );
+      for (const subject of ["s0", "s1", "s2"]) {
+        const numbers = firsts
+          .filter((one) => one.startsWith(subject))
+          .map((one) => Number(one.slice(3)));
+        deepEqual(
+          numbers,
+          numbers.toSorted((a, b) => a - b),
+        );
+      }
+      deepEqual([site.queue.msgs, await site.waiting()], [0, 0]);
+    },
+  );
+}

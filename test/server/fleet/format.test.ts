@@ -1,0 +1,94 @@
+/** The stored format of a command queue, and the reply subjects of deliveries. */
+import { deepEqual, equal, rejects } from "node:assert/strict";
+import { cpSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { isRepeat, readDelivery, withDelivery } from "../../../src/server/fleet/delivery.ts";
+import { emptyState } from "../../../src/server/fleet/records.ts";
+import { Log } from "../../../src/storage/index.ts";
+import { nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { start } from "../peers.ts";
+import { queueHas } from "./hub.ts";
+
+const FIXTURE = fileURLToPath(new URL("../../../../test/server/fleet/format-1", import.meta.url));
+const remotes = [{ url: "nats://pump:p@127.0.0.1:1", disabled: true, fleet: true }];
+
+function copyOfFixture(): string {
+  const storeDir = directory();
+  cpSync(FIXTURE, storeDir, { recursive: true });
+  return storeDir;
+}
+
+test("a queue of format 1 opens with its commands and counters", async (t) => {
+  const { server } = await start(t, { storeDir: copyOfFixture(), leafnodes: { remotes } });
+  const got: unknown[] = [];
+  server.subscribe("commands.>", (m) =>
+    got.push([m.subject, m.string(), m.headers.get("Nats-TTL")]),
+  );
+  await queueHas(server, 0, 3);
+  deepEqual(got, [
+    ["commands.pump.valve", "close", ["never"]],
+    ["commands.pump.light", "on", ["never"]],
+  ]);
+});
+
+test("a queue of a newer format stops the start", async (t) => {
+  const storeDir = copyOfFixture();
+  const disk = await openNodeDisk(
+    join(storeDir, "fleet", readdirSync(join(storeDir, "fleet"))[0] ?? ""),
+  );
+  const log = new Log({
+    disk,
+    host: nodeHost(() => {}),
+    folder: "commands",
+    label: "",
+    syncInterval: 1000,
+  });
+  log.append(Uint8Array.of(2, 1));
+  await new Promise((resolve) => log.close(resolve));
+  disk.close();
+  await rejects(
+    start(t, { storeDir, leafnodes: { remotes } }),
+    /commands of the device pump.*newer Frond/,
+  );
+});
+
+test("both forms of a delivery's reply give its sequence, time and subject", () => {
+  const short = "$JS.ACK.S.7.1.42.5.1800000000123456789.3";
+  for (const ack of [
+    short,
+    short.replace("ACK", "ACK._.HASH"),
+    `${short.replace("ACK", "ACK.hub.1")}.x`,
+  ]) {
+    const expected = {
+      stream: "S",
+      seq: 42,
+      time: 1_800_000_000_123,
+      subject: "commands.7.a@b",
+      acks: [ack, short],
+    };
+    deepEqual(readDelivery(`${ack}@commands.7.a@b` as never), expected);
+  }
+  equal(readDelivery(short as never), null);
+});
+
+test("a recreated stream is recognised even if the hub's clock was set back", () => {
+  const at = (seq: number, time: number) => ({
+    stream: "S",
+    seq,
+    time,
+    subject: "" as const,
+    acks: [],
+  });
+  const had = [at(1, 5000), at(2, 4990), at(9, 6000)].reduce(withDelivery, emptyState());
+  deepEqual(
+    [at(1, 5000), at(2, 4990), at(9, 6000)].map((one) => isRepeat(had, one)),
+    [true, true, true],
+  );
+  deepEqual(
+    [at(1, 100), at(1, 7000), at(9, 5500), at(10, 5500)].map((one) => isRepeat(had, one)),
+    [false, false, false, false],
+  );
+});
