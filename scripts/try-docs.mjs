@@ -24,7 +24,7 @@ import { delimiter, dirname, join, resolve as absolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { referenceCli } from "./reference.mjs";
+import { referenceCli, referenceServer } from "./reference.mjs";
 import { COMMANDS } from "./launchers.mjs";
 
 /** @typedef {{ kind: string, text: string }} Block */
@@ -73,12 +73,16 @@ function newUser(home, blocks) {
     for (const name of COMMANDS)
       symlinkSync(join(root, "dist", "bin", `${name}.js`), join(home, "global", "bin", name));
   }
-  const tools = dirname(String(referenceCli({ install: true })));
+  const tools = [referenceCli, referenceServer].map((find) =>
+    dirname(String(find({ install: true }))),
+  );
   const env = {
     ...process.env,
-    PATH: [join(home, "global", "bin"), tools, ...(executables ? [] : [process.env["PATH"]])].join(
-      delimiter,
-    ),
+    PATH: [
+      join(home, "global", "bin"),
+      ...tools,
+      ...(executables ? [] : [process.env["PATH"]]),
+    ].join(delimiter),
     XDG_CONFIG_HOME: join(home, "config"),
     XDG_DATA_HOME: join(home, "data"),
     npm_config_prefix: join(home, "global"),

@@ -4,6 +4,7 @@ import { browserRows } from "./browser.mjs";
 import { burstRows } from "./bursts.mjs";
 import { deviceRows } from "./device.mjs";
 import { fleetRows } from "./fleet.mjs";
+import { fleetStreamRows } from "./fleet-streams.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { hardeningRows } from "./hardening.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
@@ -26,6 +27,7 @@ export const rows = [
   ...leafRows,
   ...spoolRows,
   ...fleetRows,
+  ...fleetStreamRows,
   ...slowLinkRows,
   ...routeRows,
   ...gatewayRows,

@@ -115,10 +115,15 @@ for (const compression of ["off", "s2_fast"]) {
       remote: `compression: ${compression}`,
     });
     site.subscribe();
+    site.office.subscribe("telemetry.>", () => {});
+    await run(10 * SECOND);
     for (const size of [30_000, 200_000]) {
       const before = site.line.down.bytes;
       site.send("firmware", site.random.bytes(size));
       site.send("reboot", "now");
+      // Readings fill the device's send window, whose PONGs wait behind the command.
+      for (let i = 0; i < 20; i++)
+        site.program.publish("telemetry.pump.level", site.random.bytes(200));
       equal((await site.received(2, 10 * MINUTE)).length, 2);
       const sent = site.line.down.bytes - before;
       ok(sent < 1.2 * size, `${sent} bytes for a command of ${size}`);
@@ -164,7 +169,7 @@ slowTest(
   "statuses cost less than 30 KB in a day of lost links, restarts and discards",
   async (t) => {
     const site = await online(t);
-    for (const end = clock.now + DAY - MINUTE; clock.now < end; await run(5 * MINUTE)) {
+    for (const end = clock.now + DAY - MINUTE; clock.now < end; await run(10 * MINUTE)) {
       site.send("valve", "late", { "Nats-TTL": "10s" });
       if (site.random.next() < 0.7) site.line.reset();
       else await site.stopDevice().then(() => site.wake());

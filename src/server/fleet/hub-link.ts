@@ -241,16 +241,21 @@ export class HubLink implements Intake {
   }
 
   #listen(isOn: boolean): void {
-    if (
-      isOn !== this.#isListening &&
-      this.#owner.port.announceMarker(this.link, this.#deliverSubject, isOn)
-    )
-      this.#isListening = isOn;
+    const { port } = this.#owner;
+    if (isOn === this.#isListening || !port.announceMarker(this.link, this.#deliverSubject, isOn))
+      return;
+    this.#isListening = isOn;
+    if (!isOn) this.#hurry();
   }
 
   #answer({ acks }: Delivery, body: string): void {
     this.#answeredAt = this.#owner.now();
-    acks.some((subject) => this.#send(subject, "", body));
+    if (acks.some((subject) => this.#send(subject, "", body))) this.#hurry();
+  }
+
+  /** The send window may be full, because the hub's PONGs wait behind the command that is arriving. */
+  #hurry(): void {
+    this.#owner.port.sendInterest(this.link);
   }
 
   #send(subject: string, reply: string, body: string): boolean {

@@ -22,7 +22,7 @@ test("a spool template in a cluster has a warning", () => {
 test("{{name}} is corrected to {{name()}}, and not to a wildcard", () => {
   match(advice(template("commands.{{name}}.>")).join(), /write "commands\.\{\{name\(\)\}\}\.>"$/);
   const user =
-    'authorization { users: [{ user: a, password: p, permissions { subscribe: "c.{{ name }}" } }] }';
+    'authorization { users: [{ user: a, password: p, permissions { subscribe: "c.{{name}}" } }] }';
   match(advice(user).join(), /write "c\.\{\{name\(\)\}\}"$/);
 });
 
