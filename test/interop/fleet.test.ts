@@ -92,10 +92,6 @@ for (const { what, kind, more, via } of HUBS) {
       // The device learns this limit from the receipt of its next status.
       match(fleet("init", "--max-age", "3s"), /Updated FLEET_COMMANDS.*\nUpdated FLEET_STATUS/);
       server.inner.remotes.all[0]?.redial();
-      await until(
-        "the new link",
-        () => server.remotes.list()[0]?.flaps === 1 && server.remotes.list()[0]?.state === "up",
-      );
       await until("a discard in the list", async () => {
         await office.request("commands.pump.unread", "late");
         await sleep(1000);

@@ -169,6 +169,9 @@ async function create(api: JetStreamApi, config: NewStream): Promise<StreamInfo>
   } catch (error) {
     if (hasCode(error, CODES.needsMaxBytes) && config["max_bytes"] === undefined)
       return create(api, { ...config, max_bytes: REQUIRED_BYTES[config.name] });
+    // The account's lower limit then applies, in place of the default of 1,000.
+    if (hasCode(error, CODES.maxConsumers) && config["max_consumers"] !== undefined)
+      return create(api, { ...config, max_consumers: undefined });
     const cannotReplicate = hasCode(
       error,
       CODES.notClustered,
