@@ -102,7 +102,7 @@ async function withHub(
       if (remote.attempts >= options.urls.length || performance.now() > end)
         return remote.lastError || "timeout";
     const { link } = remote;
-    const end = performance.now() + INTEREST_TIME + 4 * remote.line.answerTime;
+    const end = performance.now() + INTEREST_TIME + 4 * (link?.paced?.line.answerTime ?? 0);
     while (
       link !== null &&
       performance.now() < end &&
