@@ -57,6 +57,7 @@ test("an invalid option is named, and its value is not repeated", async () => {
   const cases: [unknown, string][] = [
     [7, "options: expected an object"],
     [{ remote: [] }, 'remote: frond/browser has no such option (did you mean "remotes"?)'],
+    [{ remotes: [{ url, fleet: true }] }, "remotes[0].fleet: frond/browser does not support fleet"],
     [{ remotes: [{}] }, "remotes[0].url: a remote needs a URL"],
     [
       { remotes: [{ url: "nats://u:SECRET@hub" }] },

@@ -58,6 +58,7 @@ export class FleetDevice implements HubLinkOwner {
   #askedAt: Millis = -Infinity;
   #consumerMissingAt: Millis = Infinity;
   #loggedProblem = "";
+  #loggedDiscards: number;
   #whenIdle: (() => void) | null = null;
   #isLogClosed = false;
 
@@ -90,6 +91,7 @@ export class FleetDevice implements HubLinkOwner {
       send: (text: string, isRetry: boolean) => this.#sendStatus(text, isRetry),
     };
     this.#reporter = new Reporter(reports, this.now(), queue.state.status_debt, queue.downtime);
+    this.#loggedDiscards = this.#discards;
     queue.statusDebt = () => this.#reporter.debt(this.now());
     this.#timer = port.timer(() => this.#check());
     port.beforeFlush(() => this.#run());
@@ -229,6 +231,7 @@ export class FleetDevice implements HubLinkOwner {
     if (hub !== null && hasConsumer(hub.link, this.name, this.#queue.state.stream || undefined))
       this.#consumerMissingAt = now + MISSING_LATER;
     this.#logProblem();
+    this.#logDiscards();
     if (hub === null) return;
     hub.check();
     this.#reporter.check(now);
@@ -271,6 +274,17 @@ export class FleetDevice implements HubLinkOwner {
     const [refused] = this.#dispatcher.refused;
     if (refused === undefined) return "";
     return `keeps a command on ${goQuote(refused)}, which fleet.subjects or the remote's imports exclude`;
+  }
+
+  get #discards(): number {
+    return this.#queue.state.discarded_max_age + this.#queue.state.discarded_ttl;
+  }
+
+  #logDiscards(): void {
+    const count = this.#discards - this.#loggedDiscards;
+    this.#loggedDiscards += count;
+    const what = `${count} expired command${count === 1 ? "" : "s"}`;
+    if (count > 0) this.#server.log("warn", "", `The device ${this.name} has discarded ${what}`);
   }
 
   #logProblem(): void {

@@ -122,7 +122,7 @@ export class CommandQueue {
     this.#hub = { time: Math.max(time, this.#hubTime()), at: this.#host.now() };
     Object.assign(state, withDelivery(state, delivery));
     const marker = getHeader(latin1(header, 0, header.length), "Nats-Marker-Reason");
-    if (marker !== undefined) {
+    if (marker !== undefined && payload.length === 0) {
       if (marker === "MaxAge") state.discarded_max_age++;
       this.save();
       return null;

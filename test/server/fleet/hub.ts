@@ -6,7 +6,15 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { Client } from "../jetstream/client.ts";
 import { start, until } from "../peers.ts";
 
-export async function fleetHub(t: TestContext, filter = "commands.pump.>") {
+interface FleetHub {
+  hub: Server;
+  remote: (more?: RemoteOptionsInput) => RemoteOptionsInput;
+  device: (options?: StartOptions, more?: RemoteOptionsInput) => ReturnType<typeof start>;
+}
+
+type Queue = { name: string; msgs: number; delivered: number };
+
+export async function fleetHub(t: TestContext, filter = "commands.pump.>"): Promise<FleetHub> {
   const leafnodes = {
     host: "127.0.0.1",
     port: -1,
@@ -40,15 +48,13 @@ export async function fleetHub(t: TestContext, filter = "commands.pump.>") {
       ...options,
       leafnodes: { ...options.leafnodes, remotes: [remote(more)] },
     });
-  return { hub, office, remote, device };
+  return { hub, remote, device };
 }
 
-export const queueOf = ({ inner }: Server) =>
-  inner.fleet.devices?.view(inner.remotes.all[0]?.id ?? 0) as
-    | { name: string; msgs: number; delivered: number; problem?: string }
-    | undefined;
+export const queueOf = ({ inner }: Server): Queue | undefined =>
+  inner.fleet.devices?.view(inner.remotes.all[0]?.id ?? 0) as Queue | undefined;
 
-export const queueHas = (device: Server, msgs: number, delivered: number) =>
+export const queueHas = (device: Server, msgs: number, delivered: number): Promise<boolean> =>
   until(
     () => `${msgs} waiting and ${delivered} delivered: ${JSON.stringify(queueOf(device))}`,
     () => queueOf(device)?.msgs === msgs && queueOf(device)?.delivered === delivered,

@@ -102,14 +102,14 @@ async function withHub(
       if (remote.attempts >= options.urls.length || performance.now() > end)
         return remote.lastError || "timeout";
     const { link } = remote;
-    const end = performance.now() + INTEREST_TIME + 4 * (link?.paced?.line.answerTime ?? 0);
+    if (link === null) return remote.lastError;
+    const end = performance.now() + INTEREST_TIME + 4 * (link.paced?.line.answerTime ?? 0);
     while (
-      link !== null &&
       performance.now() < end &&
       !(hasConsumer(link, name) && hasInterest(link, statusSubject(name)))
     )
       await sleep(POLL_INTERVAL);
-    if (link === null || remote.link !== link) return remote.lastError;
+    if (remote.link !== link) return remote.lastError;
     use(link);
     return null;
   } finally {

@@ -147,10 +147,10 @@ export class JetStreamApi {
   }
 
   /** For a request that may be repeated. It waits for a cluster that is electing a leader. */
-  async callPatiently<T>(subject: string, body?: object): Promise<T> {
+  async callPatiently<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
     for (const end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
       try {
-        return await this.call<T>(subject, body);
+        return await this.call<T>(subject, body, minTimeout);
       } catch (error) {
         const isPassing = hasCode(error, CODES.timeout, CODES.unavailable, CODES.noPeers);
         if (!isPassing || performance.now() > end) throw error;

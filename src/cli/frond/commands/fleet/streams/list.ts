@@ -50,13 +50,27 @@ interface StoredStatus {
   readonly data: Uint8Array;
 }
 
-/** Rejects only if not even the names of the devices can be learned. */
-export async function readFleet(api: JetStreamApi, stream: StreamInfo): Promise<StreamFleet> {
+/**
+ * Rejects only if not even the names of the devices can be learned. A cluster may know them while
+ * the stream itself cannot answer, and `stream` is then that error.
+ */
+export async function readFleet(
+  api: JetStreamApi,
+  stream: StreamInfo | ApiError,
+): Promise<StreamFleet> {
+  if (stream instanceof ApiError) {
+    const names = await api.consumerNames().catch(() => Promise.reject(stream));
+    const devices = names.map((name) => deviceOf(name, null, null, 0));
+    const gaps = [
+      `the state of all devices is unknown: cannot read ${COMMANDS_STREAM}: ${stream.message}`,
+    ];
+    return { now: Date.now(), maxAge: 0, devices, gaps, isMaxAgeStale: false };
+  }
   const gaps: string[] = [];
   const began = performance.now();
   const [consumers, statusStream] = await Promise.all([
     readConsumers(api, stream.state.consumer_count, gaps),
-    api.stream(STATUS_STREAM, false).catch((error: unknown) => errorText(error)),
+    api.stream(STATUS_STREAM).catch((error: unknown) => errorText(error)),
   ]);
   const statuses = new Map<string, StoredStatus | null>();
   const statusFault =
@@ -91,7 +105,11 @@ async function readConsumers(
     "the hub has no leader for their consumers, as when a member is down",
   ];
   const readPage = async (offset: number): Promise<void> => {
-    const page = await api.call<Page>(`CONSUMER.LIST.${COMMANDS_STREAM}`, { offset }, PAGE_TIMEOUT);
+    const page = await api.callPatiently<Page>(
+      `CONSUMER.LIST.${COMMANDS_STREAM}`,
+      { offset },
+      PAGE_TIMEOUT,
+    );
     total = Math.max(total, page.total);
     for (const info of page.consumers ?? []) {
       const isLeaderless = Boolean(info.cluster?.name) && !info.cluster?.leader;

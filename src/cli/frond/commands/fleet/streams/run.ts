@@ -15,6 +15,14 @@ import type { ServeFlags } from "./serve.ts";
 import { renderDevices, selectDevices, type StreamSelection } from "./table.ts";
 
 const SYSTEM_PROBE_DELAY = 500;
+/** What a user of the system account may get from the JetStream API. */
+const WITHOUT_JETSTREAM = [
+  CODES.noResponders,
+  CODES.denied,
+  CODES.noAccount,
+  CODES.notEnabled,
+  CODES.notEnabledForAccount,
+];
 
 function withApi<T>(to: Target, work: (api: JetStreamApi) => Promise<T>): Promise<T> {
   if (givenMonitor(to) !== null)
@@ -48,22 +56,20 @@ export function serve(to: Target, flags: ServeFlags): Promise<void> {
 async function whereverItLives(
   to: Target,
   isOfRoster: boolean,
-  inStreams: (api: JetStreamApi, stream: StreamInfo) => Promise<void>,
+  inStreams: (api: JetStreamApi, stream: StreamInfo | ApiError) => Promise<void>,
   inRoster: () => Promise<void>,
 ): Promise<void> {
   if (isOfRoster || isUnset(to) || givenMonitor(to) !== null) return inRoster();
   const fault = await withApi(to, async (api) => {
     const answered = new AbortController();
-    const stream = api.stream(COMMANDS_STREAM, false).catch(asFault);
+    const stream = api.stream(COMMANDS_STREAM).catch(asFault);
     const found = await Promise.race([stream, isSystemAccount(api, answered.signal)]);
     answered.abort();
     if (found === null) throw noFleet();
-    if (found instanceof ApiError) return found;
-    return inStreams(api, found);
+    return hasCode(found, ...WITHOUT_JETSTREAM) ? found : inStreams(api, found);
   });
   if (fault === undefined) return;
   const unknown = `the devices are unknown: cannot read ${COMMANDS_STREAM}: ${fault.message}`;
-  if (hasCode(fault, CODES.unavailable)) throw new CliError(unknown);
   await inRoster().catch((error: unknown) => {
     const isOrdinary = errorText(error).startsWith("no server answers");
     throw isOrdinary
@@ -83,7 +89,7 @@ async function isSystemAccount({ link }: JetStreamApi, signal: AbortSignal): Pro
     .catch(() => null);
   return answer === null
     ? new Promise(() => {})
-    : new ApiError(0, "the login belongs to the system account");
+    : new ApiError(CODES.notEnabledForAccount, "the login belongs to the system account");
 }
 
 type ListFlags = StreamSelection & {
@@ -98,10 +104,11 @@ export function list(
   flags: ListFlags,
   inRoster: () => Promise<void>,
 ): Promise<void> {
-  const inStreams = async (api: JetStreamApi, stream: StreamInfo): Promise<void> => {
+  const inStreams = async (api: JetStreamApi, stream: StreamInfo | ApiError): Promise<void> => {
     if (flags.account !== undefined)
       throw new CliError("--account needs a user of the system account");
     const fleet = await readFleet(api, stream).catch((error: unknown) => {
+      if (flags.json === true) outLine("[]");
       throw new CliError(`the devices are unknown: ${errorText(error)}`);
     });
     const devices = selectDevices(fleet, words, flags);
@@ -122,7 +129,9 @@ export function forget(
   isOfRoster: boolean,
   inRoster: () => Promise<void>,
 ): Promise<void> {
-  const inStreams = async (api: JetStreamApi, stream: StreamInfo): Promise<void> =>
+  const inStreams = async (api: JetStreamApi, stream: StreamInfo | ApiError): Promise<void> => {
+    if (stream instanceof ApiError) return cannot(`forget ${name}`)(stream);
     outLine(await forgetInStreams(api, stream, name));
+  };
   return whereverItLives(to, isOfRoster, inStreams, inRoster);
 }
