@@ -600,103 +600,6 @@ interface LinkChange {
  */
 type LinkFilter = (message: LinkMessage) => "keep" | "drop" | LinkChange;
 
-interface ConfigHost$1 {
-    /** Reads a file, or throws a printable error such as `open x: no such file or directory`. */
-    readFile(path: string): string;
-    env(name: string): string | undefined;
-    /** Joins path elements and cleans the result; `b` stays below `a` even when it is absolute. */
-    join(a: string, b: string): string;
-    dirname(path: string): string;
-    /** Lower-case hex SHA-256 of the UTF-8 text. */
-    sha256(text: string): string;
-    /** Checks the files of a TLS block. If the block is not `isSound`, only checks readability. */
-    checkTls?(tls: TlsOptions, isSound: boolean): readonly string[];
-    /** Validates an operator JWT. Returns an error text or null. */
-    checkOperatorJwt?(jwt: string): string | null;
-    /** Whether an account JWT decodes. */
-    checkAccountJwt?(jwt: string): boolean;
-    /** Whether a file or directory exists. */
-    exists?(path: string): boolean;
-    /** Creates a directory and its parents. Returns an error text or null. */
-    makeDirectory?(path: string): string | null;
-}
-
-interface Place {
-    readonly file: string;
-    /** The line number, or 0 if it is unknown. */
-    readonly line: number;
-    readonly column: number;
-    /** The option path, for options given by a program. */
-    readonly path: string | null;
-}
-interface ConfigProblem extends Place {
-    readonly message: string;
-    /** For an unknown option: the option that was probably meant. */
-    readonly suggestion?: string;
-}
-/** An invalid configuration. `message` lists all warnings and then all errors, one per line. */
-declare class ConfigError extends Error {
-    readonly code = "CONFIG";
-    readonly errors: readonly ConfigProblem[];
-    readonly warnings: readonly ConfigProblem[];
-    constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
-}
-/** Formats a problem as one line, with its position. */
-declare function formatProblem(problem: ConfigProblem): string;
-/** `file:line:column`, or the option's path; "" where nothing is known. */
-declare function placeText(place: Place | null): string;
-
-type ConfigValue = 
-/** `padded` is the text with the Unicode spaces beside it, as nats-server and 0.1.0 read it. */
-{
-    readonly kind: "string";
-    readonly text: string;
-    readonly padded?: string;
-}
-/** `written` is the text of a number with a suffix, such as `2m`. */
- | {
-    readonly kind: "integer";
-    readonly value: bigint;
-    readonly written?: string;
-} | {
-    readonly kind: "float";
-    readonly value: number;
-    readonly written?: string;
-} | {
-    readonly kind: "boolean";
-    readonly value: boolean;
-} | {
-    readonly kind: "timestamp";
-    readonly text: string;
-} | {
-    readonly kind: "array";
-    readonly items: readonly ConfigNode[];
-} | {
-    readonly kind: "map";
-    readonly entries: ReadonlyMap<string, ConfigNode>;
-}
-/** A JavaScript value such as `null`, `NaN` or a function. `what` describes it in errors. */
- | {
-    readonly kind: "foreign";
-    readonly what: string;
-    readonly value: unknown;
-};
-interface ConfigNode {
-    readonly value: ConfigValue;
-    readonly file: string;
-    readonly line: number;
-    readonly column: number;
-    /** The option path of a value given by a program (`leafnodes.remotes[0].urls`); null in files. */
-    readonly path: string | null;
-    /** Set when a variable refers to this value. Its key is then not reported as unknown. */
-    usedVariable: boolean;
-    /** The earlier values of the same key, which this one replaced. */
-    replaces?: ConfigNode[];
-}
-
-/** Whether a changed option takes effect in a running server. */
-type ReloadClass = "hot" | "restart";
-
 interface FleetOptions {
     /** Null: the name of the login. */
     readonly name: string | null;
@@ -1157,6 +1060,103 @@ interface UiOptions {
     readonly messages?: any;
     readonly hosts: readonly string[];
 }
+
+interface ConfigHost$1 {
+    /** Reads a file, or throws a printable error such as `open x: no such file or directory`. */
+    readFile(path: string): string;
+    env(name: string): string | undefined;
+    /** Joins path elements and cleans the result; `b` stays below `a` even when it is absolute. */
+    join(a: string, b: string): string;
+    dirname(path: string): string;
+    /** Lower-case hex SHA-256 of the UTF-8 text. */
+    sha256(text: string): string;
+    /** Checks the files of a TLS block. If the block is not `isSound`, only checks readability. */
+    checkTls?(tls: TlsOptions, isSound: boolean): readonly string[];
+    /** Validates an operator JWT. Returns an error text or null. */
+    checkOperatorJwt?(jwt: string): string | null;
+    /** Whether an account JWT decodes. */
+    checkAccountJwt?(jwt: string): boolean;
+    /** Whether a file or directory exists. */
+    exists?(path: string): boolean;
+    /** Creates a directory and its parents. Returns an error text or null. */
+    makeDirectory?(path: string): string | null;
+}
+
+interface Place {
+    readonly file: string;
+    /** The line number, or 0 if it is unknown. */
+    readonly line: number;
+    readonly column: number;
+    /** The option path, for options given by a program. */
+    readonly path: string | null;
+}
+interface ConfigProblem extends Place {
+    readonly message: string;
+    /** For an unknown option: the option that was probably meant. */
+    readonly suggestion?: string;
+}
+/** An invalid configuration. `message` lists all warnings and then all errors, one per line. */
+declare class ConfigError extends Error {
+    readonly code = "CONFIG";
+    readonly errors: readonly ConfigProblem[];
+    readonly warnings: readonly ConfigProblem[];
+    constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
+}
+/** Formats a problem as one line, with its position. */
+declare function formatProblem(problem: ConfigProblem): string;
+/** `file:line:column`, or the option's path; "" where nothing is known. */
+declare function placeText(place: Place | null): string;
+
+type ConfigValue = 
+/** `padded` is the text with the Unicode spaces beside it, as nats-server and 0.1.0 read it. */
+{
+    readonly kind: "string";
+    readonly text: string;
+    readonly padded?: string;
+}
+/** `written` is the text of a number with a suffix, such as `2m`. */
+ | {
+    readonly kind: "integer";
+    readonly value: bigint;
+    readonly written?: string;
+} | {
+    readonly kind: "float";
+    readonly value: number;
+    readonly written?: string;
+} | {
+    readonly kind: "boolean";
+    readonly value: boolean;
+} | {
+    readonly kind: "timestamp";
+    readonly text: string;
+} | {
+    readonly kind: "array";
+    readonly items: readonly ConfigNode[];
+} | {
+    readonly kind: "map";
+    readonly entries: ReadonlyMap<string, ConfigNode>;
+}
+/** A JavaScript value such as `null`, `NaN` or a function. `what` describes it in errors. */
+ | {
+    readonly kind: "foreign";
+    readonly what: string;
+    readonly value: unknown;
+};
+interface ConfigNode {
+    readonly value: ConfigValue;
+    readonly file: string;
+    readonly line: number;
+    readonly column: number;
+    /** The option path of a value given by a program (`leafnodes.remotes[0].urls`); null in files. */
+    readonly path: string | null;
+    /** Set when a variable refers to this value. Its key is then not reported as unknown. */
+    usedVariable: boolean;
+    /** The earlier values of the same key, which this one replaced. */
+    replaces?: ConfigNode[];
+}
+
+/** Whether a changed option takes effect in a running server. */
+type ReloadClass = "hot" | "restart";
 
 /**
  * A member's name (`denyExports`), an index of a list, or a name chosen by the user (of an

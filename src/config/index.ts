@@ -51,4 +51,4 @@ export { textOfBytes } from "./language/characters.ts";
 export { parseDuration } from "../core/bytes/duration.ts";
 export { describeOptions } from "./tables/describe.ts";
 export { ConfigPlaces, type PlaceStep } from "./source-positions.ts";
-export { deviceNameFault, type FleetOptions } from "./tables/leaf/fleet.ts";
+export { deviceNameFault, type FleetOptions } from "./fleet-options.ts";

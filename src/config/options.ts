@@ -18,7 +18,7 @@ import type { Limits } from "../core/contract/limits.ts";
 import type { AccountJetStreamOptions, JetStreamOptions } from "./jetstream-options.ts";
 import type { SecretFunctions } from "./secret-function.ts";
 import type { LinkFilter } from "./link-filter.ts";
-import type { FleetOptions } from "./tables/leaf/fleet.ts";
+import type { FleetOptions } from "./fleet-options.ts";
 import type { LeafSpoolOptions, SpoolOptions } from "./spool-options.ts";
 
 /** All options of a server, with defaults applied. */

@@ -1,27 +1,11 @@
 /** The option table of a remote's `fleet`. */
 import { withName } from "../../../core/index.ts";
+import { deviceNameFault, type FleetOptions } from "../../fleet-options.ts";
 import { asWritten, quote } from "../../language/value.ts";
 import { subjectList } from "../permissions.ts";
 import { ownSize } from "../quantities.ts";
 import { defaultsOf, defineSchema, type Kind, readBlock, type Row } from "../rows.ts";
 import { dataFolder, oneOf, text } from "../value-readers.ts";
-
-export interface FleetOptions {
-  /** Null: the name of the login. */
-  readonly name: string | null;
-  /** `{{name()}}` stands for the device's name. */
-  readonly subjects: readonly string[];
-  readonly store: "file" | "memory";
-  /** Null: `fleet` in `store_dir`, or in the working directory. */
-  readonly dir: string | null;
-  readonly maxBytes: number;
-}
-
-/** Why a name cannot be both a token of a subject and the name of a consumer, or null. */
-export function deviceNameFault(name: string): string | null {
-  if (withName("a.{{name()}}", name) !== null && !/[/\\]/.test(name)) return null;
-  return `${quote(name)} cannot name a device: use 1 to 255 characters, without spaces or any of . * > / \\`;
-}
 
 const row = <T>(kind: Kind<T>, fallback: T, doc: string): Row<T, FleetOptions> => ({
   aliases: [],

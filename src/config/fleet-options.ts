@@ -1,0 +1,20 @@
+/** The checked values of a remote's `fleet`. */
+import { withName } from "../core/index.ts";
+import { quote } from "./language/value.ts";
+
+export interface FleetOptions {
+  /** Null: the name of the login. */
+  readonly name: string | null;
+  /** `{{name()}}` stands for the device's name. */
+  readonly subjects: readonly string[];
+  readonly store: "file" | "memory";
+  /** Null: `fleet` in `store_dir`, or in the working directory. */
+  readonly dir: string | null;
+  readonly maxBytes: number;
+}
+
+/** Why a name cannot be both a token of a subject and the name of a consumer, or null. */
+export function deviceNameFault(name: string): string | null {
+  if (withName("a.{{name()}}", name) !== null && !/[/\\]/.test(name)) return null;
+  return `${quote(name)} cannot name a device: use 1 to 255 characters, without spaces or any of . * > / \\`;
+}
