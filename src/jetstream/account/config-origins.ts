@@ -93,6 +93,8 @@ function* checkSources(account: JetStreamAccount, config: StreamConfig): Task {
     if (identities.has(identity)) throw apiError("sourceDuplicateDetected");
     identities.add(identity);
     if (hasTwoFilters(source)) throw apiError("sourceMultipleFiltersNotAllowed");
+    if (source.filter_subject !== "" && !isValidSubject(source.filter_subject))
+      throw apiError("sourceInvalidSubjectFilter", `invalid subject ${source.filter_subject}`);
     yield* checkTransforms(
       source,
       "sourceInvalidSubjectFilter",

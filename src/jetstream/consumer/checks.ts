@@ -79,9 +79,10 @@ function flowControlAckRules(config: ConsumerConfig): Rule[] {
     [!isPush(config), "consumerAckFCRequiresPush"],
     [!config.flow_control, "consumerAckFCRequiresFC"],
     [
-      config.idle_heartbeat !== FLOW_CONTROL_HEARTBEAT,
+      config.idle_heartbeat < FLOW_CONTROL_HEARTBEAT ||
+        config.idle_heartbeat > 60 * FLOW_CONTROL_HEARTBEAT,
       "streamInvalidConfig",
-      "flow control ack policy heartbeat needs to be 1s",
+      "flow control ack policy heartbeat needs to be between 1s and 1m0s",
     ],
     [config.max_ack_pending <= 0, "consumerAckFCRequiresMaxAckPending"],
     [config.ack_wait !== 0 || config.backoff.length > 0, "consumerAckFCRequiresNoAckWait"],

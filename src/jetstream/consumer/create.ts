@@ -173,8 +173,6 @@ function* checkRoom(stream: Stream, config: ConsumerConfig): Task {
         throw apiError("consumerWQRequiresExplicitAck");
       }
       if (config.deliver_policy !== "all") throw apiError("consumerWQConsumerNotDeliverAll");
-      if (count > 0 && filtersOf(config).length === 0)
-        throw apiError("consumerWQMultipleUnfiltered");
       yield* checkPartition(stream, config, null);
     }
   }
@@ -197,7 +195,8 @@ function* checkPartition(stream: Stream, config: ConsumerConfig, self: Consumer 
   const others = consumersOf(stream).filter((other) => other !== self && !other.isInternal);
   if (others.length === 0) return;
   const own = filtersOf(config);
-  const overlaps = yield* overlapTest(own.length === 0 ? [">"] : own);
+  if (own.length === 0) throw apiError("consumerWQMultipleUnfiltered");
+  const overlaps = yield* overlapTest(own);
   if (yield* some(patternsOf(others), overlaps)) throw apiError("consumerWQConsumerNotUnique");
 }
 

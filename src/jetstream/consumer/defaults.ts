@@ -11,7 +11,7 @@ const DEFAULT_MAX_WAITING = 512;
 const DEFAULT_PRIORITY_TIMEOUT = 120 * NANOS_PER_SECOND;
 /** For consumers without a durable name. */
 export const DEFAULT_INACTIVE_THRESHOLD = 5 * NANOS_PER_SECOND;
-/** The only heartbeat that the ack policy `flow_control` allows. */
+/** The default and shortest heartbeat of the ack policy `flow_control`. */
 export const FLOW_CONTROL_HEARTBEAT = NANOS_PER_SECOND;
 
 /** What a consumer's configuration is completed from and checked against. */
@@ -76,7 +76,7 @@ export function withDefaults(
   }
   if (config.ack_policy === "flow_control" && !pedantic) {
     config.flow_control = true;
-    config.idle_heartbeat = FLOW_CONTROL_HEARTBEAT;
+    config.idle_heartbeat ||= FLOW_CONTROL_HEARTBEAT;
   }
   return config;
 }

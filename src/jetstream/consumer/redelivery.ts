@@ -39,16 +39,12 @@ export class Redelivery {
     this.#scanBy(Math.max(time + this.#waitAfter(deliveries), this.#nextScan));
   }
 
-  /**
-   * The slot of the next message to redeliver, or `NO_SLOT`. As in nats-server, a message is given
-   * up only when its turn comes, unless `max_deliver` is 1.
-   */
+  /** The slot of the next message to redeliver, or `NO_SLOT`. */
   next(): number {
-    const { config, state } = this.#consumer;
+    const { pending } = this.#consumer.state;
     for (;;) {
-      const slot = state.pending.firstDue();
-      const isAllowed = slot === NO_SLOT || config.max_deliver <= 0;
-      if (isAllowed || state.pending.deliveries(slot) < config.max_deliver) return slot;
+      const slot = pending.firstDue();
+      if (slot === NO_SLOT || !this.#isSpent(slot)) return slot;
       this.#giveUp(slot);
     }
   }
@@ -81,7 +77,7 @@ export class Redelivery {
   }
 
   #scan(): void {
-    const { config, state, stream, delivery } = this.#consumer;
+    const { state, stream, delivery } = this.#consumer;
     const { pending } = state;
     const now = stream.host.now();
     let earliest = Number.POSITIVE_INFINITY;
@@ -89,13 +85,18 @@ export class Redelivery {
       if (pending.isDue(slot)) continue;
       const deadline = pending.time(slot) + this.#waitAfter(pending.deliveries(slot));
       if (deadline > now) earliest = Math.min(earliest, deadline);
-      else if (config.max_deliver === 1) this.#giveUp(slot);
+      else if (this.#isSpent(slot)) this.#giveUp(slot);
       else pending.setDue(slot, true);
     }
     pending.trim();
     this.#nextScan = now + pending.size * SCAN_SPACING_PER_MESSAGE;
     this.#scanBy(Math.max(earliest, this.#nextScan));
     delivery.wake();
+  }
+
+  #isSpent(slot: number): boolean {
+    const { config, state } = this.#consumer;
+    return config.max_deliver > 0 && state.pending.deliveries(slot) >= config.max_deliver;
   }
 
   #giveUp(slot: number): void {

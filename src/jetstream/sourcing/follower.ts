@@ -44,8 +44,9 @@ const MIN_REQUEST_GAP: Millis = 500;
 const FIRST_RESPONSE_TIMEOUT: Millis = 1500;
 const MAX_RESPONSE_TIMEOUT: Millis = 30_000;
 const MAX_RESET_TIMEOUT: Millis = 5000;
-/** The origin sends a heartbeat every second. */
+/** The origin counts as silent after this long, or after three heartbeats if that is longer. */
 const MAX_SILENCE: Millis = 10_000;
+const MISSED_HEARTBEATS = 3;
 const MAX_SILENCE_AFTER_RECONNECT: Millis = 1300;
 /** Time for a new link's interest to arrive. */
 const RECONNECT_PAUSE: Millis = 100;
@@ -82,6 +83,7 @@ export class Follower {
   #session: SourcingSession | null = null;
   #probe: Closable | null = null;
   #failures = 0;
+  #maxSilence = MAX_SILENCE;
   #requestedAt: Millis = -Infinity;
   /** The session must have heard something since this time when the timer fires. */
   #checkedAt: Millis = 0;
@@ -256,7 +258,8 @@ export class Follower {
     this.#failures = 0;
     this.pending = consumer.pending;
     this.heardAt = this.#checkedAt = host.now();
-    this.#timer.set(MAX_SILENCE);
+    this.#maxSilence = Math.max(MAX_SILENCE, MISSED_HEARTBEATS * consumer.heartbeat);
+    this.#timer.set(this.#maxSilence);
     this.#delivery.expect(consumer.name, position.identity);
     this.#session.start(consumer);
   }
@@ -317,7 +320,7 @@ export class Follower {
       const heardAt = this.heardAt ?? 0;
       if (heardAt > this.#checkedAt) {
         this.#checkedAt = heardAt;
-        this.#timer.set(heardAt + MAX_SILENCE - now);
+        this.#timer.set(heardAt + this.#maxSilence - now);
         return;
       }
       this.#noteError("the origin stopped sending heartbeats");

@@ -46,6 +46,8 @@ export interface RemoteConsumer {
   /** It delivers the messages after this sequence; 0 if it has delivered some already. */
   readonly startsAfter: number;
   readonly pending: number;
+  /** The time between its heartbeats, in milliseconds. */
+  readonly heartbeat: number;
   readonly identity: string;
 }
 
@@ -63,7 +65,7 @@ export function consumerName(target: SourcingTarget, origin: Origin, isRepeated:
 
 export function replySubject(target: SourcingTarget, origin: Origin, consumer: string): Latin1 {
   const account = accountHash(target.bus.accountName);
-  const scope = `${origin.domain || "_"}.${account}.${origin.config.name}.${consumer}.`;
+  const scope = `${target.domain || "_"}.${account}.${origin.config.name}.${consumer}.`;
   return utf8ToLatin1(`$JSC.R.${target.replyV2 ? scope : ""}${unique(target)}`);
 }
 
@@ -135,7 +137,7 @@ function startOf({ config }: Origin, { seq, since }: Position) {
 const RESPONSE = struct("consumer response", {
   error: struct("error", { code: int, err_code: int, description: string }),
   name: string,
-  config: struct("config", { deliver_subject: string, ack_policy: string }),
+  config: struct("config", { deliver_subject: string, ack_policy: string, idle_heartbeat: int }),
   delivered: struct("delivered", { consumer_seq: uint64, stream_seq: uint64 }),
   num_pending: uint64,
 });
@@ -169,6 +171,7 @@ export function readResponse(message: Inbound): RemoteConsumer | ApiError {
     needsConfirmation: config?.ack_policy === "flow_control",
     startsAfter: consumer_seq === 0 ? stream_seq : 0,
     pending: num_pending,
+    heartbeat: Math.min(config?.idle_heartbeat ?? 0, 60 * SECOND) / 1e6,
     identity,
   };
 }

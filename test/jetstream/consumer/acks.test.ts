@@ -74,6 +74,16 @@ test("backoff spaces the redeliveries, and max_deliver ends them", () => {
   deepEqual([f.seqs(), f.counts().redelivered], [[], 0]);
 });
 
+test("the last delivery's ack wait ends a message without another pull", () => {
+  const f = new Fixture().fill(1).add({ ack_wait: SECOND, max_deliver: 2 });
+  const exceeded = f.advisories("MAX_DELIVERIES");
+  f.pull("2");
+  f.advance(1500);
+  deepEqual([exceeded.length, f.counts().unacked], [0, 1]);
+  f.advance(1000);
+  deepEqual([exceeded.map(({ json }) => json.deliveries), f.counts().unacked], [[2], 0]);
+});
+
 test("a nak redelivers at once or after its delay", () => {
   const f = new Fixture().fill(4).add();
   const naked = f.advisories("MSG_NAKED");
@@ -147,6 +157,7 @@ test("a work queue allows one consumer per subject, with explicit acks", () => {
   equal(f.put({ deliver_policy: "new" }).error.err_code, 10101);
   f.add({ filter_subject: "s.a" }).add({ filter_subject: "s.b" }, "B");
   equal(f.put({}, "D").error.err_code, 10099);
+  equal(f.put({}, "B").error.err_code, 10099);
   equal(f.put({ filter_subject: "*.a" }, "D").error.err_code, 10100);
   equal(f.put({ filter_subject: "s.*" }, "B").error.err_code, 10100);
   for (const message of f.fetch(9)) f.ack(message);

@@ -38,6 +38,8 @@ test("each invalid config gets its error and creates nothing", () => {
     [{ ...BY_FLOW, max_ack_pending: -1 }, 10220],
     [{ ...BY_FLOW, ack_wait: SECOND }, 10221],
     [{ ...BY_FLOW, max_deliver: 2 }, 10222],
+    [{ ...BY_FLOW, idle_heartbeat: SECOND / 2 }, 10052],
+    [{ ...BY_FLOW, idle_heartbeat: 61 * SECOND }, 10052],
     [{ backoff: [1, 2, 3], max_deliver: 2 }, 10116],
     [{ description: "é".repeat(2049) }, 10107],
     [{ deliver_subject: "d.*" }, 10079],

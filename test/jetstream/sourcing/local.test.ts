@@ -174,6 +174,35 @@ test("a named consumer is reset, acknowledged by flow control, and must allow th
   equal(h.api("STREAM.INFO.U").mirror.error.err_code, 10_214);
 });
 
+test("a named consumer with a long heartbeat is acknowledged soon, and is not taken for silent", () => {
+  const h = withOrigin({ retention: "workqueue" });
+  const config = {
+    durable_name: "C",
+    deliver_subject: "to",
+    ack_policy: "flow_control",
+    idle_heartbeat: 30 * SECOND,
+  };
+  equal(
+    h.api("CONSUMER.CREATE.O.C", { stream_name: "O", config }).config.idle_heartbeat,
+    30 * SECOND,
+  );
+  target(h, { sources: [{ name: "O", consumer: { name: "C", deliver_subject: "to" } }] });
+  h.advance(100);
+  const resets = h.subscribe("$JS.API.CONSUMER.RESET.>");
+  for (const name of ["a", "b"]) {
+    put(h, name);
+    h.advance(1500);
+    deepEqual(bodies(h, "O"), []);
+    h.advance(100_000);
+  }
+  deepEqual([bodies(h), resets.length], [["a", "b"], 0]);
+});
+
+test("a source with an invalid filter is refused", () => {
+  const config = { name: "T", sources: [{ name: "O", filter_subject: "o..a" }] };
+  equal(withOrigin().api("STREAM.CREATE.T", config).error.err_code, 10_145);
+});
+
 test("a mirror answers direct gets for its origin once it has caught up", () => {
   const h = withOrigin({ allow_direct: true });
   put(h, "a");

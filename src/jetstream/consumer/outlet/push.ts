@@ -21,6 +21,8 @@ const INITIAL_WINDOW = 2 * 1024 * 1024;
 const MAX_WINDOW = 32 * 1024 * 1024;
 /** The wait after a delivery that reached nobody in spite of interest, as under a deny rule. */
 const UNDELIVERED_RETRY_DELAY: Millis = 250;
+/** Under the ack policy `flow_control`, a message waits at most this long for a request. */
+const MAX_REQUEST_DELAY: Millis = 1000;
 
 export class PushOutlet implements Outlet {
   /** Whether the deliver subject has interest. */
@@ -44,6 +46,7 @@ export class PushOutlet implements Outlet {
   /** The reply subject of the open flow-control request, and the bytes that its answer confirms. */
   #request: Latin1 = "";
   #requestedBytes = 0;
+  #requestedAt: Millis = -Infinity;
 
   constructor(consumer: Consumer) {
     const { config, stream, name } = consumer;
@@ -99,6 +102,7 @@ export class PushOutlet implements Outlet {
   stopped(reason: StopReason): void {
     const acksByFlow = this.#consumer.config.ack_policy === "flow_control";
     if (reason === "acks" && acksByFlow && this.#inFlight > 0) this.#requestFlowControl();
+    else this.#scheduleRequest();
   }
 
   isInUse(): boolean {
@@ -161,16 +165,28 @@ export class PushOutlet implements Outlet {
     }
     if (consumer.config.ack_policy === "flow_control" && pending.size > 0) {
       // A steady trickle causes no heartbeat, but a work queue must drain under it too.
-      const isOverdue = now >= pending.time(pending.first) + this.#interval;
+      const isOverdue = now >= pending.time(pending.first) + MAX_REQUEST_DELAY;
       if (isIdle || isOverdue) this.#requestFlowControl();
     }
     this.#heartbeat?.noLaterThan(this.#lastSent + this.#interval);
+    this.#scheduleRequest();
+  }
+
+  /** The end of a burst is acknowledged without waiting for a long heartbeat interval. */
+  #scheduleRequest(): void {
+    const { config, state } = this.#consumer;
+    const { pending } = state;
+    if (this.#interval <= MAX_REQUEST_DELAY || config.ack_policy !== "flow_control") return;
+    if (!this.isBound || this.#request !== "" || pending.size === 0) return;
+    const oldest = Math.max(pending.time(pending.first), this.#requestedAt);
+    this.#heartbeat?.noLaterThan(oldest + MAX_REQUEST_DELAY);
   }
 
   #requestFlowControl(): void {
     if (this.#request !== "") return;
     this.#request = (this.#flowPrefix + newNuid(this.#consumer.stream.host, 4)) as Latin1;
     this.#requestedBytes = this.#inFlight;
+    this.#requestedAt = this.#consumer.stream.host.now();
     sendStatus(this.#target, "100 FlowControl Request", [], this.#request);
   }
 
