@@ -4,6 +4,7 @@ type Find = (options: { install: boolean }) => string | null;
 interface ReferenceScript {
   readonly referenceServer: Find;
   readonly referenceServer210: Find;
+  readonly referenceServerNewest: Find;
   readonly referenceCli: Find;
   readonly referenceNsc: Find;
   readonly debianServer: () => string | null;
@@ -14,6 +15,7 @@ const script = (await import(url.href)) as ReferenceScript;
 
 const FINDERS = {
   "nats-server 2.15.3": script.referenceServer,
+  "nats-server 2.15.4": script.referenceServerNewest,
   "nats-server 2.10.29": script.referenceServer210,
   "nats-server 2.9.10": script.debianServer,
   nats: script.referenceCli,
