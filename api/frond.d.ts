@@ -262,7 +262,9 @@ interface OptionsInput {
     readonly serverTags?: string | readonly string[] | undefined;
     /** Key-value pairs that monitoring reports for this server. */
     readonly serverMetadata?: Readonly<Record<string, string>> | undefined;
-    /** Feature flags of nats-server, which are logged at startup. */
+    /**
+     * Feature flags of nats-server. After a reload they apply to new consumers, mirrors and sources.
+     */
     readonly featureFlags?: Readonly<Record<string, boolean>> | undefined;
     /** Log debug messages. Default: `false`. */
     readonly debug?: boolean | undefined;
@@ -319,7 +321,20 @@ interface OptionsInput {
     readonly systemAccount?: string | null | undefined;
     /** Disable the system account. Default: `false`. */
     readonly noSystemAccount?: boolean | undefined;
-    /** Operator JWTs, or files that contain them. Accounts and users then come from JWTs. */
+    /**
+     * The algorithms that keys and JWTs may use: `ed25519`, `ed25519-nkey`, `ML-DSA-44`, `ML-DSA-65`
+     * or `ML-DSA-87`. By default, all.
+     */
+    readonly allowedAlgorithms?: string | readonly string[] | undefined;
+    /**
+     * Maximum length of a CONNECT line. By default `max_control_line`, or 64 KiB with an operator, an
+     * auth callout or ML-DSA. Default: `0`.
+     */
+    readonly maxConnectLine?: number | undefined;
+    /**
+     * Operator JWTs, or files that contain them. Accounts and users then come from JWTs. A reload can
+     * renew an operator, but not replace it.
+     */
     readonly operator?: string | readonly string[] | undefined;
     /** Public keys of the trusted operators. */
     readonly trustedKeys?: string | readonly string[] | undefined;

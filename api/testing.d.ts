@@ -545,6 +545,8 @@ type Latin1 = "" | (string & {
 
 /** A negative `maxConnections` refuses all clients, and a `writeDeadline` of 0 never expires. */
 interface EngineOptions extends Limits {
+    /** The limit of a CONNECT line. If absent, `maxControlLine` applies. */
+    maxConnectLine?: number;
     readonly serverId: string;
     serverName: string;
     readonly version: string;

@@ -3,6 +3,7 @@
  * The layer itself knows no platform; the server, the simulator and the tests hand these in.
  */
 import type { LinkId, LogLevel, Millis, WallTime } from "../core/index.ts";
+import type { MlDsaAlgorithm } from "../core/bytes/ml-dsa-nkey.ts";
 
 /** The source of a login, used to queue password checks fairly and to drop abandoned ones. */
 export interface LoginOrigin {
@@ -11,8 +12,27 @@ export interface LoginOrigin {
   readonly isAgain?: boolean;
 }
 
+/** ML-DSA (FIPS 204) on raw keys and seeds. A signature is valid only in its `context`. */
+export interface MlDsa {
+  verify(
+    algorithm: MlDsaAlgorithm,
+    publicKey: Uint8Array,
+    signature: Uint8Array,
+    data: Uint8Array,
+    context: string,
+  ): boolean;
+  sign(algorithm: MlDsaAlgorithm, seed: Uint8Array, data: Uint8Array, context: string): Uint8Array;
+  publicKey(algorithm: MlDsaAlgorithm, seed: Uint8Array): Uint8Array;
+  /** SHA-2 with a result of 32, 48 or 64 bytes. */
+  readonly digest: (bytes: number, data: Uint8Array) => Uint8Array;
+}
+
 /** Cryptography and the clock. Keys, seeds and signatures are raw bytes (32, 32 and 64 of them). */
 export interface Crypto {
+  /** Undefined where the platform lacks it. */
+  readonly mlDsa?: MlDsa | undefined;
+  /** The option `allowed_algorithms`. An empty list allows all. */
+  readonly allowedAlgorithms?: readonly string[];
   verifyEd25519(publicKey: Uint8Array, signature: Uint8Array, data: Uint8Array): boolean;
   /** Verifies on another thread and calls `done` once, asynchronously. Absent without threads. */
   verifyEd25519Later?(

@@ -1,6 +1,6 @@
 /** The exports of the authentication layer. */
 
-export type { LoginOrigin, AuthLog, Crypto } from "./crypto.ts";
+export type { LoginOrigin, AuthLog, Crypto, MlDsa } from "./crypto.ts";
 export { ConfigAuthenticator } from "./users/config-authenticator.ts";
 export {
   OperatorAuthenticator,
@@ -8,6 +8,7 @@ export {
   type OperatorAuthOptions,
 } from "./operator/operator-authenticator.ts";
 export {
+  OLDER_JWT,
   OperatorAccounts,
   type AccountChanged,
   type AccountLookup,
@@ -19,6 +20,7 @@ export { decodeBase64Url, encodeBase64Url } from "../core/bytes/base64.ts";
 export { CALLOUT_SUBJECT, withDefaults, withCalloutDenied } from "./callout/callout-denials.ts";
 export { CurveKey, loadSealing } from "./keys/curve-key.ts";
 export * from "./operator/claims-service.ts";
+export * from "./keys/algorithms.ts";
 export * from "./keys/creds.ts";
 export * from "./operator/jwt-store.ts";
 export * from "./keys/nkeys.ts";
@@ -38,6 +40,7 @@ export {
   encodeJwt,
   rememberSigned,
   peekClaims,
+  VERIFIED_LATER,
   type Decoded,
   type Jwt,
   type WholeJwt,

@@ -11,10 +11,10 @@ import type {
   RefusedUser,
 } from "../core/index.ts";
 import { shownUser } from "../core/index.ts";
-import { quoteText, utf8Bytes } from "../core/bytes/ascii.ts";
+import { quoteText } from "../core/bytes/ascii.ts";
 import { decodeBase64Url } from "../core/bytes/base64.ts";
 import type { AuthLog, Crypto } from "./crypto.ts";
-import { decodePublicKey } from "./keys/nkeys.ts";
+import { signatureFault } from "./keys/nkeys.ts";
 
 /** The state of one login; the parts that steps fill in are mutable. */
 export interface LoginAttempt {
@@ -157,14 +157,10 @@ export class ProxyCheck {
     if (proxySig === "" || this.#keys.length === 0) return null;
     const signature = decodeBase64Url(proxySig);
     if (signature === null) this.#log("debug", link, "Proxy signature not valid base64");
-    const data = utf8Bytes(nonce);
-    const found =
-      signature?.length === 64 &&
-      nonce !== "" &&
-      this.#keys.find((text) => {
-        const key = decodePublicKey(text);
-        return key !== null && this.#crypto.verifyEd25519(key.key, signature, data);
-      });
+    const challenge = { nonce, kind: "proxy" } as const;
+    const isSigner = (key: string): boolean =>
+      signatureFault(this.#crypto, key, proxySig, challenge) === null;
+    const found = signature !== null && this.#keys.find(isSigner);
     if (typeof found === "string") {
       attempt.proxyKey = found;
       return null;

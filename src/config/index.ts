@@ -52,3 +52,4 @@ export { parseDuration } from "../core/bytes/duration.ts";
 export { describeOptions } from "./tables/describe.ts";
 export { ConfigPlaces, type PlaceStep } from "./source-positions.ts";
 export { deviceNameFault, type FleetOptions } from "./fleet-options.ts";
+export { maxConnectLineOf, mlDsaKeysOf } from "./tables/algorithms.ts";

@@ -64,6 +64,10 @@ export interface Options extends Readonly<Limits> {
   readonly noAuthUser: string | null;
   readonly systemAccount: string | null;
   readonly noSystemAccount: boolean;
+  /** Absent or 0: derived from `maxControlLine` and the kinds of logins. */
+  readonly maxConnectLine?: number;
+  /** Absent or empty: all are allowed. */
+  readonly allowedAlgorithms?: readonly string[];
   /** Operator JWTs, or names of files that hold one. */
   readonly operator: readonly string[];
   readonly trustedKeys: readonly string[];

@@ -103,6 +103,7 @@ const SERVICES = {
           jsEnabledOnly: options.flag("js-enabled-only") || options.flag("js-enabled"),
           jsServerOnly: options.flag("js-server-only"),
           details: options.flag("details"),
+          operatorsValid: options.flag("operators-valid"),
           leafRemotesConnected: options.flag("leaf-remotes-connected"),
           links: options.flag("links"),
           members: options.number("members"),

@@ -56,6 +56,8 @@ export interface MonitorState {
   readonly systemPeers: number;
   /** Logins so far that named an account outside `resolver_pinned_accounts`. */
   readonly pinnedAccountFails: number;
+  /** Why no trusted operator is valid now, or null. */
+  operatorLapse?(): string | null;
   /** An account's configuration or JWT details, or null if there are none. */
   account(name: string): AccountFacts | null;
   /** Where a rule stands in the configuration: `file:line:column`, an option's path, or "". */
@@ -105,6 +107,7 @@ export interface ConfigFacts {
   readonly metadata: Readonly<Record<string, string>>;
   readonly featureFlags: Readonly<Record<string, boolean>>;
   readonly trustedOperatorsJwt: readonly string[];
+  readonly allowedAlgorithms?: readonly string[];
   /** Decoded operator claims, as JSON values. */
   readonly trustedOperatorsClaim: readonly Json[];
   readonly trustedProxies: readonly string[];

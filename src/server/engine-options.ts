@@ -6,6 +6,7 @@ import type { EngineOptions } from "../core/index.ts";
 import { isWildcard, joinHostPort } from "../transports/address-format.ts";
 import { type Advertised, parseAdvertise } from "./listen/advertise.ts";
 import { NATS_VERSION, RUNTIME_VERSION } from "./version.ts";
+import { maxConnectLineOf } from "../config/tables/algorithms.ts";
 
 /** The ports and address that are known only after the listeners have opened. */
 export interface BoundPorts {
@@ -37,6 +38,7 @@ export function engineOptions(
     port: advertised.port,
     headers: !options.noHeaderSupport,
     ...limitsOf(options),
+    maxConnectLine: maxConnectLineOf(options),
     writeTimeout: options.writeTimeout,
     // As in nats-server, 0 selects the default interval.
     pingInterval: options.pingInterval > 0 ? options.pingInterval : DEFAULT_PING_INTERVAL,

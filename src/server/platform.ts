@@ -18,7 +18,7 @@ export interface Runtime {
 
 /** What remotes and spools need. `browser/platform.ts` implements it for browsers. */
 export interface LeafPlatform extends Runtime {
-  readonly crypto: Pick<Crypto, "sign" | "publicKey">;
+  readonly crypto: Pick<Crypto, "sign" | "publicKey" | "mlDsa">;
   readonly files: Omit<Files, "config"> & { readonly config: Pick<ConfigHost, "join"> };
   /** The surroundings of an engine: memory, randomness, dates and the given log. */
   world(log: (level: LogLevel, label: string, text: string) => void, debug: () => boolean): World;

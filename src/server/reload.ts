@@ -17,13 +17,14 @@ import { isOpen, KIND_CLIENT, type Link } from "../core/index.ts";
 import { serverSubscriptions } from "../core/registry/link-limits.ts";
 import { checkReloadedAdvertise } from "./listen/advertise.ts";
 import { hasAccount } from "./login/callout.ts";
-import { endRevokedLeaves } from "./login/revoked-leaves.ts";
+import { endDisallowedLogins, endRevokedLeaves } from "./login/revoked-leaves.ts";
 import { now } from "./clock.ts";
 import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import type { FrondServer } from "./server.ts";
 import { StartError } from "./start-error.ts";
 import { reshapeLinks } from "./remotes/shaping.ts";
+import { operatorSettings } from "./accounts/operator-settings.ts";
 
 export async function applyReload(
   server: FrondServer,
@@ -37,6 +38,7 @@ export async function applyReload(
   const refusal = diff.refusals[0];
   if (refusal !== undefined) throw new StartError("NEEDS_RESTART", refusal);
   checkReloadedAdvertise(options);
+  operatorSettings(options, server.crypto, before.operator);
   // `useOptions` reads the certificates first, so that a bad file changes nothing.
   const certificates = fingerprints(server);
   await server.routes.askToPin(options);
@@ -61,6 +63,7 @@ export async function applyReload(
   reauthorize(server, calloutInputsChanged(before, options));
   if (server.authentication.operator === null)
     server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
+  server.engine.at(now(), () => endDisallowedLogins(server.engine, server.crypto));
   closeAboveLimit(server, options.maxConnections);
   for (const feature of server.features) await feature.reloaded?.();
   if (selfDescription(before) !== selfDescription(options)) server.system.events.serverChanged();

@@ -339,7 +339,7 @@ describe("encrypted callout requests", () => {
     assert.equal(Buffer.from(s.requests[0]?.payload.subarray(0, 4) ?? []).toString(), "xkv1");
   });
 
-  test("an unencrypted response is refused, and an encrypted one may have any signer", async () => {
+  test("an unencrypted response is refused, and so is an encrypted one from another signer", async () => {
     const clear = sealedServer((c) => reply(c));
     assert.equal(await clear.account(login(JOE)), "Authentication Failure");
     assert.match(
@@ -350,7 +350,8 @@ describe("encrypted callout requests", () => {
     const sealed = sealedServer((c, server) =>
       service.seal(Buffer.from(reply(c, { signer: foreign })), server),
     );
-    assert.equal(await sealed.account(login(JOE)), "APP");
+    assert.equal(await sealed.account(login(JOE)), "Authentication Failure");
+    assert.match(sealed.lines.at(-1) ?? "", /signing key is unknown/);
   });
 
   test("a response encrypted with another key is refused", async () => {

@@ -71,7 +71,10 @@ test("a file without sections is read whole", () => {
 
 test("a seed proves who holds it by signing a nonce", () => {
   const signature = signNonce(crypto, user.seed, NONCE);
-  assert.equal(signatureFault(crypto, user.public, signature ?? "", NONCE), null);
+  assert.equal(
+    signatureFault(crypto, user.public, signature ?? "", { nonce: NONCE, kind: "client" }),
+    null,
+  );
   assert.equal(signNonce(crypto, "SUX", NONCE), null);
 });
 

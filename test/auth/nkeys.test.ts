@@ -46,7 +46,10 @@ test("texts and signatures agree with the client library", () => {
     const seed = Buffer.from(theirs.getSeed()).toString();
     assert.equal(publicKeyOfSeed(crypto, seed), theirs.getPublicKey());
     const sig = Buffer.from(theirs.sign(Buffer.from(NONCE))).toString("base64url");
-    assert.equal(signatureFault(crypto, theirs.getPublicKey(), sig, NONCE), null);
+    assert.equal(
+      signatureFault(crypto, theirs.getPublicKey(), sig, { nonce: NONCE, kind: "client" }),
+      null,
+    );
   }
 });
 
@@ -85,7 +88,10 @@ test("a signature is taken in both base64 forms and refused with the reason", ()
     [new Key("user").sign(NONCE), NONCE, "Signature not verified"],
   ];
   for (const [given, nonce, fault] of rows) {
-    assert.equal(signatureFault(crypto, key.public, given, nonce), fault);
+    assert.equal(signatureFault(crypto, key.public, given, { nonce, kind: "client" }), fault);
   }
-  assert.match(signatureFault(crypto, "U123", sig, NONCE) ?? "", /^User nkey not valid: /);
+  assert.match(
+    signatureFault(crypto, "U123", sig, { nonce: NONCE, kind: "client" }) ?? "",
+    /^User nkey not valid: /,
+  );
 });

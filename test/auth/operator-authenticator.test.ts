@@ -482,9 +482,9 @@ describe("claims that change while users are connected", () => {
       ),
       null,
     );
-    const now = o.accounts.loaded(a.public)?.claims;
-    assert.ok(grant !== null && was !== undefined && now !== undefined);
-    return evictionBy(grant, was, now, o.accounts.signers(now));
+    const now = o.accounts.loaded(a.public);
+    assert.ok(grant !== null && was !== undefined && now !== null);
+    return evictionBy(grant, was, now.claims, now.signers);
   };
   const bySigner = (a: Key): string => userToken(signer, user.public, { issuer_account: a.public });
   const scoped = (role: string): object => ({
@@ -561,7 +561,13 @@ describe("activations", () => {
     assert.ok(claim !== undefined && exported !== undefined);
     return activatedUntil(
       crypto,
-      { importer: importer.public, claim, exporter: ex, exported },
+      {
+        importer: importer.public,
+        claim,
+        exporter: ex,
+        exported,
+        signers: new Map([...ex.signingKeys, [ex.subject, null]]),
+      },
       NOW,
     );
   };

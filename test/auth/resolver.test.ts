@@ -497,7 +497,7 @@ describe("the claims services", () => {
       [
         "$SYS.REQ.CLAIMS.UPDATE",
         jwt,
-        failure(a, "jwt update resulted in error - operator requires issuer to be a signing key"),
+        failure(a, "jwt update resulted in error - account JWT issuer is not trusted"),
       ],
       [
         "$SYS.REQ.CLAIMS.UPDATE",
@@ -573,8 +573,11 @@ describe("the claims services", () => {
     assert.ok(accounts.lookup(a, () => undefined)?.ok);
     const rows: [string, string][] = [
       [account({ exp: SECONDS - 1 }, key)[1], "account validation failed"],
-      [accountToken(new Key("operator"), a), "account validation failed"],
-      [account({ iat: SECONDS - 1 }, key)[1], "jwt was issued before the stored one"],
+      [accountToken(new Key("operator"), a), "account JWT issuer is not trusted"],
+      [
+        account({ iat: SECONDS - 1 }, key)[1],
+        "jwt is older than the stored jwt, it must be re-issued",
+      ],
     ];
     for (const [pushed, reason] of rows) {
       const description = `jwt update resulted in error - ${reason}`;

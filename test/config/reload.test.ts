@@ -15,6 +15,10 @@ test("nothing changed: users and accounts are set up anew all the same", () => {
 });
 
 const HOT: readonly { before?: string; after: string; log: readonly string[] }[] = [
+  {
+    after: "feature_flags: {js_ack_fc_v2: true}",
+    log: ["Reloaded: feature_flags js_ack_fc_v2 = true"],
+  },
   { after: "debug: true", log: ["Reloaded: debug = true"] },
   { after: "trace: true", log: ["Reloaded: trace = true"] },
   { after: "log_file: x", log: ["Reloaded: log_file = x"] },
@@ -112,10 +116,6 @@ const COLD: readonly { before?: string; after: string; refusal: string }[] = [
   {
     after: "write_timeout: retry",
     refusal: "config reload not supported for WriteTimeout: old=, new=retry",
-  },
-  {
-    after: "feature_flags: {x: true, a: false}",
-    refusal: "config reload not supported for FeatureFlags: old=map[], new=map[a:false x:true]",
   },
   {
     after: 'leafnodes {listen: "h:1"}',

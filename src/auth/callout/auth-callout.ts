@@ -18,6 +18,7 @@ import { refuse, type LoginAttempt, type Decision } from "../login-attempt.ts";
 import {
   encodeRequest,
   readResponse,
+  type AnsweredUser,
   type CalloutServer,
   type CalloutQuery,
 } from "./callout-messages.ts";
@@ -26,11 +27,13 @@ import type { AccountClaims } from "../claims/account.ts";
 import { isWithin } from "../claims/cidr.ts";
 import { scopedRights } from "../claims/permission-template.ts";
 import { windowAt } from "../claims/time-windows.ts";
-import { userIssues, type UserClaims, type UserRights } from "../claims/user.ts";
+import { decodeAs } from "../claims/jwt.ts";
+import type { KeysById } from "../claims/ml-dsa-claims.ts";
+import { readUser, userIssues, type UserClaims, type UserRights } from "../claims/user.ts";
 import type { ConfigAuthenticator } from "../users/config-authenticator.ts";
 import type { CurveKey } from "../keys/curve-key.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
-import { encodePublicKey } from "../keys/nkeys.ts";
+import { encodePublicKey, idOfKey } from "../keys/nkeys.ts";
 import type { AccountLookup } from "../operator/operator-accounts.ts";
 import type {
   OperatorAuthenticator,
@@ -203,7 +206,8 @@ export class CalloutAuthenticator implements Authenticator {
       const text = `No valid account "${account}" for auth callout request: account missing`;
       return this.#refuse(attempt, account, text);
     }
-    this.#ask({ attempt, account, subject: options.issuer, xkey: options.xkey }, null, later);
+    const subject = idOfKey(this.#world.crypto, options.issuer);
+    this.#ask({ attempt, account, subject, xkey: options.xkey }, null, later);
     return null;
   }
 
@@ -266,8 +270,13 @@ export class CalloutAuthenticator implements Authenticator {
     const failed = (text: string, reason?: ClosedState): void =>
       later(this.#refuse(attempt, account, text, reason));
     const { id } = this.#world.server();
-    const decoded = readResponse(crypto, payload, pending, { id, curve }, (issuer, issuerAccount) =>
-      this.#signerFault(pending, issuer, issuerAccount),
+    const keys = this.#serviceKeys(pending);
+    const decoded = readResponse(
+      crypto,
+      payload,
+      pending,
+      { id, curve, keys },
+      (issuer, issuerAccount) => this.#signerFault(pending, issuer, issuerAccount),
     );
     if (!decoded.ok) {
       failed(decoded.error);
@@ -294,18 +303,27 @@ export class CalloutAuthenticator implements Authenticator {
     });
   }
 
-  /** Checks the signer of an unencrypted response. Returns an error text or null. */
-  #signerFault(pending: Pending, issuer: string, issuerAccount: string): string | null {
+  /** The ML-DSA keys with which the service may sign. */
+  #serviceKeys({ account, subject }: Pending): KeysById | undefined {
+    const base = this.#base;
+    if (base.mode === "config") return new Map([[subject, base.options.issuer]]);
+    return base.auth.accounts.loaded(account)?.claims.keys;
+  }
+
+  /** Checks the signer of a response. Returns an error text or null. */
+  #signerFault(
+    { account, subject }: Pending,
+    issuer: string,
+    issuerAccount: string,
+  ): string | null {
     const base = this.#base;
     const unknown = "auth callout signing key is unknown";
-    if (base.mode === "config") return issuer === base.options.issuer ? null : unknown;
-    const { account, callout } = pending;
+    if (base.mode === "config") return issuer === subject ? null : unknown;
     if (issuerAccount !== "" && issuerAccount !== account) {
       return `auth callout response issuer account "${issuerAccount}" is not the callout account`;
     }
-    if (issuer === account) return null;
-    const known = callout !== null && base.auth.accounts.signers(callout).has(issuer);
-    return known ? null : unknown;
+    // The account may have changed since the request. A key with a scope signs only users.
+    return base.auth.accounts.loaded(account)?.signers.get(issuer) === null ? null : unknown;
   }
 
   #userFault(pending: Pending, user: UserClaims): string | null {
@@ -319,7 +337,7 @@ export class CalloutAuthenticator implements Authenticator {
       if (issuerAccount !== "") {
         return `error non operator mode account "${account}": attempted to use issuer_account`;
       }
-      const expected = base.options.issuer;
+      const expected = pending.subject;
       if (issuer === expected) return null;
       const where = `wrong issuer for auth callout response on account "${account}"`;
       return `${where}, expected "${expected}" got "${issuer}"`;
@@ -333,13 +351,19 @@ export class CalloutAuthenticator implements Authenticator {
   }
 
   /** Resolves the user's account and rights. `done` receives them, or an error text. */
-  #place(pending: Pending, user: UserClaims, done: (placed: Placement | string) => void): void {
+  #place(pending: Pending, user: AnsweredUser, done: (placed: Placement | string) => void): void {
     const base = this.#base;
     const missing = (name: string, error: string): string => {
       const where = `for auth callout response on account "${pending.account}"`;
       return `no valid account "${name}" ${where}: ${error}`;
     };
+    const isForged = (keys: KeysById | undefined): boolean => {
+      const verified = decodeAs(this.#world.crypto, user.jwt, readUser, keys);
+      if (!verified.ok) done(verified.error);
+      return !verified.ok;
+    };
     if (base.mode === "config") {
+      if (isForged(this.#serviceKeys(pending))) return;
       const name = user.audience;
       const account = { subject: name, defaultPermissions: NO_DEFAULTS };
       if (this.#world.hasAccount(name)) done({ user, rights: user.rights, account });
@@ -353,10 +377,12 @@ export class CalloutAuthenticator implements Authenticator {
         return;
       }
       const account = lookup.account.claims;
-      const scope = base.auth.accounts.signers(account).get(user.issuer);
-      if (scope === undefined) {
-        done(`user JWT issuer "${user.issuer}" is not known`);
-      } else if (scope === null) {
+      const scope = lookup.account.signers.get(user.issuer);
+      if (scope === undefined) return done(`user JWT issuer "${user.issuer}" is not known`);
+      if (base.auth.accounts.hasLapsed(account.issuer))
+        return done("target account JWT not signed by trusted operator");
+      if (isForged(account.keys)) return;
+      if (scope === null) {
         done({ user, rights: user.rights, account });
       } else {
         const scoped = scopedRights(scope, user, account, base.auth.accounts.templates);

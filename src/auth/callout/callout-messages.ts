@@ -7,7 +7,13 @@ import type { AuthRequest, Millis } from "../../core/index.ts";
 import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
 import { rawUser, type LoginAttempt } from "../login-attempt.ts";
 import { authorizationResponseIssues, readAuthorizationResponse } from "../claims/authorization.ts";
-import { decodeAs, encodeJwt, type Decoded } from "../claims/jwt.ts";
+import {
+  decodeAs,
+  encodeJwt,
+  type Decoded,
+  type IssuerKeys,
+  VERIFIED_LATER,
+} from "../claims/jwt.ts";
 import { readUser, type UserClaims } from "../claims/user.ts";
 import type { CurveKey } from "../keys/curve-key.ts";
 import type { Crypto } from "../crypto.ts";
@@ -135,16 +141,19 @@ function present(members: Readonly<Record<string, string>>): object {
 /** Checks that a key may sign responses for the callout account. Returns an error text or null. */
 export type SignerCheck = (issuer: string, issuerAccount: string) => string | null;
 
+/** A user from a response. An ML-DSA signature of `jwt` must still be checked with its account's keys. */
+export type AnsweredUser = UserClaims & { readonly jwt: string };
+
 /** Validates a response and returns the claims of the user JWT in it, or an error. */
 export function readResponse(
   crypto: Crypto,
   payload: Uint8Array,
   query: CalloutQuery,
-  server: { readonly id: string; readonly curve: CurveKey },
+  server: { readonly id: string; readonly curve: CurveKey; readonly keys: IssuerKeys },
   signerFault: SignerCheck,
-): Decoded<UserClaims> {
+): Decoded<AnsweredUser> {
   const { account, xkey, userKey } = query;
-  const fault = (error: string): Decoded<UserClaims> => ({ ok: false, error });
+  const fault = (error: string): Decoded<AnsweredUser> => ({ ok: false, error });
   if (payload.length === 0) {
     return fault(`auth callout violation: "no reason supplied" on account "${account}"`);
   }
@@ -159,7 +168,7 @@ export function readResponse(
     return fault(`${where}: nkeys: could not decrypt message`);
   }
   const text = latin1ToUtf8(latin1(opened, 0, opened.length));
-  const decoded = decodeAs(crypto, text, readAuthorizationResponse);
+  const decoded = decodeAs(crypto, text, readAuthorizationResponse, server.keys);
   if (!decoded.ok) return decoded;
   const response = decoded.claims;
   const [issue] = authorizationResponseIssues(response, crypto.now());
@@ -169,11 +178,11 @@ export function readResponse(
   const violation = "auth callout violation: auth callout response is not for";
   if (response.subject !== userKey) return fault(`${violation} expected user`);
   if (response.audience !== server.id) return fault(`${violation} server`);
-  // Encryption authenticates the service. An unencrypted response needs an authorized signer.
-  const signer = sealed ? null : signerFault(response.issuer, response.issuerAccount);
+  const signer = signerFault(response.issuer, response.issuerAccount);
   if (signer !== null) return fault(signer);
   if (response.error !== "") {
     return fault(`auth callout service returned an error: ${response.error}`);
   }
-  return decodeAs(crypto, response.jwt, readUser);
+  const { jwt } = response;
+  return decodeAs(crypto, jwt, (claims) => ({ ...readUser(claims), jwt }), VERIFIED_LATER);
 }

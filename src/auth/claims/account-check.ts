@@ -6,13 +6,13 @@ import type { Millis } from "../../core/index.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import { hasWildcard, isTextSubset } from "../../core/subject/subject.ts";
 import type { Crypto } from "../crypto.ts";
-import { isPublicKey } from "../keys/nkeys.ts";
+import { isKeyId, isPublicKey } from "../keys/nkeys.ts";
 import type { AccountClaims, ExportClaim, ImportClaim, InfoClaims } from "./account.ts";
 import { activationIssues, exporterSubject, readActivation } from "./activation.ts";
 import { error, subjectIssues, timeIssues, warning, type Issue } from "./validation-issues.ts";
 import { Patterns } from "./subject-overlaps.ts";
 import type { SharingKind } from "./sharing-kind.ts";
-import { decodeAs } from "./jwt.ts";
+import { decodeAs, VERIFIED_LATER } from "./jwt.ts";
 import { permissionIssues } from "./user.ts";
 
 export function accountIssues(
@@ -114,13 +114,13 @@ function renamingIssues(local: string, subject: string): readonly Issue[] {
 
 function tokenIssues(crypto: Crypto, importer: string, claim: ImportClaim): readonly Issue[] {
   const { subject, account, kind } = claim;
-  const decoded = decodeAs(crypto, claim.token, readActivation);
+  const decoded = decodeAs(crypto, claim.token, readActivation, VERIFIED_LATER);
   if (!decoded.ok) {
     return [error(`import "${subject}" contains an invalid activation token`)];
   }
   const token = decoded.claims;
   const issues: Issue[] = [];
-  if (token.issuer !== account && token.issuerAccount !== account) {
+  if ((token.issuerAccount || token.issuer) !== account) {
     issues.push(error(`activation token doesn't match account for import "${subject}"`));
   }
   if (token.subject !== importer) {
@@ -264,13 +264,13 @@ function authorizationIssues({ authorization }: AccountClaims): readonly Issue[]
     issues.push(error("External authorization cannot have accounts without users specified"));
   }
   for (const user of authUsers) {
-    if (isPublicKey(user, "user")) continue;
+    if (isKeyId(user, "user")) continue;
     issues.push(error(`AuthUser "${user}" is not a valid user public key`));
   }
   for (const name of allowedAccounts) {
     if (name === "*" && allowedAccounts.length > 1) {
       issues.push(error('AllowedAccounts can only be a list of accounts or "*"'));
-    } else if (name !== "*" && !isPublicKey(name, "account")) {
+    } else if (name !== "*" && !isKeyId(name, "account")) {
       issues.push(error(`Account "${name}" is not a valid account public key`));
     }
   }
@@ -321,8 +321,10 @@ function traceIssues({ trace, clusterTraffic }: AccountClaims): readonly Issue[]
 }
 
 function signingKeyIssues(account: AccountClaims): readonly Issue[] {
+  if (account.strictSigningKeyUsage && account.signingKeys.size === 0)
+    return [error("strict signing key usage requires at least one signing key")];
   return [...account.signingKeys]
-    .filter(([key]) => !isPublicKey(key, "account"))
+    .filter(([key]) => !isKeyId(key, "account"))
     .map(([key, scope]) =>
       scope === null
         ? error(`"${key}" is not a valid account signing key`)

@@ -6,6 +6,7 @@ import type { SharingKind } from "./sharing-kind.ts";
 import type { NatsOf } from "./schemas.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 import { readPermissions, readRights, type PermissionClaims, type UserRights } from "./user.ts";
+import { idAmong, type KeysById } from "./ml-dsa-claims.ts";
 
 /**
  * Descriptive fields. The server does not use them, but invalid values make the account invalid.
@@ -94,7 +95,11 @@ export interface AccountClaims extends CommonClaims, InfoClaims {
   readonly limits: AccountLimitClaims;
   /** By tier, or under "" without tiers. Null if the account may store nothing. */
   readonly jetStream: ReadonlyMap<string, JetStreamClaim> | null;
-  /** Each signing key with its scope, or null if it is unscoped. */
+  /** The ID of the account's own key: its subject, unless it has moved to an ML-DSA key. */
+  readonly principal: string;
+  /** Users must be signed by a signing key, never by the account's own. */
+  readonly strictSigningKeyUsage: boolean;
+  /** The ID of each signing key with its scope, or null if it is unscoped. */
   readonly signingKeys: ReadonlyMap<string, UserScope | null>;
   readonly revocations: ReadonlyMap<string, number>;
   readonly defaultPermissions: PermissionClaims;
@@ -118,7 +123,9 @@ export function readAccount(jwt: Jwt): AccountClaims {
     exports: (nats.exports ?? []).map(readExport),
     limits: readLimits(limits, version === 1 ? -1 : 0),
     jetStream: readJetStream(limits),
-    signingKeys: readSigningKeys(nats.signing_keys ?? []),
+    principal: idAmong(jwt.keys, nats.public_key || jwt.subject),
+    strictSigningKeyUsage: nats.strict_signing_key_usage ?? false,
+    signingKeys: readSigningKeys(nats.signing_keys ?? [], jwt.keys),
     revocations: mapFrom(nats.revocations),
     defaultPermissions: readPermissions(nats.default_permissions ?? {}),
     mappings: readMappings(nats.mappings ?? {}),
@@ -222,16 +229,18 @@ function readJetStream(limits: Limits): AccountClaims["jetStream"] {
 
 function readSigningKeys(
   items: NonNullable<AccountNats["signing_keys"]>,
+  held: KeysById | undefined,
 ): ReadonlyMap<string, UserScope | null> {
   const keys = new Map<string, UserScope | null>();
   for (const item of items) {
-    if (typeof item === "string") {
-      keys.set(item, null);
-      continue;
-    }
-    const { key = "", role = "", template = {} } = item;
+    const isPlain = typeof item === "string";
+    const { key = "", role = "", template = {} } = isPlain ? { key: item } : item;
+    const id = idAmong(held, key);
+    // Whichever entry came last would otherwise decide whether the scope applies.
+    if (keys.has(id) && (keys.get(id) === null) !== isPlain)
+      throw new ClaimsError(`duplicate signing key "${key}"`);
     // Only in a template do absent numbers mean "no limit".
-    keys.set(key, { key, role, template: readRights(template, -1) });
+    keys.set(id, isPlain ? null : { key: id, role, template: readRights(template, -1) });
   }
   return keys;
 }

@@ -2,8 +2,8 @@
 import type { Millis } from "../../core/index.ts";
 import { isTextSubset } from "../../core/subject/subject.ts";
 import type { Crypto } from "../crypto.ts";
-import { isPublicKey } from "../keys/nkeys.ts";
-import type { AccountClaims, ExportClaim, ImportClaim } from "./account.ts";
+import { isKeyId } from "../keys/nkeys.ts";
+import type { AccountClaims, ExportClaim, ImportClaim, UserScope } from "./account.ts";
 import { error, isBlocking, subjectIssues, timeIssues, type Issue } from "./validation-issues.ts";
 import { sharingKind, type SharingKind } from "./sharing-kind.ts";
 import { ClaimsError, decodeAs, type CommonClaims, type Jwt } from "./jwt.ts";
@@ -25,7 +25,7 @@ export function activationIssues(claims: ActivationClaims): readonly Issue[] {
   const { importKind, importSubject, issuerAccount } = claims;
   const issues = [...subjectIssues(importSubject)];
   if (importKind === "") issues.push(error('invalid import type: "unknown"'));
-  if (issuerAccount !== "" && !isPublicKey(issuerAccount, "account")) {
+  if (issuerAccount !== "" && !isKeyId(issuerAccount, "account")) {
     issues.push(error("account_id is not an account public key"));
   }
   return issues;
@@ -37,6 +37,8 @@ export interface ActivationCase {
   readonly claim: ImportClaim;
   readonly exporter: AccountClaims;
   readonly exported: ExportClaim;
+  /** The keys that may sign for the exporter. Those with a scope may sign only users. */
+  readonly signers: ReadonlyMap<string, UserScope | null>;
 }
 
 /**
@@ -44,27 +46,21 @@ export interface ActivationCase {
  */
 export function activatedUntil(
   crypto: Crypto,
-  { importer, claim, exporter, exported }: ActivationCase,
+  { importer, claim, exporter, exported, signers }: ActivationCase,
   now: Millis,
 ): Millis | "always" | null {
   if (claim.token === "") return null;
-  const decoded = decodeAs(crypto, claim.token, readActivation);
+  const decoded = decodeAs(crypto, claim.token, readActivation, exporter.keys);
   if (!decoded.ok) return null;
   const { claims } = decoded;
   if (isBlocking([...timeIssues(claims, now), ...activationIssues(claims)], true)) return null;
   const { issuer, issuerAccount, importKind, importSubject, subject, issuedAt, expires } = claims;
   if (subject !== importer || importKind !== claim.kind) return null;
   if (!isTextSubset(exporterSubject(claim), importSubject)) return null;
-  if (issuerAccount !== "" && issuerAccount !== exporter.subject) return null;
-  if (!signs(exporter, issuer, issuerAccount)) return null;
+  if ((issuerAccount || issuer) !== exporter.subject || signers.get(issuer) !== null) return null;
   if (isRevoked(exported.revocations, importer, issuedAt)) return null;
   // A JWT is still valid during the second named by `exp`.
   return expires === 0 ? "always" : (expires + 1) * 1000;
-}
-
-function signs(exporter: AccountClaims, issuer: string, issuerAccount: string): boolean {
-  if (issuer === exporter.subject) return true;
-  return issuerAccount === exporter.subject && exporter.signingKeys.has(issuer);
 }
 
 /** The subject of an import in the exporting account. */

@@ -1,6 +1,6 @@
 /** Reads and validates the response JWT of an auth callout service. */
 import type { Millis } from "../../core/index.ts";
-import { isPublicKey } from "../keys/nkeys.ts";
+import { isKeyId } from "../keys/nkeys.ts";
 import { error, timeIssues, type Issue } from "./validation-issues.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 
@@ -25,13 +25,13 @@ export function authorizationResponseIssues(
 ): readonly Issue[] {
   const { subject, audience, issuerAccount, jwt } = response;
   const issues: Issue[] = [];
-  if (!isPublicKey(subject, "user")) issues.push(error("Subject must be a user public key"));
-  if (!isPublicKey(audience, "server")) {
+  if (!isKeyId(subject, "user")) issues.push(error("Subject must be a user public key"));
+  if (!isKeyId(audience, "server")) {
     issues.push(error("Audience must be a server public key"));
   }
   if (response.error === "" && jwt === "") issues.push(error("Error or Jwt is required"));
   if (response.error !== "" && jwt !== "") issues.push(error("Only Error or Jwt can be set"));
-  if (issuerAccount !== "" && !isPublicKey(issuerAccount, "account")) {
+  if (issuerAccount !== "" && !isKeyId(issuerAccount, "account")) {
     issues.push(error("issuer_account is not an account public key"));
   }
   return [...issues, ...timeIssues(response, now)];

@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes NATS JWTs: three base64url segments, the last an Ed25519 signature by the
+ * Encodes and decodes NATS JWTs: three base64url segments, the last a signature by the
  * issuer. Decoding checks format and signature. Callers check trust and expiry.
  */
 import { latin1, latin1Bytes, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
@@ -7,12 +7,15 @@ import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
 import { verifiedOnce } from "./signature-cache.ts";
 import type { Crypto } from "../crypto.ts";
 import { encodeBase32 } from "../../core/bytes/base32.ts";
-import { decodePublicKey, decodeSeed, isPublicKey, type KeyKind } from "../keys/nkeys.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
+import { allowsHeader, NEEDS_ML_DSA } from "../keys/algorithms.ts";
+import { decodeSeed, isKeyId, isSignedBy, type KeyKind } from "../keys/nkeys.ts";
+import { heldKeys, type KeysById } from "./ml-dsa-claims.ts";
 import { readParsed, readStruct, type ReadStruct } from "../../core/bytes/json-struct.ts";
 import {
   HEADER,
   IDENTIFIER,
-  ISSUER_AND_EXPIRY,
+  ISSUER_AND_DATES,
   claimsOf,
   type ClaimsKind,
   type NatsOf,
@@ -40,7 +43,18 @@ export interface CommonClaims {
   readonly notBefore: number;
   readonly subject: string;
   readonly tags: readonly string[];
+  /** The ML-DSA keys that the JWT holds. Absent if it has none. */
+  readonly keys?: KeysById;
 }
+
+/**
+ * Skips the check of an ML-DSA signature whose key is not known yet. The caller must decode the JWT
+ * again with its issuer's keys before it trusts the claims.
+ */
+export const VERIFIED_LATER = "verified later";
+
+/** Where to find an ML-DSA issuer's key. Without it, such a JWT must be signed by a key it holds. */
+export type IssuerKeys = KeysById | typeof VERIFIED_LATER | undefined;
 
 interface Signed<Kind extends ClaimsKind> extends CommonClaims {
   readonly kind: Kind;
@@ -77,20 +91,25 @@ export interface WholeJwt extends CommonClaims {
 }
 
 /** Decodes a JWT of any kind, keeping unknown claims. */
-export function decodeWhole(crypto: Crypto, text: string): Decoded<WholeJwt> {
-  return decode(crypto, text, (jwt) => jwt, true);
+export function decodeWhole(crypto: Crypto, text: string, keys?: IssuerKeys): Decoded<WholeJwt> {
+  return decode(text, () => decodeJwt(crypto, text, true, keys));
 }
 
 /** Verifies a JWT and converts it with `read`. An invalid JWT yields an error text. */
-export function decodeAs<T>(crypto: Crypto, text: string, read: (jwt: Jwt) => T): Decoded<T> {
-  return decode(crypto, text, read, false);
+export function decodeAs<T>(
+  crypto: Crypto,
+  text: string,
+  read: (jwt: Jwt) => T,
+  keys?: IssuerKeys,
+): Decoded<T> {
+  return decode(text, () => read(decodeJwt(crypto, text, false, keys)));
 }
 
-function decode<T>(crypto: Crypto, text: string, read: (jwt: Jwt) => T, rest: boolean): Decoded<T> {
+function decode<T>(text: string, read: () => T): Decoded<T> {
   // Empty input is common, so avoid the cost of an exception.
   if (text === "") return { ok: false, error: "expected 3 chunks" };
   try {
-    return { ok: true, claims: read(decodeJwt(crypto, text, rest)) };
+    return { ok: true, claims: read() };
   } catch (cause) {
     if (cause instanceof ClaimsError) return { ok: false, error: cause.message };
     throw cause;
@@ -98,19 +117,18 @@ function decode<T>(crypto: Crypto, text: string, read: (jwt: Jwt) => T, rest: bo
 }
 
 /**
- * Reads a JWT's issuer and expiry (Unix seconds, 0 for never) without verifying it, which would be
+ * Reads a JWT's issuer and dates (Unix seconds, 0 if absent) without verifying it, which would be
  * too slow for a store of many JWTs.
  */
-export function peekClaims(text: string): { readonly issuer: string; readonly expires: number } {
+export function peekClaims(text: string): Pick<CommonClaims, "issuer" | "issuedAt" | "expires"> {
   const payload = decodeBase64Url(text.split(".", 2)[1] ?? "");
-  const claims = payload === null ? null : readStruct(utf8Text(payload), ISSUER_AND_EXPIRY);
-  if (claims?.ok !== true) return { issuer: "", expires: 0 };
-  const { iss: issuer = "", exp: expires = 0 } = claims.value;
-  return { issuer, expires };
+  const claims = payload === null ? null : readStruct(utf8Text(payload), ISSUER_AND_DATES);
+  const { iss = "", iat = 0, exp = 0 } = claims?.ok === true ? claims.value : {};
+  return { issuer: iss, issuedAt: iat, expires: exp };
 }
 
 /** Parses a JWT and verifies its signature. Throws `ClaimsError`. */
-function decodeJwt(crypto: Crypto, text: string, rest: boolean): Jwt {
+function decodeJwt(crypto: Crypto, text: string, rest: boolean, known: IssuerKeys): Jwt {
   if (text.length > MAX_JWT_BYTES) {
     const sizes = `${text.length} exceeds maximum of ${MAX_JWT_BYTES}`;
     throw new ClaimsError(`token size ${sizes} bytes: token too large`);
@@ -119,28 +137,46 @@ function decodeJwt(crypto: Crypto, text: string, rest: boolean): Jwt {
   const [header = "", payload = "", signed = ""] = chunks;
   if (chunks.length !== 3) throw new ClaimsError("expected 3 chunks");
   const algorithm = algorithmOf(header);
+  if (!allowsHeader(crypto, algorithm))
+    throw new ClaimsError(`jwt: algorithm not allowed: "${algorithm}"`);
+  const isMlDsa = algorithm.startsWith("ML-DSA");
+  if (isMlDsa && crypto.mlDsa === undefined) throw new ClaimsError(NEEDS_ML_DSA);
   const jwt = readClaims(utf8Text(segment(payload)), rest);
+  if (!algorithm.startsWith(algorithmOfNkey(jwt.issuer)) || (isMlDsa && jwt.version < 2))
+    throw new ClaimsError("jwt: token algorithm does not match key");
+  const keys = heldKeys(crypto, jwt);
+  if (typeof keys === "string") throw new ClaimsError(keys);
   // Generic claims have no version, so the algorithm determines which part was signed.
   const old = jwt.kind === "generic" ? algorithm === "ed25519" : jwt.version <= 1;
   const data = old ? payload : `${header}.${payload}`;
-  const check = (): boolean => isSignedBy(crypto, jwt.issuer, segment(signed), data);
-  if (!verifiedOnce(crypto, text, check)) {
+  const key = isMlDsa ? issuerKey(jwt.issuer, keys, known) : jwt.issuer;
+  // The segments are base64, so each character is one byte.
+  const check = (by: string): boolean => isSignedBy(crypto, by, segment(signed), latin1Bytes(data));
+  if (key !== null && !verifiedOnce(crypto, text, () => check(key))) {
     const version = old ? "V1" : "V2";
     throw new ClaimsError(`claim failed ${version} signature verification`);
   }
   const issuers = ISSUERS[jwt.kind];
-  if (issuers.length > 0 && !issuers.some((kind) => isPublicKey(jwt.issuer, kind))) {
+  if (issuers.length > 0 && !issuers.some((kind) => isKeyId(jwt.issuer, kind))) {
     throw new ClaimsError(`unable to validate expected prefixes - [${issuers.join(" ")}]`);
   }
-  return jwt;
+  return keys.size === 0 ? jwt : { ...jwt, keys };
 }
 
-/** The algorithm that a header names, in lower case. */
+/** The key of an ML-DSA issuer, or null if the caller verifies the signature later. */
+function issuerKey(issuer: string, held: KeysById, known: IssuerKeys): string | null {
+  const key = (known === VERIFIED_LATER ? undefined : known?.get(issuer)) ?? held.get(issuer);
+  if (key === undefined && known !== VERIFIED_LATER) throw new ClaimsError("jwt: unknown issuer");
+  return key ?? null;
+}
+
+/** The algorithm that a header names. The Ed25519 names are returned in lower case. */
 function algorithmOf(header: string): string {
   if (header === WRITTEN_HEADER) return WRITTEN_ALGORITHM;
   const read = valueOf(readStruct(utf8Text(segment(header)), HEADER));
   const { typ: type = "", alg: algorithm = "" } = read;
   if (type.toUpperCase() !== "JWT") throw new ClaimsError(`not supported type "${type}"`);
+  if (/^ML-DSA-(?:44|65|87)$/.test(algorithm)) return algorithm;
   if (!["ed25519", "ed25519-nkey"].includes(algorithm.toLowerCase())) {
     throw new ClaimsError(`unexpected "${algorithm}" algorithm`);
   }
@@ -210,13 +246,6 @@ function segment(text: string): Uint8Array {
 
 function utf8Text(bytes: Uint8Array): string {
   return latin1ToUtf8(latin1(bytes, 0, bytes.length));
-}
-
-function isSignedBy(crypto: Crypto, issuer: string, signature: Uint8Array, data: string): boolean {
-  const key = decodePublicKey(issuer);
-  if (key === null || key.kind === "curve" || signature.length !== 64) return false;
-  // The segments are base64, so each character is one byte.
-  return crypto.verifyEd25519(key.key, signature, latin1Bytes(data));
 }
 
 /** Marks a JWT that this process just signed as verified, which saves a signature check. */

@@ -1,6 +1,7 @@
 /** Reads operator claims: the keys that may sign accounts, and the requirements on servers. */
-import { isPublicKey } from "../keys/nkeys.ts";
+import { isKeyId } from "../keys/nkeys.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
+import { idAmong } from "./ml-dsa-claims.ts";
 
 export interface OperatorClaims extends CommonClaims {
   readonly signingKeys: readonly string[];
@@ -18,7 +19,7 @@ export function readOperator(jwt: Jwt): OperatorClaims {
   const { kind: _kind, version: _version, issuerAccount: _account, nats, ...common } = jwt;
   return {
     ...common,
-    signingKeys: nats.signing_keys ?? [],
+    signingKeys: (nats.signing_keys ?? []).map((key) => idAmong(jwt.keys, key)),
     accountServerUrl: nats.account_server_url ?? "",
     serviceUrls: nats.operator_service_urls ?? [],
     systemAccount: nats.system_account ?? "",
@@ -31,16 +32,25 @@ export function readOperator(jwt: Jwt): OperatorClaims {
 export function trustedKeys(operators: readonly OperatorClaims[]): readonly string[] {
   return operators.flatMap((operator) =>
     operator.strictSigningKeyUsage
-      ? operator.signingKeys
+      ? operator.signingKeys.filter((key) => key !== operator.subject)
       : [operator.subject, ...operator.signingKeys],
   );
 }
 
 /** The keys of strict operators: accounts that these sign may not sign users with their own key. */
 export function strictKeys(operators: readonly OperatorClaims[]): readonly string[] {
-  return operators
-    .filter((operator) => operator.strictSigningKeyUsage)
-    .flatMap((operator) => operator.signingKeys);
+  return trustedKeys(operators.filter((operator) => operator.strictSigningKeyUsage));
+}
+
+/** Why none of these operators is valid at the date `now`; null if one is, or if there are none. */
+export function lapseOf(operators: readonly OperatorClaims[], now: number): string | null {
+  const date = (seconds: number): string => new Date(seconds * 1000).toJSON()?.replace(".000", "");
+  const faults = operators.map(({ subject, expires, notBefore }) => {
+    const which = `trusted operator "${subject}" JWT`;
+    if (expires > 0 && expires * 1000 <= now) return `${which} expired at ${date(expires)}`;
+    return notBefore * 1000 > now ? `${which} is not valid before ${date(notBefore)}` : null;
+  });
+  return faults.includes(null) ? null : (faults[0] ?? null);
 }
 
 /** Checks the operators' keys and required server versions. Returns an error text or null. */
@@ -64,7 +74,10 @@ export function operatorFault(
       if (want < have) break;
     }
   }
-  const bad = trustedKeys(operators).find((key) => !isPublicKey(key, "operator"));
+  const trusted = trustedKeys(operators);
+  if (operators.length > 0 && trusted.length === 0)
+    return "trusted operators produced no usable signing keys";
+  const bad = trusted.find((key) => !isKeyId(key, "operator"));
   if (bad === undefined) return null;
   return `trusted Keys "${bad}" are required to be a valid public operator nkey`;
 }

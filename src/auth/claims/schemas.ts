@@ -187,6 +187,7 @@ const generic = { tags: strings, type: string, version: int };
 
 const OPERATOR = struct("jwt.Operator", {
   ...generic,
+  public_key: string,
   signing_keys: strings,
   account_server_url: string,
   operator_service_urls: strings,
@@ -201,7 +202,9 @@ const ACCOUNT = struct("jwt.Account", {
   imports: listOf(nullable(IMPORT)),
   exports: listOf(nullable(EXPORT)),
   limits: ACCOUNT_LIMITS,
+  public_key: string,
   signing_keys: signingKeys,
+  strict_signing_key_usage: bool,
   revocations,
   default_permissions: PERMISSIONS,
   mappings: mapOf(listOf(MAPPING)),
@@ -216,7 +219,7 @@ const ACCOUNT = struct("jwt.Account", {
 
 const issuerAccount = { issuer_account: string };
 
-const USER = struct("jwt.User", { ...generic, ...rights, ...issuerAccount });
+const USER = struct("jwt.User", { ...generic, ...rights, ...issuerAccount, public_key: string });
 
 const ACTIVATION = struct("jwt.Activation", {
   ...generic,
@@ -287,7 +290,7 @@ export function claimsOf(kind: ClaimsKind, version: number): JsonType<Claims> {
   return (version === 1 ? OLD_CLAIMS : CLAIMS)[kind] as JsonType<Claims>;
 }
 
-/** The issuer and expiry alone, for reading a JWT without verifying it. */
-export const ISSUER_AND_EXPIRY = struct("jwt.ClaimsData", { iss: string, exp: int64 });
+/** The issuer and dates alone, for reading a JWT without verifying it. */
+export const ISSUER_AND_DATES = struct("jwt.ClaimsData", { iss: string, iat: int64, exp: int64 });
 
 export const HEADER = struct("jwt.Header", { typ: string, alg: string });

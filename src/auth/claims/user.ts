@@ -1,6 +1,6 @@
 /** Reads and validates user claims. Scoped signing keys use the same permissions and limits. */
 import type { Millis, Permissions, SubjectRules } from "../../core/index.ts";
-import { isPublicKey } from "../keys/nkeys.ts";
+import { isKeyId } from "../keys/nkeys.ts";
 import { normalizePermissions } from "../users/users.ts";
 import { error, subjectIssues, timeIssues, type Issue } from "./validation-issues.ts";
 import { isZone, type TimeWindow } from "./time-windows.ts";
@@ -118,7 +118,7 @@ export function isBlank(rights: UserRights): boolean {
 export function userIssues(user: UserClaims, now: Millis): readonly Issue[] {
   const { issuerAccount } = user;
   const issues = [...timeIssues(user, now), ...rightsIssues(user.rights)];
-  if (issuerAccount !== "" && !isPublicKey(issuerAccount, "account")) {
+  if (issuerAccount !== "" && !isKeyId(issuerAccount, "account")) {
     issues.push(error("account_id is not an account public key"));
   }
   return issues;

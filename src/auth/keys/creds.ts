@@ -5,14 +5,16 @@
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import { encodeBase64Url } from "../../core/bytes/base64.ts";
 import type { Crypto } from "../crypto.ts";
-import { decodeSeed } from "./nkeys.ts";
+import { decodeMlDsaNkey } from "../../core/bytes/ml-dsa-nkey.ts";
+import { mlDsaOf } from "./algorithms.ts";
+import { type Challenge, contextOf, decodeSeed } from "./nkeys.ts";
 
 /** The dashes that end a BEGIN line, a one-word body, and the dashes that start the END line. */
 const SECTION = /(?<!-)-{3,}[ \t]*[\r\n]\s*([\w.=][\w\-.=]*)[ \t]*[\r\n]\s*-{3,}(?!-|BEGIN).*/g;
 /** A byte order mark, decoded as UTF-8 or as Latin-1, and the zero bytes of UTF-16. */
 // oxlint-disable-next-line no-control-regex
 const ENCODING_MARKS = /^(?:\uFEFF|\u00EF\u00BB\u00BF|\u00FF\u00FE|\uFFFD\uFFFD)|\u0000/g;
-const SEED = /\bS[OAU][A-Z2-7]{56}\b/;
+const SEED = /\bS[OAU](?:PQ[235])?[A-Z2-7]{56}\b/;
 
 /**
  * The bodies of the armoured sections of a text, in order. A byte order mark, any line ending,
@@ -38,6 +40,7 @@ export function parseCredentials(text: string): UserCredentials | string {
   // Like Go's clients, accept a seed without the lines around it.
   const seed = second ?? SEED.exec(text.replaceAll(ENCODING_MARKS, ""))?.[0];
   if (seed === undefined) return "has no seed";
+  if (decodeMlDsaNkey(seed)?.form === "seed") return { jwt, seed };
   const kind = decodeSeed(seed)?.kind ?? "curve";
   return kind === "curve" ? "has malformed seed" : { jwt, seed };
 }
@@ -47,12 +50,23 @@ export function decoratedJwt(text: string): string {
   return sections(text)[0] ?? text.replaceAll(ENCODING_MARKS, "").trim();
 }
 
-/** Signs a nonce, and returns base64url text, or null if the seed is malformed. */
+/**
+ * Signs a nonce, and returns base64url text, or null if the seed is malformed. Throws for an
+ * ML-DSA seed if the platform lacks that algorithm.
+ */
 export function signNonce(
-  crypto: Pick<Crypto, "sign">,
+  crypto: Pick<Crypto, "sign" | "mlDsa">,
   seed: string,
   nonce: string,
+  kind: Challenge["kind"] = "client",
 ): string | null {
+  const long = decodeMlDsaNkey(seed);
+  if (long?.form === "seed") {
+    const { algorithm, body } = long;
+    return encodeBase64Url(
+      mlDsaOf(crypto).sign(algorithm, body, utf8Bytes(nonce), contextOf(kind)),
+    );
+  }
   const key = decodeSeed(seed);
   if (key === null || key.kind === "curve") return null;
   return encodeBase64Url(crypto.sign(key.key, utf8Bytes(nonce)));

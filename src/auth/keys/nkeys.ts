@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes NKeys: base32 of a prefix byte (two for seeds), 32 key bytes and a CRC-16.
- * The platform's `Crypto` does the signing.
+ * `core/bytes/ml-dsa-nkey.ts` has the longer ML-DSA form. The platform's `Crypto` does the signing.
  *
  * `@nats-io/nkeys` is not used here because it does not expose the raw bytes that a verifier needs.
  */
@@ -8,6 +8,13 @@ import type { Crypto } from "../crypto.ts";
 import { decodeSignature } from "../../core/bytes/base64.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import { decodeChecked, encodeChecked } from "../../core/bytes/base32.ts";
+import {
+  algorithmOfNkey,
+  decodeMlDsaNkey,
+  encodeMlDsaId,
+  encodeMlDsaKey,
+} from "../../core/bytes/ml-dsa-nkey.ts";
+import { allowsKeys, mlDsaOf, NEEDS_ML_DSA } from "./algorithms.ts";
 
 export type KeyKind = "operator" | "account" | "user" | "server" | "cluster" | "curve";
 
@@ -35,7 +42,7 @@ export function encodePublicKey(kind: KeyKind, key: Uint8Array): string {
 }
 
 /**
- * A public key's kind and bytes; null if the text is not one (length, alphabet, checksum, prefix).
+ * An Ed25519 or X25519 key's kind and bytes; null for a wrong length, alphabet, checksum or prefix.
  */
 export function decodePublicKey(text: string): DecodedKey | null {
   const raw = decodeChecked(text);
@@ -46,8 +53,26 @@ export function decodePublicKey(text: string): DecodedKey | null {
 
 /** Whether the text is a public key of this kind (of any kind if none is named). */
 export function isPublicKey(text: string, kind?: KeyKind): boolean {
-  const key = decodePublicKey(text);
-  return key !== null && (kind === undefined || key.kind === kind);
+  return hasKind(text, "key", kind);
+}
+
+/** Whether claims can name a key by this text: an Ed25519 public key, or the ID of an ML-DSA key. */
+export function isKeyId(text: string, kind?: KeyKind): boolean {
+  return hasKind(text, "id", kind);
+}
+
+function hasKind(text: string, form: "key" | "id", kind?: KeyKind): boolean {
+  const long = decodeMlDsaNkey(text);
+  if (long !== null && long.form !== form) return false;
+  const found =
+    long === null ? decodePublicKey(text)?.kind : KINDS.get((long.header[0] ?? 0) & 0xf8);
+  return found !== undefined && (kind === undefined || found === kind);
+}
+
+/** The ID of an ML-DSA public key. Any other text is its own ID. Throws without ML-DSA. */
+export function idOfKey(crypto: Crypto, publicKey: string): string {
+  const long = decodeMlDsaNkey(publicKey);
+  return long?.form === "key" ? encodeMlDsaId(long, mlDsaOf(crypto).digest) : publicKey;
 }
 
 /** Encodes a seed as 58 characters (`SU…`). */
@@ -69,22 +94,52 @@ export function decodeSeed(text: string): DecodedKey | null {
 /**
  * The public key text that belongs to a seed text; null if the seed is malformed or a curve key.
  */
-export function publicKeyOfSeed(crypto: Pick<Crypto, "publicKey">, seed: string): string | null {
+export function publicKeyOfSeed(
+  crypto: Pick<Crypto, "publicKey" | "mlDsa">,
+  seed: string,
+): string | null {
+  const long = decodeMlDsaNkey(seed);
+  if (long?.form === "seed")
+    return encodeMlDsaKey(long, mlDsaOf(crypto).publicKey(long.algorithm, long.body));
   const key = decodeSeed(seed);
   if (key === null || key.kind === "curve") return null;
   return encodePublicKey(key.kind, crypto.publicKey(key.key));
 }
+
+/** Verifies a signature of either algorithm. Ed25519 has no `context`. */
+export function isSignedBy(
+  crypto: Crypto,
+  publicKey: string,
+  signature: Uint8Array,
+  data: Uint8Array,
+  context = "",
+): boolean {
+  const long = decodeMlDsaNkey(publicKey);
+  if (long?.form === "key")
+    return crypto.mlDsa?.verify(long.algorithm, long.body, signature, data, context) === true;
+  const key = decodePublicKey(publicKey);
+  if (key === null || key.kind === "curve" || signature.length !== 64) return false;
+  return crypto.verifyEd25519(key.key, signature, data);
+}
+
+/** A nonce, and who signs it. An ML-DSA signature for one kind of link is invalid for another. */
+export interface Challenge {
+  readonly nonce: string;
+  readonly kind: "client" | "leaf" | "proxy";
+}
+
+export const contextOf = (kind: Challenge["kind"]): string => `NATS ${kind} auth nonce v1`;
 
 /** Verifies a nonce's signature. Returns null, or nats-server's debug text for the failure. */
 export function signatureFault(
   crypto: Crypto,
   publicKey: string,
   sig: string,
-  nonce: string,
+  { nonce, kind }: Challenge,
 ): string | null {
-  const proof = readProof(publicKey, sig, nonce);
-  if (typeof proof === "string") return proof;
-  return faultOf(crypto.verifyEd25519(proof.key, proof.signature, proof.data));
+  const signature = readSignature(crypto, publicKey, sig, nonce);
+  if (typeof signature === "string") return signature;
+  return faultOf(isSignedBy(crypto, publicKey, signature, utf8Bytes(nonce), contextOf(kind)));
 }
 
 /**
@@ -94,16 +149,16 @@ export function checkSignature(
   crypto: Crypto,
   publicKey: string,
   sig: string,
-  nonce: string,
+  challenge: Challenge,
   later: (fault: string | null) => void,
 ): { readonly fault: string | null } | null {
-  const proof = readProof(publicKey, sig, nonce);
-  if (typeof proof === "string") return { fault: proof };
-  const { key, signature, data } = proof;
-  if (crypto.verifyEd25519Later === undefined) {
-    return { fault: faultOf(crypto.verifyEd25519(key, signature, data)) };
-  }
-  crypto.verifyEd25519Later(key, signature, data, (ok) => later(faultOf(ok)));
+  const key = decodePublicKey(publicKey);
+  const signature = readSignature(crypto, publicKey, sig, challenge.nonce);
+  if (typeof signature === "string") return { fault: signature };
+  if (crypto.verifyEd25519Later === undefined || key === null || signature.length !== 64)
+    return { fault: signatureFault(crypto, publicKey, sig, challenge) };
+  const data = utf8Bytes(challenge.nonce);
+  crypto.verifyEd25519Later(key.key, signature, data, (ok) => later(faultOf(ok)));
   return null;
 }
 
@@ -111,19 +166,21 @@ function faultOf(ok: boolean): string | null {
   return ok ? null : "Signature not verified";
 }
 
-interface Proof {
-  readonly key: Uint8Array;
-  readonly signature: Uint8Array;
-  readonly data: Uint8Array;
-}
-
-function readProof(publicKey: string, sig: string, nonce: string): Proof | string {
+/** The signature's bytes, or why it cannot be valid. */
+function readSignature(
+  crypto: Crypto,
+  publicKey: string,
+  sig: string,
+  nonce: string,
+): Uint8Array | string {
   if (sig === "") return "Signature missing";
   const signature = decodeSignature(sig);
   if (signature === null) return "Signature not valid base64";
-  const key = decodePublicKey(publicKey);
-  if (key === null) return "User nkey not valid: nkeys: invalid encoded key";
+  if (!isPublicKey(publicKey)) return "User nkey not valid: nkeys: invalid encoded key";
+  const algorithm = algorithmOfNkey(publicKey);
+  if (!allowsKeys(crypto, algorithm))
+    return `User nkey algorithm ${algorithm.toLowerCase()} not allowed`;
+  if (algorithm !== "ed25519" && crypto.mlDsa === undefined) return NEEDS_ML_DSA;
   // Without a nonce, a signature could be replayed, so it is never accepted.
-  if (nonce === "" || signature.length !== 64) return "Signature not verified";
-  return { key: key.key, signature, data: utf8Bytes(nonce) };
+  return nonce === "" ? "Signature not verified" : signature;
 }

@@ -4,17 +4,15 @@
  * messaging.
  */
 import { latin1, latin1ToUtf8 } from "../../core/bytes/ascii.ts";
-import { readAccount, type AccountClaims } from "../claims/account.ts";
+import type { AccountClaims } from "../claims/account.ts";
 import { accountIssues } from "../claims/account-check.ts";
 import { mappingFault } from "../claims/account-view.ts";
 import { isBlocking } from "../claims/validation-issues.ts";
-import { decodeAs, decodeWhole, type WholeJwt } from "../claims/jwt.ts";
-import type { OperatorClaims } from "../claims/operator.ts";
-import { trustedKeys } from "../claims/operator.ts";
+import { decodeWhole, type WholeJwt } from "../claims/jwt.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
-import type { JwtStore } from "./jwt-store.ts";
-import { isPublicKey } from "../keys/nkeys.ts";
-import type { OperatorAccounts } from "./operator-accounts.ts";
+import { type JwtStore, REISSUED } from "./jwt-store.ts";
+import { isKeyId } from "../keys/nkeys.ts";
+import { OLDER_JWT, type OperatorAccounts } from "./operator-accounts.ts";
 import { StoreResolver } from "./resolver.ts";
 
 /** A payload for the reply subject: text, or nothing (an empty message). */
@@ -30,13 +28,12 @@ const UPDATE = "$SYS.REQ.CLAIMS.UPDATE";
 const PACK = "$SYS.REQ.CLAIMS.PACK";
 const LIST = "$SYS.REQ.CLAIMS.LIST";
 const DELETE = "$SYS.REQ.CLAIMS.DELETE";
+const UNTRUSTED = "account JWT issuer is not trusted";
 const NAMED_UPDATE = /^\$SYS\.(?:REQ\.)?ACCOUNT\.([^.]+)\.CLAIMS\.UPDATE$/;
 const LOOKUP = /^\$SYS\.REQ\.ACCOUNT\.([^.]+)\.CLAIMS\.LOOKUP$/;
 const NAMED_UPDATES = ["$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE", "$SYS.ACCOUNT.*.CLAIMS.UPDATE"];
 
 export interface ClaimsServiceOptions {
-  /** The first configured operator, or null if only trusted keys are configured. */
-  readonly operator: OperatorClaims | null;
   readonly systemAccount: string;
   /** The `server` member of replies, as of now. */
   readonly serverInfo: () => object;
@@ -111,7 +108,7 @@ export class ClaimsService {
   /** Updates an account for a resolver without a store. It must be loaded, and is not persisted. */
   #updateLoaded(jwt: string, named: string): ClaimsReply {
     if (jwt === "") return this.#status(named, "jwt update error", "request body is empty");
-    const decoded = decodeAs(this.#crypto, jwt, readAccount);
+    const decoded = this.#accounts.decode(jwt);
     const failed = (error: string): ClaimsReply =>
       this.#status(named, "jwt update resulted in error", error);
     if (!decoded.ok) return failed(decoded.error);
@@ -123,18 +120,15 @@ export class ClaimsService {
 
   #updateStore(jwt: string, named: string | null, what: string, done: string): ClaimsReply {
     const cache = this.#accounts.resolver.kind === "cache";
-    const decoded = decodeAs(this.#crypto, jwt, readAccount);
+    const decoded = this.#accounts.decode(jwt);
     const failed = (account: string, error: string): ClaimsReply =>
       this.#status(account, `${what} resulted in error`, error);
     if (!decoded.ok) return failed((cache ? named : null) ?? "n/a", decoded.error);
     const { subject, issuer, expires } = decoded.claims;
-    const { operator } = this.#options;
     if (named !== null && subject !== named) {
       return failed(named, "subject does not match jwt content");
     }
-    if (operator?.strictSigningKeyUsage === true && issuer === operator.subject) {
-      return failed(subject, "operator requires issuer to be a signing key");
-    }
+    if (!this.#accounts.isTrusted(issuer)) return failed(subject, UNTRUSTED);
     if (cache && this.#accounts.loaded(subject) === null)
       return this.#status(subject, `${what} skipped`);
     const invalid = this.#invalid(decoded.claims);
@@ -147,20 +141,17 @@ export class ClaimsService {
     return fault === null ? this.#status(subject, done) : failed(subject, fault);
   }
 
-  /**
-   * Rejects an untrusted, expired or outdated JWT, which would waste space, disable an account or
-   * roll it back. nats-server stores such JWTs.
-   */
-  #rejectionOf({ subject, issuer, issuedAt, expires }: AccountClaims): string | null {
+  /** Rejects an expired or outdated JWT, which would disable an account or roll it back. */
+  #rejectionOf({ subject, issuedAt, expires }: AccountClaims): string | null {
     const expired = expires > 0 && expires * 1000 <= this.#crypto.now();
-    if (!this.#accounts.isTrusted(issuer) || (expired && this.#accounts.loaded(subject) !== null)) {
-      return "account validation failed";
-    }
+    if (expired && this.#accounts.loaded(subject) !== null) return "account validation failed";
+    if (this.#store()?.wasDeleted(subject, issuedAt))
+      return "jwt was deleted, it must be re-issued";
     const current = this.#store()?.current(subject) ?? { jwt: null };
     if ("fault" in current) return current.fault;
-    const stored = decodeAs(this.#crypto, current.jwt ?? "", readAccount);
-    const older = stored.ok && stored.claims.issuedAt > issuedAt;
-    return older ? "jwt was issued before the stored one" : null;
+    const stored = this.#accounts.decode(current.jwt ?? "");
+    const counts = stored.ok && this.#accounts.isTrusted(stored.claims.issuer);
+    return counts && stored.claims.issuedAt > issuedAt ? OLDER_JWT : null;
   }
 
   #invalid(claims: AccountClaims): string | null {
@@ -171,7 +162,7 @@ export class ClaimsService {
   }
 
   #lookup(store: JwtStore, account: string): readonly ClaimsReply[] {
-    if (isPublicKey(account)) {
+    if (isKeyId(account)) {
       const jwt = store.lookUp(account);
       if (jwt === null)
         this.#log("debug", null, `DirResolver - Could not find account "${account}"`);
@@ -184,7 +175,28 @@ export class ClaimsService {
 
   #pack(store: JwtStore, theirs: Uint8Array): readonly ClaimsReply[] {
     if (this.#crypto.timingSafeEqual(theirs, store.hash())) return [""];
-    return [...store.pack(), ""];
+    // The tombstones let a server that missed a deletion apply it.
+    const deletions = [...store.tombstones()]
+      .filter(([account, request]) => this.#deletionFault(account, request) === null)
+      .map(([account, request]) => `-${account}|${request}`);
+    return [...store.pack(), ...deletions, ""];
+  }
+
+  /** Applies another server's pack. Returns an error text or null. */
+  merge(store: JwtStore, pack: string): string | null {
+    return store.merge(pack, (account, request) => {
+      if (store.options.deleting === "no") return null;
+      const fault = this.#deletionFault(account, request) ?? store.delete(account, request);
+      return fault === REISSUED ? null : fault;
+    });
+  }
+
+  /** Checks that a tombstone holds a request to delete this account. It may have expired since. */
+  #deletionFault(account: string, request: string): string | null {
+    const decoded = decodeWhole(this.#crypto, request, this.#accounts.operatorKeys);
+    const accounts = decoded.ok ? this.#deletable(decoded.claims) : decoded.error;
+    if (typeof accounts === "string") return accounts;
+    return accounts.includes(account) ? null : `delete claim does not include account "${account}"`;
   }
 
   #list(store: JwtStore): ClaimsReply {
@@ -194,26 +206,32 @@ export class ClaimsService {
   }
 
   #delete(store: JwtStore, jwt: string): ClaimsReply {
-    const decoded = decodeWhole(this.#crypto, jwt);
+    const decoded = decodeWhole(this.#crypto, jwt, this.#accounts.operatorKeys);
     const by = decoded.ok ? decoded.claims.subject : "";
-    const accounts = decoded.ok ? this.#deletable(store, decoded.claims) : decoded.error;
+    const accounts = decoded.ok
+      ? (this.#refusalOf(store, decoded.claims) ?? this.#deletable(decoded.claims))
+      : decoded.error;
     if (typeof accounts === "string") {
       return this.#status("", `delete accounts request by ${by} failed`, accounts);
     }
-    const faults = accounts.map((account) => store.delete(account)).filter((f) => f !== null);
+    const faults = accounts.map((account) => store.delete(account, jwt)).filter((f) => f !== null);
     const deleted = `deleted ${accounts.length - faults.length} accounts`;
     if (faults.length === 0) return this.#status("", deleted);
     return this.#status("", `${deleted}, failed for ${faults.length}`, faults.join("\n"));
   }
 
-  /** The accounts that a request may delete, or why it may not. */
-  #deletable(store: JwtStore, request: WholeJwt): readonly string[] | string {
-    const { operator, systemAccount } = this.#options;
-    const accounts = request.nats["accounts"];
+  #refusalOf(store: JwtStore, { expires }: WholeJwt): string | null {
     if (store.options.deleting === "no") return "delete must be enabled in server config";
+    return expires > 0 && expires * 1000 <= this.#crypto.now() ? "delete claim is expired" : null;
+  }
+
+  /** The accounts that a request may delete, or why it may not. */
+  #deletable(request: WholeJwt): readonly string[] | string {
+    const { systemAccount } = this.#options;
+    const accounts = request.nats["accounts"];
     if (request.subject !== request.issuer) return "not self signed";
-    if (operator === null || !trustedKeys([operator]).includes(request.issuer))
-      return "not trusted";
+    if (!this.#accounts.isTrusted(request.issuer)) return "not trusted";
+    if (request.notBefore * 1000 > this.#crypto.now()) return "delete claim is not yet valid";
     if (!isKeyList(accounts)) return "malformed request";
     return accounts.includes(systemAccount) ? "not allowed to delete system account" : accounts;
   }
@@ -242,7 +260,7 @@ export const PACK_SUBJECT = PACK;
 function isKeyList(value: unknown): value is readonly string[] {
   return (
     Array.isArray(value) &&
-    value.every((item) => typeof item === "string" && isPublicKey(item, "account"))
+    value.every((item) => typeof item === "string" && isKeyId(item, "account"))
   );
 }
 

@@ -7,9 +7,9 @@
 import { messageOf, type Millis, type Task } from "../../core/index.ts";
 import { latin1, utf8Bytes } from "../../core/bytes/ascii.ts";
 import type { Jwt } from "../claims/jwt.ts";
-import { decodeAs, peekClaims } from "../claims/jwt.ts";
+import { decodeAs, type IssuerKeys, peekClaims } from "../claims/jwt.ts";
 import type { Crypto } from "../crypto.ts";
-import { isPublicKey } from "../keys/nkeys.ts";
+import { isKeyId } from "../keys/nkeys.ts";
 
 /** The directory of `<account>.jwt` files. Any method may throw; the store reports the message. */
 export interface JwtFiles {
@@ -20,6 +20,8 @@ export interface JwtFiles {
   remove(account: string): void;
   /** Renames to `<account>.jwt.deleted`. */
   setAside(account: string): void;
+  /** The `.deleted` files. Each holds the request that deleted its account, or else the last JWT. */
+  readonly tombstones?: Pick<JwtFiles, "list" | "read" | "write">;
 }
 
 export interface JwtStoreOptions {
@@ -35,6 +37,10 @@ export interface JwtStoreOptions {
 }
 
 export interface JwtStoreEvents {
+  /** Whether this key may sign accounts. Without this method, every key may. */
+  trusts?(issuer: string): boolean;
+  /** The operators' ML-DSA keys. */
+  issuerKeys?(): IssuerKeys;
   /** Reports that an account's JWT was added or replaced. */
   changed(account: string): void;
   deleted(account: string): void;
@@ -53,6 +59,8 @@ interface Row {
   removeAt: Millis;
   isUnreadable: boolean;
 }
+
+export const REISSUED = "jwt was re-issued after the delete";
 
 const HASH_BYTES = 32;
 const EVICT_AT_ONCE = 64;
@@ -80,7 +88,7 @@ export class JwtStore {
     this.#steady = { date: crypto.now(), elapsed: crypto.elapsed() };
     for (const account of files.list()) {
       const jwt = files.read(account);
-      if (jwt !== null && isPublicKey(account)) this.#track(account, jwt);
+      if (jwt !== null && isKeyId(account)) this.#track(account, jwt);
     }
     this.expire();
   }
@@ -105,7 +113,7 @@ export class JwtStore {
    * unreadable file is an error, because it may be newer than the update.
    */
   current(account: string): { readonly jwt: string | null } | { readonly fault: string } {
-    if (!isPublicKey(account)) return { jwt: null };
+    if (!isKeyId(account)) return { jwt: null };
     try {
       return { jwt: this.#reread(account) ?? this.#events.inUse?.(account) ?? null };
     } catch (cause) {
@@ -125,7 +133,7 @@ export class JwtStore {
    * Stores a JWT unconditionally. Pass `expires` (Unix seconds, 0 for never) to save parsing it.
    */
   save(account: string, jwt: string, expires?: number): string | null {
-    if (!isPublicKey(account)) return "invalid public key";
+    if (!isKeyId(account)) return "invalid public key";
     if (jwt === "") return "invalid JWT";
     try {
       return this.#write(account, jwt, expires);
@@ -134,34 +142,73 @@ export class JwtStore {
     }
   }
 
-  /** Stores a JWT unless the stored one is the same or was issued later. */
-  saveIfNewer(account: string, jwt: string): string | null {
+  /**
+   * Stores a trusted JWT unless the stored one was issued later. With `breaksTies`, the greater text
+   * of two JWTs from the same second wins, so that servers which exchange them settle on one.
+   */
+  saveIfNewer(account: string, jwt: string, breaksTies = false): string | null {
     const stored = this.current(account);
     if ("fault" in stored) return stored.fault;
+    if (stored.jwt === jwt && this.#rows.has(account)) return null;
+    const fresh = decodeAs(this.#crypto, jwt.trim(), identity, this.#events.issuerKeys?.());
+    if (!fresh.ok) return fresh.error;
+    const { issuedAt, issuer, subject } = fresh.claims;
+    if (subject !== account) return "jwt subject nkey and provided nkey do not match";
+    if (this.#events.trusts?.(issuer) === false) return "account JWT issuer is not trusted";
+    if (this.wasDeleted(account, issuedAt)) return null;
     const existing = stored.jwt === null ? null : this.#decode(stored.jwt);
-    if (existing !== null) {
-      const fresh = decodeAs(this.#crypto, jwt, identity);
-      if (!fresh.ok) return fresh.error;
-      const { id, issuedAt, subject } = fresh.claims;
-      if (existing.issuedAt > issuedAt) return null;
-      if (existing.id === id && this.#rows.has(account)) return null;
-      if (subject !== account) return "jwt subject nkey and provided nkey do not match";
+    if (existing !== null && this.#events.trusts?.(existing.issuer) !== false) {
       if (existing.subject !== subject) return "subject of existing and new jwt do not match";
+      const isTie = existing.issuedAt === issuedAt;
+      if (isTie ? breaksTies && (stored.jwt ?? "") > jwt : existing.issuedAt > issuedAt)
+        return null;
     }
     return this.save(account, jwt);
   }
 
-  delete(account: string): string | null {
-    if (this.#options.deleting === "no") return "store is not set up to for delete";
+  /** Whether the account was deleted at or after this date. Only a newer JWT brings it back. */
+  wasDeleted(account: string, issuedAt: number): boolean {
+    const tombstone = this.#tombstone(account);
+    return tombstone !== null && peekClaims(tombstone).issuedAt >= issuedAt;
+  }
+
+  /** Yields each deleted account with the content of its tombstone. */
+  *tombstones(): Generator<readonly [account: string, request: string]> {
+    for (const account of this.#files.tombstones?.list() ?? [])
+      yield [account, this.#tombstone(account) ?? ""];
+  }
+
+  #tombstone(account: string): string | null {
+    try {
+      return isKeyId(account) ? (this.#files.tombstones?.read(account) ?? null) : null;
+    } catch (cause) {
+      this.#events.failed?.(account, "read", messageOf(cause));
+      return null;
+    }
+  }
+
+  /** `request` is the operator's signed request, which then serves as the tombstone. */
+  delete(account: string, request?: string): string | null {
+    const { deleting } = this.#options;
+    if (deleting === "no") return "store is not set up to for delete";
     // An account may be in use though its file has gone.
     const stored = this.current(account);
-    if ("jwt" in stored && stored.jwt === null) return null;
+    const deletedAt = request === undefined ? Infinity : peekClaims(request).issuedAt;
+    const { issuedAt } = peekClaims(("jwt" in stored ? stored.jwt : null) ?? "");
+    // A JWT that is dated in the future must not be impossible to delete.
+    if (issuedAt > deletedAt && issuedAt * 1000 <= this.#crypto.now()) return REISSUED;
+    const exists = "fault" in stored || stored.jwt !== null;
     try {
-      if (this.#options.deleting === "remove") this.#files.remove(account);
-      else if ("fault" in stored || this.#rows.has(account)) this.#files.setAside(account);
+      if (deleting === "remove") this.#files.remove(account);
+      else {
+        if ("fault" in stored || this.#rows.has(account)) this.#files.setAside(account);
+        const isKnown = !exists && this.wasDeleted(account, deletedAt);
+        if (request !== undefined && !isKnown) this.#files.tombstones?.write(account, request);
+      }
     } catch (cause) {
       return messageOf(cause);
     }
+    if (!exists) return null;
     this.#rows.delete(account);
     this.#keptExpired.delete(account);
     this.#events.deleted(account);
@@ -187,21 +234,22 @@ export class JwtStore {
     }
   }
 
-  /** Stores those JWTs from another server's pack that are newer than the local ones. */
-  merge(pack: string): string | null {
-    for (const line of pack.split("\n")) {
-      if (line === "") continue;
-      const [account = "", jwt, more] = line.split("|");
+  /**
+   * Stores those JWTs from another server's pack that are newer than the local ones, and passes the
+   * tombstones (`-<account>|<request>`) to `bury`. Returns the first error, after all lines.
+   */
+  merge(pack: string, bury?: (account: string, request: string) => string | null): string | null {
+    const faults = pack.split("\n").map((line) => {
+      if (line === "") return null;
+      const [name = "", jwt, more] = line.split("|");
       if (jwt === undefined || more !== undefined) {
         return `line in package didn't contain 2 entries: "${line}"`;
       }
-      if (!isPublicKey(account, "account")) {
-        return "key to merge is not a valid public account key";
-      }
-      const fault = this.saveIfNewer(account, jwt);
-      if (fault !== null) return fault;
-    }
-    return null;
+      const account = name.replace(/^-/, "");
+      if (!isKeyId(account, "account")) return "key to merge is not a valid public account key";
+      return account === name ? this.saveIfNewer(account, jwt, true) : bury?.(account, jwt);
+    });
+    return faults.find((fault) => typeof fault === "string") ?? null;
   }
 
   /**
@@ -210,7 +258,7 @@ export class JwtStore {
   *reload(failed: (account: string, fault: string) => void = () => {}): Task {
     for (const account of new Set([...this.#rows.keys(), ...this.#files.list()])) {
       try {
-        if (isPublicKey(account)) this.#reread(account);
+        if (isKeyId(account)) this.#reread(account);
       } catch (cause) {
         failed(account, messageOf(cause));
       }
@@ -349,7 +397,7 @@ export class JwtStore {
   }
 
   #decode(jwt: string): Jwt | null {
-    const decoded = decodeAs(this.#crypto, jwt, identity);
+    const decoded = decodeAs(this.#crypto, jwt, identity, this.#events.issuerKeys?.());
     return decoded.ok ? decoded.claims : null;
   }
 }

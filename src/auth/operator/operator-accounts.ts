@@ -14,6 +14,10 @@ import type { TemplateLimit } from "../claims/permission-template.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
 import { fetchAccount, type AccountResolver, type Fetched } from "./resolver.ts";
 import { sweeper } from "../abandoned-logins.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
+import type { KeysById } from "../claims/ml-dsa-claims.ts";
+import { lapseOf, type OperatorClaims, trustedKeys } from "../claims/operator.ts";
+import { allowsKeys } from "../keys/algorithms.ts";
 
 export type AccountLookup =
   | { readonly ok: true; readonly account: LoadedAccount }
@@ -24,6 +28,8 @@ export interface LoadedAccount {
   readonly view: AccountClaimsView;
   /** The account JWT, or "" for the placeholder of a system account that is not available yet. */
   readonly jwt: string;
+  /** The keys that may sign for this account, each with its scope or null. */
+  readonly signers: ReadonlyMap<string, UserScope | null>;
   /** When the account was loaded, in monotonic time. */
   readonly since: Millis;
 }
@@ -33,6 +39,10 @@ export interface OperatorTrust {
   readonly trustedKeys: readonly string[];
   /** The trusted keys whose accounts must sign users with a signing key, not the account key. */
   readonly strictKeys: readonly string[];
+  /** The ML-DSA keys behind the IDs in `trustedKeys`. */
+  readonly keys?: KeysById;
+  /** Their dates limit how long their keys admit users. */
+  readonly operators?: readonly OperatorClaims[];
 }
 
 /** Receives an account's new claims and its previous ones, which are null on the first load. */
@@ -42,6 +52,10 @@ export type AccountChanged = (view: AccountClaimsView, before: AccountClaimsView
 const FETCH_PAUSE: Millis = 1000;
 /** A fetch that takes longer than this logs a warning. */
 const FETCH_SLOW: Millis = 1000;
+const LAPSE_LOG_PAUSE: Millis = 60_000;
+
+/** The error for a JWT that would roll an account back, and so could undo a revocation. */
+export const OLDER_JWT = "jwt is older than the stored jwt, it must be re-issued";
 
 interface Waiter {
   readonly later: (lookup: AccountLookup) => void;
@@ -53,7 +67,8 @@ export class OperatorAccounts {
   /** How many logins named an account that is not pinned (`/varz`). */
   pinnedFails = 0;
   readonly templates: TemplateLimit;
-  readonly #trust: OperatorTrust;
+  #trust: OperatorTrust;
+  #lapseLogged: Millis = -Infinity;
   readonly #crypto: Crypto;
   readonly #log: AuthLog;
   readonly #changed: AccountChanged;
@@ -85,13 +100,45 @@ export class OperatorAccounts {
   }
 
   isTrusted(issuer: string): boolean {
-    return this.#trust.trustedKeys.includes(issuer);
+    const { trustedKeys: keys } = this.#trust;
+    return keys.includes(issuer) && allowsKeys(this.#crypto, algorithmOfNkey(issuer));
   }
 
-  /** The keys that may sign this account's users, each with its scope or null. */
-  signers(claims: AccountClaims): ReadonlyMap<string, UserScope | null> {
-    if (this.#trust.strictKeys.includes(claims.issuer)) return claims.signingKeys;
-    return new Map([...claims.signingKeys, [claims.subject, null]]);
+  /** Whether the operator of this key has expired or is not valid yet. Logs that once a minute. */
+  hasLapsed(issuer: string): boolean {
+    const owners = this.#trust.operators?.filter((one) => trustedKeys([one]).includes(issuer));
+    const lapse = lapseOf(owners ?? [], this.#crypto.now());
+    if (lapse !== null && this.#crypto.elapsed() - this.#lapseLogged >= LAPSE_LOG_PAUSE) {
+      this.#lapseLogged = this.#crypto.elapsed();
+      this.#log("error", null, `Logins are refused: ${lapse}; reload a renewed operator JWT`);
+    }
+    return lapse !== null;
+  }
+
+  /** Applies renewed operators to the loaded accounts. The caller removes the untrusted ones. */
+  setTrust(trust: OperatorTrust): void {
+    this.#trust = trust;
+    for (const [key, { claims, jwt, signers }] of this.#loaded)
+      if (jwt !== "" && this.#signersOf(claims).size !== signers.size) this.#set(key, claims, jwt);
+  }
+
+  get operatorKeys(): KeysById | undefined {
+    return this.#trust.keys;
+  }
+
+  /** Under strict key usage the account's own key never signs, even if it lists itself. */
+  #signersOf(claims: AccountClaims): LoadedAccount["signers"] {
+    const { issuer, principal, signingKeys, strictSigningKeyUsage } = claims;
+    const signers = new Map(signingKeys);
+    if (strictSigningKeyUsage || this.#trust.strictKeys.includes(issuer)) signers.delete(principal);
+    else signers.set(principal, null);
+    return signers;
+  }
+
+  /** Whether an account was issued after this date, by a key that is still trusted. */
+  isNewerThan(key: string, issuedAt: number): boolean {
+    const claims = this.#loaded.get(key)?.claims;
+    return claims !== undefined && claims.issuedAt > issuedAt && this.isTrusted(claims.issuer);
   }
 
   isExpired(account: LoadedAccount): boolean {
@@ -132,7 +179,7 @@ export class OperatorAccounts {
   }
 
   /** Replaces the claims of a loaded account. Returns an error text or null. */
-  update(key: string, jwt: string): string | null {
+  update(key: string, jwt: string, mayBeOlder = false): string | null {
     const account = this.#loaded.get(key);
     if (account === undefined) return "account missing";
     if (account.jwt === jwt) {
@@ -142,13 +189,19 @@ export class OperatorAccounts {
     const checked = this.verify(jwt);
     if (!checked.ok) return checked.error;
     if (checked.claims.subject !== key) return "account validation failed";
+    if (!mayBeOlder && this.isNewerThan(key, checked.claims.issuedAt)) return OLDER_JWT;
     this.#set(key, checked.claims, jwt);
     return null;
   }
 
+  /** Decodes an account JWT and verifies its signature, whether or not its issuer is trusted. */
+  decode(jwt: string): Decoded<AccountClaims> {
+    return decodeAs(this.#crypto, jwt.trim(), readAccount, this.#trust.keys);
+  }
+
   /** Decodes an account JWT, and checks that it is valid and signed by a trusted key. */
   verify(jwt: string): Decoded<AccountClaims> {
-    const decoded = decodeAs(this.#crypto, jwt.trim(), readAccount);
+    const decoded = this.decode(jwt);
     if (!decoded.ok) return decoded;
     const { claims } = decoded;
     const issues = accountIssues(this.#crypto, claims, this.#crypto.now());
@@ -158,9 +211,14 @@ export class OperatorAccounts {
 
   /** Adds a system account without claims, so that its users can push the first JWTs. */
   addPlaceholder(key: string, operator: string): void {
-    const claims: AccountClaims = { ...PLACEHOLDER, subject: key, issuer: operator };
+    const claims: AccountClaims = {
+      ...PLACEHOLDER,
+      subject: key,
+      principal: key,
+      issuer: operator,
+    };
     const view = viewAccount(claims);
-    this.#loaded.set(key, { claims, view, jwt: "", since: 0 });
+    this.#loaded.set(key, { claims, view, jwt: "", signers: this.#signersOf(claims), since: 0 });
     this.#changed(view, null);
   }
 
@@ -194,12 +252,20 @@ export class OperatorAccounts {
     const checked = this.verify(fetched.jwt);
     if (!checked.ok) return failed(checked.error);
     if (checked.claims.subject !== key) return failed("account validation failed");
+    if (this.isNewerThan(key, checked.claims.issuedAt)) return failed(OLDER_JWT);
     return { ok: true, account: this.#set(key, checked.claims, fetched.jwt) };
   }
 
   #set(key: string, claims: AccountClaims, jwt: string): LoadedAccount {
     const before = this.#loaded.get(key)?.view ?? null;
-    const account = { claims, view: viewAccount(claims), jwt, since: this.#crypto.elapsed() };
+    const signers = this.#signersOf(claims);
+    const account = {
+      claims,
+      view: viewAccount(claims),
+      jwt,
+      signers,
+      since: this.#crypto.elapsed(),
+    };
     this.#loaded.set(key, account);
     this.#log("debug", null, `Updating account claims: ${key}/${claims.name}`);
     this.#changed(account.view, before);
@@ -239,6 +305,8 @@ const PLACEHOLDER: AccountClaims = {
     leafnodes: -1,
   },
   jetStream: null,
+  principal: "",
+  strictSigningKeyUsage: false,
   signingKeys: new Map(),
   revocations: new Map(),
   defaultPermissions: { publish: NO_SUBJECTS, subscribe: NO_SUBJECTS, responses: null },

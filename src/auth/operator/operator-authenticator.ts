@@ -17,7 +17,7 @@ import { describeIssues, isBlocking } from "../claims/validation-issues.ts";
 import { isWithin } from "../claims/cidr.ts";
 import { scopedRights } from "../claims/permission-template.ts";
 import { windowAt } from "../claims/time-windows.ts";
-import { decodeAs } from "../claims/jwt.ts";
+import { decodeAs, VERIFIED_LATER } from "../claims/jwt.ts";
 import {
   accountOf,
   isBlank,
@@ -32,6 +32,7 @@ import { checkSignature } from "../keys/nkeys.ts";
 import type { AccountLookup, LoadedAccount, OperatorAccounts } from "./operator-accounts.ts";
 import { grantUser, typeAdmitted } from "./user-grant.ts";
 import type { LeafAuthOptions } from "../users/users.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 
 export interface OperatorAuthOptions {
   /** The user JWT assumed for clients that send none, or "". */
@@ -135,12 +136,12 @@ export class OperatorAuthenticator implements Authenticator {
       found.ok
         ? this.#admit(attempt, user, found.account, fault)
         : this.#refuse(attempt, `Account JWT lookup error: ${found.error}`);
-    const { nonce } = attempt.request;
-    const known = lookup.ok && this.accounts.signers(lookup.account.claims).has(user.issuer);
+    const known = lookup.ok && lookup.account.signers.has(user.issuer);
     // A JWT from an unknown signer is rejected anyway, so skip the costly signature check.
     if (!known) return conclude(lookup, "Signature not verified");
     const { sig } = attempt.credentials;
-    const proof = checkSignature(this.#crypto, user.subject, sig, nonce, (fault) => {
+    const key = user.keys?.get(user.subject) ?? user.subject;
+    const proof = checkSignature(this.#crypto, key, sig, attempt.request, (fault) => {
       const again = this.accounts.lookup(accountOf(user), (late) => later(conclude(late, fault)));
       if (again !== null) later(conclude(again, fault));
     });
@@ -168,15 +169,19 @@ export class OperatorAuthenticator implements Authenticator {
     return verdict === null ? null : finish(verdict, later);
   }
 
-  /** The claims of the JWT in CONNECT or, if that is absent or invalid, of the default sentinel. */
+  /**
+   * The claims of the JWT in CONNECT or, if that is absent or invalid, of the default sentinel.
+   * `#admit` verifies an ML-DSA signature, because only the account's JWT has the key.
+   */
   #user(attempt: LoginAttempt): UserClaims | null {
     const { jwt } = attempt.credentials;
-    const own = jwt === "" ? null : decodeAs(this.#crypto, jwt, readUser);
-    if (own?.ok === true) return own.claims;
+    const own = decodeAs(this.#crypto, jwt, readUser, VERIFIED_LATER);
+    if (own.ok) return own.claims;
+    if (jwt !== "") this.#log("debug", attempt.request.link, `User JWT not valid: ${own.error}`);
     const { defaultSentinel } = this.#options;
     if (defaultSentinel === "") return null;
     attempt.credentials = { ...attempt.credentials, jwt: defaultSentinel };
-    const sentinel = decodeAs(this.#crypto, defaultSentinel, readUser);
+    const sentinel = decodeAs(this.#crypto, defaultSentinel, readUser, VERIFIED_LATER);
     return sentinel.ok ? sentinel.claims : null;
   }
 
@@ -197,10 +202,16 @@ export class OperatorAuthenticator implements Authenticator {
     const account = loaded.claims;
     attempt.userId = user.subject;
     const refused = (text: string): OperatorDecision => this.#refuse(attempt, text, account);
-    if (!this.accounts.isTrusted(account.issuer)) {
+    // A reload checks connected users again, and an expired operator does not end their sessions.
+    const hasLapsed = attempt.request.isAgain !== true && this.accounts.hasLapsed(account.issuer);
+    if (hasLapsed || !this.accounts.isTrusted(account.issuer)) {
       return refused("Account JWT not signed by trusted operator");
     }
-    const rights = this.#rights(user, account);
+    if (algorithmOfNkey(user.issuer) !== "ed25519") {
+      const verified = decodeAs(this.#crypto, attempt.credentials.jwt, readUser, account.keys);
+      if (!verified.ok) return refused(`User JWT not valid: ${verified.error}`);
+    }
+    const rights = this.#rights(user, loaded);
     if (typeof rights === "string") return refused(rights);
     const unproxied = this.#proxies.demand(attempt, rights.proxyRequired);
     if (unproxied !== null) return concluded(attempt, unproxied, account);
@@ -211,8 +222,8 @@ export class OperatorAuthenticator implements Authenticator {
   }
 
   /** The user's rights, from its JWT or its signing key's scope, or an error text. */
-  #rights(user: UserClaims, account: AccountClaims): UserRights | string {
-    const scope = this.accounts.signers(account).get(user.issuer);
+  #rights(user: UserClaims, { claims: account, signers }: LoadedAccount): UserRights | string {
+    const scope = signers.get(user.issuer);
     if (scope === undefined) return "User JWT issuer is not known";
     if (scope === null) return user.rights;
     const scoped = scopedRights(scope, user, account, this.accounts.templates);
@@ -299,7 +310,7 @@ function describeLogin(attempt: LoginAttempt, user: UserClaims, account: Account
 /** Validates the configured `default_sentinel`. Returns an error text or null. */
 export function sentinelFault(crypto: Crypto, sentinel: string): string | null {
   if (sentinel === "") return null;
-  const decoded = decodeAs(crypto, sentinel, readUser);
+  const decoded = decodeAs(crypto, sentinel, readUser, VERIFIED_LATER);
   if (!decoded.ok) return "default sentinel JWT not valid";
   const { rights, issuerAccount } = decoded.claims;
   // A scoped user may become a bearer by its template, which is not known yet.

@@ -3,7 +3,7 @@
  * that servers synchronize over the system account. The caller supplies network access and timers.
  */
 import { redactedUrl } from "../../core/index.ts";
-import { isPublicKey } from "../keys/nkeys.ts";
+import { isKeyId } from "../keys/nkeys.ts";
 import type { JwtStore } from "./jwt-store.ts";
 
 export type Fetched =
@@ -27,9 +27,11 @@ export class MemoryResolver implements AccountResolver {
     this.#jwts = new Map(preload);
   }
 
-  /** Replaces all JWTs, including pushed ones, with a new preload. */
-  replace(preload: Iterable<readonly [account: string, jwt: string]>): void {
+  /** Replaces all JWTs with a new preload, and returns the previous ones. */
+  replace(preload: Iterable<readonly [account: string, jwt: string]>): ReadonlyMap<string, string> {
+    const before = this.#jwts;
     this.#jwts = new Map(preload);
+    return before;
   }
 
   fetch(account: string): Fetched {
@@ -147,6 +149,6 @@ export function fetchAccount(
   account: string,
   later: (fetched: Fetched) => void,
 ): Fetched | null {
-  if (isPublicKey(account, "account")) return resolver.fetch(account, later);
+  if (isKeyId(account, "account")) return resolver.fetch(account, later);
   return { ok: false, error: "will only fetch valid account keys" };
 }

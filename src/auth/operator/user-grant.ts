@@ -28,8 +28,8 @@ export interface UserGrant {
   readonly issuedAt: number;
   /** When the JWT expires, in Unix milliseconds; null for never. */
   readonly expires: number | null;
-  /** The signing key that issued the JWT, or "" if the account key did. */
-  readonly signingKey: string;
+  /** The key that signed the JWT: the account's own, or a signing key. */
+  readonly issuer: string;
   readonly bearer: boolean;
   /** The times of day at which it may be connected. */
   readonly times: Pick<UserRights, "windows" | "zone">;
@@ -83,7 +83,7 @@ export function grantUser(
       publicKey: user.subject,
       issuedAt: user.issuedAt,
       expires,
-      signingKey,
+      issuer: user.issuer,
       bearer: rights.bearer,
       times: { windows: rights.windows, zone: rights.zone },
       defaulted: own === null,
@@ -114,10 +114,9 @@ export function evictionBy(
 ): WireErrorName | null {
   if (grant.bearer && after.limits.disallowBearer) return "authorization";
   if (isRevoked(after.revocations, grant.publicKey, grant.issuedAt)) return "userRevoked";
-  const { signingKey } = grant;
-  if (signingKey === "") return null;
-  const scope = signers.get(signingKey);
-  const was = before.signingKeys.get(signingKey) ?? null;
+  const signer = grant.issuer;
+  const scope = signers.get(signer);
+  const was = signer === before.principal ? null : (before.signingKeys.get(signer) ?? null);
   const same = scope !== undefined && JSON.stringify(scope) === JSON.stringify(was);
   // When a signing key or its scope changes, nats-server closes the link without an error.
   return same ? null : "authorization";

@@ -197,7 +197,7 @@ export class ConfigAuthenticator implements Authenticator {
     if (unproxied !== null) return unproxied;
     if (user.nkey !== rules.noAuthUser) {
       const { sig } = attempt.credentials;
-      const fault = signatureFault(this.#crypto, user.nkey, sig, attempt.request.nonce);
+      const fault = signatureFault(this.#crypto, user.nkey, sig, attempt.request);
       if (fault !== null) {
         this.#log("debug", attempt.request.link, fault);
         return refuse(attempt);

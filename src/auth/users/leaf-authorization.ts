@@ -93,7 +93,7 @@ export class LeafAuthorization {
     if (unproxied !== null) return unproxied;
     const { credentials, request } = attempt;
     if (credentials.nkey !== nkey) return refuse(attempt);
-    const fault = signatureFault(this.#crypto, nkey, credentials.sig, request.nonce);
+    const fault = signatureFault(this.#crypto, nkey, credentials.sig, request);
     if (fault === null) return accept(attempt, `nkey:${nkey}`, bound(account));
     this.#log("debug", request.link, fault);
     return refuse(attempt);

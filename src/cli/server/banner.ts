@@ -66,11 +66,8 @@ function operatorLines(jwts: readonly string[]): readonly string[] {
   return ["Trusted Operators", ...blocks.flat()];
 }
 
-/** Whether the operator JWT names a system account. With several operators, none of them counts. */
-function namesSystemAccount({ operator: [jwt, ...others] }: Options): boolean {
-  if (jwt === undefined || others.length > 0) return false;
-  const decoded = decodeOperator(jwt);
-  return decoded.ok && decoded.claims.systemAccount !== "";
+function namesSystemAccount({ operator }: Options): boolean {
+  return operator.map(decodeOperator).some((one) => one.ok && one.claims.systemAccount !== "");
 }
 
 /** Formats a time as Go does in UTC: `2026-11-24 17:15:51 +0000 UTC`. */

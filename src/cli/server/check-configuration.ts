@@ -26,10 +26,12 @@ export function checkConfiguration(file: string, flags: PlainOptions, next: stri
   let loaded: LoadedOptions;
   let reloaded: LoadedOptions | null;
   try {
-    loaded = loadChecked(file, flags);
+    // With `next`, the first file belongs to a running server, whose operator may have expired.
+    loaded = loadChecked(file, flags, (own) => (next === null ? [] : own));
+    const running = loaded.options.operator;
     if (loaded.warnings.length > 0)
       return reportStartFailure(loaded.warnings.map(formatProblem).join("\n"));
-    reloaded = next === null ? null : loadChecked(next, flags);
+    reloaded = next === null ? null : loadChecked(next, flags, () => running);
     if (reloaded !== null) checkReloadedAdvertise(reloaded.options);
   } catch (error) {
     return reportStartFailure(messageOf(error));
@@ -63,12 +65,16 @@ function faultOfListeners(options: Options): string | undefined {
 }
 
 /** Loads the options, prints their likely mistakes, and throws the error that would stop a start. */
-function loadChecked(file: string, flags: PlainOptions): LoadedOptions {
+function loadChecked(
+  file: string,
+  flags: PlainOptions,
+  running: (own: readonly string[]) => readonly string[],
+): LoadedOptions {
   const loaded = new OptionsSource(file, flags, nodeHost()).load();
   for (const text of mistakeWarnings(loaded.origin.places))
     printError(`nats-server: warning: ${text}`);
   const [fault] = validateOptions(loaded.options);
   if (fault !== undefined && !isFatalAtStart(fault)) throw new Error(fault);
-  operatorSettings(loaded.options, new NodeCrypto());
+  operatorSettings(loaded.options, new NodeCrypto(), running(loaded.options.operator));
   return loaded;
 }

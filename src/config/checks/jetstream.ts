@@ -3,7 +3,7 @@ import { isValidSubject, utf8ToLatin1 } from "../../core/index.ts";
 import { quote } from "../language/value.ts";
 import type { Options } from "../options.ts";
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
-import { isPublicNkey } from "./nkey-format.ts";
+import { isAccountId } from "./nkey-format.ts";
 
 const DEFAULT_SYSTEM = "$SYS";
 /** The second token of other JetStream subjects. */
@@ -42,7 +42,7 @@ function defaultDomainFault(options: Options): string | null {
 function defaultAccountFault(options: Options, name: string, domain: string): string | null {
   const contains = `default_js_domain contains account name ${quote(name)}`;
   if (options.operator.length > 0) {
-    return isPublicNkey(name, "A") ? null : `${contains}, which is not a valid public account nkey`;
+    return isAccountId(name) ? null : `${contains}, which is not a valid public account nkey`;
   }
   if (name === GLOBAL_ACCOUNT || name === DEFAULT_SYSTEM) return null;
   const account = options.accounts?.find((one) => one.name === name);

@@ -6,7 +6,7 @@
 import { jetStreamFault } from "./jetstream.ts";
 import { withAccountHashes } from "../../core/index.ts";
 import { formatDuration } from "../../core/index.ts";
-import { isPublicNkey } from "./nkey-format.ts";
+import { isAccountId } from "./nkey-format.ts";
 import type {
   ClusterOptions,
   CompressionOptions,
@@ -99,7 +99,7 @@ function operatorFault(options: Options): string | null {
   if (options.trustedKeys.length > 0) {
     return "conflicting options for 'TrustedKeys' and 'TrustedOperators'";
   }
-  const pinned = options.resolverPinnedAccounts.find((key) => !isPublicNkey(key, "A"));
+  const pinned = options.resolverPinnedAccounts.find((key) => !isAccountId(key));
   if (pinned !== undefined) {
     return `pinned account key ${quote(pinned)} is not a valid public account nkey`;
   }
@@ -156,7 +156,7 @@ function leafOperatorFault({ authorization, remotes, port }: LeafNodesOptions): 
   if ((authorization?.users ?? []).length > 0) {
     return "operator mode does not allow specifying users in leafnode config";
   }
-  if (remotes.some(({ account }) => !isPublicNkey(account, "A"))) {
+  if (remotes.some(({ account }) => !isAccountId(account))) {
     return (
       "operator mode requires account nkeys in remotes. " +
       "Please add an `account` key to each remote in your `leafnodes` section, to assign it to an account. " +
@@ -164,7 +164,7 @@ function leafOperatorFault({ authorization, remotes, port }: LeafNodesOptions): 
     );
   }
   const account = authorization?.account ?? GLOBAL_ACCOUNT;
-  const foreign = port !== 0 && account !== GLOBAL_ACCOUNT && !isPublicNkey(account, "A");
+  const foreign = port !== 0 && account !== GLOBAL_ACCOUNT && !isAccountId(account);
   return foreign ? "operator mode and non account nkeys are incompatible" : null;
 }
 

@@ -25,6 +25,7 @@ import { snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
 import { allNkeys } from "../checks/validate.ts";
 import { quote } from "../language/value.ts";
+import { renewsOperators } from "./operators.ts";
 
 type Member = keyof Options;
 
@@ -49,6 +50,11 @@ const LINES: Partial<Record<Member, (options: Options, before: Options) => reado
   remoteSyslog: (o) => [`Reloaded: remote_syslog = ${redactedUrl(o.remoteSyslog ?? "")}`],
   // The block contains a secret.
   ui: () => ["Reloaded: ui"],
+  operator: () => ["Reloaded: trusted operators"],
+  featureFlags: ({ featureFlags: flags }, { featureFlags: before }) =>
+    Object.keys({ ...before, ...flags })
+      .filter((name) => (flags[name] ?? false) !== (before[name] ?? false))
+      .map((name) => `Reloaded: feature_flags ${name} = ${flags[name] ?? false}`),
   serverTags: () => ["Reloaded: tags"],
   serverMetadata: () => ["Reloaded: metadata"],
   noFastProducerStall: (o) => [
@@ -125,7 +131,8 @@ function diffMember(one: Difference<Options>, before: Options, after: Options, d
     diff.refusals.push("config reload not supported for moving to or from an account resolver");
     return;
   }
-  if (!one.isHot) return refuse(one.field, one.old, one.next, diff);
+  const isHot = name === "operator" ? renewsOperators(before.operator, after.operator) : one.isHot;
+  if (!isHot) return refuse(one.field, one.old, one.next, diff);
   const log = LINES[name]?.(after, before) ?? [`Reloaded: ${snakeCase(name)} = ${one.next}`];
   diff.changes.push({ name, log });
 }

@@ -32,6 +32,7 @@ import { onlyOff } from "./unsupported.ts";
 import { UI, UI_DEFAULTS } from "./ui.ts";
 import { WEBSOCKET } from "./websocket.ts";
 import { type ConfigNode, quote, typeName } from "../language/value.ts";
+import { algorithms, connectLine } from "./algorithms.ts";
 
 const serverName: Kind<string> = {
   label: "text",
@@ -173,8 +174,8 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
     feature_flags: row(
       record(featureFlag, unsupportedType("feature flags")),
       {},
-      "restart",
-      "Feature flags of nats-server, which are logged at startup.",
+      "hot",
+      "Feature flags of nats-server. After a reload they apply to new consumers, mirrors and sources.",
     ),
 
     debug: row(flag, false, "hot", "Log debug messages."),
@@ -272,11 +273,23 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "no_system",
       "no_sys_acc",
     ),
+    allowed_algorithms: row<readonly string[] | undefined>(
+      algorithms,
+      [],
+      "hot",
+      "The algorithms that keys and JWTs may use: `ed25519`, `ed25519-nkey`, `ML-DSA-44`, `ML-DSA-65` or `ML-DSA-87`. By default, all.",
+    ),
+    max_connect_line: row<number | undefined>(
+      connectLine,
+      0,
+      "hot",
+      "Maximum length of a CONNECT line. By default `max_control_line`, or 64 KiB with an operator, an auth callout or ML-DSA.",
+    ),
     operator: row(
       operators,
       [],
-      "restart",
-      "Operator JWTs, or files that contain them. Accounts and users then come from JWTs.",
+      "hot",
+      "Operator JWTs, or files that contain them. Accounts and users then come from JWTs. A reload can renew an operator, but not replace it.",
       "operators",
       "roots",
       "root",

@@ -43,9 +43,9 @@ export function encodeChecked(payload: Uint8Array): string {
 }
 
 /** Decodes an NKey and strips its CRC. Returns null for a wrong format or checksum. */
-export function decodeChecked(text: string): Uint8Array | null {
+export function decodeChecked(text: string, maxLength = 60): Uint8Array | null {
   // The input is untrusted, so reject anything longer than a key before decoding it.
-  if (text.length > 60) return null;
+  if (text.length > maxLength) return null;
   const raw = decodeBase32(text);
   if (raw === null || raw.length < 4) return null;
   const payload = raw.subarray(0, raw.length - 2);

@@ -7,6 +7,8 @@ import type { Millis, SubjectRules, TlsState } from "./contract.ts";
 
 /** A negative `maxConnections` refuses all clients, and a `writeDeadline` of 0 never expires. */
 export interface EngineOptions extends Limits {
+  /** The limit of a CONNECT line. If absent, `maxControlLine` applies. */
+  maxConnectLine?: number;
   readonly serverId: string;
   serverName: string;
   readonly version: string;

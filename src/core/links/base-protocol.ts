@@ -11,6 +11,7 @@ import { hasWildcard, isValidInterest, MAX_TOKENS } from "../subject/subject.ts"
 import { TextMap } from "../subject/text-map.ts";
 import type { LinksHost } from "./host.ts";
 import type { OutputHost } from "../runtime/host.ts";
+import { connectLineOf } from "./input.ts";
 
 export abstract class BaseProtocol {
   readonly hashKey: HashKey;
@@ -32,6 +33,10 @@ export abstract class BaseProtocol {
 
   maxControlLine({ kind }: Link): number {
     return this.#engine.options.maxControlLine * kind.controlLines;
+  }
+
+  maxConnectLine(link: Link): number {
+    return connectLineOf(this.#engine.options, link);
   }
 
   controlLineExceeded(link: Link): void {

@@ -84,7 +84,8 @@ export function roomFor(engine: LinksHost, link: Link, unpacked: number): number
   // Only WebSocket compression inflates whole messages, which the current `max_payload` limits.
   if (link.state !== "awaitingConnect")
     return link.deflate && link.maxPayload > 0 ? link.maxPayload : Infinity;
-  const line = engine.options.maxControlLine * link.kind.controlLines + LINE_OVERHEAD;
+  const line =
+    Math.max(engine.options.maxControlLine, connectLineOf(engine.options, link)) + LINE_OVERHEAD;
   if (
     !link.kind.isServer &&
     link.codec === null &&
@@ -96,4 +97,10 @@ export function roomFor(engine: LinksHost, link: Link, unpacked: number): number
 
 export function protocolOf(protocols: BaseProtocols, link: Link): LinkProtocol {
   return protocols[link.kind.name as WireKind] as LinkProtocol;
+}
+
+/** The limit of a CONNECT line. A server's is never below that of its other lines. */
+export function connectLineOf(options: LinksHost["options"], { kind }: Link): number {
+  const { maxControlLine, maxConnectLine = maxControlLine } = options;
+  return Math.max(maxConnectLine, kind.isServer ? maxControlLine * kind.controlLines : 0);
 }

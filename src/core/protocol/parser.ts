@@ -42,6 +42,7 @@ export interface Protocol {
   /** Checks an operation's first byte. Returns false if it is rejected because CONNECT is due. */
   mayComeFirst(link: Peer, firstByte: number): boolean;
   maxControlLine(link: Peer): number;
+  maxConnectLine?(link: Peer): number;
   /** Checks the announced size against the link's limit. `end` is the end of the received bytes. */
   checkSize(link: Peer, size: number, end: number): boolean;
   /** Handles the complete message in `this.message`. */
@@ -377,7 +378,8 @@ function slowUnit(
     return lf + 1;
   }
   while (start < end && (bytes[start] === 32 || bytes[start] === 9)) start++;
-  const limit = protocol.maxControlLine(link);
+  const own = form.verb === "CONNECT" ? protocol.maxConnectLine?.(link) : undefined;
+  const limit = own ?? protocol.maxControlLine(link);
   // Leading blanks are not part of the argument, but they are buffered, so limit them too.
   if (start - from > limit) {
     protocol.controlLineExceeded(link);

@@ -16,6 +16,8 @@ export interface HealthzOptions extends JetStreamHealthOptions {
   readonly details?: boolean;
   /** Fail if any remote that is not disabled is disconnected. */
   readonly leafRemotesConnected?: boolean;
+  /** Fail if no trusted operator is valid at present. */
+  readonly operatorsValid?: boolean;
   /** Fail if a `required` remote is down, or a spool is opening, full or unwritable. Frond only. */
   readonly links?: boolean;
   /** Fail if the cluster has fewer servers than this. Frond only. */
@@ -53,6 +55,7 @@ export function healthzOptions(query: Query): HealthzOptions {
     consumer: queryText(query, "consumer"),
     details: queryBool(query, "details"),
     leafRemotesConnected: queryBool(query, "leaf-remotes-connected"),
+    operatorsValid: queryBool(query, "operators-valid"),
     links: queryBool(query, "links"),
     members: queryInt(query, "members"),
   };
@@ -86,6 +89,8 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
     const error = `failed to be ready for connections after 1ms: ${names.join(", ")}`;
     return failed(500, details, [{ type: "CONNECTION", account: "", error }]);
   }
+  const lapse = options.operatorsValid === true ? state.operatorLapse?.() : null;
+  if (lapse) return failed(503, details, [{ type: "CONNECTION", account: "", error: lapse }]);
   const disconnected = options.leafRemotesConnected === true ? state.remotes.filter(isDown) : [];
   if (disconnected.length > 0) {
     const problems = disconnected

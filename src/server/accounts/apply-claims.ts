@@ -71,7 +71,7 @@ function linkUpdater(
   before: AccountClaimsView,
   after: AccountClaimsView,
 ): (link: Link) => void {
-  const signers = accounts.signers(after.claims);
+  const signers = accounts.loaded(after.name)?.signers ?? new Map<string, null>();
   const limits = JSON.stringify(before.limits) !== JSON.stringify(after.limits);
   const defaults = after.defaultPermissions;
   const permissions = JSON.stringify(before.defaultPermissions) !== JSON.stringify(defaults);

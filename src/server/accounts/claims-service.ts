@@ -158,7 +158,7 @@ export class ClaimsResponder {
       return;
     }
     const before = hex(store.hash());
-    const fault = store.merge(textOf(payload));
+    const fault = this.#service.merge(store, textOf(payload));
     if (fault !== null) this.#host.log("error", null, `Merging resulted in error: ${fault}`);
     else this.#debug(`Merging succeeded and changed ${before} to ${hex(store.hash())}`);
   }

@@ -6,6 +6,7 @@ import {
   ClaimsService,
   JwtStore,
   MemoryResolver,
+  OLDER_JWT,
   OperatorAccounts,
   OperatorAuthenticator,
   StoreResolver,
@@ -31,7 +32,7 @@ import { expireLinks, updateLinks } from "./apply-claims.ts";
 import { ClaimsResponder } from "./claims-service.ts";
 import { inBackground, onEngine } from "../background-errors.ts";
 import { accountFacts } from "./operator-facts.ts";
-import type { OperatorSettings } from "./operator-settings.ts";
+import { operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 import type { Slices } from "../sliced-tasks.ts";
 import { StartError } from "../start-error.ts";
 import { Timer } from "../timer.ts";
@@ -70,7 +71,7 @@ const MAX_COUNTED_ACCOUNTS = 256;
 const BOOTSTRAP_EVERY: Millis = 1000;
 
 export class OperatorMode {
-  readonly settings: OperatorSettings;
+  settings: OperatorSettings;
   readonly accounts: OperatorAccounts;
   readonly #host: OperatorHost;
   readonly #resolver: AccountResolver;
@@ -110,7 +111,6 @@ export class OperatorMode {
     const { systemAccount } = settings;
     const service = new ClaimsService(
       {
-        operator: settings.operators[0] ?? null,
         systemAccount,
         serverInfo: () => host.serverInfo(),
       },
@@ -147,7 +147,7 @@ export class OperatorMode {
     const { systemAccount, operators } = this.settings;
     if (systemAccount === "" || (this.#store !== null && operators.length === 0)) return;
     const [operator] = operators;
-    if (operators.length === 1 && operator !== undefined && this.#resolver.kind !== "memory") {
+    if (operator !== undefined && this.#resolver.kind !== "memory") {
       if (!(await this.#fetch(systemAccount)).ok) {
         this.accounts.addPlaceholder(systemAccount, operator.subject);
         return;
@@ -221,19 +221,46 @@ export class OperatorMode {
   reloaded(): void {
     const failed = (account: string, fault: string): void =>
       this.#log("error", `Account ${account} not reloaded: ${fault}`);
+    this.#followOperators();
     if (this.#store !== null) this.#host.slices.add(this.#store.reload(failed));
     this.#followOptions();
-    if (!(this.#resolver instanceof MemoryResolver)) return;
+    if (this.#resolver instanceof MemoryResolver) this.#followPreload(this.#resolver);
+    for (const { claims, jwt } of this.accounts.all())
+      if (jwt !== "" && !this.accounts.isTrusted(claims.issuer))
+        this.#drop(claims.subject, "untrusted issuer");
+  }
+
+  /** Applies renewed operator JWTs, which may have other signing keys and dates. */
+  #followOperators(): void {
+    const { options, crypto } = this.#host;
+    const renewed = operatorSettings(options, crypto, options.operator);
+    if (renewed === null) return;
+    this.settings = { ...this.settings, operators: renewed.operators, trust: renewed.trust };
+    this.accounts.setTrust(renewed.trust);
+  }
+
+  /** A pushed JWT stays in force unless the preload has changed and is at least as new. */
+  #followPreload(resolver: MemoryResolver): void {
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));
-    this.#resolver.replace(preload);
-    for (const { view } of this.accounts.all()) {
-      const jwt = preload.get(view.name);
-      const fault = jwt === undefined ? "removed" : this.accounts.update(view.name, jwt);
-      if (fault === null || view.name === this.settings.systemAccount) continue;
-      const why = jwt === undefined ? "removed" : "bad claims";
-      this.#log("notice", `Reloaded: deleting account [${why}]: "${view.name}"`);
-      this.#deleted(view.name);
+    const before = resolver.replace(preload);
+    for (const { view, claims, jwt: inUse } of this.accounts.all()) {
+      const { name } = view;
+      const jwt = preload.get(name);
+      if (jwt === undefined) this.#drop(name, "removed");
+      if (jwt === undefined || jwt === inUse) continue;
+      const offered = this.accounts.decode(jwt);
+      const isUnchanged = jwt === before.get(name) && this.accounts.isTrusted(claims.issuer);
+      if (isUnchanged || (offered.ok && this.accounts.isNewerThan(name, offered.claims.issuedAt))) {
+        const text = `keeping newer claims for account "${name}"; preload in config is stale`;
+        this.#log("notice", `Reloaded: ${text}`);
+      } else if (this.accounts.update(name, jwt) !== null) this.#drop(name, "bad claims");
     }
+  }
+
+  #drop(account: string, why: string): void {
+    if (account === this.settings.systemAccount) return;
+    this.#log("notice", `Reloaded: deleting account [${why}]: "${account}"`);
+    this.#deleted(account);
   }
 
   /** Applies the claims of all loaded accounts again, under the current options. */
@@ -263,6 +290,8 @@ export class OperatorMode {
       openDirectory(this.#host, resolver.dir),
       crypto,
       {
+        trusts: (issuer) => this.settings.trust.trustedKeys.includes(issuer),
+        issuerKeys: () => this.settings.trust.keys,
         changed: (account) => this.#stored(account),
         deleted: (account) => this.#deleted(account),
         inUse: (account) => this.#inUse(account),
@@ -352,7 +381,7 @@ export class OperatorMode {
 
   #systemAccountFound(key: string, fetched: Fetched): void {
     if (!fetched.ok || this.#bootstrap === null) return;
-    if (this.accounts.update(key, fetched.jwt) !== null) return;
+    if (![null, OLDER_JWT].includes(this.accounts.update(key, fetched.jwt))) return;
     this.#bootstrap.cancel();
     this.#bootstrap = null;
     this.#log("notice", "System account fetched and updated");
@@ -364,7 +393,7 @@ export class OperatorMode {
     const loaded = this.#built ? this.accounts.loaded(account) : null;
     const jwt = loaded === null ? null : this.#store?.load(account);
     if (typeof jwt !== "string") return;
-    const fault = this.accounts.update(account, jwt);
+    const fault = this.accounts.update(account, jwt, this.#inUse(account) === null);
     if (fault === null) return;
     const who = this.#resolver.kind === "cache" ? "CacheDirResolver" : "DirResolver";
     this.#log("error", `${who} - Update for account "${account}" resulted in error ${fault}`);

@@ -115,6 +115,7 @@ function validUntil(
     claim: { ...claim, subject, to: "" },
     exporter: from.claims,
     exported: exported.claim,
+    signers: from.signers,
   };
   return activatedUntil(crypto, parties, crypto.now());
 }

@@ -6,7 +6,8 @@
  * New permissions apply only to new links. So a link is also closed if its permissions changed while
  * its spool keeps denied messages.
  */
-import { grantOf } from "../../auth/index.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
+import { allowsKeys, type Crypto, grantOf } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine } from "../../core/index.ts";
 
@@ -33,6 +34,21 @@ export function endRevokedLeaves(engine: Engine, before: Options, after: Options
       engine.refuse(link, "authorization");
     else if (leaf.relay?.keepsDenied === true && rulesOf(known) !== rulesOf(is.get(user.identity)))
       engine.close(link, "Client Closed");
+  }
+}
+
+/** Closes the links whose key or signer `allowed_algorithms` now excludes. */
+export function endDisallowedLogins(engine: Engine, crypto: Crypto): void {
+  if (!crypto.allowedAlgorithms?.length) return;
+  for (const link of engine.links.values()) {
+    const { user } = link;
+    if (user === null) continue;
+    const grant = grantOf(user);
+    // The key of a bearer or of a callout's user has signed nothing.
+    const own = grant?.bearer === true ? undefined : /^(?:nkey|jwt):(.*)/.exec(user.identity)?.[1];
+    const keys = [own, grant === null ? undefined : grant.issuer];
+    if (keys.some((key) => key !== undefined && !allowsKeys(crypto, algorithmOfNkey(key))))
+      engine.refuse(link, "authorization");
   }
 }
 

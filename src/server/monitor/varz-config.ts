@@ -65,6 +65,7 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
     tags: options.serverTags,
     metadata: options.serverMetadata,
     featureFlags: options.featureFlags,
+    allowedAlgorithms: expanded(options.allowedAlgorithms ?? []),
     trustedOperatorsJwt: options.operator,
     // A getter, because it decodes every operator JWT and few responses need it.
     get trustedOperatorsClaim() {
@@ -155,4 +156,11 @@ function websocketFacts(ws: WebSocketOptions, bound: BoundFacts): WebSocketFacts
 function expiry(tls: ServerTls | null): WallTime | null {
   const first = tls?.identities[0];
   return first === undefined ? null : wallTime(Date.parse(first.certificate.validTo));
+}
+
+/** `ed25519` also allows the JWTs of version 2. */
+function expanded(algorithms: readonly string[]): readonly string[] {
+  return algorithms.includes("ed25519")
+    ? [...new Set([...algorithms, "ed25519-nkey"])]
+    : algorithms;
 }

@@ -53,7 +53,7 @@ function watchClaims(accounts: OperatorAccounts, user: AcceptedUser): LoginCheck
     const now = accounts.loaded(user.account);
     if (before === null || now === null || accounts.isExpired(now)) return null;
     if (grant === null || now === before) return user;
-    if (evictionBy(grant, before.claims, now.claims, accounts.signers(now.claims))) return null;
+    if (evictionBy(grant, before.claims, now.claims, now.signers)) return null;
     return grant.defaulted ? withDefaults(user, now.view.defaultPermissions) : user;
   };
 }

@@ -10,11 +10,12 @@ import {
   type KeyObject,
 } from "node:crypto";
 import { poolThreads } from "../../transports/node/index.ts";
-import type { LoginOrigin, Crypto } from "../../auth/index.ts";
+import type { LoginOrigin, Crypto, MlDsa } from "../../auth/index.ts";
 import type { Millis, WallTime } from "../../core/index.ts";
 import { date, now } from "../clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
+import { nodeMlDsa } from "./ml-dsa.ts";
 
 /** The DER headers of private keys (PKCS #8). */
 const PKCS8_HEADERS = {
@@ -25,6 +26,11 @@ const PKCS8_HEADERS = {
 /** Ed25519, SHA-256 and bcrypt of this process; `close` ends the workers. */
 export class NodeCrypto implements Crypto {
   readonly passwords = new BcryptPool({ workersMax: 2, waitingMax: 4096 });
+  allowedAlgorithms: readonly string[] = [];
+
+  get mlDsa(): MlDsa | undefined {
+    return nodeMlDsa();
+  }
 
   verifyEd25519(publicKey: Uint8Array, signature: Uint8Array, data: Uint8Array): boolean {
     if (publicKey.length !== 32 || signature.length !== 64) return false;

@@ -10,6 +10,8 @@ import {
   type Decoded,
   type OperatorClaims,
   decodeAs,
+  NEEDS_ML_DSA,
+  VERIFIED_LATER,
   readAccount,
   readOperator,
 } from "../../auth/index.ts";
@@ -55,7 +57,11 @@ const HOST: ConfigHost = {
     const operator = decodeOperator(jwt);
     return operator.ok ? null : operator.error;
   },
-  checkAccountJwt: (jwt) => decodeAs(CRYPTO, jwt, readAccount).ok,
+  checkAccountJwt(jwt) {
+    // The operator's key is not known here. The error about the operator names a missing algorithm.
+    const account = decodeAs(CRYPTO, jwt, readAccount, VERIFIED_LATER);
+    return account.ok || account.error === NEEDS_ML_DSA;
+  },
 };
 
 /** Returns a shared instance, because the host has no state. */

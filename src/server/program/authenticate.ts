@@ -180,14 +180,15 @@ export class ProgramUsers {
   }
 
   /** Whether a peer that sent an nkey or a JWT has signed the nonce with that key. */
-  async #isProven({ credentials, nonce, link }: AuthRequest): Promise<boolean> {
+  async #isProven(request: AuthRequest): Promise<boolean> {
+    const { credentials, link } = request;
     const { jwt, nkey, sig } = credentials;
     if (jwt === "" && nkey === "") return true;
     const { crypto } = this.#host;
     const token = jwt === "" ? null : decodeAs(crypto, jwt, readUser);
     const key = token === null ? nkey : token.ok ? token.claims.subject : "";
     const fault = await new Promise<string | null>((resolve) => {
-      const now = checkSignature(crypto, key, sig, nonce, resolve);
+      const now = checkSignature(crypto, key, sig, request, resolve);
       if (now !== null) resolve(now.fault);
     });
     if (fault !== null) this.#host.log(`authenticate: ${fault}`, link);

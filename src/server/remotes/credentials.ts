@@ -2,7 +2,8 @@
  * The credentials that a leaf remote sends to its hub: a credentials file (read at each attempt),
  * an nkey seed, the user, password or token in its URL, and what a program's functions return.
  */
-import { parseCredentials, publicKeyOfSeed, signNonce } from "../../auth/index.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
+import { mlDsaOf, parseCredentials, publicKeyOfSeed, signNonce } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type Credentials, messageOf } from "../../core/index.ts";
 import type { LeafPlatform } from "../platform.ts";
@@ -94,7 +95,7 @@ function fromSeed(
   crypto: LeafPlatform["crypto"],
 ): Partial<Credentials> {
   const nkey = publicKeyOfSeed(crypto, seed);
-  const sig = signNonce(crypto, seed, nonce);
+  const sig = signNonce(crypto, seed, nonce, "leaf");
   if (nkey === null || sig === null) throw new Error("Remote nkey has malformed seed");
   return { nkey, sig };
 }
@@ -109,7 +110,7 @@ function fromFile(
   if (parsed === "has malformed seed") throw new Error(`Credentials file ${parsed}: "${path}"`);
   if (typeof parsed === "string")
     throw new Error(`Credentials file malformed: "${path}" ${parsed}`);
-  return { jwt: parsed.jwt, sig: signNonce(crypto, parsed.seed, nonce) ?? "" };
+  return { jwt: parsed.jwt, sig: signNonce(crypto, parsed.seed, nonce, "leaf") ?? "" };
 }
 
 /** A log line if every user of the machine can read the credentials file; otherwise null. */
@@ -124,12 +125,16 @@ export function credentialsWarning(
 /** A log line if the credentials file is unusable now; each attempt reads it again. */
 export function credentialsFault(
   { credentials }: LeafRemoteOptions,
-  { files }: LeafPlatform,
+  { crypto, files }: LeafPlatform,
 ): string | null {
   if (credentials === null) return null;
   try {
     const parsed = parseCredentials(files.readCredentials(credentials));
-    if (typeof parsed !== "string") return null;
+    if (typeof parsed !== "string") {
+      // This throws if the platform cannot sign with the seed.
+      if (algorithmOfNkey(parsed.seed) !== "ed25519") mlDsaOf(crypto);
+      return null;
+    }
     const fault = parsed === "has malformed seed" ? parsed : `malformed: it ${parsed}`;
     return `LeafNode Remote Credentials file "${credentials}" ${fault}`;
   } catch (error) {

@@ -63,6 +63,7 @@ const REQUEST = struct("server.EventFilterOptions", {
   consumer: any,
   details: bool,
   "leaf-remotes-connected": bool,
+  "operators-valid": bool,
   links: bool,
   members: int,
   brief: bool,

@@ -49,7 +49,10 @@ export class Challenges {
     if (Number(until) < now) throw refuse("the challenge has expired: ask for a new one");
     if (forAction !== action) throw refuse(`the challenge is for ${forAction}, not for ${action}`);
     if (forAccount !== account) throw refuse("the challenge is for another account");
-    const fault = signatureFault(this.#crypto, account, proof.slice(end + 1), challenge);
+    const fault = signatureFault(this.#crypto, account, proof.slice(end + 1), {
+      nonce: challenge,
+      kind: "client",
+    });
     if (fault !== null) throw refuse("the challenge is not signed by the account's own key");
     if (this.#used.has(challenge)) throw refuse("the challenge was used before: ask for a new one");
     this.#forget(now);

@@ -142,7 +142,7 @@ test("a pushed account is usable at once, stays over a restart, and is gone when
   const client = await user(t, again, account);
   const admin = await user(t, again, operator.system);
   const generic = { type: "generic", version: 2, accounts: [account.public] };
-  const order = token(operator.key, operator.key.public, generic);
+  const order = token(operator.key, operator.key.public, generic, { iat: seconds() + 60 });
   assert.equal(
     outcome(await request(admin, "$SYS.REQ.CLAIMS.DELETE", order)),
     "deleted 1 accounts",
@@ -349,7 +349,7 @@ test("an older token replaces no newer one that a cache has dropped", async (t) 
   await push(system, operator.token(operator.system));
   await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 1 } });
   assert.deepEqual(readdirSync(resolver.dir), [`${operator.system.public}.jwt`]);
-  assert.match(await push(system, issued(seconds() - 100)), /issued before the stored one/);
+  assert.match(await push(system, issued(seconds() - 100)), /older than the stored jwt/);
 });
 
 test("deleting the file of a token that is dated ahead makes way for the right one", async (t) => {
@@ -359,7 +359,7 @@ test("deleting the file of a token that is dated ahead makes way for the right o
   const system = await user(t, server, operator.system);
   await push(system, operator.token(account, {}, { iat: seconds() + 86_400 }));
   await user(t, server, account);
-  assert.match(await push(system, operator.token(account)), /issued before the stored one/);
+  assert.match(await push(system, operator.token(account)), /older than the stored jwt/);
   rmSync(join(dir, `${account.public}.jwt`));
   assert.equal(await push(system, operator.token(account)), "jwt updated");
 });

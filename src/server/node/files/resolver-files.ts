@@ -23,6 +23,13 @@ export class JwtDirectory implements JwtFiles {
   /** A read-only directory of the same layout. JWTs that it already holds are not written here. */
   readonly #shared: string | null;
 
+  readonly tombstones = {
+    list: (): readonly string[] => accountsIn(this.path, SUFFIX + DELETED),
+    read: (account: string): string | null => textOf(this.#file(account) + DELETED),
+    write: (account: string, request: string): void =>
+      writeAtomicallySync(this.#file(account) + DELETED, request),
+  };
+
   /** Creates the directories if they are missing. */
   constructor(path: string, shared: string | null = null) {
     this.path = resolve(path);
@@ -73,10 +80,10 @@ export class JwtDirectory implements JwtFiles {
   }
 }
 
-function accountsIn(directory: string): readonly string[] {
+function accountsIn(directory: string, suffix = SUFFIX): readonly string[] {
   return readdirSync(directory)
-    .filter((name) => name.endsWith(SUFFIX))
-    .map((name) => name.slice(0, -SUFFIX.length));
+    .filter((name) => name.endsWith(suffix))
+    .map((name) => name.slice(0, -suffix.length));
 }
 
 /**

@@ -43,7 +43,7 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
     return;
   }
   const { jwt, seed } = typeof parsed === "string" ? { jwt: decoratedJwt(text), seed: "" } : parsed;
-  if (!/^SU[A-Z2-7]{56}$/.test(seed)) {
+  if (!/^SU(?:PQ[235])?[A-Z2-7]{56}$/.test(seed)) {
     exam.add("error", at, [
       `${file} does not contain a user seed (SU…)`,
       "the nonce cannot be signed",

@@ -129,7 +129,7 @@ function credentialsOf(remote: LeafRemoteOptions, url: ServerUrl): Credentials {
     jwt: "",
     proxySig: "",
     nkey: publicKeyOfSeed(crypto, seed) ?? "",
-    sig: signNonce(crypto, seed, NONCE) ?? "",
+    sig: signNonce(crypto, seed, NONCE, "leaf") ?? "",
     ...credentialsInUrl(remote, url),
   };
 }

@@ -2,7 +2,7 @@
  * The NATS connection of a person who looks at messages. It is an ordinary client link from that
  * person's address, so every kind of authentication, the permissions, expiry and reloads apply.
  */
-import { decodeAs, readUser } from "../../../../auth/index.ts";
+import { decodeAs, VERIFIED_LATER, readUser } from "../../../../auth/index.ts";
 import {
   isValidSubject,
   type Link,
@@ -74,7 +74,7 @@ export class Viewer {
   async logIn(login: Login): Promise<void> {
     if (this.#login !== null) throw new MonitorError(409, "a session can log in only once");
     // An invalid JWT counts as none, because `default_sentinel` replaces both.
-    const hasJwt = decodeAs(this.#host.platform.crypto, login.jwt, readUser).ok;
+    const hasJwt = decodeAs(this.#host.platform.crypto, login.jwt, readUser, VERIFIED_LATER).ok;
     this.#login = hasJwt ? login : { ...login, jwt: "" };
     if (!this.#client.isClosed) {
       this.#client.connect({ ...login, name: "dashboard" });
