@@ -559,17 +559,9 @@ describe("activations", () => {
     });
     const [claim, exported] = [im.imports[0], ex.exports[0]];
     assert.ok(claim !== undefined && exported !== undefined);
-    return activatedUntil(
-      crypto,
-      {
-        importer: importer.public,
-        claim,
-        exporter: ex,
-        exported,
-        signers: new Map([...ex.signingKeys, [ex.subject, null]]),
-      },
-      NOW,
-    );
+    const signers = new Map([...ex.signingKeys, [ex.subject, null]]);
+    const parties = { importer: importer.public, claim, exporter: ex, exported, signers };
+    return activatedUntil(crypto, parties, NOW);
   };
   function claims(key: Key, nats: object): AccountClaims {
     const checked = o.accounts.verify(accountToken(o.key, key.public, { ...nats }));

@@ -11,7 +11,7 @@ import { hasWildcard, isValidInterest, MAX_TOKENS } from "../subject/subject.ts"
 import { TextMap } from "../subject/text-map.ts";
 import type { LinksHost } from "./host.ts";
 import type { OutputHost } from "../runtime/host.ts";
-import { connectLineOf } from "./input.ts";
+import { connectLineOf } from "../model/link/kinds.ts";
 
 export abstract class BaseProtocol {
   readonly hashKey: HashKey;
@@ -35,8 +35,8 @@ export abstract class BaseProtocol {
     return this.#engine.options.maxControlLine * kind.controlLines;
   }
 
-  maxConnectLine(link: Link): number {
-    return connectLineOf(this.#engine.options, link);
+  maxConnectLine({ kind }: Link): number {
+    return connectLineOf(this.#engine.options, kind);
   }
 
   controlLineExceeded(link: Link): void {

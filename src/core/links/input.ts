@@ -7,7 +7,7 @@ import { failed } from "../runtime/failure.ts";
 import type { DeferredInput } from "../runtime/schedule/deferred-input.ts";
 import { parseChunk } from "../protocol/parser.ts";
 import type { LinksHost } from "./host.ts";
-import type { WireKind } from "../model/link/kinds.ts";
+import { connectLineOf, type WireKind } from "../model/link/kinds.ts";
 import type { BaseProtocols, LinkProtocol } from "./protocols.ts";
 
 interface InputHost extends LinksHost {
@@ -85,7 +85,8 @@ export function roomFor(engine: LinksHost, link: Link, unpacked: number): number
   if (link.state !== "awaitingConnect")
     return link.deflate && link.maxPayload > 0 ? link.maxPayload : Infinity;
   const line =
-    Math.max(engine.options.maxControlLine, connectLineOf(engine.options, link)) + LINE_OVERHEAD;
+    Math.max(engine.options.maxControlLine, connectLineOf(engine.options, link.kind)) +
+    LINE_OVERHEAD;
   if (
     !link.kind.isServer &&
     link.codec === null &&
@@ -97,10 +98,4 @@ export function roomFor(engine: LinksHost, link: Link, unpacked: number): number
 
 export function protocolOf(protocols: BaseProtocols, link: Link): LinkProtocol {
   return protocols[link.kind.name as WireKind] as LinkProtocol;
-}
-
-/** The limit of a CONNECT line. A server's is never below that of its other lines. */
-export function connectLineOf(options: LinksHost["options"], { kind }: Link): number {
-  const { maxControlLine, maxConnectLine = maxControlLine } = options;
-  return Math.max(maxConnectLine, kind.isServer ? maxControlLine * kind.controlLines : 0);
 }

@@ -161,3 +161,11 @@ export const KIND_LEAF = KINDS.leaf;
 export const KIND_ROUTE = KINDS.route;
 export const KIND_GATEWAY = KINDS.gateway;
 export const KIND_INTERNAL = KINDS.internal;
+
+/** The limit of a CONNECT line. A server's is never below that of its other lines. */
+export function connectLineOf(
+  { maxControlLine, maxConnectLine = maxControlLine }: EngineOptions,
+  { isServer, controlLines }: { readonly isServer: boolean; readonly controlLines: number },
+): number {
+  return Math.max(maxConnectLine, isServer ? maxControlLine * controlLines : 0);
+}
