@@ -15,7 +15,7 @@ import type { Millis, WallTime } from "../../core/index.ts";
 import { date, now } from "../clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
-import { nodeMlDsa } from "./ml-dsa.ts";
+import { nodeMlDsa } from "./signatures/ml-dsa.ts";
 
 /** The DER headers of private keys (PKCS #8). */
 const PKCS8_HEADERS = {

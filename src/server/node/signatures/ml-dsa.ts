@@ -7,7 +7,7 @@ import {
   sign,
   verify,
 } from "node:crypto";
-import type { MlDsa } from "../../auth/index.ts";
+import type { MlDsa } from "../../../auth/index.ts";
 
 /** The last byte of each algorithm's object identifier. */
 const OIDS = { "ML-DSA-44": "11", "ML-DSA-65": "12", "ML-DSA-87": "13" } as const;
