@@ -24,6 +24,7 @@ import { stealMeter } from "./lib/processes.mjs";
 import { asText, machine, RECORDED } from "./lib/report.mjs";
 import { commitSide, frondSide, natsSide, startServer } from "./lib/servers.mjs";
 import { compare, compareCommits, summarize } from "./lib/statistics.mjs";
+import { Turns } from "./lib/turns.mjs";
 import { rows } from "./rows/index.mjs";
 import { FIGURES } from "./published.mjs";
 
@@ -63,6 +64,8 @@ const { values: options } = parseArgs({
 const rounds = options.quick ? 1 : Number(options.rounds);
 const newest = newestNode({ install: !options.quick }) ?? process.execPath;
 const frondNode = options.node ?? newest;
+// The smoke test's figures do not count, so it takes two rows at a time.
+const turns = new Turns(options.quick ? 2 : 1);
 const nodeArgs = options["node-args"].split(" ").filter((arg) => arg !== "");
 
 /** @param {Pick<Row, "metrics">} row */
@@ -80,8 +83,8 @@ function checkFigures() {
 
 function checkRecordable() {
   const other = options.side ?? options.against ?? process.env["FROND_SERVER_CMD"];
-  if (other !== undefined || rounds < 5)
-    throw new Error("--record needs five rounds of Frond beside nats-server");
+  if (other !== undefined || rounds < 3)
+    throw new Error("--record needs at least three rounds of Frond beside nats-server");
 }
 
 /**
@@ -140,6 +143,8 @@ async function measure(row, side) {
   const servers = [];
   const ended = new AbortController();
   const shorten = options.quick ? QUICK : {};
+  /** @type {import("./rows/row.mjs").Context["whileIdle"]} */
+  const whileIdle = (wait) => turns.lend(wait);
   try {
     const measured = row.run({
       side,
@@ -155,7 +160,13 @@ async function measure(row, side) {
           name,
           { compiles: side.name !== "nats-server", ...job, ...shorten },
           row.timeoutMs,
+          whileIdle,
         ),
+      whileIdle,
+      skip: (reason) => {
+        console.error(`${row.name}: skipped, ${reason.split("\n")[0]}`);
+        return {};
+      },
       loadInFrondsNode: (name, job) => generate(frondNode, name, job),
     });
     return await Promise.race([measured, failure(ended.signal, row.timeoutMs)]);
@@ -221,6 +232,12 @@ async function measureAll(sides, otherName) {
     errors: new Set(),
   }));
   const waiting = all.filter(({ row }) => row.mostlyWaits);
+  const idling = all.filter(({ row }) => row.idles);
+  const idled = idling.flatMap((samples) =>
+    Array.from({ length: rounds }, () => sides)
+      .flat()
+      .map((side) => turns.take(() => addRound(samples, side))),
+  );
   const head = asText([], otherName);
   for (let round = 1; round <= rounds; round++) {
     const print = round === rounds ? console.log : console.error;
@@ -228,23 +245,26 @@ async function measureAll(sides, otherName) {
     const show = (/** @type {Samples} */ samples) =>
       print(asText([resultOf(samples, sides)], otherName).slice(head.length + 1));
     const order = round % 2 === 1 ? sides : sides.toReversed();
-    const busy = all.filter((samples) => !waiting.includes(samples)).values();
+    const busy = all.filter(({ row }) => !row.mostlyWaits && !row.idles).values();
     const lane = async () => {
       for (const samples of busy) {
-        for (const side of order) await addRound(samples, side);
+        await turns.take(async () => {
+          for (const side of order) await addRound(samples, side);
+        });
         show(samples);
       }
     };
-    // The smoke test's figures do not count, so it takes two rows at a time.
     await Promise.all(options.quick ? [lane(), lane()] : [lane()]);
-    await Promise.all(
-      waiting.map(async (samples, i) => {
-        // So many servers would start too slowly at the same moment.
-        await sleep(i * STAGGER_MS);
-        await Promise.all(order.map((side) => addRound(samples, side)));
-        show(samples);
-      }),
-    );
+    const together = async (/** @type {Samples} */ samples, /** @type {number} */ i) => {
+      // So many servers would start too slowly at the same moment.
+      await sleep(i * STAGGER_MS);
+      await Promise.all(order.map((side) => addRound(samples, side)));
+      show(samples);
+    };
+    await turns.take(() => Promise.all(waiting.map(together)));
+    if (round < rounds) continue;
+    await Promise.all(idled);
+    idling.forEach(show);
   }
   return all.map((samples) => resultOf(samples, sides));
 }

@@ -19,9 +19,10 @@ process.on("exit", () => {
  * @param {string} load the name of a module in bench/load
  * @param {object} job what that module's `run` takes
  * @param {number} timeoutMs
+ * @param {(wait: () => Promise<unknown>) => Promise<unknown>} whileIdle lets other rows run, see `load/idle.mjs`
  * @returns {Promise<Record<string, number>>}
  */
-export function generate(node, load, job, timeoutMs = 120_000) {
+export function generate(node, load, job, timeoutMs = 120_000, whileIdle = (wait) => wait()) {
   return new Promise((resolve, reject) => {
     const child = fork(main, [], {
       execPath: node,
@@ -32,11 +33,16 @@ export function generate(node, load, job, timeoutMs = 120_000) {
       reject(new Error(`load ${load} did not end within ${timeoutMs / 1000} s`));
       child.kill("SIGKILL");
     }, timeoutMs);
-    child.once("message", (/** @type {any} */ message) => {
-      if (typeof message.error === "string") reject(new Error(message.error));
+    let endIdle = () => {};
+    const idle = () => new Promise((ended) => (endIdle = () => ended(undefined)));
+    child.on("message", (/** @type {any} */ message) => {
+      if (message === "idle") void whileIdle(idle).then(() => child.send("go", () => {}));
+      else if (message === "busy") endIdle();
+      else if (typeof message.error === "string") reject(new Error(message.error));
       else resolve(message.result);
     });
     child.once("exit", (code) => {
+      endIdle();
       clearTimeout(timer);
       running.delete(child);
       reject(new Error(`load ${load} ended with code ${code}`));

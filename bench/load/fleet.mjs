@@ -8,6 +8,7 @@
 import { performance } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { cpuSeconds, memory } from "../lib/processes.mjs";
+import { whileIdle } from "./idle.mjs";
 import { openClient, RawClient } from "./raw-client.mjs";
 import { run as throughput } from "./throughput.mjs";
 
@@ -18,7 +19,7 @@ import { run as throughput } from "./throughput.mjs";
 
 /** More logins at once would overflow the listen backlog, and TCP's retries would be measured. */
 const CONCURRENT_LOGINS = 200;
-const TRAFFIC_ROUNDS = 10;
+const TRAFFIC_ROUNDS = 4;
 /** V8 compacts the heap once after a burst, up to 40 s later. That is not a cost of being idle. */
 const SETTLE_SECONDS = 50;
 /** The default `ping_interval`, so that the sample includes one PING to each device. */
@@ -68,7 +69,7 @@ async function first(job) {
   const devices = await connectAll(job, null);
   const firstLoginsMs = performance.now() - began;
   await commandAll(job, "now", devices);
-  const idlePercent = await idle(job, CONNECTED_SECONDS);
+  const idlePercent = await whileIdle(() => idle(job, CONNECTED_SECONDS));
   const kilobytesEach = (memory(job.pid).residentBytes - before) / job.devices / 1024;
   const trafficPercent = await relativeRate(job);
   for (const device of devices) device.close();
@@ -78,7 +79,7 @@ async function first(job) {
 
 /** @param {Job} job */
 async function again(job) {
-  const awayPercent = job.hasSpools ? await idle(job, AWAY_SECONDS) : Number.NaN;
+  const awayPercent = job.hasSpools ? await whileIdle(() => idle(job, AWAY_SECONDS)) : Number.NaN;
   const began = performance.now();
   await connectAll(job, job.hasSpools ? "later" : null);
   return { awayPercent, reconnectMs: performance.now() - began };

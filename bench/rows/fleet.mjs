@@ -59,7 +59,10 @@ function fleet(devices) {
   });
   return {
     name,
-    timeoutMs: 600_000,
+    idles: true,
+    // nats-server needs more than 100 s for the reconnect of 10,000.
+    frondOnly: devices >= 10_000,
+    timeoutMs: 1_200_000,
     metrics: {
       idlePercent: cost("idle CPU", "%", 2),
       awayPercent: cost("idle CPU, all away", "%", 2),

@@ -14,6 +14,7 @@ import { messageRows } from "./messages.mjs";
 import { monitoringRows } from "./monitoring.mjs";
 import { mqttRows } from "./mqtt.mjs";
 import { processRows } from "./process.mjs";
+import { readingRows } from "./readings.mjs";
 import { routeRows } from "./routes.mjs";
 import { serviceRows } from "./service.mjs";
 import { slowLinkRows } from "./slow-links.mjs";
@@ -26,6 +27,7 @@ export const rows = [
   ...messageRows,
   ...leafRows,
   ...spoolRows,
+  ...readingRows,
   ...fleetRows,
   ...fleetStreamRows,
   ...slowLinkRows,

@@ -13,11 +13,14 @@ import { freePort } from "../lib/servers.mjs";
  * @typedef {{ side: import("../lib/servers.mjs").Side, quick: boolean,
  *   start: (config: string, side?: import("../lib/servers.mjs").Side) => Promise<Server>,
  *   load: (name: string, job: object) => Promise<Record<string, number>>,
- *   loadInFrondsNode: (name: string, job: object) => Promise<Record<string, number>> }} Context
+ *   loadInFrondsNode: (name: string, job: object) => Promise<Record<string, number>>,
+ *   whileIdle: <T>(wait: () => Promise<T>) => Promise<T>,
+ *   skip: (reason: string) => Record<string, number> }} Context
  * @typedef {{ name: string, metrics: Record<string, Metric>, frondOnly?: boolean, mostlyWaits?: boolean,
- *   timeoutMs?: number, run: (context: Context) => Promise<Record<string, number>> }} Row
+ *   idles?: boolean, timeoutMs?: number, run: (context: Context) => Promise<Record<string, number>> }} Row
  *   Rows that mostly wait run at the same time, with both sides, after all others. `timeoutMs` replaces
- *   the time limits of a measurement and of each of its loads.
+ *   the time limits of a measurement and of each of its loads. A row that `idles` spends minutes in
+ *   `whileIdle`, during which other rows run. All its rounds start at the beginning of the run.
  */
 
 /**
@@ -63,7 +66,7 @@ export const certificates = () => (made ??= makeCertificates());
 export function tlsBlocks() {
   const { ca, serverCert, serverKey } = certificates();
   return [
-    `tls { cert_file: "${serverCert}", key_file: "${serverKey}" }`,
+    `tls { cert_file: "${serverCert}", key_file: "${serverKey}", timeout: 60 }`,
     `tls { ca_file: "${ca}" }`,
   ];
 }
