@@ -57,6 +57,7 @@ export class Log {
   #floor = 0;
   #maxLiveBytes: number;
   #isFlushDue = false;
+  #isHeld = false;
   #isClosed = false;
   #wasUsed = false;
   #cancelUpkeep: (() => void) | null = null;
@@ -257,8 +258,15 @@ export class Log {
 
   /** Starts writing the current batch, and calls the callbacks that are due. */
   flush(): void {
+    this.#isHeld = false;
     this.#endBatch();
     this.#queue.settle();
+  }
+
+  /** Changes start no write until the next `flush`, unless something waits for their commit. */
+  holdWrites(): void {
+    this.#isHeld = true;
+    this.#touch();
   }
 
   /** Calls back when all changes so far are committed. See `committedSeq`. */
@@ -387,7 +395,7 @@ export class Log {
   }
 
   #changed(): void {
-    if (this.#isFlushDue) return;
+    if (this.#isFlushDue || this.#isHeld) return;
     this.#isFlushDue = true;
     this.#state.host.defer(this.#deferredFlush);
     this.#touch();
@@ -514,7 +522,7 @@ export class Log {
     const isUnused = live === 0 && count > 0;
     if (this.failure === null ? isStale || isWasteful || hasBadSector : isUnused) this.#roll();
     else if (this.failure?.code === "full") this.#relocateIfPinned();
-    this.#mark.update(this.#queue.writtenSeq);
+    this.#mark.update(this.#queue.writtenSeq, !this.#wasUsed || this.failure !== null);
     if (this.index.segments.length > 1 || this.failure !== null) this.#compactor().start();
     else this.#compactorIfUsed?.start();
     const isIdle = !this.#wasUsed && this.failure === null;

@@ -25,6 +25,11 @@ const EXTENT_END = 32;
 /** The checksum and length of the backup, its version and its encryption flag end here. */
 const HEADER_BYTES = 42;
 const MIN_PADDING = 1024;
+/**
+ * The mark of a queue in use may be this many records behind, because a queue may assign its
+ * sequences again. Each write of a second file costs a card another block in the journal.
+ */
+const MAX_QUEUE_LAG = 128;
 
 export interface Backup {
   /** Sequences up to this one were used, and are not lost if no segment has them. */
@@ -75,7 +80,7 @@ export class Mark {
   }
 
   /** Starts writing the sequence and the vital notes if they have changed. Errors are ignored. */
-  update(seq: number, done = ignore): void {
+  update(seq: number, isIdle: boolean, done = ignore): void {
     const { disk, notes, options, codec } = this.#state;
     if (disk.isVolatile || this.isWriting) return done();
     const vital = options.vitalNotes ?? [];
@@ -83,8 +88,8 @@ export class Mark {
       this.backup !== NO_BACKUP &&
       this.#isEncrypted === (codec.cipher !== null) &&
       vital.every((key) => notes.get(key) === this.backup.notes.get(key));
-    if (isCurrent && seq <= this.seq && this.#presentExtent().join() === this.extent.join())
-      return done();
+    const lag = options.isQueue === true && !isIdle ? MAX_QUEUE_LAG : 0;
+    if (isCurrent && this.#isWithin(lag, seq)) return done();
     // No segment may have the notes of the last `save` yet.
     const isKept = (key: string): boolean => vital.includes(key) || this.backup.notes.has(key);
     const kept = (): Backup["notes"] => new Map([...notes].filter(([key]) => isKept(key)));
@@ -98,7 +103,7 @@ export class Mark {
 
   /** Like `update`, and syncs the file if its notes have changed. The sequence is not worth that. */
   sync(seq: number): void {
-    this.update(seq, () => {
+    this.update(seq, false, () => {
       if (this.#isBackupSynced) return;
       this.#isBackupSynced = true;
       this.#state.disk.sync(this.#state.pathOf(MARK_FILE), ignore);
@@ -147,6 +152,13 @@ export class Mark {
       this.#size = Math.max(this.#size, bytes.length);
       done(null);
     });
+  }
+
+  #isWithin(lag: number, seq: number): boolean {
+    const [firstSeq, id, size] = this.#presentExtent();
+    const [markedFirst, markedId, markedSize] = this.extent;
+    if (id !== markedId || (lag === 0 && size !== markedSize)) return false;
+    return seq <= this.seq + lag && Math.abs(firstSeq - markedFirst) <= lag;
   }
 
   #presentExtent(): Extent {

@@ -309,3 +309,17 @@ test("fuzz: a mangled file opens, yields only records that were written, and acc
     deepEqual(it.texts(), [...found, "more"], `seed ${seed}`);
   }
 });
+
+test("a queue in use rarely writes its mark, and completes it when it becomes idle", () => {
+  const it = setUp({ isQueue: true });
+  const markedSeq = () => viewOf(readFile(it.disk, "log/mark") ?? fail()).getFloat64(0, true);
+  const marked = new Set<number>();
+  for (const text of numbered(300)) {
+    it.append(text);
+    it.host.run(1000);
+    marked.add(markedSeq());
+  }
+  equal(marked.size, 3);
+  it.host.run(2000);
+  equal(markedSeq(), 300);
+});
