@@ -188,6 +188,13 @@ export class MemoryBus implements Bus {
     this.reached.add(name);
   }
 
+  /** The time since the sender's previous message, if it is a leaf link. */
+  leafPause = 0;
+
+  noteLeafPublish(): number {
+    return this.leafPause;
+  }
+
   isSenderLeaf(): boolean {
     return this.isLeafLinked;
   }

@@ -80,6 +80,8 @@ export interface Bus {
   reportLimit(name: LimitName): void;
   /** Whether the message that is being handled came over a leaf link. */
   isSenderLeaf(): boolean;
+  /** Notes that message, and returns the time since its leaf link's previous one; 0 for other senders. */
+  noteLeafPublish(): Millis;
   /** Whether the sender of that message has a permission. A denial is logged. */
   senderMay(action: "publish" | "subscribe", subject: Latin1): boolean;
 }

@@ -258,6 +258,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     else this.log.whenCommitted(done);
   }
 
+  holdWrites(): void {
+    this.log.holdWrites();
+  }
+
   whenRoom(done: () => void): void {
     this.log.whenRoom(done);
   }

@@ -115,6 +115,8 @@ export interface MessageStore extends Durable {
    * fails in the middle of `work` does not make `store` refuse the rest.
    */
   atomically(work: () => void): void;
+  /** Leaves further changes in memory until `flush`, which the caller must call soon. */
+  holdWrites(): void;
   /** Messages up to this sequence may be acknowledged. See `whenCommitted`. */
   readonly committedSeq: number;
   /** Messages up to this sequence survive a power failure. */

@@ -19,6 +19,7 @@ import {
   type MemoryShare,
   type Message,
   type MessageTrace,
+  type Millis,
   type Origin,
   type Receiver,
   type Route,
@@ -199,6 +200,16 @@ export class AccountBus implements Bus {
   isSenderLeaf(): boolean {
     const { sender } = this.context.scheduler;
     return sender instanceof Link && sender.kind === KIND_LEAF;
+  }
+
+  /** HOT PATH. */
+  noteLeafPublish(): Millis {
+    const { engine, scheduler } = this.context;
+    const leaf = scheduler.sender instanceof Link ? scheduler.sender.leaf : null;
+    if (leaf === null) return 0;
+    const pause = engine.now - leaf.capturedAt;
+    leaf.capturedAt = engine.now;
+    return pause;
   }
 
   senderMay(action: "publish" | "subscribe", subject: Latin1): boolean {

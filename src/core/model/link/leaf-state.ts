@@ -77,6 +77,8 @@ export class LeafState extends PeerState {
   refusedIn = 0;
   readonly costsIn = new SubjectCosts();
   readonly costsOut = new SubjectCosts();
+  /** When a stream last received a message from this link. */
+  capturedAt = -Infinity;
   #lastError = "";
   /** The INFO or CONNECT kept while the handshake waits for TLS or authentication. */
   pendingInfo: Fields | null = null;

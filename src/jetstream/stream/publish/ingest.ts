@@ -142,7 +142,7 @@ export class Ingest {
     const report = traced === undefined ? null : this.#reporter(traced, pub.view.subject());
     if (traced?.isOnly === true) return report?.(checkSingle(this.#stream, pub));
     if (traced !== undefined) pub.editHeader(withoutTracing);
-    responses.schedule();
+    responses.expect(message);
     if (this.#stream.config.allow_direct && this.#stream.bus.isSenderLeaf())
       responses.followCopies();
     const denial = hasHeaders ? checkSchedulePermissions(this.#stream, pub) : null;

@@ -1,10 +1,12 @@
 /**
  * Responses to publishes. They wait, in order, until the store has committed what came before
- * them, so that one write or fsync serves a whole batch of input.
+ * them, so that one write or fsync serves a whole batch of input. On a busy stream, the single readings
+ * of many leaf links also share one.
  */
 import {
   ByteWriter,
   type JsonObject,
+  type Millis,
   omitEmpty,
   utf8Bytes,
   utf8ToLatin1,
@@ -13,10 +15,16 @@ import {
 import { type Completion, Copier } from "../../../storage/index.ts";
 import { adviseOutOfSpace } from "../../base/advisories.ts";
 import type { ApiError } from "../../base/errors.ts";
-import { type Inbound, Outbound } from "../../base/host.ts";
+import { type Inbound, Outbound, type Timer } from "../../base/host.ts";
 import type { StreamContext } from "../context.ts";
 
 const CLOSING_BRACE = 125;
+/** How long a reading waits for others. Node rounds this up, and fires the timer within 1 to 2 ms. */
+const GROUP_DELAY: Millis = 1.2;
+/** A stream is busy if its previous commit is more recent than this. */
+const BUSY_INTERVAL: Millis = 2;
+/** A link that has paused this long is not waiting for each response to send its next message. */
+const MIN_SENDER_PAUSE: Millis = 50;
 
 export interface AckingStream extends StreamContext {
   readonly isCopied: boolean;
@@ -43,12 +51,17 @@ export class PublishAcks {
   #open = new AckBatch();
   #spare: AckBatch | null = null;
   #isScheduled = false;
+  /** The open batch waits for `#groupTimer`, unless a commit is scheduled. */
+  #isGrouping = false;
+  readonly #groupTimer: Timer;
+  #committedAt: Millis = -Infinity;
   #waiting = 0;
   #waitingBytes = 0;
   #isDiskFull = false;
 
   constructor(stream: AckingStream) {
     this.#stream = stream;
+    this.#groupTimer = stream.host.timer(() => this.commit());
     const start = writeJson({ stream: stream.name, domain: omitEmpty(stream.options.domain) });
     this.#ackPrefix = utf8Bytes(`${start.slice(0, -1)},"seq":`);
   }
@@ -99,7 +112,7 @@ export class PublishAcks {
     // An async stream counts as committed at once, which would not slow the sender down.
     if (config.persist_mode === "async") return store.sync(() => resume());
     this.#open.paused.push(resume);
-    this.schedule();
+    this.#schedule();
   }
 
   /**
@@ -111,7 +124,21 @@ export class PublishAcks {
   }
 
   /** HOT PATH. Arranges the commit. A call before storing puts it ahead of consumers' deliveries. */
-  schedule(): void {
+  expect({ replyStart, replyEnd }: Inbound): void {
+    const { bus, host, store, config } = this.#stream;
+    const isSparse = bus.noteLeafPublish() >= MIN_SENDER_PAUSE;
+    // Without a response, the sender may take a PONG as its confirmation.
+    if (!isSparse || this.#isScheduled || replyStart === replyEnd || config.no_ack)
+      return this.#schedule();
+    if (!this.#isGrouping) {
+      if (host.now() - this.#committedAt >= BUSY_INTERVAL) return this.#schedule();
+      this.#isGrouping = true;
+      this.#groupTimer.set(GROUP_DELAY);
+    }
+    store.holdWrites();
+  }
+
+  #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#stream.host.defer(this.commit);
@@ -121,11 +148,15 @@ export class PublishAcks {
   readonly commit = (): void => {
     this.#isScheduled = false;
     const batch = this.#open;
-    if (batch.length === 0 && batch.paused.length === 0) return;
+    const { store, host } = this.#stream;
+    const wasGrouping = this.#isGrouping;
+    this.#isGrouping = false;
+    if (wasGrouping) this.#groupTimer.clear();
+    else if (batch.length === 0 && batch.paused.length === 0) return;
+    this.#committedAt = host.now();
     this.#open = this.#spare ?? new AckBatch();
     this.#spare = null;
     this.#waitingBytes += batch.buffer.length;
-    const { store } = this.#stream;
     // After a failure the outcome is unknown, so the publishers get no response and retry.
     const committed: Completion = (error) => {
       const wasFull = this.#isDiskFull;
@@ -151,7 +182,7 @@ export class PublishAcks {
     batch.ends[batch.length + 1] = batch.buffer.length;
     batch.length += 2;
     this.#waiting++;
-    this.schedule();
+    if (!this.#isGrouping) this.#schedule();
   }
 
   /** Sends the response that is being written at once, and takes it out of the batch. */
