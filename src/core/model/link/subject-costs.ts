@@ -24,6 +24,9 @@ const VERB_LENGTH = 5;
 const REPLY_PREFIX = /^(?:_INBOX|_R_|_GR_|\$JS\.ACK)\./;
 
 interface Entry {
+  readonly name: Latin1;
+  /** For a kind of reply, the name without its `>`. */
+  readonly prefix: string | null;
   bytes: number;
   /** `bytes`, plus the rank of the entry that this one replaced. */
   rank: number;
@@ -32,11 +35,14 @@ interface Entry {
 /** The last subject and its name in the table, which all receivers of a message share. */
 let lastSubject: Latin1 = "";
 let lastName: Latin1 = "";
+let lastPrefix: string | null = null;
 
 export const frameLengthOf = (m: Message): number => m.frameEnd - m.subjectStart + VERB_LENGTH;
 
 export class SubjectCosts {
   #entries: Map<Latin1, Entry> | null = null;
+  /** The entry that was charged last. Most devices repeat one subject or one kind of reply. */
+  #recent: Entry | null = null;
   /** The bytes until the next sample. */
   #skip = 0;
   /** The bytes that the next sample stands for; 0 while counting is exact. */
@@ -53,7 +59,12 @@ export class SubjectCosts {
   /** Charges `size` bytes to the subject in `bytes[start, end)`. */
   add(bytes: Uint8Array, start: number, end: number, size: number, now: Millis): void {
     if ((this.#skip -= size) > 0 && now < this.#periodEnd) return;
-    this.#charge(nameOf(bytes, start, end), this.#weigh(size, now));
+    let entry = this.#recent;
+    if (entry === null || !covers(entry, bytes, start, end))
+      this.#recent = entry = this.#entryOf(nameOf(bytes, start, end));
+    const weight = this.#weigh(size, now);
+    entry.bytes += weight;
+    entry.rank += weight;
   }
 
   /** The costliest subjects, in descending order. */
@@ -90,24 +101,29 @@ export class SubjectCosts {
     return (this.#stride = Math.min(Math.ceil(stride), MAX_STRIDE) | 0);
   }
 
-  #charge(name: Latin1, bytes: number): void {
+  #entryOf(name: Latin1): Entry {
     const entries = (this.#entries ??= new Map<Latin1, Entry>());
     let entry = entries.get(name);
     if (entry === undefined) {
-      entry = { bytes: 0, rank: entries.size < MAX_SUBJECTS ? 0 : evictCheapest(entries) };
+      const rank = entries.size < MAX_SUBJECTS ? 0 : evictCheapest(entries);
+      entry = { name, prefix: lastPrefix, bytes: 0, rank };
       entries.set(name, entry);
     }
-    entry.bytes += bytes;
-    entry.rank += bytes;
+    return entry;
   }
+}
+
+function covers({ name, prefix }: Entry, bytes: Uint8Array, start: number, end: number): boolean {
+  if (prefix === null) return isText(name, bytes, start, end);
+  return isText(prefix, bytes, start, Math.min(end, start + prefix.length));
 }
 
 function nameOf(bytes: Uint8Array, start: number, fullEnd: number): Latin1 {
   const end = Math.min(fullEnd, start + MAX_SUBJECT_LENGTH);
   if (isText(lastSubject, bytes, start, end)) return lastName;
   lastSubject = latin1(bytes, start, end);
-  const prefix = REPLY_PREFIX.exec(lastSubject)?.[0];
-  return (lastName = prefix === undefined ? lastSubject : (`${prefix}>` as Latin1));
+  lastPrefix = REPLY_PREFIX.exec(lastSubject)?.[0] ?? null;
+  return (lastName = lastPrefix === null ? lastSubject : (`${lastPrefix}>` as Latin1));
 }
 
 /** Returns the rank of the evicted entry. */

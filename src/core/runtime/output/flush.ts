@@ -52,11 +52,11 @@ export function flushAll(engine: OutputHost, source: Link | null): void {
   if (source !== null && (links.length > LINKS_AT_ONCE || isHeavy(links)))
     flushInSteps(engine, source, links.splice(0));
   const receivers = flushLinks(engine, source, links, 0, Infinity);
-  links.length = 0;
+  // Setting the length is a call into V8's runtime, and frees the array's memory.
+  while (links.length > 0) links.pop();
   output.stalls.settle(source, receivers);
   const { batches } = output;
-  for (let i = 0; i < batches.length; i++) (batches[i] as Batch).reset();
-  batches.length = 0;
+  while (batches.length > 0) (batches.pop() as Batch).reset();
 }
 
 function isHeavy(links: readonly Link[]): boolean {
