@@ -9,10 +9,12 @@
  */
 import { createReadStream, readlinkSync } from "node:fs";
 import type { SendQueueReport } from "../../../core/index.ts";
-import { setTimeout, unref } from "../../timers.ts";
+import { performanceNow, setTimeout, unref } from "../../timers.ts";
 import { poolThreads } from "../threads.ts";
 
 const CHECK_INTERVAL = 1000;
+/** TLS queues a second write until the next turn. That must not cause a read of the whole list. */
+const MIN_QUEUED_TIME = 100;
 const LISTS = ["/proc/net/tcp", "/proc/net/tcp6"];
 /** Captures a line's unacknowledged bytes and retransmissions (in hexadecimal), and its inode. */
 const LINE = /^ *\d+: \S+ \S+ \S+ (\w+):\S+ \S+ (\w+) +\d+ +\d+ (\d+) /;
@@ -33,6 +35,7 @@ interface Seen {
   taken: number;
   /** The unacknowledged bytes at the last check; -1 if unknown. */
   left: number;
+  readonly since: number;
 }
 
 const hasLists = process.platform === "linux";
@@ -46,7 +49,7 @@ let isChecking = false;
 /** Watches a socket's peer until the socket has no queued output. */
 export function watchSendQueue(queue: SendQueue): void {
   if (!hasLists || watched.has(queue)) return;
-  watched.set(queue, { taken: queue.taken, left: -1 });
+  watched.set(queue, { taken: queue.taken, left: -1, since: performanceNow() });
   checkSoon();
 }
 
@@ -70,8 +73,8 @@ async function check(): Promise<void> {
   for (const [queue, seen] of watched) {
     const { taken } = queue;
     if (queue.queued === 0 || queue.descriptor < 0) watched.delete(queue);
-    else if (taken === seen.taken) asked.add(queue);
-    else watched.set(queue, { taken, left: -1 });
+    else if (taken !== seen.taken) watched.set(queue, { ...seen, taken, left: -1 });
+    else if (performanceNow() - seen.since >= MIN_QUEUED_TIME) asked.add(queue);
   }
   const wanted = new Map(
     [...asked].map((queue) => [inodeOf(queue), { queue, taken: queue.taken }]),

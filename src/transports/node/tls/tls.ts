@@ -94,10 +94,13 @@ export function serverSocket(
     secureContext: tls.plain,
     requestCert: verify !== false,
     rejectUnauthorized: verify === true,
-    SNICallback: (name, done) => {
-      if (tls.identities.length > 1) present(secure, tls, name);
-      done(null);
-    },
+    // The callback suspends each handshake for a turn of the event loop.
+    ...(tls.identities.length > 1 && {
+      SNICallback: (name: string, done: (error: null) => void) => {
+        present(secure, tls, name);
+        done(null);
+      },
+    }),
   });
   const presentFirst = (): void => present(secure, tls, "");
   if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
