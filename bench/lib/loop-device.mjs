@@ -1,5 +1,5 @@
 /** An ext4 file system on a loop device of its own, whose counters show what a card would be written. */
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -18,7 +18,7 @@ async function run(command, ...args) {
 
 /**
  * Mounts a new file system with the default options. That needs Linux and root.
- * @returns {Promise<{ folder: string, bytesWritten: () => number, remove: () => Promise<void> } | Error>}
+ * @returns {Promise<{ folder: string, bytesWritten: () => number, remove: () => void } | Error>}
  */
 export async function mountLoopDevice() {
   const parent = mkdtempSync(join(tmpdir(), "frond-bench-card-"));
@@ -34,14 +34,17 @@ export async function mountLoopDevice() {
     rmSync(parent, { recursive: true, force: true });
     return new Error(`no loop device: ${String(error)}`);
   }
+  const remove = () => {
+    process.off("exit", remove);
+    spawnSync("umount", ["--lazy", folder]);
+    rmSync(parent, { recursive: true, force: true });
+  };
+  process.on("exit", remove);
   const device = basename(await run("findmnt", "-n", "-o", "SOURCE", folder));
   const counters = () => readFileSync(`/sys/block/${device}/stat`, "latin1").trim().split(/\s+/);
   return {
     folder,
     bytesWritten: () => SECTOR_BYTES * Number(counters()[6]),
-    async remove() {
-      await run("umount", "--lazy", folder);
-      rmSync(parent, { recursive: true, force: true });
-    },
+    remove,
   };
 }
