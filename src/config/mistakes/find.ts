@@ -11,11 +11,13 @@ import { OPTIONS } from "../tables/schema.ts";
 import { fleetMistakes } from "./fleets.ts";
 import { type Advice, type Mistake, mistakeLines, type Setting } from "./mistake.ts";
 import { numberAdvice } from "./numbers.ts";
+import { loneSpoolAdvice, placementAdvice } from "./placement.ts";
 import { repeatedKeys } from "./repeats.ts";
 import { schemeMistakes } from "./schemes.ts";
 import { shellAdvice } from "./shell.ts";
 import { subjectAdvice } from "./subjects.ts";
 import { paddingAdvice, textAdvice } from "./text.ts";
+import { urlLoginAdvice } from "./url-login.ts";
 
 interface Option extends Setting {
   /** The table of a block, or of the blocks in a list or map. */
@@ -75,6 +77,8 @@ function visit(node: ConfigNode, option: Option, report: Report): void {
   const { value } = node;
   if (value.kind === "array") {
     for (const item of value.items) visit(item, option, report);
+    if (option.name === "remotes" && value.items.length > 1)
+      for (const item of value.items) report(item, loneSpoolAdvice(item));
   } else if (value.kind !== "map") {
     report(node, valueAdvice(node, option));
   } else if (option.label.includes("map of")) {
@@ -88,6 +92,7 @@ function visit(node: ConfigNode, option: Option, report: Report): void {
       // Any other key is a variable, which is checked where it is used, or an error.
       const member = memberOf(option, key, child);
       if (member !== undefined) visit(child, { ...member, key }, report);
+      report(child, placementAdvice(key, { name: option.name, node }, child, member !== undefined));
     }
   }
 }
@@ -107,6 +112,8 @@ function visitNamed(entries: ReadonlyMap<string, ConfigNode>, map: Option, repor
 function valueAdvice({ value, path }: ConfigNode, option: Option): Advice | null {
   if (value.kind !== "string") return numberAdvice(value, option);
   const { text, padded } = value;
+  const ofLogin = option.label.includes("URL") ? urlLoginAdvice(text) : null;
+  if (ofLogin !== null) return ofLogin;
   const advice = SUBJECTS.test(option.label)
     ? subjectAdvice(text, option)
     : (numberAdvice(value, option) ?? textAdvice(text, option.key));
