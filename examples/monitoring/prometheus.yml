@@ -3,5 +3,7 @@ rule_files: [alerts.yml]
 scrape_configs:
   - job_name: frond
     scrape_interval: 15s
+    # Without this, each reconnect of a leaf node makes new series, because its port is a label.
+    params: { leafz: [names] }
     static_configs:
       - targets: ["127.0.0.1:8222"]

@@ -33,7 +33,7 @@ export {
   type Explanation,
 } from "./endpoints/explainz.ts";
 export * from "./link-status.ts";
-export { type LinkHealth, linkHealth, type SpoolHealth } from "./link-health.ts";
+export { type LinkHealth, linkHealth } from "./link-health.ts";
 export { connectedDevices, fleetz } from "./endpoints/fleetz.ts";
 export type { Device, DeviceSpool } from "./roster/device.ts";
 export {

@@ -94,3 +94,17 @@ test("the exporter's flags are query parameters, and bad ones are refused", () =
     assert.deepEqual([status, body.split(" ")[0]], [400, query.split("=")[0]]);
   }
 });
+
+test("with leafz=names a reconnect makes no new series, and leafz=none omits each link's series", () => {
+  const f = new Fixture();
+  const series = (query: string): string[] =>
+    f.ask(`/metrics?${query}`).body.match(/^\w+\{.*\bname="edge".*\}/gm) ?? [];
+  const first = f.leaf({ user: "A/edge" });
+  const [all, names] = [series(""), series("leafz=names")];
+  assert.deepEqual([all.length, names.length, series("leafz=none").length], [13, 13, 0]);
+  f.engine.close(first, "Client Closed");
+  f.leaf({ user: "A/edge" });
+  assert.equal(series("").filter((one) => !all.includes(one)).length, 13);
+  assert.deepEqual(series("leafz=names"), names);
+  assert.equal(scrape(f, "leafz=none").value("gnatsd_leafz_conn_nodes_total"), 1);
+});

@@ -24,7 +24,7 @@ export interface Paged<Row> {
 }
 
 /** The spool is losing messages, is full, or cannot be written. */
-export type SpoolAlarm = "losing" | "full" | "failing";
+type SpoolAlarm = "losing" | "full" | "failing";
 
 /** A limit of 0 means none. */
 export interface SpoolSize {

@@ -131,12 +131,19 @@ function addConnection(scrape: Scrape, link: Link): void {
 }
 
 /** The labels of a leaf link that is up. */
-function leafLabels(scrape: Scrape, { account, host, port, name }: Link): string {
-  return scrape.labels({ account: account.name, account_id: account.name, ip: host, port, name });
+function leafLabels(scrape: Scrape, link: Link): string {
+  const { account, name } = link;
+  return scrape.labels({
+    account: account.name,
+    account_id: account.name,
+    ...scrape.addressOf(link),
+    name,
+  });
 }
 
 export function* leafMetrics(scrape: Scrape, links: readonly Link[]): Task {
   scrape.add("gnatsd_leafz", scrape.labels(), { conn_nodes_total: links.length });
+  if (!scrape.hasLeaves) return;
   // Two remotes of one account can lead to different accounts of the same hub.
   const distinct = new DistinctLabels();
   for (const link of links) {

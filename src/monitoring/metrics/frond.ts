@@ -37,7 +37,6 @@ const HELP = {
   link_spool_max_messages: "The spool's max_msgs. Absent without that limit.",
   link_spool_max_bytes: "The spool's max_bytes. Absent without that limit.",
   link_spool_oldest_age_seconds: "The age of the oldest message in the spool.",
-  link_spool_max_age_seconds: "The spool's max_age. Absent without that limit.",
   link_spool_discards_in_seconds:
     "Time until the backlog reaches a limit at its present rate. Absent if it will not.",
   link_spool_full: "1 if the spool is full.",
@@ -122,7 +121,8 @@ export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
   for (const link of leaves) {
     if (link.leaf === null || link.leaf.solicited) continue;
     if (link.leaf.namesake !== null) duplicates++;
-    const labels = { account: link.account.name, name: link.name, ip: link.host, port: link.port };
+    if (!scrape.hasLeaves) continue;
+    const labels = { account: link.account.name, name: link.name, ...scrape.addressOf(link) };
     const own = distinct.of(labelsOf(scrape, labels));
     const wire = wireTraffic(scrape.state.engine, link);
     if (leaves.length <= MAX_LINKS_WITH_SUBJECTS)
@@ -220,7 +220,6 @@ function addSpool(scrape: Scrape, labels: string, { state, limits }: SpoolView):
     link_spool_max_messages: limits.maxMsgs || null,
     link_spool_max_bytes: limits.maxBytes || null,
     link_spool_oldest_age_seconds: seconds(Math.ceil(state.oldestAge)),
-    link_spool_max_age_seconds: seconds(limits.maxAge) || null,
     link_spool_discards_in_seconds: state.nextDiscard ? seconds(state.nextDiscard.delay) : null,
     link_spool_full: state.isFull,
     link_spool_failing: state.error !== "",

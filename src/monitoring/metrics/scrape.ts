@@ -6,7 +6,7 @@ import {
   type MetricType,
   MetricsWriter,
 } from "../../core/bytes/prometheus.ts";
-import { quoteText } from "../../core/index.ts";
+import { type Link, quoteText } from "../../core/index.ts";
 import type { Json, JsonObject } from "../json.ts";
 import { MonitorError, type Query, queryBool, queryText } from "../query.ts";
 import type { MonitorState } from "../state.ts";
@@ -17,6 +17,8 @@ export type Values = Readonly<Record<string, number | boolean | null>>;
 
 /** The values of `?jsz=`, from the least to the most detail. */
 const JSZ_DETAILS = ["server", "accounts", "streams", "consumers", "all"];
+/** The values of `?leafz=`. */
+const LEAFZ_DETAILS = ["none", "names", "all"];
 const MAX_PREFIX = 64;
 
 export class Scrape {
@@ -29,6 +31,9 @@ export class Scrape {
   /** Whether to report every connection separately. */
   readonly hasConnections: boolean;
   readonly jsz: { accounts: boolean; streams: boolean; consumers: boolean };
+  /** Whether to report every leaf link separately. */
+  readonly hasLeaves: boolean;
+  readonly #hasLeafAddresses: boolean;
   readonly #serverIdLabel: string;
   readonly #prefix: string;
   /** The metrics by group and key, so that a sample allocates no name. */
@@ -47,18 +52,21 @@ export class Scrape {
       const rule = `up to ${MAX_PREFIX} letters, digits and underscores, and no digit first`;
       throw new MonitorError(400, `prefix must have ${rule}: ${quoteText(this.#prefix)}`);
     }
-    const jsz = queryText(query, "jsz") || "all";
-    const detail = JSZ_DETAILS.indexOf(jsz.toLowerCase());
-    if (detail < 0) {
-      const choices = JSZ_DETAILS.join(", ");
-      throw new MonitorError(400, `jsz must be one of ${choices}: ${quoteText(jsz)}`);
-    }
+    const leafz = detailOf(query, "leafz", LEAFZ_DETAILS);
+    this.hasLeaves = leafz >= 1;
+    this.#hasLeafAddresses = leafz >= 2;
+    const detail = detailOf(query, "jsz", JSZ_DETAILS);
     this.jsz = { accounts: detail >= 1, streams: detail >= 2, consumers: detail >= 3 };
   }
 
   /** The label set of an exporter metric, which always has `server_id`. */
   labels(labels: Labels = {}): string {
     return labelSet(labels, this.#serverIdLabel);
+  }
+
+  /** The labels of a leaf link's address. They make new series at each reconnect. */
+  addressOf({ host, port }: Link): Labels {
+    return this.#hasLeafAddresses ? { ip: host, port } : {};
   }
 
   /** Adds exporter metrics named `<group>_<key>`. `?prefix=` replaces the group's first word. */
@@ -81,6 +89,14 @@ export class Scrape {
       metric.add(labels, values[key] ?? null);
     }
   }
+}
+
+/** The index of a parameter's value in `choices`. The default is the last one. */
+function detailOf(query: Query, name: string, choices: readonly string[]): number {
+  const text = queryText(query, name) || "all";
+  const detail = choices.indexOf(text.toLowerCase());
+  if (detail >= 0) return detail;
+  throw new MonitorError(400, `${name} must be one of ${choices.join(", ")}: ${quoteText(text)}`);
 }
 
 export function isObject(value: Json | undefined): value is JsonObject {
