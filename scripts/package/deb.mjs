@@ -14,8 +14,11 @@ const { DEBFULLNAME = "The Frond project", DEBEMAIL = "noreply@frond.invalid" } 
 const MAINTAINER = `${DEBFULLNAME} <${DEBEMAIL}>`;
 const CONFIG = "etc/frond/server.conf";
 const NAME_SCRIPT = "usr/lib/frond/name-device";
-/** The name is not in the configuration file, because dpkg would ask about that at an upgrade. */
-const NAMING = `ExecStartPre=-/${NAME_SCRIPT}\nEnvironmentFile=-/var/lib/frond/name\n`;
+/**
+ * The name is not in the configuration file, because dpkg would ask about that at an upgrade. Even
+ * an empty variable marks a packaged device, which keeps its backlog when it is renamed.
+ */
+const NAMING = `ExecStartPre=-/${NAME_SCRIPT}\nEnvironment=FROND_DEFAULT_NAME=\nEnvironmentFile=-/var/lib/frond/name\n`;
 
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, import.meta.url));
 
@@ -47,7 +50,9 @@ export async function writeDeb(arch, from, into) {
     { path: "usr/share/doc/frond/NOTICE", body: readFileSync(join(from, "NOTICE")) },
     {
       path: "usr/lib/systemd/system/frond.service",
-      body: Buffer.from(unit.replace(/# `env`.*\n(ExecStart=\/usr\/bin\/)env /, `${NAMING}$1`)),
+      body: Buffer.from(
+        unit.replace(/# `env`.*\n/, NAMING).replaceAll("/usr/bin/env ", "/usr/bin/"),
+      ),
     },
     { path: NAME_SCRIPT, body: read("debian/name-device"), mode: 0o755 },
     { path: CONFIG, body: read("debian/server.conf"), mode: 0o640 },

@@ -47,12 +47,14 @@ async function dispatch(line: CommandLine): Promise<number | null> {
   if (word === "help") return printUsage();
   if (word !== undefined) throw new UsageError(`unrecognized command: "${words[0]}"`);
   const signal = String(flags.get("sl") ?? "");
+  const file = String(flags.get("c") ?? "") || null;
   if (signal !== "") {
-    const { sendSignal } = await import("./server/signal-command.ts");
-    sendSignal(signal);
+    const { reloadChecked, sendSignal } = await import("./server/signal-command.ts");
+    if (flags.get("t") === true && /^reload(=|$)/.test(signal))
+      await reloadChecked(signal, file, overridesOf(line));
+    else sendSignal(signal);
     return 0;
   }
-  const file = String(flags.get("c") ?? "") || null;
   const check = flags.get("healthcheck") ?? false;
   if (check !== false) {
     // `--signal` must not take this process for a server.

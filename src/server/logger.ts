@@ -94,7 +94,7 @@ export interface LineFormat {
 
 /** Receives one whole line, including its line ending. */
 export interface LineWriter {
-  write(line: string): void;
+  write(line: string, level?: LogLevel): void;
 }
 
 /** Writes lines as nats-server does: `[pid] yyyy/mm/dd hh:mm:ss.micros [INF] label - text`. */
@@ -114,7 +114,7 @@ export class StreamLogger implements Logger {
   log(level: LogLevel, label: string, text: string): void {
     if (!isWanted(level, this)) return;
     const line = formatLine({ level, label, text }, this.#format);
-    this.#writer.write(line.endsWith("\n") ? line : `${line}\n`);
+    this.#writer.write(line.endsWith("\n") ? line : `${line}\n`, level);
   }
 }
 

@@ -23,7 +23,8 @@ const key = createUser();
 const seed = new TextDecoder().decode(key.getSeed());
 
 /** Members that hold a time. */
-const VARYING = /^(at|age|oldestAge|since|lastErrorAt|nextRetry|last|p50|p99)$/;
+const VARYING =
+  /^(at|age|oldestAge|lastLossAge|nextDiscard|discardsIn|nextLimit|since|lastErrorAt|nextRetry|last|p50|p99)$/;
 /** Pings depend on the machine's speed. */
 const IGNORED_LINES = /Delaying PING/;
 
@@ -33,7 +34,7 @@ const stableText = (text: string): string =>
     .replaceAll(/\bN[A-Z2-7]{55}\b/g, "SERVER_ID")
     .replaceAll(/\b\w{12}(?=0{9}\d\b)/g, "SPOOL_ID")
     .replaceAll(/_INBOX\.[\w.-]+/g, "INBOX")
-    .replaceAll(/[\d.]+(ms|s|µs)\b/g, "DURATION");
+    .replaceAll(/[\d.]+ ?(ms|s|µs)\b/g, "DURATION");
 
 /** A copy that also shows undefined members, the names of methods, and errors. */
 function stable(value: unknown, name = ""): unknown {

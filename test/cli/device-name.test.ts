@@ -58,10 +58,13 @@ test("an upgraded installation gets no new name", LINUX, () => {
 
 test("a card in a replacement board starts with its backlog", LINUX, async (t) => {
   const storeDir = newInstallation();
-  const remotes = [{ url: "nats://127.0.0.1:1", disabled: true, spool: { subjects: ["t"] } }];
+  const configFile = join(storeDir, "server.conf");
+  const remote = '{ url: "nats://127.0.0.1:1", disabled: true, spool { subjects: [t] } }';
+  writeFileSync(configFile, `port: -1\nleafnodes { remotes = [${remote}] }`);
+  t.after(() => delete process.env["FROND_DEFAULT_NAME"]);
   const startOn = async (serial: string) => {
-    const serverName = boot(storeDir, { [SERIAL]: serial });
-    const server = await startServer({ serverName, storeDir, leafnodes: { remotes } });
+    const serverName = (process.env["FROND_DEFAULT_NAME"] = boot(storeDir, { [SERIAL]: serial }));
+    const server = await startServer({ configFile, serverName, storeDir });
     t.after(() => server.stop());
     return server;
   };

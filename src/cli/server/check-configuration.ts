@@ -43,12 +43,26 @@ export function checkConfiguration(file: string, flags: PlainOptions, next: stri
     const code = reportStartFailure(refusal);
     return refusal.startsWith("config reload not supported") ? NEEDS_RESTART : code;
   }
-  printError(`nats-server: configuration file ${file} is valid (${loaded.origin.digest})`);
+  printError(
+    `nats-server: configuration file ${file} is valid (${loaded.origin.digest})`,
+    "notice",
+  );
   const fault = faultOfListeners(options);
   if (fault !== undefined)
-    printError(`nats-server: warning: a server will not start with it: ${fault}`);
-  if (next !== null) printError(`nats-server: configuration file ${next} can be reloaded`);
+    printError(`nats-server: warning: a server will not start with it: ${fault}`, "warn");
+  if (next !== null)
+    printError(`nats-server: configuration file ${next} can be reloaded`, "notice");
   return 0;
+}
+
+/** The error with which a server would reject the file, or null. Unlike `-t`, it accepts warnings. */
+export function faultOfFile(file: string, flags: PlainOptions): string | null {
+  try {
+    loadChecked(file, flags);
+    return null;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 /**
@@ -72,7 +86,7 @@ function loadChecked(
 ): LoadedOptions {
   const loaded = new OptionsSource(file, flags, nodeHost()).load();
   for (const text of mistakeWarnings(loaded.origin.places))
-    printError(`nats-server: warning: ${text}`);
+    printError(`nats-server: warning: ${text}`, "warn");
   const [fault] = validateOptions(loaded.options);
   if (fault !== undefined && !isFatalAtStart(fault)) throw new Error(fault);
   operatorSettings(loaded.options, new NodeCrypto(), running(loaded.options.operator));

@@ -108,7 +108,7 @@ export const FLAGS: readonly Flag[] = [
       "text",
       "",
       "<signal>[=<pid>]",
-      "Send reload, reopen, ldm, term, quit or stop to a running server; <pid> may also name a pid file",
+      "Send reload, reopen, ldm, term, quit or stop to a running server; <pid> may also name a pid file. With -t, reload fails if the file is rejected",
     ),
     row(
       "client_advertise",

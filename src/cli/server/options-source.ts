@@ -13,23 +13,27 @@ import {
   lacksMqttStore,
   loadConfig,
 } from "../../config/index.ts";
+import { messageOf } from "../../core/index.ts";
 
 export class OptionsSource {
   /** As given with `-c`, or null. */
   readonly file: string | null;
   /** Whether only `--mqtt` asked for JetStream at the last load. */
   isStoreImplied = false;
+  /** Whether the last load missed a file or directory, which may still be mounted or delivered. */
+  lacksFile = false;
   readonly #overrides: PlainOptions;
   readonly #host: ConfigHost;
 
   constructor(file: string | null, overrides: PlainOptions, host: ConfigHost) {
     this.file = file;
     this.#overrides = overrides;
-    this.#host = host;
+    this.#host = watching(host, (fault) => (this.lacksFile ||= !/permission denied/.test(fault)));
   }
 
   /** Reads the file again and applies the flags. Throws a `ConfigError`. */
   load(): LoadedOptions {
+    this.lacksFile = false;
     const loaded = this.file === null ? defaultOptions() : loadConfig(this.#host, this.file);
     const { mqtt, jetstream } = this.#overrides;
     this.isStoreImplied = mqtt === true && jetstream === undefined && lacksMqttStore(loaded);
@@ -55,6 +59,31 @@ export class OptionsSource {
     const serverName = this.#host.env("FROND_DEFAULT_NAME");
     return serverName && !options.serverName ? { serverName } : {};
   }
+}
+
+/** A host that also reports the faults of files, as opposed to those of the configuration's text. */
+function watching(host: ConfigHost, report: (fault: string) => void): ConfigHost {
+  return {
+    ...host,
+    readFile(path) {
+      try {
+        return host.readFile(path);
+      } catch (error) {
+        report(messageOf(error));
+        throw error;
+      }
+    },
+    checkTls(tls, isSound) {
+      const faults = host.checkTls?.(tls, isSound) ?? [];
+      for (const fault of faults) report(fault);
+      return faults;
+    },
+    makeDirectory(path) {
+      const fault = host.makeDirectory?.(path) ?? null;
+      if (fault !== null) report(fault);
+      return fault;
+    },
+  };
 }
 
 /** Removes the file location from a flag's error, and the option name unless it is a port. */

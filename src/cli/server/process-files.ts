@@ -2,11 +2,13 @@
 import { unlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileErrorText } from "../../server/node/os-error.ts";
+import { keepOwner } from "../../storage/node/ownership.ts";
 import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 /** Writes the PID file, which is never removed, as in nats-server. Errors are fit to print. */
 export function writePidFile(path: string): void {
   explained("open", path, () => writeFileSync(path, String(process.pid), { mode: 0o600 }));
+  keepOwner(path);
 }
 
 /** `<directory>/<program>_<pid>.ports`. */

@@ -16,10 +16,11 @@ import { FrondServer } from "../../server/server.ts";
 import { dateText } from "../../server/logger.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { poolThreads } from "../../transports/node/index.ts";
+import { adoptPackagedEnvironment } from "../packaged-name.ts";
 import { keepWarm } from "../warm-code.ts";
 import { bannerLines } from "./banner.ts";
 import { writeHealthFile } from "./health-target.ts";
-import { reportStartFailure, printError } from "./stderr.ts";
+import { isJournal, reportStartFailure, printError } from "./stderr.ts";
 import { redactedArgs } from "./overrides.ts";
 import { OptionsSource } from "./options-source.ts";
 import { portsFilePath, removePortsFile, writePidFile, writePortsFile } from "./process-files.ts";
@@ -48,27 +49,34 @@ const V8_VERSION = Number.parseInt(process.versions.v8, 10);
  * Starts the server. Resolves with an exit code on failure, or with null if it runs until a signal.
  */
 export async function runServer(file: string | null, flags: PlainOptions): Promise<number | null> {
+  if (file !== null) adoptPackagedEnvironment(file);
+  const systemd = process.env["NOTIFY_SOCKET"] ? await import("./systemd.ts") : null;
+  const refuse = (cause: string, isLasting: boolean): number | Promise<number> => {
+    const code = reportStartFailure(cause);
+    return systemd?.reportFailure(cause, isLasting) ?? code;
+  };
   const source = new OptionsSource(file, flags, nodeHost());
   let loaded: LoadedOptions;
   try {
     loaded = source.load();
   } catch (error) {
-    return reportStartFailure(messageOf(error));
+    return refuse(messageOf(error), !source.lacksFile);
   }
-  for (const warning of loaded.warnings) printError(formatProblem(warning));
+  for (const warning of loaded.warnings) printError(formatProblem(warning), "warn");
   const [fault] = validateOptions(loaded.options);
   if (fault !== undefined && !isFatalAtStart(fault)) {
-    for (const text of mistakeWarnings(loaded.origin.places)) printError(text);
-    return reportStartFailure(fault);
+    for (const text of mistakeWarnings(loaded.origin.places)) printError(text, "warn");
+    return refuse(fault, true);
   }
   let log: ServerLog;
   try {
     log = await ServerLog.open(loaded.options);
   } catch (error) {
     printError(`${dateText(new Date(), false)} ${messageOf(error)}`);
-    return 1;
+    const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
+    return systemd?.reportFailure(messageOf(error), code === "EROFS") ?? 1;
   }
-  return new ServerProcess(source, loaded, log).run(fault ?? null);
+  return new ServerProcess(source, loaded, log, systemd).run(fault ?? null);
 }
 
 /** Whether nats-server reports this error only after it has begun to start. */
@@ -79,7 +87,11 @@ function commandLine(): readonly string[] {
   return [...process.argv.slice(0, 2), ...redactedArgs(process.argv.slice(2))];
 }
 
+/** Null outside a systemd unit that waits for the server. */
+type Systemd = typeof import("./systemd.ts") | null;
+
 class ServerProcess {
+  readonly #systemd: Systemd;
   readonly #source: OptionsSource;
   readonly #log: ServerLog;
   #loaded: LoadedOptions;
@@ -88,7 +100,8 @@ class ServerProcess {
   #stopping = false;
   #lameDuck = false;
 
-  constructor(source: OptionsSource, loaded: LoadedOptions, log: ServerLog) {
+  constructor(source: OptionsSource, loaded: LoadedOptions, log: ServerLog, systemd: Systemd) {
+    this.#systemd = systemd;
     this.#source = source;
     this.#loaded = loaded;
     this.#log = log;
@@ -106,27 +119,34 @@ class ServerProcess {
       });
       await server.prepare();
     } catch (error) {
-      return reportStartFailure(messageOf(error));
+      const code = reportStartFailure(messageOf(error));
+      return (
+        this.#systemd?.reportFailure(messageOf(error), this.#systemd.isLastingFault(error)) ?? code
+      );
     }
     this.#server = server;
     this.#trap(server);
     for (const { level, text } of bannerLines(options, origin, server.engine.options)) {
       this.#log.write(level, text);
     }
-    if (fault !== null) return this.#fatal(fault);
+    if (fault !== null) return this.#failStart(fault, true);
     try {
       if (options.pidFile !== null) writePidFile(options.pidFile);
     } catch (error) {
-      return this.#fatal(`Could not write pidfile: ${messageOf(error)}`);
+      return this.#failStart(`Could not write pidfile: ${messageOf(error)}`, false);
     }
     this.#writeHealth(options);
     try {
       await server.start();
     } catch (error) {
       // A signal may have interrupted the start.
-      return this.#stopping ? null : this.#fatal(messageOf(error));
+      if (this.#stopping) return null;
+      return this.#failStart(messageOf(error), this.#systemd?.isLastingFault(error) === true);
     }
     this.#writePorts(options);
+    this.#systemd?.reportReady().catch((error: unknown) => {
+      this.#log.write("error", `Cannot tell systemd that the server is ready: ${messageOf(error)}`);
+    });
     keepWarm(() => poolThreads() > 0);
     // Set these last, because V8 recompiles the Node modules that are loaded after a flag changes.
     setFlagsFromString(MAX_GARBAGE);
@@ -139,6 +159,7 @@ class ServerProcess {
   #trap(server: FrondServer): void {
     const reload = sharedReloads(() => this.#reload(server));
     server.onReloadRequest = reload;
+    this.#systemd?.serveReloads(() => this.#loggedReload(reload));
     trapSignals({
       trapped: (name) => this.#log.write("notice", `Trapped "${name}" signal`),
       interrupt: () => void this.#stop(server),
@@ -148,12 +169,19 @@ class ServerProcess {
       },
       reopen: () => this.#log.reopen(),
       lameDuck: () => void this.#enterLameDuck(server),
-      reload: () => void this.#tryReload(reload),
+      reload: () => void this.#loggedReload(reload).catch(() => {}),
       crashed: (error) => {
         const text = stackOf(error);
         void this.#exit(this.#fatal(text));
       },
     });
+  }
+
+  async #failStart(cause: string, isLasting: boolean): Promise<number> {
+    const code = this.#fatal(cause);
+    // `systemctl status` shows the journal, and not the log file.
+    if (this.#loaded.options.logFile && isJournal()) printError(cause, "fatal");
+    return this.#systemd?.reportFailure(cause, isLasting) ?? code;
   }
 
   #fatal(text: string): number {
@@ -186,7 +214,7 @@ class ServerProcess {
     process.exit(code);
   }
 
-  async #tryReload(reload: () => Promise<void>): Promise<void> {
+  async #loggedReload(reload: () => Promise<void>): Promise<void> {
     if (this.#stopping) return;
     try {
       await reload();
@@ -194,6 +222,7 @@ class ServerProcess {
       if (this.#stopping) return;
       const reason = `Failed to reload server configuration: ${messageOf(error)}`;
       this.#log.write("error", reason);
+      throw error;
     }
   }
 

@@ -6,8 +6,14 @@ import { fstatSync } from "node:fs";
 import type { Options } from "../../config/index.ts";
 import { type LogLevel, loggableLines, messageOf } from "../../core/index.ts";
 import { LogFile } from "../../server/node/files/log-file.ts";
-import { type LineFormat, type Logger, StreamLogger } from "../../server/logger.ts";
+import {
+  type LineFormat,
+  type LineWriter,
+  type Logger,
+  StreamLogger,
+} from "../../server/logger.ts";
 import { STDERR } from "../../server/node/standard-error.ts";
+import { isJournal, withPriority } from "./stderr.ts";
 
 /** The options that configure the log. */
 type LogOptions = Pick<
@@ -127,7 +133,11 @@ async function openDestination(options: LogOptions): Promise<Destination> {
     const settings = { debug, trace, remote, tag: "frond-server", pid: process.pid };
     return { ...(await openSyslog(settings)), file: null };
   }
-  const logger = new StreamLogger(STDERR, { ...format, colours: isTerminal(2) }, options);
+  const journal: LineWriter = {
+    write: (line, level) => STDERR.write(withPriority(level ?? "notice", line)),
+  };
+  const writer = isJournal() ? journal : STDERR;
+  const logger = new StreamLogger(writer, { ...format, colours: isTerminal(2) }, options);
   return { logger, file: null, close: () => Promise.resolve() };
 }
 

@@ -4,6 +4,8 @@
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import type { PlainOptions } from "../../config/index.ts";
+import { messageOf } from "../../core/index.ts";
 import { osErrorText } from "../../server/node/os-error.ts";
 import { UsageError } from "./overrides.ts";
 import { printError } from "./stderr.ts";
@@ -50,6 +52,27 @@ export function sendSignal(argument: string): void {
     }
   }
   if (failures.length > 0) throw new UsageError(failures.join(""));
+}
+
+/**
+ * Implements `-t --signal reload`, for `systemctl reload`: reloads only if the file is valid, and
+ * waits for the result if the server runs in a unit. Throws a `UsageError` with the cause.
+ */
+export async function reloadChecked(
+  argument: string,
+  file: string | null,
+  flags: PlainOptions,
+): Promise<void> {
+  const { faultOfFile } = await import("./check-configuration.ts");
+  const { requestReload } = await import("./systemd.ts");
+  const failed = (cause: string): never => {
+    throw new UsageError(`the server keeps its old configuration: ${cause}`);
+  };
+  const fault = file === null ? null : faultOfFile(file, flags);
+  if (fault !== null) failed(fault);
+  const pid = Number(argument.split("=")[1]);
+  const isReloaded = await requestReload(pid).catch((error: unknown) => failed(messageOf(error)));
+  if (!isReloaded) sendSignal(argument);
 }
 
 function resolvePids(target: string): readonly number[] {

@@ -1,9 +1,34 @@
 /** Prints the server's messages that go to standard error instead of the log. */
-import { loggableLines } from "../../core/index.ts";
+import { fstatSync } from "node:fs";
+import { loggableLines, type LogLevel } from "../../core/index.ts";
+import { querySystem } from "../../server/node/system-query.ts";
+
+/** The severities of syslog. */
+const PRIORITIES: Readonly<Record<LogLevel, number>> = {
+  fatal: 2,
+  error: 3,
+  warn: 4,
+  notice: 6,
+  debug: 7,
+  trace: 7,
+};
+
+/** Whether standard error is systemd's journal. A child process may only inherit the variable. */
+export function isJournal(): boolean {
+  const stream = process.env["JOURNAL_STREAM"];
+  if (stream === undefined) return false;
+  const stats = querySystem(() => fstatSync(2, { bigint: true }), null);
+  return stream === `${stats?.dev}:${stats?.ino}`;
+}
+
+/** The journal takes each line's priority from a prefix, and removes the prefix. */
+export const withPriority = (level: LogLevel, lines: string): string =>
+  lines.replace(/^(?=.)/gm, `<${PRIORITIES[level]}>`);
 
 /** Writes lines to standard error, with any secrets from options and files redacted. */
-export function printError(text: string): void {
-  process.stderr.write(`${loggableLines(text)}\n`);
+export function printError(text: string, level: LogLevel = "error"): void {
+  const lines = `${loggableLines(text)}\n`;
+  process.stderr.write(isJournal() ? withPriority(level, lines) : lines);
 }
 
 /**

@@ -3,11 +3,12 @@
  * request file, which the server applies at once or at its next start.
  */
 import { randomUUID } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, rmSync, watch, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { int, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
 import type { StorageHost } from "../../storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../storage/node/index.ts";
+import { makeFolders } from "../../storage/node/ownership.ts";
 import { RosterStore } from "../roster/store.ts";
 import { Timer } from "../timer.ts";
 import { writeAtomicallySync } from "./files/atomic-write.ts";
@@ -46,7 +47,7 @@ export async function openRosterFolder(
   let unwatch = (): void => {};
   try {
     const requests = join(path, REQUESTS);
-    mkdirSync(requests, { recursive: true, mode: 0o700 });
+    makeFolders(requests);
     return {
       store: new RosterStore(disk, nodeHost(log)),
       requests: () => readRequests(path),
@@ -110,6 +111,9 @@ export function removeRequest(request: string): void {
 export function writeRequest(path: string, name: string, account: string): string {
   const file = join(path, REQUESTS, `${randomUUID()}.json`);
   // The command may run as root, and the server as another user.
-  writeAtomicallySync(file, JSON.stringify({ format: 1, name, account }), { mode: 0o644 });
+  writeAtomicallySync(file, JSON.stringify({ format: 1, name, account }), {
+    mode: 0o644,
+    keepsOwner: true,
+  });
   return file;
 }

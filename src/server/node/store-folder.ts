@@ -1,6 +1,6 @@
 /** Opens the storage of a server on Node: a locked folder, or memory alone. */
-import { tmpdir, totalmem } from "node:os";
-import { join } from "node:path";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import type { Options } from "../../config/index.ts";
 import {
   memoryStorage,
@@ -8,11 +8,12 @@ import {
   openStorage,
   type StreamStorage,
 } from "../../jetstream/index.ts";
-import type { StorageHost } from "../../storage/index.ts";
-import { nodeEncryption, openNodeDisk } from "../../storage/node/index.ts";
+import { type Completion, readOnly, type StorageHost } from "../../storage/index.ts";
+import { NodeDisk, nodeEncryption, nodeHost, openNodeDisk } from "../../storage/node/index.ts";
 import type { Capacity } from "../jetstream/settings.ts";
 import type { DefaultStore } from "../jetstream/slot.ts";
 import { memoryGuard } from "./memory-guard.ts";
+import { memoryLimit } from "./memory-limit.ts";
 
 /** The part of the machine's memory and disk that JetStream may use by default. */
 const DEFAULT_SHARE = 0.75;
@@ -32,7 +33,7 @@ export interface StoreFolder {
 /** Creates and locks the folder. Rejects if that fails. */
 export async function storeFolder(options: Options, usual: DefaultStore): Promise<StoreFolder> {
   const { storeDir, jetstream } = options;
-  const total = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const total = memoryLimit();
   const memory = share(total);
   if (storeDir === null && usual === "memory") {
     return {
@@ -47,7 +48,7 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
       close() {},
     };
   }
-  const path = join(storeDir ?? join(tmpdir(), "nats"), "jetstream");
+  const path = jetStreamFolder(options);
   const disk = await openNodeDisk(path);
   const free = disk.freeBytes();
   // Removed messages that still occupy files count too, so that a restart keeps the limit.
@@ -59,13 +60,33 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
     isTemporary: storeDir === null,
     capacity: { memory, storage: share(room), guards: { memory: memoryGuard(total) } },
     open: (host) =>
-      new Promise((resolve, reject) => {
+      new Promise((done, reject) => {
         openStorage({ host, disk, syncInterval, encryption }, (result) =>
-          result instanceof Error ? reject(result) : resolve(result),
+          result instanceof Error ? reject(result) : done(result),
         );
       }),
     close: () => disk.close(),
   };
+}
+
+export const jetStreamFolder = ({ storeDir }: Options): string =>
+  join(storeDir ?? join(tmpdir(), "nats"), "jetstream");
+
+/**
+ * The error with which the storage would fail to open, or null. It takes no lock, and all writes
+ * are discarded, including those that import the streams of a nats-server.
+ */
+export function predictJetStreamStart(options: Options): Promise<string | null> {
+  const succeed = (...args: unknown[]): void => (args.at(-1) as Completion)(null);
+  const files = readOnly(new NodeDisk(resolve(jetStreamFolder(options)), () => {}));
+  const disk = { ...files, write: succeed, sync: succeed, syncFolder: succeed };
+  const { key, prevKey, cipher, syncInterval } = options.jetstream;
+  const encryption = key === "" ? null : nodeEncryption({ key, prevKey, cipher });
+  return new Promise((done) => {
+    openStorage({ host: nodeHost(() => {}), disk, syncInterval, encryption }, (result) =>
+      result instanceof Error ? done(result.message) : result.close(() => done(null)),
+    );
+  });
 }
 
 const share = (bytes: number): number => Math.floor(bytes * DEFAULT_SHARE);

@@ -25,6 +25,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { StorageError } from "../index.ts";
 import { codeOf } from "./open-files.ts";
+import { keepOwner } from "./ownership.ts";
 
 const SOCKET_NAME = /^lock-[0-9a-f]{12}$/;
 /** The shortest limit on a socket's path among the supported systems. */
@@ -95,6 +96,7 @@ async function lockInside(folder: string, fd: number, servers: Server[]): Promis
   const server = await listen(join(base, own)).catch(() => null);
   if (server === null) return;
   servers.push(server);
+  keepOwner(join(folder, own));
   await probeOthers();
   // A contender removes this socket if it probes between bind and listen.
   if (!existsSync(join(folder, own))) throw inUse(folder);

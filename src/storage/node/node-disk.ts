@@ -10,15 +10,10 @@ import { dirname, join, resolve, sep } from "node:path";
 import { callbackify } from "node:util";
 import { messageOf, type Millis } from "../../core/index.ts";
 import { StorageError, type Completion, type Disk, type ReadCompletion } from "../index.ts";
+import { accessFault, folderFault } from "./folder-fault.ts";
 import { lockFolder } from "./lock.ts";
-import {
-  codeOf,
-  FOLDER_MODE,
-  isMissing,
-  isOutOfFiles,
-  OpenFiles,
-  withDescriptor,
-} from "./open-files.ts";
+import { codeOf, isMissing, isOutOfFiles, OpenFiles, withDescriptor } from "./open-files.ts";
+import { makeFolders } from "./ownership.ts";
 import { type Finished, PoolQueue } from "./pool-queue.ts";
 import { ReadLatency } from "./read-latency.ts";
 
@@ -43,7 +38,9 @@ function storageError(error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   if (codeOf(error) === "ENOSPC") return new StorageError("full", "no space left on device");
   if (codeOf(error) === "EDQUOT") return new StorageError("full", "disk quota exceeded");
-  return new StorageError(isOutOfFiles(error) ? "busy" : "io", messageOf(error));
+  return (
+    accessFault(error) ?? new StorageError(isOutOfFiles(error) ? "busy" : "io", messageOf(error))
+  );
 }
 
 function readError(error: unknown): StorageError {
@@ -88,11 +85,11 @@ async function removeTree(path: string): Promise<void> {
 export async function openNodeDisk(folder: string): Promise<NodeDisk> {
   const root = resolve(folder);
   try {
-    fs.mkdirSync(root, { recursive: true, mode: FOLDER_MODE });
+    makeFolders(root);
     checkPermission(root);
     return new NodeDisk(root, await lockFolder(root));
   } catch (error) {
-    throw storageError(error);
+    throw error instanceof StorageError ? error : (folderFault(root) ?? storageError(error));
   }
 }
 
@@ -272,7 +269,7 @@ export class NodeDisk implements Disk {
     this.#evictWithin(from);
     this.#evictWithin(to);
     attempt(() => {
-      fs.mkdirSync(dirname(this.describe(to)), { recursive: true, mode: FOLDER_MODE });
+      makeFolders(dirname(this.describe(to)));
       fs.renameSync(this.describe(from), this.describe(to));
     });
   }

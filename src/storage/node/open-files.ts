@@ -1,8 +1,8 @@
 /** A disk's cache of file descriptors, within a share of the process's limit. Idle ones are closed. */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
+import { keepOwner, makeFolders } from "./ownership.ts";
 
-export const FOLDER_MODE = 0o700;
 const FILE_MODE = 0o600;
 /** All disks of a thread together. The rest of the limit is left for connections. */
 const SHARE_OF_LIMIT = 1 / 4;
@@ -155,11 +155,14 @@ function openWithoutAtime(path: string, flags: number): number {
 
 function openFile(path: string, isWritable: boolean): number {
   const flags = isWritable ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDONLY;
+  let fd: number;
   try {
-    return openWithoutAtime(path, flags);
+    fd = openWithoutAtime(path, flags);
   } catch (error) {
     if (!isWritable || !isMissing(error)) throw error;
-    fs.mkdirSync(dirname(path), { recursive: true, mode: FOLDER_MODE });
-    return fs.openSync(path, flags, FILE_MODE);
+    makeFolders(dirname(path));
+    fd = fs.openSync(path, flags, FILE_MODE);
   }
+  if (isWritable) keepOwner(path);
+  return fd;
 }

@@ -231,7 +231,7 @@ test("the spool that a moved device has left behind is no link that is down", as
   await untilStates(one.server, "busy online", "idle online");
   const { links, problems } = await get(one.server, "/ui/api/status");
   deepEqual(
-    [links.down, links.warning, problems[0].status],
+    [links.down, links.warning, problems[0].status.split(". ")[0]],
     [0, 1, "Connected to n2, but its spool is here"],
   );
 });

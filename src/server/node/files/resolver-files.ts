@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { JwtFiles } from "../../../auth/index.ts";
+import { keepOwner } from "../../../storage/node/ownership.ts";
 import { fileErrorText } from "../os-error.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 
@@ -57,7 +58,7 @@ export class JwtDirectory implements JwtFiles {
       this.remove(account);
       return;
     }
-    writeAtomicallySync(this.#file(account), jwt);
+    writeAtomicallySync(this.#file(account), jwt, { keepsOwner: true });
   }
 
   /** Never removes a file from the shared directory. */
@@ -114,6 +115,7 @@ export function makeDirectory(path: string): string | null {
   if (fault !== null) return fault;
   try {
     mkdirSync(path, { mode: 0o700 });
+    keepOwner(path);
     return null;
   } catch (error) {
     return fileErrorText("mkdir", path, error);

@@ -3,9 +3,10 @@
  * says where the old directory is. These records are only hints, so failures are ignored.
  */
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { keepOwner, makeFolders } from "../../../storage/node/ownership.ts";
 
 /** A record is this line, followed by the path. */
 const HEADER = "version 1\n";
@@ -29,12 +30,13 @@ export function rememberDirectory(configFile: string, directory: string): void {
   try {
     const folder = recordsFolder();
     if (directoryIn(name) === directory) return;
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    makeFolders(folder);
     for (const other of readdirSync(folder)) {
       const old = directoryIn(other);
       if (old !== null && !existsSync(old)) rmSync(join(folder, other), { force: true });
     }
     writeFileSync(join(folder, name), HEADER + directory);
+    keepOwner(join(folder, name));
   } catch {
     // A server may have no writable home. Its default directories are searched regardless.
   }

@@ -1,6 +1,7 @@
 /** Moves a folder of files, also to another file system. After a crash, one whole copy exists. */
 import { copyFile, mkdir, open, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { keepOwner } from "../../../storage/node/ownership.ts";
 
 export async function moveFolder(from: string, to: string): Promise<void> {
   try {
@@ -12,8 +13,10 @@ export async function moveFolder(from: string, to: string): Promise<void> {
   await rm(partial, { recursive: true, force: true });
   try {
     await mkdir(partial, { mode: 0o700 });
+    keepOwner(partial);
     for (const name of await readdir(from)) {
       await copyFile(join(from, name), join(partial, name));
+      keepOwner(join(partial, name));
       await sync(join(partial, name), "r+");
     }
     await syncFolder(partial);

@@ -21,9 +21,9 @@ export function addDoctor(program: Command): void {
     .option("-j, --json", "Print the result as JSON");
   command.action(async (options: { config: string[]; quiet?: boolean; json?: boolean }) => {
     // Imported lazily, so that other commands do not load the server's code.
-    const { examine } = await import("./run-checks.ts");
+    const { examineWithStores } = await import("./run-checks.ts");
     const { examineFleets } = await import("./fleet.ts");
-    const ofFiles = examine(options.config);
+    const ofFiles = await examineWithStores(options.config);
     const ofHubs = await Promise.all(options.config.map(examineFleets));
     const findings = [...ofFiles, ...ofHubs.flat()].filter(
       ({ severity }) => options.quiet !== true || severity !== "note",

@@ -1,5 +1,6 @@
 /** The doctor's findings. Each has a problem, its location, its consequence and a fix. */
 import type { LoadedOptions, Place, PlaceStep } from "../../../../config/index.ts";
+import { defaultName, nameIn } from "../../../packaged-name.ts";
 
 /** `error`: something will not work. `warning`: something may fail later. `note`: information. */
 export type Severity = "error" | "warning" | "note";
@@ -17,8 +18,12 @@ export class Examination {
   readonly file: string;
   readonly loaded: LoadedOptions;
   readonly findings: Finding[] = [];
+  /** The name that the Debian package gives to a server without `server_name`. */
+  readonly defaultName: string | undefined;
 
   constructor(file: string, loaded: LoadedOptions) {
+    const { storeDir } = loaded.options;
+    this.defaultName = defaultName(file) ?? (storeDir ? nameIn(storeDir) : undefined);
     this.file = file;
     this.loaded = loaded;
   }

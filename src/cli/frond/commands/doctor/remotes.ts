@@ -72,7 +72,7 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
   const { options } = exam.loaded;
   const at = urlPath(exam, i, k);
   const raw = exam.raw(...at) ?? url.text;
-  const authority = raw.replace(/^[a-z0-9+.-]+:\/\//i, "").replace(/[/?].*$/, "");
+  const authority = raw.replace(/^[a-z0-9+.-]+:\/\//i, "").replace(/[/?#].*$/, "");
   const [, userinfo = ""] = /^(.*)@/.exec(authority) ?? [];
   const address = authority.slice(userinfo === "" ? 0 : userinfo.length + 1);
   // The configuration's own warnings cover the schemes that suggest TLS.

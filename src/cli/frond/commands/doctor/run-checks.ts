@@ -5,6 +5,7 @@ import {
   findMistakes,
   formatProblem,
   loadConfig,
+  placeText,
   validateOptions,
   type ConfigProblem,
 } from "../../../../config/index.ts";
@@ -16,6 +17,7 @@ import { checkDomainPair, checkJetStream } from "./jetstream.ts";
 import { checkLeafLogins } from "./leaf-login.ts";
 import { checkRemotes } from "./remotes.ts";
 import { checkPair, checkServer } from "./server.ts";
+import { checkStores } from "./stores.ts";
 import { CliError } from "../../errors.ts";
 import { checkGateways } from "./gateways.ts";
 
@@ -31,9 +33,22 @@ const CORRECTIONS: Readonly<Record<string, string>> = {
   max_message_size: "max_payload",
 };
 
-/** All findings for these files, most severe first. */
+/** The findings in the text of these files, most severe first. */
 export function examine(files: readonly string[]): Finding[] {
   const findings: Finding[] = [];
+  return ranked(findings, checkFiles(files, findings));
+}
+
+/** Also predicts what a start on this machine would do with the stored data. */
+export async function examineWithStores(files: readonly string[]): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  const sound = checkFiles(files, findings);
+  for (const exam of sound) await checkStores(exam);
+  return ranked(findings, sound);
+}
+
+/** Returns the files that load. `findings` gets the errors of the others. */
+function checkFiles(files: readonly string[], findings: Finding[]): Examination[] {
   const sound: Examination[] = [];
   for (const file of files) {
     if (!existsSync(file)) throw new CliError(`open ${file}: no such file or directory`);
@@ -63,6 +78,10 @@ export function examine(files: readonly string[]): Finding[] {
   else for (const name of names) checkCluster(sound.filter((exam) => gatewayOf(exam) === name));
   checkGateways(sound);
   checkLeafLogins(sound);
+  return sound;
+}
+
+function ranked(findings: Finding[], sound: readonly Examination[]): Finding[] {
   for (const exam of sound) findings.push(...exam.findings);
   const line = (finding: Finding): number => finding.place?.line ?? 0;
   return findings.sort((a, b) => RANK[a.severity] - RANK[b.severity] || line(a) - line(b));
@@ -75,8 +94,16 @@ function load(file: string, findings: Finding[]): Examination | null {
     return new Examination(file, loadConfig(nodeHost(), file));
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    findings.push(...error.errors.map((problem) => ofProblem(problem, "error")));
-    findings.push(...error.warnings.map((problem) => ofProblem(problem, "warning")));
+    const warnings = new Set(error.warnings);
+    for (const problem of error.errors) {
+      // A likely mistake at the place of an error is its explanation.
+      const advice = [...warnings].find(
+        (one) => one.line > 0 && placeText(one) === placeText(problem),
+      );
+      if (advice !== undefined) warnings.delete(advice);
+      findings.push({ ...ofProblem(problem, "error"), ...(advice && { fix: advice.message }) });
+    }
+    for (const problem of warnings) findings.push(ofProblem(problem, "warning"));
     return null;
   }
 }

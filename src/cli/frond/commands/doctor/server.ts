@@ -79,6 +79,7 @@ function checkNames(exam: Examination): void {
   const { options } = exam.loaded;
   if (options.leafnodes.remotes.length === 0) return;
   if (options.serverName === null) {
+    if (exam.defaultName) return;
     exam.add(
       "note",
       ["leafnodes", "remotes"],

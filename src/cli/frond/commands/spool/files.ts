@@ -72,8 +72,8 @@ export class StoredSpool {
     const count = this.read().countOf(subject);
     if (count === 0) return 0;
     const request = join(this.path, PURGE_FILE);
-    writeAtomicallySync(request, subject, { mode: 0o666 });
-    writeAtomicallySync(join(this.#directory, PURGE_FILE), "", { mode: 0o666 });
+    writeAtomicallySync(request, subject, { mode: 0o666, keepsOwner: true });
+    writeAtomicallySync(join(this.#directory, PURGE_FILE), "", { mode: 0o666, keepsOwner: true });
     for (const end = performance.now() + PURGE_TIMEOUT; existsSync(request);) {
       await sleep(PURGE_POLL_INTERVAL);
       if (performance.now() < end) continue;

@@ -1,0 +1,58 @@
+/** Finds how the server of a configuration file runs on this machine: its unit, user and name. */
+import { execFileSync } from "node:child_process";
+import { existsSync, realpathSync } from "node:fs";
+import { querySystem } from "../../../../server/node/system-query.ts";
+
+export interface SystemUser {
+  readonly name: string;
+  readonly uid: number;
+  readonly groups: readonly number[];
+}
+
+/** The settings of `frond.service` that decide whether a start works. */
+export interface Unit {
+  readonly user: SystemUser | null;
+  readonly workingDirectory: string;
+  readonly stateDirectory: string | undefined;
+  /** The only directories that it can write, or null if it has no such protection. */
+  readonly writable: readonly string[] | null;
+}
+
+const output = (program: string, ...args: string[]): string =>
+  querySystem(() => execFileSync(program, args, { encoding: "utf8", stdio: "pipe" }).trim(), "");
+
+const real = (path: string): string => querySystem(() => realpathSync(path), path);
+
+/** `user` is a name or a number. */
+export function systemUser(user: string): SystemUser | null {
+  const match = /^uid=(\d+)(?:\((.*?)\))? gid=(.*)/.exec(output("id", "--", user));
+  if (match === null) return /^\d+$/.test(user) ? { name: user, uid: +user, groups: [] } : null;
+  const [, uid = "", name = uid, groups = ""] = match;
+  return { name, uid: Number(uid), groups: groups.match(/(?<=^|[=,])\d+/g)?.map(Number) ?? [] };
+}
+
+/** Null unless systemd runs `frond.service` with this file. */
+export function unitOf(file: string): Unit | null {
+  if (!existsSync("/run/systemd/system")) return null;
+  const text = output("systemctl", "show", "frond.service");
+  const value = (name: string): string => new RegExp(`^${name}=(.*)`, "m").exec(text)?.[1] ?? "";
+  const words = (name: string): string[] => value(name).split(" ").filter(Boolean);
+  const config = / --?c(?:onfig)?[ =](\S+)/.exec(value("ExecStart"))?.[1];
+  if (config === undefined || real(config) !== real(file)) return null;
+  const state = words("StateDirectory").map((name) => `/var/lib/${name}`);
+  const writable = [
+    ...state,
+    ...words("LogsDirectory").map((name) => `/var/log/${name}`),
+    ...words("RuntimeDirectory").map((name) => `/run/${name}`),
+    ...words("ReadWritePaths").map((path) => path.replace(/^[-+]+/, "")),
+    ...words("BindPaths").map((paths) => paths.split(":")[1] ?? paths),
+    ...(value("PrivateTmp") === "no" ? [] : ["/tmp", "/var/tmp"]),
+    "/dev/shm",
+  ];
+  return {
+    user: systemUser(value("User") || "root"),
+    workingDirectory: value("WorkingDirectory").replace(/^[-!]/, "") || "/",
+    stateDirectory: state[0],
+    writable: value("ProtectSystem") === "strict" ? writable.map(real) : null,
+  };
+}

@@ -1,0 +1,122 @@
+/** The doctor's prediction of what a start would do with the stores. It changes no file. */
+import { existsSync, lstatSync, readdirSync, realpathSync, type Stats, statSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+import type { PlaceStep } from "../../../../config/index.ts";
+import { predictSpoolStart } from "../../../../server/node/spool/prediction.ts";
+import { jetStreamFolder, predictJetStreamStart } from "../../../../server/node/store-folder.ts";
+import { querySystem } from "../../../../server/node/system-query.ts";
+import { wantedSpools } from "../../../../server/spool/wanted.ts";
+import { chownAdvice, nearestExisting, unitAdvice } from "../../../../storage/node/folder-fault.ts";
+import type { Examination } from "./finding.ts";
+import { systemUser, type SystemUser, type Unit, unitOf } from "./service.ts";
+
+const NO_START = "the server will not start";
+
+export async function checkStores(exam: Examination): Promise<void> {
+  const file = resolve(exam.file);
+  const unit = unitOf(file);
+  const [cwd, env] = [process.cwd(), process.env];
+  // The stores find their directories through these two, as they do in the server.
+  process.env = { ...env, STATE_DIRECTORY: unit?.stateDirectory ?? env["STATE_DIRECTORY"] };
+  if (unit !== null) querySystem(() => process.chdir(unit.workingDirectory), undefined);
+  try {
+    await predict(exam, file, unit);
+  } finally {
+    process.env = env;
+    if (unit !== null) querySystem(() => process.chdir(cwd), undefined);
+  }
+}
+
+async function predict(exam: Examination, file: string, unit: Unit | null): Promise<void> {
+  const { options } = exam.loaded;
+  const at = exam.has("jetstream", "storeDir") ? ["jetstream", "storeDir"] : ["storeDir"];
+  const wanted = wantedSpools(options, options.leafnodes.remotes);
+  const spools = new Set(wanted.flatMap(({ directory }) => (directory ? resolve(directory) : [])));
+  const areUsable = [...spools].map((folder) => checkFolder(exam, at, folder, unit));
+  if (spools.size > 0 && areUsable.every(Boolean)) {
+    const serverName = options.serverName ?? (exam.defaultName || null);
+    const { failure, notices, warnings } = predictSpoolStart(
+      { ...options, serverName },
+      file,
+      exam.defaultName,
+    );
+    if (failure !== null) exam.add("error", at, [failure, NO_START, ""]);
+    for (const text of warnings) exam.add("warning", at, [text, "", ""]);
+    for (const text of notices) exam.add("note", at, [text, "", ""]);
+  }
+  // The unit has a temporary folder of its own.
+  if (!options.jetstream.enabled || (options.storeDir === null && unit !== null)) return;
+  if (!checkFolder(exam, at, resolve(jetStreamFolder(options)), unit)) return;
+  const failure = await predictJetStreamStart(options);
+  if (failure !== null) exam.add("error", at, [`Can't start JetStream: ${failure}`, NO_START, ""]);
+}
+
+/** Returns whether the folder's content can be examined. */
+function checkFolder(
+  exam: Examination,
+  at: readonly PlaceStep[],
+  folder: string,
+  unit: Unit | null,
+): boolean {
+  const existing = nearestExisting(folder);
+  const stats = statSync(existing);
+  const refuse = (problem: string, fix: string, why = NO_START): false => {
+    exam.add("error", at, [problem, why, fix]);
+    return false;
+  };
+  if (!stats.isDirectory()) {
+    const problem = `storage directory is not a directory: ${existing} is a file`;
+    return refuse(problem, "remove the file, or choose another directory");
+  }
+  const real = join(realpathSync(existing), relative(existing, folder));
+  if (unit?.writable?.some((one) => `${real}/`.startsWith(join(one, "/"))) === false) {
+    const problem = `the systemd unit makes ${folder} read-only`;
+    return refuse(problem, unitAdvice(dirname(folder)), "the server cannot store messages");
+  }
+  if (process.platform === "win32") return true;
+  const user = unit?.user ?? likelyUser(folder);
+  const denied = user && deniedTo(user, existing, existing === folder);
+  if (user && denied) {
+    const own = existing === folder ? folder : dirname(folder);
+    const fix = `${existsSync(own) ? "" : `create ${own}, and `}${chownAdvice(user.name, own)}`;
+    const problem = `the user ${user.name} cannot write ${denied}`;
+    if (unit !== null || (existing === folder && denied !== folder)) return refuse(problem, fix);
+    // The file may be meant for another machine or user.
+    exam.add("warning", at, [problem, `${NO_START} here as that user`, fix]);
+    return false;
+  }
+  if (querySystem(() => readdirSync(existing), null) !== null) return true;
+  const why = "so its stored data was not checked";
+  exam.add("note", at, [`you cannot read ${existing}`, why, "run the doctor with sudo"]);
+  return false;
+}
+
+/** Without a unit, the server runs as this user. Root usually examines the store of another. */
+function likelyUser(folder: string): SystemUser | null {
+  const own = process.geteuid?.() ?? 0;
+  const uid = own || statSync(nearestExisting(dirname(folder))).uid;
+  return uid === 0 ? null : systemUser(String(uid));
+}
+
+/** The first path that the user cannot read and write, or null. */
+function deniedTo(user: SystemUser, path: string, withContent: boolean): string | null {
+  const stats = querySystem(() => statSync(path), null);
+  // A running server may have deleted it.
+  if (stats === null || user.uid === 0) return null;
+  if (!permits(stats, user)) return path;
+  if (!withContent || !stats.isDirectory()) return null;
+  for (const name of querySystem(() => readdirSync(path), [])) {
+    const inner = join(path, name);
+    if (name === "lost+found" || querySystem(() => lstatSync(inner).isSymbolicLink(), true))
+      continue;
+    const denied = deniedTo(user, inner, true);
+    if (denied !== null) return denied;
+  }
+  return null;
+}
+
+function permits(stats: Stats, { uid, groups }: SystemUser): boolean {
+  const shift = stats.uid === uid ? 6 : groups.includes(stats.gid) ? 3 : 0;
+  const needed = stats.isDirectory() ? 0o7 : 0o6;
+  return ((stats.mode >> shift) & needed) === needed;
+}

@@ -1,0 +1,102 @@
+/** Explains why a storage directory cannot be used, and what to do about it. Changes nothing. */
+import { accessSync, constants, existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { userInfo } from "node:os";
+import { dirname, join } from "node:path";
+import { StorageError } from "../index.ts";
+import { codeOf } from "./open-files.ts";
+
+export class FolderFault extends StorageError {
+  /** False if a disk that is not mounted yet could be the cause. */
+  readonly isLasting: boolean;
+
+  constructor(message: string, isLasting: boolean) {
+    super("io", message);
+    this.isLasting = isLasting;
+  }
+}
+
+/** The path itself, or the closest of its parents that exists. */
+export function nearestExisting(path: string): string {
+  return existsSync(path) || dirname(path) === path ? path : nearestExisting(dirname(path));
+}
+
+export const unitAdvice = (folder: string): string =>
+  `keep the data below /var/lib/frond, or create the directory for the service's user and add ReadWritePaths=${folder} with "systemctl edit frond"`;
+
+export const chownAdvice = (user: string, folder: string): string =>
+  `give the directory to the server's user with "chown -R ${user} ${folder}"`;
+
+/** systemd sets this variable for its services. */
+const isInUnit = (): boolean => process.env["INVOCATION_ID"] !== undefined;
+
+/** Why this process cannot create or write the folder, or null. */
+export function folderFault(folder: string): FolderFault | null {
+  const existing = nearestExisting(folder);
+  if (!statSync(existing).isDirectory()) {
+    const advice = "remove the file, or choose another directory";
+    return new FolderFault(
+      `storage directory is not a directory: ${existing} is a file; ${advice}`,
+      true,
+    );
+  }
+  try {
+    accessSync(existing, constants.W_OK | constants.X_OK);
+    return null;
+  } catch (error) {
+    const cause = `storage directory is not writable: ${existing}`;
+    // The server names its folders itself, so the parent is the one that the user configured.
+    const configured = dirname(folder);
+    if (codeOf(error) === "EROFS" || isMountedReadOnly(existing)) {
+      const advice = isInUnit()
+        ? `The systemd unit protects it: ${unitAdvice(configured)}`
+        : "Mount it for writing, or choose another directory";
+      return new FolderFault(`${cause} is on a read-only file system. ${advice}`, true);
+    }
+    const own = existing === folder ? folder : configured;
+    const advice = chownAdvice(ownName(), own);
+    const create = existsSync(own) ? "" : `create ${own}, and `;
+    return new FolderFault(`${cause}: permission denied; ${create}${advice}`, existing === folder);
+  }
+}
+
+/** Linux reports a missing permission first, although the permission alone would not help. */
+function isMountedReadOnly(path: string): boolean {
+  try {
+    const own = `${realpathSync(path)}/`;
+    const mounts = [
+      ...readFileSync("/proc/self/mounts", "utf8").matchAll(/^\S+ (\S+) \S+ (r[ow])/gm),
+    ]
+      .map(([, at = "", mode]) => ({ at: join(at.replaceAll("\\040", " "), "/"), mode }))
+      .filter(({ at }) => own.startsWith(at));
+    return mounts.sort((a, b) => a.at.length - b.at.length).at(-1)?.mode === "ro";
+  } catch {
+    return false;
+  }
+}
+
+function ownName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // A container's user may have no name.
+    return String(process.geteuid?.());
+  }
+}
+
+/** Adds the remedy to an error that another user's file or the unit's protection has caused. */
+export function accessFault(error: unknown): FolderFault | null {
+  const { path, message } = error as NodeJS.ErrnoException;
+  const user = process.geteuid?.();
+  if (path === undefined || user === undefined) return null;
+  if (codeOf(error) === "EROFS" && isInUnit())
+    return new FolderFault(`${message}; the systemd unit may lack ReadWritePaths for it`, false);
+  if (codeOf(error) !== "EACCES") return null;
+  const existing = nearestExisting(path);
+  const uid = statSync(existing, { throwIfNoEntry: false })?.uid ?? user;
+  if (uid === user) return null;
+  const owner = `${existing} belongs to ${uid === 0 ? "root" : `user ${uid}`}`;
+  return new FolderFault(
+    `${message}; ${owner}: ${chownAdvice(ownName(), dirname(existing))}`,
+    true,
+  );
+}

@@ -1,0 +1,86 @@
+/** A Debian machine with a real systemd, in `systemd-nspawn` and without a network. */
+import { execFile, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { until } from "../support/until.ts";
+import { ROOT } from "./releases.ts";
+
+const exec = promisify(execFile);
+/** Made once with debootstrap. Each run boots a copy. */
+const IMAGE = process.env["FROND_DEBIAN_IMAGE"] ?? join(ROOT, "build/debian-image");
+const PACKAGES = "systemd,systemd-sysv,dbus,iproute2,procps,libatomic1";
+
+const works = (program: string, ...args: string[]) => spawnSync(program, args).status === 0;
+
+/** Why no machine can be booted here, or false. */
+export function cannotBoot(): string | false {
+  if (process.getuid?.() !== 0) return "booting a container needs root";
+  if (!works("unshare", "--mount", "--pid", "--net", "--uts", "--ipc", "--fork", "true"))
+    return "namespaces are unavailable";
+  if (!works("systemd-nspawn", "--version")) return "systemd-nspawn is missing";
+  return !existsSync(IMAGE) && !works("debootstrap", "--version") && "debootstrap is missing";
+}
+
+export class DebianMachine {
+  readonly root = `${IMAGE}.${process.pid}`;
+  #init = "";
+  #stop = async () => {};
+
+  async create(): Promise<void> {
+    mkdirSync(dirname(IMAGE), { recursive: true });
+    if (!existsSync(IMAGE)) {
+      await exec("debootstrap", [
+        "--variant=minbase",
+        `--include=${PACKAGES}`,
+        "bookworm",
+        this.root,
+      ]);
+      renameSync(this.root, IMAGE);
+    }
+    await exec("cp", ["--archive", IMAGE, this.root]);
+  }
+
+  async boot(): Promise<void> {
+    const args = ["--boot", "--directory", this.root, "--private-network", "--register=no"];
+    if (!existsSync("/run/systemd/system")) args.push("--keep-unit");
+    const child = spawn("systemd-nspawn", [...args, "--console=passive"], {
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    let errors = "";
+    child.stderr.on("data", (chunk) => (errors += chunk));
+    const exited = once(child, "exit");
+    this.#stop = async () => void (child.kill("SIGTERM"), await exited);
+    await until("systemd in the container", async () => {
+      if (child.exitCode !== null) throw new Error(`systemd-nspawn failed: ${errors}`);
+      const children = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8");
+      this.#init = children.trim();
+      // At first, the child is a helper that still has the host's files.
+      const root = statSync(`/proc/${this.#init}/root`, { throwIfNoEntry: false });
+      if (root?.ino !== statSync(this.root).ino) return false;
+      return /running|degraded/.test((await this.run("systemctl is-system-running")).out);
+    });
+  }
+
+  async reboot(): Promise<void> {
+    await this.#stop();
+    await this.boot();
+  }
+
+  async remove(): Promise<void> {
+    await this.#stop();
+    rmSync(this.root, { recursive: true, force: true });
+  }
+
+  /** Runs a shell command as root. `out` has both of its outputs. */
+  run(command: string): Promise<{ code: number; out: string }> {
+    const args = ["--target", this.#init, "--all", "bash", "-c", `exec 2>&1; ${command}`];
+    const env = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" };
+    return new Promise((resolve) =>
+      execFile("nsenter", args, { env, timeout: 120_000 }, (error, out) =>
+        resolve({ code: error === null ? 0 : Number(error.code ?? -1), out: out.trim() }),
+      ),
+    );
+  }
+}
