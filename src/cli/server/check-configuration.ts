@@ -58,7 +58,8 @@ export function checkConfiguration(file: string, flags: PlainOptions, next: stri
 /** The error with which a server would reject the file, or null. Unlike `-t`, it accepts warnings. */
 export function faultOfFile(file: string, flags: PlainOptions): string | null {
   try {
-    loadChecked(file, flags);
+    // The server knows which operator it runs with, and so whether an expiry matters.
+    loadChecked(file, flags, (own) => own);
     return null;
   } catch (error) {
     return messageOf(error);

@@ -63,7 +63,7 @@ export function findMistakes(places: ConfigPlaces): Mistake[] {
 
 /** The warnings about the likely mistakes that `before` did not have, one per line. */
 export function mistakeWarnings(places: ConfigPlaces, before?: ConfigPlaces): string[] {
-  const mistakes = findMistakes(places);
+  const mistakes = findMistakes(places).filter((one) => one.explainsError !== true);
   if (before === undefined || mistakes.length === 0) return mistakeLines(mistakes);
   const known = new Set(findMistakes(before).map(identityOf));
   return mistakeLines(mistakes.filter((mistake) => !known.has(identityOf(mistake))));
@@ -92,7 +92,8 @@ function visit(node: ConfigNode, option: Option, report: Report): void {
       // Any other key is a variable, which is checked where it is used, or an error.
       const member = memberOf(option, key, child);
       if (member !== undefined) visit(child, { ...member, key }, report);
-      report(child, placementAdvice(key, { name: option.name, node }, child, member !== undefined));
+      const advice = placementAdvice(key, option.name, child, member !== undefined);
+      report(child, advice && { ...advice, explainsError: true });
     }
   }
 }

@@ -8,6 +8,8 @@ export interface Advice {
   readonly fix: string;
   /** Set if it explains no error, or only one whose own text already shows the cause. */
   readonly isOmittedBesideErrors?: true;
+  /** Set if it only explains an error at the same place, and so is no warning of its own. */
+  readonly explainsError?: true;
 }
 
 export interface Mistake extends Advice {

@@ -44,6 +44,11 @@ async function predict(exam: Examination, file: string, unit: Unit | null): Prom
     for (const text of warnings) exam.add("warning", at, [text, "", ""]);
     for (const text of notices) exam.add("note", at, [text, "", ""]);
   }
+  for (const [i, { fleet }] of options.leafnodes.remotes.entries()) {
+    if (!fleet) continue;
+    const folder = fleet.dir ?? join(options.storeDir ?? "", "fleet");
+    checkFolder(exam, ["leafnodes", "remotes", i, "fleet"], resolve(folder), unit);
+  }
   // The unit has a temporary folder of its own.
   if (!options.jetstream.enabled || (options.storeDir === null && unit !== null)) return;
   if (!checkFolder(exam, at, resolve(jetStreamFolder(options)), unit)) return;
