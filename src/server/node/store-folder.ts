@@ -13,7 +13,7 @@ import { NodeDisk, nodeEncryption, nodeHost, openNodeDisk } from "../../storage/
 import type { Capacity } from "../jetstream/settings.ts";
 import type { DefaultStore } from "../jetstream/slot.ts";
 import { memoryGuard } from "./memory-guard.ts";
-import { memoryLimit } from "./memory-limit.ts";
+import { memoryLimit } from "./diagnostics/memory-limit.ts";
 
 /** The part of the machine's memory and disk that JetStream may use by default. */
 const DEFAULT_SHARE = 0.75;

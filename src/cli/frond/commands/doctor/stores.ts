@@ -45,7 +45,7 @@ async function predict(exam: Examination, file: string, unit: Unit | null): Prom
     for (const text of notices) exam.add("note", at, [text, "", ""]);
   }
   for (const [i, { fleet }] of options.leafnodes.remotes.entries()) {
-    if (!fleet) continue;
+    if (fleet?.store !== "file") continue;
     const folder = fleet.dir ?? join(options.storeDir ?? "", "fleet");
     checkFolder(exam, ["leafnodes", "remotes", i, "fleet"], resolve(folder), unit);
   }

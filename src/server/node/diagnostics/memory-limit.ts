@@ -1,7 +1,7 @@
 /** Finds how much memory the process may use: the machine's, or the lowest limit of its cgroups. */
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
-import { querySystem } from "./system-query.ts";
+import { querySystem } from "../system-query.ts";
 
 const textIn = (path: string): string => querySystem(() => readFileSync(path, "latin1"), "");
 
