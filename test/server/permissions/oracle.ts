@@ -51,7 +51,7 @@ function permits({ allow, deny }: Rules, pattern: string, queue = ""): boolean {
 }
 
 /** Whether the subscription exists. Allow entries that name groups exclude all other groups. */
-export function isAccepted({ rules, pattern, queue }: Subscription): boolean {
+function isAccepted({ rules, pattern, queue }: Subscription): boolean {
   return rules.every((one) => {
     const named = queue === "" ? [] : queuesOf(one.allow, pattern).filter((name) => name !== "");
     return permits(one, pattern, queue) && (named.length === 0 || named.includes(queue));

@@ -2,11 +2,11 @@
 import { Random } from "../../../src/testing/simulator/random.ts";
 
 /** `config` has users in the configuration. The others are the resolvers of operator mode. */
-export const MODES = ["config", "memory", "full", "cache", "url"] as const;
-export type Mode = (typeof MODES)[number];
+const MODES = ["config", "memory", "full", "cache", "url"] as const;
+type Mode = (typeof MODES)[number];
 
 /** Account B imports the subjects `a.>` of account A as `b.>`. */
-export type AccountName = "A" | "B";
+type AccountName = "A" | "B";
 
 /** An entry is `subject` or `subject queue`. An empty `allow` permits everything. */
 export interface Rules {
