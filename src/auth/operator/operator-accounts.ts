@@ -104,6 +104,11 @@ export class OperatorAccounts {
     return keys.includes(issuer) && allowsKeys(this.#crypto, algorithmOfNkey(issuer));
   }
 
+  /** Why no operator is valid now, or null. */
+  lapse(): string | null {
+    return lapseOf(this.#trust.operators ?? [], this.#crypto.now());
+  }
+
   /** Whether the operator of this key has expired or is not valid yet. Logs that once a minute. */
   hasLapsed(issuer: string): boolean {
     const owners = this.#trust.operators?.filter((one) => trustedKeys([one]).includes(issuer));

@@ -4,7 +4,7 @@ import { remoteIdentity, placeText, type OptionsOrigin, type Place } from "../..
 import type { MonitorState } from "../../monitoring/index.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
 import { configuredFacts } from "../accounts/account-details.ts";
-import { date, now } from "../clock.ts";
+import { now } from "../clock.ts";
 import type { Monitor } from "./monitor-server.ts";
 import { urlsOf } from "../listen/urls.ts";
 import { ProcessMeter } from "../node/process-meter.ts";
@@ -13,7 +13,6 @@ import type { FrondServer } from "../server.ts";
 import { ClosedRing } from "./closed-connections.ts";
 import { configFacts } from "./varz-config.ts";
 import type { Remote } from "../remotes/remote.ts";
-import { lapseOf } from "../../auth/index.ts";
 
 export class Monitoring {
   readonly closed: ClosedRing;
@@ -120,7 +119,7 @@ export class Monitoring {
       routeDials: this.#server.routes.dials,
       gateways: this.#server.gateways.views,
       systemPeers: this.#server.system.peers.count,
-      operatorLapse: () => lapseOf(operator?.settings.operators ?? [], date()),
+      operatorLapse: () => operator?.accounts.lapse() ?? null,
       pinnedAccountFails: operator?.accounts.pinnedFails ?? 0,
       account: (name) =>
         operator === null

@@ -61,6 +61,14 @@ class Origin {
 
 const refusal = (err_code: number) => ({ error: { code: 400, err_code, description: "no" } });
 
+test("a version 2 reply subject names the requester's domain", () => {
+  const h = new Harness({ domain: "near", replyV2: true });
+  const requests = h.subscribe("$JS.far.API.>");
+  h.addStream({ name: "T", sources: [{ name: "O", external: { api: "$JS.far.API" } }] });
+  h.advance(1);
+  match(requests[0]?.reply ?? "", /^\$JSC\.R\.near\.\w+\.O\./);
+});
+
 test("the request is the one that nats-server sends", () => {
   const { last } = new Origin({
     filter_subject: "o.a",

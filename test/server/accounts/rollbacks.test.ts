@@ -13,6 +13,7 @@ import {
 } from "../../auth/tokens.ts";
 import { Operator, outcome, present, push, request, seconds, user } from "../operators.ts";
 import { logged, type Peer, start } from "../peers.ts";
+import { healthz } from "../../../src/monitoring/endpoints/healthz.ts";
 
 /** Whether a new user of `signer` gets in. */
 async function admits(
@@ -202,6 +203,20 @@ test("an expired operator admits nobody new until a reload renews it", async (t)
   assert.ok(await admits(t, server, account));
   const other = operatorToken(new Key("operator"), { system_account: operator.system.public });
   await assert.rejects(server.reload(operator.options({ operator: [other] })), /TrustedOperators/);
+});
+
+test("/healthz reports an expired operator only on request", async (t) => {
+  const operator = new Operator();
+  const exp = seconds() + 3600;
+  const jwt = operatorToken(operator.key, { system_account: operator.system.public }, { exp });
+  const { server } = await operator.start(t, { operator: [jwt] });
+  const state = server.inner.monitorState();
+  assert.equal(healthz(state, { operatorsValid: true }).code, 200);
+  t.mock.method(server.inner.crypto, "now", () => exp * 1000);
+  assert.equal(healthz(state).code, 200);
+  const { code, problems } = healthz(state, { operatorsValid: true });
+  assert.equal(code, 503);
+  assert.match(problems[0]?.error ?? "", /^trusted operator "O\w+" JWT expired at \d{4}-/);
 });
 
 test("a reload that withdraws an operator's signing key ends its accounts' logins", async (t) => {
