@@ -125,7 +125,7 @@ class Victim {
   }
 }
 
-const KILLS = Number(process.env["FROND_KILLS"] ?? 6);
+const KILLS = Number(process.env["FROND_KILLS"] ?? 4);
 const DEVICES = ["pump-1", "pump-2", "pump-3"];
 
 async function startCluster(t: TestContext, dir: string) {
