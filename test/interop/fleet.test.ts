@@ -133,8 +133,7 @@ async function startCluster(t: TestContext, dir: string) {
   const portOf = (member: number, kind: number) => ports[3 * member + kind];
   const all = [0, 1, 2];
   frond(dir, "auth", "operator", "add", "Acme");
-  frond(dir, "auth", "account", "add", "pumps", "--jetstream");
-  frond(dir, "auth", "account", "keys", "add", "pumps", "device", "--fleet");
+  frond(dir, "auth", "account", "add", "pumps", "--fleet");
   frond(dir, "auth", "user", "add", "office", "pumps", "--credential", "office.creds");
   for (const name of DEVICES)
     frond(

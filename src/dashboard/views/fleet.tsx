@@ -104,6 +104,11 @@ export function FleetPage(): VNode {
           </div>
           <ThemeButton />
         </div>
+        <nav aria-label="Views">
+          <a href="#/" aria-current="page">
+            Devices
+          </a>
+        </nav>
       </header>
       <main>
         <div role="alert">

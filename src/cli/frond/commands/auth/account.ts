@@ -1,5 +1,5 @@
 /** `frond auth account`: adds, edits, lists and removes accounts in nsc's store. */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import {
   accountSigner,
   checkName,
@@ -8,13 +8,15 @@ import {
   membersOf,
   resign,
   sign,
+  signingKeys,
   texts,
   type Claims,
 } from "./claims.ts";
+import { newScope } from "./rights.ts";
 import { CliError } from "../../errors.ts";
 import { wholeNumber } from "../../flags.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
-import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
+import { log, outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
 
 /** The limit flags, each with its claim name and help text. */
 const LIMITS = [
@@ -26,10 +28,12 @@ const LIMITS = [
   ["exports", "exports", "Limit on exports"],
 ] as const;
 
+const DEVICE_ROLE = "device";
 const JETSTREAM_LIMITS = ["mem_storage", "disk_storage", "streams", "consumer"];
 
 type LimitFlags = { readonly [name in (typeof LIMITS)[number][0]]?: number } & {
   readonly jetstream?: boolean;
+  readonly fleet?: boolean;
 };
 type Flags = LimitFlags & { readonly operator?: string };
 
@@ -50,7 +54,7 @@ export function addAuthAccount(auth: Command): Command {
     const key = createKey(store, "account");
     const unlimited = Object.fromEntries(LIMITS.map(([, claim]) => [claim, -1]));
     const limits = { ...unlimited, data: -1, wildcards: true, ...given(add.opts<Flags>()) };
-    const nats = { limits, type: "account" };
+    const nats = { limits, ...deviceKey(store, add.opts<Flags>(), []), type: "account" };
     const jwt = sign(accountSigner(store, operator, key), { subject: key.key, name, nats });
     store.saveAccount(operator.name, name, jwt);
     outLine(accountText(store, operator, store.account(operator.name, name)));
@@ -64,7 +68,10 @@ export function addAuthAccount(auth: Command): Command {
     const entry = store.account(operator.name, name);
     const before = membersOf(entry.token.nats["limits"]);
     const limits = { ...before, ...given(edit.opts<Flags>(), before) };
-    changeAccount(store, operator, entry, { limits });
+    changeAccount(store, operator, entry, {
+      limits,
+      ...deviceKey(store, edit.opts<Flags>(), signingKeys(entry.token)),
+    });
     outLine(accountText(store, operator, store.account(operator.name, entry.name)));
   });
   const list = ofOperator(account.command("ls").aliases(["list"]))
@@ -124,7 +131,24 @@ function withLimits(command: Command): Command {
   }
   return command
     .option("--jetstream", "Let the account use JetStream; it gets no limits unless it has some")
-    .option("--no-jetstream", "Take JetStream away from the account");
+    .option("--no-jetstream", "Take JetStream away from the account")
+    .addOption(
+      new Option(
+        "--fleet",
+        `Grant JetStream, and create the signing key "${DEVICE_ROLE}" for a fleet's devices`,
+      ).implies({ jetstream: true }),
+    );
+}
+
+/** The claims that `--fleet` changes. An existing key keeps its permissions. */
+function deviceKey(store: NscStore, { fleet }: Flags, keys: readonly unknown[]): Claims {
+  if (fleet !== true) return {};
+  if (!keys.some((key) => membersOf(key)["role"] === DEVICE_ROLE))
+    return { signing_keys: [...keys, newScope(store, DEVICE_ROLE, { fleet })] };
+  log(
+    `The key "${DEVICE_ROLE}" exists and keeps its permissions; "account keys add --fleet" creates another`,
+  );
+  return {};
 }
 
 function given(flags: LimitFlags, before: Claims = {}): Claims {

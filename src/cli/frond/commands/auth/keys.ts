@@ -1,25 +1,14 @@
 /** `frond auth account keys`: scoped signing keys, which set the rights of all users they sign. */
 import type { Command } from "commander";
 import { printable } from "../../../../core/index.ts";
-import { devicePermissions } from "../../../../server/fleet/names.ts";
 import { NscStore } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";
 import { outLine, renderTable } from "../../text/output.ts";
 import { changeAccount, ofOperator } from "./account.ts";
-import { checkName, createKey, membersOf, signingKeys, texts } from "./claims.ts";
-import { givenRights, NO_LIMITS, type RightsFlags, withRights } from "./rights.ts";
+import { checkName, membersOf, signingKeys, texts } from "./claims.ts";
+import { newScope, type RightsFlags, withRights } from "./rights.ts";
 
 type Flags = RightsFlags & { readonly operator?: string; readonly fleet?: boolean };
-
-function withFleet(flags: Flags): Flags {
-  const { publish, subscribe } = devicePermissions("{{name()}}");
-  const { pubAllow = [], subAllow = [] } = flags;
-  return {
-    ...flags,
-    pubAllow: [...new Set([...publish, ...pubAllow])],
-    subAllow: [...new Set([...subscribe, ...subAllow])],
-  };
-}
 
 export function addAccountKeys(account: Command): void {
   const keys = account
@@ -37,14 +26,9 @@ export function addAccountKeys(account: Command): void {
     const before = signingKeys(entry.token);
     if (before.some((scope) => membersOf(scope)["role"] === checkName(role)))
       throw new CliError(`account ${entry.name} already has the role ${role}`);
-    const { key } = createKey(store, "account");
-    const template = {
-      ...NO_LIMITS,
-      ...givenRights(flags.fleet === true ? withFleet(flags) : flags, {}),
-    };
-    const scope = { kind: "user_scope", key, role: checkName(role), template };
+    const scope = newScope(store, checkName(role), flags);
     changeAccount(store, operator, entry, { signing_keys: [...before, scope] });
-    outLine(`Added the signing key ${key} with the role ${role} to ${entry.name}`);
+    outLine(`Added the signing key ${scope.key} with the role ${role} to ${entry.name}`);
   });
   ofOperator(keys.command("ls").aliases(["list"]))
     .description("Print the signing keys of an account")

@@ -1,7 +1,9 @@
 /** The flags for the limits and permissions of a user, or of all users of a scoped signing key. */
 import type { Command } from "commander";
+import { devicePermissions } from "../../../../server/fleet/names.ts";
+import type { NscStore } from "../../client/nsc-store.ts";
 import { wholeNumber } from "../../flags.ts";
-import { type Claims, membersOf } from "./claims.ts";
+import { type Claims, createKey, membersOf } from "./claims.ts";
 
 export interface RightsFlags {
   readonly payload?: number;
@@ -46,4 +48,23 @@ export function givenRights(flags: RightsFlags, before: Claims): Claims {
     ...(flags.subscriptions !== undefined && { subs: flags.subscriptions }),
     ...(flags.bearer !== undefined && { bearer_token: flags.bearer }),
   };
+}
+
+/** Creates a scoped signing key. With `fleet`, its users also get the permissions of a device. */
+export function newScope(
+  store: NscStore,
+  role: string,
+  flags: RightsFlags & { readonly fleet?: boolean },
+): Claims & { key: string } {
+  const { publish, subscribe } = devicePermissions("{{name()}}");
+  const { pubAllow = [], subAllow = [] } = flags;
+  const ofFleet = {
+    pubAllow: [...new Set([...publish, ...pubAllow])],
+    subAllow: [...new Set([...subscribe, ...subAllow])],
+  };
+  const template = {
+    ...NO_LIMITS,
+    ...givenRights({ ...flags, ...(flags.fleet === true && ofFleet) }, {}),
+  };
+  return { kind: "user_scope", key: createKey(store, "account").key, role, template };
 }
