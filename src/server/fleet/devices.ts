@@ -15,7 +15,7 @@ interface Entry {
   readonly device: FleetDevice;
   /** "" for a queue in memory. */
   readonly path: string;
-  unlock(): void;
+  readonly unlock: () => void;
 }
 
 export class FleetDevices {
