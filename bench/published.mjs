@@ -17,7 +17,6 @@ export const TOPICS = {
     figure("To the hub, TLS and `s2_better`, 120 B", "leaf to hub, s2_better, 120 B"),
     figure("To the hub, TLS and `s2_best`, 120 B", "leaf to hub, s2_best, 120 B", HEADLINE),
     figure("To the hub, TLS and `s2_fast`, 3.5 KB", "leaf to hub, s2_fast, 3.5 KB", HEADLINE),
-    figure("To the hub, TLS and `s2_better`, 3.5 KB", "leaf to hub, s2_better, 3.5 KB"),
     figure("From the hub, TLS and `s2_fast`, 120 B", "hub to leaf, s2_fast, 120 B", HEADLINE),
     figure("From the hub, TLS and `s2_fast`, 3.5 KB", "hub to leaf, s2_fast, 3.5 KB"),
     figure("Through a spool to a subscriber, 120 B", "spool, leaf to hub, 120 B"),
@@ -29,7 +28,6 @@ export const TOPICS = {
   messages: [
     figure("One server, one to one, 120 B", "1:1, 120 B", HEADLINE),
     figure("One server, one to one, 3.5 KB", "1:1, 3.5 KB"),
-    figure("One server, identical messages of 128 B", "1:1, identical messages"),
     figure("To the official JavaScript client, 120 B", "burst to a JavaScript client, 120 B"),
     figure("Across a route, 120 B", "across a route, 120 B"),
   ],
@@ -37,8 +35,19 @@ export const TOPICS = {
     figure(
       "CPU time for a message to the hub, TLS and `s2_fast`",
       "50 publishers to the hub, s2_fast: CPU",
+      HEADLINE,
     ),
     figure("CPU time for a message on one server", "50 publishers on one server: CPU"),
+    figure(
+      "CPU time of a hub for a reading into a stream",
+      "hub with 2,000 TLS links, a reading into a stream: CPU",
+      HEADLINE,
+    ),
+    figure(
+      "CPU time of a hub for a leaf's login",
+      "hub with 2,000 TLS links, a login: CPU",
+      HEADLINE,
+    ),
     figure("Request on one server, median", "request-reply: p50"),
     figure("Request on one server, p99", "request-reply: p99"),
     figure(
@@ -46,7 +55,11 @@ export const TOPICS = {
       "request-reply across a leaf, TLS: p50",
       HEADLINE,
     ),
-    figure("Request across a TLS leaf link, p99", "request-reply across a leaf, TLS: p99"),
+    figure(
+      "Request across a TLS leaf link, p99",
+      "request-reply across a leaf, TLS: p99",
+      HEADLINE,
+    ),
   ],
   jetstream: [
     figure("Pipelined publish to a file stream, 120 B", "JetStream publish, 120 B, file", HEADLINE),
@@ -63,6 +76,28 @@ export const TOPICS = {
     figure("QoS 1, 120 B", "MQTT QoS 1, 120 B, file", {
       mosquitto: "MQTT QoS 1, 120 B: against mosquitto in memory",
     }),
+  ],
+  fleet: [
+    figure("Share of a core, all connected and idle", "fleet of 10,000: idle CPU"),
+    figure(
+      "Share of a core, all away with a command waiting",
+      "fleet of 10,000: idle CPU, all away",
+    ),
+    figure("Memory for each device", "fleet of 10,000: memory for each device"),
+    figure(
+      "Unrelated traffic, as a share of an empty hub's rate",
+      "fleet of 10,000: traffic vs. an empty hub",
+    ),
+    figure("Restart, with a message in each spool", "fleet of 10,000: restart with backlogs"),
+    figure(
+      "Reconnect of all devices, until each has its message",
+      "fleet of 10,000: all reconnect",
+    ),
+  ],
+  card: [
+    figure("Disk writes for a reading a second", "card, a reading a second: defaults", HEADLINE),
+    figure("The same with `sync: always`", "card, a reading a second: sync always"),
+    figure("The same with `store: memory`", "card, a reading a second: in memory"),
   ],
   devices: [
     figure("Memory of an idle leaf node", "executable, idle leaf with TLS and a spool", HEADLINE),

@@ -11,6 +11,7 @@ import {
   conditionsText,
   failures,
   headlineCells,
+  overlapText,
   runText,
   slowLinkCells,
   topicCells,
@@ -76,10 +77,17 @@ const PAGES = {
   "README.md": { speed: `${runText}\n\n${tableOf(headlineCells)}` },
   "docs/performance.md": {
     run: `${runText} ${conditionsText}`,
-    ...Object.fromEntries(topicCells.map(({ name, cells }) => [name, tableOf(cells)])),
+    ...Object.fromEntries(
+      topicCells.map(({ name, cells }) => [
+        name,
+        cells.length > 1 ? tableOf(cells) : "The recorded run does not have these rows.",
+      ]),
+    ),
   },
-  "docs/slow-links.md": { results: tableOf(slowLinkCells) },
-  "bench/results/README.md": { results: [tableOf(allCells), "", ...failures].join("\n") },
+  "docs/slow-links.md": { results: `${tableOf(slowLinkCells)}\n\n${overlapText}` },
+  "bench/results/README.md": {
+    results: [tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
+  },
   "docs/api-reference.md": {
     ...Object.fromEntries(LIBRARY_TYPES.map((name) => [name, tableOf(memberCells(name))])),
     ServerEvent: tableOf(eventCells("ServerEvent")),

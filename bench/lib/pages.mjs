@@ -2,11 +2,14 @@
 import { readFileSync } from "node:fs";
 import { FIGURES, SLOW_LINKS, TOPICS } from "../published.mjs";
 import { RECORDED, short } from "./report.mjs";
+import { overlaps } from "./statistics.mjs";
 
 /**
  * @typedef {import("./statistics.mjs").Line} Line
  * @typedef {import("../published.mjs").Figure} Figure
  */
+
+const HOURS_A_YEAR = 365 * 24;
 
 /** @type {import("./report.mjs").Report} */
 const run = JSON.parse(readFileSync(RECORDED, "utf8"));
@@ -31,10 +34,14 @@ const median = (side, unit) =>
 const withRange = (side, unit) =>
   side ? `${median(side, unit)} (${short(side.least)} to ${short(side.most)})` : "-";
 /** @param {Line} line */
-const ratioOf = ({ ratio }) => (ratio === null ? "" : `${ratio.toFixed(2)}x`);
+const ratioOf = (line) =>
+  line.ratio === null ? "" : `${line.ratio.toFixed(2)}x${overlaps(line) ? " †" : ""}`;
+/** @param {Line} line */
+const yearly = ({ frond, unit }) =>
+  unit === "MB/h" && frond ? `${short((frond.median * HOURS_A_YEAR) / 1000)} GB` : "";
 
 /** @param {string} label */
-const isRecorded = (label) => lines.some((line) => line.label === label);
+const isRecorded = (label) => lines.some((line) => line.label === label && line.frond);
 /** A figure that was added after the last record stays out of the docs until the next one. @param {Figure[]} figures */
 const recorded = (figures) => figures.filter(({ line }) => isRecorded(line));
 /** @param {Figure} figure */
@@ -55,6 +62,7 @@ function cells(figures, show = withRange) {
         : "",
       cpu ? ratioOf(cpu) : "",
       mosquitto ? show(lineOf(mosquitto).other, unit) : "",
+      show === withRange ? yearly(line) : "",
     ];
   });
   const head = [
@@ -65,12 +73,15 @@ function cells(figures, show = withRange) {
     "CPU per message",
     "CPU ratio",
     "Mosquitto",
+    "Frond in a year",
   ];
-  const isUsed = head.map((_, i) => i < 4 || rows.some((row) => row[i] !== ""));
+  const isUsed = head.map((_, i) => i < 2 || rows.some((row) => row[i] !== "" && row[i] !== "-"));
   return [head, ...rows].map((row) => row.filter((_, i) => isUsed[i]));
 }
 
-export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better.`;
+export const overlapText =
+  "† marks a ratio whose two ranges overlap, so the run shows no difference there.";
+export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better. ${overlapText}`;
 export const conditionsText = [
   `The run is from ${run.date}.`,
   run.steal

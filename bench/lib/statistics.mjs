@@ -36,8 +36,14 @@ export function summarize(rounds) {
  */
 function ratioOf(metric, frond, other) {
   if (frond === null || other === null) return null;
-  return metric.better === "higher" ? frond.median / other.median : other.median / frond.median;
+  const ratio =
+    metric.better === "higher" ? frond.median / other.median : other.median / frond.median;
+  return Number.isFinite(ratio) ? ratio : null;
 }
+
+/** Whether the ranges of the two sides overlap, so that the run shows no difference. @param {Line} line */
+export const overlaps = ({ frond, other }) =>
+  frond !== null && other !== null && frond.least <= other.most && other.least <= frond.most;
 
 /** A median may be so much worse before a row counts as slower. */
 const TOLERANCE = 0.05;

@@ -9,8 +9,8 @@ import { freePort } from "../lib/servers.mjs";
 
 /** @typedef {import("./row.mjs").Row} Row */
 
-/** With the default `sync`, the fsync of the first commands would fall into the idle sample. */
-const TEMPLATE = 'spools: [{ user: "*", subjects: ["commands.{{name()}}.>"], sync: "30s" }]';
+/** With the default `sync`, the fsync of the first commands would fall into the idle sample and other rows. */
+const TEMPLATE = 'spools: [{ user: "*", subjects: ["commands.{{name()}}.>"], sync: "5s" }]';
 const QUICK_DEVICES = 20;
 
 /**
@@ -87,4 +87,4 @@ function fleet(devices) {
   };
 }
 
-export const fleetRows = [fleet(1000), fleet(10_000)];
+export const fleetRows = [fleet(10_000), fleet(1000)];
