@@ -7,6 +7,8 @@ import { wasmCodec } from "./s2/wasm-codec.ts";
 
 /** Handshakes and PINGs are shorter, so an idle link does not load the module. */
 const MIN_WASM_BYTES = 2048;
+/** For less input, a view of its words costs more than it saves. */
+const MIN_WORD_BYTES = 128;
 const TABLE = makeTables();
 
 /** `crc32c`, or a faster implementation that the platform offers. */
@@ -21,10 +23,10 @@ export function crc32c(bytes: Uint8Array, start: number, end: number, seed: numb
   if (wasm !== null) return wasm.crc32c(bytes, start, end, seed);
   let at = start;
   let crc = ~seed;
-  // Advance to a word boundary of the underlying buffer, so that whole words can be read.
-  while (at < end && ((bytes.byteOffset + at) & 3) !== 0) crc = step(crc, bytes[at++] as number);
-  const words = (end - at) >> 2;
-  if (LITTLE_ENDIAN && words >= 8) {
+  if (LITTLE_ENDIAN && end - start >= MIN_WORD_BYTES) {
+    // Advance to a word boundary of the underlying buffer, so that whole words can be read.
+    while (((bytes.byteOffset + at) & 3) !== 0) crc = step(crc, bytes[at++] as number);
+    const words = (end - at) >> 2;
     crc = crcWords(new Int32Array(bytes.buffer, bytes.byteOffset + at, words), crc);
     at += (words >> 2) << 4;
   }

@@ -46,7 +46,8 @@ export class S2Encoder {
    * frames, so the frames must not change until they are sent.
    */
   encode(frames: readonly Uint8Array[], pieces: Uint8Array[]): void {
-    const compresses = this.mode !== "s2_uncompressed";
+    const single = frames.length === 1 ? (frames[0] as Uint8Array).length : Infinity;
+    if (single <= WRITER_BLOCK_BYTES) return this.#chunk(frames, single, pieces);
     let first = 0;
     let from = 0;
     while (first < frames.length) {
@@ -64,11 +65,15 @@ export class S2Encoder {
         first++;
         from = 0;
       }
-      const length = WRITER_BLOCK_BYTES - room;
-      if (length === 0) continue;
-      if (compresses && length >= MIN_COMPRESS_BYTES) this.#compressed(block, length, pieces);
-      else this.#stored(block, length, this.#checksum(block), pieces);
+      this.#chunk(block, WRITER_BLOCK_BYTES - room, pieces);
     }
+  }
+
+  #chunk(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): void {
+    if (length === 0) return;
+    const compresses = this.mode !== "s2_uncompressed" && length >= MIN_COMPRESS_BYTES;
+    if (compresses) this.#compressed(block, length, pieces);
+    else this.#stored(block, length, this.#checksum(block), pieces);
   }
 
   #checksum(block: readonly Uint8Array[]): number {
@@ -79,10 +84,11 @@ export class S2Encoder {
 
   #stored(block: readonly Uint8Array[], length: number, crc: number, pieces: Uint8Array[]): void {
     const copies = length <= MAX_COPY_BYTES;
-    const out = this.#platform.allocate(copies ? HEADER_BYTES + length : HEADER_BYTES);
+    const header = HEADER_BYTES - (this.#identified ? STREAM_IDENTIFIER.length : 0);
+    const out = this.#platform.allocate(copies ? header + length : header);
     let at = this.#chunkHeader(out, CHUNK_UNCOMPRESSED, length, crc);
+    pieces.push(out);
     if (!copies) {
-      pieces.push(out.subarray(0, at));
       for (const frame of block) pieces.push(frame);
       return;
     }
@@ -90,7 +96,6 @@ export class S2Encoder {
       out.set(frame, at);
       at += frame.length;
     }
-    pieces.push(out.subarray(0, at));
   }
 
   /** Appends the block as a compressed chunk, or as it is if compression saves too little. */
