@@ -122,13 +122,15 @@ function chosenRows() {
 
 /**
  * Rejects after a timeout or an uncaught error, which then fails the current measurements and not the run.
+ * A row that idles handles its own errors, because those of other rows must not cost it minutes.
  * @param {AbortSignal} signal
- * @param {number} [timeoutMs]
+ * @param {Row} row
  * @returns {Promise<never>}
  */
-async function failure(signal, timeoutMs = MEASURE_TIMEOUT_MS) {
+async function failure(signal, { timeoutMs = MEASURE_TIMEOUT_MS, idles }) {
   const late = sleep(timeoutMs, [new Error("the measurement timed out")], { signal });
-  const [error] = await Promise.race([late, once(process, "uncaughtException", { signal })]);
+  const uncaught = idles ? [] : [once(process, "uncaughtException", { signal })];
+  const [error] = await Promise.race([late, ...uncaught]);
   throw error;
 }
 
@@ -169,7 +171,7 @@ async function measure(row, side) {
       },
       loadInFrondsNode: (name, job) => generate(frondNode, name, job),
     });
-    return await Promise.race([measured, failure(ended.signal, row.timeoutMs)]);
+    return await Promise.race([measured, failure(ended.signal, row)]);
   } finally {
     ended.abort();
     await Promise.all(servers.map((server) => server.stop()));

@@ -114,7 +114,12 @@ const cardRow = {
         cleanUps.push(leaf.stop, () => [client, stream].forEach(({ raw }) => raw.close()));
         leaves.push({ key, card, client, stream });
       }
-      return await measureCards(context, leaves, settle, sample);
+      const clients = leaves.flatMap(({ client, stream }) => [client.raw, stream.raw]);
+      /** @type {Promise<never>} */
+      const lost = new Promise((_, reject) => clients.forEach((one) => one.guard(reject)));
+      return await context.whileIdle(() =>
+        Promise.race([measureCards(leaves, settle, sample), lost]),
+      );
     } finally {
       for (const cleanUp of cleanUps.toReversed()) await cleanUp();
     }
@@ -122,12 +127,11 @@ const cardRow = {
 };
 
 /**
- * @param {Context} context
  * @param {{ key: string, card: { bytesWritten: () => number }, client: JetStreamClient, stream: JetStreamClient }[]} leaves
  * @param {number} settle
  * @param {number} sample
  */
-function measureCards({ whileIdle }, leaves, settle, sample) {
+async function measureCards(leaves, settle, sample) {
   const frame = `PUB telemetry.pump17 ${READING.length}\r\n${READING}\r\n`;
   /** @param {number} seconds */
   const publishFor = async (seconds) => {
@@ -138,17 +142,15 @@ function measureCards({ whileIdle }, leaves, settle, sample) {
     }
     return leaves.map(({ card }) => card.bytesWritten());
   };
-  return whileIdle(async () => {
-    const [before, after] = [await publishFor(settle), await publishFor(sample)];
-    const signal = AbortSignal.timeout(30_000);
-    for (const { stream } of leaves) {
-      const stored = async () => (await stream.api("STREAM.INFO.READINGS"))["state"].messages;
-      while ((await stored()) < settle + sample) await sleep(100, null, { signal });
-    }
-    const hourly = (/** @type {number} */ i) =>
-      ((Number(after[i]) - Number(before[i])) * 3600) / sample / 1e6;
-    return Object.fromEntries(leaves.map(({ key }, i) => [key, hourly(i)]));
-  });
+  const [before, after] = [await publishFor(settle), await publishFor(sample)];
+  const signal = AbortSignal.timeout(30_000);
+  for (const { stream } of leaves) {
+    const stored = async () => (await stream.api("STREAM.INFO.READINGS"))["state"].messages;
+    while ((await stored()) < settle + sample) await sleep(100, null, { signal });
+  }
+  const hourly = (/** @type {number} */ i) =>
+    ((Number(after[i]) - Number(before[i])) * 3600) / sample / 1e6;
+  return Object.fromEntries(leaves.map(({ key }, i) => [key, hourly(i)]));
 }
 
 export const readingRows = [hubRow, cardRow];

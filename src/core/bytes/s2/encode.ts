@@ -85,9 +85,10 @@ export class S2Encoder {
   #stored(block: readonly Uint8Array[], length: number, crc: number, pieces: Uint8Array[]): void {
     const copies = length <= MAX_COPY_BYTES;
     const header = HEADER_BYTES - (this.#identified ? STREAM_IDENTIFIER.length : 0);
-    const out = this.#platform.allocate(copies ? header + length : header);
+    const size = copies ? header + length : header;
+    const out = this.#platform.allocate(size);
     let at = this.#chunkHeader(out, CHUNK_UNCOMPRESSED, length, crc);
-    pieces.push(out);
+    pieces.push(out.length === size ? out : out.subarray(0, size));
     if (!copies) {
       for (const frame of block) pieces.push(frame);
       return;
