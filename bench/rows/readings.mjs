@@ -11,6 +11,7 @@ import { certificates, cpuTime, tlsBlocks } from "./row.mjs";
 /**
  * @typedef {import("./row.mjs").Row} Row
  * @typedef {import("./row.mjs").Context} Context
+ * @typedef {{ key: string, card: { bytesWritten: () => number }, client: JetStreamClient, stream: JetStreamClient }} Leaf
  */
 
 const HUB = "hub with 2,000 TLS links";
@@ -105,6 +106,7 @@ const cardRow = {
     /** @type {(() => Promise<void> | void)[]} */
     const cleanUps = [];
     try {
+      /** @type {Leaf[]} */
       const leaves = [];
       for (const [key, store] of Object.entries(STORES)) {
         const card = await mountLoopDevice();
@@ -127,7 +129,7 @@ const cardRow = {
 };
 
 /**
- * @param {{ key: string, card: { bytesWritten: () => number }, client: JetStreamClient, stream: JetStreamClient }[]} leaves
+ * @param {Leaf[]} leaves
  * @param {number} settle
  * @param {number} sample
  */
