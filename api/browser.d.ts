@@ -483,6 +483,13 @@ interface SpoolState {
     readonly discarded: Readonly<Record<DiscardReason, number>>;
     /** Messages on `latest` subjects that a newer one replaced. They are not in `discarded`. */
     readonly replaced: number;
+    /**
+     * The other messages that left without a confirmation: the remote's filter dropped them, their
+     * queue group got them elsewhere, they were MQTT copies that nobody needed, or they were purged.
+     */
+    readonly removed?: Readonly<Record<"filtered" | "served" | "unneeded" | "purged", number>>;
+    /** Why streams cannot acknowledge messages on this link, and what to change; or "". */
+    readonly warning?: string;
     /** How often a stream refused a message or did not answer. The message is kept. */
     readonly refused: number;
     /** Why the other end does not take a stored message now, or "". */

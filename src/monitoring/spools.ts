@@ -22,6 +22,8 @@ export interface SpoolView {
     readonly resent: number;
     readonly discarded: Readonly<Record<"maxBytes" | "maxMsgs" | "maxAge" | "noInterest", number>>;
     readonly replaced: number;
+    readonly removed?: Readonly<Record<string, number>>;
+    readonly warning?: string;
     readonly refused: number;
     readonly refusal: string;
     readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
@@ -64,6 +66,8 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
         ? undefined
         : { reason: LIMIT_NAMES[nextDiscard.reason], in: formatDuration(nextDiscard.delay) },
     replaced: state.replaced,
+    removed: { ...state.removed },
+    warning: omit(state.warning),
     confirm: view.confirm,
     stream_subjects: omit(view.streamSubjects.map(latin1ToUtf8)),
     confirmed: { stream: state.confirmed?.stream ?? 0, hub: state.confirmed?.hub ?? 0 },

@@ -1,5 +1,6 @@
 /** Store and forward for one link: a durable queue, and the sender that empties it. */
 export { assign, isSameLink, isSameName, isSameServer } from "./assign.ts";
+export { backoff } from "./backoff.ts";
 export {
   createOwner,
   deviceFolderName,
@@ -12,7 +13,7 @@ export {
   writeOwner,
 } from "./folder.ts";
 export type { Hub } from "./hub/hub.ts";
-export { hasAt } from "./hub/publish-ack.ts";
+export { hasAt, RECEIPT } from "./hub/publish-ack.ts";
 export type { HubLink } from "./hub/hub-link.ts";
 export { withRemainingExpiry } from "./mqtt-expiry.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";

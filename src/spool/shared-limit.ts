@@ -7,7 +7,7 @@ const MAX_SLACK_BYTES = 1024 * 1024;
 interface Member {
   readonly queue: { readonly bytes: number };
   /** Evicts the oldest messages until the spool has at most this size. */
-  shrinkTo(bytes: number, cause: string): void;
+  shrinkTo(bytes: number, withUrgent: boolean, cause: string): void;
 }
 
 export class SharedLimit {
@@ -32,26 +32,29 @@ export class SharedLimit {
     else this.#sizes.set(member, bytes);
   }
 
-  /** Makes room for a member to grow by `bytes`. Returns false if there is none. */
-  reserve(member: Member, bytes: number): boolean {
+  /**
+   * Makes room for a member to grow by `bytes`. Returns false if there is none. As at a spool's own
+   * limit, an urgent message always evicts ordinary ones, and only `discard: old` lets it evict its like.
+   */
+  reserve(member: Member, bytes: number, isUrgent: boolean): boolean {
     if (bytes > this.#maxBytes) return false;
     this.report(member, member.queue.bytes + bytes);
     if (bytes <= 0 || this.#bytes <= this.#maxBytes) return true;
     this.report(member, member.queue.bytes);
-    if (!this.#evicts) return false;
-    this.#evict(bytes);
+    if (this.#evicts || isUrgent) this.#evict(bytes, this.#evicts && isUrgent);
+    if (this.#bytes + bytes > this.#maxBytes) return false;
     this.report(member, member.queue.bytes + bytes);
     return true;
   }
 
   /** Evicts what exceeds a limit that is new. */
   enforce(): void {
-    if (this.#evicts && this.#bytes > this.#maxBytes) this.#evict(0);
+    if (this.#evicts && this.#bytes > this.#maxBytes) this.#evict(0, true);
   }
 
   /** Shrinks the largest members to one size, and stops as soon as `room` bytes are free. */
-  #evict(room: number): void {
-    const slack = Math.min(SLACK_SHARE * this.#maxBytes, MAX_SLACK_BYTES);
+  #evict(room: number, withUrgent: boolean): void {
+    const slack = this.#evicts ? Math.min(SLACK_SHARE * this.#maxBytes, MAX_SLACK_BYTES) : 0;
     const goal = Math.max(0, this.#maxBytes - room - slack);
     const largest = [...this.#sizes].sort((a, b) => b[1] - a[1]);
     let [rest, level] = [this.#bytes, 0];
@@ -60,10 +63,17 @@ export class SharedLimit {
       level = (goal - rest) / (i + 1);
       if (level >= (largest[i + 1]?.[1] ?? 0)) break;
     }
-    for (const [member, size] of largest) {
-      if (this.#bytes <= goal) return;
-      member.shrinkTo(Math.max(level, size - (this.#bytes - goal)), this.cause);
-      this.report(member, member.queue.bytes);
-    }
+    const shrink = (least: number, evictsUrgent: boolean): void => {
+      for (const [member] of largest) {
+        if (this.#bytes <= goal) return;
+        const size = Math.max(least, member.queue.bytes - (this.#bytes - goal));
+        member.shrinkTo(size, evictsUrgent, this.cause);
+        this.report(member, member.queue.bytes);
+      }
+    };
+    shrink(level, false);
+    // The largest may have only urgent messages left.
+    if (this.#bytes + room > this.#maxBytes) shrink(0, false);
+    if (this.#bytes + room > this.#maxBytes && withUrgent) shrink(level, true);
   }
 }

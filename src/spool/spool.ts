@@ -9,13 +9,18 @@ import {
 } from "../core/index.ts";
 import { type Completion, readFile, StorageError, textOf } from "../storage/index.ts";
 import { PURGE_FILE } from "./folder.ts";
+import { Budget } from "./hub/budget.ts";
 import type { HubLink } from "./hub/hub-link.ts";
-import { type Change, Hub, HubMemory, type HubOwner } from "./hub/hub.ts";
+import { type Change, Hub, type HubOwner } from "./hub/hub.ts";
+import { MessageIds } from "./hub/message-ids.ts";
+import { PayloadLimit } from "./hub/payload-limit.ts";
+import { Bypassed } from "./hub/silent-subjects.ts";
 import { StoredSubjects } from "./hub/stored-subjects.ts";
 import { Outlook } from "./outlook.ts";
 import { type QueuePlace, type SpoolHost, SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
-import type { Peer, Refusal } from "./sending/peer.ts";
+import type { Peer } from "./sending/peer.ts";
+import type { Answer } from "./sending/policy.ts";
 import { Lane } from "./sending/lane.ts";
 import { Sender, type SenderOwner } from "./sending/sender.ts";
 import type { SharedLimit } from "./shared-limit.ts";
@@ -39,7 +44,10 @@ const [URGENT, ORDINARY] = [0, 1];
 export class Spool implements SenderOwner, HubOwner {
   readonly queue: SpoolQueue;
   readonly stored: StoredSubjects;
-  readonly memory: HubMemory;
+  readonly budget: Budget;
+  readonly payload = new PayloadLimit();
+  readonly ids = new MessageIds();
+  readonly bypassed = new Bypassed();
   /** Set while the link is up. */
   hub: Hub | null = null;
   settings: SpoolSettings;
@@ -50,6 +58,7 @@ export class Spool implements SenderOwner, HubOwner {
   readonly #outlook: Outlook;
   readonly #record = new SpoolRecord();
   readonly #discarded = { maxBytes: 0, maxMsgs: 0, maxAge: 0, noInterest: 0 };
+  readonly #removed = { filtered: 0, served: 0, unneeded: 0, purged: 0 };
   readonly #confirmed = { stream: 0, hub: 0 };
   /** When each cause of a discard or refusal occurred last. */
   readonly #occurredAt = new Map<string, Millis>();
@@ -90,7 +99,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.queue = new SpoolQueue(host, place);
     this.#outlook = new Outlook(this.queue);
     this.stored = new StoredSubjects(this.queue.log);
-    this.memory = new HubMemory(host.now());
+    this.budget = new Budget(host.now());
     this.index = this.#newIndex();
     this.#lastSize = this.queue.recoveredSize;
     this.#isPurgeStale = place.disk.size(`${place.folder}/${PURGE_FILE}`) >= 0;
@@ -110,17 +119,27 @@ export class Spool implements SenderOwner, HubOwner {
       ),
       resent: this.#lanes.reduce((sum, lane) => sum + lane.resent, 0),
       replaced: this.#replaced,
+      removed: { ...this.#removed },
       refused: this.#refused,
       refusal:
         this.#senders.find(({ refusal }) => refusal !== "")?.refusal ?? this.hub?.refusal ?? "",
       confirmed: { ...this.#confirmed },
-      overheadBytes: this.memory.budget.overhead,
+      overheadBytes: this.budget.overhead,
       discarded: { ...this.#discarded },
       damaged: queue.log.lost.count,
       isFull: this.#isFull,
       error: queue.log.failure?.message ?? "",
       ...this.#outlook.read(this.#host.now(), this.hub !== null, this.settings),
     };
+  }
+
+  get now(): Millis {
+    return this.#host.now();
+  }
+
+  /** The stored messages in flight. */
+  get flying(): number[] {
+    return this.#senders.flatMap(({ flying }) => flying);
   }
 
   /** Whether every message that can be sent now has been. */
@@ -145,7 +164,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.#hasOverflowed = false;
     if (settings.sync !== before.sync) this.#syncAt = Infinity;
     if (settings.confirm === "hub") this.stored.clear();
-    this.memory.payload.reset();
+    this.payload.reset();
     this.review("decided");
     const hasChanged = (name: keyof SpoolSettings): boolean =>
       JSON.stringify(settings[name]) !== JSON.stringify(before[name]);
@@ -172,14 +191,16 @@ export class Spool implements SenderOwner, HubOwner {
     }
     this.#lastSize = size;
     if (this.#exceeded(1, size) !== null && !this.#makeRoom(m, size)) return false;
-    if (this.#shared?.reserve(this, size - this.index.replacedSize(m)) === false) {
+    if (
+      this.#shared?.reserve(this, size - this.index.replacedSize(m), this.index.urgent.match(m)) ===
+      false
+    ) {
       this.#hasOverflowed = true;
       this.#countDiscard("maxBytes", this.#shared.cause);
       return false;
     }
     queue.append(m, served, size);
     if (this.hub !== null && this.#maySend) {
-      this.hub.now = this.#host.now();
       if (!this.index.urgent.isEmpty) this.#senders[URGENT]?.sendNewest();
       this.#senders[ORDINARY]?.sendNewest();
     }
@@ -194,25 +215,26 @@ export class Spool implements SenderOwner, HubOwner {
     limit?.report(this, this.queue.bytes);
   }
 
-  /** Evicts the oldest messages for a shared limit, urgent ones last. */
-  shrinkTo(bytes: number, cause: string): void {
+  /** Evicts the oldest messages for a shared limit. Urgent ones go last, and only `withUrgent`. */
+  shrinkTo(bytes: number, withUrgent: boolean, cause: string): void {
     const { queue } = this;
     while (queue.count > 0 && queue.bytes > bytes) {
+      const seq = this.index.oldestOrdinary() || (withUrgent ? queue.log.index.next(0) : 0);
+      if (seq === 0) return;
       this.#hasOverflowed = true;
-      this.#remove(this.index.oldestOrdinary() || queue.log.index.next(0), "maxBytes", cause);
+      this.#remove(seq, "maxBytes", cause);
     }
   }
 
   connect(link: HubLink, peerOf: (isUrgent: boolean) => Peer): Hub {
     this.disconnect();
-    const hub = (this.hub = new Hub(this, link, this.#host.now()));
+    const hub = (this.hub = new Hub(this, link));
     this.#senders = this.#lanes.map((lane) => new Sender(this, lane, hub, peerOf(lane.isUrgent)));
     this.#hasBacklog = this.queue.count > 0;
     return hub;
   }
 
   disconnect(): void {
-    if (this.hub !== null) this.hub.now = this.#host.now();
     for (const sender of this.#senders) sender.end();
     this.#senders = [];
     this.hub = null;
@@ -221,7 +243,6 @@ export class Spool implements SenderOwner, HubOwner {
 
   /** The peer subscribed to `pattern`. */
   reconsider(pattern: Latin1): void {
-    if (this.hub !== null) this.hub.now = this.#host.now();
     for (const sender of this.#senders) sender.reconsider(pattern);
   }
 
@@ -229,11 +250,11 @@ export class Spool implements SenderOwner, HubOwner {
     for (const sender of this.#senders) sender.review(change);
   }
 
-  /** A stream has acknowledged or refused a message that was sent on the current link. */
-  answer(seq: number, refusal: Refusal | null, isOfRetry: boolean): void {
+  /** Takes the answer to a message that was sent on the current link. */
+  answer(seq: number, answer: Answer, isOfRetry: boolean): void {
     const senders = this.#senders;
     for (let i = senders.length - 1; i >= 0; i--) {
-      if ((senders[i] as Sender).answer(seq, refusal, isOfRetry)) return;
+      if ((senders[i] as Sender).answer(seq, answer, isOfRetry)) return;
     }
   }
 
@@ -266,6 +287,9 @@ export class Spool implements SenderOwner, HubOwner {
 
   purge(subject = ">"): number {
     const count = this.queue.purge(subject);
+    const flying = this.flying.filter((seq) => !this.queue.has(seq));
+    for (const seq of flying) this.#senders.some((sender) => sender.removed(seq, "purged"));
+    this.#removed.purged += count - flying.length;
     this.#hasOverflowed = false;
     this.#host.log("notice", `Purged ${count} messages on "${subject}" from ${this.#place.label}`);
     return count;
@@ -290,7 +314,13 @@ export class Spool implements SenderOwner, HubOwner {
 
   countRemoval(removal: Removal, cause?: string): void {
     if (removal === "replaced") this.#replaced++;
-    else this.#countDiscard(removal, cause);
+    else if (isDiscard(removal)) this.#countDiscard(removal, cause);
+    else this.#removed[removal]++;
+  }
+
+  drop(seq: number, removal: Removal): void {
+    this.#remove(seq, removal);
+    if (removal !== "noInterest") this.delivered();
   }
 
   refused(key: string, report: string): void {
@@ -510,6 +540,9 @@ export class Spool implements SenderOwner, HubOwner {
     });
   }
 }
+
+const isDiscard = (removal: Removal): removal is DiscardReason =>
+  removal === "noInterest" || removal.startsWith("max");
 
 function subjectOf({ bytes, subjectStart, subjectEnd }: Incoming): string {
   return textOf(bytes.subarray(subjectStart, Math.min(subjectEnd, subjectStart + 256)));

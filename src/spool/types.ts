@@ -20,9 +20,26 @@ export interface SpoolSettings {
 
 export type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
 
-export const REMOVALS = ["maxBytes", "maxMsgs", "maxAge", "noInterest", "replaced"] as const;
+export const REMOVALS = [
+  "maxBytes",
+  "maxMsgs",
+  "maxAge",
+  "noInterest",
+  "replaced",
+  "filtered",
+  "served",
+  "unneeded",
+  "purged",
+] as const;
 /** Why a message left the spool before it was confirmed. */
 export type Removal = (typeof REMOVALS)[number];
+
+/** Each message that a spool takes is counted once when it leaves. */
+export interface Counters {
+  /** A message that was removed in flight also counts here if it is confirmed. */
+  countConfirmed(byStream: number, byHub: number): void;
+  countRemoval(removal: Removal): void;
+}
 
 /** A spool at one moment. Counters start at 0 when the spool is opened. */
 export interface SpoolState {
@@ -38,6 +55,13 @@ export interface SpoolState {
   readonly discarded: Readonly<Record<DiscardReason, number>>;
   /** Messages on `latest` subjects that a newer one replaced. They are not in `discarded`. */
   readonly replaced: number;
+  /**
+   * The other messages that left without a confirmation: the remote's filter dropped them, their
+   * queue group got them elsewhere, they were MQTT copies that nobody needed, or they were purged.
+   */
+  readonly removed?: Readonly<Record<"filtered" | "served" | "unneeded" | "purged", number>>;
+  /** Why streams cannot acknowledge messages on this link, and what to change; or "". */
+  readonly warning?: string;
   /** How often a stream refused a message or did not answer. The message is kept. */
   readonly refused: number;
   /** Why the other end does not take a stored message now, or "". */

@@ -6,8 +6,9 @@ import { test } from "node:test";
 import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import { startServer } from "../../src/server/index.ts";
 import { Desk } from "./frond-helpers.ts";
-import { createUser } from "@nats-io/nkeys";
+import { createAccount, createUser } from "@nats-io/nkeys";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { Operator } from "../server/operators.ts";
 import { slowTest } from "../support/slow.ts";
 
 /** What is found in a text: severity, line, problem. */
@@ -332,4 +333,40 @@ test("the files of a super-cluster are checked against each other", () => {
   );
   const strict = "reject_unknown: true, authorization { user: u, password: p }";
   assert.match(problems(strict).join(), /cluster "east" .* is not in the list/);
+});
+
+test("a spool whose link may not subscribe to an inbox is reported with the permission to add", () => {
+  const dir = directory();
+  const jwt = (claims: object): string =>
+    `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.c2ln`;
+  const signer = createAccount().getPublicKey();
+  const user = jwt({ iss: signer, name: "pump-1", nats: { type: "user" } });
+  writeFileSync(
+    join(dir, "u.creds"),
+    `-----BEGIN NATS USER JWT-----\n${user}\n------END NATS USER JWT------\n`,
+  );
+  const fixes = (hub: string, login: string): string[] => {
+    writeFileSync(join(dir, "hub.conf"), `leafnodes { port: 7422 }\n${hub}`);
+    writeFileSync(join(dir, "leaf.conf"), remote(`${login}, spool { subjects: ["t.>"] }`));
+    const findings = examine([join(dir, "hub.conf"), join(dir, "leaf.conf")]);
+    return findings.filter(({ problem }) => problem.includes("no inbox")).map(({ fix }) => fix);
+  };
+  const users = (allow: string): string =>
+    `authorization { users: [{ user: pump-1, password: p, permissions { subscribe: [${allow}] } }] }`;
+  const url = 'url: "nats://pump-1:p@hub:7422"';
+  assert.match(fixes(users('"commands.>"'), url).join(), /"_INBOX_pump-1\.>"/);
+  assert.deepEqual(fixes(users('"commands.>", "_INBOX_pump-1.>"'), url), []);
+  const scoped = (...allow: string[]): string => {
+    const operator = new Operator();
+    const scope = { kind: "user_scope", key: signer, role: "device", template: { sub: { allow } } };
+    const account = operator.account({ signing_keys: [scope] }).public;
+    return `operator: "${operator.jwt}", resolver: MEMORY
+      resolver_preload { ${account}: "${operator.preload.get(account)}" }`;
+  };
+  const creds = `url: "nats://hub:7422", credentials: ${JSON.stringify(join(dir, "u.creds"))}`;
+  assert.match(
+    fixes(scoped("commands.{{name()}}.>"), creds).join(),
+    /"_INBOX_\{\{name\(\)\}\}\.>"/,
+  );
+  assert.deepEqual(fixes(scoped("_INBOX_{{name()}}.>"), creds), []);
 });

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { snapshotLink } from "../../src/monitoring/connection-snapshot.ts";
 import { shortCause } from "../../src/monitoring/link-status.ts";
 import { slowTest } from "../support/slow.ts";
+import { accounted } from "../support/spool-books.ts";
 import { DAY, HOUR, MINUTE, RECIPE, SECOND, Site, users } from "./site.ts";
 import { clock, run } from "./virtual-time.ts";
 
@@ -23,6 +24,7 @@ async function assertClean(site: Site): Promise<void> {
   const { seen, published, remote } = site;
   const found = [seen.count, await site.stored(), seen.repeats, remote.flaps];
   deepEqual(found, [published, published, 0, 0], site.describe());
+  deepEqual([accounted(site.spool), site.spool.refused], [published, 0]);
 }
 
 for (const [up, roundTrip, loss] of [

@@ -5,6 +5,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../src/testing/simulator/random.ts";
+import { accounted } from "../support/spool-books.ts";
 import { HOUR, MINUTE, SECOND, Site, type SiteOptions } from "./site.ts";
 import { run } from "./virtual-time.ts";
 
@@ -95,6 +96,7 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     );
     ok(missing.length <= spool.replaced, `messages ${missing.join()} are lost`);
     equal(await site.stored(), seen.count, "the stream has each message once");
+    await site.timeUntil("exact counters", () => accounted(site.spool) === published, HOUR);
     if (breaks || (options.loss ?? 0) > 0.01) return;
     await site.timeUntil("the live messages", () => received.count === live.count, HOUR);
     deepEqual([seen.repeats, site.remote.flaps], [0, flaps], site.describe());

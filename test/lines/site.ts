@@ -65,12 +65,17 @@ export class Site {
   published = 0;
   readonly #deadLine: Line;
   #options: SiteOptions;
-  #accept: (wire: SocketWire) => void = () => {};
+  /** The leaf node ports, by server name. */
+  readonly #accepts = new Map<string, (wire: SocketWire) => void>();
+  /** The line from a machine below the leaf. */
+  readonly #lan: Line;
+  readonly #machines: FrondServer[] = [];
 
   private constructor(options: SiteOptions) {
     this.#options = options;
     this.random = new Random(options.seed ?? 1);
     this.line = new lines.Line(options, this.random.fork());
+    this.#lan = new lines.Line({ up: 100_000, roundTrip: 1 }, new Random(1));
     this.#deadLine = Object.assign(new lines.Line(options, new Random(1)), { isOn: false });
     seedMathRandom(options.seed ?? 1);
   }
@@ -112,11 +117,24 @@ export class Site {
     );
   }
 
+  /** Starts a further leaf node with a spool below the leaf, which must have a leaf node port. */
+  async startMachine(): Promise<{ client: InstanceType<typeof Client>; spool(): SpoolState }> {
+    const remote = `{ url: "nats://leaf:7422"\n${spoolBlock("")} }`;
+    const server = await this.#start(`server_name: machine, leafnodes { remotes: [${remote}] }`);
+    this.#machines.push(server);
+    await run(SECOND);
+    return {
+      client: new Client(server),
+      spool: () => server.spools.service?.views()[0]?.state as SpoolState,
+    };
+  }
+
   async stop(): Promise<void> {
     this.line.reset();
     let stopped = 0;
-    for (const server of [this.leaf, this.hub]) void server.stop().then(() => stopped++);
-    ok(await runUntil(() => stopped === 2, MINUTE), "both servers stop");
+    const all = [...this.#machines, this.leaf, this.hub];
+    for (const server of all) void server.stop().then(() => stopped++);
+    ok(await runUntil(() => stopped === all.length, MINUTE), "all servers stop");
     const errors = this.log.filter((line) => line.includes("Internal error"));
     ok(errors.length === 0, errors.join("\n"));
   }
@@ -210,7 +228,7 @@ export class Site {
       files: { ...real.files, readCredentials: (path) => this.files.get(path) ?? "" },
       connector: () => this.#connector,
       listen: (_, accept) => {
-        this.#accept = accept;
+        this.#accepts.set(options.serverName ?? "", accept);
         return Promise.resolve({ host: "0.0.0.0", port: 7422, close: () => Promise.resolve() });
       },
     };
@@ -231,9 +249,15 @@ export class Site {
 
   readonly #connector: Connector = {
     connect: async ({ host }, { timeoutMs }) => {
-      const line = host.startsWith("10.") ? this.#deadLine : this.line;
+      const line = host.startsWith("10.")
+        ? this.#deadLine
+        : host === "leaf"
+          ? this.#lan
+          : this.line;
+      const accept = (hub: unknown): void =>
+        this.#accepts.get(host === "leaf" ? host : "hub")?.(hub as never);
       // Without TLS, a listener uses only the members of `Wire`.
-      const wire = await line.dial(timeoutMs, (hub) => this.#accept(hub as never));
+      const wire = await line.dial(timeoutMs, accept);
       const webSocket = (): never => {
         throw new Error("the simulation has no WebSockets");
       };

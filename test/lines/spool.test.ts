@@ -3,10 +3,13 @@
  * its own subject, everything but first transmissions is cheap, and nothing is lost uncounted.
  */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { slowTest } from "../support/slow.ts";
 import { DAY, HOUR, MINUTE, RECIPE, SECOND, Site, users } from "./site.ts";
-import { run } from "./virtual-time.ts";
+import { run, settled } from "./virtual-time.ts";
 
 const LINE = { up: 1000, roundTrip: 100 };
 const FULL = { max_msgs: 1, discard: "new" };
@@ -55,10 +58,79 @@ test("a subject that the hub maps away from its stream reaches its subscriber", 
   equal(site.spool.confirmed?.hub, 60, "the stream confirms the subject again");
 });
 
+for (const spool of ["", "confirm: stream"]) {
+  test(`the inbox comes before the device's subscriptions at the hub's limit ${spool}`, async (t) => {
+    const hub = users("limits { max_subs: 10 }");
+    const site = await Site.start(t, { ...LINE, hub, login: "edge:p", spool, remote: RECIPE });
+    for (let i = 0; i < 12; i++) site.atLeaf.subscribe(`other.${i}`);
+    site.publish(20);
+    await site.drain(15 * SECOND);
+    deepEqual(site.spool.confirmed, { stream: 20, hub: 0 });
+  });
+}
+
+test("a link without an inbox warns, and names the permission to add", async (t) => {
+  const only = (subjects: string): string =>
+    users().replace(
+      "edge, password: p",
+      `edge, password: p, permissions { subscribe: [${subjects}] }`,
+    );
+  const site = await Site.start(t, { ...LINE, hub: only('"commands.>"'), login: "edge:p" });
+  await site.warmUp();
+  match(site.spool.warning ?? "", /no inbox.*subscribe to "_INBOX_leaf\.>"/);
+  equal(site.log.filter((line) => line.includes("no inbox")).length, 1);
+  await site.reload("hub", { hub: only('"commands.>", "_INBOX_leaf.>"') });
+  site.line.reset();
+  await site.warmUp();
+  deepEqual([site.spool.warning, site.spool.confirmed], ["", { stream: 1, hub: 1 }]);
+});
+
+test("acknowledgements behind one large download are neither refusals nor repeated", async (t) => {
+  const site = await Site.start(t, { up: 64, roundTrip: 300 });
+  site.atLeaf.subscribe("firmware");
+  await site.warmUp();
+  for (let i = 1; i <= 2; i++) site.atHub.publish("firmware", site.body(i, 200_000));
+  for (let i = 0; i < 40; i++) {
+    site.publish();
+    await run(SECOND);
+  }
+  await site.drain(2 * MINUTE);
+  deepEqual([site.spool.refused, site.seen.repeats], [0, 0]);
+});
+
+test("a display at a site gets a machine's readings while the site's uplink is down", async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), "frond-chain-"));
+  const options = { leafnodes: "port: 7422", spool: `store: file, dir: ${JSON.stringify(dir)}` };
+  const site = await Site.start(t, {
+    ...LINE,
+    ...options,
+    hub: "jetstream { domain: hub, max_mem: 1GB }",
+  });
+  t.after(() => rmSync(dir, { recursive: true, force: true }));
+  await site.connect();
+  const machine = await site.startMachine();
+  const display = site.atLeaf.subscribe("t.>");
+  for (let n = 1; n <= 40; n++) {
+    if (n === 6) site.line.isOn = false;
+    machine.client.publish("t.a", site.body(n));
+    await run(SECOND);
+    ok(n < 3 || display.arrivals.has(n), `reading ${n} is late`);
+  }
+  site.line.isOn = true;
+  await site.drain(MINUTE);
+  const { msgs, refused, confirmed } = machine.spool();
+  deepEqual([await site.stored(), display.repeats, msgs, refused], [40, 0, 0, 0]);
+  ok((confirmed?.stream ?? 0) >= 3, "the stream confirms while the uplink works");
+  // The files close in real time.
+  await settled(site.leaf.spools.stop());
+});
+
 test("a subscription limit that leaves no inbox is named, and the spool recovers", async (t) => {
   const hub = users("limits { max_subs: 10 }");
-  const site = await Site.start(t, { ...LINE, hub, login: "edge:p", spool: "confirm: stream" });
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p", spool: "confirm: hub" });
   for (let i = 0; i < 10; i++) site.atLeaf.subscribe(`other.${i}`);
+  await site.connect();
+  await site.reload("leaf", { spool: "confirm: stream" });
   site.publish(3);
   await run(10 * SECOND);
   match(site.spool.refusal, /subscription limit/);
@@ -69,8 +141,10 @@ test("a subscription limit that leaves no inbox is named, and the spool recovers
 
 test("auto asks for acknowledgements again when the subscription limit leaves room", async (t) => {
   const hub = users("limits { max_subs: 10 }");
-  const site = await Site.start(t, { ...LINE, hub, login: "edge:p" });
+  const site = await Site.start(t, { ...LINE, hub, login: "edge:p", spool: "confirm: hub" });
   for (let i = 0; i < 10; i++) site.atLeaf.subscribe(`other.${i}`);
+  await site.connect();
+  await site.reload("leaf", { spool: "" });
   for (let i = 0; i < 60; i++) {
     if (i === 20) for (let sid = 0; sid < 10; sid++) site.atLeaf.unsubscribe(sid);
     site.publish();

@@ -301,7 +301,7 @@ test("a message that is always refused is kept, and blocks no other on its subje
     hub.step();
     deepEqual([hub.stored, h.spool.state.msgs], [numbers(3, 501), 2]);
     hub.refuse = () => null;
-    hub.run(5000);
+    hub.run(10_000);
     equal(h.spool.state.msgs, 0);
   }
 });
@@ -467,4 +467,32 @@ test("a subscriber that reads in bursts gets its speed, for one request in 2 MB"
     }
     ok(hub.requests.length <= 18, `${hub.requests.length} requests for 30 MB`);
   }
+});
+
+test("a stream whose queue overflows gets fewer messages at once, and all of them soon", () => {
+  const h = new Harness({}, 1, 1 << 20);
+  const hub = new SimulatedHub(h);
+  hub.queueLimit = 100;
+  for (const body of numbers(1, 5000)) h.publish("t.a", body);
+  hub.connect(10_000);
+  hub.run(5000);
+  equal(h.spool.state.msgs, 0);
+  equal(hub.stream.size, 5000);
+  ok(hub.arrived.length < 7000, `${hub.arrived.length} messages were sent`);
+});
+
+test("a message that the filter drops, or that is purged, does not count as confirmed", () => {
+  const h = new Harness({ confirm: "hub" });
+  const peer = h.connect("t.a", "t.b");
+  h.confirm();
+  const send = peer.send.bind(peer);
+  peer.send = (record) => record.subject !== "t.b" && send(record);
+  for (const subject of ["t.a", "t.b", "t.b", "t.c", "t.a"]) h.publish(subject, "x");
+  h.advance();
+  equal(h.spool.purge(), 3);
+  h.confirm(1);
+  h.spool.disconnect();
+  const { confirmed, removed } = h.spool.state;
+  deepEqual(confirmed, { stream: 0, hub: 1 });
+  deepEqual(removed, { filtered: 2, served: 0, unneeded: 0, purged: 2 });
 });

@@ -48,6 +48,7 @@ export class PlainLink implements HubLink {
   apiPrefix = "";
   readonly serverFilter = { server_name: "hub" };
   readonly inboxProblem = "";
+  readonly maxPayload = Infinity;
   readonly roundTrip = 0;
   readonly answerTime = 0;
   readonly bytesAheadOfAnswers = 0;

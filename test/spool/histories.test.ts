@@ -5,6 +5,7 @@
 import { equal, ok } from "node:assert/strict";
 import { seedsOf } from "../storage/virtual-host.ts";
 import { slowTest } from "../support/slow.ts";
+import { accounted } from "../support/spool-books.ts";
 import { Harness } from "./harness.ts";
 import { type Arrival, FULL, idOf, SimulatedHub } from "./simulated-hub.ts";
 
@@ -32,6 +33,8 @@ class History {
   readonly ids = new Map<number, string>();
   readonly newest = new Map<string, number>();
   counted = 0;
+  /** The messages that this run of the spool has recovered or was given. */
+  taken = 0;
   /** How far the date is behind. */
   lag = 0;
 
@@ -79,6 +82,7 @@ class History {
     else if (dice < 99) h.reload({ urgent: this.isSimple ? [] : [subject] });
     else this.changeDate();
     h.advance(this.below(6));
+    this.checkInvariants();
     const { log } = h.spool.queue;
     const durable = this.isAlways ? log.syncedSeq : log.committedSeq;
     const flushed = this.unflushed.filter(({ seq }) => seq <= durable);
@@ -87,11 +91,28 @@ class History {
     this.unsynced = [...this.unsynced, ...flushed].filter(({ seq }) => seq > log.syncedSeq);
   }
 
+  checkInvariants(): void {
+    const { flying, state, queue } = this.h.spool;
+    equal(new Set(flying).size, flying.length, "no message is in flight twice");
+    if (this.hasBadSectors) return;
+    ok(
+      flying.every((seq) => queue.has(seq)),
+      "the messages in flight are stored",
+    );
+    equal(state.inFlight, flying.length);
+    // A message that a limit removes in flight is counted when its fate is known.
+    const { maxMsgs, latest } = this.h.settings;
+    if (this.hub.line !== null && maxMsgs + latest.length > 0) ok(accounted(state) <= this.taken);
+    else
+      equal(accounted(state), this.taken, `each message is counted once: ${JSON.stringify(state)}`);
+  }
+
   publish(): void {
     for (let left = 1 + this.below(4); left > 0; left--) {
       const subject = SUBJECTS[this.below(3)] as string;
       const number = this.subjects.push(subject) - 1;
       const header = this.below(4) === 0 ? "NATS/1.0\r\nA: b\r\n\r\n" : "";
+      this.taken++;
       if (!this.h.publish(subject, `${number} ${"x".repeat(this.below(60))}`, header)) continue;
       this.unflushed.push({ number, seq: this.h.spool.queue.log.lastSeq });
     }
@@ -165,6 +186,7 @@ class History {
     this.unflushed = [];
     if (how === "powerOff") for (const { number } of this.unsynced) this.promised.delete(number);
     this.h.restart(how, downFor);
+    this.taken = accounted(this.h.spool.state);
   }
 
   /** Boots in 1970 and later with the right date again, or sets the date while running. */

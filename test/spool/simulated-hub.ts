@@ -23,6 +23,7 @@ export const FULL: ApiError = {
   err_code: 10077,
   description: "maximum messages exceeded",
 };
+const BUSY: ApiError = { code: 429, err_code: 10167, description: "too many requests" };
 const type = "io.nats.jetstream.api.v1.response";
 
 export const idOf = ({ header }: Sent): string => /Nats-Msg-Id: ([\w-]+)/.exec(header)?.[1] ?? "";
@@ -38,6 +39,8 @@ export class SimulatedHub {
   isClustered = true;
   domain: string | undefined;
   noAck = false;
+  /** The length of the stream's queue. */
+  queueLimit = Infinity;
   /** The subject of another stream, which exists but does not answer. */
   offlineSubject = "";
   /** As nats-server 2.10 does for a replicated stream. */
@@ -122,7 +125,9 @@ export class SimulatedHub {
   receive(message: Arrival): void {
     this.arrived.push(message);
     this.onArrival(message);
-    if (this.hasLeader && this.isStored(message.subject)) this.ingest.push(message);
+    if (!this.hasLeader || !this.isStored(message.subject)) return;
+    if (this.ingest.length < this.queueLimit) this.ingest.push(message);
+    else message.reply?.({ error: BUSY, stream: "T", seq: 0 });
   }
 
   serve(subject: string, body: string): object | null {

@@ -57,6 +57,8 @@ export interface EngineHooks {
   takesMessage: ((link: Link, m: Message) => boolean) | null;
   /** A new leaf link is about to get the account's interest. */
   leafOpening?: (link: Link) => void;
+  /** A subject to announce to a new leaf link alone, before all other interest. */
+  firstInterest?: (link: Link) => Latin1 | null;
   /** A leaf link has announced or withdrawn interest in a subject. */
   leafInterest: ((link: Link, subject: string) => void) | null;
 }

@@ -54,6 +54,8 @@ interface HandshakeAttempt {
   readonly wantsTls: boolean;
   /** The name that the hub's certificate must have. */
   readonly serverName: string;
+  /** A hub has sent its INFO, so the peer is no balancer without a hub. */
+  readonly hasAnswered: boolean;
 }
 
 export function isWebSocketUrl(url: ServerUrl): boolean {
@@ -153,7 +155,7 @@ export class Handshake {
       : "it may not accept this server's certificate";
     return {
       error: `${CLOSED_AFTER_TLS}: ${why}`,
-      cause: hasExpired ? "authentication" : "closed",
+      cause: hasExpired || this.#attempt.hasAnswered ? "authentication" : "closed",
     };
   }
 

@@ -5,7 +5,7 @@
  * `endRevokedLeaves` does it.
  */
 import type { Latin1, Millis } from "../../core/index.ts";
-import type { Spool, SpoolRecord } from "../../spool/index.ts";
+import { backoff, type Spool, type SpoolRecord } from "../../spool/index.ts";
 
 /** A reconnect follows after half the time that the denial has lasted, within these limits. */
 const MIN_INTERVAL: Millis = 5000;
@@ -38,7 +38,7 @@ export class Denials {
       this.#denied.set(key, record.seq);
     if (this.#dueAt < Infinity) return;
     this.#since = Math.min(this.#since, now);
-    this.#dueAt = now + Math.min(Math.max((now - this.#since) / 2, MIN_INTERVAL), MAX_INTERVAL);
+    this.#dueAt = now + backoff(now - this.#since, 1 / 2, MIN_INTERVAL, MAX_INTERVAL);
   }
 
   /** A new link judges all messages again. */
@@ -54,13 +54,13 @@ export class Denials {
     if (liveMessages !== this.#liveMessages) this.#quietSince = now;
     this.#liveMessages = liveMessages;
     if (now < this.#dueAt) return false;
-    const { queue, memory, isSettled } = this.#spool;
+    const { queue, budget, isSettled } = this.#spool;
     for (const [key, seq] of this.#denied) if (!queue.has(seq)) this.#denied.delete(key);
     if (this.#denied.size === 0) this.#since = this.#dueAt = Infinity;
     const isQuiet = isSettled && now - this.#quietSince >= QUIET_TIME;
     const isDue = this.#denied.size > 0 && (isQuiet || now - this.#dueAt > MAX_WAIT_FOR_QUIET);
-    if (!isDue || !memory.budget.allowsReconnect) return false;
-    memory.budget.reconnected();
+    if (!isDue || !budget.allowsReconnect) return false;
+    budget.reconnected();
     this.#dueAt = Infinity;
     return true;
   }

@@ -24,12 +24,20 @@ const RANDOM_LETTERS = 10;
 const SEQ_ROOM = 18;
 
 /** Whether the reply subject of a message is a spool's, on any server, and not a publisher's. */
-export function hasSpoolReply({ bytes, replyStart, replyEnd }: Message): boolean {
+export function hasSpoolReply({
+  bytes,
+  replyStart,
+  replyEnd,
+}: Pick<Message, "bytes" | "replyStart" | "replyEnd">): boolean {
   let last = replyEnd - 1;
   while (last > replyStart && bytes[last] !== DOT) last--;
   const mark = last - RANDOM_LETTERS - 1;
   return mark > replyStart && bytes[mark] === TILDE && bytes[mark - 1] === DOT;
 }
+
+/** The permission to recommend for a device. A prefix of its own hides other devices' replies. */
+export const inboxRuleFor = (name: string): string =>
+  /^[\w-]+$/.test(name) ? `_INBOX_${name}.>` : "_INBOX.>";
 
 export class Inbox {
   readonly prefix: Latin1;
@@ -43,7 +51,10 @@ export class Inbox {
   }
 
   /** Null if the link may receive no inbox. Permissions often allow one prefix for each user. */
-  static of({ receiveFilter }: LeafState, random: () => number): Inbox | null {
+  static of(
+    { receiveFilter }: Pick<LeafState, "receiveFilter">,
+    random: () => number,
+  ): Inbox | null {
     const letters = Array.from({ length: RANDOM_LETTERS }, () =>
       Math.floor(36 * random()).toString(36),
     );

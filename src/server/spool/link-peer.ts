@@ -1,7 +1,6 @@
 /** HOT PATH (bench rows with a spool). One leaf link, as the sender of one lane of a spool sees it. */
 import {
   type BaseEngine,
-  goQuote,
   hashBytes,
   type LeafState,
   type Link,
@@ -23,8 +22,6 @@ import {
 import { ByteWriter } from "../../storage/index.ts";
 import type { SpoolLink } from "./spool-link.ts";
 import type { SubjectPolicy } from "./wanted.ts";
-
-const WITHOUT_ID = "without Nats-Msg-Id, to fit max_payload";
 
 export class LinkPeer implements Peer {
   readonly link: Link;
@@ -133,11 +130,6 @@ export class LinkPeer implements Peer {
       return this.#blocked("the link's permissions do not allow it");
     }
     const limit = this.#shared.maxPayload;
-    if (link.headers && record.size > limit && record.addedBytes > 0) {
-      this.#point(record.withoutId());
-      if (m.size <= limit && this.#shared.isNews(WITHOUT_ID))
-        this.#shared.log("warn", `sends a message on ${goQuote(this.#subject())} ${WITHOUT_ID}`);
-    }
     if (m.size - (link.headers ? 0 : m.headerLength) > limit) {
       return this.#blocked(`it is above the other end's max_payload of ${limit}`);
     }

@@ -21,13 +21,21 @@ import {
   utf8ToLatin1,
 } from "../../core/index.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
-import type { Spool, SpoolSettings, SpoolState } from "../../spool/index.ts";
+import { RECEIPT, type Spool, type SpoolSettings, type SpoolState } from "../../spool/index.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
+import { hasSpoolReply, type Inbox } from "./inbox.ts";
 import { LinkPeer } from "./link-peer.ts";
+import { Receipts } from "./receipts.ts";
 import { Selection } from "./selection.ts";
 import type { SpoolServer } from "./slot.ts";
-import { type LearnedLimits, type LinkOwner, SpoolLink } from "./spool-link.ts";
+import {
+  expectsAcks,
+  type LearnedLimits,
+  type LinkOwner,
+  newInbox,
+  SpoolLink,
+} from "./spool-link.ts";
 import type { WantedSpool } from "./wanted.ts";
 
 const noLimits = (): LearnedLimits => ({ refusesRequests: false });
@@ -65,6 +73,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** Stands for the link while it is down, in the rules for interest and echoes. */
   readonly #absentLink: Link;
   #peer: SpoolLink | null = null;
+  /** The inbox that a link has announced in its handshake. */
+  #first: { readonly link: Link; readonly inbox: Inbox | null } | null = null;
+  #receipts: Receipts | null = null;
   /** The last sequence that each link has stored. `#writer` has stored the newest. */
   readonly #written = new WeakMap<Link, number>();
   #writer: Link | null = null;
@@ -104,7 +115,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   get state(): SpoolState {
-    return this.spool.state;
+    return { ...this.spool.state, warning: this.#peer?.warning ?? "" };
   }
 
   get label(): string {
@@ -178,6 +189,14 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.#announce();
   }
 
+  /** The inbox precedes all other interest, so that the hub's subscription limit leaves room for it. */
+  firstInterest(link: Link): Latin1 | null {
+    const { leaf } = link;
+    const inbox = leaf !== null && expectsAcks(leaf, this.spool) ? newInbox(leaf, this) : null;
+    this.#first = { link, inbox };
+    return inbox && (`${inbox.prefix}>` as Latin1);
+  }
+
   /** The link has completed its handshake. It replaces an older one. */
   connect(link: Link): void {
     this.disconnect();
@@ -187,7 +206,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     leaf.relay = this;
     this.wake();
     const { options, policy } = this.wanted;
-    const shared = (this.#peer = new SpoolLink(this, link));
+    const announced = this.#first?.link === link ? this.#first.inbox : null;
+    this.#first = null;
+    const shared = (this.#peer = new SpoolLink(this, link, announced));
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
     absent.isolated = leaf.isolated;
@@ -211,6 +232,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** Takes no more messages. */
   detach(): void {
     this.isActive = false;
+    this.#receipts?.stop();
     this.disconnect();
     this.#unsubscribe();
   }
@@ -262,9 +284,20 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const { queues } = this.#account.resolve(m).result;
     const isStored = this.spool.add(m, queues.length === 0 ? "" : servedGroups(source, m, queues));
     this.wake();
+    // A spool in memory must not take the place of the other one's files.
+    if (isStored && m.replyEnd !== 0 && this.path !== "" && hasSpoolReply(m))
+      (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored();
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
   }
+
+  readonly #sendReceipt = (subject: Latin1): void => {
+    const { port } = this.host;
+    port.publish(
+      port.own(this.#account),
+      port.frame({ subject, reply: "", header: null, payload: RECEIPT }),
+    );
+  };
 
   /** Stops reading from the link whose input is being parsed, until the disk has caught up. */
   #pausePublisher(): void {

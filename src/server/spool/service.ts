@@ -49,6 +49,8 @@ export class SpoolService {
               if (isUp(link) && !this.#spoolOf.has(link)) this.linkUp(link);
             },
           });
+    server.engine.hooks.firstInterest = (link) =>
+      link.leaf?.solicited === true ? (this.#find(link)?.firstInterest(link) ?? null) : null;
     server.engine.hooks.holdsPong = (link, send) => this.whenCommitted(link, send);
   }
 

@@ -15,6 +15,7 @@ import {
   utf8ToLatin1,
 } from "../../core/index.ts";
 import {
+  backoff,
   hasAt,
   type HubLink,
   type Reply,
@@ -25,7 +26,7 @@ import { textOf } from "../../storage/index.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import type { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import { Inbox } from "./inbox.ts";
+import { Inbox, inboxRuleFor } from "./inbox.ts";
 import type { SpoolServer } from "./slot.ts";
 
 /** An answer above this server's `max_payload` would close the link. */
@@ -55,6 +56,19 @@ export interface LinkOwner {
   readonly denials: Denials;
 }
 
+/** Null if the link may receive no acknowledgements. */
+export function newInbox(leaf: LeafState, { server, host }: LinkOwner): Inbox | null {
+  const hasRoom = server.engine.options.maxPayload >= MIN_PAYLOAD_FOR_ACKS;
+  return hasRoom ? Inbox.of(leaf, () => host.random()) : null;
+}
+
+/** Whether a stream at the other end should, or may, acknowledge the spool's messages. */
+export function expectsAcks(leaf: LeafState, { settings, stored }: Spool): boolean {
+  if (settings.confirm !== "auto") return settings.confirm === "stream";
+  const isClustered = leaf.solicited && leaf.remoteCluster !== "";
+  return leaf.peerHasJetStream || isClustered || !stored.all.isEmpty;
+}
+
 export class SpoolLink implements HubLink {
   readonly engine: BaseEngine;
   readonly port: FeaturePort;
@@ -73,13 +87,14 @@ export class SpoolLink implements HubLink {
   #inbox: Inbox | null = null;
   #inboxState: "unused" | "announced" | "working" | "refused" = "unused";
   #inboxRetryAt: Millis = 0;
-  #inboxRetryDelay = MIN_INBOX_RETRY;
+  #inboxRetryDelay: Millis = 0;
   /** The ID of the last request, until an answer to it arrives. */
   #unanswered = 0;
   #sendFilter: SubjectFilter | null = null;
   #receiveFilter: SubjectFilter | null = null;
 
-  constructor(owner: LinkOwner, link: Link) {
+  /** `announced` is the inbox that the link has announced before its other interest, if any. */
+  constructor(owner: LinkOwner, link: Link, announced: Inbox | null) {
     this.#owner = owner;
     this.engine = owner.server.engine;
     this.port = owner.host.port;
@@ -87,6 +102,8 @@ export class SpoolLink implements HubLink {
     this.leaf = link.leaf as LeafState;
     this.output = link.paced as PacedOutput;
     this.denials = owner.denials;
+    this.#inbox = announced;
+    if (announced !== null) this.#inboxState = "announced";
     this.#readRules();
   }
 
@@ -126,12 +143,35 @@ export class SpoolLink implements HubLink {
 
   /** Only Frond lets a PONG overtake the messages that wait for a link. */
   get bytesAheadOfAnswers(): number {
-    return this.isNatsServer ? 0 : this.link.inBytes - this.#ownBytesIn;
+    const { inBytes, parse } = this.link;
+    return this.isNatsServer
+      ? 0
+      : inBytes - this.#ownBytesIn + (parse.carry === null ? 0 : parse.length);
   }
 
   get inboxProblem(): string {
     if (this.#inboxState === "refused") return `the spool ${AT_LIMIT}`;
     return this.#inbox === null ? NO_INBOX : "";
+  }
+
+  /** Why streams cannot acknowledge on this link, and what to change; or "". */
+  get warning(): string {
+    const { confirm } = this.#owner.spool.settings;
+    if (confirm === "hub") return "";
+    if (this.#inboxState === "refused") return `The spool ${AT_LIMIT}`;
+    if (this.#inbox !== null || !expectsAcks(this.leaf, this.#owner.spool)) return "";
+    const { maxPayload, serverName } = this.engine.options;
+    const fix =
+      maxPayload < MIN_PAYLOAD_FOR_ACKS
+        ? `Raise max_payload to ${MIN_PAYLOAD_FOR_ACKS}`
+        : this.leaf.isSpoke
+          ? `Allow the link's user to subscribe to "${inboxRuleFor(serverName)}"`
+          : `Allow the link's user to publish to "_INBOX.>"`;
+    const effect =
+      confirm === "auto"
+        ? "so a stream that fails loses messages that count as confirmed"
+        : "so it sends nothing";
+    return `The spool has no inbox for acknowledgements, ${effect}. ${fix}`;
   }
 
   /** With `confirm: stream`, a refused inbox is still tried, because nothing else could be sent. */
@@ -238,7 +278,6 @@ export class SpoolLink implements HubLink {
     const end = m.payloadStart + m.size;
     const { hub } = this.#owner.spool;
     if (hub === null) return null;
-    hub.now = this.engine.now;
     if (isOfRequest) {
       if (id === this.#unanswered) this.#unanswered = 0;
       hub.requests.answer(id, textOf(bytes.subarray(start, end)));
@@ -251,7 +290,7 @@ export class SpoolLink implements HubLink {
     const { spool, server } = this.#owner;
     if (leaf.sendFilter !== this.#sendFilter || leaf.receiveFilter !== this.#receiveFilter) {
       this.#readRules();
-      spool.hub?.rulesChanged();
+      spool.hub?.lookup.reset();
       spool.review("rules");
     }
     if (this.#inboxState === "refused" && !this.hasInbox && engine.now >= this.#inboxRetryAt) {
@@ -286,9 +325,13 @@ export class SpoolLink implements HubLink {
     const { leaf } = this;
     this.#sendFilter = leaf.sendFilter;
     this.#receiveFilter = leaf.receiveFilter;
-    if (this.#inboxState !== "unused" || this.engine.options.maxPayload < MIN_PAYLOAD_FOR_ACKS)
-      return;
-    this.#inbox = Inbox.of(leaf, () => this.#owner.host.random());
+    if (this.#inboxState === "unused") this.#inbox = newInbox(leaf, this.#owner);
+    this.#warn();
+  }
+
+  #warn(): void {
+    const { warning } = this;
+    if (warning !== "" && this.isNews(warning)) this.log("warn", warning.replace("The spool ", ""));
   }
 
   /** The error for a subscription above the peer's limit names no subject, so silence confirms it. */
@@ -299,9 +342,9 @@ export class SpoolLink implements HubLink {
     spool.hub?.requests.timeout(INBOX_WAIT, () => {
       if (this.#inboxState === "working" || !/maximum subscr/i.test(this.leaf.lastError)) return;
       this.#inboxState = "refused";
+      this.#inboxRetryDelay = backoff(this.#inboxRetryDelay, 2, MIN_INBOX_RETRY, MAX_INBOX_RETRY);
       this.#inboxRetryAt = this.engine.now + this.#inboxRetryDelay;
-      this.#inboxRetryDelay = Math.min(2 * this.#inboxRetryDelay, MAX_INBOX_RETRY);
-      if (this.isNews(AT_LIMIT)) this.log("warn", AT_LIMIT);
+      this.#warn();
       spool.review("decided");
     });
   }

@@ -2,8 +2,10 @@
 import type { Latin1, Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
 import type { Budget } from "./budget.ts";
+import type { MessageIds } from "./message-ids.ts";
 import type { Requests } from "./requests.ts";
 import type { StoredSubjects } from "./stored-subjects.ts";
+import type { StreamApi } from "./stream-api.ts";
 
 /** The other end of a link. It is called the hub, although a hub may also spool towards a leaf. */
 export interface HubLink {
@@ -17,6 +19,7 @@ export interface HubLink {
   readonly hasInbox: boolean;
   /** Why they cannot or may not, or "". */
   readonly inboxProblem: string;
+  readonly maxPayload: number;
   /** The prefix of the hub's JetStream API with its dot, or "" if the API cannot be used. */
   readonly apiPrefix: string;
   /** The line's round trip, and how long the answer to a small packet may take. */
@@ -48,4 +51,8 @@ export interface HubContext {
   /** The spool's subjects. */
   readonly subjects: readonly Latin1[];
   readonly now: Millis;
+  readonly api: StreamApi;
+  readonly ids: MessageIds;
+  /** A subject may have been decided, or the next lookup can start. */
+  decided(): void;
 }

@@ -2,7 +2,8 @@
  * HOT PATH. Decides what confirms each message on one link: a stream's acknowledgement or a PONG.
  * All such decisions are made in this folder. The link supplies only transport and interest.
  */
-import { collide, goQuote, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import { goQuote, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import { backoff } from "../backoff.ts";
 import type { Subjected } from "../patterns.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
@@ -11,21 +12,21 @@ import {
   BY_PONG,
   type Confirmation,
   type Peer,
-  type Refusal,
   UNDECIDED,
   type Verdict,
 } from "../sending/peer.ts";
+import type { Answer, Refusal } from "../sending/policy.ts";
 import type { SpoolSettings } from "../types.ts";
-import { Budget } from "./budget.ts";
-import type { HubLink } from "./hub-link.ts";
-import { MessageIds } from "./message-ids.ts";
-import { PayloadLimit } from "./payload-limit.ts";
+import type { Budget } from "./budget.ts";
+import type { HubContext, HubLink } from "./hub-link.ts";
+import type { MessageIds } from "./message-ids.ts";
+import type { PayloadLimit } from "./payload-limit.ts";
 import { ACCOUNT_FULL, domainOf, readPublishAck } from "./publish-ack.ts";
 import { Requests } from "./requests.ts";
-import { Bypassed, FORGET_AFTER, type Silence, SilentSubjects } from "./silent-subjects.ts";
+import { type Bypassed, FORGET_AFTER, type Silence, SilentSubjects } from "./silent-subjects.ts";
 import type { StoredSubjects } from "./stored-subjects.ts";
-import { type Finding, StreamApi, type StreamFacts, UNKNOWN } from "./stream-api.ts";
-import { type LookupOwner, StreamLookup } from "./stream-lookup.ts";
+import { type Finding, StreamApi, UNKNOWN } from "./stream-api.ts";
+import { StreamLookup } from "./stream-lookup.ts";
 import { SubscriberPacer } from "./subscriber-pacer.ts";
 import { Trials } from "./trials.ts";
 
@@ -37,18 +38,6 @@ const UNAVAILABLE =
 const NO_STREAM = "no stream at the other end takes it now (no responders)";
 const NO_ANSWER = "no stream acknowledges it (no responders, or no leader)";
 
-/** What a spool has learned about the other end, and keeps from link to link. */
-export class HubMemory {
-  readonly budget: Budget;
-  readonly payload = new PayloadLimit();
-  readonly ids = new MessageIds();
-  readonly bypassed = new Bypassed();
-
-  constructor(now: Millis) {
-    this.budget = new Budget(now);
-  }
-}
-
 /** `decided`: more is known about streams. `forgotten`: one is gone. `rules`: the permissions. */
 export type Change = "decided" | "forgotten" | "rules";
 
@@ -56,24 +45,30 @@ export interface HubOwner {
   readonly queue: SpoolQueue;
   readonly settings: SpoolSettings;
   readonly stored: StoredSubjects;
-  readonly memory: HubMemory;
+  /** What the spool has learned about the other end, and keeps from link to link. */
+  readonly budget: Budget;
+  readonly payload: PayloadLimit;
+  readonly ids: MessageIds;
+  readonly bypassed: Bypassed;
   /** Whether every message that can be sent now has been. */
   readonly isCaughtUp: boolean;
-  answer(seq: number, refusal: Refusal | null, isOfRetry: boolean): void;
+  readonly now: Millis;
+  answer(seq: number, answer: Answer, isOfRetry: boolean): void;
   review(change: Change): void;
 }
 
 /** How the message that was judged last is confirmed. `bypass` is a PONG, with a reply subject. */
 type Method = "ack" | "undecided" | "bypass" | "pong";
 
-export class Hub implements LookupOwner {
+export class Hub implements HubContext {
   readonly link: HubLink;
   readonly requests: Requests;
   readonly api = new StreamApi(this);
+  readonly lookup = new StreamLookup(this);
   readonly budget: Budget;
+  readonly ids: MessageIds;
   readonly stored: StoredSubjects;
   subjects: readonly Latin1[] = [];
-  now: Millis;
   /** The cause of the last `blocked` verdict, or "" if it is not worth reporting. */
   obstacle = "";
   /** That verdict may change at the next `review`. */
@@ -81,8 +76,6 @@ export class Hub implements LookupOwner {
   /** A message was blocked for its size, so later ones on its subject may have passed it. */
   hasSkippedLarge = false;
   readonly #spool: HubOwner;
-  readonly #memory: HubMemory;
-  readonly #lookup = new StreamLookup(this);
   readonly #trials: Trials;
   readonly #silent: SilentSubjects;
   readonly #pacer: SubscriberPacer | null;
@@ -97,19 +90,23 @@ export class Hub implements LookupOwner {
   #verifyAt: Millis = 0;
   #isSteppingPayload = false;
 
-  constructor(spool: HubOwner, link: HubLink, now: Millis) {
+  constructor(spool: HubOwner, link: HubLink) {
     this.#spool = spool;
-    this.#memory = spool.memory;
     this.link = link;
-    this.now = this.#startedAt = now;
+    this.#startedAt = spool.now;
     this.stored = spool.stored;
-    this.budget = spool.memory.budget;
+    this.budget = spool.budget;
+    this.ids = spool.ids;
     this.requests = new Requests(link, this.budget);
     this.#trials = new Trials(this);
-    this.#silent = new SilentSubjects(this, spool.memory.bypassed);
+    this.#silent = new SilentSubjects(this, spool.bypassed);
     this.#pacer = link.isNatsServer ? new SubscriberPacer(this) : null;
     this.#written = link.bytesWritten;
-    spool.memory.payload.linkChanged();
+    spool.payload.linkChanged();
+  }
+
+  get now(): Millis {
+    return this.#spool.now;
   }
 
   /** Why messages that were sent are not confirmed, or "". */
@@ -121,45 +118,30 @@ export class Hub implements LookupOwner {
   get safeRate(): number {
     const { isNatsServer, hasJetStream, isClustered, hasInbox } = this.link;
     if (!isNatsServer || !this.#isAuto) return 0;
-    const isBlind = hasInbox ? this.#lookup.hasSilentStream : hasJetStream || isClustered;
+    const isBlind = hasInbox ? this.lookup.hasSilentStream : hasJetStream || isClustered;
     return isBlind ? FALLBACK_RATE : 0;
   }
 
   /** Whether undecided subjects will stay so for a while. */
   get isDecisionFar(): boolean {
-    return this.#lookup.state === "paused";
+    return this.lookup.state === "paused";
   }
 
   /** Sets the spool's subjects, at the start and at each reload. */
   configure(subjects: readonly Latin1[]): void {
     this.subjects = subjects;
-    this.rulesChanged();
+    this.lookup.reset();
     for (const subject of this.link.interest()) this.subscribed(subject);
-  }
-
-  /** The link's permissions have changed. */
-  rulesChanged(): void {
-    this.#lookup.reset();
   }
 
   subscribed(subject: Latin1): void {
     this.#trials.subscribed(subject);
   }
 
-  /** A leading wildcard of the spool does not cover inboxes and the subjects of servers. */
-  isSpooled(subject: Latin1): boolean {
-    const isReserved = subject.startsWith("$") || subject.startsWith("_");
-    return this.subjects.some(
-      (own) => (!isReserved || own[0] === subject[0]) && collide(own, subject),
-    );
-  }
-
   /** Whether a message can be sent now. */
   judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
-    const { ids, payload } = this.#memory;
-    let record = ids.apply(stored);
-    if (record.size > payload.allowed && payload.mayFitWithout(record.size, record.addedBytes))
-      record = record.withoutId();
+    const { ids, payload } = this.#spool;
+    const record = ids.apply(stored, this.link, payload);
     const verdict = peer.judge((this.#judged = record));
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
     if (verdict === "unneeded") return verdict;
@@ -175,15 +157,14 @@ export class Hub implements LookupOwner {
     return method === "undecided" ? this.#blocked(record, "warn", "", true) : verdict;
   }
 
-  /** Sends the message that was judged last. */
-  send(peer: Peer, isRetry: boolean): Confirmation {
+  /** Sends the message that was judged last. Returns null if the remote's filter drops it. */
+  send(peer: Peer, isRetry: boolean): Confirmation | null {
     const record = this.#judged;
     const method = this.#method;
-    const { payload } = this.#memory;
+    const { payload } = this.#spool;
     const trial = method === "ack" || !this.#isAuto ? null : this.#trials.kindFor(record);
     const asksForAck = method !== "pong" || trial !== null;
-    // No stream will see a message that the remote's filter drops.
-    if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return BY_PONG;
+    if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return null;
     if (record.size > payload.largest) payload.largest = record.size;
     if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
     if (method === "ack") return BY_ACK;
@@ -203,12 +184,13 @@ export class Hub implements LookupOwner {
 
   /** Takes an answer to the message `seq`. Its body is `bytes[start, end)`. */
   answer(seq: number, isOfRetry: boolean, bytes: Uint8Array, start: number, end: number): void {
-    const refusal = readPublishAck(bytes, start, end);
-    if (refusal === undefined) return;
-    if (refusal !== null) this.#memory.ids.refused(seq, refusal);
-    const subject = this.#trials.answered(seq) ?? this.#undecidedSubject(seq, refusal !== null);
+    const answer = readPublishAck(bytes, start, end);
+    if (answer === "hub" && this.#isAuto) this.#spool.answer(seq, answer, isOfRetry);
+    if (answer === null || answer === "hub") return;
+    if (answer !== "stream") this.#spool.ids.refused(seq, answer);
+    const subject = this.#trials.answered(seq) ?? this.#undecidedSubject(seq, answer !== "stream");
     if (subject !== null) this.#learn(subject, domainOf(bytes.subarray(start, end)));
-    this.#spool.answer(seq, refusal, isOfRetry);
+    this.#spool.answer(seq, answer, isOfRetry);
     if (subject !== null) this.decided();
   }
 
@@ -233,7 +215,7 @@ export class Hub implements LookupOwner {
         // A stream in another account may have the name of one in this account.
         const isSame = facts?.subjects.some((one) => isSubset(subject, one)) === true;
         if (!isSame) return done(UNKNOWN);
-        this.learned(facts);
+        this.ids.learn(facts);
         if (code !== ACCOUNT_FULL) return done(finding);
         api.withAccountRoom(facts, (more) => done({ kind: "stream", facts: more }));
       });
@@ -252,14 +234,10 @@ export class Hub implements LookupOwner {
 
   /** The hub has closed the link for a message above a limit that it did not announce. */
   payloadExceeded(mayBeOther: boolean): void {
-    const { payload } = this.#memory;
+    const { payload } = this.#spool;
     this.budget.reconnected();
     this.budget.wasted(payload.largest);
     payload.exceeded(this.now, mayBeOther);
-  }
-
-  learned(facts: StreamFacts): void {
-    this.#memory.ids.learn(facts);
   }
 
   decided(): void {
@@ -269,17 +247,16 @@ export class Hub implements LookupOwner {
   /** Ends the timeouts that are due. Call it before the senders run. */
   begin(now: Millis): void {
     const { bytesWritten } = this.link;
-    this.now = now;
     this.budget.update(now, bytesWritten - this.#written);
     this.#written = bytesWritten;
     this.requests.expire(now);
-    this.#lookup.run(now);
+    this.lookup.run(now);
     this.#pacer?.run(now);
   }
 
   /** Call it after the senders have run. Returns when to run again. */
   end(now: Millis): Millis {
-    const { payload, ids } = this.#memory;
+    const { payload, ids } = this.#spool;
     if (this.#spool.queue.count === 0) {
       ids.clear();
       payload.passed(payload.largest);
@@ -287,7 +264,7 @@ export class Hub implements LookupOwner {
     this.#pacer?.run(now);
     if (this.#isUnavailable && this.link.isNews(UNAVAILABLE))
       this.link.log("warn", `keeps ${UNAVAILABLE}`);
-    const next = Math.min(this.#verify(now), this.#stepPayload(now), this.#lookup.resumeAt);
+    const next = Math.min(this.#verify(now), this.#stepPayload(now), this.lookup.resumeAt);
     return Math.min(next, this.requests.schedule(now), this.#pacer?.nextAt ?? Infinity);
   }
 
@@ -296,22 +273,22 @@ export class Hub implements LookupOwner {
   }
 
   get #isUnavailable(): boolean {
-    return this.api.state === "unavailable" && this.#lookup.state !== "idle";
+    return this.api.state === "unavailable" && this.lookup.state !== "idle";
   }
 
   #methodOf(m: Subjected, verdict: Verdict): Method {
     const { confirm, noInterest } = this.#spool.settings;
     if (confirm !== "auto") return confirm === "stream" ? "ack" : "pong";
     if (!this.link.hasInbox) return "pong";
-    if (this.stored.all.match(m)) return this.#memory.bypassed.patterns.match(m) ? "bypass" : "ack";
+    if (this.stored.all.match(m)) return this.#spool.bypassed.patterns.match(m) ? "bypass" : "ack";
     // A message that waits for a subscriber in any case needs no lookup.
     if (verdict === "unwanted" && noInterest === "keep") return "pong";
-    return this.#lookup.isUndecided(m) ? "undecided" : "pong";
+    return this.lookup.isUndecided(m) ? "undecided" : "pong";
   }
 
   #mustWait(method: Method): boolean {
     if (!this.#isAuto) return false;
-    if (method === "undecided" && this.#lookup.state === "awaited") return true;
+    if (method === "undecided" && this.lookup.state === "awaited") return true;
     return this.#trials.isAwaited || this.#pacer?.isFull === true;
   }
 
@@ -349,17 +326,17 @@ export class Hub implements LookupOwner {
    */
   #undecidedSubject(seq: number, isRefused: boolean): Latin1 | null {
     const record = this.#record;
-    if (this.#lookup.state === "idle" && !isRefused) return null;
+    if (this.lookup.state === "idle" && !isRefused) return null;
     if (!this.#isAuto || !this.#spool.queue.read(seq, record)) return null;
     return this.stored.all.match(record) ? null : record.subject;
   }
 
   /** A stream in this JetStream domain has answered on a subject that seemed to have none. */
   #learn(subject: Latin1, domain: string): void {
-    this.#memory.bypassed.answered(subject);
+    this.#spool.bypassed.answered(subject);
     if (!this.#isAuto || this.stored.all.list.some((one) => isSubset(subject, one))) return;
     this.#trials.learn(subject, domain);
-    if (this.#lookup.state === "idle") this.#lookup.recheck(subject);
+    if (this.lookup.state === "idle") this.lookup.recheck(subject);
   }
 
   /** Asks whether a stream without interest still exists. Returns when to ask next. */
@@ -368,8 +345,7 @@ export class Hub implements LookupOwner {
     if (subject === null) return Infinity;
     if (now < this.#verifyAt) return this.#verifyAt;
     this.#unserved = null;
-    this.#verifyAt =
-      now + Math.min(Math.max(now - this.#startedAt, FORGET_AFTER), MAX_VERIFY_DELAY);
+    this.#verifyAt = now + backoff(now - this.#startedAt, 1, FORGET_AFTER, MAX_VERIFY_DELAY);
     this.probe(this.silenceOn(subject), subject, (finding) => {
       if (this.settlesSilence(subject, finding, null) || !this.#silent.hasMissing) return;
       this.#unserved = subject;
@@ -380,7 +356,7 @@ export class Hub implements LookupOwner {
 
   /** Allows larger messages once a PONG has covered the smaller ones. Returns when to try next. */
   #stepPayload(now: Millis): Millis {
-    const { payload } = this.#memory;
+    const { payload } = this.#spool;
     if (payload.allowed === Infinity || this.#isSteppingPayload) return Infinity;
     const at = payload.nextStepAt(this.budget.hasNoDebt);
     const isProving = payload.largest > payload.fits;

@@ -1,17 +1,21 @@
 /**
- * HOT PATH. Changes the generated `Nats-Msg-Id` of a message that a stream would refuse for it.
+ * HOT PATH. Changes the generated `Nats-Msg-Id` of a message that would be refused for it.
  *
- * - The ID is left out if only it takes the message over the stream's `max_msg_size`.
+ * - The ID is left out if only it takes the message over the stream's `max_msg_size`, or
+ *   over the `max_payload` of the hub or the account.
  * - A replicated stream of nats-server 2.10 remembers the ID of a message that it refused, and
  *   answers each retry as a duplicate with sequence 0. The ID then gets the suffix `-1`, `-2` and so
  *   on. A restart begins again without a suffix, and so still meets the one that was stored.
  */
-import { isSubset, type Latin1 } from "../../core/index.ts";
+import { goQuote, isSubset, type Latin1 } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
-import type { Refusal } from "../sending/peer.ts";
+import type { Refusal } from "../sending/policy.ts";
+import type { HubLink } from "./hub-link.ts";
+import type { PayloadLimit } from "./payload-limit.ts";
 import type { StreamFacts } from "./stream-api.ts";
 
 const TOO_LARGE = 10054;
+const WITHOUT_ID = "without Nats-Msg-Id, to fit max_payload";
 const MAX_MESSAGES = 65_536;
 const MAX_LIMITS = 64;
 /** Sequence 0 also answers a message that is still being stored, so a new ID needs two of them. */
@@ -27,17 +31,23 @@ export class MessageIds {
   #smallestLimit = Infinity;
 
   /** The record to send: the stored one, or a copy. */
-  apply(record: SpoolRecord): SpoolRecord {
-    const isUsual = this.#attempts === null && record.size <= this.#smallestLimit;
-    if (isUsual || record.addedBytes === 0) return record;
-    const limit = this.#limitOf(record.subject);
+  apply(stored: SpoolRecord, link: HubLink, payload: PayloadLimit): SpoolRecord {
+    const limit = Math.min(this.#smallestLimit, payload.allowed, link.maxPayload);
+    if ((this.#attempts === null && stored.size <= limit) || stored.addedBytes === 0) return stored;
+    const suffix = this.#remembersRefused ? Math.floor(this.#attempts?.get(stored.seq) ?? 0) : 0;
+    const rest = stored.size - stored.addedBytes;
+    const ofStream = this.#limitOf(stored.subject);
     const isOver =
-      limit === undefined
-        ? this.#tooLarge?.has(record.seq) === true
-        : record.size > limit && record.size - record.addedBytes <= limit;
-    if (isOver) return record.withoutId();
-    const suffix = this.#remembersRefused ? Math.floor(this.#attempts?.get(record.seq) ?? 0) : 0;
-    return suffix === 0 ? record : record.withIdSuffix(`-${suffix}`);
+      ofStream === undefined
+        ? this.#tooLarge?.has(stored.seq)
+        : stored.size > ofStream && rest <= ofStream;
+    const record = suffix === 0 ? stored : stored.withIdSuffix(`-${suffix}`);
+    const isAboveHub = record.size > link.maxPayload && rest <= link.maxPayload;
+    if (isAboveHub && link.isNews(WITHOUT_ID))
+      link.log("warn", `sends a message on ${goQuote(stored.subject)} ${WITHOUT_ID}`);
+    const mayFit =
+      record.size > payload.allowed && payload.mayFitWithout(record.size, record.size - rest);
+    return isOver === true || isAboveHub || mayFit ? stored.withoutId() : record;
   }
 
   refused(seq: number, { kind, code }: Refusal): void {

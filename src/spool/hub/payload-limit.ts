@@ -4,6 +4,7 @@
  * raises the size step by step, so that few steps fail.
  */
 import type { Millis } from "../../core/index.ts";
+import { backoff } from "../backoff.ts";
 
 /** A step covers this part of the sizes that are still in doubt, or else the next waiting message. */
 const STEP_PART = 1 / 8;
@@ -24,7 +25,7 @@ export class PayloadLimit {
   /** The smallest message that waits for a higher limit. */
   #smallestKept = Infinity;
   #retestAt: Millis = Infinity;
-  #retestDelay = FIRST_RETEST;
+  #retestDelay: Millis = 0;
 
   get description(): string {
     return `it exceeds the max_payload of the link's account, which is below ${this.#refused}`;
@@ -82,7 +83,7 @@ export class PayloadLimit {
 
   reset(): void {
     this.allowed = this.#refused = this.#retestAt = Infinity;
-    this.#retestDelay = FIRST_RETEST;
+    this.#retestDelay = 0;
   }
 
   get #nextSize(): number {
@@ -90,7 +91,7 @@ export class PayloadLimit {
   }
 
   #scheduleRetest(now: Millis): void {
+    this.#retestDelay = backoff(this.#retestDelay, 2, FIRST_RETEST, MAX_RETEST);
     this.#retestAt = now + this.#retestDelay;
-    this.#retestDelay = Math.min(2 * this.#retestDelay, MAX_RETEST);
   }
 }

@@ -1,7 +1,7 @@
 /** HOT PATH. Tells a stream's acknowledgement or refusal from the answer of a plain subscriber. */
 import { json, latin1Bytes, printable, quoteText } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
-import type { Refusal } from "../sending/peer.ts";
+import type { Answer } from "../sending/policy.ts";
 import { API_ERROR } from "./requests.ts";
 
 const PUB_ACK = json.struct("PubAck", {
@@ -11,6 +11,8 @@ const PUB_ACK = json.struct("PubAck", {
   duplicate: json.bool,
   error: json.nullable(API_ERROR),
 });
+/** The answer of another Frond spool that has the message on its disk. */
+export const RECEIPT = latin1Bytes('{"spooled":true}');
 const STREAM = latin1Bytes('{"stream":"');
 const DOMAIN = latin1Bytes('","domain":"');
 const SEQ = latin1Bytes('","seq":');
@@ -18,25 +20,23 @@ const [QUOTE, ZERO, NINE, CLOSE] = [34, 48, 57, 125];
 const MAX_ANSWER_BYTES = 4096;
 const MAX_TEXT = 256;
 export const ACCOUNT_FULL = 10002;
+const TOO_MANY_REQUESTS = 10167;
 const SEALED = 10109;
 /** Errors with status 400 that hold for all messages. */
 const OF_STREAM = new Set([ACCOUNT_FULL, SEALED]);
 /** A forbidden `Nats-Rollup` header has status 500, although only its message is at fault. */
 const ROLLUP_FAILED = 10111;
 
-/** Returns null for an acknowledgement, and undefined if no stream sent this answer. */
-export function readPublishAck(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): Refusal | null | undefined {
-  if (end - start > MAX_ANSWER_BYTES) return undefined;
-  if (isUsualAck(bytes, start, end)) return null;
+/** Returns null if neither a stream nor a spool sent this answer. */
+export function readPublishAck(bytes: Uint8Array, start: number, end: number): Answer | null {
+  if (end - start > MAX_ANSWER_BYTES) return null;
+  if (isUsualAck(bytes, start, end)) return "stream";
+  if (hasAt(bytes, start, end, RECEIPT)) return "hub";
   const parsed = json.readStruct(textOf(bytes.subarray(start, end)), PUB_ACK);
-  if (!parsed.ok) return undefined;
+  if (!parsed.ok) return null;
   const { stream = "", seq = 0, duplicate = false, error } = parsed.value;
-  if (stream === "") return undefined;
-  if (error === undefined && (seq > 0 || !duplicate)) return seq > 0 ? null : undefined;
+  if (stream === "") return null;
+  if (error === undefined && (seq > 0 || !duplicate)) return seq > 0 ? "stream" : null;
   const name = quoteText(stream.slice(0, MAX_TEXT));
   if (error === undefined) {
     const text = `stream ${name} remembers its Nats-Msg-Id, but has not stored it`;
@@ -45,7 +45,7 @@ export function readPublishAck(
   const { err_code: code = 0, description = "" } = error;
   const isOfMessage = error.code === 400 ? !OF_STREAM.has(code) : code === ROLLUP_FAILED;
   return {
-    kind: isOfMessage ? "message" : "stream",
+    kind: code === TOO_MANY_REQUESTS ? "busy" : isOfMessage ? "message" : "stream",
     key: `${name} ${code}`,
     text: `stream ${name} refuses it: ${printable(description.slice(0, MAX_TEXT))} (${code})`,
     stream,

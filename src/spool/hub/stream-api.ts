@@ -6,8 +6,6 @@ import {
   type Latin1,
   latin1ToUtf8,
   type Millis,
-  nextState,
-  type StateTable,
   utf8ToLatin1,
 } from "../../core/index.ts";
 import type { HubContext } from "./hub-link.ts";
@@ -28,15 +26,6 @@ const NO_NAMES = 1_000_000_000;
 
 /** `unavailable`: the hub has said that it cannot answer yet. `silent`: it is not expected to. */
 type ApiState = "unknown" | "answering" | "unavailable" | "silent";
-type ApiEvent = "answer" | "unavailable" | "giveUp";
-
-const EVENTS = { answer: "answering", unavailable: "unavailable", giveUp: "silent" } as const;
-const API_STATES: StateTable<ApiState, ApiEvent> = {
-  unknown: EVENTS,
-  answering: EVENTS,
-  unavailable: EVENTS,
-  silent: EVENTS,
-};
 
 const CONFIG = json.struct("StreamConfig", {
   subjects: json.listOf(json.string),
@@ -173,11 +162,11 @@ export class StreamApi {
       const error = answer?.error?.err_code;
       if (answer !== null || link.bytesAheadOfAnswers > received) this.#silentSince = Infinity;
       if (answer !== null && error === undefined) {
-        this.#enter("answer");
+        this.state = "answering";
         return answered(answer);
       }
-      if (error === UNAVAILABLE) this.#enter("unavailable");
-      else if (answer !== null || !this.#mayAnswerLater) this.#enter("giveUp");
+      if (error === UNAVAILABLE) this.state = "unavailable";
+      else if (answer !== null || !this.#mayAnswerLater) this.state = "silent";
       failed(this.state === "silent" ? UNKNOWN : { kind: "unavailable" });
     });
   }
@@ -208,10 +197,6 @@ export class StreamApi {
     });
     const wait = link.hasJetStream ? ANSWER_WAIT : SHORT_ANSWER_WAIT;
     const cancelTimeout = requests.timeout(wait, () => done(null));
-  }
-
-  #enter(event: ApiEvent): void {
-    this.state = nextState(API_STATES, this.state, event, "JetStream API");
   }
 }
 

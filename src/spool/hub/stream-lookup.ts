@@ -6,28 +6,14 @@
  * pattern that no stream touches. Sending waits for the first lookups of a link. Otherwise messages
  * are sent as undecided: subscribers get them, and the spool keeps them until the result is known.
  */
-import {
-  collide,
-  isSubset,
-  type Latin1,
-  type Millis,
-  nextState,
-  type StateTable,
-} from "../../core/index.ts";
+import { collide, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import { backoff } from "../backoff.ts";
 import { Patterns, type Subjected, subjectOf } from "../patterns.ts";
 import type { HubContext } from "./hub-link.ts";
-import type { Finding, StreamApi, StreamFacts } from "./stream-api.ts";
+import type { Finding, StreamFacts } from "./stream-api.ts";
 
 /** `awaited`: sending waits for the result. `paused`: the API or the budget allows no lookup now. */
 type LookupState = "idle" | "awaited" | "running" | "paused";
-type LookupEvent = "await" | "start" | "pause" | "finish";
-
-const LOOKUP_STATES: StateTable<LookupState, LookupEvent> = {
-  idle: { await: "awaited", start: "running", pause: "paused" },
-  awaited: { pause: "paused", finish: "idle" },
-  running: { pause: "paused", finish: "idle" },
-  paused: { finish: "idle" },
-};
 
 const MAX_AWAITED = 8;
 const MAX_RECHECKS = 8;
@@ -38,19 +24,12 @@ const MIN_PAUSE: Millis = 250;
 const MAX_PAUSE: Millis = 5000;
 const EVERYTHING = ">" as Latin1;
 
-export interface LookupOwner extends HubContext {
-  readonly api: StreamApi;
-  learned(facts: StreamFacts): void;
-  /** A subject may have been decided, or the next lookup can start. */
-  decided(): void;
-}
-
 export class StreamLookup {
   state: LookupState = "idle";
   /** A stream with `no_ack` stores some of the subjects. */
   hasSilentStream = false;
   resumeAt: Millis = Infinity;
-  readonly #owner: LookupOwner;
+  readonly #owner: HubContext;
   #unstored = new Patterns();
   /** The patterns that touch a stream, and so are not worth asking about again. */
   readonly #mixed = new Set<Latin1>();
@@ -58,7 +37,7 @@ export class StreamLookup {
   #rechecks = 0;
   #failingSince: Millis = Infinity;
 
-  constructor(owner: LookupOwner) {
+  constructor(owner: HubContext) {
     this.#owner = owner;
   }
 
@@ -96,7 +75,7 @@ export class StreamLookup {
     const isRepeat = this.#failingSince < Infinity;
     if (!(isRepeat ? budget.exceedsReserve : budget.allowsLookup)) return this.#pause();
     const id = ++this.#started;
-    this.#enter(id <= MAX_AWAITED && !isRepeat ? "await" : "start");
+    this.state = id <= MAX_AWAITED && !isRepeat ? "awaited" : "running";
     const isCurrent = (): boolean => id === this.#started && this.state !== "idle";
     api.find(subject, (finding) => {
       // A late answer is recorded too.
@@ -119,7 +98,7 @@ export class StreamLookup {
 
   #list(subject: Latin1, facts: StreamFacts | null): boolean {
     const { stored, subjects } = this.#owner;
-    if (facts !== null) this.#owner.learned(facts);
+    if (facts !== null) this.#owner.ids.learn(facts);
     const all = (facts?.subjects ?? []).filter((one) => subjects.some((own) => collide(own, one)));
     // The one that is needed comes first, because there may be no room for all.
     const needed = all.find((one) => isSubset(subject, one)) ?? subject;
@@ -159,18 +138,14 @@ export class StreamLookup {
   #pause(): void {
     const { now } = this.#owner;
     this.#failingSince = Math.min(this.#failingSince, now);
-    if (this.state !== "paused") this.#enter("pause");
-    this.resumeAt = now + Math.min(Math.max((now - this.#failingSince) / 3, MIN_PAUSE), MAX_PAUSE);
+    this.state = "paused";
+    this.resumeAt = now + backoff(now - this.#failingSince, 1 / 3, MIN_PAUSE, MAX_PAUSE);
   }
 
   #finish(): void {
     this.resumeAt = Infinity;
-    this.#enter("finish");
+    this.state = "idle";
     this.#owner.decided();
-  }
-
-  #enter(event: LookupEvent): void {
-    this.state = nextState(LOOKUP_STATES, this.state, event, "stream lookup");
   }
 }
 

@@ -6,7 +6,8 @@
  * A new stream on a subject that already has a subscriber brings no new interest. So trials are
  * repeated while messages flow, at intervals that grow with the age of the link. They cost no packet.
  */
-import { intersect, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import { collide, intersect, isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import { backoff } from "../backoff.ts";
 import type { SpoolRecord } from "../record.ts";
 import type { HubContext } from "./hub-link.ts";
 import { Subscriptions } from "./subscriptions.ts";
@@ -31,12 +32,6 @@ const DOMAIN_API = /^\$JS\.[^.]+\.API\./;
  */
 export type TrialKind = "awaited" | "passing" | "follower";
 
-interface TrialOwner extends HubContext {
-  readonly api: { readonly state: string };
-  isSpooled(subject: Latin1): boolean;
-  decided(): void;
-}
-
 interface Trial {
   readonly subject: Latin1;
   /** Ends the wait for its answer. */
@@ -44,7 +39,7 @@ interface Trial {
 }
 
 export class Trials {
-  readonly #hub: TrialOwner;
+  readonly #hub: HubContext;
   readonly #startedAt: Millis;
   /** The subscriptions whose next message is a trial: new ones, and those that had one before. */
   readonly #untried = new Subscriptions();
@@ -62,7 +57,7 @@ export class Trials {
   /** There is a sign of JetStream at or behind the hub, whatever its API says. */
   #mayHideStreams: boolean;
 
-  constructor(hub: TrialOwner) {
+  constructor(hub: HubContext) {
     const { link, now } = hub;
     this.#hub = hub;
     this.#startedAt = now;
@@ -80,7 +75,7 @@ export class Trials {
 
   subscribed(subject: Latin1): void {
     this.#mayHideStreams ||= DOMAIN_API.test(subject);
-    if (this.#hub.isSpooled(subject)) this.#untried.add([subject]);
+    if (this.#isSpooled(subject)) this.#untried.add([subject]);
   }
 
   /** A stream was forgotten, and may return without new interest. */
@@ -148,10 +143,17 @@ export class Trials {
     return this.#mayHideStreams || (link.isClustered && api.state === "unknown");
   }
 
+  /** A leading wildcard of the spool does not cover inboxes and the subjects of servers. */
+  #isSpooled(subject: Latin1): boolean {
+    const isReserved = subject.startsWith("$") || subject.startsWith("_");
+    return this.#hub.subjects.some(
+      (own) => (!isReserved || own[0] === subject[0]) && collide(own, subject),
+    );
+  }
+
   #repeat(now: Millis): void {
-    const hub = this.#hub;
-    this.#repeatAt = now + Math.min(Math.max(now - this.#startedAt, MIN_REPEAT), MAX_REPEAT);
-    const subscriptions = [...hub.link.interest()].filter((one) => hub.isSpooled(one));
+    this.#repeatAt = now + backoff(now - this.#startedAt, 1, MIN_REPEAT, MAX_REPEAT);
+    const subscriptions = [...this.#hub.link.interest()].filter((one) => this.#isSpooled(one));
     this.#repeated = new Subscriptions(subscriptions);
   }
 

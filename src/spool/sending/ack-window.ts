@@ -9,6 +9,7 @@ const FIRST_WINDOW = 1024;
 const WINDOW_AFTER_REFUSAL = 32;
 /** Below the smallest default ingest queue of a nats-server stream, which is 10,000 messages. */
 const MAX_QUEUED = 8192;
+const MIN_CEILING = 4;
 const MIN_SAMPLE_TIME: Millis = 10;
 
 export const weightOf = (size: number): number => 1 + (size >> 10);
@@ -18,15 +19,21 @@ export class AckWindow {
   unanswered = 0;
   acknowledged = 0;
   #base = FIRST_WINDOW;
+  /** The most for a stream whose queue has overflowed. It grows by about one with each window. */
+  #ceiling = Infinity;
   /** The weight that is on the line, and so not in the stream's queue. */
   #inTransit = 0;
   #sampledAt: Millis = 0;
   #sampled = 0;
 
   get isFull(): boolean {
-    return (
-      this.unanswered >= Math.min(this.#base + this.acknowledged, MAX_QUEUED + this.#inTransit)
-    );
+    const size = Math.min(this.#base + this.acknowledged, MAX_QUEUED + this.#inTransit);
+    return this.unanswered >= Math.min(size, this.#ceiling);
+  }
+
+  /** A stream's queue has overflowed with what is in flight. */
+  halve(): void {
+    this.#ceiling = Math.max(MIN_CEILING, Math.min(this.#ceiling, this.unanswered) / 2);
   }
 
   /** A stream that has refused messages may have little room. */
@@ -38,6 +45,7 @@ export class AckWindow {
     const time = now - this.#sampledAt;
     if (time < Math.max(roundTrip, MIN_SAMPLE_TIME)) return;
     this.#inTransit = ((this.acknowledged - this.#sampled) * roundTrip) / time;
+    this.#ceiling += (this.acknowledged - this.#sampled) / this.#ceiling;
     this.#sampledAt = now;
     this.#sampled = this.acknowledged;
   }

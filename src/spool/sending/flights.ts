@@ -1,8 +1,10 @@
 /** HOT PATH. The messages that were sent and await their confirmation, in the order of sending. */
 import type { Millis } from "../../core/index.ts";
-import { REMOVALS, type Removal } from "../types.ts";
+import type { Hub } from "../hub/hub.ts";
+import { type Counters, REMOVALS, type Removal } from "../types.ts";
 import { type AckWindow, weightOf } from "./ack-window.ts";
-import { BY_ACK, BY_PONG, type Confirmation, type Peer, type Refusal, UNDECIDED } from "./peer.ts";
+import { BY_ACK, BY_PONG, type Confirmation, type Peer, UNDECIDED } from "./peer.ts";
+import type { Answer, Refusal } from "./policy.ts";
 
 /** The columns of a row. `REMOVAL` is an index of `REMOVALS`, or -1 while the message is stored. */
 const [SEQ, POSITION, STATE, WEIGHT, REMOVAL] = [0, 1, 2, 3, 4];
@@ -21,20 +23,14 @@ const NO_ROWS = new Float64Array(0);
 
 export interface FlightOwner {
   readonly window: AckWindow;
-  /** How long the line may take for an answer. */
-  readonly answerTime: Millis;
-  /** Whether undecided messages should leave the table, because they would block it for long. */
-  readonly isDecisionFar: boolean;
+  readonly hub: Hub;
+  readonly counters: Counters;
   decide(seq: number): Confirmation;
-  /** Counts confirmed messages, whether or not they are still stored. */
-  confirmed(byStream: number, byHub: number): void;
   delivered(from: number, to: number): void;
   /** A stream has refused the message, or with null has not answered in time. */
   failed(seq: number, refusal: Refusal | null): void;
   /** This message was acknowledged, although an earlier one has just timed out. */
   overtook(seq: number): void;
-  /** A message that was removed in flight has not been confirmed. */
-  lost(removal: Removal): void;
 }
 
 export class Flights {
@@ -93,17 +89,26 @@ export class Flights {
     return this.#find(seq) >= 0;
   }
 
-  /** Records a stream's answer. False if the message is not in flight. */
-  answer(seq: number, refusal: Refusal | null): boolean {
+  /** Records an answer. False if the message is not in flight. */
+  answer(seq: number, answer: Answer): boolean {
     const row = this.#find(seq);
     if (row < 0) return false;
     if (this.#get(row, STATE) === ACKNOWLEDGED) return true;
-    if (refusal !== null) this.#fail(row, refusal);
+    if (typeof answer !== "string") this.#fail(row, answer);
     else {
       this.#owner.window.acknowledged += this.#get(row, WEIGHT);
-      this.#close(row, ACKNOWLEDGED);
+      this.#close(row, answer === "stream" ? ACKNOWLEDGED : BY_PONG);
+      // A receipt needs no PONG.
+      if (answer === "hub") this.#table[row + POSITION] = -1;
     }
     return true;
+  }
+
+  /** The messages that have not failed, and were not reported as removed. */
+  *stored(): Iterable<number> {
+    for (let row = this.#head; row < this.#tail; row += COLUMNS)
+      if (this.#get(row, STATE) !== FAILED && this.#get(row, REMOVAL) < 0)
+        yield this.#get(row, SEQ);
   }
 
   /** The spool has removed a message. Returns true if it is in flight, and so may still arrive. */
@@ -140,7 +145,7 @@ export class Flights {
     const position = this.#get(this.#head, POSITION);
     if (position > confirmed) return this.#awaitAnswer(position, peer, now);
     if (this.#deadline === Infinity) {
-      this.#deadline = now + ACK_WAIT + this.#owner.answerTime;
+      this.#deadline = now + ACK_WAIT + this.#owner.hub.link.answerTime;
       this.#duePosition = confirmed;
     }
     return this.#deadline;
@@ -159,9 +164,9 @@ export class Flights {
       const isPonged = this.#get(row, POSITION) <= confirmed;
       if (state === ACKNOWLEDGED || (state === BY_PONG && isPonged)) {
         if (removal === undefined) this.count--;
-        owner.confirmed(Number(state === ACKNOWLEDGED), Number(state === BY_PONG));
+        owner.counters.countConfirmed(Number(state === ACKNOWLEDGED), Number(state === BY_PONG));
         owner.delivered(seq, seq);
-      } else if (state !== FAILED && removal !== undefined) owner.lost(removal);
+      } else if (state !== FAILED && removal !== undefined) owner.counters.countRemoval(removal);
       else if (state !== FAILED && !isPonged) first ||= seq;
     }
     return first;
@@ -195,13 +200,14 @@ export class Flights {
     }
     if (to < 0) return;
     owner.delivered(from, to);
-    owner.confirmed(byStream, byHub);
+    owner.counters.countConfirmed(byStream, byHub);
   }
 
   /** The oldest message has no PONG yet. Returns when it gets a PING. */
   #awaitAnswer(position: number, peer: Peer, now: Millis): Millis {
     if (position <= this.pongPosition || position > peer.written) return Infinity;
-    if (this.#pingAt === Infinity) this.#pingAt = now + PING_DELAY + this.#owner.answerTime;
+    if (this.#pingAt === Infinity)
+      this.#pingAt = now + PING_DELAY + this.#owner.hub.link.answerTime;
     if (now < this.#pingAt) return this.#pingAt;
     this.pongPosition = position;
     return Infinity;
@@ -220,7 +226,8 @@ export class Flights {
     const confirmation = this.#owner.decide(this.#get(row, SEQ));
     if (confirmation === BY_PONG) this.#close(row, BY_PONG);
     else if (confirmation === BY_ACK) this.#table[row + STATE] = BY_ACK;
-    else if (this.#owner.isDecisionFar) this.#fail(row, null);
+    // An undecided message would block the table for long.
+    else if (this.#owner.hub.isDecisionFar) this.#fail(row, null);
   }
 
   #close(row: number, state: number): void {
@@ -232,7 +239,7 @@ export class Flights {
   #fail(row: number, refusal: Refusal | null): void {
     this.#close(row, FAILED);
     const removal = REMOVALS[this.#get(row, REMOVAL)];
-    if (removal !== undefined) return this.#owner.lost(removal);
+    if (removal !== undefined) return this.#owner.counters.countRemoval(removal);
     this.count--;
     this.#owner.failed(this.#get(row, SEQ), refusal);
   }

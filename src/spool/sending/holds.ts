@@ -1,13 +1,11 @@
 /**
- * The messages that were sent and not confirmed, and are no longer in flight.
- *
- * If the cause lies in the stream, the whole subject is held, so that it keeps its order and the
- * backlog is not sent in vain. If the cause lies in one message, only that message is held. An
- * undecided subject goes on being sent. Holds with the same cause share their retries (`retries.ts`).
+ * The messages that were sent and not confirmed, and are no longer in flight. Most causes hold the
+ * whole subject (`policy.ts`), so that it keeps its order and the backlog is not sent in vain. Holds
+ * with the same cause share their retries (`retries.ts`).
  */
 import type { Latin1, Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
-import type { Refusal } from "./peer.ts";
+import { POLICIES, type Refusal } from "./policy.ts";
 
 /** The memory for holds of each kind. Further refused messages are sent again when a hold ends. */
 const MAX_BYTES = 1024 * 1024;
@@ -33,6 +31,7 @@ export interface Cause {
   readonly refusal: Refusal;
   /** In the order of their next retries. */
   readonly holds: Set<Hold>;
+  /** "" while it is not known that anything is wrong. */
   report: string;
   readonly since: Millis;
 }
@@ -41,6 +40,7 @@ const kindOf = (key: Key): "messages" | "subjects" =>
   typeof key === "number" ? "messages" : "subjects";
 const bytesOf = (key: Key): number => HOLD_BYTES + (typeof key === "number" ? 0 : key.length);
 const causeKeyOf = (key: Key, refusal: Refusal): string => `${kindOf(key)} ${refusal.key}`;
+const isOpen = ({ cause }: Hold): boolean => POLICIES[cause.refusal.kind].holds === "sent";
 
 export class Holds {
   readonly #holds = new Map<Key, Hold>();
@@ -55,7 +55,12 @@ export class Holds {
 
   /** The description of the newest cause, or "". */
   get report(): string {
-    return this.causes.findLast(({ refusal }) => refusal.kind !== "undecided")?.report ?? "";
+    return this.causes.findLast(({ report }) => report !== "")?.report ?? "";
+  }
+
+  /** The holds whose cause passes a test. */
+  where(test: (refusal: Refusal) => boolean): Hold[] {
+    return this.causes.flatMap(({ refusal, holds }) => (test(refusal) ? [...holds] : []));
   }
 
   get causes(): Cause[] {
@@ -70,20 +75,20 @@ export class Holds {
   of(record: SpoolRecord): Hold | undefined {
     if (this.#holds.size === 0) return undefined;
     const hold = this.#holds.get(record.seq) ?? this.#ofSubject(record);
-    return hold?.cause.refusal.kind === "undecided" && record.seq > hold.last ? undefined : hold;
+    return hold !== undefined && record.seq > hold.last && isOpen(hold) ? undefined : hold;
   }
 
   /** `isRetry` says that the refusal is newer than the cause of an existing hold. */
   add(record: SpoolRecord, refusal: Refusal, report: string, now: Millis, isRetry: boolean): void {
     const { seq } = record;
-    const key = refusal.kind === "message" || this.#holds.has(seq) ? seq : record.subject;
+    const key =
+      POLICIES[refusal.kind].holds === "message" || this.#holds.has(seq) ? seq : record.subject;
     const known = this.#holds.get(key);
     if (known === undefined) return this.#add(key, seq, seq, refusal, report, now);
     known.first = Math.min(known.first, seq);
     known.last = Math.max(known.last, seq);
-    const before = known.cause.refusal;
-    if (before.key === refusal.key) known.cause.report = report;
-    else if (isRetry || before.kind === "undecided") {
+    if (known.cause.refusal.key === refusal.key) known.cause.report = report || known.cause.report;
+    else if (isRetry || isOpen(known)) {
       this.#remove(known);
       this.#add(key, known.first, known.last, refusal, report, now);
     }

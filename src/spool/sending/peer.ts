@@ -21,23 +21,6 @@ export type Confirmation = typeof BY_PONG | typeof BY_ACK | typeof UNDECIDED;
 /** The reply subject of a message. A retry has its own, so that a late answer is not taken for its. */
 export type Reply = "none" | "first" | "retry";
 
-/** Why a message that was sent is still in the spool. */
-export interface Refusal {
-  /**
-   * - `stream`: a stream refuses the subject. `message`: it refuses this message only.
-   * - `staleId`: it remembers the ID of a message that it did not store.
-   * - `silence`: no stream has answered. `undecided`: it is not known whether one should.
-   * - `interrupted`: links end before the message has crossed.
-   */
-  readonly kind: "stream" | "message" | "staleId" | "silence" | "undecided" | "interrupted";
-  /** Refusals with the same key are expected to end together. */
-  readonly key: string;
-  readonly text: string;
-  /** The stream that has answered, and its error code. */
-  readonly stream?: string;
-  readonly code?: number;
-}
-
 /** Positions count the bytes of the lane's output. */
 export interface Peer {
   /** The position after the last message that was sent. */

@@ -6,6 +6,7 @@
  * oldest message is retried at growing intervals. Probes and retries wait for the budget.
  */
 import { isSubset, type Latin1, type Millis } from "../../core/index.ts";
+import { backoff } from "../backoff.ts";
 import type { Hub } from "../hub/hub.ts";
 import { type Finding, type StreamFacts } from "../hub/stream-api.ts";
 import { conditionOf, isFullFor, StreamRoom } from "../hub/stream-room.ts";
@@ -13,13 +14,10 @@ import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
+import { POLICIES } from "./policy.ts";
 import { SilenceWatch } from "./silence-watch.ts";
 
-/** The next step follows after a third of the time that its cause has lasted, within these limits. */
 const MIN_DELAY: Millis = 500;
-const MAX_DELAY: Millis = 30_000;
-/** The refusal of one message seldom ends. */
-const MAX_MESSAGE_DELAY: Millis = 600_000;
 /** A retry without a sign of success waits at least this long for each byte. */
 const DELAY_PER_BYTE: Millis = 0.2;
 /** That wait doubles up to this, so that the budget's few large retries cover a long time. */
@@ -44,10 +42,13 @@ export interface RetryOwner {
   candidate(from: number): number;
   isInFlight(seq: number): boolean;
   release(hold: Hold): void;
+  /** A silence has turned out to be no mere delay. */
+  report(cause: Cause, record: SpoolRecord): void;
 }
 
 interface Schedule {
-  /** When to take the next step. Infinity while a probe is unanswered. */
+  /** `waiting`: the next step is due at `at`. `probing`: it follows the result. `ready`: it is due. */
+  state: "waiting" | "probing" | "ready";
   at: Millis;
   /** The result of a probe, or `likely` if something else shows that a retry should succeed. */
   evidence: Finding | "likely" | null;
@@ -57,6 +58,14 @@ interface Schedule {
   silence: SilenceWatch;
   /** The room that the stream has left after the last retry, if that is known and limited. */
   room: StreamRoom | null;
+}
+
+const dueAt = ({ state, at }: Schedule): Millis =>
+  state === "waiting" ? at : state === "ready" ? 0 : Infinity;
+
+function delayOf({ refusal, since }: Cause, part: number, now: Millis): Millis {
+  const { first, longest } = POLICIES[refusal.kind];
+  return backoff(now - since, part, first || MIN_DELAY, longest);
 }
 
 export class Retries {
@@ -79,9 +88,7 @@ export class Retries {
   }
 
   get nextAt(): Millis {
-    let at = Infinity;
-    for (const cause of this.#lane.holds.causes) at = Math.min(at, this.#scheduleOf(cause).at);
-    return at;
+    return Math.min(...this.#lane.holds.causes.map((cause) => dueAt(this.#scheduleOf(cause))));
   }
 
   /** The peer subscribed to `pattern`, as a stream does when it has a new leader. */
@@ -96,42 +103,37 @@ export class Retries {
   /** Retries after this delay, without a probe. */
   expectSuccess(cause: Cause, delay: Millis = 0): void {
     const schedule = this.#scheduleOf(cause);
-    schedule.evidence = "likely";
-    schedule.at = Math.min(schedule.at, this.#hub.now + delay);
+    const at = Math.min(dueAt(schedule), this.#hub.now + delay);
+    Object.assign(schedule, { state: "waiting", at, evidence: "likely" });
   }
 
   /** A silent stream has given a late answer, so more may follow. */
   postpone(cause: Cause): void {
-    const schedule = this.#scheduleOf(cause);
     const { now, link } = this.#hub;
-    schedule.evidence = null;
-    schedule.silence = new SilenceWatch(now, link.bytesAheadOfAnswers);
-    schedule.at = now + LATE_ANSWER_DELAY;
+    const silence = new SilenceWatch(now, link.bytesAheadOfAnswers);
+    const at = now + LATE_ANSWER_DELAY;
+    Object.assign(this.#scheduleOf(cause), { state: "waiting", at, evidence: null, silence });
   }
 
   /** A stream has accepted a retry. Returns the room that it has left, if that is known and limited. */
   accepted(cause: Cause): StreamRoom | null {
     const { room } = this.#scheduleOf(cause);
-    const wait = Math.min(this.#hub.now - cause.since, MAX_DELAY);
+    const wait = Math.min(this.#hub.now - cause.since, POLICIES.stream.longest);
     this.#lastWait = room === null ? null : { key: cause.refusal.key, wait };
     return room;
   }
 
   /** Takes the steps that are due. Returns the holds whose `tried` messages are to be sent now. */
   takeDue(now: Millis): Hold[] {
-    return this.#lane.holds.causes.flatMap((cause) => {
-      const schedule = this.#scheduleOf(cause);
-      if (schedule.at > now || cause.holds.size === 0) return [];
-      return this.#step(cause, schedule, now);
-    });
+    return this.#lane.holds.causes.flatMap((cause) => this.#step(cause, now));
   }
 
-  #step(cause: Cause, schedule: Schedule, now: Millis): Hold[] {
+  #step(cause: Cause, now: Millis): Hold[] {
+    const schedule = this.#scheduleOf(cause);
+    if (dueAt(schedule) > now || cause.holds.size === 0) return [];
     const { kind } = cause.refusal;
-    const limit = kind === "message" ? MAX_MESSAGE_DELAY : MAX_DELAY;
-    const delayAt = (part: number): Millis =>
-      Math.min(Math.max((now - cause.since) * part, MIN_DELAY), limit);
-    schedule.at = now + delayAt(1 / 3);
+    schedule.state = "waiting";
+    schedule.at = now + delayOf(cause, 1 / 3, now);
     const holds = this.#nextHolds(cause);
     const [oldest] = holds;
     if (oldest === undefined) return [];
@@ -150,20 +152,33 @@ export class Retries {
     const bytes = due.reduce((sum, hold) => sum + this.#sizeOf(hold), 0);
     if (bytes > 0) {
       const doubled = Math.min(now - cause.since, bytes * MAX_DELAY_PER_BYTE);
-      schedule.blindAt = now + Math.max(delayAt(1 / 2), bytes * DELAY_PER_BYTE, doubled);
+      schedule.blindAt =
+        now + Math.max(delayOf(cause, 1 / 2, now), bytes * DELAY_PER_BYTE, doubled);
       schedule.condition = condition;
       schedule.room = facts !== null && kind === "stream" ? this.#roomAfter(facts, due) : null;
     }
-    if (kind === "silence") {
+    if (kind === "silence")
       schedule.silence.retried(due[0] ?? null, facts?.hasLeader === true, now);
-      // What has settled one subject is likely to settle the next.
-      schedule.at = this.#lane.holds.has(oldest) ? schedule.silence.nextProbeAt(now) : now;
-    } else if (kind === "staleId" && this.#record.addedBytes > 0) schedule.at = now + MIN_DELAY;
-    else if (facts === null && schedule.blindAt > now) schedule.at = schedule.blindAt;
-    else if (facts !== null && bytes === 0 && this.#lastWait?.key === cause.refusal.key)
-      schedule.at = Math.max(schedule.at, cause.since + this.#lastWait.wait * EXPECTED_PART);
+    // The answer to a probe comes the same way as acknowledgements, so those are not merely late.
+    if (cause.report === "" && (bytes > 0 || facts !== null))
+      this.#owner.report(cause, this.#record);
+    schedule.at = this.#nextStepAt(oldest, facts !== null, bytes > 0) ?? schedule.at;
     for (const hold of holds) this.#rotate(hold, schedule, due.includes(hold), facts !== null);
     return due;
+  }
+
+  /** The time of the next step, or null for the delay of the cause's policy. */
+  #nextStepAt(hold: Hold, hasFacts: boolean, isRetried: boolean): Millis | null {
+    const schedule = this.#scheduleOf(hold.cause);
+    const { refusal, since } = hold.cause;
+    const { now } = this.#hub;
+    // What has settled one subject is likely to settle the next.
+    if (refusal.kind === "silence")
+      return this.#lane.holds.has(hold) ? schedule.silence.nextProbeAt(now) : now;
+    if (refusal.kind === "staleId" && this.#record.addedBytes > 0) return now + MIN_DELAY;
+    if (!hasFacts) return schedule.blindAt > now ? schedule.blindAt : null;
+    if (isRetried || this.#lastWait?.key !== refusal.key) return null;
+    return Math.max(schedule.at, since + this.#lastWait.wait * EXPECTED_PART);
   }
 
   #scheduleOf(cause: Cause): Schedule {
@@ -173,17 +188,25 @@ export class Retries {
     const [{ first } = { first: 0 }] = cause.holds;
     const blindAt = cause.since + this.#queue.sizeOf(first) * DELAY_PER_BYTE;
     const at = this.#firstStepAt(cause);
-    schedule = { at, evidence: null, condition: "", blindAt, silence, room: null };
+    schedule = {
+      state: "waiting",
+      at,
+      evidence: null,
+      condition: "",
+      blindAt,
+      silence,
+      room: null,
+    };
     this.#schedules.set(cause, schedule);
     return schedule;
   }
 
   #firstStepAt({ refusal, since }: Cause): Millis {
     const { now, budget } = this.#hub;
-    if (refusal.kind === "undecided") return Infinity;
-    if (refusal.kind !== "interrupted") return now + (refusal.kind === "silence" ? 0 : MIN_DELAY);
+    const { first } = POLICIES[refusal.kind];
+    if (refusal.kind !== "interrupted") return now + first;
     const isAffordable = now - since > INTERRUPTED_DELAY && budget.hasNoDebt;
-    return this.#startedAt + (isAffordable ? MIN_DELAY : 2 * this.#lane.longestInterrupted);
+    return this.#startedAt + (isAffordable ? first : 2 * this.#lane.longestInterrupted);
   }
 
   /** The holds whose turn it is, each with the messages that a retry would take. */
@@ -201,19 +224,16 @@ export class Retries {
   /** Returns what is known about the cause, or null after starting to find out. */
   #evidence(cause: Cause, schedule: Schedule, { first, tried }: Hold): Finding | "likely" | null {
     const { refusal } = cause;
-    if (refusal.kind === "staleId" || refusal.kind === "interrupted") return "likely";
+    if (!POLICIES[refusal.kind].probes) return "likely";
     if (schedule.evidence !== null) return schedule.evidence;
     if (!this.#queue.read(tried[0] ?? first, this.#record)) return null;
-    const { at } = schedule;
-    schedule.at = Infinity;
-    const isAsked = this.#hub.probe(refusal, this.#record.subject, (finding) => {
+    schedule.state = "probing";
+    const isAsked = this.#hub.probe(refusal, this.#record.subject, (evidence) => {
       // Only the first result counts, and only if nothing has happened meanwhile.
-      if (schedule.at !== Infinity) return;
-      schedule.evidence = finding;
-      schedule.at = 0;
+      if (schedule.state === "probing") Object.assign(schedule, { state: "ready", evidence });
     });
-    if (!isAsked || schedule.at === 0) schedule.at = at;
-    return isAsked ? schedule.evidence : null;
+    if (!isAsked || dueAt(schedule) === 0) schedule.state = "waiting";
+    return schedule.evidence;
   }
 
   /** Draws the conclusion from the probe of a silent subject. Returns true if a retry is due. */
@@ -227,13 +247,12 @@ export class Retries {
     return silence.shouldRetry(finding, now, hub.link.bytesAheadOfAnswers);
   }
 
-  /** A message that waits for a longer link needs no budget, because that length doubles. */
   #affordable(holds: readonly Hold[], isPromising: boolean): Hold[] {
     const { budget } = this.#hub;
     let bytes = 0;
     return holds.filter((hold, i) => {
       bytes += this.#sizeOf(hold);
-      if (hold.cause.refusal.kind === "interrupted") return true;
+      if (!POLICIES[hold.cause.refusal.kind].budgeted) return true;
       return i === 0 ? budget.allowsRetry(bytes, isPromising) : budget.covers(bytes);
     });
   }
@@ -285,7 +304,7 @@ export class Retries {
         found.push(record.seq);
       } else if (found.length === 0) hold.first = from;
       if (steps < MAX_STEPS) continue;
-      if (found.length === 0) this.#scheduleOf(hold.cause).at = 0;
+      if (found.length === 0) this.#scheduleOf(hold.cause).state = "ready";
       break;
     }
     return found;

@@ -5,7 +5,11 @@
  *
  * A cursor moves through the queue and skips the messages that the peer does not want or has
  * refused. When one of those can go, sending stops until nothing is in flight, and the cursor moves
- * back. So each subject keeps its order, and no message is in flight twice.
+ * back. The history test checks these invariants after each step:
+ *
+ * - No message is in flight twice, and `inFlight` counts exactly the stored ones.
+ * - Each subject keeps its order, except for what a stream has refused or has not answered.
+ * - Each message that has left the spool, and is not in flight, was counted once.
  */
 import { collide, goQuote, type Latin1, type Millis } from "../../core/index.ts";
 import type { Change, Hub } from "../hub/hub.ts";
@@ -14,19 +18,13 @@ import { withSubject } from "../patterns.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
 import type { SubjectIndex } from "../subject-index.ts";
-import type { Removal, SpoolSettings } from "../types.ts";
+import type { Counters, Removal, SpoolSettings } from "../types.ts";
 import { AckWindow } from "./ack-window.ts";
 import { type FlightOwner, Flights } from "./flights.ts";
 import type { Cause, Hold, Key } from "./holds.ts";
 import type { Lane } from "./lane.ts";
-import {
-  BY_ACK,
-  BY_PONG,
-  type Confirmation,
-  type Peer,
-  type Refusal,
-  type Verdict,
-} from "./peer.ts";
+import { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./peer.ts";
+import { type Answer, POLICIES, type Refusal } from "./policy.ts";
 import { Retries, type RetryOwner } from "./retries.ts";
 import { Skipped } from "./skipped.ts";
 
@@ -44,14 +42,13 @@ const INTERRUPTED: Refusal = {
   text: "three links in a row ended before it had crossed, so it waits for a longer one",
 };
 
-export interface SenderOwner {
+export interface SenderOwner extends Counters {
   readonly queue: SpoolQueue;
   readonly index: SubjectIndex;
   readonly settings: SpoolSettings;
   delivered(): void;
-  countConfirmed(byStream: number, byHub: number): void;
-  /** Counts a message that left the spool without a confirmation. */
-  countRemoval(removal: Removal): void;
+  /** Removes and counts a message that will not be sent. */
+  drop(seq: number, removal: Removal): void;
   /** Counts a refusal. `key` identifies its cause. */
   refused(key: string, report: string): void;
 }
@@ -65,9 +62,10 @@ interface Released {
 
 export class Sender implements FlightOwner, RetryOwner {
   readonly window = new AckWindow();
+  readonly hub: Hub;
+  readonly counters: Counters;
   readonly #owner: SenderOwner;
   readonly #lane: Lane;
-  readonly #hub: Hub;
   readonly #peer: Peer;
   readonly #record = new SpoolRecord();
   readonly #skipped: Skipped;
@@ -97,11 +95,13 @@ export class Sender implements FlightOwner, RetryOwner {
   readonly #startedAt: Millis;
 
   constructor(owner: SenderOwner, lane: Lane, hub: Hub, peer: Peer) {
-    this.#owner = owner;
+    this.#owner = this.counters = owner;
     this.#lane = lane;
-    this.#hub = hub;
+    this.hub = hub;
     this.#peer = peer;
-    this.#skipped = new Skipped(this, owner.queue, peer);
+    this.#skipped = new Skipped(owner, peer, (one) =>
+      this.#isOurs(one) ? this.#judge(one) : null,
+    );
     this.#retries = new Retries(this, lane, hub, owner.queue);
     this.#replayEnd = owner.queue.log.lastSeq;
     this.#startedAt = this.#tokensAt = hub.now;
@@ -125,12 +125,9 @@ export class Sender implements FlightOwner, RetryOwner {
     return this.#lane.holds.report || (this.#owner.queue.has(seq) ? report : "");
   }
 
-  get answerTime(): Millis {
-    return this.#hub.link.answerTime;
-  }
-
-  get isDecisionFar(): boolean {
-    return this.#hub.isDecisionFar;
+  /** The stored messages in flight. */
+  get flying(): number[] {
+    return this.#tables.flatMap((table) => [...table.stored()]);
   }
 
   /** The peer subscribed to `pattern`. */
@@ -144,17 +141,14 @@ export class Sender implements FlightOwner, RetryOwner {
   review(change: Change): void {
     this.#rewind(change === "decided" ? this.#skipped.takeDecided() : this.#skipped.take(ALL));
     if (change === "rules") return this.#releaseAll();
-    for (const { refusal, holds } of this.#lane.holds.causes) {
-      if (refusal.kind !== "undecided" && refusal.kind !== "silence") continue;
-      for (const hold of holds) {
-        if (typeof hold.key === "number") continue;
-        const confirmation = this.#hub.decide(withSubject(hold.key));
-        // Messages that were sent for a stream that is gone may have reached nobody.
-        if (change === "forgotten" && confirmation !== BY_ACK && refusal.kind === "silence")
-          this.release(hold);
-        else if (confirmation === BY_PONG) this.release(hold, !this.#hub.hasSkippedLarge);
-        else if (confirmation === BY_ACK && refusal.kind === "undecided") this.release(hold);
-      }
+    for (const hold of this.#lane.holds.where(isUnanswered)) {
+      if (typeof hold.key === "number") continue;
+      const confirmation = this.hub.decide(withSubject(hold.key));
+      const wasSilent = hold.cause.refusal !== UNDECIDED;
+      // Messages that were sent for a stream that is gone may have reached nobody.
+      if (change === "forgotten" && confirmation !== BY_ACK && wasSilent) this.release(hold);
+      else if (confirmation === BY_PONG) this.release(hold, !this.hub.hasSkippedLarge);
+      else if (confirmation === BY_ACK && !wasSilent) this.release(hold);
     }
   }
 
@@ -168,7 +162,7 @@ export class Sender implements FlightOwner, RetryOwner {
   /** Removes what the peer has confirmed. Returns when an acknowledgement is overdue. */
   settle(now: Millis): Millis {
     if (this.isIdle) return Infinity;
-    this.window.measure(now, this.#hub.link.roundTrip);
+    this.window.measure(now, this.hub.link.roundTrip);
     let next = Infinity;
     // An accepted retry can end rows of the main table, so that one comes last.
     for (const table of this.#tables) next = Math.min(next, table.settle(this.#peer, now));
@@ -229,20 +223,15 @@ export class Sender implements FlightOwner, RetryOwner {
     this.#placeCursor = ++this.#cursor;
   }
 
-  /** A stream has answered. Returns false if the message is not this lane's. */
-  answer(seq: number, refusal: Refusal | null, isOfRetry: boolean): boolean {
-    if (this.#flights.answer(seq, refusal) || this.#promoted.answer(seq, refusal)) return true;
-    const { holds } = this.#lane;
-    const record = this.#record;
-    const isLate = !isOfRetry && refusal === null && !holds.isEmpty;
-    const hold = isLate && this.#owner.queue.read(seq, record) ? holds.of(record) : undefined;
-    if (hold === undefined) return this.#retrying.answer(seq, refusal);
+  /** Takes an answer. Returns false if the message is not this lane's. */
+  answer(seq: number, answer: Answer, isOfRetry: boolean): boolean {
+    if (this.#flights.answer(seq, answer) || this.#promoted.answer(seq, answer)) return true;
+    const isLate = !isOfRetry && typeof answer === "string" && !this.#lane.holds.isEmpty;
+    const hold = isLate ? this.#holdOf(seq) : undefined;
+    if (hold === undefined) return this.#retrying.answer(seq, answer);
     // The first transmission was only slow. That says nothing about the messages behind it.
     this.#retried.delete(seq);
-    if (!this.#retrying.answer(seq, null)) {
-      this.confirmed(1, 0);
-      this.delivered(seq, seq);
-    }
+    if (!this.#retrying.answer(seq, answer)) this.#confirm(seq, answer === "stream");
     if (hold.cause.refusal.kind !== "silence") return true;
     this.#retries.postpone(hold.cause);
     if (seq >= hold.last) this.release(hold);
@@ -258,7 +247,7 @@ export class Sender implements FlightOwner, RetryOwner {
   end(): void {
     const lane = this.#lane;
     const record = this.#record;
-    const { now, budget } = this.#hub;
+    const { now, budget } = this.hub;
     for (const table of this.#tables) {
       const first = table.end(this.#peer.confirmed);
       lane.unconfirmed += table.count;
@@ -268,10 +257,7 @@ export class Sender implements FlightOwner, RetryOwner {
       if (lane.interrupted(first, record.size, now - this.#startedAt))
         this.#hold(record, INTERRUPTED);
     }
-    // The hub may have lost the unanswered messages with the link.
-    for (const { refusal, holds } of lane.holds.causes)
-      if (refusal.kind === "silence" || refusal.kind === "undecided")
-        for (const hold of holds) this.release(hold);
+    for (const hold of lane.holds.where(isUnanswered)) this.release(hold);
   }
 
   // Methods that the tables, the retries and the skipped messages call.
@@ -292,24 +278,15 @@ export class Sender implements FlightOwner, RetryOwner {
     if (typeof hold.key === "string") this.#revisitValues(hold.key);
   }
 
-  judgeAgain(record: SpoolRecord): Verdict | null {
-    return this.#isOurs(record) ? this.#judge(record) : null;
+  report(cause: Cause, record: SpoolRecord): void {
+    cause.report = reportOf(record, cause.refusal.text);
+    this.#owner.refused(cause.refusal.key, cause.report);
   }
 
-  drop(seq: number, isLost: boolean): void {
-    this.#owner.queue.remove(seq);
-    if (!isLost) this.#owner.delivered();
-    else if (!this.removed(seq, "noInterest")) this.lost("noInterest");
-  }
-
-  /** A message that is no longer stored cannot be sent again, so it has nothing to wait for. */
+  /** The subject of a removed message is unknown, so only an acknowledgement can confirm it. */
   decide(seq: number): Confirmation {
     const record = this.#record;
-    return this.#owner.queue.read(seq, record) ? this.#hub.decide(record) : BY_ACK;
-  }
-
-  confirmed(byStream: number, byHub: number): void {
-    this.#owner.countConfirmed(byStream, byHub);
+    return this.#owner.queue.read(seq, record) ? this.hub.decide(record) : BY_ACK;
   }
 
   delivered(from: number, to: number): void {
@@ -324,28 +301,27 @@ export class Sender implements FlightOwner, RetryOwner {
   }
 
   failed(seq: number, refusal: Refusal | null): void {
-    const hub = this.#hub;
+    const hub = this.hub;
     const record = this.#record;
     const isRetry = this.#retried.delete(seq);
     if (!this.#owner.queue.read(seq, record)) return this.#rewind(seq);
     const confirmation = refusal === null ? hub.decide(record) : BY_ACK;
-    if (confirmation === BY_PONG) {
-      this.confirmed(0, 1);
-      return this.delivered(seq, seq);
-    }
-    if (isRetry || this.#releasedWith(record) !== undefined) hub.budget.wasted(record.size);
+    if (confirmation === BY_PONG) return this.#confirm(seq, false);
     const cause = refusal ?? (confirmation === BY_ACK ? hub.silenceOn(record.subject) : UNDECIDED);
+    const isRepeat = isRetry || this.#releasedWith(record) !== undefined;
+    if (isRepeat && POLICIES[cause.kind].budgeted) hub.budget.wasted(record.size);
+    if (
+      cause.kind === "busy" &&
+      this.#lane.holds.where(({ key }) => key === cause.key).length === 0
+    )
+      this.window.halve();
     this.#hold(record, cause, isRetry);
   }
 
   /** A stream answers in order, so the earlier messages on this subject are lost and not late. */
   overtook(seq: number): void {
-    const cause = this.#causeOf(seq);
+    const cause = this.#holdOf(seq)?.cause;
     if (cause?.refusal.kind === "silence") this.#retries.expectSuccess(cause);
-  }
-
-  lost(removal: Removal): void {
-    this.#owner.countRemoval(removal);
   }
 
   get #isWindowFull(): boolean {
@@ -366,19 +342,27 @@ export class Sender implements FlightOwner, RetryOwner {
   }
 
   #judge(record: SpoolRecord): Verdict {
-    return this.#hub.judge(record, this.#peer, this.#lane.isUrgent);
+    return this.hub.judge(record, this.#peer, this.#lane.isUrgent);
   }
 
-  #causeOf(seq: number): Cause | undefined {
+  #holdOf(seq: number): Hold | undefined {
     const record = this.#record;
-    return this.#owner.queue.read(seq, record) ? this.#lane.holds.of(record)?.cause : undefined;
+    return this.#owner.queue.read(seq, record) ? this.#lane.holds.of(record) : undefined;
+  }
+
+  #confirm(seq: number, isByStream: boolean): void {
+    this.#owner.countConfirmed(Number(isByStream), Number(!isByStream));
+    this.delivered(seq, seq);
   }
 
   #hold(record: SpoolRecord, refusal: Refusal, isRetry = false): void {
-    const report = reportOf(record, refusal.text);
-    this.#lane.holds.add(record, refusal, report, this.#hub.now, isRetry);
+    // A Frond server's PONG overtakes a download, and acknowledgements do not, so they may be late.
+    const { isNatsServer, inboxProblem } = this.hub.link;
+    const mayBeLate = refusal.kind === "silence" && !isRetry && !isNatsServer && !inboxProblem;
+    const report = refusal === UNDECIDED || mayBeLate ? "" : reportOf(record, refusal.text);
+    this.#lane.holds.add(record, refusal, report, this.hub.now, isRetry);
     if (refusal.kind === "stream") this.#rememberSent(record);
-    if (refusal !== UNDECIDED) this.#owner.refused(refusal.key, report);
+    if (report !== "") this.#owner.refused(refusal.key, report);
   }
 
   /** A subject is held again. What was sent under its last hold is still no first transmission. */
@@ -392,7 +376,7 @@ export class Sender implements FlightOwner, RetryOwner {
   #takeRoom(record: SpoolRecord): boolean {
     for (const { room, cause } of this.#rooms.values()) {
       if (room.take(record)) continue;
-      this.#lane.holds.addUnsent(record, cause, this.#hub.now);
+      this.#lane.holds.addUnsent(record, cause, this.hub.now);
       this.#rememberSent(record);
       return false;
     }
@@ -400,7 +384,7 @@ export class Sender implements FlightOwner, RetryOwner {
   }
 
   #releaseAll(): void {
-    for (const { holds } of this.#lane.holds.causes) for (const hold of holds) this.release(hold);
+    for (const hold of this.#lane.holds.where(() => true)) this.release(hold);
   }
 
   /** The ended hold under which a message was sent before. */
@@ -419,7 +403,7 @@ export class Sender implements FlightOwner, RetryOwner {
     }
     // The stream answers in order, so what was sent before the retry is lost.
     if (cause.refusal.kind === "silence")
-      this.#flights.abandon((one) => this.#causeOf(one) === cause);
+      this.#flights.abandon((one) => this.#holdOf(one)?.cause === cause);
     for (const other of cause.holds) this.release(other);
     if (cause.refusal.kind === "stream") {
       const room = this.#retries.accepted(cause);
@@ -430,7 +414,7 @@ export class Sender implements FlightOwner, RetryOwner {
     // The stream works, so the older messages of this retry were refused for their own sake.
     for (const older of hold.tried)
       if (older < seq && this.#owner.queue.has(older))
-        this.#lane.holds.addMessage(older, cause, this.#hub.now);
+        this.#lane.holds.addMessage(older, cause, this.hub.now);
   }
 
   #send(now: Millis): Millis {
@@ -440,7 +424,7 @@ export class Sender implements FlightOwner, RetryOwner {
     const peer = this.#peer;
     const record = this.#record;
     const end = peer.position + peer.room();
-    const rate = settings.rate || this.#hub.safeRate;
+    const rate = settings.rate || this.hub.safeRate;
     for (let steps = 0; peer.position < end; steps++) {
       if (steps === MAX_STEPS) return now;
       if (!peer.isReady || this.#isWindowFull) break;
@@ -486,20 +470,20 @@ export class Sender implements FlightOwner, RetryOwner {
     if (hold !== undefined || !this.#isOurs(record) || this.#promoted.has(seq)) return null;
     const verdict = this.#judge(record);
     if (verdict === "wanted" && this.#releasedWith(record)?.isConfirmed === true) {
-      this.confirmed(0, 1);
-      this.drop(seq, false);
+      this.#confirm(seq, false);
       return null;
     }
     if (verdict === "wanted" || verdict === "wait" || isEarly) return verdict;
-    this.#skipped.add(record, verdict, this.#owner.settings, this.#hub.now);
+    this.#skipped.add(record, verdict, this.hub.now);
     if (verdict === "blocked") this.#noteBlocked(record);
     return verdict;
   }
 
   #transmit(record: SpoolRecord, table: Flights): void {
-    const hub = this.#hub;
+    const hub = this.hub;
     const isRetry = table === this.#retrying;
     const confirmation = hub.send(this.#peer, isRetry);
+    if (confirmation === null) return this.#owner.drop(record.seq, "filtered");
     table.add(record.seq, this.#peer.position, confirmation, record.size);
     const isResent = this.#lane.unconfirmed > 0 && this.#lane.sending(record.seq);
     if (isRetry || isResent || this.#releasedWith(record) !== undefined)
@@ -510,12 +494,11 @@ export class Sender implements FlightOwner, RetryOwner {
   #retry(now: Millis): Millis {
     if (!this.#retrying.isEmpty || this.#rewindTo < Infinity || !this.#peer.isReady)
       return Infinity;
-    const { holds } = this.#lane;
     const record = this.#record;
     this.#retried.clear();
     const due = this.#retries.takeDue(now).flatMap(({ tried }) => tried);
     for (const seq of due.toSorted((a, b) => a - b)) {
-      const hold = this.#owner.queue.read(seq, record) ? holds.of(record) : undefined;
+      const hold = this.#holdOf(seq);
       if (hold === undefined) continue;
       if (this.#judge(record) !== "wanted") this.release(hold);
       else {
@@ -528,7 +511,7 @@ export class Sender implements FlightOwner, RetryOwner {
   }
 
   #noteBlocked(record: SpoolRecord): void {
-    const { obstacle, mayReconsider } = this.#hub;
+    const { obstacle, mayReconsider } = this.hub;
     if (mayReconsider) this.#skipped.awaitDecision(record.seq);
     if (obstacle === "") return;
     if (obstacle === this.#blocked.obstacle && this.#owner.queue.has(this.#blocked.seq)) return;
@@ -546,6 +529,8 @@ export class Sender implements FlightOwner, RetryOwner {
     return 0;
   }
 }
+
+const isUnanswered = ({ kind }: Refusal): boolean => !POLICIES[kind].outlivesLink;
 
 function reportOf({ subject }: SpoolRecord, cause: string): string {
   return `a message on ${goQuote(subject.slice(0, 256) as Latin1)}: ${cause}`;

@@ -3,15 +3,16 @@
  * leader, or only late. A retry is made early only with a sign that they are lost.
  */
 import type { Millis } from "../../core/index.ts";
+import { backoff } from "../backoff.ts";
 import type { Finding } from "../hub/stream-api.ts";
 import type { Hold } from "./holds.ts";
+import { POLICIES } from "./policy.ts";
 
 /** Without such a sign, the first retry waits this long after the last answer. */
 const FIRST_RETRY: Millis = 10_000;
 /** A stream that has lost its quorum still names a leader for a while. After this, it does not. */
 const CONCLUSIVE: Millis = 17_000;
 const MIN_PROBE_DELAY: Millis = 1000;
-const MAX_PROBE_DELAY: Millis = 30_000;
 /** How long answers may be stuck behind a download. */
 const MAX_DOWNLOAD_DELAY: Millis = 120_000;
 const DOWNLOAD_BYTES = 2048;
@@ -33,7 +34,7 @@ export class SilenceWatch {
 
   nextProbeAt(now: Millis): Millis {
     const age = now - this.since;
-    const next = now + Math.min(Math.max(age / 2, MIN_PROBE_DELAY), MAX_PROBE_DELAY);
+    const next = now + backoff(age, 1 / 2, MIN_PROBE_DELAY, POLICIES.silence.longest);
     if (age >= CONCLUSIVE) return this.ignored === null ? next : now;
     const milestone =
       this.since + (this.#hasRetried || age >= FIRST_RETRY ? CONCLUSIVE : FIRST_RETRY);

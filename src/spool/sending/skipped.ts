@@ -2,64 +2,65 @@
  * The messages that a sender's cursor has passed because the peer does not take them now. Some of
  * them are removed later: those that no subscriber will need, and those that `no_interest` limits.
  */
-import type { Latin1, Millis } from "../../core/index.ts";
-import type { SpoolQueue } from "../queue.ts";
+import { hasWildcard, isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import { SpoolRecord } from "../record.ts";
-import type { SpoolSettings } from "../types.ts";
-import { Parked } from "./parked.ts";
 import type { Peer, Verdict } from "./peer.ts";
+import type { SenderOwner } from "./sender.ts";
 
 const MAX_STEPS = 4096;
+const MAX_SUBJECTS = 10_000;
+const MAX_SUBJECT_LENGTH = 256;
+/** Messages that are skipped within this part of `no_interest` expire together. */
+const EXPIRY_PARTS = 50;
 
-interface SkippingSender {
-  /** The verdict on a message, or null if it is another lane's. */
-  judgeAgain(record: SpoolRecord): Verdict | null;
-  /** Removes a message that needs no sending, or that has waited for a subscriber too long. */
-  drop(seq: number, isLost: boolean): void;
-}
-
+/** Messages that are removed at a time, or after the peer's answer with that number. */
 interface Range {
   from: number;
   to: number;
-}
-
-/** A range with `unneeded` messages, and the number of the answer after which they are removed. */
-interface Unneeded extends Range {
-  readonly answer: number;
+  readonly due: number;
 }
 
 export class Skipped {
-  readonly #sender: SkippingSender;
-  readonly #queue: SpoolQueue;
+  readonly #spool: SenderOwner;
   readonly #peer: Peer;
+  /** The verdict on a message, or null if it is another lane's. */
+  readonly #judge: (record: SpoolRecord) => Verdict | null;
   readonly #record = new SpoolRecord();
-  readonly #parked = new Parked();
-  readonly #unneeded: Unneeded[] = [];
+  /** The first skipped sequence of each subject, so that new interest rescans only what it must. */
+  readonly #first = new Map<Latin1, number>();
+  /** The first skipped sequence whose subject did not fit into the map. */
+  #firstUnlisted = Infinity;
   /** The first message that is blocked until the hub knows more, or until a limit is raised. */
   #firstBlocked = Infinity;
+  readonly #unwanted: Range[] = [];
+  readonly #unneeded: Range[] = [];
 
-  constructor(sender: SkippingSender, queue: SpoolQueue, peer: Peer) {
-    this.#sender = sender;
-    this.#queue = queue;
+  constructor(spool: SenderOwner, peer: Peer, judge: (record: SpoolRecord) => Verdict | null) {
+    this.#spool = spool;
     this.#peer = peer;
+    this.#judge = judge;
   }
 
   get isEmpty(): boolean {
-    return this.#parked.isEmpty;
+    return this.#first.size === 0 && this.#firstUnlisted === Infinity;
   }
 
   get needsPong(): boolean {
     return this.#unneeded.length > 0;
   }
 
-  add(record: SpoolRecord, verdict: Verdict, { noInterest }: SpoolSettings, now: Millis): void {
-    const { seq } = record;
-    if (verdict === "served") return this.#sender.drop(seq, false);
-    if (verdict === "unwanted" && noInterest === "drop") return this.#sender.drop(seq, true);
-    this.#parked.add(record);
-    if (verdict === "unneeded") this.#addUnneeded(seq);
-    if (verdict === "unwanted" && typeof noInterest === "number")
-      this.#parked.expireLater(seq, now, noInterest);
+  add({ seq, subject }: SpoolRecord, verdict: Verdict, now: Millis): void {
+    const { noInterest: wait } = this.#spool.settings;
+    if (verdict === "served") return this.#spool.drop(seq, verdict);
+    if (verdict === "unwanted" && wait === "drop") return this.#spool.drop(seq, "noInterest");
+    const known = this.#first.get(subject);
+    const fits = this.#first.size < MAX_SUBJECTS && subject.length <= MAX_SUBJECT_LENGTH;
+    if (known === undefined && !fits) this.#firstUnlisted = Math.min(this.#firstUnlisted, seq);
+    else if (known === undefined || seq < known) this.#first.set(subject, seq);
+    // A subscription may be on its way, so the message waits for the peer's next answer.
+    if (verdict === "unneeded") extend(this.#unneeded, seq, this.#peer.asked + 1, 0);
+    if (verdict === "unwanted" && typeof wait === "number")
+      extend(this.#unwanted, seq, now + wait, wait / EXPIRY_PARTS);
   }
 
   /** The hub may decide otherwise about this message. */
@@ -67,7 +68,7 @@ export class Skipped {
     this.#firstBlocked = Math.min(this.#firstBlocked, seq);
   }
 
-  /** These return where a rescan must start, or Infinity. */
+  /** These forget some messages, and return where a rescan must start, or Infinity. */
   takeDecided(): number {
     const first = this.#firstBlocked;
     this.#firstBlocked = Infinity;
@@ -75,51 +76,54 @@ export class Skipped {
   }
 
   take(pattern: Latin1): number {
-    return this.#parked.take(pattern);
+    let first = this.#firstUnlisted;
+    this.#firstUnlisted = Infinity;
+    for (const subject of hasWildcard(pattern) ? this.#first.keys() : [pattern]) {
+      const seq = this.#first.get(subject);
+      if (seq === undefined || !isSubset(subject, pattern)) continue;
+      first = Math.min(first, seq);
+      this.#first.delete(subject);
+    }
+    return first;
   }
 
   clear(): void {
-    this.#parked.clear();
-    this.#firstBlocked = Infinity;
+    if (this.#first.size > 0) this.#first.clear();
+    this.#firstUnlisted = this.#firstBlocked = Infinity;
+    this.#unwanted.length = 0;
   }
 
   /** Removes the messages that are due. Returns when to call again. */
   run(now: Millis): Millis {
-    const { expiries } = this.#parked;
-    const unneeded = this.#unneeded;
-    if (unneeded.length + expiries.length === 0) return Infinity;
-    const { answered } = this.#peer;
     const hasMore =
-      this.#remove(unneeded, ({ answer }) => answer <= answered, "unneeded") ||
-      this.#remove(expiries, ({ deadline }) => deadline <= now, "unwanted");
-    const deadline = expiries[0]?.deadline ?? Infinity;
+      this.#remove(this.#unneeded, this.#peer.answered, "unneeded") ||
+      this.#remove(this.#unwanted, now, "unwanted");
+    const deadline = this.#unwanted[0]?.due ?? Infinity;
     return hasMore ? now : deadline > now ? deadline : Infinity;
   }
 
-  /** A subscription may be on its way, so the message waits for the peer's next answer. */
-  #addUnneeded(seq: number): void {
-    const answer = this.#peer.asked + 1;
-    const last = this.#unneeded.at(-1);
-    if (last?.answer === answer && seq > last.to) last.to = seq;
-    else this.#unneeded.push({ from: seq, to: seq, answer });
-  }
-
   /** Drops the messages of due ranges that still have this verdict. Returns true to go on at once. */
-  #remove<R extends Range>(ranges: R[], isDue: (range: R) => boolean, verdict: Verdict): boolean {
+  #remove(ranges: Range[], reached: number, verdict: "unneeded" | "unwanted"): boolean {
     const record = this.#record;
     for (let steps = 0; steps < MAX_STEPS; steps++) {
       const range = ranges[0];
-      if (range === undefined || !isDue(range)) return false;
-      const found = this.#queue.poll(range.from, record);
+      if (range === undefined || range.due > reached) return false;
+      const found = this.#spool.queue.poll(range.from, record);
       if (found === "later") return false;
-      if (found === "end" || record.seq > range.to) {
-        ranges.shift();
-        continue;
+      if (found === "end" || record.seq > range.to) ranges.shift();
+      else {
+        range.from = record.seq + 1;
+        if (this.#judge(record) === verdict)
+          this.#spool.drop(record.seq, verdict === "unwanted" ? "noInterest" : verdict);
       }
-      range.from = record.seq + 1;
-      if (this.#sender.judgeAgain(record) === verdict)
-        this.#sender.drop(record.seq, verdict === "unwanted");
     }
     return true;
   }
+}
+
+/** Adds a message to the last range if that is due late enough. A new range gets `slack`. */
+function extend(ranges: Range[], seq: number, due: number, slack: number): void {
+  const last = ranges.at(-1);
+  if (last !== undefined && seq > last.to && last.due >= due) last.to = seq;
+  else ranges.push({ from: seq, to: seq, due: due + slack });
 }

@@ -89,7 +89,7 @@ export const STREAM_CASES: Record<string, Case> = {
     deepEqual(await inbox.bodies(1), ["1"]);
   },
 
-  async "auto forwards when the hub's subscription limit leaves no room for its inbox"(t, start) {
+  async "the spool's inbox precedes other interest at the hub's subscription limit"(t, start) {
     const hub = await start(`max_subs: 8\n${config()}`);
     await stream(hub.nc, "CREATE", {});
     const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
@@ -98,8 +98,8 @@ export const STREAM_CASES: Record<string, Case> = {
     for (const name of numbers(1, 8)) await Inbox.open(local, `other.${name}`);
     await site.publish("t.a", ["1"]);
     await site.up();
-    await logged(site.log, /gets no acknowledgements: the link has reached its subscription limit/);
     await drained(site.server);
+    deepEqual(spoolOf(site.server).confirmed, { stream: 1, hub: 0 });
     equal(await stream(hub.nc, "INFO"), 1);
   },
 

@@ -5,7 +5,7 @@ import type { Fields } from "../../protocol/connect.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
 import { firstPing } from "../../runtime/schedule/deadlines.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
-import { fail, refuse } from "../../runtime/output/send.ts";
+import { fail, refuse, send } from "../../runtime/output/send.ts";
 import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
 import { endLoopWithPeer } from "../gateway/leaf-loops.ts";
 
@@ -87,6 +87,8 @@ export function register(engine: LinksHost, link: Link): void {
   link.deadlines.moreTime = null;
   link.paced?.line.linked();
   logDomainBorder(engine, link, leaf);
+  const first = engine.hooks.firstInterest?.(link);
+  if (first) send(engine, link, `LS+ ${first}\r\n`);
   engine.hooks.leafOpening?.(link);
   engine.output.announcer.announceNow();
   engine.output.announcer.open(link);

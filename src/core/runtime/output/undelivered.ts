@@ -31,7 +31,7 @@ export function countUndelivered(engine: OutputHost, link: Link): void {
     ...(output.relayed?.[0].filter(isSent(output.handedOver)) ?? []),
     ...(output.relayed?.[1].filter(isSent(output.urgentHandedOver)) ?? []),
   ];
-  const unconfirmed = output.sentMsgs - output.window.confirmedMsgs - relayed.length;
+  const unconfirmed = Math.max(0, output.sentMsgs - output.window.confirmedMsgs - relayed.length);
   output.unconfirmedMsgs = unconfirmed;
   if (unsent.length === 0 && (unconfirmed === 0 || output.suspectAt === 0)) return;
   const text = `${unconfirmed} messages that the hub has not confirmed, and ${unsent.length} unsent ones`;

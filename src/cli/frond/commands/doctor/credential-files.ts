@@ -74,12 +74,12 @@ function checkJwt(exam: Examination, at: readonly PlaceStep[], file: string, jwt
   ]);
 }
 
-interface Claims {
+export interface Claims {
   readonly exp?: number;
   readonly nats?: { readonly type?: string };
 }
 
-function decode(jwt: string): Claims | null {
+export function decode(jwt: string): Claims | null {
   try {
     const json = Buffer.from(jwt.split(".")[1] ?? "", "base64url").toString();
     const value: unknown = JSON.parse(json);

@@ -18,6 +18,7 @@ import { checkLeafLogins } from "./leaf-login.ts";
 import { checkRemotes } from "./remotes.ts";
 import { checkPair, checkServer } from "./server.ts";
 import { checkStores } from "./stores.ts";
+import { checkSpoolInboxes } from "./spool-inbox.ts";
 import { CliError } from "../../errors.ts";
 import { checkGateways } from "./gateways.ts";
 
@@ -78,6 +79,7 @@ function checkFiles(files: readonly string[], findings: Finding[]): Examination[
   else for (const name of names) checkCluster(sound.filter((exam) => gatewayOf(exam) === name));
   checkGateways(sound);
   checkLeafLogins(sound);
+  checkSpoolInboxes(sound);
   return sound;
 }
 
