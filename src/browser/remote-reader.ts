@@ -104,6 +104,7 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
       maxBandwidth: fields.get("maxBandwidth", RATE) ?? 0,
       filter: fields.get("filter", callback<LinkFilter>()),
       spool: spool && readSpool(new Fields(spool, fields.pathOf("spool"))),
+      fleet: null,
       account: "$G",
       hub: false,
       required: false,

@@ -32,12 +32,12 @@ export const CODES = {
 
 const NO_JETSTREAM =
   "The login's account needs JetStream: frond auth account edit ACCOUNT --jetstream";
-const NO_QUORUM = "Most members of the hub's cluster must be running";
+const MEMBER_DOWN = "A member of the hub's cluster that this needs may be down";
 
 const ADVICE: ReadonlyMap<number, string> = new Map([
   [CODES.noResponders, "If JetStream runs behind a leaf link, name its domain with --js-domain"],
-  [CODES.timeout, NO_QUORUM],
-  [CODES.unavailable, NO_QUORUM],
+  [CODES.timeout, MEMBER_DOWN],
+  [CODES.unavailable, MEMBER_DOWN],
   [CODES.noAccount, NO_JETSTREAM],
   [CODES.notEnabledForAccount, NO_JETSTREAM],
   [

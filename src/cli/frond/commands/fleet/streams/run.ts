@@ -131,7 +131,7 @@ export function forget(
 ): Promise<void> {
   const inStreams = async (api: JetStreamApi, stream: StreamInfo | ApiError): Promise<void> => {
     if (stream instanceof ApiError) return cannot(`forget ${name}`)(stream);
-    outLine(await forgetInStreams(api, stream, name));
+    outLine(await forgetInStreams(api, stream, name).catch(cannot(`forget ${name}`)));
   };
   return whereverItLives(to, isOfRoster, inStreams, inRoster);
 }
