@@ -124,7 +124,7 @@ function slow(title, row, peers) {
   });
 }
 
-/** The table of `docs/slow-links.md`. */
+/** The table of slow links in `docs/performance.md`. */
 export const SLOW_LINKS = [
   slow("Bytes for a 90-byte JSON reading, 20 a second", "reading", "both"),
   slow("The same with a spool (Mosquitto: QoS 1)", "spooled reading", "both"),

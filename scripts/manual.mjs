@@ -76,6 +76,7 @@ const LIBRARY_TYPES = [
 const PAGES = {
   "README.md": { speed: `${runText}\n\n${tableOf(headlineCells)}` },
   "docs/performance.md": {
+    results: tableOf(slowLinkCells),
     run: `${runText} ${conditionsText}`,
     ...Object.fromEntries(
       topicCells.map(({ name, cells }) => [
@@ -84,7 +85,6 @@ const PAGES = {
       ]),
     ),
   },
-  "docs/slow-links.md": { results: `${tableOf(slowLinkCells)}\n\n${overlapText}` },
   "bench/results/README.md": {
     results: [tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
   },

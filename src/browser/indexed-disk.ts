@@ -1,7 +1,7 @@
 /**
  * A `Disk` in IndexedDB. Reads must be synchronous, so the files are also held in memory. Each
  * transaction stores all changes so far, and the database is therefore always a consistent
- * snapshot. A Web Lock admits one page or worker at a time. docs/browser.md describes the format.
+ * snapshot. A Web Lock admits one page or worker at a time. docs/formats.md describes the format.
  */
 import { messageOf } from "../core/index.ts";
 import type { LockedDisk } from "../server/spool/slot.ts";

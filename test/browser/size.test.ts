@@ -3,7 +3,7 @@ import { ok } from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-/** The target in docs/browser.md. */
+/** The target in docs/api-reference.md. */
 const MAX_GZIPPED_BYTES = 124_000;
 
 test("a page loads no code that only a server needs", async () => {

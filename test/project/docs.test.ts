@@ -25,6 +25,29 @@ test("every link between the documents leads somewhere", () => {
   deepEqual(broken, []);
 });
 
+/** The anchors that GitHub makes of a document's headings. */
+function anchorsOf(file: string): string[] {
+  const prose = textOf(file).replaceAll(/^```[^]*?^```/gm, "");
+  return [...prose.matchAll(/^#+ (.*)/gm)].map(([, heading = ""]) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w\- ]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+test("every link to a section leads to a heading", () => {
+  const broken = DOCUMENTS.flatMap((file) =>
+    [...textOf(file).matchAll(/\]\(([\w./-]+\.md)?#([^)]+)\)/g)]
+      .filter(
+        ([, page, anchor = ""]) =>
+          !anchorsOf(page ? join(dirname(file), page) : file).includes(anchor),
+      )
+      .map(([link]) => `${file}: ${link}`),
+  );
+  deepEqual(broken, []);
+});
+
 test("npm scripts and files that the documents name exist", () => {
   const { scripts } = JSON.parse(textOf("package.json")) as { scripts: Record<string, string> };
   const missing = DOCUMENTS.flatMap((file) => {

@@ -1,4 +1,4 @@
-/** The two kinds of record in a command queue. `docs/fleet-reference.md` describes the format. */
+/** The two kinds of record in a command queue. `docs/formats.md` describes the format. */
 import { json, type Latin1, latin1, utf8Bytes } from "../../core/index.ts";
 import {
   ByteReader,
