@@ -468,6 +468,19 @@ interface InAccount {
     readonly account?: string | undefined;
 }
 
+/** Why the last attempt failed or the last link ended. */
+interface LinkError {
+    /**
+     * Stable: `lookup`, `unreachable`, `timeout`, `closed`, `http`, `tls`, `certificate_name`,
+     * `protocol`, `local`, `authentication`, `limit` or `lost`. Later versions may add codes.
+     */
+    readonly code: string;
+    /** What `frond links` shows, such as "the hub rejected the credentials". The wording may change. */
+    readonly text: string;
+    /** The error as it is logged. */
+    readonly detail: string;
+}
+
 type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
 /** A spool at one moment. Counters start at 0 when the spool is opened. */
 interface SpoolState {
@@ -512,18 +525,15 @@ interface SpoolState {
         readonly delay: number;
     } | null;
 }
-type SpoolEvent = 
-/** A limit was reached. */
-{
+type SpoolEvent = {
+    /** A spool has reached a limit. */
     readonly type: "spool.full";
-}
-/** Sent for the first discard of a kind, and again after a minute without one. */
- | {
+} | {
+    /** Sent for the first discard of a kind, and again after a minute without one. */
     readonly type: "spool.discarding";
     readonly reason: DiscardReason;
-}
-/** The backlog that waited for the link is gone. */
- | {
+} | {
+    /** The backlog that waited for the link is gone. */
     readonly type: "spool.drained";
 };
 /** A copy of a stored message. */
@@ -563,16 +573,20 @@ interface At {
     readonly at: number;
 }
 type ServerEvent = At & ({
+    /** A client has logged in. */
     readonly type: "client.connected";
     readonly connection: EventConnection;
 } | {
+    /** The connection of a client that had logged in has closed. */
     readonly type: "client.closed";
     readonly connection: EventConnection;
     readonly reason: string;
 } | {
+    /** An incoming or outgoing leaf link has completed its handshake. */
     readonly type: "link.up";
     readonly connection: EventConnection;
 } | {
+    /** A leaf link that was up has closed. */
     readonly type: "link.down";
     readonly connection: EventConnection;
     readonly reason: string;
@@ -582,21 +596,38 @@ type ServerEvent = At & ({
     readonly connection: EventConnection;
     readonly operation: "publish" | "deliver" | "subscribe";
     readonly subject: string;
-}
-/** The connection is a slow consumer. */
- | {
+} | {
+    /** The connection is a slow consumer. */
     readonly type: "slow";
     readonly connection: EventConnection;
 } | (SpoolEvent & {
     readonly spool: EventSpool;
 }) | {
+    /** A new configuration has been applied. */
     readonly type: "reloaded";
-}
-/** `count` events were dropped here, because you read them too slowly. */
- | {
+} | {
+    /** `count` events were dropped here, because you read them too slowly. */
     readonly type: "missed";
     readonly count: number;
 });
+/** Only `events({ failures: true })` yields it, so that a `switch` over `ServerEvent` stays complete. */
+interface LinkFailedEvent extends At {
+    /**
+     * With `failures: true`: a remote's attempt failed, its login was refused, or its link ended
+     * (`wasUp`). `error` has a stable `code` and the sentence that `frond links` shows.
+     */
+    readonly type: "link.failed";
+    readonly remoteId: number;
+    readonly account: string;
+    /** The `host:port` that was dialled. */
+    readonly address: string;
+    readonly error: LinkError;
+    readonly wasUp: boolean;
+}
+interface EventOptions {
+    /** Also yields `link.failed`. */
+    readonly failures?: boolean | undefined;
+}
 
 /** What a spool has lost since the server started, and what it is about to lose. */
 interface SpoolHealth {
@@ -608,8 +639,8 @@ interface SpoolHealth {
     /** Discarded and damaged messages together. */
     readonly lost: number;
     /**
-     * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`
-     * or `damaged`. `text` is such as "older than max_age".
+     * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`,
+     * `filtered` or `damaged`. `text` is such as "older than max_age".
      */
     readonly losses: readonly {
         readonly cause: string;
@@ -635,6 +666,8 @@ interface LinkHealth {
     readonly connection: string;
     /** The messages that the link dropped outside a spool. */
     readonly dropped: number;
+    /** Why the last attempt failed or the last link ended, or null. It stays while the link is up. */
+    readonly error: LinkError | null;
     /** Null without a spool. */
     readonly spool: SpoolHealth | null;
 }
@@ -838,6 +871,7 @@ declare class Leaf {
      */
     drainSpools(options?: DrainOptions): Promise<void>;
     /** Yields the leaf node's events from now until it stops. */
+    events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
     events(): AsyncIterableIterator<ServerEvent>;
     /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */
     explain(subject: string, options?: {
@@ -863,6 +897,7 @@ export type {
   DiscardReason,
   DrainOptions,
   EventConnection,
+  EventOptions,
   EventSpool,
   ExplainedLink,
   ExplainedReason,
@@ -874,7 +909,10 @@ export type {
   LeafReadyOptions,
   LeafRemoteInput,
   LinkChange,
+  LinkError,
+  LinkFailedEvent,
   LinkFilter,
+  LinkHealth,
   LinkMessage,
   Message,
   MessageErrorCode,
@@ -890,6 +928,7 @@ export type {
   SecretFunction,
   ServerEvent,
   SpoolEvent,
+  SpoolHealth,
   SpoolState,
   SpooledMessage,
   StartErrorCode,

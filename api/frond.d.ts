@@ -146,6 +146,19 @@ interface Explanation {
     readonly notes: readonly string[];
 }
 
+/** Why the last attempt failed or the last link ended. */
+interface LinkError {
+    /**
+     * Stable: `lookup`, `unreachable`, `timeout`, `closed`, `http`, `tls`, `certificate_name`,
+     * `protocol`, `local`, `authentication`, `limit` or `lost`. Later versions may add codes.
+     */
+    readonly code: string;
+    /** What `frond links` shows, such as "the hub rejected the credentials". The wording may change. */
+    readonly text: string;
+    /** The error as it is logged. */
+    readonly detail: string;
+}
+
 /** What a spool has lost since the server started, and what it is about to lose. */
 interface SpoolHealth {
     /** The messages that wait. */
@@ -156,8 +169,8 @@ interface SpoolHealth {
     /** Discarded and damaged messages together. */
     readonly lost: number;
     /**
-     * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`
-     * or `damaged`. `text` is such as "older than max_age".
+     * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`,
+     * `filtered` or `damaged`. `text` is such as "older than max_age".
      */
     readonly losses: readonly {
         readonly cause: string;
@@ -183,6 +196,8 @@ interface LinkHealth {
     readonly connection: string;
     /** The messages that the link dropped outside a spool. */
     readonly dropped: number;
+    /** Why the last attempt failed or the last link ended, or null. It stays while the link is up. */
+    readonly error: LinkError | null;
     /** Null without a spool. */
     readonly spool: SpoolHealth | null;
 }
@@ -1577,18 +1592,15 @@ interface SpoolState {
         readonly delay: number;
     } | null;
 }
-type SpoolEvent = 
-/** A limit was reached. */
-{
+type SpoolEvent = {
+    /** A spool has reached a limit. */
     readonly type: "spool.full";
-}
-/** Sent for the first discard of a kind, and again after a minute without one. */
- | {
+} | {
+    /** Sent for the first discard of a kind, and again after a minute without one. */
     readonly type: "spool.discarding";
     readonly reason: DiscardReason;
-}
-/** The backlog that waited for the link is gone. */
- | {
+} | {
+    /** The backlog that waited for the link is gone. */
     readonly type: "spool.drained";
 };
 /** A copy of a stored message. */
@@ -1628,16 +1640,20 @@ interface At {
     readonly at: number;
 }
 type ServerEvent = At & ({
+    /** A client has logged in. */
     readonly type: "client.connected";
     readonly connection: EventConnection;
 } | {
+    /** The connection of a client that had logged in has closed. */
     readonly type: "client.closed";
     readonly connection: EventConnection;
     readonly reason: string;
 } | {
+    /** An incoming or outgoing leaf link has completed its handshake. */
     readonly type: "link.up";
     readonly connection: EventConnection;
 } | {
+    /** A leaf link that was up has closed. */
     readonly type: "link.down";
     readonly connection: EventConnection;
     readonly reason: string;
@@ -1647,21 +1663,38 @@ type ServerEvent = At & ({
     readonly connection: EventConnection;
     readonly operation: "publish" | "deliver" | "subscribe";
     readonly subject: string;
-}
-/** The connection is a slow consumer. */
- | {
+} | {
+    /** The connection is a slow consumer. */
     readonly type: "slow";
     readonly connection: EventConnection;
 } | (SpoolEvent & {
     readonly spool: EventSpool;
 }) | {
+    /** A new configuration has been applied. */
     readonly type: "reloaded";
-}
-/** `count` events were dropped here, because you read them too slowly. */
- | {
+} | {
+    /** `count` events were dropped here, because you read them too slowly. */
     readonly type: "missed";
     readonly count: number;
 });
+/** Only `events({ failures: true })` yields it, so that a `switch` over `ServerEvent` stays complete. */
+interface LinkFailedEvent extends At {
+    /**
+     * With `failures: true`: a remote's attempt failed, its login was refused, or its link ended
+     * (`wasUp`). `error` has a stable `code` and the sentence that `frond links` shows.
+     */
+    readonly type: "link.failed";
+    readonly remoteId: number;
+    readonly account: string;
+    /** The `host:port` that was dialled. */
+    readonly address: string;
+    readonly error: LinkError;
+    readonly wasUp: boolean;
+}
+interface EventOptions {
+    /** Also yields `link.failed`. */
+    readonly failures?: boolean | undefined;
+}
 
 /** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
 type RemoteCredentials = {
@@ -2080,8 +2113,9 @@ declare class Server {
     flush(options?: InAccount): Promise<void>;
     /**
      * Yields the server's events from now until it stops: `for await (const event of
-     * server.events())`.
+     * server.events())`. `{ failures: true }` adds the failed attempts of remotes.
      */
+    events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
     events(): AsyncIterableIterator<ServerEvent>;
     /**
      * Connects an official NATS client to this server without a socket. If you publish many messages,
@@ -2120,6 +2154,7 @@ export type {
   DiscardReason,
   DrainOptions,
   EventConnection,
+  EventOptions,
   EventSpool,
   ExplainedGateway,
   ExplainedLink,
@@ -2149,6 +2184,8 @@ export type {
   LeafnodesUserInput,
   LimitsInput,
   LinkChange,
+  LinkError,
+  LinkFailedEvent,
   LinkFilter,
   LinkHealth,
   LinkMessage,

@@ -32,6 +32,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.server_name }} drops messages because a link is too slow"
+      - alert: FrondLinkUnconfirmedMessages
+        expr: increase(frond_link_unconfirmed_messages_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} may have lost messages when its link to {{ $labels.url }} ended"
       - alert: FrondSpoolUnavailable
         expr: frond_link_spool_full == 1 or frond_link_spool_failing == 1
         for: 1m

@@ -10,7 +10,7 @@ import type {
   PublishOptions,
 } from "../server/program/client.ts";
 import { type InAccount, ProgramClients } from "../server/program/clients.ts";
-import type { ServerEvent } from "../server/program/events.ts";
+import type { EventOptions, LinkFailedEvent, ServerEvent } from "../server/program/events.ts";
 import { explainNow } from "../server/program/explain.ts";
 import type { Data, Message } from "../server/program/message.ts";
 import { interestReady, linksReady } from "../server/program/ready.ts";
@@ -44,7 +44,15 @@ export type {
   ProgramSubscription,
   PublishOptions,
 } from "../server/program/client.ts";
-export type { EventConnection, EventSpool, ServerEvent } from "../server/program/events.ts";
+export type { LinkError } from "../monitoring/link-errors.ts";
+export type { LinkHealth, SpoolHealth } from "../monitoring/link-health.ts";
+export type {
+  EventConnection,
+  EventOptions,
+  EventSpool,
+  LinkFailedEvent,
+  ServerEvent,
+} from "../server/program/events.ts";
 export type { Data, Message } from "../server/program/message.ts";
 export type { RequestOptions } from "../server/program/requests.ts";
 export type { DrainOptions, ProgramSpool } from "../server/program/spools.ts";
@@ -152,9 +160,11 @@ export class Leaf {
   }
 
   /** Yields the leaf node's events from now until it stops. */
-  events(): AsyncIterableIterator<ServerEvent> {
+  events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
+  events(): AsyncIterableIterator<ServerEvent>;
+  events(options: EventOptions = {}): AsyncIterableIterator<ServerEvent | LinkFailedEvent> {
     this.#node.checkRunning();
-    return this.#node.events.read();
+    return this.#node.events.read(options);
   }
 
   /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */

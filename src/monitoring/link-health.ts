@@ -3,6 +3,7 @@
  * library and a device's status all show this result. Its texts can contain what a peer sent.
  */
 import { parseDuration } from "../core/bytes/duration.ts";
+import type { LinkError } from "./link-errors.ts";
 import {
   type AcceptedEntry,
   DUPLICATE_NAME,
@@ -22,8 +23,8 @@ export interface SpoolHealth {
   /** Discarded and damaged messages together. */
   readonly lost: number;
   /**
-   * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`
-   * or `damaged`. `text` is such as "older than max_age".
+   * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`,
+   * `filtered` or `damaged`. `text` is such as "older than max_age".
    */
   readonly losses: readonly {
     readonly cause: string;
@@ -50,6 +51,8 @@ export interface LinkHealth {
   readonly connection: string;
   /** The messages that the link dropped outside a spool. */
   readonly dropped: number;
+  /** Why the last attempt failed or the last link ended, or null. It stays while the link is up. */
+  readonly error: LinkError | null;
   /** Null without a spool. */
   readonly spool: SpoolHealth | null;
 }
@@ -63,6 +66,7 @@ const LOSS_TEXTS: ReadonlyMap<string, string> = new Map([
   ["max_bytes", "over max_bytes"],
   ["max_msgs", "over max_msgs"],
   ["no_interest", "without a subscriber"],
+  ["filtered", "removed by the filter"],
   ["damaged", "damaged on disk"],
 ]);
 
@@ -76,7 +80,11 @@ function millis(duration: string | undefined): number | null {
 
 /** `outage` is how long the link has been down, or 0. */
 export function spoolHealth(spool: SpoolEntry, outage: number): SpoolHealth {
-  const losses = Object.entries({ ...spool.discarded, damaged: spool.damaged ?? 0 })
+  const losses = Object.entries({
+    ...spool.discarded,
+    filtered: spool.removed?.filtered ?? 0,
+    damaged: spool.damaged ?? 0,
+  })
     .filter(([, count]) => count > 0)
     .map(([cause, count]) => ({ cause, count, text: LOSS_TEXTS.get(cause) ?? cause }))
     .sort((a, b) => b.count - a.count);
@@ -134,21 +142,33 @@ export function linkHealth(entry: RemoteEntry | AcceptedEntry, now: string): Lin
   const { level, text: connection } = connectionOf(entry, age, now);
   const isUp = level === "up" || level === "warning";
   const spool = entry.spool === undefined ? null : spoolHealth(entry.spool, isUp ? 0 : age);
-  const { dropped } = entry.out;
+  const { dropped, unconfirmed = 0 } = entry.out;
+  const discarded = Object.values(("state" in entry && entry.fleet?.discarded) || {});
+  const commands = discarded.reduce((sum, count) => sum + count, 0);
   const isAtRisk = spool !== null && (spool.discardsIn ?? Infinity) < WARNING_TIME;
   const sentences = [
     spool?.alarm,
     connection,
     ...(spool === null ? [] : spoolSentences(spool, isUp)),
     dropped > 0 && `The link has dropped ${messages(dropped)}`,
+    unconfirmed > 0 &&
+      `${messages(unconfirmed)} may be lost, because a connection ended before the hub's confirmation`,
+    commands > 0 && `The device has discarded ${counted(commands)} of its commands`,
   ];
   return {
     level: level === "up" && (isAtRisk || Boolean(spool?.alarm)) ? "warning" : level,
     text: sentences.filter(Boolean).join(". "),
     connection,
     dropped,
+    error: errorOf(entry),
     spool,
   };
+}
+
+function errorOf(entry: RemoteEntry | AcceptedEntry): LinkError | null {
+  if (!("state" in entry) || entry.last_error === undefined) return null;
+  const { last_cause: code = "", last_error: detail, last_error_text: text } = entry;
+  return { code, text: text ?? shortCause(detail), detail };
 }
 
 function connectionOf(
@@ -158,14 +178,14 @@ function connectionOf(
 ): Pick<LinkHealth, "level" | "text"> {
   const age = roughDuration(time);
   if (!("state" in entry) || entry.state === "up") {
-    const problem = problemWhileUp(entry);
+    const problem = problemWhileUp(entry, now);
     if (problem === null) return { level: "up", text: `Up for ${age}` };
     return { level: "warning", text: `Up for ${age}, but ${problem}` };
   }
   if (entry.state === "disabled") return { level: "off", text: `Disabled for ${age}` };
   if (entry.state === "stopped") return { level: "off", text: `Stopped for ${age}` };
-  const cause = entry.last_error === undefined ? "" : `: ${shortCause(entry.last_error)}`;
-  const sentences = [`Down for ${age}${cause}`];
+  const error = errorOf(entry);
+  const sentences = [`Down for ${age}${error === null ? "" : `: ${error.text}`}`];
   if (entry.state !== "waiting") sentences.push("Connecting now");
   else if (entry.next_retry !== undefined) {
     // Round up, so that a pending attempt is never "in 0 s".
@@ -175,7 +195,14 @@ function connectionOf(
   return { level: "down", text: sentences.join(". ") };
 }
 
-function problemWhileUp({ duplicate_name, spool }: RemoteEntry | AcceptedEntry): string | null {
+function problemWhileUp(entry: RemoteEntry | AcceptedEntry, now: string): string | null {
+  const { duplicate_name, spool } = entry;
+  const { suspect_since: suspectSince, fleet } =
+    "state" in entry ? entry : ({} as Partial<RemoteEntry>);
+  if (suspectSince !== undefined)
+    return `suspect for ${roughDuration(Date.parse(now) - Date.parse(suspectSince))}: the hub does not answer`;
   if (duplicate_name !== undefined) return DUPLICATE_NAME;
-  return spool?.refusal === undefined ? null : `the spool keeps ${spool.refusal}`;
+  if (spool?.refusal !== undefined) return `the spool keeps ${spool.refusal}`;
+  if (spool?.warning !== undefined) return spool.warning.replace(/^T/, "t").replace(/\.$/, "");
+  return fleet?.problem === undefined ? null : `the device ${fleet.problem}`;
 }

@@ -49,6 +49,7 @@ interface EntryBase {
     readonly bytes: number | null;
     readonly refused: number | null;
     readonly dropped: number;
+    readonly unconfirmed?: number;
   };
   readonly spool?: SpoolEntry;
 }
@@ -62,7 +63,16 @@ export interface RemoteEntry extends EntryBase {
   readonly required: boolean;
   readonly url: string;
   readonly last_error?: string;
+  /** The stable code of `last_error`, and its sentence. Both are absent before Frond 0.3. */
+  readonly last_cause?: string;
+  readonly last_error_text?: string;
   readonly last_error_at?: string;
+  /** The link is up, but the hub has not answered since then. */
+  readonly suspect_since?: string;
+  readonly fleet?: {
+    readonly problem?: string;
+    readonly discarded?: Readonly<Record<string, number>>;
+  };
   readonly attempts: number;
   readonly next_retry?: string;
   readonly flaps: number;
@@ -105,6 +115,9 @@ export interface SpoolEntry {
   readonly oldest_age?: string;
   readonly discarded?: Readonly<Record<string, number>>;
   readonly damaged?: number;
+  readonly removed?: { readonly filtered?: number };
+  /** What weakens the spool's guarantee, as a sentence. */
+  readonly warning?: string;
   readonly last_loss_age?: string;
   readonly next_discard?: { readonly reason: string; readonly in: string };
 }
@@ -146,7 +159,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/no such host|ENOTFOUND/, "host name not found"],
   [/no route to host|network is unreachable/, "host unreachable"],
   [/i\/o timeout|connection timed out/, "connection timed out"],
-  [/^Authorization Violation(?!: the credentials)/i, "the hub rejected the credentials"],
+  [/^Authorization Violation/i, "the hub rejected the credentials"],
   [/Authentication Expired/i, "credentials expired"],
   [/Authentication Revoked/i, "credentials revoked"],
   [/^Duplicate Remote LeafNode Connection/, DUPLICATE_NAME],
@@ -156,10 +169,15 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/^(Client Closed|Read Error|Write Error|EOF)$/, "connection lost"],
 ];
 
+/** The cause of an error in a few words, or null if it is not known. */
+export function knownCause(error: string): string | null {
+  const [, ofDates] = /^Authorization Violation: (the credentials.*?)\.?$/.exec(error) ?? [];
+  return ofDates ?? CAUSES.find(([pattern]) => pattern.test(error))?.[1] ?? null;
+}
+
 /** The cause of a `last_error` in a few words. An unknown error is returned as it is. */
 export function shortCause(error: string, peer = "the hub"): string {
-  const cause = CAUSES.find(([pattern]) => pattern.test(error))?.[1];
-  return cause?.replace("the hub", peer) ?? error.replace(/^Authorization Violation: |\.$/g, "");
+  return knownCause(error)?.replace("the hub", peer) ?? error.replace(/\.$/, "");
 }
 
 /** A duration in milliseconds, in its largest unit: "12 s", "3 min", "5 h", "2 d". */

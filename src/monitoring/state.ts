@@ -223,6 +223,8 @@ export interface RemoteView {
   readonly lastErrorAt: Millis | null;
   /** The same with its cause. */
   readonly lastFailure?: DialFailure | null;
+  /** The same in plain words. */
+  readonly lastErrorText?: string;
   /** When the link became suspect: it is up, but the hub does not answer. */
   readonly suspectSince?: Millis | null;
   /** The unspooled messages that were sent on links which ended before the hub confirmed them. */

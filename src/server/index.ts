@@ -14,7 +14,7 @@ import { attach, type AttachOptions, type UpgradeSource } from "./listen/attach.
 import type { MessageHandler, ProgramSubscription, PublishOptions } from "./program/client.ts";
 import { type InAccount, ProgramClients } from "./program/clients.ts";
 import { explainNow } from "./program/explain.ts";
-import type { ServerEvent } from "./program/events.ts";
+import type { EventOptions, LinkFailedEvent, ServerEvent } from "./program/events.ts";
 import { type Fleet, programFleet } from "./program/fleet.ts";
 import { WarningLog } from "./program/warning-log.ts";
 import type { Data, Message } from "./program/message.ts";
@@ -40,7 +40,13 @@ export type {
 } from "./listen/attach.ts";
 export type { Authenticate, ConnectRequest, Identity } from "./program/authenticate.ts";
 export { MessageError, type MessageErrorCode } from "./program/errors.ts";
-export type { EventConnection, EventSpool, ServerEvent } from "./program/events.ts";
+export type {
+  EventConnection,
+  EventOptions,
+  EventSpool,
+  LinkFailedEvent,
+  ServerEvent,
+} from "./program/events.ts";
 export type { Fleet, FleetFilter } from "./program/fleet.ts";
 export type { Device, DeviceSpool } from "../monitoring/index.ts";
 export type { InAccount } from "./program/clients.ts";
@@ -63,6 +69,7 @@ export type {
   ExplainedVerdict,
   Explanation,
 } from "../monitoring/index.ts";
+export type { LinkError } from "../monitoring/link-errors.ts";
 export type { LinkHealth, SpoolHealth } from "../monitoring/link-health.ts";
 export type { RemoteCredentials, RemoteLink, Remotes, RemoteSnapshot } from "./remotes/remotes.ts";
 
@@ -283,11 +290,13 @@ export class Server {
 
   /**
    * Yields the server's events from now until it stops: `for await (const event of
-   * server.events())`.
+   * server.events())`. `{ failures: true }` adds the failed attempts of remotes.
    */
-  events(): AsyncIterableIterator<ServerEvent> {
+  events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
+  events(): AsyncIterableIterator<ServerEvent>;
+  events(options: EventOptions = {}): AsyncIterableIterator<ServerEvent | LinkFailedEvent> {
     this.inner.checkRunning();
-    return this.inner.events.read();
+    return this.inner.events.read(options);
   }
 
   /**

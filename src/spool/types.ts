@@ -86,12 +86,19 @@ export interface SpoolState {
 }
 
 export type SpoolEvent =
-  /** A limit was reached. */
-  | { readonly type: "spool.full" }
-  /** Sent for the first discard of a kind, and again after a minute without one. */
-  | { readonly type: "spool.discarding"; readonly reason: DiscardReason }
-  /** The backlog that waited for the link is gone. */
-  | { readonly type: "spool.drained" };
+  | {
+      /** A spool has reached a limit. */
+      readonly type: "spool.full";
+    }
+  | {
+      /** Sent for the first discard of a kind, and again after a minute without one. */
+      readonly type: "spool.discarding";
+      readonly reason: DiscardReason;
+    }
+  | {
+      /** The backlog that waited for the link is gone. */
+      readonly type: "spool.drained";
+    };
 
 /** A copy of a stored message. */
 export interface SpooledMessage {

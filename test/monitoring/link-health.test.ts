@@ -4,9 +4,10 @@ import { linkHealth, type RemoteEntry, type SpoolEntry } from "../../src/monitor
 
 const NOW = "2027-01-02T06:00:00Z";
 
-function healthOf(state: "up" | "connecting", spool: Partial<SpoolEntry>, dropped = 0) {
+function healthOf(state: "up" | "connecting", spool: Partial<SpoolEntry>, dropped = 0, more = {}) {
   const entry = {
     state,
+    ...more,
     changed: "2027-01-02T03:00:00Z",
     out: { dropped },
     spool: { msgs: 100, bytes: 5000, full: false, oldest_age: "3h0m0s", ...spool },
@@ -49,4 +50,13 @@ test("a link that is up has a warning if its spool is full or will discard withi
 
 test("messages that the link dropped outside a spool are reported too", () => {
   equal(healthOf("up", { msgs: 0 }, 1).text, "Up for 3 h. The link has dropped 1 message");
+});
+
+test("a suspect link and a spool without acknowledgements have a warning", () => {
+  const suspect = healthOf("up", { msgs: 0 }, 0, { suspect_since: "2027-01-02T05:59:48Z" });
+  deepEqual(
+    [suspect.level, suspect.text],
+    ["warning", "Up for 3 h, but suspect for 12 s: the hub does not answer"],
+  );
+  equal(healthOf("up", { warning: "The spool gets no acknowledgements" }).level, "warning");
 });

@@ -64,7 +64,15 @@ const LEAF = {
   }),
 };
 const DIAL = { attempts: int, last_error: string };
-const REMOTE = { id: int, state: string, changed: string, url: string, duplicate_name: bool };
+const REMOTE = {
+  id: int,
+  last_error_text: string,
+  suspect_since: string,
+  state: string,
+  changed: string,
+  url: string,
+  duplicate_name: bool,
+};
 const DEVICE = {
   name: string,
   account: string,

@@ -182,6 +182,7 @@ function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample
     spool: entry.spool && spool ? sizeOf(entry.spool, spool) : null,
     details: [
       ...lossDetails(spool, dropped),
+      ["Sent and never confirmed", String(out.unconfirmed || "")],
       ["Pending bytes", String(link?.pending_bytes ?? 0)],
       ["Blocked by permissions", String((entry.in?.refused ?? 0) + (out.refused ?? 0))],
       ["Spooled messages refused", String(entry.spool?.refused || "")],

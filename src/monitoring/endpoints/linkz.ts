@@ -175,6 +175,7 @@ function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
     credentials: remote.credentials,
     last_error: omit(remote.lastError),
     last_error_at: remote.lastErrorAt === null ? undefined : dated(state, remote.lastErrorAt),
+    last_error_text: omit(remote.lastErrorText),
     last_cause: remote.lastFailure?.cause,
     suspect_since: remote.suspectSince ? dated(state, remote.suspectSince) : undefined,
     attempts: remote.attempts,

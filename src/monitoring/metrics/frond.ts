@@ -13,6 +13,7 @@ import { compressionRatio, topSubjects, wireTraffic } from "../link-bytes.ts";
 /** Every metric's help text, by its name after `frond_`. Names that end in `_total` are counters. */
 const HELP = {
   link_up: "1 if the remote is connected.",
+  link_suspect: "1 if the link is up, but the hub does not answer.",
   link_state: "1 for the current state of the remote, 0 for the others.",
   link_enabled: "0 if the remote is disabled or stopped.",
   link_required: "1 if the remote is configured as required.",
@@ -31,6 +32,8 @@ const HELP = {
   link_out_compression_ratio: "Protocol bytes sent for each byte on the wire.",
   link_subject_bytes: "The uncompressed bytes of the connection's costliest subjects.",
   link_dropped_messages_total: "Messages dropped because the link's buffer was full.",
+  link_unconfirmed_messages_total:
+    "Unspooled messages whose link ended before the hub confirmed them.",
   link_pending_bytes: "Bytes that wait to be sent.",
   link_spool_messages: "Messages in the spool.",
   link_spool_bytes: "Bytes in the spool.",
@@ -179,6 +182,7 @@ function addRemote(scrape: Scrape, labels: string, remote: RemoteView): void {
   const isMeasured = state === "up" && link !== null && link.rtt > 0;
   add(scrape, labels, {
     link_up: state === "up",
+    link_suspect: Boolean(remote.suspectSince),
     link_enabled: state !== "disabled" && state !== "stopped",
     link_required: remote.required,
     link_change_age_seconds: Math.max(0, Math.floor(seconds(scrape.state.now - remote.changed))),
@@ -195,6 +199,7 @@ function addRemote(scrape: Scrape, labels: string, remote: RemoteView): void {
     link_in_compression_ratio: compressionRatio(wire.in),
     link_out_compression_ratio: compressionRatio(wire.out),
     link_dropped_messages_total: remote.dropped,
+    link_unconfirmed_messages_total: remote.unconfirmed ?? 0,
     link_pending_bytes: link === null ? 0 : pendingBytes(link),
   });
   if (link !== null) addSubjects(scrape, labels, link, "link_subject_bytes");

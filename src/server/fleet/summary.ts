@@ -1,6 +1,6 @@
 /** Builds a device's status from the health of its link and from its command queue. */
 import { type Millis, printable } from "../../core/index.ts";
-import { remoteHealth, shortCause } from "../../monitoring/index.ts";
+import { remoteHealth } from "../../monitoring/index.ts";
 import type { Remote } from "../remotes/remote.ts";
 import { FROND_VERSION } from "../version.ts";
 import type { CommandQueue } from "./queue.ts";
@@ -60,7 +60,7 @@ export function deviceStatus(
       commands: { msgs: queue.commands.size, oldest_age: seconds(queue.ageOf(oldest)) },
     }),
     ...(trouble && { problem: short(trouble) }),
-    ...(remote.lastError && { last_error: short(shortCause(remote.lastError)) }),
+    ...(remote.lastError && { last_error: short(remote.lastErrorText) }),
     ...(expiries.jwt > 0 && { jwt_expires: expiries.jwt }),
     ...(expiries.cert > 0 && { cert_expires: expiries.cert }),
   };

@@ -7,6 +7,7 @@ import {
   type Latin1,
   type Link,
 } from "../../core/index.ts";
+import type { LinkError } from "../../monitoring/link-errors.ts";
 import type { SpoolEvent } from "../../spool/types.ts";
 import { dateNow } from "../../transports/timers.ts";
 
@@ -39,14 +40,28 @@ interface At {
 
 export type ServerEvent = At &
   (
-    | { readonly type: "client.connected"; readonly connection: EventConnection }
     | {
+        /** A client has logged in. */
+        readonly type: "client.connected";
+        readonly connection: EventConnection;
+      }
+    | {
+        /** The connection of a client that had logged in has closed. */
         readonly type: "client.closed";
         readonly connection: EventConnection;
         readonly reason: string;
       }
-    | { readonly type: "link.up"; readonly connection: EventConnection }
-    | { readonly type: "link.down"; readonly connection: EventConnection; readonly reason: string }
+    | {
+        /** An incoming or outgoing leaf link has completed its handshake. */
+        readonly type: "link.up";
+        readonly connection: EventConnection;
+      }
+    | {
+        /** A leaf link that was up has closed. */
+        readonly type: "link.down";
+        readonly connection: EventConnection;
+        readonly reason: string;
+      }
     | {
         /** Permissions blocked a publish, a delivery or a subscription. */
         readonly type: "denied";
@@ -54,16 +69,47 @@ export type ServerEvent = At &
         readonly operation: "publish" | "deliver" | "subscribe";
         readonly subject: string;
       }
-    /** The connection is a slow consumer. */
-    | { readonly type: "slow"; readonly connection: EventConnection }
+    | {
+        /** The connection is a slow consumer. */
+        readonly type: "slow";
+        readonly connection: EventConnection;
+      }
     | (SpoolEvent & { readonly spool: EventSpool })
-    | { readonly type: "reloaded" }
-    /** `count` events were dropped here, because you read them too slowly. */
-    | { readonly type: "missed"; readonly count: number }
+    | {
+        /** A new configuration has been applied. */
+        readonly type: "reloaded";
+      }
+    | {
+        /** `count` events were dropped here, because you read them too slowly. */
+        readonly type: "missed";
+        readonly count: number;
+      }
   );
 
+/** Only `events({ failures: true })` yields it, so that a `switch` over `ServerEvent` stays complete. */
+export interface LinkFailedEvent extends At {
+  /**
+   * With `failures: true`: a remote's attempt failed, its login was refused, or its link ended
+   * (`wasUp`). `error` has a stable `code` and the sentence that `frond links` shows.
+   */
+  readonly type: "link.failed";
+  readonly remoteId: number;
+  readonly account: string;
+  /** The `host:port` that was dialled. */
+  readonly address: string;
+  readonly error: LinkError;
+  readonly wasUp: boolean;
+}
+
+export interface EventOptions {
+  /** Also yields `link.failed`. */
+  readonly failures?: boolean | undefined;
+}
+
+type AnyEvent = ServerEvent | LinkFailedEvent;
+
 /** An event without its time. */
-type EventBody = ServerEvent extends infer E ? (E extends At ? Omit<E, "at"> : never) : never;
+type EventBody = AnyEvent extends infer E ? (E extends At ? Omit<E, "at"> : never) : never;
 
 /** The limit on queued events for one reader. */
 const MAX_WAITING = 4096;
@@ -72,8 +118,10 @@ export class Events {
   readonly #readers = new Set<EventIterator>();
 
   /** Yields all events from now until the server stops. */
-  read(): AsyncIterableIterator<ServerEvent> {
-    const reader = new EventIterator(() => this.#readers.delete(reader));
+  read(options: EventOptions): AsyncIterableIterator<AnyEvent>;
+  read(): AsyncIterableIterator<ServerEvent>;
+  read({ failures = false }: EventOptions = {}): AsyncIterableIterator<AnyEvent> {
+    const reader = new EventIterator(failures, () => this.#readers.delete(reader));
     this.#readers.add(reader);
     return reader;
   }
@@ -90,6 +138,16 @@ export class Events {
     } else if (link.kind === KIND_LEAF && link.isRegistered) {
       this.#emit({ type: "link.down", ...of(link), reason });
     }
+  }
+
+  failed(
+    { id, account }: { readonly id: number; readonly account: string },
+    address: string,
+    error: LinkError,
+    wasUp: boolean,
+  ): void {
+    if (this.#readers.size > 0)
+      this.#emit({ type: "link.failed", remoteId: id, account, address, error, wasUp });
   }
 
   denied(link: Link, operation: "publish" | "deliver" | "subscribe", subject: Latin1): void {
@@ -133,14 +191,16 @@ function of(link: Link): { readonly connection: EventConnection } {
   };
 }
 
-class EventIterator implements AsyncIterableIterator<ServerEvent> {
+class EventIterator implements AsyncIterableIterator<AnyEvent> {
+  readonly #wantsFailures: boolean;
   readonly #leave: () => void;
-  #waiting: ServerEvent[] = [];
+  #waiting: AnyEvent[] = [];
   #missed = 0;
   #isOver = false;
   #wake: (() => void) | null = null;
 
-  constructor(leave: () => void) {
+  constructor(wantsFailures: boolean, leave: () => void) {
+    this.#wantsFailures = wantsFailures;
     this.#leave = leave;
   }
 
@@ -148,7 +208,7 @@ class EventIterator implements AsyncIterableIterator<ServerEvent> {
     return this;
   }
 
-  async next(): Promise<IteratorResult<ServerEvent, undefined>> {
+  async next(): Promise<IteratorResult<AnyEvent, undefined>> {
     while (this.#waiting.length === 0 && !this.#isOver) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
@@ -156,14 +216,15 @@ class EventIterator implements AsyncIterableIterator<ServerEvent> {
     return value === undefined ? { done: true, value } : { done: false, value };
   }
 
-  return(): Promise<IteratorResult<ServerEvent, undefined>> {
+  return(): Promise<IteratorResult<AnyEvent, undefined>> {
     this.#waiting = [];
     this.end();
     this.#leave();
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  push(event: ServerEvent): void {
+  push(event: AnyEvent): void {
+    if (event.type === "link.failed" && !this.#wantsFailures) return;
     if (this.#waiting.length >= MAX_WAITING) {
       this.#missed++;
       return;

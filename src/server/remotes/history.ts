@@ -20,6 +20,8 @@ export class RemoteHistory {
   changed: Millis;
   /** Why the last attempt failed or the last link ended; kept while the link is up. */
   lastFailure: DialFailure | null = null;
+  /** The same in plain words. */
+  lastErrorText = "";
   lastErrorAt: Millis | null = null;
   /** Failed attempts since the link was last up. */
   attempts = 0;

@@ -1,8 +1,9 @@
 /** What a leaf remote needs of its server. */
 import type { Options, OptionsOrigin } from "../../config/index.ts";
-import type { BaseEngine, ClosedState, DialFailure, Link } from "../../core/index.ts";
+import type { BaseEngine, ClosedState, Link } from "../../core/index.ts";
 import type { ConnectionHub } from "../connection.ts";
 import type { LeafPlatform } from "../platform.ts";
+import type { Events } from "../program/events.ts";
 import type { HandshakeHost } from "./handshake.ts";
 
 /** The server's options that apply to all its remotes. */
@@ -26,9 +27,5 @@ export interface RemoteHost extends HandshakeHost {
   closeLink(link: Link, reason: ClosedState): void;
   /** Runs `work` as a call into the engine. */
   drive(work: () => void): void;
-  /** Called for each attempt that ends without a link. */
-  attemptFailed?(
-    remote: { readonly id: number; readonly account: string },
-    failure: DialFailure,
-  ): void;
+  readonly events: Pick<Events, "failed">;
 }

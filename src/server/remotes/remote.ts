@@ -13,6 +13,7 @@ import {
 } from "../../core/index.ts";
 import { addTraffic, NO_TRAFFIC, type Traffic } from "../../monitoring/connection-snapshot.ts";
 import { addWireTraffic } from "../../monitoring/link-bytes.ts";
+import { linkError, wrongPortAdvice } from "../../monitoring/link-errors.ts";
 import type { Connector } from "../platform.ts";
 import { Timer } from "../timer.ts";
 import { isRefusal } from "./addresses.ts";
@@ -39,6 +40,8 @@ export class Remote extends RemoteHistory {
   /** A hub has required TLS, so later connections use it. */
   isTlsRequired = false;
   readonly #host: RemoteHost;
+  /** Each advice is logged once. */
+  readonly #advised = new Set<string>();
   readonly #dialling: Dialling;
   readonly #renewal: Renewal;
   readonly #loginCheck: Timer;
@@ -243,7 +246,7 @@ export class Remote extends RemoteHistory {
     if (this.link === null) this.redial();
   }
 
-  #failed({ address, link, hasAnswered, upSince }: Attempt, { cause, error }: Ending): void {
+  #failed({ address, url, link, hasAnswered, upSince }: Attempt, { cause, error }: Ending): void {
     const failure = {
       cause,
       error,
@@ -257,7 +260,15 @@ export class Remote extends RemoteHistory {
       this.#refusedLogin = this.#readCredentials();
       this.#loginCheck.every(LOGIN_CHECK_INTERVAL);
     }
-    if (upSince === null) this.#host.attemptFailed?.(this, failure);
+    // An address at which a hub has answered is the right one.
+    const advice = address.hasAnswered ? null : wrongPortAdvice(failure, isWebSocketUrl(url));
+    if (advice !== null && !this.#advised.has(advice)) {
+      this.#advised.add(advice);
+      this.#host.log("warn", "", `No leaf link to ${address.text}: ${advice}`);
+    }
+    const said = linkError(failure, advice);
+    this.lastErrorText = said.text;
+    this.#host.events.failed(this, address.text, said, upSince !== null);
   }
 
   #checkLogin(): void {

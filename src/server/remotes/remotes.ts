@@ -10,6 +10,7 @@ import type { BaseEngine, DialState, Millis } from "../../core/index.ts";
 import {
   type CredentialsKind,
   type LinkHealth,
+  type MonitorState,
   remoteHealth,
   roundTripStats,
 } from "../../monitoring/index.ts";
@@ -91,7 +92,7 @@ interface RemotesServer {
   readonly engine: BaseEngine;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
-  readonly fleet?: { reloaded(): Promise<void> };
+  readonly fleet?: { readonly devices: MonitorState["fleet"]; reloaded(): Promise<void> };
 }
 
 export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnapshot> {
@@ -168,8 +169,9 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
 
   #snapshot(remote: Remote): RemoteSnapshot {
     const { engine, spools: slot } = this.#server;
+    const fleet = this.#server.fleet?.devices ?? null;
     const spools = slot.service?.views().filter((one) => one.remoteId === remote.id) ?? [];
-    const health = remoteHealth({ engine, now: now(), spools }, remote);
+    const health = remoteHealth({ engine, now: now(), spools, fleet }, remote);
     return { ...snapshot(remote), spool: spools[0]?.state ?? null, health };
   }
 

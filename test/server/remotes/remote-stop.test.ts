@@ -65,6 +65,7 @@ test("an exception fails only a remote's current attempt, and the usual backoff 
       if (++asked < 3) throw new Error("a defect");
       return Promise.resolve("no such account");
     },
+    events: { failed: () => {} },
     closeLink: () => {},
   };
   const remote = new Remote(1, options, host as unknown as RemoteHost, () => {});

@@ -11,6 +11,7 @@ import { checkCredentials } from "./credential-files.ts";
 import type { Examination } from "./finding.ts";
 
 const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];
+const HTTP_PORTS = [80, 8080, 8222];
 /** The characters that Go's URL parser accepts before the `@`. */
 const USERINFO = /^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/;
 export const LOCAL = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
@@ -103,6 +104,13 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
       `port ${url.port} is a client port`,
       'a leaf link needs the leaf port of the hub, or it fails with "attempted to connect to wrong port"',
       "use the port of the hub's leafnodes block, usually 7422",
+    ]);
+  }
+  if (tcp && HTTP_PORTS.includes(url.port)) {
+    exam.add("warning", at, [
+      `port ${url.port} is usually an HTTP port`,
+      "an HTTP server sends no NATS greeting, so each attempt times out",
+      "use the port of the hub's leafnodes block, usually 7422, or ws:// for its WebSocket port",
     ]);
   }
   if (userinfo !== "" && !USERINFO.test(userinfo)) {
