@@ -134,7 +134,7 @@ const chunks = await bundle({ ...LIBRARY, ...workers, ...commands, ...warm }, in
         test: /dist.src.(auth|config|core|monitoring|server|transports)./,
         minShareCount: 4,
       },
-      { name: "run", test: /dist.src.cli.server./ },
+      { name: "server-cli", test: /dist.src.cli.server./ },
       { name: "warm", test: /dist.src.cli.warm-code/, priority: 1 },
     ],
   },
@@ -165,9 +165,11 @@ for (const folder of ["bin", "cjs"]) {
   writeFileSync(`${root}/dist/${folder}/package.json`, '{ "type": "commonjs" }\n');
 }
 /** What a server runs, each after what it requires. */
-const started = ["base", "run"].map((name) => {
-  const chunk = chunks.find((one) => one.name === name);
-  if (chunk === undefined) throw new Error(`there is no chunk "${name}"`);
+const started = ["base", "server-cli"].map((name) => {
+  // Other chunks are named after a source file, and the launcher would run such a namesake.
+  const [chunk, other] = chunks.filter((one) => one.name === name);
+  if (chunk === undefined || other !== undefined)
+    throw new Error(`there must be exactly one chunk "${name}"`);
   return `require.resolve("../cjs/${chunk.fileName}")`;
 });
 for (const name of COMMANDS) {
