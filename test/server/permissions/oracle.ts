@@ -123,8 +123,11 @@ export function faultsOf(
     group.copies += got.length;
     group.isDue ||= verdict === "once";
     // A server that chooses a member behind another server does not know that server's rules. It
-    // does know `isolate`, which all servers of a hub share.
-    const isIsolated = scenario.isolate && from.node.site !== null && to.node.site !== null;
+    // does know which members are isolated.
+    const isIsolated =
+      from.node.site !== null &&
+      to.node.site !== null &&
+      (scenario.isolate || to.node.site.requestsIsolation);
     const isKnown = isIsolated && from.node.site !== to.node.site && verdict === "never";
     const isElsewhere = to.node !== from.node;
     group.mayBeLost ||=

@@ -50,6 +50,8 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
   readonly #tokens = new Tokens();
   /** The account of the last interest line, cached to avoid a lookup. */
   #named: Account | null = null;
+  /** The origin of the last LMSG, cached to avoid a string per message. */
+  #origin: Latin1 = "";
 
   constructor(engine: LinksHost) {
     super(engine);
@@ -181,8 +183,9 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
       const text = describeFault(fault ?? "Parse Error", latin1(bytes, start, end));
       return this.violation(link, `processRoutedMsgArgs ${fault ?? "Parse Error"}: ${text}`);
     }
-    route.origin = verb === "LMSG" ? this.#token(bytes, 0) : "";
-    if (!route.isDedicated) this.#switchAccount(link, route, this.#token(bytes, first - 1));
+    route.origin = verb === "LMSG" ? (this.#origin = this.#token(bytes, 0, this.#origin)) : "";
+    if (!route.isDedicated)
+      this.#switchAccount(link, route, this.#token(bytes, first - 1, link.account.wireName));
     // `accept` resets both, so the next line must set them again.
     if (route.origin !== "" || route.isUnknownAccount) this.message.isRepeatable = false;
     return true;
@@ -305,9 +308,11 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     return engine.accounts.of(latin1ToUtf8(name));
   }
 
-  #token(bytes: Uint8Array, k: number): Latin1 {
-    const { starts, ends } = this.#tokens;
-    return latin1(bytes, starts[k] ?? 0, ends[k] ?? 0);
+  /** Token `k` of the current line. Reuses the string `expected` if it is equal. */
+  #token(bytes: Uint8Array, k: number, expected: Latin1 = ""): Latin1 {
+    const start = this.#tokens.starts[k] ?? 0;
+    const end = this.#tokens.ends[k] ?? 0;
+    return isText(expected, bytes, start, end) ? expected : latin1(bytes, start, end);
   }
 
   #isActive(link: Link): boolean {

@@ -12,9 +12,14 @@ import type { Link, Subscription } from "../link/link.ts";
 
 /** The origin of leaf nodes that belong to no cluster. */
 export const NO_CLUSTER = "_";
+/**
+ * The origin of queue members behind isolated links. Other servers must not choose them for a leaf
+ * node's message, because this server would drop it. nats-server reads it as a cluster name.
+ */
+export const ISOLATED = "_isolated";
 
 export interface MemberEntry {
-  /** "", the cluster of a leaf node, or `NO_CLUSTER`. */
+  /** "", the cluster of a leaf node, `NO_CLUSTER` or `ISOLATED`. */
   readonly origin: Latin1;
   readonly subject: Latin1;
   /** "" for plain interest. */
@@ -23,6 +28,13 @@ export interface MemberEntry {
   /** The weight last announced; 1 for plain interest. */
   announced: number;
   isDirty: boolean;
+}
+
+function originOf({ link, queue }: Subscription, from: Link): Latin1 {
+  if (from.leaf === null) return "";
+  if (queue !== "" && from.leaf.isolated) return utf8ToLatin1(ISOLATED);
+  // Imported interest has no origin cluster, since this account's links to that cluster need it too.
+  return utf8ToLatin1((from === link && from.leaf.remoteCluster) || NO_CLUSTER);
 }
 
 export class MemberInterest {
@@ -45,11 +57,7 @@ export class MemberInterest {
   changing(sub: Subscription, subject: Latin1, delta: number, from: Link): MemberEntry | null {
     if (!from.kind.isAnnouncedToCluster) return null;
     if (from.leaf?.isSpoke === true || sub.receiver?.isLocal === true) return null;
-    // Imported interest has no origin cluster, since this account's links to that cluster need it
-    // too.
-    const cluster = from === sub.link ? from.leaf?.remoteCluster : "";
-    const origin = from.leaf === null ? "" : utf8ToLatin1(cluster || NO_CLUSTER);
-    const entry = this.#entry(origin, subject, sub.queue);
+    const entry = this.#entry(originOf(sub, from), subject, sub.queue);
     if (entry.isDirty || wanted(entry, delta) === entry.announced) return entry;
     this.#dirty.push(entry);
     entry.isDirty = true;

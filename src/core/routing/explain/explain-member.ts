@@ -6,7 +6,7 @@ import { goQuote, type Latin1, latin1ToUtf8, quoteText } from "../../bytes/ascii
 import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Member } from "../../model/link/members.ts";
-import { NO_CLUSTER } from "../../model/interest/member-interest.ts";
+import { ISOLATED, NO_CLUSTER } from "../../model/interest/member-interest.ts";
 import { gather, some, type Task } from "../../contract/task.ts";
 import type { Link } from "../../model/link/link.ts";
 import { isSubset } from "../../subject/subject.ts";
@@ -54,6 +54,7 @@ function* explainOut(account: Account, subject: Latin1, member: Member, link: Li
   const notes: string[] = [];
   if (!origins.has("")) {
     origins.delete(NO_CLUSTER as Latin1);
+    origins.delete(ISOLATED as Latin1);
     const names = origins.size === 0 ? "" : `: ${listed(origins, latin1ToUtf8)}`;
     notes.push(`for leaf nodes behind it${names}`);
   }

@@ -3,7 +3,7 @@ import { copyBytes } from "../../bytes/put.ts";
 import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { QueueGroup } from "../../model/account/match.ts";
 import type { Message } from "../../model/message.ts";
-import { writeRest, writeSizes } from "../deliver/deliver-one.ts";
+import { writeSizes } from "../deliver/deliver-one.ts";
 
 /**
  * Writes `subject [reply ]size`, or with queue groups `subject | q1 size` or `subject + reply q1
@@ -19,21 +19,33 @@ export function writeArguments(
   if (groups === null && m.restStart >= 0 && end !== 0 && m.restStart === m.subjectEnd + 1) {
     return copyBytes(target, at, m, m.subjectStart, end);
   }
+  return writeSizes(target, writeNames(target, at, m, groups), m, end);
+}
+
+/** Writes the arguments that precede the sizes: subject, reply and queue groups. */
+export function writeNames(
+  target: Slab,
+  at: number,
+  m: Message,
+  groups: readonly QueueGroup[] | null,
+): number {
   const out = target.bytes;
   at = copyBytes(target, at, m, m.subjectStart, m.subjectEnd);
   out[at++] = 32;
-  if (groups === null) return writeRest(target, at, m, end);
-  out[at++] = m.replyEnd === 0 ? 124 : 43; // | or +
-  out[at++] = 32;
+  if (groups !== null) at = writeToken(out, at, m.replyEnd === 0 ? "|" : "+");
   if (m.replyEnd !== 0) {
     at = copyBytes(target, at, m, m.replyStart, m.replyEnd);
     out[at++] = 32;
   }
-  for (const group of groups) {
-    for (let i = 0; i < group.name.length; i++) out[at++] = group.name.charCodeAt(i);
-    out[at++] = 32;
-  }
-  return writeSizes(target, at, m, end);
+  if (groups !== null) for (const group of groups) at = writeToken(out, at, group.name);
+  return at;
+}
+
+/** Writes Latin-1 text and a blank. Returns the new position. */
+export function writeToken(out: Uint8Array, at: number, text: string): number {
+  for (let i = 0; i < text.length; i++) out[at++] = text.charCodeAt(i);
+  out[at] = 32;
+  return at + 1;
 }
 
 /** A peer does not announce its `max_control_line`. It is assumed to be ours, or this default. */

@@ -49,16 +49,16 @@ export const TO_LEAF: Forwarder = {
 /**
  * Whether the leaf link `to` would take `m` back to where it came from, or is isolated from there.
  *
- * Within one account, its origin is the cluster it came from. An imported message may go to that cluster,
- * because the links of the importing account have not seen it. It never goes from a hub to a hub:
- * an import there would send it round for ever, and loop detection sees only one account.
+ * Within one account, its origin is the cluster it came from. An imported message may go to that
+ * cluster, because the links of the importing account have not seen it. It never goes from a hub to
+ * a hub: an import there would send it round for ever, and loop detection sees only one account.
  */
 export function isLeafEcho(source: Link | null, m: Message, to: Link): boolean {
   if (to === source) return true;
   const leaf = to.leaf as LeafState;
   const isImported = m.imported !== IMPORTED_NOT;
   if (source === null) return m.isOfHub && isImported && leaf.isSpoke;
-  if (leaf.isolated && isOfLeaf(source, m)) return true;
+  if (leaf.isolated && isSubjectToIsolation(source, m)) return true;
   const { leaf: from, route } = source;
   if (route !== null && !m.isRoutedAnswer) {
     // Each member of a cluster has its own link to the hub above it.
@@ -73,10 +73,10 @@ export function isLeafEcho(source: Link | null, m: Message, to: Link): boolean {
 }
 
 /**
- * Whether isolated links are kept from `m`: it came over a leaf link of this server or of another
- * member. A service import is an explicit permission, so its requests and answers are exempt.
+ * Whether isolated links must not get `m`, because it came over a leaf link of this server or of
+ * another member. A service import is an explicit permission, so its requests and answers pass.
  */
-export function isOfLeaf({ leaf, route }: Link, m: Message): boolean {
+export function isSubjectToIsolation({ leaf, route }: Link, m: Message): boolean {
   return (leaf !== null || (route !== null && route.origin !== "")) && !m.isOfService;
 }
 

@@ -16,14 +16,21 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Match } from "../../model/account/match.ts";
 import { IMPORTED_AS_REQUEST, IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
-import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK } from "../deliver/deliver-one.ts";
-import { writeArguments } from "./server-frame.ts";
-import { isOfLeaf } from "./to-leaf.ts";
-import { NO_CLUSTER } from "../../model/interest/member-interest.ts";
+import {
+  appendPayload,
+  countOut,
+  LINE_ROOM,
+  MSG_AND_BLANK,
+  writeSizes,
+} from "../deliver/deliver-one.ts";
+import { writeArguments, writeNames, writeToken } from "./server-frame.ts";
+import { isSubjectToIsolation } from "./to-leaf.ts";
+import { ISOLATED, NO_CLUSTER } from "../../model/interest/member-interest.ts";
 import { isExported } from "./export-permissions.ts";
 import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 
 const UPPER_H = 72;
+const UPPER_L = 76;
 const UPPER_R = 82;
 
 export const TO_ROUTE: Forwarder = {
@@ -47,8 +54,9 @@ function isRouteEcho(source: Link | null, m: Message): boolean {
 }
 
 /**
- * A member in the leaf cluster that the message came from is never chosen. With `isolate`, no member
- * behind a leaf link is chosen for a leaf's message, because its server would drop the message.
+ * A member in the leaf cluster that the message came from is never chosen. A member behind an
+ * isolated link is not chosen for a leaf's message, because its server would drop the message.
+ * nats-server does not mark such members, so this server's own `isolate` is assumed for it.
  */
 function permitsMember(
   engine: RoutingHost,
@@ -58,11 +66,12 @@ function permitsMember(
 ): boolean {
   if (!isExported(link, m, queue)) return false;
   if (origin === "" || source === null || m.imported !== IMPORTED_NOT) return true;
-  if (engine.options.leaf.isolated && isOfLeaf(source, m)) return false;
+  const isIsolated = origin === ISOLATED || engine.options.leaf.isolated;
+  if (isIsolated && isSubjectToIsolation(source, m)) return false;
   return origin === NO_CLUSTER || origin !== (source.leaf?.remoteCluster ?? source.route?.origin);
 }
 
-/** The cluster of the leaf node that a message came from, as routes name it; "" if no leaf's. */
+/** The cluster of the leaf node that a message came from, as routes name it. Otherwise "". */
 function originOf(source: Link | null): Latin1 {
   if (source === null) return "";
   if (source.leaf !== null) return utf8ToLatin1(source.leaf.remoteCluster || NO_CLUSTER);
@@ -124,24 +133,27 @@ function writeIfExported(
   const isDedicated = route !== null && route.isDedicated;
   let origin = m.imported === IMPORTED_NOT && route?.knowsOrigins === true ? originOf(source) : "";
   if (origin === NO_CLUSTER && route?.knowsNameless !== true) origin = "";
-  if (origin !== "" || (m.headerEnd !== 0 && !link.headers)) {
-    writeSlowly(engine, link, m, account, origin, groups);
+  if (m.headerEnd !== 0 && !link.headers) {
+    writeWithoutHeaders(link, m, account, origin, groups);
   } else {
     const isSliced = m.size >= MIN_SLICE_SIZE;
     const name = isDedicated ? "" : account.wireName;
     let room = (isSliced ? m.payloadStart : m.frameEnd) - m.subjectStart + LINE_ROOM + name.length;
     if (groups !== null) for (const group of groups) room += group.name.length + 1;
-    const slab = out.reserve(room);
+    const slab = out.reserve(room + origin.length);
     const { bytes } = slab;
     let at = out.position;
-    bytes[at] = m.headerEnd === 0 ? UPPER_R : UPPER_H;
+    bytes[at] = origin !== "" ? UPPER_L : m.headerEnd === 0 ? UPPER_R : UPPER_H;
     slab.view.setInt32(at + 1, MSG_AND_BLANK, true);
     at += 5;
-    if (name !== "") {
-      for (let i = 0; i < name.length; i++) bytes[at++] = name.charCodeAt(i);
-      bytes[at++] = 32;
-    }
-    out.advance(writeArguments(slab, at, m, groups, isSliced ? 0 : m.frameEnd));
+    if (origin !== "") at = writeToken(bytes, at, origin);
+    if (name !== "") at = writeToken(bytes, at, name);
+    const end = isSliced ? 0 : m.frameEnd;
+    if (origin !== "" && m.headerEnd === 0) {
+      // LMSG always has a header length.
+      at = writeToken(bytes, writeNames(slab, at, m, groups), "0");
+      out.advance(writeSizes(slab, at, m, end));
+    } else out.advance(writeArguments(slab, at, m, groups, end));
     if (isSliced) appendPayload(engine, out, m);
   }
   countOut(engine, link, m.size);
@@ -154,33 +166,27 @@ function writeIfExported(
   return 1;
 }
 
-/**
- * The slow path: writes LMSG, which always has a header length, or strips headers for an old peer.
- */
-function writeSlowly(
-  engine: RoutingHost,
+/** Strips the headers for a peer that does not support them. */
+function writeWithoutHeaders(
   link: Link,
   m: Message,
   account: Account,
   origin: Latin1,
   groups: ChosenGroups,
 ): void {
-  const { out, headers } = link;
-  const skipped = headers ? 0 : m.headerLength;
+  const { out } = link;
   const parts: string[] = [origin === "" ? "RMSG" : `LMSG ${origin}`];
   if (link.route?.isDedicated !== true) parts.push(account.wireName);
   parts.push(latin1(m.bytes, m.subjectStart, m.subjectEnd));
   if (groups !== null) parts.push(m.replyEnd === 0 ? "|" : "+");
   if (m.replyEnd !== 0) parts.push(latin1(m.bytes, m.replyStart, m.replyEnd));
   for (const group of groups ?? []) parts.push(group.name);
-  if (origin !== "") parts.push(String(m.headerLength - skipped));
-  parts.push(String(m.size - skipped));
+  if (origin !== "") parts.push("0");
+  parts.push(String(m.size - m.headerLength));
   const line = `${parts.join(" ")}\r\n`;
-  const isSliced = m.size >= MIN_SLICE_SIZE && skipped === 0;
-  const from = m.payloadStart + skipped;
-  const slab = out.reserve(line.length + (isSliced ? 0 : m.frameEnd - from));
+  const from = m.payloadStart + m.headerLength;
+  const slab = out.reserve(line.length + m.frameEnd - from);
   let at = out.position;
   for (let i = 0; i < line.length; i++) slab.bytes[at++] = line.charCodeAt(i);
-  out.advance(isSliced ? at : copyBytes(slab, at, m, from, m.frameEnd));
-  if (isSliced) appendPayload(engine, out, m);
+  out.advance(copyBytes(slab, at, m, from, m.frameEnd));
 }

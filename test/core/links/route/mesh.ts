@@ -109,11 +109,14 @@ export class Member {
     return link;
   }
 
-  leaf(cluster: string, text: string = ""): Link {
+  leaf(cluster: string, text: string = "", isolate = false): Link {
     const place = { host: "127.0.0.1", port: 2, connectionType: "LEAFNODE" } as const;
     const link = this.engine.open("leaf", place, this.#mesh.now);
     const names = `"name":"${cluster}1","server_id":"N${cluster}","cluster":"${cluster}"`;
-    this.send(link, `CONNECT {${names},"headers":true,"protocol":1}\r\n${text}`);
+    this.send(
+      link,
+      `CONNECT {${names},"headers":true,"protocol":1,"isolate":${isolate}}\r\n${text}`,
+    );
     return link;
   }
 

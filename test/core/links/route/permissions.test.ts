@@ -26,6 +26,41 @@ test("a queue group does not choose an isolated leaf for another leaf's message"
   for (const link of one.engine.links.values()) doesNotMatch(one.sentTo(link), /job\r\n/);
 });
 
+test("a queue group skips a leaf that requested isolation at another member", () => {
+  const [one, two] = pair({});
+  const isolated = two.leaf("isolated", "LS+ jobs workers 50\r\n", true);
+  const worker = one.leaf("worker", "LS+ jobs workers 1\r\n");
+  one.leaf("site", "LMSG jobs | workers 3\r\njob\r\n".repeat(20));
+  equal(one.sentTo(worker).match(/job\r\n/g)?.length, 20);
+  one.send(worker, "LS- jobs workers\r\n");
+  one.client("PUB jobs 4\r\nopen\r\n");
+  match(two.sentTo(isolated), /open/);
+  doesNotMatch(two.sentTo(isolated), /job\r\n/);
+  two.send(isolated, "LS- jobs workers\r\n");
+  match(one.taken(one.client("SUB box 1\r\nPUB jobs box 0\r\n\r\n")), /503/);
+});
+
+test("a leaf's messages cross a route whole, in each form of LMSG", () => {
+  const [one, two] = pair({});
+  const office = two.client("SUB plain 1\r\nSUB jobs workers 2\r\n");
+  const [header, large] = ["NATS/1.0\r\n\r\n", "x".repeat(100_000)];
+  const forms = [
+    ["LMSG plain 1\r\nx", "MSG plain 1 1\r\nx"],
+    ["LMSG plain box 0\r\n", "MSG plain 1 box 0\r\n"],
+    ["LMSG jobs + box workers 1\r\nx", "MSG jobs 2 box 1\r\nx"],
+    [`HMSG jobs | workers 12 13\r\n${header}x`, `HMSG jobs 2 12 13\r\n${header}x`],
+    [`HMSG plain box 12 12\r\n${header}`, `HMSG plain 1 box 12 12\r\n${header}`],
+    [`LMSG plain 100000\r\n${large}`, `MSG plain 1 100000\r\n${large}`],
+  ];
+  for (const cluster of ["site", ""]) {
+    const leaf = one.leaf(cluster);
+    for (const [sent, received] of forms) {
+      one.send(leaf, `${sent}\r\n`);
+      equal(two.taken(office), `${received}\r\n`);
+    }
+  }
+});
+
 for (const rule of ["import", "export"]) {
   test(`a cluster's ${rule} applies to each message of a wider subscription`, () => {
     const mesh = new Mesh();
