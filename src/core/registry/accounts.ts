@@ -17,6 +17,8 @@ export class Accounts extends Map<string, Account> {
   /** Compiled permissions, shared among users. */
   readonly permissions = new PermissionsCache();
   readonly #host: OutputHost;
+  /** The accounts that exist only to hold the interest of cluster members. */
+  readonly #placeholders = new Set<string>();
 
   constructor(host: OutputHost) {
     super();
@@ -33,7 +35,20 @@ export class Accounts extends Map<string, Account> {
     return this.of(GLOBAL);
   }
 
+  /** Whether this server has the account for a reason other than a member's interest. */
+  isKnown(name: string): boolean {
+    return this.has(name) && !this.#placeholders.has(name);
+  }
+
+  /** Creates an account for a member's interest. It becomes known at the first call of `of`. */
+  addPlaceholder(name: string): Account {
+    const account = this.of(name);
+    this.#placeholders.add(name);
+    return account;
+  }
+
   of(name: string): Account {
+    if (this.#placeholders.size > 0) this.#placeholders.delete(name);
     let account = this.get(name);
     if (account === undefined) {
       const { cluster, clustering, observer, options, output, scheduler, world } = this.#host;

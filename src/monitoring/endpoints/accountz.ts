@@ -36,9 +36,14 @@ export function* accountz(state: MonitorState, options: AccountzOptions = {}): T
     now: dated(state, state.now),
     system_account: omit(engine.options.systemAccount),
   };
-  if (name === "")
-    return { ...head, accounts: omit(yield* gather(engine.accounts.keys(), (one) => one)) };
-  const account = engine.accounts.get(name);
+  const { accounts } = engine;
+  if (name === "") {
+    const known = yield* gather(accounts.keys(), (one) =>
+      accounts.isKnown(one) ? one : undefined,
+    );
+    return { ...head, accounts: omit(known) };
+  }
+  const account = accounts.isKnown(name) ? accounts.get(name) : undefined;
   if (account === undefined) throw new MonitorError(400, `Account ${name} does not exist`);
   return { ...head, account_detail: yield* accountDetail(state, account) };
 }
@@ -156,6 +161,7 @@ export function* accstatz(state: MonitorState, options: AccstatzOptions = {}): T
   const wanted = new Set(accounts);
   const shown = yield* gather(state.engine.accounts.values(), (account) =>
     (wanted.size === 0 || wanted.has(account.name)) &&
+    state.engine.accounts.isKnown(account.name) &&
     (includeUnused || account.clients.size + account.leaves.size > 0)
       ? account
       : undefined,

@@ -100,7 +100,7 @@ export function* connz(state: MonitorState, options: ConnzOptions = {}): Task<Js
   }
   const page = paging(cid > 0 ? { ...options, limit: 1 } : options);
   const head = { now: dated(state, state.now), num_connections: 0, total: 0, ...page };
-  if (account !== "" && !state.engine.accounts.has(account)) {
+  if (account !== "" && !state.engine.accounts.isKnown(account)) {
     return { server_id: "", ...head, connections: null };
   }
   const all = yield* candidates(state, options, filter);

@@ -49,7 +49,7 @@ export class ProgramClients {
     if (client !== undefined && !client.isClosed) return client;
     if (server.isStopping) throw new MessageError("STOPPED", "the server was stopped");
     const { engine } = server;
-    if (!this.#isConfigured(account) && !engine.accounts.has(account)) {
+    if (!this.#isConfigured(account) && !engine.accounts.isKnown(account)) {
       throw new MessageError("NO_ACCOUNT", `there is no account "${account}"`);
     }
     const user = { ...anonymousUser(null), account };

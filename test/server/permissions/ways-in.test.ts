@@ -1,9 +1,10 @@
 /** Subscribe permissions and isolation on the ways in that the property test does not take. */
-import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { directory } from "../../../src/testing/servers/directory.ts";
+import { monitor } from "../jetstream/client.ts";
 import { Client, natsClient } from "../mqtt/client.ts";
-import { dialPlain, start, until } from "../peers.ts";
+import { dialPlain, logged, start, until } from "../peers.ts";
 import { Hub } from "../spool/fleet.ts";
 
 const NOT_AUTHORIZED = 0x87;
@@ -97,4 +98,25 @@ test("a hub with no_advertise sends an empty leafnode_urls, and only to leaf nod
     peers.map(({ info }) => info["leafnode_urls"]),
     [[], undefined, undefined],
   );
+});
+
+test("an account that only another member has is unknown until a reload adds it", async (t) => {
+  const cluster = { ...LOCAL, name: "C" };
+  const { server: one } = await start(t, { ...LOCAL, cluster, accounts: { X: {} } });
+  const { server: two, log } = await start(t, {
+    ...LOCAL,
+    httpPort: -1,
+    cluster: { ...cluster, routes: [one] },
+    accounts: { A: {} },
+  });
+  const received: string[] = [];
+  one.subscribe("data", ({ subject }) => void received.push(subject), { account: "X" });
+  await logged(log, /Unknown account "X" for remote subject "data"/);
+  const names = async (): Promise<string[]> => (await monitor(two, "/accountz")).json.accounts;
+  ok(!(await names()).includes("X"));
+  throws(() => two.publish("data", "", { account: "X" }), { code: "NO_ACCOUNT" });
+  await two.update({ accounts: { A: {}, X: {} } });
+  ok((await names()).includes("X"));
+  two.publish("data", "", { account: "X" });
+  await until("the message", () => received.length === 1);
 });

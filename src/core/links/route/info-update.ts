@@ -64,7 +64,8 @@ function announceNewlyExported(
 /** Confirms a member's request for a dedicated route by echoing its INFO without the account. */
 function agree(engine: LinksHost, link: Link, info: MemberInfo): void {
   const options = engine.options.route;
-  if (options === null || !(options.accountsComeLater || engine.accounts.has(info.account))) return;
+  if (options === null || !(options.accountsComeLater || engine.accounts.isKnown(info.account)))
+    return;
   if (!options.accounts.includes(info.account))
     options.accounts = [...options.accounts, info.account];
   const member = engine.cluster.members.get(link.route?.remoteId ?? "");

@@ -115,7 +115,7 @@ function faultOf(
   asked: RouteRequest,
 ): string {
   const { account, hasPool, index } = asked;
-  if (account !== "" && !options.accountsComeLater && !engine.accounts.has(account))
+  if (account !== "" && !options.accountsComeLater && !engine.accounts.isKnown(account))
     return `Unable to lookup account "${account}": account missing`;
   if (account !== "" && !hasPool)
     return `${NO_DEDICATED_ROUTE} for account "${account}" between those servers`;

@@ -114,7 +114,7 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
     if (link.account.mappedReplies !== null && takePrefixed(engine, link, m)) return;
-    if (isForgedReply(link, m) || !isImported(engine, link, m)) return;
+    if (isForgedReply(link, m) || !mayImport(engine, link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
     takeFromPeer(engine, link, m, match);
@@ -305,7 +305,8 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
     const text = `Unknown account ${goQuote(name)} for remote subject ${goQuote(subject)}`;
     engine.log(isLater ? "debug" : "error", link, text);
     // A member announces its interest only once, so keep it for the first login or a reload.
-    return engine.accounts.of(latin1ToUtf8(name));
+    const { accounts } = engine;
+    return isLater ? accounts.of(latin1ToUtf8(name)) : accounts.addPlaceholder(latin1ToUtf8(name));
   }
 
   /** Token `k` of the current line. Reuses the string `expected` if it is equal. */
@@ -323,7 +324,7 @@ export class RouteProtocol extends TrustedProtocol implements Protocol {
 }
 
 /** HOT PATH. Checks the cluster's import permissions, since wildcard interest may exceed them. */
-function isImported(engine: LinksHost, link: Link, m: Message): boolean {
+function mayImport(engine: LinksHost, link: Link, m: Message): boolean {
   const filter = link.route?.importFilter ?? null;
   if (filter === null || filter.allows(subjectOf(m))) return true;
   if (engine.world.wantsDebug?.() !== false)
