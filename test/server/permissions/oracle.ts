@@ -20,9 +20,14 @@ export interface Subscription {
 /** One more token, and one more level, than any pattern names. */
 const ALL_SUBJECTS = subjectsOf(["a", "b", "c"], 4);
 
+const expressions = new Map<string, RegExp>();
+
 function matches(pattern: string, subject: string): boolean {
-  const source = pattern.replaceAll(".", "\\.").replaceAll("*", "[^.]+").replace(">", ".+");
-  return new RegExp(`^${source}$`).test(subject);
+  if (!expressions.has(pattern)) {
+    const source = pattern.replaceAll(".", "\\.").replaceAll("*", "[^.]+").replace(">", ".+");
+    expressions.set(pattern, new RegExp(`^${source}$`));
+  }
+  return expressions.get(pattern)?.test(subject) === true;
 }
 
 const covering = new Map<string, boolean>();

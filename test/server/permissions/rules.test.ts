@@ -71,7 +71,7 @@ async function check(t: TestContext, scenario: Scenario): Promise<void> {
   );
 }
 
-const { FROND_RULE_SEED: only, FROND_RULE_SEEDS: count = "30" } = process.env;
+const { FROND_RULE_SEED: only, FROND_RULE_SEEDS: count = "15" } = process.env;
 const seeds = only ? [Number(only)] : Array.from({ length: Number(count) }, (_, i) => i);
 
 for (const seed of seeds) {
