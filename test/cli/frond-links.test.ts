@@ -85,3 +85,24 @@ slowTest("--watch follows changes and outlasts the server", async (t) => {
   await leaf.stop();
   await watch.says("cannot be reached");
 });
+
+test("the table and the library report expired messages, also of a leaf node that is away", async (t) => {
+  const spool = { subjects: "t", store: "memory", maxAge: 1 } as const;
+  const server = await startServer({
+    httpPort: -1,
+    leafnodes: {
+      port: -1,
+      remotes: [{ url: "nats://127.0.0.1:1", spool }],
+      spools: [{ name: "away", ...spool }],
+    },
+  });
+  t.after(() => server.stop());
+  for (let i = 0; i < 3; i++) server.publish("t", "reading");
+  await until("the discards", () => server.spools.every((one) => one.discarded.maxAge === 3));
+  const report = (await (await fetch(`${server.monitoringUrl}/linkz`)).json()) as LinkzReport;
+  const loss = /The spool has discarded 3 messages \(older than max_age\)/g;
+  assert.equal(renderLinks([report]).match(loss)?.length, 2);
+  assert.deepEqual(server.remotes.get(1)?.health?.spool?.losses, [
+    { cause: "max_age", count: 3, text: "older than max_age" },
+  ]);
+});

@@ -19,6 +19,33 @@ test("promtool accepts the scrape configuration and the alert rules", options, (
   match(out, /SUCCESS: \d+ rules found/);
 });
 
+test("an example alert fires for each kind of loss, and before discarding begins", options, () => {
+  const discarded = (reason: string) =>
+    `frond_link_spool_discarded_messages_total{reason="${reason}"}`;
+  const cases = [
+    ["FrondSpoolDiscarding", discarded("max_age"), "0+60x10"],
+    ["FrondSpoolDamaged", discarded("damaged"), "3+0x10"],
+    ["FrondSpoolBacklogOld", "frond_link_spool_oldest_age_seconds", "3600+60x10"],
+    ["FrondSpoolWillDiscard", "frond_link_spool_discards_in_seconds", "7200-60x10"],
+    ["FrondSpoolUnavailable", "frond_link_spool_full", "1+0x10"],
+  ];
+  const tests = cases.map(([name, series, values]) => ({
+    interval: "1m",
+    input_series: [{ series, values }],
+    promql_expr_test: [
+      {
+        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+        eval_time: "10m",
+        exp_samples: [{ labels: `{alertname="${name}"}`, value: 1 }],
+      },
+    ],
+  }));
+  const file = join(directory(), "alerts.test.json");
+  writeFileSync(file, JSON.stringify({ rule_files: [join(EXAMPLES, "alerts.yml")], tests }));
+  const { code, out, err } = runCli(promtool, EXAMPLES, "test", "rules", file);
+  equal(code, 0, out + err);
+});
+
 test("promtool objects only to names that come from the NATS exporter", options, async (t) => {
   for (const server of await startServers(t)) {
     const input = await (await fetch(`${server.monitoringUrl}/metrics?connz_detailed=1`)).text();
