@@ -44,7 +44,7 @@ export interface SpoolExtras {
     wanted: readonly WantedSpool[],
     configFile: string,
   ): Promise<() => Promise<void>>;
-  rememberSpools(wanted: readonly WantedSpool[], configFile: string): void;
+  rememberSpools(options: SpoolsOptions, wanted: readonly WantedSpool[], configFile: string): void;
 }
 
 export class SpoolSlot extends FeatureSlot {
@@ -159,7 +159,7 @@ export class SpoolSlot extends FeatureSlot {
       service.commit(configured, plan);
       isCommitted = true;
       this.#undoMoves ??= undoMoves ?? null;
-      extras?.rememberSpools(wanted, this.#configFile());
+      extras?.rememberSpools(options, wanted, this.#configFile());
     } finally {
       await service.closeUnused(isCommitted);
       if (!isCommitted) await undoMoves?.();

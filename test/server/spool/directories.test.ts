@@ -168,6 +168,44 @@ test("the backlog of a server without a name follows an edit, but no other worki
   match(elsewhere.warnings.join(), /holds 3 messages .* another server may have written it/);
 });
 
+test("a server without flags leaves the backlog of one that got its directory from a flag", async (t) => {
+  enterHome(t);
+  const flagged = { name: "", flags: { storeDir: "ünnamed" } };
+  await run(t, { ...flagged, count: 3 });
+  const { msgs, warnings } = await run(t, { name: "" });
+  match(warnings.join(), /holds 3 messages .* another server may have written it/);
+  deepEqual([msgs, (await run(t, flagged)).msgs], [0, 3]);
+});
+
+test("a packaged device leaves the backlog of a server that was started by hand from its file", async (t) => {
+  enterHome(t);
+  process.env["FROND_DEFAULT_NAME"] = "pi-3f2a";
+  const byHand = { flags: { serverName: "second", storeDir: "second" } };
+  await run(t, { ...byHand, count: 3 });
+  deepEqual([(await run(t, {})).msgs, (await run(t, byHand)).msgs], [0, 3]);
+});
+
+test("a server without a name leaves the backlog of one that runs in a subdirectory", async (t) => {
+  enterHome(t);
+  process.chdir(fs.mkdtempSync("sub"));
+  const { path } = await run(t, { name: "", count: 3 });
+  process.chdir(home);
+  deepEqual([(await run(t, { name: "" })).msgs, existsSync(path)], [0, true]);
+});
+
+test("the backlog of a server without a name follows the removal of an absolute store_dir", async (t) => {
+  enterHome(t);
+  const storeDir = directory();
+  await run(t, { name: "", top: `store_dir: ${JSON.stringify(storeDir)}`, count: 3 });
+  const records = join(home, "state/frond/spool-dirs");
+  const path = JSON.stringify(join(storeDir, "spool"));
+  deepEqual(
+    readdirSync(records).map((name) => readFileSync(join(records, name), "utf8")),
+    [`version 2\n{"directory":${path},"identified_by_file":true,"cwd":""}`],
+  );
+  equal((await run(t, { name: "" })).msgs, 3);
+});
+
 test("an edit of both the name and the directory leaves the backlog, and names it", async (t) => {
   enterHome(t);
   await run(t, { count: 3 });

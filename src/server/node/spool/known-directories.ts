@@ -6,36 +6,55 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { bool, readStruct, string, struct } from "../../../core/bytes/json-struct.ts";
 import { keepOwner, makeFolders } from "../../../storage/node/ownership.ts";
 
-/** A record is this line, followed by the path. */
-const HEADER = "version 1\n";
+/** Version 1 is followed by the path, and version 2 by `RECORD` as JSON. */
+const [VERSION_1, VERSION_2] = ["version 1\n", "version 2\n"];
+const RECORD = struct("record", { directory: string, identified_by_file: bool, cwd: string });
+
+/** How the last server that used a directory got it. */
+export interface DirectoryUse {
+  /** The configuration file alone identified that server, without flags or variables. */
+  readonly isIdentifiedByFile: boolean;
+  /** The working directory, if the configured path was relative. Otherwise "". */
+  readonly cwd: string;
+}
+
+interface KnownDirectory {
+  readonly directory: string;
+  /** Null in a record of version 1. */
+  readonly use: DirectoryUse | null;
+}
 
 const hashOf = (path: string): string =>
   createHash("sha256").update(path).digest("hex").slice(0, 16);
 
 /** The directories that were used by a configuration file in the same folder as this one. */
-export function knownDirectories(configFile: string): string[] {
+export function knownDirectories(configFile: string): Map<string, DirectoryUse | null> {
   const prefix = hashOf(dirname(configFile));
   try {
     const names = readdirSync(recordsFolder()).filter((name) => name.startsWith(prefix));
-    return names.flatMap((name) => directoryIn(name) ?? []);
+    const records = names.flatMap((name) => parseRecord(readRecord(name)) ?? []);
+    return new Map(records.map(({ directory, use }) => [directory, use]));
   } catch {
-    return [];
+    return new Map();
   }
 }
 
-export function rememberDirectory(configFile: string, directory: string): void {
+export function rememberDirectory(configFile: string, directory: string, use: DirectoryUse): void {
   const name = `${hashOf(dirname(configFile))}-${hashOf(directory)}`;
+  const record = { directory, identified_by_file: use.isIdentifiedByFile, cwd: use.cwd };
+  const text = VERSION_2 + JSON.stringify(record);
   try {
     const folder = recordsFolder();
-    if (directoryIn(name) === directory) return;
+    if (readRecord(name) === text) return;
     makeFolders(folder);
     for (const other of readdirSync(folder)) {
-      const old = directoryIn(other);
-      if (old !== null && !existsSync(old)) rmSync(join(folder, other), { force: true });
+      const old = parseRecord(readRecord(other));
+      if (old !== null && !existsSync(old.directory)) rmSync(join(folder, other), { force: true });
     }
-    writeFileSync(join(folder, name), HEADER + directory);
+    writeFileSync(join(folder, name), text);
     keepOwner(join(folder, name));
   } catch {
     // A server may have no writable home. Its default directories are searched regardless.
@@ -49,8 +68,15 @@ function recordsFolder(): string {
   return join(STATE_DIRECTORY?.split(":")[0] || ofUser(), "spool-dirs");
 }
 
-function directoryIn(name: string): string | null {
+function readRecord(name: string): string {
   const path = join(recordsFolder(), name);
-  const text = existsSync(path) ? readFileSync(path, "utf8") : "";
-  return text.startsWith(HEADER) ? text.slice(HEADER.length) : null;
+  return existsSync(path) ? readFileSync(path, "utf8") : "";
+}
+
+function parseRecord(text: string): KnownDirectory | null {
+  if (text.startsWith(VERSION_1)) return { directory: text.slice(VERSION_1.length), use: null };
+  const read = text.startsWith(VERSION_2) ? readStruct(text.slice(VERSION_2.length), RECORD) : null;
+  if (read?.ok !== true) return null;
+  const { directory, identified_by_file: isIdentifiedByFile = false, cwd = "" } = read.value;
+  return directory ? { directory, use: { isIdentifiedByFile, cwd } } : null;
 }

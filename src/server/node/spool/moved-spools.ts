@@ -9,7 +9,8 @@ import type { SpoolsOptions, WantedSpool } from "../../spool/wanted.ts";
 import { querySystem } from "../system-query.ts";
 import { rememberDirectory } from "./known-directories.ts";
 import { moveFolder } from "./move-folder.ts";
-import { type Change, directoriesOf, leftBehind, type Remark, Survey } from "./survey.ts";
+import { absolutePath, Ownership } from "./ownership.ts";
+import { type Change, leftBehind, type Remark, Survey } from "./survey.ts";
 
 const MAX_LOGGED_FOLDERS = 10;
 
@@ -46,9 +47,17 @@ export async function adoptMovedSpools(
 }
 
 /** Call it when the spools are open, so that a later start knows where to search. */
-export function rememberSpools(wanted: readonly WantedSpool[], configFile: string): void {
+export function rememberSpools(
+  options: SpoolsOptions,
+  wanted: readonly WantedSpool[],
+  configFile: string,
+): void {
   if (configFile === "") return;
-  for (const directory of directoriesOf(wanted)) rememberDirectory(configFile, directory);
+  const ownership = new Ownership(options, configFile, process.env["FROND_DEFAULT_NAME"]);
+  for (const directory of new Set(wanted.flatMap((one) => one.directory || []))) {
+    const path = absolutePath(directory);
+    if (path !== null) rememberDirectory(configFile, path, ownership.useOf(directory));
+  }
 }
 
 function describeChange({ directory, folder, owner, target }: Change): string {

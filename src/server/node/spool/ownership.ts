@@ -9,6 +9,7 @@ import { isSameName, type SpoolOwner } from "../../../spool/index.ts";
 import { type SpoolsOptions, wantedSpools } from "../../spool/wanted.ts";
 import { nodeHost } from "../host.ts";
 import { querySystem } from "../system-query.ts";
+import type { DirectoryUse } from "./known-directories.ts";
 
 /** Null for a relative path if the working directory has been deleted. */
 export const absolutePath = (path: string): string | null => querySystem(() => resolve(path), null);
@@ -43,19 +44,32 @@ export class Ownership {
     return this.isPackaged && this.isForeign(owner) && isOwn;
   }
 
-  /** Whether the folder is certainly this server's, although it is in `from` and not in `to`. */
-  mayMove(owner: SpoolOwner, from: string, to: string): boolean {
+  /**
+   * Whether the folder is certainly this server's, although it is in `from` and not in `to`. `use`
+   * is the record of `from`, if there is one.
+   */
+  mayMove(owner: SpoolOwner, from: string, to: string, use: DirectoryUse | null): boolean {
     if (owner.server !== "" && !this.isForeign(owner)) return true;
     const isOfFile =
       owner.server === "" && owner.config !== "" && owner.config === this.#configFile;
     return (
       (isOfFile || this.hasFormerName(owner)) &&
-      !isOtherWorkingDirectory(from, to) &&
+      use?.isIdentifiedByFile !== false &&
+      !isOfOtherWorkingDirectory(from, to, use) &&
       this.hasOwnFile
     );
   }
 
-  /** The file alone gives this server its name and its directories, so no other server can use it. */
+  /** What to record about a configured directory, so that a later start can judge its folders. */
+  useOf(directory: string): DirectoryUse {
+    return {
+      // Any other server is identified by its name.
+      isIdentifiedByFile: (this.#name === "" || this.isPackaged) && this.hasOwnFile,
+      cwd: isAbsolute(directory) ? "" : (absolutePath(".") ?? ""),
+    };
+  }
+
+  /** The file alone gives this server its name and its directories, without flags or variables. */
   get hasOwnFile(): boolean {
     return (this.#hasOwnFile ??= this.#configFile !== "" && this.#matchesFile());
   }
@@ -78,8 +92,11 @@ export class Ownership {
   }
 }
 
-/** Whether `from` may be what the relative path `to` means for a server that runs elsewhere. */
-function isOtherWorkingDirectory(from: string, to: string): boolean {
-  if (isAbsolute(to) || from.startsWith(`${absolutePath(".")}${sep}`)) return false;
+/** Whether `from` may belong to a server that runs from the same file in another working directory. */
+function isOfOtherWorkingDirectory(from: string, to: string, use: DirectoryUse | null): boolean {
+  if (isAbsolute(to)) return false;
+  if (use !== null) return use.cwd !== "" && use.cwd !== absolutePath(".");
+  // Without a record, only the two paths can be compared.
+  if (from.startsWith(`${absolutePath(".")}${sep}`)) return false;
   return from.endsWith(sep + normalize(to).replace(/^(\.\.[\\/])+|[\\/]$/g, ""));
 }

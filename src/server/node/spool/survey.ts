@@ -19,7 +19,7 @@ import { foreignBacklog } from "../../spool/foreign-backlog.ts";
 import { withIdentity } from "../../spool/identity.ts";
 import { Templates } from "../../spool/templates.ts";
 import type { SpoolsOptions, WantedSpool } from "../../spool/wanted.ts";
-import { knownDirectories } from "./known-directories.ts";
+import { type DirectoryUse, knownDirectories } from "./known-directories.ts";
 import { absolutePath, Ownership } from "./ownership.ts";
 
 const CLOCKS = { now, date: () => date() };
@@ -61,6 +61,7 @@ export class Survey {
   readonly used: readonly string[];
   readonly #name: string;
   readonly #ownership: Ownership;
+  readonly #known: ReadonlyMap<string, DirectoryUse | null>;
   readonly #folders = new Map<string, FolderEntry[]>();
   /** By directory, the folders that move there. */
   readonly #planned = new Map<string, FolderEntry[]>();
@@ -72,10 +73,12 @@ export class Survey {
     this.used = directoriesOf(wanted);
     this.#name = options.serverName ?? "";
     this.#ownership = new Ownership(options, configFile, defaultName);
+    this.#known = configFile === "" ? new Map() : knownDirectories(configFile);
     const candidates = [
       absolutePath("spool"),
       options.storeDir === null ? null : absolutePath(join(options.storeDir, "spool")),
-      ...(configFile ? [join(dirname(configFile), "spool"), ...knownDirectories(configFile)] : []),
+      configFile === "" ? null : join(dirname(configFile), "spool"),
+      ...this.#known.keys(),
     ];
     for (const directory of new Set([...this.used, ...candidates])) {
       try {
@@ -134,7 +137,9 @@ export class Survey {
     if (!isRelated && !mayBeOurs && !this.#ownership.hasFormerName(owner)) return;
     const leave = (obstacle: string): void =>
       void this.remarks.push(...leftBehind(found, obstacle));
-    const isOurs = wanted !== null && this.#ownership.mayMove(owner, directory, wanted.directory);
+    const use = this.#known.get(directory) ?? null;
+    const isOurs =
+      wanted !== null && this.#ownership.mayMove(owner, directory, wanted.directory, use);
     if (!isOurs && this.#ownership.isForeign(owner)) return this.#leaveForeign(found);
     if (wanted === null) return leave("no configured link has its address and login");
     if (wanted.directory === "") return leave("its link now has store: memory");
@@ -162,7 +167,7 @@ export class Survey {
 }
 
 /** Throws if a directory is relative, and the working directory has been deleted. */
-export function directoriesOf(wanted: readonly WantedSpool[]): string[] {
+function directoriesOf(wanted: readonly WantedSpool[]): string[] {
   const paths = [...new Set(wanted.flatMap(({ directory }) => directory || []))].map(
     (directory) => {
       const path = absolutePath(directory);
