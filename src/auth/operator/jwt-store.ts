@@ -195,8 +195,7 @@ export class JwtStore {
     const stored = this.current(account);
     const deletedAt = request === undefined ? Infinity : peekClaims(request).issuedAt;
     const { issuedAt } = peekClaims(("jwt" in stored ? stored.jwt : null) ?? "");
-    // A JWT that is dated in the future must not be impossible to delete.
-    if (issuedAt > deletedAt && issuedAt * 1000 <= this.#crypto.now()) return REISSUED;
+    if (issuedAt > deletedAt) return REISSUED;
     const exists = "fault" in stored || stored.jwt !== null;
     try {
       if (deleting === "remove") this.#files.remove(account);
@@ -236,9 +235,12 @@ export class JwtStore {
 
   /**
    * Stores those JWTs from another server's pack that are newer than the local ones, and passes the
-   * tombstones (`-<account>|<request>`) to `bury`. Returns the first error, after all lines.
+   * tombstones (`-<account>|<request>`) to `applyDeletion`. Returns the first error, after all lines.
    */
-  merge(pack: string, bury?: (account: string, request: string) => string | null): string | null {
+  merge(
+    pack: string,
+    applyDeletion?: (account: string, request: string) => string | null,
+  ): string | null {
     const faults = pack.split("\n").map((line) => {
       if (line === "") return null;
       const [name = "", jwt, more] = line.split("|");
@@ -247,7 +249,9 @@ export class JwtStore {
       }
       const account = name.replace(/^-/, "");
       if (!isKeyId(account, "account")) return "key to merge is not a valid public account key";
-      return account === name ? this.saveIfNewer(account, jwt, true) : bury?.(account, jwt);
+      return account === name
+        ? this.saveIfNewer(account, jwt, true)
+        : applyDeletion?.(account, jwt);
     });
     return faults.find((fault) => typeof fault === "string") ?? null;
   }

@@ -9,6 +9,7 @@ import {
   OLDER_JWT,
   OperatorAccounts,
   OperatorAuthenticator,
+  peekClaims,
   StoreResolver,
   UrlResolver,
   encodeBase64Url,
@@ -242,6 +243,20 @@ export class OperatorMode {
   /** A pushed JWT stays in force unless the preload has changed and is at least as new. */
   #followPreload(resolver: MemoryResolver): void {
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));
+    const keep = (name: string): void =>
+      this.#log(
+        "notice",
+        `Reloaded: keeping newer claims for account "${name}"; preload in config is stale`,
+      );
+    // An account that has had no login yet is not loaded, and must not be rolled back either.
+    for (const [name, jwt] of preload) {
+      const held = resolver.fetch(name);
+      if (!held.ok || held.jwt === jwt || this.accounts.loaded(name) !== null) continue;
+      const isNewer = peekClaims(held.jwt).issuedAt > peekClaims(jwt).issuedAt;
+      if (!isNewer || !this.accounts.verify(held.jwt).ok) continue;
+      preload.set(name, held.jwt);
+      keep(name);
+    }
     const before = resolver.replace(preload);
     for (const { view, claims, jwt: inUse } of this.accounts.all()) {
       const { name } = view;
@@ -250,10 +265,9 @@ export class OperatorMode {
       if (jwt === undefined || jwt === inUse) continue;
       const offered = this.accounts.decode(jwt);
       const isUnchanged = jwt === before.get(name) && this.accounts.isTrusted(claims.issuer);
-      if (isUnchanged || (offered.ok && this.accounts.isNewerThan(name, offered.claims.issuedAt))) {
-        const text = `keeping newer claims for account "${name}"; preload in config is stale`;
-        this.#log("notice", `Reloaded: ${text}`);
-      } else if (this.accounts.update(name, jwt) !== null) this.#drop(name, "bad claims");
+      if (isUnchanged || (offered.ok && this.accounts.isNewerThan(name, offered.claims.issuedAt)))
+        keep(name);
+      else if (this.accounts.update(name, jwt) !== null) this.#drop(name, "bad claims");
     }
   }
 

@@ -1,5 +1,7 @@
 /** An older account JWT never undoes a revocation or a deletion, and strict key usage holds. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import type { Server } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -12,7 +14,7 @@ import {
   userToken,
 } from "../../auth/tokens.ts";
 import { Operator, outcome, present, push, request, seconds, user } from "../operators.ts";
-import { logged, type Peer, start } from "../peers.ts";
+import { logged, type Peer, start, until } from "../peers.ts";
 import { healthz } from "../../../src/monitoring/endpoints/healthz.ts";
 
 /** Whether a new user of `signer` gets in. */
@@ -68,6 +70,19 @@ test("a reload keeps a push from the preload's own second, and applies a newer p
   assert.ok(await admits(t, server, account, {}, device));
 });
 
+test("an older preload keeps the revocation of an account that has had no login yet", async (t) => {
+  const operator = new Operator();
+  const [account, device] = [new Key("account"), new Key("user")];
+  const revocations = { [device.public]: seconds() + 600 };
+  const older = operator.token(account, {}, { iat: seconds() - 100 });
+  operator.preload.set(account.public, operator.token(account, { revocations }));
+  const { server } = await operator.start(t);
+  operator.preload.set(account.public, older);
+  await server.reload(operator.options());
+  assert.ok(!(await admits(t, server, account, {}, device)));
+  assert.ok(await admits(t, server, account));
+});
+
 test("a deleted account returns only with a JWT that is newer than the deletion", async (t) => {
   const operator = new Operator();
   const account = new Key("account");
@@ -116,6 +131,23 @@ test("a server that missed a deletion applies it at the next synchronization", a
   admin.send(`PUB ${reply} ${pack.length}\r\n${pack}\r\n`);
   await member.end();
   assert.ok(!(await admits(t, server, account)));
+});
+
+test("an old deletion from another server spares a reissued JWT that is dated in the future", async (t) => {
+  const operator = new Operator();
+  const [account, marker] = [new Key("account"), new Key("account")];
+  const resolver = { type: "full", dir: directory(), allowDelete: true, interval: 20 } as const;
+  const { server } = await operator.startFull(t, "", { resolver });
+  const admin = await user(t, server, operator.system);
+  await push(admin, operator.token(account, {}, { iat: seconds() + 600 }));
+  admin.send("SUB $SYS.REQ.CLAIMS.PACK 99\r\n");
+  const [, reply] = /PACK 99 (\S+) /.exec(await admin.until(/PACK 99 \S+ /)) ?? [];
+  const accounts = [account.public];
+  const proof = token(operator.key, operator.key.public, { accounts }, { iat: seconds() - 60 });
+  const pack = `-${account.public}|${proof}\n${marker.public}|${operator.token(marker)}`;
+  admin.send(`PUB ${reply} ${pack.length}\r\n${pack}\r\n`);
+  await until("the pack", () => existsSync(join(resolver.dir, `${marker.public}.jwt`)));
+  assert.ok(await admits(t, server, account));
 });
 
 test("an account that turns strict ends and refuses the logins of its own key", async (t) => {
@@ -181,14 +213,14 @@ test("only an unscoped signer of the exporter can issue an activation", async (t
 test("an expired operator admits nobody new until a reload renews it", async (t) => {
   const operator = new Operator();
   const account = operator.account();
-  const until = (exp: number) => ({
+  const validUntil = (exp: number) => ({
     operator: [operatorToken(operator.key, { system_account: operator.system.public }, { exp })],
   });
   await assert.rejects(
-    operator.start(t, until(seconds() - 1)),
+    operator.start(t, validUntil(seconds() - 1)),
     /operator O\w+ is not valid.*expired/,
   );
-  const expiring = until(seconds() + 3600);
+  const expiring = validUntil(seconds() + 3600);
   const { server, log } = await operator.start(t, expiring);
   const connected = await user(t, server, account);
   const later = Date.now() + 7_200_000;
@@ -199,7 +231,7 @@ test("an expired operator admits nobody new until a reload renews it", async (t)
   await server.reload(operator.options(expiring));
   connected.send("PING\r\n");
   await connected.until(/PONG/);
-  await server.reload(operator.options(until(seconds() + 86_400)));
+  await server.reload(operator.options(validUntil(seconds() + 86_400)));
   assert.ok(await admits(t, server, account));
   const other = operatorToken(new Key("operator"), { system_account: operator.system.public });
   await assert.rejects(server.reload(operator.options({ operator: [other] })), /TrustedOperators/);
