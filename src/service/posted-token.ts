@@ -42,6 +42,7 @@ const OWNER_CLAIMS = [
   "exports",
   "mappings",
   "signing_keys",
+  "strict_signing_key_usage",
   "revocations",
   "default_permissions",
   "authorization",

@@ -6,6 +6,7 @@ import { connect as connectPlain } from "node:net";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { connect } from "@nats-io/transport-node";
+import { startServer } from "../../src/server/index.ts";
 import { HttpServer } from "../../src/service/http/http-server.ts";
 import { DEFAULT_HTTP_LIMITS } from "../../src/service/options.ts";
 import { newKey } from "../../src/service/setup/init.ts";
@@ -13,6 +14,7 @@ import { natsServer, ServerUnderTest, skipWithout, until } from "../interop/serv
 import { makeCertificates } from "../transports/certificates.ts";
 import { accountJwt, crypto, userOf } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
+import { Rig } from "./service-rig.ts";
 import { slowTest } from "../support/slow.ts";
 
 slowTest(
@@ -136,3 +138,36 @@ slowTest(
     }
   },
 );
+
+slowTest("a hub follows suspensions, restores and a deletion in quick succession", async (t) => {
+  const person = new Person();
+  await person.frond("service init ngs --nats -1 --leafnodes -1 --http -1");
+  const dir = join(person.home, "ngs");
+  const options = { host: "127.0.0.1", port: -1, operator: [join(dir, "operator.jwt")] };
+  const hub = await startServer({
+    ...options,
+    resolver: { type: "full", dir: join(person.home, "jwt") },
+  });
+  t.after(() => hub.stop());
+  const service = await TestService.start(t, dir, ["--hub", hub.clientUrl]);
+  const rig = Object.assign(new Rig(), { dir, url: await service.url() });
+  const account = newKey(crypto, "account");
+  const jwt = accountJwt(account, { iat: Math.floor(Date.now() / 1000) });
+  equal((await rig.ask("POST", `/jwt/v1/accounts/${account.key}`, jwt)).status, 200);
+  await person.frond(`service backup ${dir} copy`);
+  const admits = () =>
+    connect({ servers: hub.clientUrl, authenticator: userOf(account), reconnect: false }).then(
+      (client) => client.close().then(() => true),
+      () => false,
+    );
+  for (const action of ["suspend", "resume", "suspend", "resume", "suspend"]) {
+    equal((await rig.admin("POST", `/${account.key}/${action}`, {})).status, 200);
+    equal(await admits(), action === "resume", action);
+  }
+  await person.frond(`service restore ${dir} copy`);
+  equal(await admits(), true);
+  equal((await rig.admin("POST", `/${account.key}/delete`, {})).status, 200);
+  equal(await admits(), false);
+  await person.frond(`service restore ${dir} copy`);
+  equal(await admits(), true);
+});

@@ -132,6 +132,7 @@ test("a push keeps the user's claims and applies the plan's limits", async () =>
     exports: [{ name: "e", subject: "help", type: "service", response_type: "Singleton" }],
     imports: [{ name: "i", subject: "news", type: "stream", account: other.key }],
     signing_keys: [signer.key],
+    strict_signing_key_usage: true,
     revocations: { [user.key]: 5 },
     default_permissions: { pub: { deny: ["x"] }, sub: {} },
     mappings: { a: [{ subject: "b", weight: 100 }] },

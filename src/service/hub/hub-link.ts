@@ -203,7 +203,7 @@ export class HubLink {
 
   async #publishToken(hub: HubRequests, account: string): Promise<boolean> {
     let token = await this.#deps.token(account);
-    // Servers keep the token that arrives last, so the last one sent must be the newest.
+    // Older servers keep the token that arrives last, and newer ones refuse an outdated one.
     while (token !== null && token.version !== this.#deps.version(account)) {
       token = await this.#deps.token(account);
     }
