@@ -1,13 +1,14 @@
 /** `frond auth` and nsc on the same store: each goes on where the other has stopped. */
 import { equal, match, ok } from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { type Account, decode } from "@nats-io/jwt";
 import { credsAuthenticator } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { decoratedJwt } from "../../src/auth/index.ts";
+import { decodeWhole, decoratedJwt, encodeJwt } from "../../src/auth/index.ts";
 import { frondServer, natsServer, ServerUnderTest, skipWithout } from "../interop/servers.ts";
 import { frondCli } from "../interop/servers.ts";
+import { crypto } from "./registry.ts";
 import { nsc, Person } from "./rig.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -190,3 +191,26 @@ slowTest("a revoked user stays revoked until it is reinstated", async () => {
   await user("revoke p A");
   ok(await isRevoked("later.creds"));
 });
+
+slowTest("a revocation is always newer than the account JWT that it replaces", async () => {
+  const { person, user } = await withAccount();
+  await user("add p A");
+  const path = fileNamed(person.home, "A.jwt");
+  const stored = () => decodeWhole(crypto, readFileSync(path, "utf8"));
+  for (const ahead of [1, 600]) {
+    const before = stored();
+    ok(before.ok);
+    const { issuer, subject, name, nats } = before.claims;
+    const iat = Math.floor(Date.now() / 1000) + ahead;
+    const seed = readFileSync(fileNamed(person.home, `${issuer}.nk`), "utf8").trim();
+    writeFileSync(path, encodeJwt(crypto, seed, issuer, { iat, name, sub: subject, nats }));
+    await user("revoke p A");
+    const after = stored();
+    ok(after.ok && after.claims.issuedAt > iat);
+  }
+});
+
+function fileNamed(folder: string, name: string): string {
+  const files = readdirSync(folder, { recursive: true, encoding: "utf8" });
+  return join(folder, files.find((file) => basename(file) === name) ?? name);
+}

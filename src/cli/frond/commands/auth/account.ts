@@ -6,6 +6,7 @@ import {
   createKey,
   limitText,
   membersOf,
+  nowSeconds,
   resign,
   sign,
   signingKeys,
@@ -117,7 +118,10 @@ export function changeAccount(
   const own = { key: token.subject, seed: store.seed(token.subject) ?? "" };
   const by = accountSigner(store, operator, own);
   if (by.seed === "") throw new CliError(`the key of ${name} is not in nsc's keys`);
-  store.saveAccount(operator.name, name, resign(by, token, changes));
+  // Servers refuse an older JWT, and the stored one may come from a clock that is ahead.
+  const now = nowSeconds();
+  const issuedAt = token.issuedAt > now ? token.issuedAt + 1 : now;
+  store.saveAccount(operator.name, name, resign(by, token, changes, issuedAt));
 }
 
 export function ofOperator(command: Command): Command {

@@ -1,7 +1,8 @@
 /**
  * A revocation covers the JWTs that were issued up to its date, so a JWT with a new date would let
- * a revoked user in again. This file chooses the date of a user JWT that is signed again.
+ * a revoked user in again. This file chooses dates that keep a revocation in force.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { WholeJwt } from "../../../../auth/index.ts";
 import type { Entry } from "../../client/nsc-store.ts";
 import { membersOf, nowSeconds } from "./claims.ts";
@@ -23,4 +24,12 @@ export function issueDate(account: Entry, user: WholeJwt, reinstates = false): n
 /** A date that covers every JWT of this user. A reinstated one may be dated after the present. */
 export function revocationDate(account: Entry, user: WholeJwt): number {
   return Math.max(nowSeconds(), revokedAt(account, user) ?? user.issuedAt);
+}
+
+/**
+ * Waits up to a second, so that the account's next JWT is newer than its stored one. Servers let
+ * two JWTs from the same second replace each other, which would undo a revocation.
+ */
+export async function waitForLaterDate(account: Entry): Promise<void> {
+  while (nowSeconds() === account.token.issuedAt) await sleep(1000 - (Date.now() % 1000));
 }

@@ -20,7 +20,7 @@ import {
 } from "./claims.ts";
 import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
-import { issueDate, revocationDate, revokedAt } from "./revocation.ts";
+import { issueDate, revocationDate, revokedAt, waitForLaterDate } from "./revocation.ts";
 import { warnAboutUser } from "./user-warnings.ts";
 import { givenRights, NO_LIMITS, type RightsFlags, withRights } from "./rights.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
@@ -160,7 +160,8 @@ function addRevoke(user: Command): void {
     "Revoke all credentials issued to a user so far",
     "User to revoke",
   );
-  revoke.action((name: string, account?: string) => {
+  revoke.action(async (name: string, account?: string) => {
+    await waitForLaterDate(placeOf(revoke, account).account);
     const { store, operator, account: of } = placeOf(revoke, account);
     const { token } = store.user(operator.name, of.name, name);
     const before = membersOf(of.token.nats["revocations"]);
