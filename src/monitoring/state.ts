@@ -108,6 +108,8 @@ export interface ConfigFacts {
   readonly featureFlags: Readonly<Record<string, boolean>>;
   readonly trustedOperatorsJwt: readonly string[];
   readonly allowedAlgorithms?: readonly string[];
+  /** The algorithms of the server's own key and of the trusted operator keys. */
+  readonly keyAlgorithms?: readonly string[];
   /** Decoded operator claims, as JSON values. */
   readonly trustedOperatorsClaim: readonly Json[];
   readonly trustedProxies: readonly string[];

@@ -121,6 +121,7 @@ function rest({ engine, config, pinnedAccountFails }: MonitorState): JsonObject 
     trusted_operators_jwt: omit(config.trustedOperatorsJwt),
     trusted_operators_claim: omit(config.trustedOperatorsClaim),
     allowed_algorithms: omit(config.allowedAlgorithms ?? []),
+    key_algorithms: omit(config.keyAlgorithms ?? []),
     system_account: omit(engine.options.systemAccount),
     pinned_account_fails: omit(pinnedAccountFails),
     slow_consumer_stats: { ...engine.counters.slowConsumers },

@@ -7,6 +7,7 @@ import type {
   WebSocketOptions,
 } from "../../config/index.ts";
 import { type Millis, wallTime, type WallTime } from "../../core/index.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import type {
   ClusterFacts,
   ConfigFacts,
@@ -65,7 +66,10 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
     tags: options.serverTags,
     metadata: options.serverMetadata,
     featureFlags: options.featureFlags,
-    allowedAlgorithms: expanded(options.allowedAlgorithms ?? []),
+    allowedAlgorithms: withImpliedAlgorithms(options.allowedAlgorithms ?? []),
+    get keyAlgorithms() {
+      return keyAlgorithms(options);
+    },
     trustedOperatorsJwt: options.operator,
     // A getter, because it decodes every operator JWT and few responses need it.
     get trustedOperatorsClaim() {
@@ -159,8 +163,17 @@ function expiry(tls: ServerTls | null): WallTime | null {
 }
 
 /** `ed25519` also allows the JWTs of version 2. */
-function expanded(algorithms: readonly string[]): readonly string[] {
+function withImpliedAlgorithms(algorithms: readonly string[]): readonly string[] {
   return algorithms.includes("ed25519")
     ? [...new Set([...algorithms, "ed25519-nkey"])]
     : algorithms;
+}
+
+/** The server's own key is always Ed25519, which sorts last. */
+function keyAlgorithms({ operator, trustedKeys }: Options): readonly string[] {
+  const keys = operator.flatMap((jwt) => {
+    const { sub, nats } = claimsOf(jwt) as { sub?: string; nats?: { signing_keys?: string[] } };
+    return [sub ?? "", ...(nats?.signing_keys ?? [])];
+  });
+  return [...new Set(["ed25519", ...[...keys, ...trustedKeys].map(algorithmOfNkey)])].sort();
 }

@@ -123,6 +123,21 @@ for (const kind of SERVERS) {
     },
   );
 
+  test(`${kind.name} lists the algorithms of its keys in /varz`, async (t) => {
+    const config = hasMlDsa
+      ? operatorConfig(
+          new MlDsaKey("operator", 87),
+          { signing_keys: [new MlDsaKey("operator", 65).public] },
+          {},
+        )
+      : LISTEN;
+    const server = await ServerUnderTest.start(t, kind, `${config}http: "127.0.0.1:-1"`);
+    const [, address] = await server.said(/http monitor on (\S+)/);
+    const varz = (await (await fetch(`http://${address}/varz`)).json()) as Record<string, unknown>;
+    const expected = hasMlDsa ? ["ML-DSA-65", "ML-DSA-87", "ed25519"] : ["ed25519"];
+    assert.deepEqual(varz["key_algorithms"], expected);
+  });
+
   test(`${kind.name} verifies ML-DSA activations with the exporter's key`, withMlDsa, async (t) => {
     const [operator, ann] = [new MlDsaKey("operator"), new MlDsaKey("user")];
     const [exporter, importer] = [new MlDsaKey("account"), new MlDsaKey("account")];
