@@ -75,6 +75,13 @@ groups:
         annotations:
           summary: "The device {{ $labels.name }} of account {{ $labels.account }} is offline"
           description: "`frond fleet --offline` shows the cause. `frond fleet forget` retires a device."
+      - alert: FrondRosterIncomplete
+        expr: max(frond_roster_missing_members) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A cluster member is missing, so its offline devices raise no alert"
+          description: "`frond fleet` names the member. `frond fleet forget` retires it."
       - alert: FrondDeviceCredentialsExpiring
         expr: max by (account, name) (frond_device_credentials_left_seconds) < 14 * 86400
         for: 15m

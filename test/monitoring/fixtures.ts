@@ -165,7 +165,7 @@ export class Fixture {
   #makeState(): MonitorState {
     return {
       spools: [],
-      roster: { devices: () => [], transient: new Map(), members: { missing: [] } },
+      roster: { devices: () => [], transient: new Map(), members: { names: [], missing: [] } },
       engine: this.engine,
       jetstream: null,
       now: START,

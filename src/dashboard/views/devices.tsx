@@ -64,7 +64,9 @@ export function Devices(): VNode {
   const { data } = live;
   const counts = data && [
     `${count(data.online)} online`,
-    `${count(data.offline)} offline`,
+    data.missingMembers.length > 0
+      ? `offline unknown (missing cluster members: ${data.missingMembers.join(", ")})`
+      : `${count(data.offline)} offline`,
     data.transient > 0 && `${plural(data.transient, "transient leaf node")} not listed`,
   ];
   return (

@@ -43,5 +43,6 @@ export function* devices(state: MonitorState, query: Query): Task<Views["devices
     const expiresIn = expiryOf(device) === Number.MAX_VALUE ? null : expiryOf(device) - date;
     return { ...device, level, status: text, expiresIn, silence: date - device.lastSeen };
   });
-  return { ...page, rows, ...(yield* deviceCounts(state)) };
+  const missingMembers = state.roster.members.missing;
+  return { ...page, rows, ...(yield* deviceCounts(state)), missingMembers };
 }

@@ -129,7 +129,11 @@ export interface DeviceRow extends Device {
   readonly silence: number;
 }
 
-type DevicesView = Paged<DeviceRow> & DeviceCounts;
+type DevicesView = Paged<DeviceRow> &
+  DeviceCounts & {
+    /** The cluster members whose offline devices cannot be listed now. */
+    readonly missingMembers: readonly string[];
+  };
 
 export interface ClientRow extends Flow {
   readonly cid: number;

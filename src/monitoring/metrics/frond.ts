@@ -58,6 +58,7 @@ const HELP = {
   leaf_subject_bytes: "The uncompressed bytes of an incoming link's costliest subjects.",
   leaf_duplicate_names: "Incoming links whose server_name another running server also uses.",
   devices: "The devices of an account that are online or offline, and its transient leaf nodes.",
+  roster_missing_members: "Disconnected cluster members, whose offline devices are not counted.",
   device_up: "1 if the device is connected to this server or to another cluster member.",
   device_last_seen_age_seconds: "Time since an offline device last sent anything.",
   device_credentials_left_seconds: "Time until the device's JWT or certificate expires.",
@@ -164,6 +165,10 @@ export function* deviceMetrics(scrape: Scrape): Task {
         : Math.max(0, Math.floor(seconds(date - lastSeen))),
       device_credentials_left_seconds: left === Infinity ? null : Math.floor(seconds(left)),
     });
+  });
+  const { missing, names } = roster.members;
+  add(scrape, labelsOf(scrape), {
+    roster_missing_members: names.length > 0 ? missing.length : null,
   });
   yield* each(roster.transient, ([account, links]) => count(account, "transient", links));
   yield* each(counts, ([account, own]) => {

@@ -20,7 +20,7 @@ export interface RosterView {
   /** By account, the number of incoming leaf links that belong to no listed device. */
   readonly transient: ReadonlyMap<string, number>;
   /** The other cluster members that keep a roster. */
-  readonly members: { readonly missing: readonly string[] };
+  readonly members: { readonly names: readonly string[]; readonly missing: readonly string[] };
 }
 
 export interface DeviceFilter {

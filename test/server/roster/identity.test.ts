@@ -72,6 +72,9 @@ test("a dead member with a roster is missing, also after a restart, until it ret
   for (const { server } of others) await server.stop();
   await isMesh(first);
   deepEqual((await get(first.server, "/fleetz")).missing_members, ["n2"]);
+  deepEqual((await get(first.server, "/ui/api/devices")).missingMembers, ["n2"]);
+  const metrics = await (await fetch(`${first.server.monitoringUrl}/metrics`)).text();
+  match(metrics, /^frond_roster_missing_members\S* 1$/m);
   await first.server.stop();
 
   const again = await member(t, "n1", [], stored);
