@@ -134,7 +134,9 @@ for (const kind of SERVERS) {
     const server = await ServerUnderTest.start(t, kind, `${config}http: "127.0.0.1:-1"`);
     const [, address] = await server.said(/http monitor on (\S+)/);
     const varz = (await (await fetch(`http://${address}/varz`)).json()) as Record<string, unknown>;
-    const expected = hasMlDsa ? ["ML-DSA-65", "ML-DSA-87", "ed25519"] : ["ed25519"];
+    // Under an ML-DSA operator, only Frond keeps an Ed25519 key of its own.
+    const own = !hasMlDsa || kind === frondServer ? ["ed25519"] : [];
+    const expected = [...(hasMlDsa ? ["ML-DSA-65", "ML-DSA-87"] : []), ...own];
     assert.deepEqual(varz["key_algorithms"], expected);
   });
 
