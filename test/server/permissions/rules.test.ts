@@ -71,6 +71,8 @@ async function check(t: TestContext, scenario: Scenario): Promise<void> {
   );
 }
 
+// After a change to the scenarios, check that these seeds still find a wildcard wider than its
+// permission, a message that passes `isolate`, and lost interest with the memory resolver.
 const { FROND_RULE_SEED: only, FROND_RULE_SEEDS: count = "15" } = process.env;
 const seeds = only ? [Number(only)] : Array.from({ length: Number(count) }, (_, i) => i);
 

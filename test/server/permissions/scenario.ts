@@ -2,7 +2,7 @@
 import { Random } from "../../../src/testing/simulator/random.ts";
 
 /** `config` has users in the configuration. The others are the resolvers of operator mode. */
-const MODES = ["config", "memory", "full", "cache", "url"] as const;
+const MODES = ["config", "full", "memory", "cache", "url"] as const;
 type Mode = (typeof MODES)[number];
 
 /** Account B imports the subjects `a.>` of account A as `b.>`. */
@@ -131,7 +131,7 @@ export function scenarioOf(seed: number): Scenario {
       hub: null,
     })),
   );
-  const leaves = many(hasRouteRules ? 0 : random.below(4), (i) => {
+  const leaves = many(hasRouteRules ? 0 : random.pick([0, 2, 2, 3]), (i) => {
     const [own, cluster] = [site(random, `site${i}`), random.pick(clusters)];
     return many(random.pick([1, 1, 2]), (k) => ({
       name: `${own.name}-${k}`,
@@ -143,10 +143,13 @@ export function scenarioOf(seed: number): Scenario {
   const nodes = [...hubs, ...leaves.flat()];
   return {
     mode: MODES[seed % MODES.length] as Mode,
-    isolate: random.chance(0.4),
+    isolate: random.chance(0.5),
     isPinned: random.chance(0.2),
     routes: hasRouteRules ? { import: rules(random, 0.5), export: rules(random, 0.5) } : null,
     nodes,
-    clients: many(nodes.length + 3, (i) => client(random, `client${i}`, random.pick(nodes))),
+    // Each server has a client, so that every link carries messages.
+    clients: many(nodes.length + 2, (i) =>
+      client(random, `client${i}`, nodes[i] ?? random.pick(nodes)),
+    ),
   };
 }
