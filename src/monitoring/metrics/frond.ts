@@ -166,11 +166,10 @@ export function* deviceMetrics(scrape: Scrape): Task {
       device_credentials_left_seconds: left === Infinity ? null : Math.floor(seconds(left)),
     });
   });
-  const { missing, names } = roster.members;
-  add(scrape, labelsOf(scrape), {
-    roster_missing_members: names.length > 0 ? missing.length : null,
-  });
   yield* each(roster.transient, ([account, links]) => count(account, "transient", links));
+  const { missing, names } = roster.members;
+  if (counts.size > 0 || names.length > 0)
+    add(scrape, labelsOf(scrape), { roster_missing_members: missing.length });
   yield* each(counts, ([account, own]) => {
     for (const [state, devices] of Object.entries(own))
       add(scrape, labelsOf(scrape, { account, state }), { devices });
