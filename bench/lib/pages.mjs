@@ -27,12 +27,24 @@ function lineOf(label) {
   return line;
 }
 
+/** The unit to show, and the divisor for it. @param {string} unit @param {number} value @returns {[string, number]} */
+const shownUnit = (unit, value) =>
+  unit === "ms" && value >= 1000 ? ["s", 1000] : [unit === "us" ? "µs" : unit, 1];
+
 /** @param {Line["frond"]} side @param {string} unit */
-const median = (side, unit) =>
-  side ? `${short(side.median)} ${unit === "us" ? "µs" : unit}` : "-";
+function median(side, unit) {
+  if (side === null) return "-";
+  const [name, divisor] = shownUnit(unit, side.median);
+  return `${short(side.median / divisor)} ${name}`;
+}
+
 /** @param {Line["frond"]} side @param {string} unit */
-const withRange = (side, unit) =>
-  side ? `${median(side, unit)} (${short(side.least)} to ${short(side.most)})` : "-";
+function withRange(side, unit) {
+  if (side === null) return "-";
+  const [, divisor] = shownUnit(unit, side.median);
+  return `${median(side, unit)} (${short(side.least / divisor)} to ${short(side.most / divisor)})`;
+}
+
 /** @param {Line} line */
 const ratioOf = (line) =>
   line.ratio === null ? "" : `${line.ratio.toFixed(2)}x${overlaps(line) ? " †" : ""}`;

@@ -36,7 +36,7 @@ const hubRow = {
       }`);
     const shape = {
       perSecond: 3000,
-      warmupSeconds: side.name === "nats-server" ? 2 : 8,
+      warmupSeconds: side.name === "nats-server" ? 2 : 10,
       seconds: 4,
     };
     const target = { leafPort, clientPort: hub.port, pid: hub.pid, ca: certificates().ca };
