@@ -77,6 +77,22 @@ export const TOPICS = {
       mosquitto: "MQTT QoS 1, 120 B: against mosquitto in memory",
     }),
   ],
+  streams: [
+    figure("`frond fleet` lists all devices", "fleet in streams, 10,000 devices: frond fleet"),
+    figure(
+      "`frond fleet add` creates all devices",
+      "fleet in streams, 10,000 devices: frond fleet add",
+    ),
+    figure("A command's delay, median", "fleet in streams, 10,000 devices: a command's delay"),
+    figure(
+      "Bytes on the link for a command of 50 B",
+      "fleet in streams, 10,000 devices: bytes for a command of 50 B",
+    ),
+    figure(
+      "Bytes for a login, a status and a command",
+      "fleet in streams, 10,000 devices: bytes for a login, a status and a command",
+    ),
+  ],
   fleet: [
     figure("Share of a core, all connected and idle", "fleet of 10,000: idle CPU"),
     figure(

@@ -19,7 +19,7 @@ import { run as throughput } from "./throughput.mjs";
 
 /** More logins at once would overflow the listen backlog, and TCP's retries would be measured. */
 const CONCURRENT_LOGINS = 200;
-const TRAFFIC_ROUNDS = 4;
+const TRAFFIC_ROUNDS = 3;
 /** V8 compacts the heap once after a burst, up to 40 s later. That is not a cost of being idle. */
 const SETTLE_SECONDS = 50;
 /** The default `ping_interval`, so that the sample includes one PING to each device. */
