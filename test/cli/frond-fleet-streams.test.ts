@@ -110,7 +110,11 @@ slowTest(
 );
 
 slowTest("init and add say which limit or permission stops them", async (t) => {
-  const { fleet, desk, login } = await office(t, { maxConsumers: 2, maxBytesRequired: true });
+  const { fleet, desk, login } = await office(t, {
+    maxConsumers: 2,
+    maxBytesRequired: true,
+    maxFile: 10_000_000,
+  });
   match((await desk.run([...login("plain"), "init"])).err, /account needs JetStream/);
   match(
     (await desk.run([...login("viewer"), "init"])).err,
@@ -118,12 +122,30 @@ slowTest("init and add say which limit or permission stops them", async (t) => {
   );
   match(
     (await fleet("init", "--subjects", "c.{{name()}}", "all.>")).out,
-    /Created FLEET_COMMANDS: c.>, all.>, .* up to 64 MiB/,
+    /Created FLEET_COMMANDS: c.>, all.>, .* up to 4.0 MiB\n.* up to 1.0 MiB/,
   );
   const added = await fleet("add", "a", "b", "c");
   deepEqual([added.code, added.out], [1, "Added 2 devices\n"]);
   match(added.err, /cannot add c: .*raise max_consumers/);
 });
+
+slowTest(
+  "a repeated init reaches consumers and devices, and other consumers are no devices",
+  async (t) => {
+    const { fleet, js, device } = await office(t);
+    await fleet("init", "a");
+    const running = await device("a");
+    await js.consumer("FLEET_COMMANDS", "audit");
+    await js.nc.request("commands.a.valve", "close");
+    await fleet("init", "--max-age", "1s", "--subjects", "commands.{{name()}}.>", "all.>");
+    await until("a discard", () =>
+      JSON.stringify(running.inner.fleet.devices?.view(1)).includes('"max_age":1'),
+    );
+    match((await fleet()).out, /^1 online, 0 offline\n[^]*other settings/);
+    match((await fleet("add", "a")).out, /Updated the consumers of 1 device/);
+    doesNotMatch((await fleet()).out, /other settings/);
+  },
+);
 
 slowTest("serve gives the device list and metrics on 127.0.0.1", async (t) => {
   const { hub, fleet, device, desk, login } = await office(t);

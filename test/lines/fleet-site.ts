@@ -108,11 +108,11 @@ export class FleetSite {
     if (verb === "CREATE") await this.createConsumer();
   }
 
-  async createConsumer(): Promise<void> {
+  async createConsumer(filter = "commands.pump.>"): Promise<void> {
     const config = {
       durable_name: "pump",
       deliver_subject: "fleet.deliver.pump",
-      filter_subject: "commands.pump.>",
+      filter_subject: filter,
       ack_policy: "explicit",
       ack_wait: names.ACK_WAIT * 1e6,
       max_ack_pending: 1,

@@ -81,12 +81,68 @@ for (const clockError of [0, 400 * DAY, -HOUR]) {
     await run(17 * MINUTE);
     await site.startDevice();
     site.subscribe();
-    deepEqual(await site.received(3), ["age never", "ttl new", "age new"]);
+    await run(MINUTE);
+    deepEqual(site.got, ["ttl new"], "a command that may have expired waits for the hub's time");
     site.line.isOn = true;
+    deepEqual(await site.received(3, 2 * MINUTE), ["ttl new", "age never", "age new"]);
     await run(2 * MINUTE);
     deepEqual(site.statuses.at(-1)?.status["discards"], { command_max_age: 1, command_ttl: 1 });
   });
 }
+
+for (const hasHub of [true, false]) {
+  test(`a date that jumps across a restart expires a stored command only without the hub (${hasHub})`, async (t) => {
+    const site = await online(t);
+    site.send("valve", "close");
+    await run(5 * SECOND);
+    await site.cutPower();
+    site.clockError = 400 * DAY;
+    site.line.isOn = false;
+    await site.startDevice();
+    site.subscribe();
+    await run(10 * MINUTE);
+    site.line.isOn = hasHub;
+    await run(HOUR);
+    deepEqual([site.got, site.queue.discarded["max_age"]], hasHub ? [["valve close"], 0] : [[], 1]);
+  });
+}
+
+test("a consumer with a wider filter brings the older commands of its further subjects", async (t) => {
+  const site = await online(t);
+  site.subscribe();
+  await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
+  await site.createConsumer("commands.pump.valve");
+  for (const [n, subject] of ["light", "valve", "light", "light", "valve"].entries()) {
+    site.send(subject, `${n}`);
+    await run(SECOND);
+  }
+  deepEqual(await site.received(2), ["valve 1", "valve 4"]);
+  await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
+  await site.createConsumer();
+  deepEqual(await site.received(3), ["light 0", "light 2", "light 3"]);
+});
+
+test("a device that restarts with a full queue gets the next commands as soon as it has room", async (t) => {
+  const site = await online(t, { fleet: "max_bytes: 1000" });
+  for (const n of "1234") site.send("valve", n.padEnd(600));
+  await run(MINUTE);
+  await site.stopDevice();
+  await site.wake();
+  site.subscribe();
+  equal((await site.received(4, 10 * SECOND)).length, 4);
+});
+
+test("a stop while commands flow returns the one that is on its way", async (t) => {
+  const site = await online(t);
+  for (let n = 0; n < 20; n++) site.send("valve", `${n}`);
+  for (const pause of [410, 350, 380]) {
+    await run(pause);
+    await site.stopDevice();
+    await site.wake();
+  }
+  site.subscribe();
+  equal((await site.received(20, 5 * SECOND)).length, 20);
+});
 
 test("a clock that is far ahead after a restart expires no new command", async (t) => {
   const site = await online(t);
@@ -121,6 +177,11 @@ for (const compression of ["off", "s2_fast"]) {
       const before = site.line.down.bytes;
       site.send("firmware", site.random.bytes(size));
       site.send("reboot", "now");
+      // TCP waits for a lost packet in the middle of a compressed block.
+      if (size === 30_000) {
+        await run(12 * SECOND);
+        site.line.down.stall(18 * SECOND);
+      }
       // Readings fill the device's send window, whose PONGs wait behind the command.
       for (let i = 0; i < 20; i++)
         site.program.publish("telemetry.pump.level", site.random.bytes(200));

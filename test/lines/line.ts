@@ -51,6 +51,11 @@ class Way {
     this.rate = kbits / 8;
   }
 
+  /** Carries nothing more for this time. */
+  stall(time: number): void {
+    this.#freeAt = Math.max(this.#freeAt, clock.now) + time;
+  }
+
   /** Returns when a packet with this payload has left. */
   carry(payload: number): number {
     const size = payload + HEADER_BYTES * Math.max(1, Math.ceil(payload / SEGMENT_BYTES));

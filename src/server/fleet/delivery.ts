@@ -1,5 +1,5 @@
 /** Reads what a consumer says about a delivery in its reply subject, and recognises repeats. */
-import { type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { crc32c, type Latin1, latin1Bytes, latin1ToUtf8 } from "../../core/index.ts";
 import { permittedAs } from "../../core/subject/gateway-reply.ts";
 
 export interface Delivery {
@@ -31,8 +31,8 @@ export function readDelivery(reply: Latin1): Delivery | null {
 }
 
 /**
- * The part of a stream that a device has received. Commands come one at a time, so it has no gaps.
- * A recreated stream uses the same sequences again, but at other times.
+ * The part of a stream that a device has received. A recreated stream uses the same sequences again,
+ * but at other times. A consumer with a wider filter delivers further subjects inside that part.
  */
 export interface Received {
   readonly stream: string;
@@ -42,20 +42,56 @@ export interface Received {
   /** The members of a cluster have different clocks, so the times need not rise. */
   readonly min_time: number;
   readonly max_time: number;
+  /** For the latest subjects, oldest first: a checksum of the subject, and its last sequence. */
+  readonly recent: readonly number[];
+  /** The last sequence of the subjects that have left `recent`. */
+  readonly floor_seq: number;
 }
 
-export function isRepeat(had: Received, { stream, seq, time }: Delivery): boolean {
-  if (stream !== had.stream || seq < had.first_seq || seq > had.last_seq) return false;
-  return seq === had.last_seq
-    ? time === had.last_time
-    : time >= had.min_time && time <= had.max_time;
+const MAX_RECENT_SUBJECTS = 32;
+
+const checksumOf = (subject: Latin1): number =>
+  crc32c(latin1Bytes(subject), 0, subject.length, 0) >>> 0;
+const placeOf = ({ recent }: Received, checksum: number): number =>
+  recent.findIndex((value, at) => at % 2 === 0 && value === checksum);
+
+function isSameStream(had: Received, { stream, seq, time }: Delivery): boolean {
+  if (stream !== had.stream) return false;
+  if (seq >= had.last_seq) return seq > had.last_seq || time === had.last_time;
+  // An older command of a further subject is earlier in both sequence and time.
+  return seq < had.first_seq ? time <= had.min_time : time >= had.min_time && time <= had.max_time;
 }
 
-/** Adds a delivery that is no repeat. One that does not continue the range begins a new one. */
-export function withDelivery(had: Received, { stream, seq, time }: Delivery): Received {
+export function isRepeat(had: Received, delivery: Delivery): boolean {
+  const { seq, subject } = delivery;
+  if (seq < had.first_seq || !isSameStream(had, delivery)) return false;
+  const at = placeOf(had, checksumOf(subject));
+  return seq <= (at < 0 ? had.floor_seq : (had.recent[at + 1] as number));
+}
+
+/** Adds a delivery that is no repeat. One of another stream begins anew. */
+export function withDelivery(had: Received, delivery: Delivery): Received {
+  const { stream, seq, time, subject } = delivery;
+  const checksum = checksumOf(subject);
   const last = { stream, last_seq: seq, last_time: time };
-  if (stream !== had.stream || seq <= had.last_seq)
-    return { ...last, first_seq: seq, min_time: time, max_time: time };
-  const times = { min_time: Math.min(had.min_time, time), max_time: Math.max(had.max_time, time) };
-  return { ...last, first_seq: had.first_seq, ...times };
+  if (!isSameStream(had, delivery))
+    return {
+      ...last,
+      first_seq: seq,
+      min_time: time,
+      max_time: time,
+      recent: [checksum, seq],
+      floor_seq: 0,
+    };
+  const at = placeOf(had, checksum);
+  const recent = [...(at < 0 ? had.recent : had.recent.toSpliced(at, 2)), checksum, seq];
+  const [, evicted = 0] = recent.length > 2 * MAX_RECENT_SUBJECTS ? recent.splice(0, 2) : [];
+  return {
+    ...(seq > had.last_seq ? last : { stream, last_seq: had.last_seq, last_time: had.last_time }),
+    first_seq: Math.min(had.first_seq, seq),
+    min_time: Math.min(had.min_time, time),
+    max_time: Math.max(had.max_time, time),
+    recent,
+    floor_seq: Math.max(had.floor_seq, evicted),
+  };
 }

@@ -2,6 +2,7 @@
 import type { FleetOptions } from "../../config/index.ts";
 import {
   type Account,
+  type ClosedState,
   FeaturePort,
   goQuote,
   isSubset,
@@ -57,6 +58,9 @@ export class FleetDevice implements HubLinkOwner {
   #infoDueAt: Millis = Infinity;
   #askedAt: Millis = -Infinity;
   #consumerMissingAt: Millis = Infinity;
+  #hasSeenConsumer = false;
+  /** A message above `max_payload` has closed a link, and no command has arrived since. */
+  #hasSeenOversize = false;
   #loggedProblem = "";
   #loggedDiscards: number;
   #whenIdle: (() => void) | null = null;
@@ -129,19 +133,25 @@ export class FleetDevice implements HubLinkOwner {
     this.disconnect();
     const hub = (this.#hub = new HubLink(this, link, this.#server.platform.random()));
     this.#expiries = expiries;
-    this.#consumerMissingAt =
-      this.now() + MISSING_AT_FIRST + 4 * (link.paced?.line.answerTime ?? 0);
-    hub.check();
+    const answerTime = MISSING_AT_FIRST + 4 * (link.paced?.line.answerTime ?? 0);
+    this.#consumerMissingAt = this.now() + answerTime;
+    if (hub.hasInbox) this.#queue.awaitsHubUntil = this.now() + answerTime;
+    // The status comes first, so that its receipt tells the hub's time before a command arrives.
     this.#reporter.linkUp();
     this.#reporter.check(this.now());
-    if (this.#postponed !== null) hub.resume(this.#postponed);
+    hub.check();
+    const ack = this.#queue.state.held_ack;
+    const held = ack === "" ? null : { delivery: { acks: [ack] }, until: Infinity };
+    const postponed = this.#postponed ?? held;
+    if (postponed !== null) hub.resume(postponed);
     this.#infoDueAt = 0;
     this.#timer.set(this.now() + CHECK_INTERVAL);
     this.#logProblem();
   }
 
-  disconnect(): void {
+  disconnect(reason?: ClosedState): void {
     if (this.#hub === null) return;
+    this.#hasSeenOversize ||= reason === "Maximum Message Payload Exceeded";
     this.#hub.close();
     this.#postponed = this.#hub.postponed;
     this.#hub = this.#held = null;
@@ -149,6 +159,7 @@ export class FleetDevice implements HubLinkOwner {
 
   received(delivery: Delivery, header: Uint8Array, payload: Uint8Array): void {
     const [queue, hub] = [this.#queue, this.#hub];
+    this.#hasSeenOversize = false;
     if (queue.add(delivery, header, payload) !== null) {
       this.#dispatcher.wake();
       this.#infoDueAt = this.#askedAt + INFO_INTERVAL;
@@ -165,6 +176,7 @@ export class FleetDevice implements HubLinkOwner {
 
   heard(hubTime: number, maxAge: Millis | null): void {
     this.#queue.heard(hubTime, maxAge);
+    this.#dispatcher.wake();
   }
 
   statusStored(): void {
@@ -195,10 +207,16 @@ export class FleetDevice implements HubLinkOwner {
     this.#dispatcher.isPaused = true;
     this.#timer.cancel();
     this.#server.drive(() => this.#hub?.close());
+    const [settledAt, deadline] = [this.#hub?.settledAt ?? 0, this.now() + STOP_TIMEOUT];
     await new Promise<void>((resolve) => {
       const timeout = port.timer(resolve);
-      timeout.set(this.now() + STOP_TIMEOUT);
-      this.#whenIdle = () => resolve(timeout.cancel());
+      timeout.set(deadline);
+      // A command on its way must be returned, or the next contact would wait for its `ack_wait`.
+      this.#whenIdle = () => {
+        this.#whenIdle = null;
+        timeout.set(Math.max(this.now(), Math.min(settledAt, deadline)));
+        port.requestFlush();
+      };
       port.requestFlush();
     });
     this.#isLogClosed = true;
@@ -218,7 +236,14 @@ export class FleetDevice implements HubLinkOwner {
   #answerHeld(): void {
     const held = this.#held;
     if (held === null) return;
-    if (this.#queue.isFull(this.options.maxBytes)) return this.#hub?.postpone(held, FULL_DELAY);
+    const queue = this.#queue;
+    const isFull = queue.isFull(this.options.maxBytes);
+    const ack = isFull ? (held.acks.at(-1) ?? "") : "";
+    if (ack !== queue.state.held_ack && !this.#isLogClosed) {
+      queue.state.held_ack = ack;
+      queue.save();
+    }
+    if (isFull) return this.#isLogClosed ? undefined : this.#hub?.postpone(held, FULL_DELAY);
     this.#held = null;
     this.#hub?.acknowledge(held);
   }
@@ -229,7 +254,7 @@ export class FleetDevice implements HubLinkOwner {
     this.#run();
     if (hub !== null || this.waiting > 0) this.#timer.set(now + CHECK_INTERVAL);
     if (hub !== null && hasConsumer(hub.link, this.name, this.#queue.state.stream || undefined))
-      this.#consumerMissingAt = now + MISSING_LATER;
+      [this.#consumerMissingAt, this.#hasSeenConsumer] = [now + MISSING_LATER, true];
     this.#logProblem();
     this.#logDiscards();
     if (hub === null) return;
@@ -263,7 +288,11 @@ export class FleetDevice implements HubLinkOwner {
     const queue = this.#queue;
     const missing = this.#hub?.missingPermissions ?? [];
     if (missing.length > 0) return `may not ${missing.join(", or ")}`;
-    if (this.#hub !== null && this.now() > this.#consumerMissingAt) {
+    if (this.#hasSeenOversize)
+      return `loses its link to a message above its max_payload of ${this.#server.engine.options.maxPayload}`;
+    // Isolation hides a consumer that works.
+    const isProven = this.#hub?.hasDelivered === true && !this.#hasSeenConsumer;
+    if (this.#hub !== null && this.now() > this.#consumerMissingAt && !isProven) {
       const isolation = this.remote.options.requestIsolation
         ? ", or request_isolation cuts it off from the hub"
         : "";

@@ -1,6 +1,6 @@
 /** Opens and closes the command queues of a server to match its remotes, and gives each its link. */
 import { deviceNameFault, type FleetOptions, remoteName } from "../../config/index.ts";
-import { type Link, messageOf, type Millis } from "../../core/index.ts";
+import { type ClosedState, type Link, messageOf, type Millis } from "../../core/index.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
 import { folderName, MemoryDisk } from "../../storage/index.ts";
 import { certificateExpiry, soleDeviceIn } from "../node/fleet-files.ts";
@@ -51,9 +51,10 @@ export class FleetDevices {
     return true;
   }
 
-  linkClosed(link: Link): void {
+  linkClosed(link: Link, reason: ClosedState): void {
     if (link.leaf?.solicited !== true) return;
-    for (const { device } of this.#open.values()) if (device.link === link) device.disconnect();
+    for (const { device } of this.#open.values())
+      if (device.link === link) device.disconnect(reason);
   }
 
   clockSet(slept: Millis): void {
@@ -102,6 +103,8 @@ export class FleetDevices {
   ): Promise<Entry> {
     let unlock = (): void => {};
     try {
+      if (path !== "" && [...this.#open.values()].some((other) => other.path === path))
+        throw new Error("another remote has this name: give one of them its own fleet { dir }");
       const disk = path === "" ? null : await this.#openDisk(path);
       unlock = () => disk?.close();
       const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());

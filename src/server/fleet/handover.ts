@@ -18,6 +18,12 @@ export function readerOf(sub: Subscription): Subscription {
   return target === undefined ? sub : readerOf(target);
 }
 
+/** A passive link, such as the dashboard's, and a local stream get copies, but confirm nothing. */
+export function isReader(sub: Subscription): boolean {
+  const { link, closed } = readerOf(sub);
+  return !closed && !link.isPassive && link.kind !== KIND_INTERNAL;
+}
+
 /** The subscriptions that may get a command. It never goes to a hub, whose stream would store it again. */
 export function subscribersOf(account: Account, subject: Latin1): Subscription[] {
   return account.sublist.match(subject, []).filter((sub) => {
@@ -50,8 +56,7 @@ export class Handover {
     this.#port = port;
     const copies = new Map<Link, Copy>();
     const before = new Map<Subscription, number>();
-    // A passive link, such as the dashboard's, only watches.
-    for (const sub of subs.map(readerOf).filter(({ link }) => !link.isPassive)) {
+    for (const sub of subs.filter(isReader).map(readerOf)) {
       const copy = copies.get(sub.link) ?? { link: sub.link, subs: [], state: "sent" };
       copies.set(sub.link, copy);
       copy.subs.push(sub);
@@ -99,7 +104,7 @@ export class Handover {
   #before(copy: Copy): void {
     const { link, subs } = copy;
     if (link.codec !== null) link.codec.onRead = (isRead) => this.#settle(copy, isRead);
-    else if (!link.kind.isServer && link.kind !== KIND_INTERNAL) {
+    else if (!link.kind.isServer) {
       this.#port.ping(link, () => {
         const hasEnded = ({ closed, max, delivered }: Subscription): boolean =>
           closed && (max === 0 || delivered !== max);
@@ -110,8 +115,7 @@ export class Handover {
 
   #after(copy: Copy): void {
     const { link } = copy;
-    if (link.kind === KIND_INTERNAL) this.#settle(copy, true);
-    else if (link.paced !== null) {
+    if (link.paced !== null) {
       copy.position = link.paced.position(link, false);
       this.#port.confirmMessages(link, true);
     } else if (link.codec === null) this.#port.ping(link, () => this.#settle(copy, true));

@@ -30,6 +30,7 @@ const MAX_BLIND_TIME: Millis = 0.4 * ACK_WAIT;
 /** TLS and WebSockets send a few bytes of their own, which never become input. */
 const MIN_BLIND_BYTES = 1000;
 const ARRIVAL_DELAY: Millis = 2 * ACK_WAIT;
+const HUB_DELAY: Millis = 50;
 const MAX_CONTROL_LINE = 8192;
 /** A larger answer than this server's `max_payload` would close the link. */
 const MIN_PAYLOAD_FOR_INFO = 16 * 1024;
@@ -63,6 +64,7 @@ export interface Postponed {
 export class HubLink implements Intake {
   readonly link: Link;
   postponed: Postponed | null = null;
+  hasDelivered = false;
   readonly #owner: HubLinkOwner;
   readonly #leaf: LeafState;
   readonly #deliverSubject: Latin1;
@@ -77,7 +79,7 @@ export class HubLink implements Intake {
   #hasInfo = false;
   #isClosed = false;
   /** The link's counters at the last check, and since when its input has not been readable. */
-  #input = { wire: 0, decodedAt: 0, grewAt: 0, checkedAt: 0 };
+  #input = { wire: 0, decodedAt: 0, checkedAt: 0 };
   #blind: { readonly since: Millis; readonly wire: number } | null = null;
   #answeredAt: Millis = -Infinity;
 
@@ -92,11 +94,17 @@ export class HubLink implements Intake {
     this.#infoToken = `i${random.toString(36).slice(2)}`;
     this.#input.checkedAt = owner.now();
     owner.port.setIntake(link, this);
+    this.#openInbox();
   }
 
   /** The subjects that the device needs and may not use, such as `publish to fleet.status.a`. */
   get missingPermissions(): string[] {
     return missingPermissions(this.#leaf, this.#owner.name);
+  }
+
+  /** When a delivery that the last acknowledgement has set off will have arrived. */
+  get settledAt(): Millis {
+    return this.#answeredAt + (this.link.paced?.line.answerTime ?? 0) + HUB_DELAY;
   }
 
   get hasInbox(): boolean {
@@ -113,7 +121,7 @@ export class HubLink implements Intake {
       !matchesBytes(patterns[at] as Uint8Array, bytes, subjectStart, subjectEnd)
     )
       at++;
-    if (at < 2 && !this.#isClosed) this.#take(m, at === 0);
+    if (at < 2) this.#take(m, at === 0);
     return at < patterns.length;
   }
 
@@ -124,10 +132,8 @@ export class HubLink implements Intake {
   /** Asks for commands, unless that is denied or would repeat one. Call it every few seconds. */
   check(): void {
     if (this.#isClosed) return;
-    const { port } = this.#owner;
     const now = this.#owner.now();
-    if (!this.#hasInbox && this.#mayReceive(`${this.#inbox}0` as Latin1))
-      this.#hasInbox = port.announceMarker(this.link, `${this.#inbox}*` as Latin1, true);
+    this.#openInbox();
     const { checkedAt } = this.#input;
     const isBlind = this.#isBlind(now);
     const arriving = this.#arriving();
@@ -153,7 +159,7 @@ export class HubLink implements Intake {
   }
 
   /** Asks for a delivery that an earlier link has postponed. */
-  resume({ delivery, until }: Postponed): void {
+  resume({ delivery, until }: { delivery: Pick<Delivery, "acks">; until: Millis }): void {
     // If the consumer is about to repeat it anyway, a request could cause a second copy.
     if (until - this.#owner.now() > MAX_BLIND_TIME) this.#answer(delivery, "-NAK");
   }
@@ -175,7 +181,7 @@ export class HubLink implements Intake {
     );
   }
 
-  /** Stops asking for commands. Those that still arrive are left to the consumer. */
+  /** Stops asking for commands. Those that still arrive are returned to the consumer. */
   close(): void {
     this.#isClosed = true;
     this.#listen(false);
@@ -184,14 +190,28 @@ export class HubLink implements Intake {
     this.#hasInbox = false;
   }
 
+  #openInbox(): void {
+    if (!this.#hasInbox && this.#mayReceive(`${this.#inbox}0` as Latin1))
+      this.#hasInbox = this.#owner.port.announceMarker(
+        this.link,
+        `${this.#inbox}*` as Latin1,
+        true,
+      );
+  }
+
   #take(m: Message, isDelivery: boolean): void {
     const start = m.payloadStart + m.headerLength;
     const header = m.bytes.subarray(m.payloadStart, start);
     const payload = m.bytes.subarray(start, m.payloadStart + m.size);
-    if (!isDelivery) return this.#answered(subjectOf(m).slice(this.#inbox.length), header, payload);
+    const token = subjectOf(m).slice(this.#inbox.length);
+    if (!isDelivery) return this.#isClosed ? undefined : this.#answered(token, header, payload);
     const delivery = m.replyEnd === 0 ? null : readDelivery(replyOf(m));
-    if (delivery !== null && this.#mayReceive(this.#deliverSubject))
-      this.#owner.received(delivery, header, payload);
+    if (delivery === null || !this.#mayReceive(this.#deliverSubject)) return;
+    if (this.#isClosed) return this.#answer(delivery, "-NAK");
+    this.hasDelivered = true;
+    // Listening again before the acknowledgement could cause a second copy.
+    this.#answeredAt = this.#owner.now() + ACK_WAIT;
+    this.#owner.received(delivery, header, payload);
   }
 
   #answered(token: string, header: Uint8Array, payload: Uint8Array): void {
@@ -219,10 +239,10 @@ export class HubLink implements Intake {
     const { link } = this;
     const last = this.#input;
     const wire = link.paced?.wireBytesIn(link) ?? 0;
-    const grewAt = wire === last.wire ? last.grewAt : now;
-    this.#input = { wire, decodedAt: link.lastByte, grewAt, checkedAt: now };
-    if (link.lastByte !== last.decodedAt || now - grewAt > ACK_WAIT) this.#blind = null;
-    else if (grewAt === now) this.#blind ??= { since: last.checkedAt, wire: last.wire };
+    this.#input = { wire, decodedAt: link.lastByte, checkedAt: now };
+    // After a lost packet, TCP can deliver nothing for a long time, so a pause ends nothing.
+    if (link.lastByte !== last.decodedAt) this.#blind = null;
+    else if (wire !== last.wire) this.#blind ??= { since: last.checkedAt, wire: last.wire };
     const blind = this.#blind;
     return (
       blind !== null && now - blind.since >= MAX_BLIND_TIME && wire - blind.wire >= MIN_BLIND_BYTES
@@ -248,7 +268,7 @@ export class HubLink implements Intake {
     if (!isOn) this.#hurry();
   }
 
-  #answer({ acks }: Delivery, body: string): void {
+  #answer({ acks }: Pick<Delivery, "acks">, body: string): void {
     this.#answeredAt = this.#owner.now();
     if (acks.some((subject) => this.#send(subject, "", body))) this.#hurry();
   }

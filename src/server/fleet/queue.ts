@@ -1,16 +1,15 @@
 /**
  * The commands that a device has received and no subscriber has read yet, on a record log.
  *
- * A command's age is the sum of two intervals, each measured on one clock: its time at the hub, by
- * the hub's timestamps, and its time here. Where the hub's time is uncertain, the age is too low.
+ * A command's age is the hub's time minus the hub's timestamp. The device advances the hub's last
+ * known time only by what it has measured, so the age is never too high. Its own dates say how long
+ * it was off, but may be wrong: a command that only they would expire waits for the hub's time.
  */
 import { getHeader, type Latin1, latin1, type Millis, parseDuration } from "../../core/index.ts";
 import {
   type Completion,
-  DATES_NOTE,
   type Disk,
   Log,
-  LogClock,
   RecordView,
   type StorageHost,
 } from "../../storage/index.ts";
@@ -25,6 +24,10 @@ const SEGMENT_BYTES = 2 ** 20;
 const MAX_COMMANDS = 10_000;
 /** The hub's clock is taken to run this fast, so that a fast clock here expires nothing early. */
 const HUB_CLOCK_RATE = 0.9995;
+/** After this time without word from the hub, the device believes its own dates. */
+const DOUBT_TIME: Millis = 3_600_000;
+/** 2025-01-01. A clock that shows an earlier date has not been set. */
+const EARLIEST_DATE = 1_735_689_600_000;
 
 export interface QueueHost extends StorageHost {
   now(): Millis;
@@ -35,61 +38,50 @@ export interface Command {
   readonly seq: number;
   readonly subject: Latin1;
   readonly size: number;
-  readonly date: number;
+  readonly downtime: Millis;
   readonly hubTime: number;
   /** Its `Nats-TTL`: 0 if it has none, and infinite for "never". */
   readonly ttl: Millis;
-  /** Its age at `date`. */
-  ageAtArrival: Millis;
 }
 
 export class CommandQueue {
   /** In the order of arrival. */
   readonly commands = new Set<Command>();
   readonly state = emptyState();
-  /** How long before this start the state was saved. */
-  readonly downtime: Millis = 0;
+  /** How long before this start the state was saved, by the device's dates. */
+  readonly downtime: Millis;
   bytes = 0;
   /** Gives the value of `state.status_debt` for each save. */
   statusDebt = (): number => 0;
+  /** Whether the hub has told its time since the start. */
+  hasHeard = false;
+  /** Until then, a command with a TTL waits for that. Some hubs deliver one that has expired. */
+  awaitsHubUntil: Millis = 0;
   readonly #host: QueueHost;
   readonly #log: Log;
-  readonly #clock: LogClock;
+  readonly #startedAt: Millis;
   #stateSeq = 0;
   #malformed = 0;
-  /**
-   * A time of the hub, and when it was heard. One from before this start never applies to a new
-   * command, because nothing has measured the downtime reliably.
-   */
-  #hub: { readonly time: number; readonly at: Millis; readonly isOld?: true } | null = null;
+  /** A time that the hub had reached at `at`. */
+  #hub: { readonly time: number; readonly at: Millis };
 
   /** Throws a `StorageError` if the log cannot be opened. */
   constructor(host: QueueHost, disk: Disk, label: string) {
     this.#host = host;
     const settings = { syncInterval: SYNC_INTERVAL, segmentBytes: SEGMENT_BYTES, isQueue: true };
-    const log = new Log({
-      disk,
-      host,
-      folder: LOG_FOLDER,
-      label,
-      vitalNotes: [DATES_NOTE],
-      ...settings,
-    });
-    this.#log = log;
-    let savedAt = 0;
+    this.#log = new Log({ disk, host, folder: LOG_FOLDER, label, ...settings });
     try {
-      savedAt = this.#recover();
+      this.#recover();
     } catch (error) {
-      log.abandon(() => {});
+      this.#log.abandon(() => {});
       throw error;
     }
-    const newest = this.#stateSeq === 0 ? null : { seq: this.#stateSeq, time: savedAt };
-    this.#clock = new LogClock(log, host, { newest });
-    if (newest === null) return;
-    this.downtime = Math.max(0, this.#clock.date() - this.#clock.dateOf(newest.seq, savedAt));
-    if (this.state.hub_time === 0) return;
-    this.#hub = { time: this.state.hub_time + this.downtime, at: host.now(), isOld: true };
-    this.#raiseAges();
+    const { state } = this;
+    this.downtime =
+      state.date < EARLIEST_DATE ? 0 : Math.max(0, Math.floor(host.date()) - state.date);
+    state.downtime += this.downtime;
+    this.#startedAt = host.now();
+    this.#hub = { time: state.hub_time, at: this.#startedAt };
   }
 
   get damaged(): number {
@@ -117,9 +109,9 @@ export class CommandQueue {
     const { state } = this;
     if (isRepeat(state, delivery)) return null;
     const { subject, time } = delivery;
-    // An earlier timestamp than the last one means that the hub's clock was set back.
-    if (this.#hub?.isOld === true || time < state.last_time) this.#hub = null;
-    this.#hub = { time: Math.max(time, this.#hubTime()), at: this.#host.now() };
+    // An earlier timestamp at a later sequence means that the hub's clock was set back.
+    const isSetBack = time < state.last_time && delivery.seq > state.last_seq;
+    if (isSetBack || time > this.#hubTime()) this.#hub = { time, at: this.#host.now() };
     Object.assign(state, withDelivery(state, delivery));
     const marker = getHeader(latin1(header, 0, header.length), "Nats-Marker-Reason");
     if (marker !== undefined && payload.length === 0) {
@@ -127,28 +119,21 @@ export class CommandQueue {
       this.save();
       return null;
     }
-    const record = {
-      date: Math.floor(this.#clock.date()),
-      hubTime: time,
-      subject,
-      header,
-      payload,
-    };
+    const record = { downtime: state.downtime, hubTime: time, subject, header, payload };
     let seq = 0;
     this.#log.atomically(() => {
       seq = this.#log.append(encodeCommand(record));
       this.save();
     });
-    const command = this.#list(seq, record);
-    command.ageAtArrival = this.#hub.time - time;
-    return command;
+    return this.#list(seq, record);
   }
 
   /** The hub has told its time, and perhaps the `max_age` of its commands (0 for no limit). */
   heard(hubTime: number, maxAge: Millis | null): void {
     this.#hub = { time: hubTime, at: this.#host.now() };
     if (maxAge !== null) this.state.max_age = Math.ceil(maxAge) || -1;
-    this.#raiseAges();
+    this.state.checked_downtime = this.state.downtime;
+    this.hasHeard = true;
     this.save();
   }
 
@@ -160,17 +145,24 @@ export class CommandQueue {
     return null;
   }
 
-  ageOf({ seq, date, ageAtArrival }: Command, today: number = this.#clock.date()): Millis {
-    return ageAtArrival + Math.max(0, today - this.#clock.dateOf(seq, date));
+  ageOf({ hubTime }: Command): Millis {
+    return Math.max(0, this.#hubTime() - hubTime);
   }
 
-  /** Removes and counts the command if it is too old. */
-  discardIfExpired(command: Command): boolean {
-    const { ttl } = command;
+  /** An expired command is removed and counted. One in doubt must be neither that nor delivered. */
+  judge(command: Command): "valid" | "expired" | "doubtful" {
+    const { ttl, downtime } = command;
+    const [{ state }, now] = [this, this.#host.now()];
     const byTtl = ttl === Infinity || (ttl > 0 && ttl < this.maxAge);
-    if (this.ageOf(command) < (byTtl ? ttl : this.maxAge)) return false;
+    const left = (byTtl ? ttl : this.maxAge) - this.ageOf(command);
+    const unmeasured = state.downtime - Math.max(downtime, state.checked_downtime);
+    if (left > unmeasured) {
+      const awaitsHub = byTtl && ttl < Infinity && !this.hasHeard && now < this.awaitsHubUntil;
+      return awaitsHub ? "doubtful" : "valid";
+    }
+    if (left > 0 && now < this.#startedAt + DOUBT_TIME) return "doubtful";
     this.remove(command, byTtl ? "discarded_ttl" : "discarded_max_age");
-    return true;
+    return "expired";
   }
 
   remove(command: Command, counter: "delivered" | "discarded_ttl" | "discarded_max_age"): void {
@@ -184,9 +176,10 @@ export class CommandQueue {
   save(): void {
     const { state } = this;
     state.hub_time = Math.floor(this.#hubTime());
+    state.date = Math.floor(this.#host.date());
     state.status_debt = this.statusDebt();
     const before = this.#stateSeq;
-    this.#stateSeq = this.#log.append(encodeState({ date: this.#clock.date(), state }));
+    this.#stateSeq = this.#log.append(encodeState(state));
     this.#log.remove(before);
   }
 
@@ -194,30 +187,25 @@ export class CommandQueue {
     this.#log.sync(done);
   }
 
+  /** The date has jumped. The machine has measured `slept`, for which its monotonic clock stood still. */
   clockSet(slept: Millis): void {
-    this.#clock.clockSet(slept);
+    this.#hub = { ...this.#hub, at: this.#hub.at - slept };
+    if (this.commands.size > 0) this.save();
   }
 
   close(done: Completion): void {
-    this.#clock.stop();
+    if (this.commands.size > 0) this.save();
     this.#log.close(done);
   }
 
   #hubTime(): number {
-    const hub = this.#hub;
-    return hub === null ? 0 : hub.time + (this.#host.now() - hub.at) * HUB_CLOCK_RATE;
+    const { time, at } = this.#hub;
+    return time === 0 ? 0 : time + (this.#host.now() - at) * HUB_CLOCK_RATE;
   }
 
-  #raiseAges(): void {
-    const [hubTime, today] = [this.#hubTime(), this.#clock.date()];
-    for (const command of this.commands)
-      command.ageAtArrival += Math.max(0, hubTime - command.hubTime - this.ageOf(command, today));
-  }
-
-  /** Returns the date of the newest state. A crash can leave an older one too. */
-  #recover(): number {
+  /** The newest state counts. A crash can leave an older one too. */
+  #recover(): void {
     const log = this.#log;
-    let savedAt = 0;
     for (let seq = log.index.next(1); seq !== 0; seq = log.index.next(seq + 1)) {
       const record = this.#read(seq);
       if (record === null && log.index.has(seq)) throw new Error("a record cannot be read");
@@ -225,11 +213,10 @@ export class CommandQueue {
       if ("subject" in record) this.#list(seq, record);
       else {
         log.remove(this.#stateSeq);
-        Object.assign(this.state, record.state);
-        [this.#stateSeq, savedAt] = [seq, record.date];
+        Object.assign(this.state, record);
+        this.#stateSeq = seq;
       }
     }
-    return savedAt;
   }
 
   #read(seq: number): ReturnType<typeof decode> {
@@ -240,9 +227,9 @@ export class CommandQueue {
     return record;
   }
 
-  #list(seq: number, { date, hubTime, subject, header, payload }: CommandRecord): Command {
+  #list(seq: number, { downtime, hubTime, subject, header, payload }: CommandRecord): Command {
     const size = subject.length + header.length + payload.length;
-    const command = { seq, subject, size, date, hubTime, ttl: ttlOf(header), ageAtArrival: 0 };
+    const command = { seq, subject, size, downtime, hubTime, ttl: ttlOf(header) };
     this.commands.add(command);
     this.bytes += size;
     return command;

@@ -12,8 +12,8 @@ const FORMAT_VERSION = 1;
 const [COMMAND, STATE] = [1, 2];
 
 export interface CommandRecord {
-  /** When the device received it, by the device's clock. */
-  readonly date: number;
+  /** The state's `downtime` when it arrived. */
+  readonly downtime: number;
   /** When the hub stored it, by the hub's clock. */
   readonly hubTime: number;
   readonly subject: Latin1;
@@ -30,8 +30,17 @@ const STATE_JSON = json.record("state", {
   last_time: int,
   min_time: int,
   max_time: int,
-  /** The hub's time at the record's date, or 0. */
+  recent: json.listOf(int),
+  floor_seq: int,
+  /** The device's date at the save. */
+  date: int,
+  /** The earliest that the hub's time can have been then, or 0. */
   hub_time: int,
+  /** The total time between runs by the device's dates, and the part before the hub last told its time. */
+  downtime: int,
+  checked_downtime: int,
+  /** The acknowledgement subject of a delivery that a full queue has postponed, or "". */
+  held_ack: json.string,
   /** In milliseconds. 0 means that the hub has not told it, and -1 that there is no limit. */
   max_age: int,
   delivered: int,
@@ -44,45 +53,39 @@ const STATE_JSON = json.record("state", {
 type State = json.ValueOf<typeof STATE_JSON>;
 export const emptyState = (): State => STATE_JSON.zero();
 
-interface StateRecord {
-  readonly date: number;
-  readonly state: State;
-}
-
-const begin = (kind: number, date: number): ByteWriter =>
-  new ByteWriter()
-    .byte(FORMAT_VERSION)
-    .byte(kind)
-    .varint(Math.max(0, Math.floor(date)));
+const begin = (kind: number): ByteWriter => new ByteWriter().byte(FORMAT_VERSION).byte(kind);
 
 export function encodeCommand({
-  date,
+  downtime,
   hubTime,
   subject,
   header,
   payload,
 }: CommandRecord): Uint8Array {
-  const head = begin(COMMAND, date).varint(hubTime).varint(subject.length).varint(header.length);
+  const head = begin(COMMAND)
+    .varint(downtime)
+    .varint(hubTime)
+    .varint(subject.length)
+    .varint(header.length);
   return head.text(subject).put(header).put(payload).written();
 }
 
-export function encodeState({ date, state }: StateRecord): Uint8Array {
-  return begin(STATE, date)
+export const encodeState = (state: State): Uint8Array =>
+  begin(STATE)
     .put(utf8Bytes(JSON.stringify(state)))
     .written();
-}
 
 /** Null for a malformed record. Throws a `StorageError` for a newer format. */
-export function decode(bytes: Uint8Array): CommandRecord | StateRecord | null {
+export function decode(bytes: Uint8Array): CommandRecord | State | null {
   const reader = new ByteReader(bytes);
   try {
     if (reader.byte() > FORMAT_VERSION)
       throw new StorageError("version", "it was written by a newer Frond");
-    const [kind, date] = [reader.byte(), reader.varint()];
-    if (kind === STATE) {
+    if (reader.byte() === STATE) {
       const read = json.readStruct(textOf(reader.take(reader.remaining)), STATE_JSON);
-      return read.ok ? { date, state: read.value } : null;
+      return read.ok ? read.value : null;
     }
+    const downtime = reader.varint();
     const [hubTime, subjectLength, headerLength] = [
       reader.varint(),
       reader.varint(),
@@ -90,7 +93,7 @@ export function decode(bytes: Uint8Array): CommandRecord | StateRecord | null {
     ];
     const subject = latin1(reader.take(subjectLength), 0, subjectLength);
     const header = reader.take(headerLength);
-    return { date, hubTime, subject, header, payload: reader.take(reader.remaining) };
+    return { downtime, hubTime, subject, header, payload: reader.take(reader.remaining) };
   } catch (error) {
     if (error instanceof MalformedError) return null;
     throw error;

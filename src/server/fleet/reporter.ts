@@ -75,8 +75,9 @@ export class Reporter {
   }
 }
 
-const hasNews = ({ discards = {}, problem }: Status): boolean =>
-  Object.keys(discards).length > 0 || problem !== undefined;
+/** Waiting commands count, because the receipt tells whether they have expired. */
+const hasNews = ({ discards = {}, problem, commands }: Status): boolean =>
+  Object.keys(discards).length > 0 || (problem ?? commands) !== undefined;
 
 function differs(sent: Status, status: Status): boolean {
   const facts = ({ discards, problem, jwt_expires, cert_expires }: Status): string =>

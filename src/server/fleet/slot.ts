@@ -40,7 +40,7 @@ export class FleetSlot extends FeatureSlot {
     this.#server = server;
     this.service = {
       linkUp: (link) => this.#linkUp(link),
-      linkClosed: (link) => this.devices?.linkClosed(link),
+      linkClosed: (link, reason) => this.devices?.linkClosed(link, reason),
       stop: async () => this.devices?.stop(),
     };
   }

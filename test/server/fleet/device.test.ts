@@ -82,6 +82,18 @@ test("one member of a queue group gets each command", async (t) => {
   equal(got.join(""), "12345");
 });
 
+test("a stalled member of a queue group holds up only one command", async (t) => {
+  const { hub, device } = await fleetHub(t);
+  const { server } = await device();
+  const stalled = dialPlain(t, Number(new URL(server.clientUrl).port));
+  stalled.send(`CONNECT {"verbose":false}\r\nSUB commands.pump.> q 1\r\n`);
+  hub.publish(VALVE, "stuck");
+  await stalled.until(/stuck/);
+  server.subscribe("commands.pump.>", () => {}, { queue: "q" });
+  for (let n = 0; n < 20; n++) hub.publish(`commands.pump.s${n}`, "on");
+  await queueHas(server, 1, 20);
+});
+
 test("an MQTT client at QoS 1 confirms a command with PUBACK, and one at QoS 0 gets it once", async (t) => {
   const { hub, device } = await fleetHub(t);
   hub.publish(VALVE, "close");

@@ -46,6 +46,9 @@ export function quote(text: string): string {
 
 /** 1234567 as 1,234,567; fractions keep at most `digits` places. */
 export function commas(value: number, digits = 0): string {
+  // `toLocaleString` is slow, and a table of devices has tens of thousands of numbers.
+  if (value >= 0 && Number.isSafeInteger(value))
+    return String(value).replace(/\B(?=(\d{3})+$)/g, ",");
   return value.toLocaleString("en-US", { maximumFractionDigits: digits });
 }
 

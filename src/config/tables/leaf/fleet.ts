@@ -48,6 +48,11 @@ const FLEET = defineSchema<FleetOptions>({
   finish({ name, subjects }, node, reading) {
     const fault = name === null ? null : deviceNameFault(name);
     if (fault !== null) reading.error(node, fault);
+    if (subjects.includes(">"))
+      reading.error(
+        node,
+        'fleet subjects must not be ">": the device would drop all live messages of the hub',
+      );
     if (subjects.length === 0) reading.error(node, "fleet subjects must not be empty");
     for (const subject of subjects.filter((one) => withName(one, "a")?.includes("{{")))
       reading.error(

@@ -496,7 +496,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (link.leaf?.isSpoke === true) {
       engine.log("debug", link, `Permissions Violation for Subscription to ${quoted}`);
       // Every hub announces its `$SYS` services, so denying those is not worth a warning.
-      if (!subject.startsWith("$SYS.")) engine.router.refusals.note(link, "interest", subject);
+      // The same holds for the JetStream API, which the device of a fleet is not meant to use.
+      const isUsual =
+        subject.startsWith("$SYS.") || (link.leaf.intake !== null && subject.startsWith("$JS."));
+      if (!isUsual) engine.router.refusals.note(link, "interest", subject);
       return false;
     }
     this.#engine.router.refusals.note(link, "interest", subject);

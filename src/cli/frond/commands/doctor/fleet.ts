@@ -138,6 +138,18 @@ function judge(
       `${grant}, and in the remote's own lists`,
     ]);
   }
+  const { maxPayload } = exam.loaded.options;
+  if (leaf.peerMaxPayload > maxPayload && maxPayload > 0) {
+    exam.add(
+      "warning",
+      ["maxPayload"],
+      [
+        `max_payload is ${maxPayload}, and that of the hub is ${leaf.peerMaxPayload}`,
+        "a larger command closes the link again and again, and blocks all later commands",
+        "raise max_payload to the hub's",
+      ],
+    );
+  }
   const inbox = `_INBOX.${name}.>`;
   if (leaf.receiveFilter?.allows(utf8ToLatin1(`${inboxPrefix(name)}0`)) === false) {
     const why =

@@ -121,7 +121,8 @@ export class JetStreamApi {
     const full = `${this.#prefix}.${subject}`;
     const timeout = Math.max(minTimeout, target.globals.timeoutMs);
     try {
-      return await nc.request(full, body === undefined ? "" : JSON.stringify(body), { timeout });
+      const text = body === undefined ? "" : JSON.stringify(body);
+      return await withoutStacks(() => nc.request(full, text, { timeout }));
     } catch (error) {
       const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
       if (cause instanceof errors.PermissionViolationError) {
@@ -179,6 +180,17 @@ export class JetStreamApi {
       for (const name of page.consumers ?? []) names.push(name);
       if (names.length >= page.total || !page.consumers?.length) return names;
     }
+  }
+}
+
+/** The client creates two errors for each request in advance, and their stacks cost more than the request. */
+function withoutStacks<T>(work: () => T): T {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return work();
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
 }
 

@@ -1,4 +1,5 @@
 /** `frond fleet init`: creates a fleet's two streams, or changes what its flags name. */
+import { headers } from "@nats-io/transport-node";
 import { forAnyName, isNameTemplate, isValidSubject, withName } from "../../../../../core/index.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import {
@@ -25,8 +26,9 @@ const SUBJECTS_KEY = "frond.subjects";
 const REPLICAS = 3;
 /** Without it, a stream allows 1,000 consumers. nats-server 2.10 cannot change it later. */
 const MAX_DEVICES = 100_000;
-/** For an account that requires a size of each stream. */
-const REQUIRED_BYTES = { [COMMANDS_STREAM]: 64 * 2 ** 20, [STATUS_STREAM]: 16 * 2 ** 20 };
+/** For an account that requires a size of each stream. A smaller account gets a fraction of it. */
+const [REQUIRED_BYTES, SHRINK_FACTOR, MIN_BYTES] = [64 * 2 ** 20, 16, 64 * 1024];
+const STATUS_SHARE = 1 / 4;
 const NANOS = 1e6;
 
 export interface InitFlags {
@@ -39,6 +41,9 @@ export interface InitFlags {
 /** The subjects of one device's commands, with `{{name()}}` for its name. */
 export const subjectTemplates = ({ metadata }: StreamConfig): string[] =>
   metadata?.[SUBJECTS_KEY]?.split(" ") ?? DEFAULT_SUBJECTS;
+
+export const commandSubjects = (config: StreamConfig, name: string): string[] =>
+  subjectTemplates(config).flatMap((template) => withName(template, name) ?? []);
 
 export async function initFleet(api: JetStreamApi, flags: InitFlags): Promise<void> {
   const { maxAge, maxBytes, replicas, subjects } = flags;
@@ -69,19 +74,39 @@ export async function initFleet(api: JetStreamApi, flags: InitFlags): Promise<vo
     ...receiptSettings(commands),
     ...(replicas !== undefined && { num_replicas: replicas }),
   };
-  await ensure(api, status, statusChanges, {
-    name: STATUS_STREAM,
-    description: "The last status of each device of a fleet",
-    subjects: [statusSubject("*")],
-    num_replicas: commands.num_replicas,
-    max_msgs_per_subject: 1,
-    max_msg_size: MAX_STATUS_BYTES,
-    allow_direct: true,
-  });
+  const statusBytes = Math.floor(
+    STATUS_SHARE *
+      (commands.max_bytes > 0 ? Math.min(commands.max_bytes, REQUIRED_BYTES) : REQUIRED_BYTES),
+  );
+  await ensure(
+    api,
+    status,
+    statusChanges,
+    {
+      name: STATUS_STREAM,
+      description: "The last status of each device of a fleet",
+      subjects: [statusSubject("*")],
+      num_replicas: commands.num_replicas,
+      max_msgs_per_subject: 1,
+      max_msg_size: MAX_STATUS_BYTES,
+      allow_direct: true,
+    },
+    statusBytes,
+  );
+  if (status !== null && status.config.republish?.dest !== statusChanges.republish.dest)
+    await tellDevices(api, commands);
   if (commands.allow_msg_ttl !== true)
-    outLine(
-      "The hub does not expire single commands: Nats-TTL counts only where a device has the command",
-    );
+    outLine("The hub does not expire single commands: devices apply Nats-TTL themselves");
+}
+
+/** Gives the connected devices a receipt with the new `max_age`. The others get it with their next status. */
+async function tellDevices(api: JetStreamApi, { max_age }: StreamConfig): Promise<void> {
+  const names = await api.consumerNames().catch(() => []);
+  const time = headers();
+  time.set("Nats-Time-Stamp", (await api.stream(COMMANDS_STREAM))?.ts ?? "");
+  for (const name of names)
+    api.link.nc.publish(receiptSubject(name, max_age / NANOS), "", { headers: time });
+  await api.link.nc.flush();
 }
 
 /** What makes `FLEET_STATUS` tell each device the hub's time and the `max_age` of its commands. */
@@ -122,7 +147,7 @@ function subjectSettings(templates: readonly string[], before?: StreamConfig): o
   return { subjects: all.filter((subject) => !isCovered(subject)), metadata };
 }
 
-type NewStream = Record<string, unknown> & { readonly name: keyof typeof REQUIRED_BYTES };
+type NewStream = Record<string, unknown> & { readonly name: string };
 
 /** Creates the stream with `defaults` and `changes`, or applies `changes` to the existing one. */
 async function ensure(
@@ -130,18 +155,23 @@ async function ensure(
   before: StreamInfo | null,
   changes: object,
   defaults: NewStream,
+  size = REQUIRED_BYTES,
 ): Promise<StreamConfig> {
   const { name } = defaults;
   const wanted = { ...before?.config, ...changes };
   let [verb, info] = ["Kept", before];
   if (info === null) {
     verb = "Created";
-    info = await create(api, {
-      storage: "file",
-      retention: "limits",
-      ...defaults,
-      ...changes,
-    }).catch(cannot(`create ${name}`));
+    info = await create(
+      api,
+      {
+        storage: "file",
+        retention: "limits",
+        ...defaults,
+        ...changes,
+      },
+      size,
+    ).catch(cannot(`create ${name}`));
   } else if (JSON.stringify(wanted) !== JSON.stringify(info.config)) {
     verb = "Updated";
     info = await api
@@ -160,18 +190,25 @@ async function ensure(
 }
 
 /** Adapts the settings that no flag has given to what the hub and the account allow. */
-async function create(api: JetStreamApi, config: NewStream): Promise<StreamInfo> {
+async function create(
+  api: JetStreamApi,
+  config: NewStream,
+  size: number,
+  isSized = false,
+): Promise<StreamInfo> {
   try {
     return await api.callPatiently(`STREAM.CREATE.${config.name}`, {
       num_replicas: REPLICAS,
+      ...(isSized && { max_bytes: size }),
       ...config,
     });
   } catch (error) {
-    if (hasCode(error, CODES.needsMaxBytes) && config["max_bytes"] === undefined)
-      return create(api, { ...config, max_bytes: REQUIRED_BYTES[config.name] });
+    if (hasCode(error, CODES.needsMaxBytes) && !isSized) return create(api, config, size, true);
+    if (hasCode(error, CODES.noStorage, CODES.maxBytesTooLarge) && isSized && size > MIN_BYTES)
+      return create(api, config, Math.floor(size / SHRINK_FACTOR), true);
     // The account's lower limit then applies, in place of the default of 1,000.
     if (hasCode(error, CODES.maxConsumers) && config["max_consumers"] !== undefined)
-      return create(api, { ...config, max_consumers: undefined });
+      return create(api, { ...config, max_consumers: undefined }, size, isSized);
     const cannotReplicate = hasCode(
       error,
       CODES.notClustered,
@@ -184,6 +221,6 @@ async function create(api: JetStreamApi, config: NewStream): Promise<StreamInfo>
       throw error;
     if (error.code !== CODES.notClustered)
       outLine(`The hub refuses ${REPLICAS} replicas: ${error.reason}`);
-    return create(api, { ...config, num_replicas: 1 });
+    return create(api, { ...config, num_replicas: 1 }, size, isSized);
   }
 }

@@ -10,8 +10,16 @@ import {
 import { MAX_STATUS_BYTES, STATUS } from "../../../../../server/fleet/status.ts";
 import { errorText } from "../../../errors.ts";
 import { commas } from "../../../text/output.ts";
-import { ApiError, CODES, hasCode, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
-import { receiptSettings } from "./init.ts";
+import {
+  ApiError,
+  CODES,
+  hasCode,
+  inParallel,
+  type JetStreamApi,
+  type StreamConfig,
+  type StreamInfo,
+} from "./api.ts";
+import { commandSubjects, receiptSettings } from "./init.ts";
 
 const PAGE_SIZE = 256;
 const PARALLEL_PAGES = 48;
@@ -30,6 +38,7 @@ export interface ConsumerInfo {
     readonly filter_subject?: string;
     readonly filter_subjects?: readonly string[];
     readonly ack_policy?: string;
+    readonly num_replicas?: number;
     readonly max_ack_pending?: number;
   };
   readonly ack_floor?: { readonly last_active?: string };
@@ -84,9 +93,14 @@ export async function readFleet(
       `the status of ${commas(consumers.size - statuses.size)} devices is unknown: ${statusFault}`,
     );
   const now = Math.round((Date.parse(stream.ts ?? "") || Date.now()) + performance.now() - began);
-  const devices = [...consumers].map(([name, info]) =>
-    deviceOf(name, info, statuses.get(name), now),
-  );
+  const devices = [...consumers].map(([name, info]) => {
+    const device = deviceOf(name, info, statuses.get(name), now);
+    if (info === null || isFit(name, info, stream.config)) return device;
+    return {
+      ...device,
+      fault: 'Its consumer has other settings than "frond fleet add" would give it',
+    };
+  });
   const told = typeof statusStream === "object" ? statusStream?.config.republish?.dest : undefined;
   const isMaxAgeStale =
     told !== undefined && told !== receiptSettings(stream.config).republish.dest;
@@ -94,12 +108,14 @@ export async function readFleet(
 }
 
 /** A consumer is null if its cluster cannot report on it. */
-async function readConsumers(
+export async function readConsumers(
   api: JetStreamApi,
   count: number,
   gaps: string[],
 ): Promise<Map<string, ConsumerInfo | null>> {
   const found = new Map<string, ConsumerInfo | null>();
+  /** Somebody who reads the commands has a consumer too. */
+  const others = new Set<string>();
   let [total, cause] = [
     count,
     "the hub has no leader for their consumers, as when a member is down",
@@ -113,7 +129,10 @@ async function readConsumers(
     total = Math.max(total, page.total);
     for (const info of page.consumers ?? []) {
       const isLeaderless = Boolean(info.cluster?.name) && !info.cluster?.leader;
-      if (info.name) found.set(info.name, isLeaderless ? null : info);
+      if (!info.name) continue;
+      found.set(info.name, isLeaderless ? null : info);
+      if (info.config.deliver_subject?.startsWith(deliverSubject("")) !== true)
+        others.add(info.name);
     }
     for (const name of page.missing ?? []) found.set(name, null);
   };
@@ -128,6 +147,7 @@ async function readConsumers(
   }
   if (found.size < total)
     for (const name of await api.consumerNames()) found.set(name, found.get(name) ?? null);
+  for (const name of others) found.delete(name);
   const unknown = [...found.values()].filter((info) => info === null).length;
   if (unknown > 0)
     gaps.push(
@@ -184,18 +204,19 @@ function deviceOf(
     last_seen: dateOf(state === "online" ? now : Math.max(acknowledged, stored?.time || 0)),
     waiting: info === null ? undefined : info.num_pending + info.num_ack_pending,
     ...reported,
-    ...(info !== null &&
-      !isFit(name, info) && {
-        fault: 'Its consumer does not have the settings of "frond fleet add"',
-      }),
   };
 }
 
 /** With several commands under way, a device would take a late one for a repeat. */
-const isFit = (name: string, { config }: ConsumerInfo): boolean =>
-  config.deliver_subject === deliverSubject(name) &&
-  config.max_ack_pending === 1 &&
-  config.ack_policy !== "none";
+export function isFit(name: string, { config }: ConsumerInfo, stream: StreamConfig): boolean {
+  const filters = config.filter_subjects ?? [config.filter_subject];
+  return (
+    config.deliver_subject === deliverSubject(name) &&
+    config.max_ack_pending === 1 &&
+    config.ack_policy !== "none" &&
+    commandSubjects(stream, name).every((subject) => filters.includes(subject))
+  );
+}
 
 /** Anybody with the device's credentials can write its status, so only known members of bounded size pass. */
 function reportOf({ time, data }: StoredStatus): Partial<StreamDevice> {

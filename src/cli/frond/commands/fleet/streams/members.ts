@@ -19,8 +19,8 @@ import {
   noFleet,
   type StreamInfo,
 } from "./api.ts";
-import { subjectTemplates } from "./init.ts";
-import type { ConsumerInfo } from "./list.ts";
+import { commandSubjects, subjectTemplates } from "./init.ts";
+import { type ConsumerInfo, isFit, readConsumers } from "./list.ts";
 
 /** Each replicated consumer costs every member CPU time while it is idle. */
 const MAX_REPLICATED = 1000;
@@ -68,7 +68,14 @@ export async function addDevices(
     outLine(
       `The fleet has more than ${devices(MAX_REPLICATED)}, so the new consumers have one replica (see --replicas)`,
     );
-  if (failure === undefined) return;
+  if (failure === undefined)
+    return had === 0
+      ? undefined
+      : repair(
+          api,
+          stream,
+          wanted.filter((name) => known.has(name)),
+        );
   const left = missing.filter((name) => !added.has(name));
   const more = left.length > MAX_NAMED ? ` and ${commas(left.length - MAX_NAMED)} more` : "";
   throw new CliError(
@@ -76,9 +83,35 @@ export async function addDevices(
   );
 }
 
+/** Gives existing consumers the settings of new ones, as after a change of the stream's subjects. */
+async function repair(
+  api: JetStreamApi,
+  stream: StreamInfo,
+  names: readonly string[],
+): Promise<void> {
+  const consumers = await readConsumers(api, stream.state.consumer_count, []);
+  let updated = 0;
+  await inParallel(names, CONCURRENCY, async (name) => {
+    const info = consumers.get(name);
+    if (info === undefined)
+      throw new CliError(
+        `the consumer ${printable(name)} exists, but does not deliver to a device`,
+      );
+    if (info === null || isFit(name, info, stream.config)) return;
+    const before = { ...info.config, filter_subject: undefined, filter_subjects: undefined };
+    const config = { ...before, ...consumerConfig(stream, name, info.config.num_replicas ?? 0) };
+    const body = { stream_name: COMMANDS_STREAM, action: "update", config };
+    await api
+      .callPatiently(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body)
+      .catch(cannot(`update the consumer ${printable(name)}`));
+    updated++;
+  });
+  if (updated > 0) outLine(`Updated the consumers of ${devices(updated)}`);
+}
+
 /** With 0 replicas, a consumer has as many as its stream. */
 function consumerConfig({ config }: StreamInfo, name: string, replicas: number): object {
-  const filters = subjectTemplates(config).flatMap((template) => withName(template, name) ?? []);
+  const filters = commandSubjects(config, name);
   return {
     durable_name: name,
     deliver_subject: deliverSubject(name),
