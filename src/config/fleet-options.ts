@@ -2,6 +2,8 @@
 import { withName } from "../core/index.ts";
 import { quote } from "./language/value.ts";
 
+export const DEFAULT_COMMAND_SUBJECTS: readonly string[] = ["commands.{{name()}}.>"];
+
 export interface FleetOptions {
   /** Null: the name of the login. */
   readonly name: string | null;

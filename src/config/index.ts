@@ -51,5 +51,5 @@ export { textOfBytes } from "./language/characters.ts";
 export { parseDuration } from "../core/bytes/duration.ts";
 export { describeOptions } from "./tables/describe.ts";
 export { ConfigPlaces, type PlaceStep } from "./source-positions.ts";
-export { deviceNameFault, type FleetOptions } from "./fleet-options.ts";
+export { DEFAULT_COMMAND_SUBJECTS, deviceNameFault, type FleetOptions } from "./fleet-options.ts";
 export { maxConnectLineOf, mlDsaKeysOf } from "./tables/algorithms.ts";

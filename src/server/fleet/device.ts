@@ -174,8 +174,8 @@ export class FleetDevice implements HubLinkOwner {
     });
   }
 
-  heard(hubTime: number, maxAge: Millis | null): void {
-    this.#queue.heard(hubTime, maxAge);
+  setHubTime(hubTime: number, maxAge: Millis | null): void {
+    this.#queue.setHubTime(hubTime, maxAge);
     this.#dispatcher.wake();
   }
 

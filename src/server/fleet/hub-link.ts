@@ -26,9 +26,9 @@ import { missingPermissions } from "./link-checks.ts";
 import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "./names.ts";
 
 /** The rest of `ACK_WAIT` is for the first packet, and for the way back to the hub. */
-const MAX_BLIND_TIME: Millis = 0.4 * ACK_WAIT;
+const MAX_BLOCK_TIME: Millis = 0.4 * ACK_WAIT;
 /** TLS and WebSockets send a few bytes of their own, which never become input. */
-const MIN_BLIND_BYTES = 1000;
+const MIN_BLOCK_BYTES = 1000;
 const ARRIVAL_DELAY: Millis = 2 * ACK_WAIT;
 const HUB_DELAY: Millis = 50;
 const MAX_CONTROL_LINE = 8192;
@@ -51,7 +51,7 @@ export interface HubLinkOwner {
   /** The parts of the message are valid only during the call. */
   received(delivery: Delivery, header: Uint8Array, payload: Uint8Array): void;
   /** `maxAge` is 0 for no limit. */
-  heard(hubTime: number, maxAge: Millis | null): void;
+  setHubTime(hubTime: number, maxAge: Millis | null): void;
   statusStored(): void;
 }
 
@@ -80,7 +80,7 @@ export class HubLink implements Intake {
   #isClosed = false;
   /** The link's counters at the last check, and since when its input has not been readable. */
   #input = { wire: 0, decodedAt: 0, checkedAt: 0 };
-  #blind: { readonly since: Millis; readonly wire: number } | null = null;
+  #block: { readonly since: Millis; readonly wire: number } | null = null;
   #answeredAt: Millis = -Infinity;
 
   constructor(owner: HubLinkOwner, link: Link, random: number) {
@@ -135,12 +135,13 @@ export class HubLink implements Intake {
     const now = this.#owner.now();
     this.#openInbox();
     const { checkedAt } = this.#input;
-    const isBlind = this.#isBlind(now);
+    const isInsideBlock = this.#isInsideBlock(now);
     const arriving = this.#arriving();
     if (arriving !== null) this.postpone(arriving, ARRIVAL_DELAY);
     // The hub must process the last answer before it learns that the device listens again.
     const mayResume = this.#answeredAt < checkedAt;
-    const isWanted = (!isBlind || arriving !== null) && this.#mayReceive(this.#deliverSubject);
+    const isWanted =
+      (!isInsideBlock || arriving !== null) && this.#mayReceive(this.#deliverSubject);
     if (!isWanted || mayResume) this.#listen(isWanted);
   }
 
@@ -161,7 +162,7 @@ export class HubLink implements Intake {
   /** Asks for a delivery that an earlier link has postponed. */
   resume({ delivery, until }: { delivery: Pick<Delivery, "acks">; until: Millis }): void {
     // If the consumer is about to repeat it anyway, a request could cause a second copy.
-    if (until - this.#owner.now() > MAX_BLIND_TIME) this.#answer(delivery, "-NAK");
+    if (until - this.#owner.now() > MAX_BLOCK_TIME) this.#answer(delivery, "-NAK");
   }
 
   /** With `wantsAck`, the stream's acknowledgement is requested too. False if it is denied. */
@@ -220,7 +221,7 @@ export class HubLink implements Intake {
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       owner.statusStored();
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
-      return owner.heard(stored, this.#hasInfo ? null : Number(token));
+      return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));
     }
     const read = json.readStruct(textOf(payload), ANSWER);
     if (!read.ok) return;
@@ -228,24 +229,24 @@ export class HubLink implements Intake {
     if (token === STORED && seq > 0) owner.statusStored();
     if (token !== this.#infoToken || config === undefined || !(Date.parse(ts) > 0)) return;
     this.#hasInfo = true;
-    owner.heard(Date.parse(ts), (config.max_age ?? 0) / 1e6);
+    owner.setHubTime(Date.parse(ts), (config.max_age ?? 0) / 1e6);
   }
 
   /**
    * Whether bytes have been arriving for some time inside one S2 block or TLS record. They may be a
    * command, whose reply subject cannot be read yet. A consumer without a listener repeats nothing.
    */
-  #isBlind(now: Millis): boolean {
+  #isInsideBlock(now: Millis): boolean {
     const { link } = this;
     const last = this.#input;
     const wire = link.paced?.wireBytesIn(link) ?? 0;
     this.#input = { wire, decodedAt: link.lastByte, checkedAt: now };
     // After a lost packet, TCP can deliver nothing for a long time, so a pause ends nothing.
-    if (link.lastByte !== last.decodedAt) this.#blind = null;
-    else if (wire !== last.wire) this.#blind ??= { since: last.checkedAt, wire: last.wire };
-    const blind = this.#blind;
+    if (link.lastByte !== last.decodedAt) this.#block = null;
+    else if (wire !== last.wire) this.#block ??= { since: last.checkedAt, wire: last.wire };
+    const block = this.#block;
     return (
-      blind !== null && now - blind.since >= MAX_BLIND_TIME && wire - blind.wire >= MIN_BLIND_BYTES
+      block !== null && now - block.since >= MAX_BLOCK_TIME && wire - block.wire >= MIN_BLOCK_BYTES
     );
   }
 
@@ -265,16 +266,16 @@ export class HubLink implements Intake {
     if (isOn === this.#isListening || !port.announceMarker(this.link, this.#deliverSubject, isOn))
       return;
     this.#isListening = isOn;
-    if (!isOn) this.#hurry();
+    if (!isOn) this.#sendAtOnce();
   }
 
   #answer({ acks }: Pick<Delivery, "acks">, body: string): void {
     this.#answeredAt = this.#owner.now();
-    if (acks.some((subject) => this.#send(subject, "", body))) this.#hurry();
+    if (acks.some((subject) => this.#send(subject, "", body))) this.#sendAtOnce();
   }
 
   /** The send window may be full, because the hub's PONGs wait behind the command that is arriving. */
-  #hurry(): void {
+  #sendAtOnce(): void {
     this.#owner.port.sendInterest(this.link);
   }
 

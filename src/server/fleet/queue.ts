@@ -54,7 +54,7 @@ export class CommandQueue {
   /** Gives the value of `state.status_debt` for each save. */
   statusDebt = (): number => 0;
   /** Whether the hub has told its time since the start. */
-  hasHeard = false;
+  hasHubTime = false;
   /** Until then, a command with a TTL waits for that. Some hubs deliver one that has expired. */
   awaitsHubUntil: Millis = 0;
   readonly #host: QueueHost;
@@ -129,11 +129,11 @@ export class CommandQueue {
   }
 
   /** The hub has told its time, and perhaps the `max_age` of its commands (0 for no limit). */
-  heard(hubTime: number, maxAge: Millis | null): void {
+  setHubTime(hubTime: number, maxAge: Millis | null): void {
     this.#hub = { time: hubTime, at: this.#host.now() };
     if (maxAge !== null) this.state.max_age = Math.ceil(maxAge) || -1;
     this.state.checked_downtime = this.state.downtime;
-    this.hasHeard = true;
+    this.hasHubTime = true;
     this.save();
   }
 
@@ -157,7 +157,7 @@ export class CommandQueue {
     const left = (byTtl ? ttl : this.maxAge) - this.ageOf(command);
     const unmeasured = state.downtime - Math.max(downtime, state.checked_downtime);
     if (left > unmeasured) {
-      const awaitsHub = byTtl && ttl < Infinity && !this.hasHeard && now < this.awaitsHubUntil;
+      const awaitsHub = byTtl && ttl < Infinity && !this.hasHubTime && now < this.awaitsHubUntil;
       return awaitsHub ? "doubtful" : "valid";
     }
     if (left > 0 && now < this.#startedAt + DOUBT_TIME) return "doubtful";

@@ -1,6 +1,10 @@
 /** The option table of a remote's `fleet`. */
 import { withName } from "../../../core/index.ts";
-import { deviceNameFault, type FleetOptions } from "../../fleet-options.ts";
+import {
+  DEFAULT_COMMAND_SUBJECTS,
+  deviceNameFault,
+  type FleetOptions,
+} from "../../fleet-options.ts";
 import { asWritten, quote } from "../../language/value.ts";
 import { subjectList } from "../permissions.ts";
 import { ownSize } from "../quantities.ts";
@@ -26,7 +30,7 @@ const FLEET = defineSchema<FleetOptions>({
     ),
     subjects: row(
       subjectList,
-      ["commands.{{name()}}.>"],
+      DEFAULT_COMMAND_SUBJECTS,
       "The subjects of the device's commands. `{{name()}}` stands for its name.",
     ),
     store: row(

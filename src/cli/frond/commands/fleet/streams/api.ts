@@ -148,7 +148,7 @@ export class JetStreamApi {
   }
 
   /** For a request that may be repeated. It waits for a cluster that is electing a leader. */
-  async callPatiently<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
+  async callWithRetries<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
     for (const end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
       try {
         return await this.call<T>(subject, body, minTimeout);
@@ -160,10 +160,10 @@ export class JetStreamApi {
   }
 
   /** Null if there is no such stream. */
-  stream(name: string, isPatient = true): Promise<StreamInfo | null> {
+  stream(name: string, withRetries = true): Promise<StreamInfo | null> {
     const subject = `STREAM.INFO.${name}`;
-    const asked = isPatient
-      ? this.callPatiently<StreamInfo>(subject)
+    const asked = withRetries
+      ? this.callWithRetries<StreamInfo>(subject)
       : this.call<StreamInfo>(subject);
     return asked.catch((error: unknown) =>
       hasCode(error, CODES.streamNotFound) ? null : Promise.reject(error),
@@ -173,7 +173,7 @@ export class JetStreamApi {
   async consumerNames(): Promise<string[]> {
     const names: string[] = [];
     for (;;) {
-      const page = await this.callPatiently<{ total: number; consumers: string[] | null }>(
+      const page = await this.callWithRetries<{ total: number; consumers: string[] | null }>(
         `CONSUMER.NAMES.${COMMANDS_STREAM}`,
         { offset: names.length },
       );

@@ -1,5 +1,6 @@
 /** `frond fleet init`: creates a fleet's two streams, or changes what its flags name. */
 import { headers } from "@nats-io/transport-node";
+import { DEFAULT_COMMAND_SUBJECTS } from "../../../../../config/index.ts";
 import { forAnyName, isNameTemplate, isValidSubject, withName } from "../../../../../core/index.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import {
@@ -21,7 +22,6 @@ import {
   type StreamInfo,
 } from "./api.ts";
 
-const DEFAULT_SUBJECTS = ["commands.{{name()}}.>"];
 const SUBJECTS_KEY = "frond.subjects";
 const REPLICAS = 3;
 /** Without it, a stream allows 1,000 consumers. nats-server 2.10 cannot change it later. */
@@ -40,7 +40,7 @@ export interface InitFlags {
 
 /** The subjects of one device's commands, with `{{name()}}` for its name. */
 export const subjectTemplates = ({ metadata }: StreamConfig): string[] =>
-  metadata?.[SUBJECTS_KEY]?.split(" ") ?? DEFAULT_SUBJECTS;
+  metadata?.[SUBJECTS_KEY]?.split(" ") ?? [...DEFAULT_COMMAND_SUBJECTS];
 
 export const commandSubjects = (config: StreamConfig, name: string): string[] =>
   subjectTemplates(config).flatMap((template) => withName(template, name) ?? []);
@@ -62,7 +62,7 @@ export async function initFleet(api: JetStreamApi, flags: InitFlags): Promise<vo
   const commands = await ensure(api, before, changes, {
     name: COMMANDS_STREAM,
     description: "The commands for the devices of a fleet",
-    ...subjectSettings(DEFAULT_SUBJECTS),
+    ...subjectSettings(DEFAULT_COMMAND_SUBJECTS),
     max_age: DEFAULT_MAX_AGE * NANOS,
     max_consumers: MAX_DEVICES,
     // A publisher gets an error from a full stream, which would otherwise drop commands unnoticed.
@@ -124,7 +124,7 @@ function checkFlags({ maxAge = 0, replicas = 1, subjects = [] }: InitFlags): voi
   if (maxAge < 0 || (maxAge > 0 && maxAge < 1000))
     throw new CliError("--max-age must be 0, or at least 1s");
   if (replicas < 1 || replicas > 5) throw new CliError("--replicas must be from 1 to 5");
-  const example = `such as '${DEFAULT_SUBJECTS[0]}'`;
+  const example = `such as '${DEFAULT_COMMAND_SUBJECTS[0]}'`;
   for (const subject of subjects) {
     const named = withName(subject, "a") ?? "";
     if (!isValidSubject(named) || named.includes("{{") || forAnyName(subject) === ">")
@@ -175,7 +175,7 @@ async function ensure(
   } else if (JSON.stringify(wanted) !== JSON.stringify(info.config)) {
     verb = "Updated";
     info = await api
-      .callPatiently<StreamInfo>(`STREAM.UPDATE.${name}`, wanted)
+      .callWithRetries<StreamInfo>(`STREAM.UPDATE.${name}`, wanted)
       .catch(cannot(`update ${name}`));
   }
   const { subjects = [], num_replicas: replicas, max_age, max_bytes } = info.config;
@@ -197,7 +197,7 @@ async function create(
   isSized = false,
 ): Promise<StreamInfo> {
   try {
-    return await api.callPatiently(`STREAM.CREATE.${config.name}`, {
+    return await api.callWithRetries(`STREAM.CREATE.${config.name}`, {
       num_replicas: REPLICAS,
       ...(isSized && { max_bytes: size }),
       ...config,

@@ -95,7 +95,7 @@ export async function readFleet(
   const now = Math.round((Date.parse(stream.ts ?? "") || Date.now()) + performance.now() - began);
   const devices = [...consumers].map(([name, info]) => {
     const device = deviceOf(name, info, statuses.get(name), now);
-    if (info === null || isFit(name, info, stream.config)) return device;
+    if (info === null || hasExpectedConfig(name, info, stream.config)) return device;
     return {
       ...device,
       fault: 'Its consumer has other settings than "frond fleet add" would give it',
@@ -121,7 +121,7 @@ export async function readConsumers(
     "the hub has no leader for their consumers, as when a member is down",
   ];
   const readPage = async (offset: number): Promise<void> => {
-    const page = await api.callPatiently<Page>(
+    const page = await api.callWithRetries<Page>(
       `CONSUMER.LIST.${COMMANDS_STREAM}`,
       { offset },
       PAGE_TIMEOUT,
@@ -208,7 +208,11 @@ function deviceOf(
 }
 
 /** With several commands under way, a device would take a late one for a repeat. */
-export function isFit(name: string, { config }: ConsumerInfo, stream: StreamConfig): boolean {
+export function hasExpectedConfig(
+  name: string,
+  { config }: ConsumerInfo,
+  stream: StreamConfig,
+): boolean {
   const filters = config.filter_subjects ?? [config.filter_subject];
   return (
     config.deliver_subject === deliverSubject(name) &&

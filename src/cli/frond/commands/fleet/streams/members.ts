@@ -20,7 +20,7 @@ import {
   type StreamInfo,
 } from "./api.ts";
 import { commandSubjects, subjectTemplates } from "./init.ts";
-import { type ConsumerInfo, isFit, readConsumers } from "./list.ts";
+import { type ConsumerInfo, hasExpectedConfig, readConsumers } from "./list.ts";
 
 /** Each replicated consumer costs every member CPU time while it is idle. */
 const MAX_REPLICATED = 1000;
@@ -57,10 +57,11 @@ export async function addDevices(
       action: "create",
       config: consumerConfig(stream, name, replicas),
     };
-    await api.callPatiently(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body);
+    await api.callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body);
     added.add(name);
   }).catch((error: unknown) => errorText(error));
-  const had = wanted.length - missing.length;
+  const existing = wanted.filter((name) => known.has(name));
+  const had = existing.length;
   outLine(
     `Added ${devices(added.size)}${had === 0 ? "" : `; ${commas(had)} had been added before`}`,
   );
@@ -68,14 +69,7 @@ export async function addDevices(
     outLine(
       `The fleet has more than ${devices(MAX_REPLICATED)}, so the new consumers have one replica (see --replicas)`,
     );
-  if (failure === undefined)
-    return had === 0
-      ? undefined
-      : repair(
-          api,
-          stream,
-          wanted.filter((name) => known.has(name)),
-        );
+  if (failure === undefined) return had === 0 ? undefined : repair(api, stream, existing);
   const left = missing.filter((name) => !added.has(name));
   const more = left.length > MAX_NAMED ? ` and ${commas(left.length - MAX_NAMED)} more` : "";
   throw new CliError(
@@ -97,12 +91,12 @@ async function repair(
       throw new CliError(
         `the consumer ${printable(name)} exists, but does not deliver to a device`,
       );
-    if (info === null || isFit(name, info, stream.config)) return;
+    if (info === null || hasExpectedConfig(name, info, stream.config)) return;
     const before = { ...info.config, filter_subject: undefined, filter_subjects: undefined };
     const config = { ...before, ...consumerConfig(stream, name, info.config.num_replicas ?? 0) };
     const body = { stream_name: COMMANDS_STREAM, action: "update", config };
     await api
-      .callPatiently(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body)
+      .callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body)
       .catch(cannot(`update the consumer ${printable(name)}`));
     updated++;
   });
@@ -134,11 +128,11 @@ export async function forgetInStreams(
   const absentIf = (code: number) => (error: unknown) =>
     hasCode(error, code) ? null : Promise.reject(error);
   const purge = async (from: string, filter: string): Promise<number> => {
-    const purged = api.callPatiently<{ purged: number }>(`STREAM.PURGE.${from}`, { filter });
+    const purged = api.callWithRetries<{ purged: number }>(`STREAM.PURGE.${from}`, { filter });
     return (await purged.catch(absentIf(CODES.streamNotFound)))?.purged ?? 0;
   };
   const consumer = await api
-    .callPatiently<ConsumerInfo>(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`)
+    .callWithRetries<ConsumerInfo>(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`)
     .catch(absentIf(CODES.consumerNotFound));
   const { filter_subject: filter, filter_subjects: filters = [] } = consumer?.config ?? {};
   // A subject without the device's name, such as that of a broadcast, belongs to other devices too.
@@ -153,7 +147,7 @@ export async function forgetInStreams(
   if (consumer === null && purged === 0) throw new CliError(`no device is named "${name}"`);
   if (consumer === null) return `Forgot ${name}`;
   await api
-    .callPatiently(`CONSUMER.DELETE.${COMMANDS_STREAM}.${name}`)
+    .callWithRetries(`CONSUMER.DELETE.${COMMANDS_STREAM}.${name}`)
     .catch(absentIf(CODES.consumerNotFound));
   const waiting = consumer.num_pending + consumer.num_ack_pending;
   const discarded =

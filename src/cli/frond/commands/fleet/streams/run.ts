@@ -53,7 +53,7 @@ export function serve(to: Target, flags: ServeFlags): Promise<void> {
  * Runs `inStreams` if the login's account has a fleet. Otherwise it runs `inRoster`, which needs
  * the system account. `isOfRoster`: the command has flags that only a roster takes.
  */
-async function whereverItLives(
+async function inStreamsOrRoster(
   to: Target,
   isOfRoster: boolean,
   inStreams: (api: JetStreamApi, stream: StreamInfo | ApiError) => Promise<void>,
@@ -120,7 +120,7 @@ export function list(
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
     if (fleet.gaps.length > 0) throw new CliError(fleet.gaps.join("; "));
   };
-  return whereverItLives(to, flags.config !== undefined, inStreams, inRoster);
+  return inStreamsOrRoster(to, flags.config !== undefined, inStreams, inRoster);
 }
 
 export function forget(
@@ -133,5 +133,5 @@ export function forget(
     if (stream instanceof ApiError) return cannot(`forget ${name}`)(stream);
     outLine(await forgetInStreams(api, stream, name).catch(cannot(`forget ${name}`)));
   };
-  return whereverItLives(to, isOfRoster, inStreams, inRoster);
+  return inStreamsOrRoster(to, isOfRoster, inStreams, inRoster);
 }
