@@ -66,6 +66,8 @@ export interface ConnectOptions {
   readonly avoid?: ReadonlySet<string>;
   /** With `avoid`: called with the `host:port` that is dialled. */
   resolved?(address: string): void;
+  /** Picks one of a host name's addresses, modulo their number. The default is a random one. */
+  readonly record?: number;
   /** Called once a proxy is reached. Returns the time that the line adds to its default timeouts. */
   readonly lineTime?: () => Millis;
 }

@@ -18,6 +18,8 @@ export class SharedLimit {
   /** The last reported size of each member that is not empty. */
   readonly #sizes = new Map<Member, number>();
   #bytes = 0;
+  /** False once an eviction has left only urgent messages, which saves the next ones their sort. */
+  #mayHaveOrdinary = true;
 
   constructor(maxBytes: number, discard: "old" | "new", cause: string) {
     this.#maxBytes = maxBytes;
@@ -38,12 +40,16 @@ export class SharedLimit {
    */
   reserve(member: Member, bytes: number, isUrgent: boolean): boolean {
     if (bytes > this.#maxBytes) return false;
-    this.report(member, member.queue.bytes + bytes);
-    if (bytes <= 0 || this.#bytes <= this.#maxBytes) return true;
-    this.report(member, member.queue.bytes);
-    if (this.#evicts || isUrgent) this.#evict(bytes, this.#evicts && isUrgent);
-    if (this.#bytes + bytes > this.#maxBytes) return false;
-    this.report(member, member.queue.bytes + bytes);
+    const { queue } = member;
+    // With `discard: new`, the member's own messages give way first, which needs no sort.
+    if (isUrgent && !this.#evicts && this.#excess(member, bytes) > 0)
+      member.shrinkTo(queue.bytes - this.#excess(member, bytes), false, this.cause);
+    const withUrgent = this.#evicts && isUrgent;
+    const mayEvict = withUrgent || ((this.#evicts || isUrgent) && this.#mayHaveOrdinary);
+    if (mayEvict && this.#excess(member, bytes) > 0) this.#evict(bytes, withUrgent);
+    if (this.#excess(member, bytes) > 0) return false;
+    this.#mayHaveOrdinary ||= !isUrgent;
+    this.report(member, queue.bytes + bytes);
     return true;
   }
 
@@ -52,9 +58,15 @@ export class SharedLimit {
     if (this.#evicts && this.#bytes > this.#maxBytes) this.#evict(0, true);
   }
 
+  /** The bytes that are missing for a member to grow by `bytes`. */
+  #excess(member: Member, bytes: number): number {
+    this.report(member, member.queue.bytes);
+    return bytes > 0 ? this.#bytes + bytes - this.#maxBytes : 0;
+  }
+
   /** Shrinks the largest members to one size, and stops as soon as `room` bytes are free. */
   #evict(room: number, withUrgent: boolean): void {
-    const slack = this.#evicts ? Math.min(SLACK_SHARE * this.#maxBytes, MAX_SLACK_BYTES) : 0;
+    const slack = Math.min(SLACK_SHARE * this.#maxBytes, MAX_SLACK_BYTES);
     const goal = Math.max(0, this.#maxBytes - room - slack);
     const largest = [...this.#sizes].sort((a, b) => b[1] - a[1]);
     let [rest, level] = [this.#bytes, 0];
@@ -74,6 +86,7 @@ export class SharedLimit {
     shrink(level, false);
     // The largest may have only urgent messages left.
     if (this.#bytes + room > this.#maxBytes) shrink(0, false);
-    if (this.#bytes + room > this.#maxBytes && withUrgent) shrink(level, true);
+    this.#mayHaveOrdinary = this.#bytes + room <= this.#maxBytes;
+    if (!this.#mayHaveOrdinary && withUrgent) shrink(level, true);
   }
 }

@@ -76,6 +76,8 @@ export class Line {
   isHubDown = false;
   /** While it is true, a load balancer accepts each connection and never answers it. */
   isHubStuck = false;
+  /** A balancer leads this many connections to members that never answer, and then one to the hub. */
+  stuckMembers = 0;
   /** While it is true, the hub's host name does not resolve. */
   isNameUnknown = false;
   /** How often a socket's send queue was read. */
@@ -135,7 +137,7 @@ export class Line {
 
   /** Resolves with the leaf's socket. A lost SYN is repeated after 1, 2, 4 … seconds. */
   dial(timeout: number, accept: (socket: LineSocket) => void): Promise<LineSocket> {
-    this.dials.push(clock.now);
+    const isStuck = this.dials.push(clock.now) % (this.stuckMembers + 1) !== 0;
     if (this.isNameUnknown)
       return Promise.reject(withCause(new Error("lookup hub: EAI_AGAIN"), "lookup"));
     return new Promise((resolve, reject) => {
@@ -152,7 +154,7 @@ export class Line {
         this.#sockets.push(leaf, hub);
         clock.at(this.up.carry(0) + this.roundTrip / 2, () => {
           if (this.isHubDown) leaf.close(null);
-          else if (!this.isHubStuck) this.#atHub(() => accept(hub));
+          else if (!this.isHubStuck && !isStuck) this.#atHub(() => accept(hub));
         });
         resolve(leaf);
       };

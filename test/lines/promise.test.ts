@@ -24,9 +24,9 @@ const FAULTS: Record<string, [Fault["connection"], (line: Line, isOn: boolean) =
   "a balancer that never answers": ["reset", (line, isOn) => (line.isHubStuck = isOn)],
 };
 
-async function publishFor(site: Site, time: number): Promise<void> {
+async function publishFor(site: Site, time: number, subject = "t.a"): Promise<void> {
   for (const end = clock.now + time; clock.now < end; await run(Math.min(1000, end - clock.now)))
-    site.publish();
+    site.publish(1, subject);
 }
 
 async function linked(t: TestContext, options: SiteOptions): Promise<Site> {
@@ -36,7 +36,12 @@ async function linked(t: TestContext, options: SiteOptions): Promise<Site> {
   return site;
 }
 
-const LINES: SiteOptions[] = [LAN, { ...MOBILE, hasRelay: true }, { ...MOBILE, deadAddresses: 3 }];
+const LINES: SiteOptions[] = [
+  LAN,
+  { ...MOBILE, spool: "" },
+  { ...MOBILE, hasRelay: true },
+  { ...MOBILE, deadAddresses: 3 },
+];
 
 for (const [name, [connection, set]] of Object.entries(FAULTS)) {
   for (const options of LINES) {
@@ -44,22 +49,24 @@ for (const [name, [connection, set]] of Object.entries(FAULTS)) {
       options === LINES.at(-1) ? test : slowTest;
     declare(`${name}: ${JSON.stringify(options)}`, async (t) => {
       const site = await linked(t, options);
+      const live = site.atHub.subscribe("live");
+      await run(SECOND);
       const { roundTrip, deadAddresses = 0 } = options;
       for (const duration of [3, 14, 30, 70, 310].map((seconds) => seconds * SECOND)) {
         const model = reference({ connection, duration, roundTrip, deadAddresses });
         const [start, first] = [clock.now, site.published + 1];
         set(site.line, true);
         if (connection === "reset") site.line.reset();
-        await publishFor(site, duration);
+        await publishFor(site, duration, "live");
         set(site.line, false);
-        await publishFor(site, start + model.backAt + MARGIN - clock.now);
-        const last = site.publish();
+        await publishFor(site, start + model.backAt + MARGIN - clock.now, "live");
+        const last = site.publish(1, "live");
         await run(2 * SECOND + roundTrip);
         const what = `after ${duration} ms. ${site.describe()}`;
-        ok(site.seen.arrivals.has(last), `not back ${what}`);
+        ok(live.arrivals.has(last), `not back ${what}`);
         for (let n = first; model.losesNothing && n < last; n++)
-          ok(site.seen.arrivals.has(n), `message ${n} is lost ${what}`);
-        equal(site.seen.repeats, 0);
+          ok(live.arrivals.has(n), `message ${n} is lost ${what}`);
+        equal(live.repeats, 0);
         await run(20 * SECOND);
       }
     });
@@ -144,4 +151,43 @@ test("a hub behind a local proxy stays patient, however rarely a slow device tri
   const leafnodes = 'reconnect: "5m"';
   const site = await Site.start(t, { ...MOBILE, roundTrip: 2600, hasProxy: true, leafnodes });
   await site.connect(40 * MINUTE);
+});
+
+test("a balancer with two members that never answer delays the return by less than 15 s", async (t) => {
+  const site = await linked(t, { ...LAN, roundTrip: 20 });
+  site.line.stuckMembers = 2;
+  for (let round = 0; round < 6; round++) {
+    site.line.isHubStuck = true;
+    site.line.reset();
+    await run(site.random.between(60, 120) * SECOND);
+    site.line.isHubStuck = false;
+    await site.connect(MARGIN);
+  }
+});
+
+test("an outage between refusals does not make them lasting", async (t) => {
+  const site = await Site.start(t, { ...MOBILE, hub: users(), login: "edge:new" });
+  await run(30 * SECOND);
+  site.line.isOn = false;
+  await run(15 * MINUTE);
+  site.line.isOn = true;
+  await run(30 * SECOND);
+  await site.reload("hub", { hub: users().replace("edge, password: p", "edge, password: new") });
+  await site.connect(MARGIN + 2 * SECOND);
+});
+
+test("a remote that is disabled while its hub pauses hands its backlog to the socket", async (t) => {
+  const site = await linked(t, LAN);
+  site.line.pauseHub();
+  await publishFor(site, 30 * SECOND);
+  ok(site.remote.suspectSince !== null);
+  site.remote.stop("Client Closed", false);
+  deepEqual([site.remote.dropped, site.remote.unconfirmed], [0, site.published]);
+});
+
+test("messages flow within 45 s after a NAT has forgotten a mobile link", async (t) => {
+  const site = await linked(t, { ...MOBILE, up: 64, roundTrip: 600 });
+  site.line.forget();
+  site.publish();
+  await site.timeUntil("the replacement", () => site.remote.flaps === 1, 45 * SECOND);
 });

@@ -33,6 +33,8 @@ export interface SiteOptions extends LineOptions {
   /** Further lines of the hub's file, and of its `leafnodes` block. */
   readonly hub?: string;
   readonly hubLeafnodes?: string;
+  /** Further lines of the leaf's file. */
+  readonly leaf?: string;
   /** Further lines of the leaf's `leafnodes` block, of its remote, and of its spool (null for none). */
   readonly leafnodes?: string;
   readonly remote?: string;
@@ -118,8 +120,10 @@ export class Site {
   }
 
   /** Starts a further leaf node with a spool below the leaf, which must have a leaf node port. */
-  async startMachine(): Promise<{ client: InstanceType<typeof Client>; spool(): SpoolState }> {
-    const remote = `{ url: "nats://leaf:7422"\n${spoolBlock("")} }`;
+  async startMachine(
+    spool = "",
+  ): Promise<{ client: InstanceType<typeof Client>; spool(): SpoolState }> {
+    const remote = `{ url: "nats://leaf:7422"\n${spoolBlock(spool)} }`;
     const server = await this.#start(`server_name: machine, leafnodes { remotes: [${remote}] }`);
     this.#machines.push(server);
     await run(SECOND);
@@ -215,7 +219,7 @@ export class Site {
 
   get #leafConfig(): string {
     const { leafnodes = "", remote = "", spool = "", login, isNamed = true } = this.#options;
-    return `${isNamed ? "server_name: leaf" : ""}
+    return `${isNamed ? "server_name: leaf" : ""}\n${this.#options.leaf ?? ""}
       leafnodes {\n${leafnodes}
         remotes: [{ url: "tls://${login ? `${login}@` : ""}192.0.2.1:7422"\n${remote}
           ${spool === null ? "" : spoolBlock(spool)} }] }`;

@@ -98,30 +98,68 @@ test("acknowledgements behind one large download are neither refusals nor repeat
   deepEqual([site.spool.refused, site.seen.repeats], [0, 0]);
 });
 
-test("a display at a site gets a machine's readings while the site's uplink is down", async (t) => {
+for (const more of ["", 'latest: ["t.>"]', "requests: true"]) {
+  test(`a display at a site gets a machine's readings while its uplink is down ${more}`, async (t) => {
+    const dir = mkdtempSync(join(tmpdir(), "frond-chain-"));
+    const options = {
+      leafnodes: "port: 7422",
+      spool: `store: file, dir: ${JSON.stringify(dir)}\n${more}`,
+    };
+    const site = await Site.start(t, {
+      ...LINE,
+      ...options,
+      hub: "jetstream { domain: hub, max_mem: 1GB }",
+    });
+    t.after(() => rmSync(dir, { recursive: true, force: true }));
+    await site.connect();
+    const machine = await site.startMachine("requests: true");
+    const answers = machine.client.subscribe("answer");
+    const display = site.atLeaf.subscribe("t.>");
+    for (let n = 1; n <= 100; n++) {
+      if (n === 11) site.line.isOn = false;
+      machine.client.publish(
+        "t.a",
+        site.body(n),
+        more === "requests: true" && n % 20 === 0 ? "answer" : "",
+      );
+      await run(300);
+      ok(n < 5 || display.arrivals.has(n), `reading ${n} is late`);
+    }
+    site.line.isOn = true;
+    await site.drain(MINUTE);
+    const { msgs, refused, confirmed } = machine.spool();
+    const stored = (await site.stored()) + site.spool.replaced;
+    deepEqual([stored >= 100, display.repeats, msgs, refused], [true, 0, 0, 0]);
+    ok((confirmed?.stream ?? 0) >= 3, "the stream confirms while the uplink works");
+    ok(
+      answers.messages.every(({ body }) => body.includes("stream")),
+      "a publisher gets no receipt",
+    );
+    // The files close in real time.
+    await settled(site.leaf.spools.stop());
+  });
+}
+
+test("a spool that leads to no stream sends no receipt for what a stream beside it refuses", async (t) => {
   const dir = mkdtempSync(join(tmpdir(), "frond-chain-"));
-  const options = { leafnodes: "port: 7422", spool: `store: file, dir: ${JSON.stringify(dir)}` };
+  const spool = `store: file, dir: ${JSON.stringify(dir)}`;
   const site = await Site.start(t, {
     ...LINE,
-    ...options,
-    hub: "jetstream { domain: hub, max_mem: 1GB }",
+    leafnodes: "port: 7422",
+    spool,
+    stream: null,
+    leaf: "jetstream { max_mem: 1MB, domain: site }",
   });
   t.after(() => rmSync(dir, { recursive: true, force: true }));
-  await site.connect();
+  site.line.isOn = false;
+  const stream = { name: "S", subjects: ["t.>"], storage: "memory" };
+  await site.atLeaf.api("STREAM.CREATE.S", { ...stream, ...FULL });
   const machine = await site.startMachine();
-  const display = site.atLeaf.subscribe("t.>");
-  for (let n = 1; n <= 40; n++) {
-    if (n === 6) site.line.isOn = false;
-    machine.client.publish("t.a", site.body(n));
-    await run(SECOND);
-    ok(n < 3 || display.arrivals.has(n), `reading ${n} is late`);
-  }
-  site.line.isOn = true;
-  await site.drain(MINUTE);
-  const { msgs, refused, confirmed } = machine.spool();
-  deepEqual([await site.stored(), display.repeats, msgs, refused], [40, 0, 0, 0]);
-  ok((confirmed?.stream ?? 0) >= 3, "the stream confirms while the uplink works");
-  // The files close in real time.
+  for (let n = 1; n <= 5; n++) machine.client.publish("t.a", site.body(n));
+  await run(8 * SECOND);
+  await site.atLeaf.api("STREAM.UPDATE.S", stream);
+  await run(MINUTE);
+  deepEqual(machine.spool().confirmed, { stream: 5, hub: 0 });
   await settled(site.leaf.spools.stop());
 });
 

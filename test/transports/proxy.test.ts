@@ -153,3 +153,15 @@ test("proxy errors have the reference's texts", async (t) => {
     await assert.rejects(dialThroughProxy(options(port, 4222, over), new Recorder()), { message });
   }
 });
+
+test("the line's time is added to a default timeout for the proxy's answer", async (t) => {
+  const answer = "HTTP/1.1 200 OK\r\n\r\n";
+  const proxy = createServer((socket) => {
+    socket.on("error", () => {});
+    socket.once("data", () => setTimeout(() => socket.write(answer), 1100));
+  });
+  const slow = { ...options(await start(t, proxy), 4222, {}), timeoutMs: 1000 };
+  const wire = await dialThroughProxy({ ...slow, lineTime: () => 60_000 }, new Recorder());
+  wire.destroy();
+  assert.equal(wire.remotePort, 4222);
+});

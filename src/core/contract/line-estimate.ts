@@ -17,7 +17,7 @@ const BACKOFF = 4;
 const MAX_DIAL_TIME: Millis = 10_000;
 const MAX_STEP_TIME: Millis = 60_000;
 /** A link that makes no progress is suspect after the first of these, plus up to the second. */
-const MIN_PATIENCE: Millis = 14_000;
+const MIN_PATIENCE: Millis = 16_000;
 const MAX_EXTRA_PATIENCE: Millis = 15_000;
 const MAX_SAMPLE_RISE: Millis = 3000;
 /** A measured rate decays to zero over this time, so that a slower sample replaces it. */

@@ -8,7 +8,7 @@ import { logFailure } from "../runtime/failure.ts";
 import { KIND_CLIENT } from "../model/link/kinds.ts";
 import { isOpen, type Link } from "../model/link/link.ts";
 import { discardOutput, endIfSent, flushNow } from "../runtime/output/flush.ts";
-import { bequeath, countUndelivered } from "../runtime/output/undelivered.ts";
+import { passToSuccessor, countUndelivered } from "../runtime/output/undelivered.ts";
 import { dropSubscriptions, dropSubscriptionsTask } from "./drop-subscriptions.ts";
 import { unbind } from "./subscriptions.ts";
 import { logHidden } from "../runtime/log/violations.ts";
@@ -21,11 +21,10 @@ const STEPS: readonly Step[] = [
   (engine, link) => engine.observer.closing?.(link),
   (_, link, reason) => link.codec?.closing(reason),
   (engine, link) => engine.cluster.gateways.remove(link),
-  (_, link) => bequeath(link),
+  (_, link) => passToSuccessor(link),
   dropSubscriptions,
   (engine, link, _, flush) => {
-    // A suspect link would not deliver its backlog, which is counted as dropped instead.
-    if (flush && (link.paced?.suspectAt ?? 0) === 0) flushNow(engine, link);
+    if (flush) flushNow(engine, link);
   },
   countUndelivered,
   discardOutput,
@@ -77,7 +76,7 @@ export function closeOnceSent(engine: RegistryHost, link: Link): void {
   engine.output.stalls.forget(link);
   engine.output.stalls.releaseAll(link);
   engine.observer.closing?.(link);
-  bequeath(link);
+  passToSuccessor(link);
   dropSubscriptions(engine, link);
   endIfSent(engine, link);
 }
@@ -100,7 +99,7 @@ export function keepsLastInput(engine: RegistryHost, link: Link): boolean {
 /** Ends the output of a disconnected link, which stays open until its last input is processed. */
 export function cutOff(engine: RegistryHost, link: Link): void {
   engine.output.stalls.forget(link);
-  bequeath(link);
+  passToSuccessor(link);
   countUndelivered(engine, link);
   discardOutput(engine, link);
   link.queued = link.deadlines.write = 0;

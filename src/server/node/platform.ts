@@ -100,8 +100,8 @@ async function dial(
   options: ConnectOptions,
   settings: ConnectorSettings,
 ): Promise<SocketWire | null> {
-  const { timeoutMs, signal, avoid } = options;
-  const target = { host, port, timeoutMs, signal };
+  const { timeoutMs, signal, avoid, record } = options;
+  const target = { host, port, timeoutMs, signal, record };
   if (avoid !== undefined) {
     const address = await resolveHost({ ...target, avoid });
     const where = joinHostPort(address, port);

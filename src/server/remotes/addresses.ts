@@ -15,16 +15,16 @@ import { joinHostPort } from "../../transports/address-format.ts";
 
 /**
  * The longest time between the starts of two attempts at an address, unless `reconnect_max` is set.
- * It is shortest where the line may be down, so that a brief contact is used, and longer where an
- * attempt costs a handshake.
+ * It is shortest for `closed`, where a balancer may lead the next attempt to a member that works,
+ * and longest where an attempt costs a handshake.
  */
 const LONGEST_PAUSE: Readonly<Record<DialCause, Millis>> = {
   lookup: 8000,
   unreachable: 8000,
   timeout: 8000,
-  closed: 8000,
+  closed: 4000,
   lost: 8000,
-  http: 11_000,
+  http: 8000,
   local: 11_000,
   tls: 12_000,
   certificate_name: 12_000,
@@ -35,6 +35,7 @@ const LONGEST_PAUSE: Readonly<Record<DialCause, Millis>> = {
 
 /** Refusals that last longer than this are spaced so that they cost `DAILY_BYTES`. */
 const EAGER_TIME: Millis = 600_000;
+const MAX_EAGER_PAUSE: Millis = 15_000;
 const DAY: Millis = 86_400_000;
 const DAILY_BYTES = 1_200_000;
 /** The TCP and IP headers of one attempt. */
@@ -57,9 +58,12 @@ export class Address {
   dueAt: Millis = 0;
   /** Orders the addresses by when they were last dialled. */
   turn = 0;
+  /** Counts from a random start, so that attempts take the addresses of a host name in turn. */
+  record: number;
 
-  constructor(url: ServerUrl) {
+  constructor(url: ServerUrl, random: number) {
     this.url = url;
+    this.record = Math.floor(random * 2 ** 16);
   }
 
   get text(): string {
@@ -88,7 +92,9 @@ export class Addresses {
   readonly #host: AddressesHost;
   #turns = 0;
   #refusals = 0;
-  #refusedSince: Millis = 0;
+  /** How long the hub has refused, without the outages in between, and when it last did. */
+  #refusedFor: Millis = 0;
+  #refusedAt: Millis = 0;
 
   constructor(host: AddressesHost) {
     this.#host = host;
@@ -143,9 +149,11 @@ export class Addresses {
     address.dueAt =
       now + reconnect + this.#host.random() * jitterRange(reconnect, address.failures, range);
     if (!isRefusal(cause)) return;
-    if (this.#refusals++ === 0) this.#refusedSince = now;
+    const step = Math.min(now - this.#refusedAt, Math.max(MAX_EAGER_PAUSE, 2 * reconnect));
+    this.#refusedFor = this.#refusals++ === 0 ? 0 : this.#refusedFor + step;
+    this.#refusedAt = now;
     if (limit !== null || this.#refusals <= FREE_REFUSALS) return;
-    const isLasting = now - this.#refusedSince > EAGER_TIME;
+    const isLasting = this.#refusedFor > EAGER_TIME;
     const pause = isLasting
       ? (DAY * (bytes + HEADER_BYTES)) / DAILY_BYTES
       : Math.min(longest, reconnect * 2 ** (this.#refusals - FREE_REFUSALS));
@@ -160,7 +168,7 @@ export class Addresses {
       [scheme, host, port, path].join(" ");
     const known = new Map(this.all.map((address) => [keyOf(address.url), address]));
     this.all = this.urls.all.map((url) => {
-      const address = known.get(keyOf(url)) ?? new Address(url);
+      const address = known.get(keyOf(url)) ?? new Address(url, this.#host.random());
       known.delete(keyOf(url));
       address.url = url;
       return address;

@@ -3,6 +3,7 @@ import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import {
   causeOf,
   type ClosedState,
+  isAddress,
   isLoopback,
   type LineEstimate,
   type Link,
@@ -25,10 +26,13 @@ import { type Ending, endingOfHandshake, endingOfLink } from "./link-ending.ts";
 import { datedRefusal } from "./login-dates.ts";
 import type { Renewed } from "./renewal.ts";
 
-/** An attempt that receives nothing for this long no longer holds back another at its address. */
-const QUIET_TIME: Millis = 10_000;
-/** Another address waits this long, and for the line's round trips, until a hub has answered. */
+/** An attempt that receives nothing holds back the next one for its line's time, within these limits. */
 const HEAD_START: Millis = 1000;
+const QUIET_TIME: Millis = 10_000;
+/** Beside a suspect link it waits longer, because a hub that pauses must later serve them all. */
+const SPARE_QUIET_TIME: Millis = 30_000;
+/** What crosses the line before the first input: an INFO, or the first packets of TLS. */
+const [INFO_BYTES, HELLO_BYTES] = [500, 3000];
 
 /** What an attempt reads of its remote. */
 export interface AttemptRemote {
@@ -104,15 +108,28 @@ export class Attempt {
     return this.#connection?.traffic() ?? NO_WIRE_TRAFFIC;
   }
 
-  /** Until when this attempt holds back one at `address`. Ask about once a second. */
+  /** Until when this attempt holds back one at `address`. It notes new input, so call it about once a second. */
   holdsBack(address: Address, now: Millis): Millis {
     if (this.stage === "secrets" || this.stage === "login") return Infinity;
     const received = this.traffic.in.wire;
     if (received !== this.#received) [this.#activeAt, this.#received] = [now, received];
-    if (address === this.address || this.hasAnswered) return this.#activeAt + QUIET_TIME;
+    if (address === this.address) return this.#activeAt + this.#quietTime;
+    if (this.hasAnswered) return this.#activeAt + QUIET_TIME;
     // An address that has never worked delays no other.
     if (this.stage === "dial" && this.address.failures > 0 && !this.address.hasAnswered) return 0;
     return this.#activeAt + Math.min(HEAD_START + 2 * this.line.answerTime, QUIET_TIME);
+  }
+
+  /** A balancer or a host name may lead the next attempt at the same address to another member. */
+  get #quietTime(): Millis {
+    const { line, link, url } = this;
+    if (link?.leaf?.isSpare === true) return SPARE_QUIET_TIME;
+    if (link === null) return isAddress(url.host) ? QUIET_TIME : HEAD_START + line.answerTime;
+    const sendsFirst = this.traffic.out.wire > 0;
+    // A local proxy hides a thin line, which further handshakes would fill.
+    if (this.hasAnswered || (sendsFirst && isLoopback(link.host))) return QUIET_TIME;
+    const time = line.answerTime + line.timeFor(sendsFirst ? HELLO_BYTES : INFO_BYTES);
+    return Math.min(HEAD_START + time, QUIET_TIME);
   }
 
   /** `renewed` has the secrets and the connection, if a renewal has prepared them. */
@@ -152,9 +169,11 @@ export class Attempt {
       const outgoing = await this.#remote.connector.connect(this.url, {
         signal,
         timeoutMs,
+        record: this.address.record++,
         lineTime,
       });
-      connected(isLoopback(outgoing?.wire.remoteHost ?? ""));
+      // Behind a proxy, `lineTime` has taken the sample, and the wire names the target.
+      if (!this.options.proxy) connected(isLoopback(outgoing?.wire.remoteHost ?? ""));
       return outgoing;
     } catch (error) {
       if (causeOf(error) === "timeout") line.timedOut(stage);

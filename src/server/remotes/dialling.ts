@@ -11,10 +11,14 @@ import type { RemoteHistory } from "./history.ts";
 import type { RemoteHost } from "./host.ts";
 import type { Ending } from "./link-ending.ts";
 import type { Renewed } from "./renewal.ts";
-import { replacementTime } from "./replacement.ts";
+import { timeToRecover } from "./replacement.ts";
 
 /** How often running attempts are checked for progress. */
 const CHECK_INTERVAL: Millis = 1000;
+/** A hub's answer counts this long after the old link's time to recover. A later contact starts anew. */
+const ANSWER_VALID_TIME: Millis = 60_000;
+/** A connection without an INFO for this long, beyond the line's time, shows a hub that pauses. */
+const PAUSE_TIME: Millis = 2000;
 
 export interface DiallingOwner {
   linkOpened(link: Link): void;
@@ -46,6 +50,8 @@ export class Dialling {
   #preferred: Address | null = null;
   /** The attempts in a row that opened no connection. */
   #failedDials = 0;
+  /** The last attempt opened a connection, and then timed out. */
+  #wasUnanswered = false;
 
   constructor(host: RemoteHost, remote: AttemptRemote & RemoteHistory, owner: DiallingOwner) {
     this.#host = host;
@@ -185,7 +191,7 @@ export class Dialling {
       this.#update();
     },
     proceeds: (attempt, stage) => {
-      const isAllowed = this.current === null || this.#mayReplace(attempt);
+      const isAllowed = this.current === null || this.#admitReplacement(attempt);
       const isBehind = (other: Attempt): boolean =>
         other !== attempt && (stage === "login" || !other.hasAnswered);
       this.#cancel(isAllowed ? this.pending.filter(isBehind) : this.pending);
@@ -205,12 +211,21 @@ export class Dialling {
   };
 
   /** A hub has answered a second connection. If that must wait, it is dialled again later. */
-  #mayReplace({ address }: Attempt): boolean {
-    const silentSince = this.suspect?.paced?.progressAt;
-    if (silentSince === undefined) return false;
+  #admitReplacement({ address }: Attempt): boolean {
+    const old = this.suspect;
+    if (!old?.paced) return false;
     const now = this.#now;
-    const hasSpool = this.#remote.options.spool !== null;
-    this.#replaceAt = replacementTime(this.#replaceAt, now - silentSince, hasSpool, now);
+    if (this.#replaceAt === 0 || now > this.#replaceAt + ANSWER_VALID_TIME) {
+      const { roundTrip, answerTime } = address.line;
+      const sawOutage = this.#remote.attempts > 0;
+      const isLate = ({ link }: Attempt): boolean =>
+        link !== null && now - link.opened > PAUSE_TIME + answerTime;
+      const sawPause = this.pending.some(isLate) || (sawOutage && this.#wasUnanswered);
+      const holdsUpSpool = old.leaf?.relay?.hasMessages === true && old.paced.liveInFlight === 0;
+      const silence = now - old.paced.progressAt;
+      this.#replaceAt =
+        now + timeToRecover({ silence, roundTrip, sawOutage, sawPause, holdsUpSpool });
+    }
     if (now >= this.#replaceAt) return true;
     this.#preferred = address;
     this.#endPauses();
@@ -222,6 +237,7 @@ export class Dialling {
     const { address, link, upSince, traffic } = attempt;
     const { cause } = ending;
     if (upSince === null) this.#remote.attempts++;
+    this.#wasUnanswered = link !== null && cause === "timeout";
     if (cause === "lost") this.addresses.forgetFailures();
     else {
       const bytes = traffic.in.wire + traffic.out.wire;
@@ -270,6 +286,9 @@ export class Dialling {
     const preferred = due.filter((one) => one === this.#preferred);
     const address = this.addresses.choose(preferred.length > 0 ? preferred : due);
     if (address !== undefined) {
+      // The oldest may be crossing a slow line, and the newest has had the least time.
+      const stalled = this.pending.filter((one) => one.address === address && !one.hasAnswered);
+      this.#close(stalled.slice(1, -1), "Client Closed");
       const attempt = new Attempt(this.#host, this.#remote, address, this.#events);
       this.#preferred = null;
       this.last = address;
@@ -303,7 +322,10 @@ export class Dialling {
   }
 
   #closeAll(reason: ClosedState): void {
-    const attempts = this.current === null ? this.pending : [...this.pending, this.current];
+    this.#close(this.current === null ? this.pending : [...this.pending, this.current], reason);
+  }
+
+  #close(attempts: readonly Attempt[], reason: ClosedState): void {
     if (attempts.some(({ link }) => link !== null))
       this.#host.drive(() => this.#cancel(attempts, reason));
     else this.#cancel(attempts);

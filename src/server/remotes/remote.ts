@@ -254,8 +254,11 @@ export class Remote extends RemoteHistory {
       isConnected: link !== null,
       hasAnswered,
     };
-    this.lastFailure = failure;
-    this.lastErrorAt = this.#host.platform.clock.now();
+    // A timeout beside a suspect link adds nothing, and would stay on display after it recovers.
+    if (cause !== "timeout" || this.state !== "up") {
+      this.lastFailure = failure;
+      this.lastErrorAt = this.#host.platform.clock.now();
+    }
     if (isRefusal(cause) && this.options.credentials !== null) {
       this.#refusedLogin = this.#readCredentials();
       this.#loginCheck.every(LOGIN_CHECK_INTERVAL);

@@ -24,15 +24,16 @@ const RANDOM_LETTERS = 10;
 const SEQ_ROOM = 18;
 
 /** Whether the reply subject of a message is a spool's, on any server, and not a publisher's. */
-export function hasSpoolReply({
-  bytes,
-  replyStart,
-  replyEnd,
-}: Pick<Message, "bytes" | "replyStart" | "replyEnd">): boolean {
+export function hasSpoolReply({ bytes, replyStart, replyEnd }: Message): boolean {
   let last = replyEnd - 1;
   while (last > replyStart && bytes[last] !== DOT) last--;
   const mark = last - RANDOM_LETTERS - 1;
   return mark > replyStart && bytes[mark] === TILDE && bytes[mark - 1] === DOT;
+}
+
+/** The start of a reply subject that reaches the spool which has sent it, and no publisher behind. */
+export function spoolReplyIn(reply: Latin1): Latin1 | null {
+  return (/^_INBOX[^~]*\.~\w{10}\.r?\d+(?=\.|$)/.exec(reply)?.[0] as Latin1 | undefined) ?? null;
 }
 
 /** The permission to recommend for a device. A prefix of its own hides other devices' replies. */

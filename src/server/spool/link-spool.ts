@@ -24,7 +24,7 @@ import type { SpoolView } from "../../monitoring/index.ts";
 import { RECEIPT, type Spool, type SpoolSettings, type SpoolState } from "../../spool/index.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import { hasSpoolReply, type Inbox } from "./inbox.ts";
+import type { Inbox } from "./inbox.ts";
 import { LinkPeer } from "./link-peer.ts";
 import { Receipts } from "./receipts.ts";
 import { Selection } from "./selection.ts";
@@ -145,6 +145,10 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   get sendsUrgent(): boolean {
     return this.#peer?.sendsUrgent === true;
+  }
+
+  get hasMessages(): boolean {
+    return this.spool.queue.count > 0;
   }
 
   get keepsDenied(): boolean {
@@ -285,8 +289,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const isStored = this.spool.add(m, queues.length === 0 ? "" : servedGroups(source, m, queues));
     this.wake();
     // A spool in memory must not take the place of the other one's files.
-    if (isStored && m.replyEnd !== 0 && this.path !== "" && hasSpoolReply(m))
-      (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored();
+    if (isStored && m.replyEnd !== 0 && this.path !== "" && this.wanted.remote)
+      (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored(m);
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
   }

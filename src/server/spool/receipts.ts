@@ -3,23 +3,29 @@
  * spools, the stream's acknowledgement cannot come while this link is down. Without a receipt, the
  * other spool would hold the subject, and the subscribers of this server would wait for it too.
  *
- * Only a message that is still here after `DELAY` gets a receipt, so a healthy chain sends none.
+ * A message that is confirmed within `DELAY` needs no receipt, so a healthy chain sends few.
  */
-import { latin1, type Latin1, type Millis } from "../../core/index.ts";
-import { type Spool, type SpoolHost, SpoolRecord } from "../../spool/index.ts";
-import { hasSpoolReply } from "./inbox.ts";
+import { latin1, type Latin1, type Message, type Millis } from "../../core/index.ts";
+import type { Spool, SpoolHost } from "../../spool/index.ts";
+import { spoolReplyIn } from "./inbox.ts";
 
 const DELAY: Millis = 500;
-const MAX_STEPS = 4096;
+const MAX_WAITING = 32_768;
+const MAX_REPLY_BYTES = 256;
+
+interface Receipt {
+  readonly seq: number;
+  readonly reply: Latin1;
+  /** A newer value may replace the message, and no stream answers it then. */
+  readonly isLatest: boolean;
+}
 
 export class Receipts {
   readonly #spool: Spool;
   readonly #host: SpoolHost;
   readonly #send: (reply: Latin1) => void;
-  readonly #record = new SpoolRecord();
-  /** The messages in `[next, last]` may need a receipt. */
-  #next = 1;
-  #last = 0;
+  readonly #waiting: Receipt[] = [];
+  #cancel: (() => void) | null = null;
 
   constructor(spool: Spool, host: SpoolHost, send: (reply: Latin1) => void) {
     this.#spool = spool;
@@ -27,38 +33,35 @@ export class Receipts {
     this.#send = send;
   }
 
-  /** HOT PATH. The newest message came from another spool. */
-  stored(): void {
-    const isIdle = this.#next > this.#last;
-    this.#last = this.#spool.queue.log.lastSeq;
-    if (!isIdle) return;
-    this.#next = this.#last;
-    this.#wait();
+  /** The spool has just stored a message with a reply subject, which may be another spool's. */
+  stored(m: Message): void {
+    const { settings, stored, index, queue } = this.#spool;
+    // The other spool may be waiting for a stream on this side, which this spool cannot serve.
+    if (settings.confirm !== "stream" && !stored.all.match(m)) return;
+    const end = Math.min(m.replyEnd, m.replyStart + MAX_REPLY_BYTES);
+    const reply = spoolReplyIn(latin1(m.bytes, m.replyStart, end));
+    if (reply === null || this.#waiting.length >= MAX_WAITING) return;
+    this.#waiting.push({ seq: queue.log.lastSeq, reply, isLatest: index.latest.match(m) });
+    if (this.#cancel === null) this.#wait();
   }
 
   stop(): void {
-    this.#next = this.#last + 1;
+    this.#cancel?.();
+    this.#cancel = null;
+    this.#waiting.length = 0;
   }
 
   #wait(): void {
-    const last = this.#last;
-    if (this.#next <= last) this.#host.after(DELAY, () => this.#sendUpTo(last));
+    const { length } = this.#waiting;
+    this.#cancel = length === 0 ? null : this.#host.after(DELAY, () => this.#sendOldest(length));
   }
 
-  #sendUpTo(last: number): void {
+  #sendOldest(count: number): void {
     const spool = this.#spool;
-    const record = this.#record;
-    for (let steps = 0; this.#next <= last; steps++) {
-      const found = steps < MAX_STEPS ? spool.queue.poll(this.#next, record) : "later";
-      if (found === "later") return void this.#host.after(1, () => this.#sendUpTo(last));
-      if (found === "end" || record.seq > last) this.#next = last + 1;
-      else if (!spool.isCommitted(record.seq) || spool.queue.log.failure !== null) break;
-      else {
-        this.#next = record.seq + 1;
-        if (hasSpoolReply(record))
-          this.#send(latin1(record.bytes, record.replyStart, record.replyEnd));
-      }
-    }
+    const unwritten = this.#waiting.findIndex(({ seq }) => !spool.isCommitted(seq));
+    const due = this.#waiting.splice(0, unwritten < 0 ? count : Math.min(unwritten, count));
+    for (const { seq, reply, isLatest } of due)
+      if (spool.queue.log.failure === null && (isLatest || spool.queue.has(seq))) this.#send(reply);
     this.#wait();
   }
 }

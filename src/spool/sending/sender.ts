@@ -229,6 +229,8 @@ export class Sender implements FlightOwner, RetryOwner {
     const isLate = !isOfRetry && typeof answer === "string" && !this.#lane.holds.isEmpty;
     const hold = isLate ? this.#holdOf(seq) : undefined;
     if (hold === undefined) return this.#retrying.answer(seq, answer);
+    // A receipt does not outweigh a stream's refusal.
+    if (answer === "hub" && !isUnanswered(hold.cause.refusal)) return true;
     // The first transmission was only slow. That says nothing about the messages behind it.
     this.#retried.delete(seq);
     if (!this.#retrying.answer(seq, answer)) this.#confirm(seq, answer === "stream");

@@ -15,7 +15,9 @@ import type { Shaper } from "./shaper.ts";
  * Messages get a PING once the peer has been silent for this long. It joins their write if it can,
  * because a packet of its own costs more than a short message.
  */
-export const PING_DELAY: Millis = 6000;
+export const PING_DELAY: Millis = 10_000;
+/** A few PINGs, with the framing of S2, WebSocket and TLS. */
+const KEEPALIVE_BYTES = 128;
 
 export class PacedOutput {
   /** Bytes of control lines that were handed to the transport while it still held others. */
@@ -31,7 +33,7 @@ export class PacedOutput {
   sentMsgs = 0;
   /** Where a relay's unconfirmed frames start in the ordinary and the urgent queue. */
   relayed: readonly [number[], number[]] | null = null;
-  /** Set when the link closes: the sent messages that the peer has not confirmed, except a relay's. */
+  /** `liveInFlight` when the link closed. */
   unconfirmedMsgs = 0;
   /** `wireBytesIn` at the last keepalive. */
   receivedAtPing = 0;
@@ -108,13 +110,26 @@ export class PacedOutput {
     return this.#received !== before;
   }
 
-  /** Whether the link is suspect, and has had no input since its last check. */
+  /**
+   * Whether the link is still suspect. A keepalive of the peer does not show that this side's output
+   * arrives, so only a PONG or more input than that counts.
+   */
   isSuspect(link: Link): boolean {
-    return this.suspectAt > 0 && this.wireBytesIn(link) === this.#received;
+    const received = this.wireBytesIn(link) - this.#received;
+    return this.suspectAt > this.progressAt && received <= KEEPALIVE_BYTES;
+  }
+
+  /** The sent messages that the peer has not confirmed, except a relay's. */
+  get liveInFlight(): number {
+    const [ordinary, urgent] = this.relayed ?? [[], []];
+    const relayed =
+      ordinary.filter((start) => start < this.handedOver).length +
+      urgent.filter((start) => start < this.urgentHandedOver).length;
+    return Math.max(0, this.sentMsgs - this.window.confirmedMsgs - relayed);
   }
 
   /**
-   * Reads the state of the socket's send queue, and records its progress. A relay acknowledges
+   * Reads the state of the socket's send queue, and records its progress. A TCP proxy acknowledges
    * small writes at once even if its line is dead, so only a backlog that moves is progress.
    */
   observeSendQueue(now: Millis): SendQueueReport | null {

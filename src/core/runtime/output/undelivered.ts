@@ -11,7 +11,7 @@ import { isOpen, type Link } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
 
 /** Passes the unsent messages and the hub's interest to the link's successor, if it has one. */
-export function bequeath(link: Link): void {
+export function passToSuccessor(link: Link): void {
   const successor = link.leaf?.successor;
   if (!successor?.leaf || !isOpen(successor) || successor.leaf.inheritance !== null) return;
   const interest: Inheritance["interest"] = new Map();
@@ -26,16 +26,19 @@ export function countUndelivered(engine: OutputHost, link: Link): void {
   if (output === null || link.leaf?.solicited !== true) return;
   const unsent = [...takeUnsent(link), ...(link.leaf.inheritance?.frames.splice(0) ?? [])];
   for (const frame of unsent) dropFrame(engine, output, frame);
-  const isSent = (end: number) => (start: number) => start < end;
-  const relayed = [
-    ...(output.relayed?.[0].filter(isSent(output.handedOver)) ?? []),
-    ...(output.relayed?.[1].filter(isSent(output.urgentHandedOver)) ?? []),
-  ];
-  const unconfirmed = Math.max(0, output.sentMsgs - output.window.confirmedMsgs - relayed.length);
-  output.unconfirmedMsgs = unconfirmed;
-  if (unsent.length === 0 && (unconfirmed === 0 || output.suspectAt === 0)) return;
-  const text = `${unconfirmed} messages that the hub has not confirmed, and ${unsent.length} unsent ones`;
-  engine.log("warn", link, `Leafnode link ends with ${text} that are dropped`);
+  const unconfirmed = (output.unconfirmedMsgs = output.liveInFlight);
+  if (unsent.length > 0)
+    engine.log(
+      "warn",
+      link,
+      `Leafnode link ends with ${unsent.length} unsent messages, which are dropped`,
+    );
+  if (unconfirmed > 0 && output.suspectAt > 0)
+    engine.log(
+      "warn",
+      link,
+      `Leafnode link ends before the hub has confirmed ${unconfirmed} messages, which may be lost`,
+    );
 }
 
 export function dropFrame(engine: OutputHost, output: PacedOutput, frame: UnsentFrame): void {

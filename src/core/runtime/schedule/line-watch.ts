@@ -68,7 +68,7 @@ function hasFallenSilent(engine: OutputHost, link: Link, output: PacedOutput): b
   const { now } = engine;
   const { line, window } = output;
   // A paused link is not read.
-  if (output.hasInput(link) || link.stalled) output.progressAt = now;
+  if ((!output.isSuspect(link) && output.hasInput(link)) || link.stalled) output.progressAt = now;
   if (window.unanswered > 0) {
     const wait = Math.min(window.silence(now), now - link.lastByte);
     return wait > line.answerTime + CHECK_INTERVAL && isOutputStuck(engine, link);

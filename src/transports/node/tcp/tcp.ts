@@ -73,6 +73,8 @@ export interface DialOptions {
   readonly signal?: AbortSignal;
   /** A uniform number in [0, 1), to pick among a host's addresses. */
   readonly random?: () => number;
+  /** Picks the address with this index in sorted order, modulo their number, instead. */
+  readonly record?: number | undefined;
   /** The server's own `host:port` addresses, which are skipped if the host has others. */
   readonly avoid?: ReadonlySet<string>;
 }
@@ -95,7 +97,11 @@ export async function resolveHost(options: DialOptions): Promise<string> {
     (entry) => options.avoid?.has(joinHostPort(entry.address, options.port)) !== true,
   );
   const from = allowed.length > 0 ? allowed : all;
-  const picked = from[Math.floor((options.random ?? Math.random)() * from.length)];
+  const { record, random = Math.random } = options;
+  const picked =
+    record === undefined
+      ? from[Math.floor(random() * from.length)]
+      : from.toSorted((a, b) => (a.address < b.address ? -1 : 1))[record % from.length];
   if (picked === undefined)
     throw withCause(new Error(`lookup ${options.host}: no such host`), "lookup");
   return picked.address;
