@@ -169,8 +169,8 @@ interface SpoolHealth {
     /** Discarded and damaged messages together. */
     readonly lost: number;
     /**
-     * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`,
-     * `filtered` or `damaged`. `text` is such as "older than max_age".
+     * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`
+     * or `damaged`. `text` is such as "older than max_age".
      */
     readonly losses: readonly {
         readonly cause: string;

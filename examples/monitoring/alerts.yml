@@ -43,17 +43,18 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A spool of {{ $labels.server_name }} is full or cannot be written"
+      # A server that was off for longer than max_age discards before its first scrape. The counter then
+      # appears with a value, and does not increase. Damaged files are also found at the start.
       - alert: FrondSpoolDiscarding
-        expr: increase(frond_link_spool_discarded_messages_total{reason!="no_interest",reason!="damaged"}[5m]) > 0
+        expr: increase(frond_link_spool_discarded_messages_total{reason!="no_interest"}[5m]) > 0 or (frond_link_spool_discarded_messages_total{reason!="no_interest"} > 0 unless frond_link_spool_discarded_messages_total offset 5m)
         labels: { severity: critical }
         annotations:
-          summary: "A spool of {{ $labels.server_name }} discards messages ({{ $labels.reason }})"
-      # Damage is usually found at the start, before the first scrape, so the counter never increases.
-      - alert: FrondSpoolDamaged
-        expr: frond_link_spool_discarded_messages_total{reason="damaged"} > 0
-        labels: { severity: critical }
+          summary: "A spool of {{ $labels.server_name }} has lost messages ({{ $labels.reason }})"
+      - alert: FrondSpoolDiscardingUnwanted
+        expr: increase(frond_link_spool_discarded_messages_total{reason="no_interest"}[5m]) > 0
+        labels: { severity: info }
         annotations:
-          summary: "A spool of {{ $labels.server_name }} has lost {{ $value }} messages to damaged files"
+          summary: "A spool of {{ $labels.server_name }} discards messages that have no subscriber"
       - alert: FrondSpoolWillDiscard
         expr: frond_link_spool_discards_in_seconds < 6 * 3600
         for: 5m

@@ -23,8 +23,8 @@ export interface SpoolHealth {
   /** Discarded and damaged messages together. */
   readonly lost: number;
   /**
-   * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`,
-   * `filtered` or `damaged`. `text` is such as "older than max_age".
+   * The causes of `lost`, the most frequent first: `max_age`, `max_bytes`, `max_msgs`, `no_interest`
+   * or `damaged`. `text` is such as "older than max_age".
    */
   readonly losses: readonly {
     readonly cause: string;
@@ -66,7 +66,6 @@ const LOSS_TEXTS: ReadonlyMap<string, string> = new Map([
   ["max_bytes", "over max_bytes"],
   ["max_msgs", "over max_msgs"],
   ["no_interest", "without a subscriber"],
-  ["filtered", "removed by the filter"],
   ["damaged", "damaged on disk"],
 ]);
 
@@ -82,7 +81,6 @@ function millis(duration: string | undefined): number | null {
 export function spoolHealth(spool: SpoolEntry, outage: number): SpoolHealth {
   const losses = Object.entries({
     ...spool.discarded,
-    filtered: spool.removed?.filtered ?? 0,
     damaged: spool.damaged ?? 0,
   })
     .filter(([, count]) => count > 0)
@@ -103,7 +101,7 @@ export function spoolHealth(spool: SpoolEntry, outage: number): SpoolHealth {
     losses,
     isLosing,
     isFull: spool.full,
-    discardsIn: spool.full ? 0 : millis(spool.next_discard?.in),
+    discardsIn: millis(spool.next_discard?.in),
     nextLimit: spool.next_discard?.reason ?? "",
     alarm: states.length === 0 ? "" : `The spool ${states.join(" and ")}`,
   };

@@ -115,7 +115,6 @@ export interface SpoolEntry {
   readonly oldest_age?: string;
   readonly discarded?: Readonly<Record<string, number>>;
   readonly damaged?: number;
-  readonly removed?: { readonly filtered?: number };
   /** What weakens the spool's guarantee, as a sentence. */
   readonly warning?: string;
   readonly last_loss_age?: string;
@@ -164,7 +163,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/Authentication Revoked/i, "credentials revoked"],
   [/^Duplicate Remote LeafNode Connection/, DUPLICATE_NAME],
   [/^Loop detected/, "the links form a loop"],
-  [/wrong port/, "the port is not a leaf node port"],
+  [/wrong port/, "the port is not a leaf node port. Dial the one for leaf nodes, usually 7422"],
   [/^Stale (Leaf Node )?Connection/, "the hub stopped answering"],
   [/^(Client Closed|Read Error|Write Error|EOF)$/, "connection lost"],
 ];

@@ -50,18 +50,24 @@ export class Outlook {
     now: Millis,
     isConnected: boolean,
     settings: SpoolSettings,
+    isFull: boolean,
   ): Pick<SpoolState, "lastLossAge" | "nextDiscard"> {
     this.#noticeDamage(now);
     const lastLossAge = this.#lostAt === null ? null : now - this.#lostAt;
     const present = this.#present(now);
+    if (isFull) {
+      const isByCount = settings.maxMsgs > 0 && present.maxMsgs >= settings.maxMsgs;
+      return { lastLossAge, nextDiscard: { reason: isByCount ? "maxMsgs" : "maxBytes", delay: 0 } };
+    }
     let nextDiscard: SpoolState["nextDiscard"] = null;
     if (present.maxMsgs === 0 || (isConnected && present.maxAge < MIN_BACKLOG_AGE))
       return { lastLossAge, nextDiscard };
     const older = this.#older !== null && now - this.#older.at >= MIN_SPAN ? this.#older : null;
     for (const reason of LIMITS) {
-      const unmeasured = Number(reason === "maxAge" && !isConnected);
-      const rate =
-        older === null ? unmeasured : (present[reason] - older[reason]) / (now - older.at);
+      const measured = older && (present[reason] - older[reason]) / (now - older.at);
+      // While nothing leaves, the oldest message ages with the clock. `latest` may keep it young.
+      const isAging = reason === "maxAge" && (measured === null ? !isConnected : measured > 0.9);
+      const rate = isAging ? 1 : (measured ?? 0);
       if (settings[reason] === 0 || rate <= 0) continue;
       const delay = Math.round(Math.max(0, settings[reason] - present[reason]) / rate);
       if (delay < (nextDiscard?.delay ?? HORIZON)) nextDiscard = { reason, delay };

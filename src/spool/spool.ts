@@ -129,7 +129,7 @@ export class Spool implements SenderOwner, HubOwner {
       damaged: queue.log.lost.count,
       isFull: this.#isFull,
       error: queue.log.failure?.message ?? "",
-      ...this.#outlook.read(this.#host.now(), this.hub !== null, this.settings),
+      ...this.#outlook.read(this.#host.now(), this.hub !== null, this.settings, this.#isFull),
     };
   }
 

@@ -102,6 +102,7 @@ test("the table and the library report expired messages, also of a leaf node tha
   const report = (await (await fetch(`${server.monitoringUrl}/linkz`)).json()) as LinkzReport;
   const loss = /The spool has discarded 3 messages \(older than max_age\)/g;
   assert.equal(renderLinks([report]).match(loss)?.length, 2);
+  assert.equal(hasProblem({ ...report, remotes: [] }), true);
   assert.deepEqual(server.remotes.get(1)?.health?.spool?.losses, [
     { cause: "max_age", count: 3, text: "older than max_age" },
   ]);

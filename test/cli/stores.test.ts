@@ -1,6 +1,14 @@
 /** Stores that would stop a start: the cause, the remedy, and the doctor's prediction. */
 import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
-import { chownSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  chownSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -63,6 +71,12 @@ test("a store_dir that is a file is named as such", async () => {
       await site.assertRefused(config, /storage directory is not a directory.*remove the file/),
       true,
     );
+});
+
+test("a store_dir that links to a missing disk is named, and retried", AS_ROOT, async () => {
+  const site = new Site();
+  symlinkSync(`${site.store}-disk`, site.store);
+  equal(await site.assertRefused(SPOOL, /is a link to .*-disk, which does not exist/), false);
 });
 
 test("the doctor predicts a missing or wrong key of JetStream", async () => {

@@ -24,7 +24,9 @@ test("an example alert fires for each kind of loss, and before discarding begins
     `frond_link_spool_discarded_messages_total{reason="${reason}"}`;
   const cases = [
     ["FrondSpoolDiscarding", discarded("max_age"), "0+60x10"],
-    ["FrondSpoolDamaged", discarded("damaged"), "3+0x10"],
+    ["FrondSpoolDiscarding", discarded("damaged"), "_x8 3 3 3"],
+    ["FrondSpoolDiscarding", discarded("max_age"), "0 stale _x6 5069 5069 5069"],
+    ["FrondSpoolDiscardingUnwanted", discarded("no_interest"), "0+60x10"],
     ["FrondSpoolBacklogOld", "frond_link_spool_oldest_age_seconds", "3600+60x10"],
     ["FrondSpoolWillDiscard", "frond_link_spool_discards_in_seconds", "7200-60x10"],
     ["FrondSpoolUnavailable", "frond_link_spool_full", "1+0x10"],

@@ -116,11 +116,33 @@ describe("the package under systemd", { skip: cannotBoot(), timeout: 1_200_000 }
       printf '[Service]\\nReadWritePaths=/srv/frond\\n' >/run/systemd/system/frond.service.d/a.conf
       systemctl daemon-reload`);
     await restartWith(SOUND.replace("/var/lib/frond", "/srv/frond"));
-    await succeeds("frond pub t one");
+    await succeeds("frond pub t one; rm -r /var/lib/frond/spool");
     configure(SOUND);
     match(await succeeds(`frond doctor -c ${CONFIG}`), /next start moves the spool in \/srv/);
     await restartWith(SOUND);
     equal(await backlog(), 1);
+  });
+
+  test("a log or PID file that cannot be written is predicted, and leaves the unit failed", async () => {
+    await succeeds("touch /var/log/frond/old.log");
+    for (const [line, cause] of [
+      ['log_file: "/var/log/frond/old.log"', /chown frond \/var\/log\/frond\/old.log/],
+      ['pid_file: "/run/frond.pid"', /\/var\/log\/frond or \/run\/frond/],
+    ] as const) {
+      await assertRefused(`${SOUND}${line}\n`, cause);
+      match(await fails(`frond doctor -c ${CONFIG}`), cause);
+    }
+  });
+
+  test("a spool on a disk that is mounted late is retried", async () => {
+    await succeeds("mkdir /srv/frond/disk");
+    configure(
+      SOUND.replace("subjects", 'dir: "/srv/frond/disk", subjects').replace("7422", "7424"),
+    );
+    await fails("systemctl restart frond");
+    await succeeds("mount -t tmpfs -o uid=$(id -u frond) none /srv/frond/disk");
+    await eventually("SubState", "running");
+    await restartWith(SOUND);
   });
 
   test("an address or a file that does not exist yet is retried until it does", async () => {

@@ -31,6 +31,8 @@ test("the forecast names the limit that the backlog reaches first, and discardin
   deepEqual([h.spool.state.discarded.maxMsgs, h.spool.state.lastLossAge], [0, null]);
   publishFor(h, 1, 1);
   deepEqual([h.spool.state.discarded.maxMsgs, h.spool.state.lastLossAge], [1, 1000]);
+  publishFor(h, 700, 1);
+  deepEqual(h.spool.state.nextDiscard, { reason: "maxMsgs", delay: 0 });
 });
 
 test("the forecast follows the present rate, and not the average of the outage", () => {

@@ -1,14 +1,21 @@
 /** Writes the PID file and the ports file, through which other programs find this process. */
-import { unlinkSync, writeFileSync } from "node:fs";
+import { closeSync, constants, unlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileErrorText } from "../../server/node/os-error.ts";
-import { keepOwner } from "../../storage/node/ownership.ts";
+import { openKeepingOwner } from "../../storage/node/ownership.ts";
 import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 /** Writes the PID file, which is never removed, as in nats-server. Errors are fit to print. */
 export function writePidFile(path: string): void {
-  explained("open", path, () => writeFileSync(path, String(process.pid), { mode: 0o600 }));
-  keepOwner(path);
+  const { O_CREAT, O_TRUNC, O_WRONLY } = constants;
+  explained("open", path, () => {
+    const fd = openKeepingOwner(path, O_CREAT | O_TRUNC | O_WRONLY, 0o600);
+    try {
+      writeFileSync(fd, String(process.pid));
+    } finally {
+      closeSync(fd);
+    }
+  });
 }
 
 /** `<directory>/<program>_<pid>.ports`. */

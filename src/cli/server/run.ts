@@ -72,11 +72,19 @@ export async function runServer(file: string | null, flags: PlainOptions): Promi
   try {
     log = await ServerLog.open(loaded.options);
   } catch (error) {
-    printError(`${dateText(new Date(), false)} ${messageOf(error)}`);
-    const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
-    return systemd?.reportFailure(messageOf(error), code === "EROFS") ?? 1;
+    const [cause, isLasting] = fileFault(loaded.options.logFile ?? "", error, systemd);
+    printError(`${dateText(new Date(), false)} ${cause}`);
+    return systemd?.reportFailure(cause, isLasting) ?? 1;
   }
   return new ServerProcess(source, loaded, log, systemd).run(fault ?? null);
+}
+
+/** The text for a file that cannot be written, with its remedy in a unit, and whether the fault lasts. */
+function fileFault(path: string, error: unknown, systemd: Systemd): [string, boolean] {
+  let ofSystem = error as Error;
+  while (ofSystem.cause instanceof Error) ofSystem = ofSystem.cause;
+  const advice = systemd?.fileAdvice(path, ofSystem) ?? null;
+  return advice === null ? [messageOf(error), false] : [`${messageOf(error)}; ${advice}`, true];
 }
 
 /** Whether nats-server reports this error only after it has begun to start. */
@@ -133,7 +141,8 @@ class ServerProcess {
     try {
       if (options.pidFile !== null) writePidFile(options.pidFile);
     } catch (error) {
-      return this.#failStart(`Could not write pidfile: ${messageOf(error)}`, false);
+      const [cause, isLasting] = fileFault(options.pidFile ?? "", error, this.#systemd);
+      return this.#failStart(`Could not write pidfile: ${cause}`, isLasting);
     }
     this.#writeHealth(options);
     try {
@@ -144,9 +153,9 @@ class ServerProcess {
       return this.#failStart(messageOf(error), this.#systemd?.isLastingFault(error) === true);
     }
     this.#writePorts(options);
-    this.#systemd?.reportReady().catch((error: unknown) => {
-      this.#log.write("error", `Cannot tell systemd that the server is ready: ${messageOf(error)}`);
-    });
+    void this.#systemd?.reportReady((error) =>
+      this.#log.write("error", `Cannot tell systemd that the server is ready: ${error.message}`),
+    );
     keepWarm(() => poolThreads() > 0);
     // Set these last, because V8 recompiles the Node modules that are loaded after a flag changes.
     setFlagsFromString(MAX_GARBAGE);

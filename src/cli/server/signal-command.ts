@@ -55,8 +55,8 @@ export function sendSignal(argument: string): void {
 }
 
 /**
- * Implements `-t --signal reload`, for `systemctl reload`: reloads only if the file is valid, and
- * waits for the result if the server runs in a unit. Throws a `UsageError` with the cause.
+ * Implements `-t --signal reload`, for `systemctl reload`: a server in a unit answers with the
+ * result, and any other is signalled only if `file` is valid. Throws a `UsageError` with the cause.
  */
 export async function reloadChecked(
   argument: string,
@@ -68,11 +68,11 @@ export async function reloadChecked(
   const failed = (cause: string): never => {
     throw new UsageError(`the server keeps its old configuration: ${cause}`);
   };
+  const pid = Number(argument.split("=")[1]);
+  if (await requestReload(pid).catch((error: unknown) => failed(messageOf(error)))) return;
   const fault = file === null ? null : faultOfFile(file, flags);
   if (fault !== null) failed(fault);
-  const pid = Number(argument.split("=")[1]);
-  const isReloaded = await requestReload(pid).catch((error: unknown) => failed(messageOf(error)));
-  if (!isReloaded) sendSignal(argument);
+  sendSignal(argument);
 }
 
 function resolvePids(target: string): readonly number[] {

@@ -1,41 +1,54 @@
-/**
- * Tells systemd the truth about a server in a unit of `Type=notify`: when it is ready, why it did
- * not start, and whether a reload worked.
- */
+/** Reports readiness, start failures and reload results to systemd, in a unit of `Type=notify`. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "node:stream/consumers";
-import { loggable, messageOf } from "../../core/index.ts";
+import { errorOf, loggable, messageOf } from "../../core/index.ts";
 import { StartError } from "../../server/start-error.ts";
 import { StorageError } from "../../storage/disk.ts";
 import { FolderFault } from "../../storage/node/folder-fault.ts";
 
+export { fileAdvice } from "../../storage/node/folder-fault.ts";
+
 /** `EX_CONFIG`. The unit does not restart after this exit code. */
 const LASTING_FAULT = 78;
+const RETRY_INTERVAL = 2000;
 const MAX_STATUS = 1000;
 const RELOADED = "reloaded";
 
 /** Node has no datagram sockets of the Unix domain, so systemd's own command sends the message. */
 function notify(...args: string[]): Promise<Error | null> {
-  return new Promise((resolve) => void execFile("systemd-notify", args, resolve));
+  // A unit may have a PATH that is only meant for Node.
+  const env = { ...process.env, PATH: `${process.env["PATH"] ?? "/usr/bin"}:/usr/bin:/bin` };
+  return new Promise<Error | null>(
+    (resolve) => void execFile("systemd-notify", args, { env }, resolve),
+  ).catch(errorOf);
 }
 
 /** Sets the line that `systemctl status` shows. */
 const status = (line: string): string =>
   `--status=${line.split("\n").map(loggable).join("; ").slice(0, MAX_STATUS)}`;
 
-/** Rejects if systemd could not be told. */
-export async function reportReady(): Promise<void> {
-  const error = await notify("--ready", status("Running"));
-  if (error !== null) throw error;
+/** The unit waits without a timeout, so a failure is retried. `failed` gets only the first one. */
+export async function reportReady(failed: (error: Error) => void): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const error = await notify("--ready", status("Running"));
+    if (error === null) return;
+    if (attempt === 1) failed(error);
+    // A container may have the socket, but not the command.
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
+    await sleep(attempt * RETRY_INTERVAL, null, { ref: false });
+  }
 }
 
 /** Returns the exit code. */
 export async function reportFailure(cause: string, isLasting: boolean): Promise<number> {
   await notify(status(cause));
-  return isLasting ? LASTING_FAULT : 1;
+  // A child of another service only inherits the socket, and keeps the exit code of nats-server.
+  const isMain = Number(process.env["SYSTEMD_EXEC_PID"] ?? process.pid) === process.pid;
+  return isLasting && isMain ? LASTING_FAULT : 1;
 }
 
 /** Whether a start that failed with this error will fail again until somebody changes something. */

@@ -125,7 +125,7 @@ function Problems({ status }: { status: Status }): VNode {
                 <a href={linkHref(key)}>{name}</a> — {text}.
                 {spool !== null &&
                   spool.msgs > 0 &&
-                  ` The spool keeps ${spoolCount(spool, "message")} (${spoolBytes(spool)}) to send later.`}
+                  ` The spool keeps ${plural(spool.msgs, "message")} (${spoolBytes(spool)}) to send later.`}
               </p>
             ))}
             {unlisted > 0 && <p>The table of links lists {count(unlisted)} more.</p>}

@@ -1,5 +1,14 @@
 /** Explains why a storage directory cannot be used, and what to do about it. Changes nothing. */
-import { accessSync, constants, existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import {
+  accessSync,
+  constants,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+} from "node:fs";
 import { userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import { StorageError } from "../index.ts";
@@ -20,6 +29,32 @@ export function nearestExisting(path: string): string {
   return existsSync(path) || dirname(path) === path ? path : nearestExisting(dirname(path));
 }
 
+/** Describes a symbolic link on the way to `folder` whose target is missing, or returns null. */
+export function brokenLink(folder: string): string | null {
+  for (let at = folder; !existsSync(at) && dirname(at) !== at; at = dirname(at)) {
+    const target = orNull(() => readlinkSync(at));
+    if (target !== null) return `${at} is a link to ${target}, which does not exist`;
+  }
+  return null;
+}
+
+function orNull<T>(query: () => T): T | null {
+  try {
+    return query();
+  } catch {
+    return null;
+  }
+}
+
+/** Whether a read-only place may become writable without an edit: by a mount, or by a remount. */
+function mayBecomeWritable(configured: string): boolean {
+  const isBelow = (parent: string): boolean => `${configured}/`.startsWith(join(parent, "/"));
+  if (process.env["STATE_DIRECTORY"]?.split(":").some(isBelow) === true) return true;
+  const fstab = orNull(() => readFileSync("/etc/fstab", "utf8")) ?? "";
+  const disks = [...fstab.matchAll(/^\s*[^#\s]\S*\s+(\/\S+)/gm)].map(([, at = ""]) => at);
+  return !existsSync(configured) && ["/mnt", "/media", ...disks].some(isBelow);
+}
+
 export const unitAdvice = (folder: string): string =>
   `keep the data below /var/lib/frond, or create the directory for the service's user and add ReadWritePaths=${folder} with "systemctl edit frond"`;
 
@@ -31,6 +66,8 @@ const isInUnit = (): boolean => process.env["INVOCATION_ID"] !== undefined;
 
 /** Why this process cannot create or write the folder, or null. */
 export function folderFault(folder: string): FolderFault | null {
+  const link = brokenLink(folder);
+  if (link !== null) return new FolderFault(`${link}; mount or create the target`, false);
   const existing = nearestExisting(folder);
   if (!statSync(existing).isDirectory()) {
     const advice = "remove the file, or choose another directory";
@@ -50,12 +87,18 @@ export function folderFault(folder: string): FolderFault | null {
       const advice = isInUnit()
         ? `The systemd unit protects it: ${unitAdvice(configured)}`
         : "Mount it for writing, or choose another directory";
-      return new FolderFault(`${cause} is on a read-only file system. ${advice}`, true);
+      return new FolderFault(
+        `${cause} is on a read-only file system. ${advice}`,
+        !mayBecomeWritable(configured),
+      );
     }
     const own = existing === folder ? folder : configured;
     const advice = chownAdvice(ownName(), own);
     const create = existsSync(own) ? "" : `create ${own}, and `;
-    return new FolderFault(`${cause}: permission denied; ${create}${advice}`, existing === folder);
+    // An empty directory may be the mount point of a disk that comes later.
+    const isLasting = existing === folder && orNull(() => readdirSync(folder).length) !== 0;
+    const mount = isLasting ? "" : "if it belongs on another disk, mount that; otherwise ";
+    return new FolderFault(`${cause}: permission denied; ${mount}${create}${advice}`, isLasting);
   }
 }
 
@@ -74,13 +117,15 @@ function isMountedReadOnly(path: string): boolean {
   }
 }
 
-function ownName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    // A container's user may have no name.
-    return String(process.geteuid?.());
-  }
+/** A container's user may have no name. */
+const ownName = (): string => orNull(() => userInfo().username) ?? String(process.geteuid?.());
+
+/** The remedy for a log or PID file that cannot be written until somebody acts, or null. */
+export function fileAdvice(path: string, error: unknown): string | null {
+  if (codeOf(error) !== "EACCES" && codeOf(error) !== "EROFS") return null;
+  if (codeOf(error) === "EACCES" && existsSync(path))
+    return `give it to the server's user with "chown ${ownName()} ${path}"`;
+  return `choose a directory that the server can write, such as /var/log/frond or /run/frond`;
 }
 
 /** Adds the remedy to an error that another user's file or the unit's protection has caused. */

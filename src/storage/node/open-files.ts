@@ -1,7 +1,7 @@
 /** A disk's cache of file descriptors, within a share of the process's limit. Idle ones are closed. */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
-import { keepOwner, makeFolders } from "./ownership.ts";
+import { makeFolders, openKeepingOwner } from "./ownership.ts";
 
 const FILE_MODE = 0o600;
 /** All disks of a thread together. The rest of the limit is left for connections. */
@@ -146,7 +146,8 @@ function openWithoutAtime(path: string, flags: number): number {
   // Only Linux has the flag, and only a file's owner may use it.
   const noAtime = "O_NOATIME" in fs.constants ? fs.constants.O_NOATIME : 0;
   try {
-    return fs.openSync(path, flags | noAtime, FILE_MODE);
+    const open = flags & fs.constants.O_CREAT ? openKeepingOwner : fs.openSync;
+    return open(path, flags | noAtime, FILE_MODE);
   } catch (error) {
     if (noAtime === 0 || codeOf(error) !== "EPERM") throw error;
     return fs.openSync(path, flags, FILE_MODE);
@@ -155,14 +156,11 @@ function openWithoutAtime(path: string, flags: number): number {
 
 function openFile(path: string, isWritable: boolean): number {
   const flags = isWritable ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDONLY;
-  let fd: number;
   try {
-    fd = openWithoutAtime(path, flags);
+    return openWithoutAtime(path, flags);
   } catch (error) {
     if (!isWritable || !isMissing(error)) throw error;
     makeFolders(dirname(path));
-    fd = fs.openSync(path, flags, FILE_MODE);
+    return openKeepingOwner(path, flags, FILE_MODE);
   }
-  if (isWritable) keepOwner(path);
-  return fd;
 }

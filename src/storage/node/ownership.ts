@@ -2,7 +2,15 @@
  * Keeps a directory with its owner. Without this, one run as root would leave files there that the
  * service's own user cannot open.
  */
-import { lchownSync, lstatSync, mkdirSync, statSync } from "node:fs";
+import {
+  constants,
+  fchownSync,
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  statSync,
+} from "node:fs";
 import { dirname, resolve } from "node:path";
 
 /** Gives what root has created to the owner of its folder. A symbolic link is not followed. */
@@ -14,6 +22,28 @@ export function keepOwner(path: string): void {
   } catch {
     // FAT has no owners, and root in a container may lack the capability.
   }
+}
+
+/**
+ * Opens a file with `O_CREAT` in `flags`. Only a file that root creates in this call goes to the
+ * owner of its folder.
+ */
+export function openKeepingOwner(path: string, flags: number, mode: number): number {
+  const folder = process.geteuid?.() === 0 ? statSync(dirname(path)) : null;
+  if (folder === null || folder.uid === 0) return openSync(path, flags, mode);
+  let fd: number;
+  try {
+    fd = openSync(path, flags | constants.O_EXCL, mode);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+    return openSync(path, flags, mode);
+  }
+  try {
+    fchownSync(fd, folder.uid, folder.gid);
+  } catch {
+    // As in `keepOwner`.
+  }
+  return fd;
 }
 
 /** Creates a folder and its parents, which only their owner can enter. */

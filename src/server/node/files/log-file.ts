@@ -3,18 +3,10 @@
  * is started; only the newest backups are kept. It can also be reopened after another program moved
  * it.
  */
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  unlinkSync,
-} from "node:fs";
+import { closeSync, constants, fstatSync, readdirSync, renameSync, unlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { LogLevel } from "../../../core/index.ts";
-import { keepOwner } from "../../../storage/node/ownership.ts";
+import { openKeepingOwner } from "../../../storage/node/ownership.ts";
 import { formatLine, type LineFormat, type LineWriter } from "../../logger.ts";
 import { STDERR, writeFully } from "../standard-error.ts";
 import { fileErrorText, osErrorText } from "../os-error.ts";
@@ -69,9 +61,8 @@ export class LogFile implements LineWriter {
 
   #open(): number {
     try {
-      const isNew = !existsSync(this.path);
-      const fd = openSync(this.path, "a", MODE);
-      if (isNew) keepOwner(this.path);
+      const { O_APPEND, O_CREAT, O_WRONLY } = constants;
+      const fd = openKeepingOwner(this.path, O_APPEND | O_CREAT | O_WRONLY, MODE);
       this.#size = fstatSync(fd).size;
       return fd;
     } catch (error) {

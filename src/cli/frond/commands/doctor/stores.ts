@@ -6,7 +6,12 @@ import { predictSpoolStart } from "../../../../server/node/spool/prediction.ts";
 import { jetStreamFolder, predictJetStreamStart } from "../../../../server/node/store-folder.ts";
 import { querySystem } from "../../../../server/node/system-query.ts";
 import { wantedSpools } from "../../../../server/spool/wanted.ts";
-import { chownAdvice, nearestExisting, unitAdvice } from "../../../../storage/node/folder-fault.ts";
+import {
+  brokenLink,
+  chownAdvice,
+  nearestExisting,
+  unitAdvice,
+} from "../../../../storage/node/folder-fault.ts";
 import type { Examination } from "./finding.ts";
 import { systemUser, type SystemUser, type Unit, unitOf } from "./service.ts";
 
@@ -49,11 +54,37 @@ async function predict(exam: Examination, file: string, unit: Unit | null): Prom
     const folder = fleet.dir ?? join(options.storeDir ?? "", "fleet");
     checkFolder(exam, ["leafnodes", "remotes", i, "fleet"], resolve(folder), unit);
   }
+  if (unit !== null) checkProcessFiles(exam, unit);
   // The unit has a temporary folder of its own.
   if (!options.jetstream.enabled || (options.storeDir === null && unit !== null)) return;
   if (!checkFolder(exam, at, resolve(jetStreamFolder(options)), unit)) return;
   const failure = await predictJetStreamStart(options);
   if (failure !== null) exam.add("error", at, [`Can't start JetStream: ${failure}`, NO_START, ""]);
+}
+
+function checkProcessFiles(exam: Examination, unit: Unit): void {
+  for (const option of ["logFile", "pidFile"] as const) {
+    const given = exam.loaded.options[option];
+    if (!given || given.startsWith("/dev/")) continue;
+    const path = resolve(given);
+    const existing = nearestExisting(path);
+    const isMissing = existing !== path && existing !== dirname(path);
+    const isMisplaced = isMissing || isProtected(unit, path);
+    if (!isMisplaced && (unit.user === null || deniedTo(unit.user, existing, false) === null))
+      continue;
+    // systemd creates the unit's own directories at each start.
+    if (unit.writable?.includes(dirname(path)) === true && isMissing) continue;
+    const fix = isMisplaced
+      ? "choose a file in /var/log/frond or /run/frond"
+      : `run "chown ${unit.user?.name} ${existing}"`;
+    exam.add("error", [option], [`the service cannot write ${path}`, NO_START, fix]);
+  }
+}
+
+function isProtected({ writable }: Unit, path: string): boolean {
+  const existing = nearestExisting(path);
+  const real = join(realpathSync(existing), relative(existing, path));
+  return writable?.some((one) => `${real}/`.startsWith(join(one, "/"))) === false;
 }
 
 /** Returns whether the folder's content can be examined. */
@@ -65,16 +96,17 @@ function checkFolder(
 ): boolean {
   const existing = nearestExisting(folder);
   const stats = statSync(existing);
+  const link = brokenLink(folder);
   const refuse = (problem: string, fix: string, why = NO_START): false => {
     exam.add("error", at, [problem, why, fix]);
     return false;
   };
+  if (link !== null) return refuse(link, "mount or create the target");
   if (!stats.isDirectory()) {
     const problem = `storage directory is not a directory: ${existing} is a file`;
     return refuse(problem, "remove the file, or choose another directory");
   }
-  const real = join(realpathSync(existing), relative(existing, folder));
-  if (unit?.writable?.some((one) => `${real}/`.startsWith(join(one, "/"))) === false) {
+  if (unit !== null && isProtected(unit, folder)) {
     const problem = `the systemd unit makes ${folder} read-only`;
     return refuse(problem, unitAdvice(dirname(folder)), "the server cannot store messages");
   }

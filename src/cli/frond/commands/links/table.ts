@@ -16,10 +16,13 @@ const HEADINGS = ["LINK", "PEER", "ACCOUNT", "RTT", "MSGS IN", "MSGS OUT", "SPOO
 const BYTES_HEADINGS = ["PEER", "DIRECTION", "WIRE BYTES", "COMPRESSION", "COSTLIEST SUBJECTS"];
 const SUBJECTS_SHOWN = 3;
 
-/** Whether a link is down or has a warning. An offline device is no link, and does not count. */
-export function hasProblem({ remotes, accepted, now }: LinkzReport): boolean {
-  return [...remotes, ...accepted].some((entry) =>
-    ["down", "warning"].includes(linkHealth(entry, now).level),
+/** Whether a link is down or has a warning, or a spool has an alarm. An offline device is no link. */
+export function hasProblem({ remotes, accepted, spools = [], now }: LinkzReport): boolean {
+  const links = [...remotes, ...accepted].map((entry) => linkHealth(entry, now));
+  return (
+    links.some(
+      ({ level, spool }) => level === "down" || level === "warning" || Boolean(spool?.alarm),
+    ) || spools.some(({ spool }) => spoolHealth(spool, 0).alarm !== "")
   );
 }
 
