@@ -107,6 +107,15 @@ for (const hasHub of [true, false]) {
   });
 }
 
+test("the hub's marker of an expired command is counted, and not delivered", async (t) => {
+  const site = await online(t);
+  site.subscribe();
+  site.send("valve", "", { "Nats-Marker-Reason": "MaxAge" });
+  site.send("valve", "close");
+  deepEqual(await site.received(1), ["valve close"]);
+  deepEqual(site.queue.discarded["max_age"], 1);
+});
+
 test("a consumer with a wider filter brings the older commands of its further subjects", async (t) => {
   const site = await online(t);
   site.subscribe();
