@@ -27,6 +27,12 @@ export class SharedLimit {
     this.cause = cause;
   }
 
+  /** Adds a member, which may bring a backlog. */
+  join(member: Member): void {
+    this.#mayHaveOrdinary = true;
+    this.report(member, member.queue.bytes);
+  }
+
   /** Records the size of a member. 0 removes it. */
   report(member: Member, bytes: number): void {
     this.#bytes += bytes - (this.#sizes.get(member) ?? 0);

@@ -212,7 +212,7 @@ export class Spool implements SenderOwner, HubOwner {
   share(limit: SharedLimit | null): void {
     this.#shared?.report(this, 0);
     this.#shared = limit;
-    limit?.report(this, this.queue.bytes);
+    limit?.join(this);
   }
 
   /** Evicts the oldest messages for a shared limit. Urgent ones go last, and only `withUrgent`. */

@@ -78,3 +78,17 @@ for (const discard of ["old", "new"] as const) {
     deepEqual(results[0], [[true, true, true, true, true, true, false, discard === "old"], 3, 5]);
   });
 }
+
+test("a backlog that joins a limit full of urgent messages gives way to the next one", () => {
+  const limit = new SharedLimit(3500, "new", "the total");
+  const first = new Harness({ urgent: ["alarm"], maxBytes: 0 });
+  const second = new Harness({ urgent: ["alarm"], maxBytes: 0 });
+  first.spool.share(limit);
+  first.advance();
+  second.advance();
+  const alarm = (size: number) => first.publish("alarm", "x".repeat(size));
+  deepEqual([1000, 1000, 2000].map(alarm), [true, true, false]);
+  second.publish("t", "x".repeat(1000));
+  second.spool.share(limit);
+  deepEqual([alarm(1000), second.spool.state.discarded.maxBytes], [true, 1]);
+});
