@@ -69,7 +69,7 @@ interface SendQueueReport {
     readonly acknowledged: number;
     /** TCP has repeated a packet and has had no answer yet. */
     readonly isRetrying: boolean;
-    /** The other end had acknowledged all output. It may be a relay, so this proves no arrival. */
+    /** The other end had acknowledged all output. It may be a TCP proxy, so this proves no arrival. */
     readonly isDelivered: boolean;
 }
 /** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */

@@ -8,6 +8,7 @@ import { describeOptions } from "../../src/config/index.ts";
 import { finish } from "../../src/core/index.ts";
 import { connz, explainz, subsz } from "../../src/monitoring/index.ts";
 import type { Server, StartOptions } from "../../src/server/index.ts";
+import { fleetHub } from "./fleet/hub.ts";
 import { Operator, user as tokenUser } from "./operators.ts";
 import { dialPlain, type Peer, start, until } from "./peers.ts";
 import { slowTest } from "../support/slow.ts";
@@ -212,6 +213,19 @@ const CASES: Readonly<Record<string, Case>> = {
     "W.a",
   ),
   "leafnodes.spools.latest": spooling({ port: -1, spools: [{ name: "absent", ...LATEST }] }, "W.a"),
+  "leafnodes.fleet.subjects": {
+    options: {},
+    play: async (_, word, t) => {
+      const { hub, device } = await fleetHub(t, `${word}.pump.>`);
+      hub.publish(`${word}.pump.${word}`, "x");
+      const { server } = await device({}, { fleet: { subjects: [`${word}.{{name()}}.>`] } });
+      const subject = await new Promise<string>((resolve) =>
+        server.subscribe(`${word}.pump.*`, (message) => resolve(message.subject)),
+      );
+      return subject.replaceAll(word, "W");
+    },
+    expected: "W.pump.W",
+  },
   "leafnodes.urgent": overtaking(URGENT),
   "leafnodes.spools.urgent": overtaking({ spools: [{ name: "edge", ...URGENT }] }),
   "leafnodes.remotes.urgent": overtaking({}, URGENT),

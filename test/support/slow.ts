@@ -7,5 +7,9 @@ export function slowTest(name: string, ...rest: [Body] | [TestOptions, Body]): v
   const selection = process.env["FROND_TESTS"];
   if (selection === "quick") return;
   const [options, body] = rest.length === 1 ? [{}, rest[0]] : rest;
-  test(name, { ...options, only: selection === "slow" }, async (t) => void (await body(t)));
+  test(
+    name,
+    selection === "slow" ? { ...options, only: true } : options,
+    async (t) => void (await body(t)),
+  );
 }

@@ -38,17 +38,11 @@ export function* checkOrigins(
   yield* checkCycles(account, config);
 }
 
-/** The filters that only fail when the stream starts, with the text of nats-server. */
-export function originFilterFault({ mirror, sources }: StreamConfig): string | null {
-  const isInvalid = ({ filter_subject }: StreamSource): boolean =>
-    filter_subject !== "" && !isValidSubject(filter_subject);
-  if (mirror !== undefined && isInvalid(mirror)) {
-    return `subject filter '${mirror.filter_subject}' for the mirror invalid subject`;
-  }
-  const source = sources.find(isInvalid);
-  return source
-    ? `subject filter '${source.filter_subject}' for the source: invalid subject`
-    : null;
+/** A mirror's filter only fails when the stream starts, with the text of nats-server. */
+export function originFilterFault({ mirror }: StreamConfig): string | null {
+  const filter = mirror?.filter_subject ?? "";
+  if (filter === "" || isValidSubject(filter)) return null;
+  return `subject filter '${filter}' for the mirror invalid subject`;
 }
 
 function localOrigin(account: JetStreamAccount, source: StreamSource): StreamConfig | undefined {

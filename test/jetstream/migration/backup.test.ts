@@ -140,5 +140,5 @@ test("fuzz: a mangled archive is restored or refused, and never throws", () => {
 
 test("a restore refuses a source whose filter is not a subject", () => {
   const config = { name: "S", sources: [{ name: "O", filter_subject: "a\r\nb" }] };
-  equal(new Harness().api("STREAM.RESTORE.S", { config }).error?.err_code, 10062);
+  equal(new Harness().api("STREAM.RESTORE.S", { config }).error?.err_code, 10145);
 });
