@@ -6,9 +6,9 @@ import { rolldown, type OutputChunk } from "rolldown";
 import { filesBelow, ROOT } from "./tree.ts";
 import { slowTest } from "../support/slow.ts";
 
-/** The places that need Node: sockets, stream storage, the roster of a hub, the official Node client, and the composition root. */
+/** The places that need Node: sockets, stream storage, the roster of a hub, a device's commands, the official Node client, and the composition root. */
 const FOR_NODE =
-  /^src\/(transports\/node|server\/(node|listen|roster|routes|gateways|jetstream|monitor\/monitor|server\.ts|index\.ts))/;
+  /^src\/(transports\/node|server\/(node|listen|roster|fleet|routes|gateways|jetstream|monitor\/monitor|server\.ts|index\.ts))/;
 
 const PORTABLE = filesBelow(
   ["src/core", "src/config", "src/auth", "src/monitoring", "src/transports", "src/server"],
