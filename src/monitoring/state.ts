@@ -110,6 +110,8 @@ export interface ConfigFacts {
   readonly allowedAlgorithms?: readonly string[];
   /** The algorithms of the server's own key and of the trusted operator keys. */
   readonly keyAlgorithms?: readonly string[];
+  /** The configured value, or 0. */
+  readonly maxConnectLine?: number;
   /** Decoded operator claims, as JSON values. */
   readonly trustedOperatorsClaim: readonly Json[];
   readonly trustedProxies: readonly string[];

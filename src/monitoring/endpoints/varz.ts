@@ -61,7 +61,7 @@ function configuration(state: MonitorState): JsonObject {
     https_port: http.httpsPort,
     auth_timeout: seconds(options.authTimeout),
     max_control_line: options.maxControlLine,
-    max_connect_line: options.maxConnectLine,
+    max_connect_line: omit(config.maxConnectLine),
     max_payload: options.maxPayload,
     max_pending: options.maxPending,
     cluster: clusterBlock(config.cluster, options.clusterName, options.gateway !== null),

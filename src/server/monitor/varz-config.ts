@@ -67,6 +67,7 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
     metadata: options.serverMetadata,
     featureFlags: options.featureFlags,
     allowedAlgorithms: withImpliedAlgorithms(options.allowedAlgorithms ?? []),
+    maxConnectLine: options.maxConnectLine ?? 0,
     get keyAlgorithms() {
       return keyAlgorithms(options);
     },
@@ -175,5 +176,7 @@ function keyAlgorithms({ operator, trustedKeys }: Options): readonly string[] {
     const { sub, nats } = claimsOf(jwt) as { sub?: string; nats?: { signing_keys?: string[] } };
     return [sub ?? "", ...(nats?.signing_keys ?? [])];
   });
-  return [...new Set(["ed25519", ...[...keys, ...trustedKeys].map(algorithmOfNkey)])].sort();
+  const algorithms = new Set(["ed25519", ...[...keys, ...trustedKeys].map(algorithmOfNkey)]);
+  // nats-server 2.15.3, the version that Frond reports, has no such field.
+  return algorithms.size > 1 ? [...algorithms].sort() : [];
 }

@@ -137,7 +137,8 @@ for (const kind of SERVERS) {
     // Under an ML-DSA operator, only Frond keeps an Ed25519 key of its own.
     const own = !hasMlDsa || kind === frondServer ? ["ed25519"] : [];
     const expected = [...(hasMlDsa ? ["ML-DSA-65", "ML-DSA-87"] : []), ...own];
-    assert.deepEqual(varz["key_algorithms"], expected);
+    const isShown = hasMlDsa || kind !== frondServer;
+    assert.deepEqual(varz["key_algorithms"], isShown ? expected : undefined);
   });
 
   test(`${kind.name} verifies ML-DSA activations with the exporter's key`, withMlDsa, async (t) => {
