@@ -86,6 +86,8 @@ export class Line {
   readonly dials: number[] = [];
   readonly random: Random;
   #sockets: LineSocket[] = [];
+  /** The NAT answers a packet of a forgotten connection with a reset, instead of dropping it. */
+  resetsForgotten = false;
   /** What waits for a hub that is paused. */
   #backlog: (() => void)[] | null = null;
 
@@ -338,6 +340,8 @@ export class LineSocket implements Wire {
     const isDead = !line.isOn || this.isForgotten;
     this.#isSending = this.#unsent.length > 0 && !(isDead && this.#state === "closed");
     if (!this.#isSending) return;
+    if (this.isForgotten && line.isOn && line.resetsForgotten)
+      return void clock.after(line.roundTrip, () => this.close(new Error("ECONNRESET")));
     if (isDead) {
       const delay = Math.min(timeout * 2 ** this.#retries++, MAX_RETRY_DELAY);
       return void clock.after(delay, () => this.#sendSegment());

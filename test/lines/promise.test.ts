@@ -191,3 +191,16 @@ test("messages flow within 45 s after a NAT has forgotten a mobile link", async 
   site.publish();
   await site.timeUntil("the replacement", () => site.remote.flaps === 1, 45 * SECOND);
 });
+
+test("a link that becomes suspect draws the reset of a NAT that has forgotten it", async (t) => {
+  const site = await linked(t, { ...MOBILE, up: 64, roundTrip: 600 });
+  // TCP acknowledges the message and its PING, so the leaf has nothing to retransmit.
+  site.line.pauseHub();
+  site.publish();
+  await run(15 * SECOND);
+  site.line.forget();
+  site.line.resetsForgotten = true;
+  site.line.resumeHub();
+  await site.timeUntil("the reset", () => site.remote.flaps === 1, 45 * SECOND);
+  ok(site.describe().includes("Read Error"), site.describe());
+});

@@ -27,6 +27,8 @@ export class PacedOutput {
   meter: WireMeter | null = null;
   /** When the link became suspect, or 0. Only a link that this server dialled can be suspect. */
   suspectAt: Millis = 0;
+  /** When a PING last tested whether the suspect link has been reset. */
+  resetProbeAt: Millis = 0;
   /** When the link last delivered bytes in either direction, as far as its watch has seen. */
   progressAt: Millis = 0;
   /** The messages that were passed to the transport, including a relay's. */
