@@ -285,6 +285,11 @@ test(
     t.diagnostic(
       `${devices.reduce((sum, { sent }) => sum + sent.length, 0)} commands, ${KILLS} kills`,
     );
-    match(JSON.parse(fleet("--json"))[0].jwt_expires, /^20/);
+    // A kill can lose a device's first status. The device repeats it when no receipt has come for 30 s.
+    await until("the status of every device", () =>
+      JSON.parse(fleet("--json")).every((one: { jwt_expires?: string }) =>
+        one.jwt_expires?.startsWith("20"),
+      ),
+    );
   },
 );
