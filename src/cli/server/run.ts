@@ -35,6 +35,11 @@ const MAX_GARBAGE = "--heap-growing-percent=70";
  */
 const FIXED_NEW_SPACE = "--semi-space-growth-factor=1";
 /**
+ * Optimises a function after 1,000 calls instead of 3,000. With single messages, V8 otherwise
+ * compiles in many small steps for half a minute, which raises CPU time and p99. Node 22 and later.
+ */
+const OPTIMISE_EARLY = "--invocation-count-for-turbofan=1000";
+/**
  * Frees Maglev's compiler memory at once; background threads would retain 10 MB. Node 24 and later.
  */
 const FREE_COMPILER_MEMORY = "--no-maglev-destroy-on-background";
@@ -160,6 +165,7 @@ class ServerProcess {
     // Set these last, because V8 recompiles the Node modules that are loaded after a flag changes.
     setFlagsFromString(MAX_GARBAGE);
     setFlagsFromString(FIXED_NEW_SPACE);
+    if (V8_VERSION >= 12) setFlagsFromString(OPTIMISE_EARLY);
     if (V8_VERSION >= 13) setFlagsFromString(FREE_COMPILER_MEMORY);
     if (V8_VERSION >= 14 && options.jetstream.enabled) setFlagsFromString(SEPARATE_BUFFER_LIMIT);
     return null;
