@@ -48,7 +48,7 @@ const DEFAULTS = {
   stalledEveryMs: 0,
   isWebSocket: false,
   seconds: 1.2,
-  warmupSeconds: 0.8,
+  warmupSeconds: 2,
   windowBytes: 8 * 1024 * 1024,
   rate: Number.POSITIVE_INFINITY,
   pids: [],

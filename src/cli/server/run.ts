@@ -35,10 +35,10 @@ const MAX_GARBAGE = "--heap-growing-percent=70";
  */
 const FIXED_NEW_SPACE = "--semi-space-growth-factor=1";
 /**
- * Optimises a function after 1,000 calls instead of 3,000. With single messages, V8 otherwise
- * compiles in many small steps for half a minute, which raises CPU time and p99. Node 22 and later.
+ * Optimises a function after 1,500 calls instead of 3,000. At 1,000 messages a second, V8 otherwise
+ * still compiles after 20 s. A lower count makes logins and short bursts cost more. Node 22 and later.
  */
-const OPTIMISE_EARLY = "--invocation-count-for-turbofan=1000";
+const OPTIMISE_EARLY = "--invocation-count-for-turbofan=1500";
 /**
  * Frees Maglev's compiler memory at once; background threads would retain 10 MB. Node 24 and later.
  */
