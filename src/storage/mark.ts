@@ -26,7 +26,7 @@ const EXTENT_END = 32;
 const HEADER_BYTES = 42;
 const MIN_PADDING = 1024;
 /**
- * The mark of a queue in use may be this many records behind, because a queue may assign its
+ * The mark of a busy or empty queue may be this many records behind, because a queue may assign its
  * sequences again. Each write of a second file costs a card another block in the journal.
  */
 const MAX_QUEUE_LAG = 128;
@@ -80,7 +80,7 @@ export class Mark {
   }
 
   /** Starts writing the sequence and the vital notes if they have changed. Errors are ignored. */
-  update(seq: number, isIdle: boolean, done = ignore): void {
+  update(seq: number, isExact: boolean, done = ignore): void {
     const { disk, notes, options, codec } = this.#state;
     if (disk.isVolatile || this.isWriting) return done();
     const vital = options.vitalNotes ?? [];
@@ -88,7 +88,7 @@ export class Mark {
       this.backup !== NO_BACKUP &&
       this.#isEncrypted === (codec.cipher !== null) &&
       vital.every((key) => notes.get(key) === this.backup.notes.get(key));
-    const lag = options.isQueue === true && !isIdle ? MAX_QUEUE_LAG : 0;
+    const lag = options.isQueue === true && !isExact ? MAX_QUEUE_LAG : 0;
     if (isCurrent && this.#isWithin(lag, seq)) return done();
     // No segment may have the notes of the last `save` yet.
     const isKept = (key: string): boolean => vital.includes(key) || this.backup.notes.has(key);

@@ -323,3 +323,15 @@ test("a queue in use rarely writes its mark, and completes it when it becomes id
   it.host.run(2000);
   equal(markedSeq(), 300);
 });
+
+test("a queue that passes on each record rarely writes its mark, however long it pauses", () => {
+  const it = setUp({ isQueue: true });
+  const marks = new Set<string>();
+  for (const text of numbered(100)) {
+    it.append(text);
+    it.log.removeBelow(it.log.lastSeq + 1);
+    it.host.run(5000);
+    marks.add(String(readFile(it.disk, "log/mark") ?? fail()));
+  }
+  equal(marks.size, 1);
+});
