@@ -23,7 +23,7 @@ const CLOSING_BRACE = 125;
 const GROUP_DELAY: Millis = 1.2;
 /** A stream is busy if its previous commit is more recent than this. */
 const BUSY_INTERVAL: Millis = 2;
-/** A link that has paused this long is not waiting for each response to send its next message. */
+/** After a pause this long, the wait slows a sender by at most 4 %. */
 const MIN_SENDER_PAUSE: Millis = 50;
 
 export interface AckingStream extends StreamContext {
@@ -123,7 +123,10 @@ export class PublishAcks {
     this.#open.followsCopies = true;
   }
 
-  /** HOT PATH. Arranges the commit. A call before storing puts it ahead of consumers' deliveries. */
+  /**
+   * HOT PATH. Arranges the commit. A call before storing puts it ahead of consumers' deliveries,
+   * unless the message waits for others.
+   */
   expect({ replyStart, replyEnd }: Inbound): void {
     const { bus, host, store, config } = this.#stream;
     const isSparse = bus.noteLeafPublish() >= MIN_SENDER_PAUSE;
