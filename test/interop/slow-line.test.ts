@@ -17,11 +17,15 @@ const MAX_PENDING = 512 * 1024;
 const SIZE = 1000;
 /** 1 Mbit/s. */
 const EVERY_MS = 8;
-/** At 50 kbit/s these take 10 seconds: several intervals of PINGs. */
-const STEADY = 60;
+/** At 50 kbit/s these take 15 seconds, which is longer than a PONG may take. */
+const STEADY = 90;
 const BACKLOG = 200;
 const PATIENCE_MS = 300_000;
-const PINGS = `ping_interval: "2s", ping_max: 2`;
+/**
+ * A PONG may take 8 s. The line's burst allowance can make the send window double once, to 32 KB or
+ * 5 s. Without a window, a PONG would wait behind `MAX_PENDING` for more than a minute.
+ */
+const PINGS = `ping_interval: "2s", ping_max: 4`;
 
 interface Linkz {
   readonly accepted: readonly {
@@ -92,7 +96,7 @@ async function run(t: TestContext, leafKind: Program): Promise<void> {
   t.after(() => clearInterval(feed));
   const look = async (): Promise<Linkz["accepted"][number]> => {
     const [link] = (await linkz(monitor)).accepted;
-    ok(link !== undefined, "the link is down");
+    ok(link !== undefined, `the link is down:\n${hub.text}\n${leaf.text}`);
     ok(link.link.pending_bytes <= MAX_PENDING, `${link.link.pending_bytes} bytes wait`);
     return link;
   };
