@@ -522,9 +522,9 @@ export class Log {
     const isUnused = live === 0 && count > 0;
     if (this.failure === null ? isStale || isWasteful || hasBadSector : isUnused) this.#roll();
     else if (this.failure?.code === "full") this.#relocateIfPinned();
-    // A queue that has passed on all its records has nothing that an exact mark would account for.
-    const isWaiting = !this.#wasUsed && this.firstSeq <= this.lastSeq;
-    this.#mark.update(this.#queue.writtenSeq, isWaiting || this.failure !== null);
+    // An exact mark lets recovery count lost records. An empty queue has none to lose.
+    const isIdleWithRecords = !this.#wasUsed && this.firstSeq <= this.lastSeq;
+    this.#mark.update(this.#queue.writtenSeq, isIdleWithRecords || this.failure !== null);
     if (this.index.segments.length > 1 || this.failure !== null) this.#compactor().start();
     else this.#compactorIfUsed?.start();
     const isIdle = !this.#wasUsed && this.failure === null;

@@ -79,7 +79,10 @@ export class Mark {
     if (body) this.backup = decodeBackup(new ByteReader(body));
   }
 
-  /** Starts writing the sequence and the vital notes if they have changed. Errors are ignored. */
+  /**
+   * Starts writing the sequence and the vital notes if they have changed. Errors are ignored.
+   * Without `isExact`, a queue's sequence may stay up to `MAX_QUEUE_LAG` records behind.
+   */
   update(seq: number, isExact: boolean, done = ignore): void {
     const { disk, notes, options, codec } = this.#state;
     if (disk.isVolatile || this.isWriting) return done();

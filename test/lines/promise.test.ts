@@ -192,7 +192,7 @@ test("messages flow within 45 s after a NAT has forgotten a mobile link", async 
   await site.timeUntil("the replacement", () => site.remote.flaps === 1, 45 * SECOND);
 });
 
-test("a link that becomes suspect draws the reset of a NAT that has forgotten it", async (t) => {
+test("a suspect link sends a PING, and ends when a NAT answers it with a reset", async (t) => {
   const site = await linked(t, { ...MOBILE, up: 64, roundTrip: 600 });
   // TCP acknowledges the message and its PING, so the leaf has nothing to retransmit.
   site.line.pauseHub();

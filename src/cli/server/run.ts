@@ -35,8 +35,9 @@ const MAX_GARBAGE = "--heap-growing-percent=70";
  */
 const FIXED_NEW_SPACE = "--semi-space-growth-factor=1";
 /**
- * Optimises a function after 1,500 calls instead of 3,000. At 1,000 messages a second, V8 otherwise
- * still compiles after 20 s. A lower count makes logins and short bursts cost more. Node 22 and later.
+ * Makes V8 optimise a function after 1,500 calls instead of 3,000. With the default and 1,000 messages
+ * a second, V8 is still compiling after 20 s. A count below 1,500 raises the CPU time of logins and
+ * short bursts. Node 22 and later.
  */
 const OPTIMISE_EARLY = "--invocation-count-for-turbofan=1500";
 /**

@@ -59,8 +59,8 @@ export function checkLine(engine: OutputHost, link: Link): boolean {
     output.suspectAt = isSilent ? engine.now : 0;
     if (isSilent) engine.log("warn", link, SUSPECT);
     else engine.log("notice", link, "Leafnode link is no longer suspect");
-    // If TCP has nothing to retransmit, only a new packet draws the reset of a NAT or balancer that
-    // has forgotten the connection. One for each silence is enough.
+    // A NAT or balancer that has forgotten the connection may answer the next packet with a reset.
+    // If TCP has nothing to retransmit, the link sends one PING to provide that packet.
     const isIdle = isSilent && output.observeSendQueue(engine.now)?.isDelivered === true;
     if (isIdle && link.lastByte >= output.resetProbeAt) {
       output.resetProbeAt = engine.now;

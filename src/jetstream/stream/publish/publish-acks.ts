@@ -23,7 +23,7 @@ const CLOSING_BRACE = 125;
 const GROUP_DELAY: Millis = 1.2;
 /** A stream is busy if its previous commit is more recent than this. */
 const BUSY_INTERVAL: Millis = 2;
-/** After a pause this long, the wait slows a sender by at most 4 %. */
+/** A message waits only if its link has paused this long, so the wait slows a sender by at most 4 %. */
 const MIN_SENDER_PAUSE: Millis = 50;
 
 export interface AckingStream extends StreamContext {
@@ -124,8 +124,8 @@ export class PublishAcks {
   }
 
   /**
-   * HOT PATH. Arranges the commit. A call before storing puts it ahead of consumers' deliveries,
-   * unless the message waits for others.
+   * HOT PATH. Schedules the commit of a message. Call it before storing the message, so that the
+   * commit runs before consumers' deliveries. A message that shares a write is committed later.
    */
   expect({ replyStart, replyEnd }: Inbound): void {
     const { bus, host, store, config } = this.#stream;
