@@ -18,7 +18,7 @@ import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { fileURLToPath } from "node:url";
 import { referenceServer } from "../../scripts/reference.mjs";
-import { freePorts } from "../../dist/src/server/node/free-ports.js";
+import { reservePorts } from "../../dist/test/support/ports.js";
 
 /**
  * @typedef {{ name: "frond" | "nats-server" | "before", command: string, args: string[], version: string,
@@ -121,15 +121,9 @@ export function natsSide() {
   return (nats = { name: "nats-server", command, args: [], version, overridden: false, root: "" });
 }
 
-/** A server may not have bound its port yet when the next one is chosen. @type {number[]} */
-const issuedPorts = [];
-const MAX_ISSUED_PORTS = 200;
-
-/** @returns {Promise<number>} a port nobody listens on now. */
+/** @returns {Promise<number>} a port that is reserved for this process. */
 export async function freePort() {
-  const [port = 0] = await freePorts(1);
-  if (issuedPorts.includes(port)) return freePort();
-  if (issuedPorts.push(port) > MAX_ISSUED_PORTS) issuedPorts.shift();
+  const [port = 0] = await reservePorts(1);
   return port;
 }
 

@@ -8,10 +8,10 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { healthcheck } from "../../src/cli/server/healthcheck.ts";
 import { startServer } from "../../src/server/index.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { run, ServerProcess, until } from "./server-process.ts";
+import { reservePorts } from "../support/ports.ts";
 
 const example = (name: string): string =>
   fileURLToPath(new URL(`../../../examples/deploy/${name}`, import.meta.url));
@@ -27,7 +27,7 @@ test("--healthcheck finds the monitoring port, or else the client port", async (
     'http_base_path: "/m", http_port: MONITOR',
     `tls { ${files} }, https_port: MONITOR`,
   ]) {
-    const [port, monitor] = await freePorts(2);
+    const [port, monitor] = await reservePorts(2);
     const configFile = join(directory(), "server.conf");
     writeFileSync(
       configFile,
@@ -50,7 +50,7 @@ test("the image's health check finds a server whose flags open no monitoring por
   const probe = () => run(JSON.parse(command).slice(1));
   process.env[variable] = join(directory(), "health.json");
   t.after(() => delete process.env[variable]);
-  const [port] = await freePorts(1);
+  const [port] = await reservePorts(1);
   const server = ServerProcess.start(t, ["-a", "127.0.0.1", "-p", `${port}`]);
   await server.ready();
   deepEqual(probe(), { code: 0, out: "", err: "" });
@@ -60,7 +60,7 @@ test("the image's health check finds a server whose flags open no monitoring por
 });
 
 test("--healthcheck does not take another program for a server", async (t) => {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reservePorts(1);
   const other = createServer((socket) => socket.end("SSH-2.0\r\n")).listen(port, "127.0.0.1");
   t.after(() => other.close());
   const probe = ServerProcess.start(t, ["--healthcheck", "-p", `${port}`]);
@@ -70,7 +70,7 @@ test("--healthcheck does not take another program for a server", async (t) => {
 });
 
 test("the leaf of compose.yaml is alive without its hub, and ready with it", async (t) => {
-  const ports = await freePorts(5);
+  const ports = await reservePorts(5);
   const config = (name: string, first: number): string =>
     `host: 127.0.0.1\n${readFileSync(example(name), "utf8")}`
       .replace("4222", `${ports[first]}`)

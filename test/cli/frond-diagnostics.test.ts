@@ -9,11 +9,11 @@ import { parseFlags } from "../../src/cli/server/parse-flags.ts";
 import { loadConfigText } from "../../src/config/index.ts";
 import { nearestName } from "../../src/config/nearest-name.ts";
 import { startServer } from "../../src/server/index.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { Desk } from "./frond-helpers.ts";
+import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 
 function fileWith(text: string, name = "a.conf"): string {
@@ -80,7 +80,7 @@ slowTest("explain -c asks the server at the monitoring port of its file", async 
   const { certFile, keyFile } = saved(issue({ subject: "/CN=elsewhere" }));
   const tls = `tls { cert_file: ${JSON.stringify(certFile)}, key_file: ${JSON.stringify(keyFile)} }`;
   for (const monitor of ['http_base_path: "/m", http_port: PORT', `${tls}, https_port: PORT`]) {
-    const [port] = await freePorts(1);
+    const [port] = await reservePorts(1);
     const configFile = fileWith(`listen: "127.0.0.1:-1", ${monitor.replace("PORT", `${port}`)}
       accounts { SHOP {} }, leafnodes { remotes: [{ url: "${hub.leafUrl}", account: SHOP }] }`);
     const leaf = await startServer({ configFile });

@@ -5,7 +5,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
+import { reservePorts } from "../support/ports.ts";
 
 const FROND = fileURLToPath(new URL("../../bin/frond.js", import.meta.url));
 
@@ -49,7 +49,7 @@ export class Desk {
 
   /** Starts the reference server with these extra arguments; its URL. */
   async server(binary: string, args: readonly string[] = []): Promise<string> {
-    const [port = 0] = await freePorts(1);
+    const [port = 0] = await reservePorts(1);
     const child = spawn(binary, ["-a", "127.0.0.1", "-p", String(port), ...args], {
       cwd: this.home,
     });

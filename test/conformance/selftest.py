@@ -1,12 +1,16 @@
-"""Tests the two runners with cases that fail on purpose: `python3 test/conformance/selftest.py`."""
+"""Tests the two runners, with cases that fail on purpose, and their ports: `python3 test/conformance/selftest.py`."""
 
 import os
 import shlex
+import socket
 import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
+
+import lib
 
 CONFORMANCE = Path(__file__).resolve().parent
 REPORTS = CONFORMANCE.parent / "reports"
@@ -85,6 +89,7 @@ class RetryRules:
     def test_a_port_in_use_is_retried_but_a_crash_is_not(self):
         self.assertEqual(self.run_case("env.sut('')", server=python("exit('address already in use')")), (0, 2))
         self.assertEqual(self.run_case("env.sut('')", server=python("exit('TypeError')")), (1, 1))
+        self.assertEqual(self.run_case("env.listener('hub'); env.listener('hub')"), (0, 2))
 
 
 class ConformanceRunner(RetryRules, unittest.TestCase):
@@ -105,6 +110,32 @@ class ScenarioRunner(RetryRules, unittest.TestCase):
 
     def test_a_script_that_dies_without_output_fails(self):
         self.assertEqual(self.run_case("import os; os._exit(3)"), (1, 1))
+
+
+class Ports(unittest.TestCase):
+    def env(self):
+        env = lib.Env("true", "true")
+        self.addCleanup(env.close)
+        return env
+
+    def test_a_port_that_is_reserved_or_in_use_is_not_given_to_another_case(self):
+        first, second = self.env(), self.env()
+        reserved = first.port("not listened on yet")
+        in_use = first.listener().port
+        with mock.patch("random.randrange", side_effect=[reserved, in_use, *range(11000, 11100)]):
+            self.assertNotIn(second.port("hub"), (reserved, in_use))
+
+    def test_a_port_can_be_listened_on_while_a_starting_program_holds_copies_of_all_sockets(self):
+        bind = socket.socket.bind
+
+        def bind_and_copy(sock, address):
+            bind(sock, address)
+            self.addCleanup(sock.dup().close)
+
+        env = self.env()
+        with mock.patch("socket.socket.bind", bind_and_copy):
+            port = env.port("hub")
+        self.assertEqual(env.listener("hub").port, port)
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ import {
   skipWithout,
 } from "./servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
+import { reservePorts } from "../support/ports.ts";
 
 const SIZE = 3;
 
@@ -46,7 +46,7 @@ for (const before of [natsServer, oldNatsServer]) {
     `from ${before.name} to Frond without a failed request`,
     { skip: skipWithout(before) },
     async (t) => {
-      const ports = await freePorts(2 * SIZE);
+      const ports = await reservePorts(2 * SIZE);
       const routes = ports.slice(SIZE).map((port) => `"nats-route://127.0.0.1:${port}"`);
       const places: Place[] = ports.slice(0, SIZE).map((client, at) => {
         const dir = directory();

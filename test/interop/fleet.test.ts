@@ -7,7 +7,6 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, credsAuthenticator, headers, type NatsConnection } from "@nats-io/transport-node";
 import { devicePermissions } from "../../src/server/fleet/names.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { start } from "../server/peers.ts";
@@ -23,6 +22,7 @@ import {
   skipWithout,
   until,
 } from "./servers.ts";
+import { reservePorts } from "../support/ports.ts";
 
 const haproxy: Program = {
   name: "haproxy",
@@ -129,7 +129,7 @@ const KILLS = Number(process.env["FROND_KILLS"] ?? 4);
 const DEVICES = ["pump-1", "pump-2", "pump-3"];
 
 async function startCluster(t: TestContext, dir: string) {
-  const [clients = 0, leaves = 0, ...ports] = await freePorts(2 + 9 + DEVICES.length);
+  const [clients = 0, leaves = 0, ...ports] = await reservePorts(2 + 9 + DEVICES.length);
   const portOf = (member: number, kind: number) => ports[3 * member + kind];
   const all = [0, 1, 2];
   frond(dir, "auth", "operator", "add", "Acme");

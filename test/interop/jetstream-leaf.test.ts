@@ -2,10 +2,10 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { connect, type ConnectionOptions } from "@nats-io/transport-node";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { Client, external, numbers } from "../server/jetstream/client.ts";
 import { start } from "../server/peers.ts";
 import { natsServer, oldNatsServer, ServerUnderTest, skipWithout } from "./servers.ts";
+import { reservePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 
 const HOSTING = `listen: "127.0.0.1:-1", server_name: other
@@ -140,7 +140,7 @@ test(
   { skip: skipWithout(natsServer) },
   async (t) => {
     const { server } = await start(t, { serverName: "frond", gateway: { name: "f", port: -1 } });
-    const routes = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const routes = (await reservePorts(2)).map((port) => `127.0.0.1:${port}`);
     for (const [i, listen] of routes.entries()) {
       const config = `listen: "127.0.0.1:-1", server_name: n${i}, jetstream { store_dir: "./js" }
       cluster { name: c, listen: "${listen}", routes: [ "nats://${routes[1 - i]}" ] }

@@ -8,7 +8,7 @@ import { connect } from "@nats-io/transport-node";
 import { makeCertificates } from "../transports/certificates.ts";
 import { frondServer, Running, ServerUnderTest, until } from "./servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
+import { reservePorts } from "../support/ports.ts";
 
 async function clientOf(t: TestContext, options: ConnectionOptions): Promise<NatsConnection> {
   const client = await connect(options);
@@ -33,7 +33,7 @@ const saw = (seen: readonly Status[], type: Status["type"]): Promise<Status> =>
 
 test("a client reconnects to the restarted server, and its subscriptions are there again", async (t) => {
   const dir = directory();
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reservePorts(1);
   writeFileSync(join(dir, "server.conf"), `listen: "127.0.0.1:${port}"`);
   const first = new ServerUnderTest(t, [...frondServer.command, "-c", "server.conf"], dir);
   await first.said(/Server is ready/);

@@ -5,10 +5,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { EXAMPLES, grafanaDashboard, startServers } from "../server/monitored-site.ts";
 import { installed, Running, runCli, skipWithout } from "./servers.ts";
+import { reservePorts } from "../support/ports.ts";
 
 const [prometheus, promtool] = [installed("prometheus"), installed("promtool")];
 const options = { skip: skipWithout(prometheus, promtool) };
@@ -65,7 +65,7 @@ test(
   options,
   async (t) => {
     const servers = await startServers(t);
-    const [folder, address] = [directory(), `127.0.0.1:${(await freePorts(1))[0]}`];
+    const [folder, address] = [directory(), `127.0.0.1:${(await reservePorts(1))[0]}`];
     const targets = servers.map(({ monitoringUrl }) => new URL(monitoringUrl).host);
     const config = {
       global: { scrape_interval: "1s", evaluation_interval: "1s" },

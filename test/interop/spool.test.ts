@@ -6,7 +6,6 @@ import { join, resolve } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { FaultProxy } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../server/spool/against-hub.ts";
@@ -21,6 +20,7 @@ import {
   skipWithout,
   until,
 } from "./servers.ts";
+import { reservePorts } from "../support/ports.ts";
 
 const skip = skipWithout(natsServer);
 const SOAK_SECONDS = Number(process.env["FROND_SPOOL_SOAK_SECONDS"] ?? 8);
@@ -152,7 +152,7 @@ test(
   "below a 2.10 cluster, refused messages are stored once the stream has room",
   { skip: skipWithout(natsServer210) },
   async (t) => {
-    const ports = await freePorts(3);
+    const ports = await reservePorts(3);
     const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
     const members = await Promise.all(
       ports.map((port) =>

@@ -14,8 +14,8 @@ import { RateMeter } from "../../src/monitoring/dashboard/rates.ts";
 import { topology } from "../../src/monitoring/dashboard/topology.ts";
 import type { TopologyNode, Views } from "../../src/monitoring/dashboard/views.ts";
 import { type Server, type StartOptions, startServer } from "../../src/server/index.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { OpenPages } from "../../src/server/node/dashboard/open-pages.ts";
+import { reservePorts } from "../support/ports.ts";
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
   const server = await startServer({ httpPort: -1, ...options });
@@ -206,7 +206,7 @@ test("dashboard: a hub lists a leaf node that has left, and the leaf node does n
 });
 
 test("dashboard: routes and gateways are links, also those that are down", async (t) => {
-  const [closed] = await freePorts(1);
+  const [closed] = await reservePorts(1);
   const listen = { host: "127.0.0.1", port: -1 };
   const west = await start(t, { serverName: "w1", gateway: { name: "west", ...listen } });
   const gateways = [

@@ -15,7 +15,7 @@ import { Slices } from "../../src/server/sliced-tasks.ts";
 import { StartError } from "../../src/server/start-error.ts";
 import { Fixture } from "./fixtures.ts";
 import { issue, saved } from "../transports/x509.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
+import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 
 interface Started extends Monitor {
@@ -172,7 +172,7 @@ test("a failing healthz is logged", async (t) => {
 });
 
 test("closing ends idle connections and frees the port", async (t) => {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reservePorts(1);
   const monitor = await start(t, { port });
   const socket = connect(monitor.port, "127.0.0.1");
   await new Promise((resolve) => socket.once("connect", resolve));

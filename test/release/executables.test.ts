@@ -12,10 +12,10 @@ import { promisify } from "node:util";
 import { hashSync } from "bcryptjs";
 import { connectAsync } from "mqtt";
 import { startServer } from "../../src/server/index.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { until } from "../cli/server-process.ts";
 import { ROOT } from "./releases.ts";
+import { reservePorts } from "../support/ports.ts";
 
 const BUILD = join(ROOT, "build");
 const LIMIT = { timeout: 400_000 };
@@ -55,7 +55,7 @@ for (const { arch, debian, emulator } of TARGETS) {
       t.after(() => hub.stop());
       const got: string[] = [];
       hub.subscribe("telemetry.>", (message) => void got.push(message.string()));
-      const [port, http, mqtt] = await freePorts(3);
+      const [port, http, mqtt] = await reservePorts(3);
       const dir = directory();
       writeFileSync(
         join(dir, "leaf.conf"),

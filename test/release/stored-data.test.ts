@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { credsAuthenticator } from "@nats-io/nats-core";
 import { startServer } from "../../src/server/index.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
 import { Desk } from "../cli/frond-helpers.ts";
 import { mailOf } from "../service/rig.ts";
 import { Rig } from "../service/service-rig.ts";
 import { copyOf } from "./releases.ts";
+import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 
 function edit(file: string, change: (text: string) => string): void {
@@ -22,7 +22,7 @@ test("a service folder keeps accounts, plans, states, usage and an open confirma
   rig.dir = copyOf("0.1.0", "service");
   // The service was killed a few minutes earlier, with journal records newer than its index.
   rig.crypto.time = Date.UTC(2026, 11, 27, 5);
-  const [port] = await freePorts(1);
+  const [port] = await reservePorts(1);
   edit(join(rig.dir, "service.conf"), (text) => text.replaceAll(":11043", `:${port}`));
   await rig.startService();
   const accounts = async () => {

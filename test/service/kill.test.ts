@@ -11,7 +11,7 @@ import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { accountJwt } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
-import { freePorts } from "../../src/server/node/free-ports.ts";
+import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 
 const KILLS = Number(process.env["FROND_KILLS"] ?? 2);
@@ -109,7 +109,7 @@ class Victim {
 }
 
 slowTest(`a push that was answered survives kill -9 (${KILLS} times)`, async (t) => {
-  const ports = await freePorts(3 * SERVICES);
+  const ports = await reservePorts(3 * SERVICES);
   const victims = await Promise.all(
     Array.from({ length: SERVICES }, () => Victim.make(t, ports.splice(0, 3))),
   );

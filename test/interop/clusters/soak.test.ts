@@ -14,7 +14,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { frondServer, natsServer, type Program, Running, skipWithout, until } from "../servers.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
+import { reservePorts } from "../../support/ports.ts";
 
 const SECONDS = Number(process.env["SOAK_SECONDS"] ?? 20);
 const MESSAGES = 200;
@@ -48,7 +48,7 @@ class Member {
 
   async start(): Promise<this> {
     if (this.#running === null) {
-      const [client = 0, route = 0, leaf = 0] = await freePorts(3);
+      const [client = 0, route = 0, leaf = 0] = await reservePorts(3);
       this.ports = { client, route, leaf };
     }
     const dir = directory();

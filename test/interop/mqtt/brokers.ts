@@ -7,7 +7,6 @@ import { existsSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { delimiter, join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { makeCertificates } from "../../transports/certificates.ts";
 import {
@@ -18,6 +17,7 @@ import {
   ServerUnderTest,
   skipWithout,
 } from "../servers.ts";
+import { reservePorts } from "../../support/ports.ts";
 
 /** Finds a program of a Debian package on the PATH or in /usr/sbin. */
 export function installed(name: string, debianPackage: string): Program {
@@ -124,7 +124,7 @@ async function portsOf(server: ServerUnderTest): Promise<Broker> {
 }
 
 async function startMosquitto(t: TestContext, options: BrokerOptions): Promise<Broker> {
-  const [port = 0, websocketPort = 0] = await freePorts(2);
+  const [port = 0, websocketPort = 0] = await reservePorts(2);
   const { serverCert, serverKey } = certificates;
   const tls = options.tls ? [`certfile ${serverCert}`, `keyfile ${serverKey}`] : [];
   const lines = [

@@ -2,7 +2,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { FaultProxy } from "../../../src/testing/index.ts";
 import { natsServer, type Program, ServerUnderTest, skipWithout } from "../servers.ts";
 import { brokerProgram, type Feature, mqttPort, skipUnless } from "./brokers.ts";
@@ -15,6 +14,7 @@ import {
   persistent,
   userProperties,
 } from "./clients.ts";
+import { reservePorts } from "../../support/ports.ts";
 
 const MQTT = 'mqtt { listen: "127.0.0.1:-1" }';
 const MQTT_IN_HUB_STORE = 'mqtt { listen: "127.0.0.1:-1", js_domain: hub }';
@@ -251,7 +251,7 @@ test("a spool replays MQTT messages to nats-server", options("Frond's extensions
 });
 
 test("a cluster member uses the JetStream of nats-server members", options(), async (t) => {
-  const ports = await freePorts(2);
+  const ports = await reservePorts(2);
   const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
   const member = (port: number) => `server_name: m${port}\n${MQTT}
     cluster { name: C, listen: "127.0.0.1:${port}", routes: ${routes} }`;

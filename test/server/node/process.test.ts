@@ -4,9 +4,9 @@ import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext } from "node:test";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { dialPlain, until } from "../peers.ts";
+import { reservePorts } from "../../support/ports.ts";
 import { slowTest } from "../../support/slow.ts";
 
 const LIBRARY = new URL("../../../src/server/index.js", import.meta.url).href;
@@ -27,7 +27,7 @@ function run(t: TestContext, script: string, limit = ""): { text: string } {
 }
 
 slowTest("workers of node:cluster do not share a port", async (t) => {
-  const [port] = await freePorts(1);
+  const [port] = await reservePorts(1);
   const output = run(
     t,
     `import cluster from "node:cluster";

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError, startServer, type StartOptions } from "../../../src/server/index.ts";
 import { describeOptions, SHAPES } from "../../../src/config/index.ts";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
+import { reservePorts } from "../../support/ports.ts";
 
 /** Wrong values of every kind, and the line a program gets. */
 const WRONG: readonly [unknown, string][] = [
@@ -110,7 +110,7 @@ test("port: null opens no port for clients, and the server serves this process",
 });
 
 test("a log function that throws fails the start and leaves no port open", async () => {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reservePorts(1);
   const log = (): never => {
     throw new Error("no disk");
   };

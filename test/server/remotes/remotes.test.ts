@@ -9,7 +9,7 @@ import { createServer as createTlsServer } from "node:tls";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
 import { logged, makeCertificate, start, until } from "../peers.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
+import { reservePorts } from "../../support/ports.ts";
 import { slowTest } from "../../support/slow.ts";
 
 /** A server that ends with the test. */
@@ -123,7 +123,7 @@ test("rotated credentials are used at once, and kept by a reload that names the 
 slowTest(
   "linkz, healthz and explain tell of a remote that is down, and when it is up",
   async (t) => {
-    const [port = 0] = await freePorts(1);
+    const [port = 0] = await reservePorts(1);
     const folder = directory();
     const file = join(folder, "leaf.conf");
     writeFileSync(

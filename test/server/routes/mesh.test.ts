@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dialPlain, logged, until } from "../peers.ts";
 import { isMesh, member, neighbours } from "./members.ts";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
+import { reservePorts } from "../../support/ports.ts";
 import { slowTest } from "../../support/slow.ts";
 
 for (const poolSize of [-1, 1, 3]) {
@@ -26,7 +26,7 @@ test("a chain of seeds becomes a mesh, and stays one when its middle is lost", a
 });
 
 slowTest("a member that comes back at its old address is dialled again", async (t) => {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reservePorts(1);
   const a = await member(t, "a", [], { cluster: { port } });
   const b = await member(t, "b", [a]);
   await isMesh(a, b);
@@ -36,7 +36,7 @@ slowTest("a member that comes back at its old address is dialled again", async (
 });
 
 test("a server that is told to dial itself does so once", async (t) => {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reservePorts(1);
   const routes = [`nats-route://127.0.0.1:${port}`];
   const a = await member(t, "a", [], { cluster: { port, routes } });
   await logged(a.log, /Detected route to self/);

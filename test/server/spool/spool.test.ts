@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { loadConfigText } from "../../../src/config/index.ts";
 import { type Server, startServer } from "../../../src/server/index.ts";
-import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { nodeHost } from "../../../src/server/node/host.ts";
 import { SpoolService } from "../../../src/server/spool/service.ts";
 import { NodeDisk } from "../../../src/storage/node/index.ts";
@@ -14,6 +13,7 @@ import { logged, start, until } from "../peers.ts";
 import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "./against-hub.ts";
 import { STREAM_CASES } from "./against-streams.ts";
 import { drained, Inbox, numbers, Site, spoolOf } from "./site.ts";
+import { reservePorts } from "../../support/ports.ts";
 import { slowTest } from "../../support/slow.ts";
 
 const portOf = (server: Server): number => Number(new URL(server.leafUrl).port);
@@ -313,7 +313,7 @@ test("while a spool is being opened, /linkz lists its remote and /healthz fails"
       return this.prepare(...given);
     },
   );
-  const [httpPort = 0] = await freePorts(1);
+  const [httpPort = 0] = await reservePorts(1);
   address = `127.0.0.1:${httpPort}`;
   const remotes = [{ url: "nats://127.0.0.1:1", spool: { subjects: ["t.>"], dir: directory() } }];
   await start(t, { port: null, httpPort, leafnodes: { remotes } });
