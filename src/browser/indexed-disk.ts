@@ -174,11 +174,16 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     try {
       const begun = this.#database.transaction(STORE, "readwrite", { durability: "strict" });
       transaction = begun;
-      this.#store(changes, begun.objectStore(STORE));
       begun.addEventListener("complete", () => this.#ended(changes, null));
       begun.addEventListener("abort", () =>
         this.#ended(changes, begun.error ?? "the write was aborted"),
       );
+      const store = begun.objectStore(STORE);
+      // A browser may abort the script of a closing tab, and would then commit a part of the changes.
+      let isWhole = false;
+      store.getKey(0).addEventListener("success", () => isWhole || begun.abort());
+      this.#store(changes, store);
+      isWhole = true;
       // Without this, a page that closes now would abort the transaction.
       begun.commit();
     } catch (error) {

@@ -19,6 +19,8 @@ export class Encoder {
   readonly #codec: Codec;
   readonly #isChecked: boolean;
   #frameStart = 0;
+  /** The frame at `#frameStart` of `target` is not complete yet. */
+  #isOpen = false;
   #seq = 0;
 
   constructor(segment: Segment, codec: Codec, isChecked: boolean) {
@@ -43,8 +45,9 @@ export class Encoder {
   }
 
   end(): void {
-    if (this.target === this.out) this.#seal();
-    else if (this.#codec.compression === null || this.#pack.length >= PACK_BYTES) this.closePack();
+    if (this.target === this.out) return this.#seal();
+    this.#isOpen = false;
+    if (this.#codec.compression === null || this.#pack.length >= PACK_BYTES) this.closePack();
   }
 
   /** Writes a frame other than a record. It shares no pack, so that damage loses only this frame. */
@@ -66,7 +69,9 @@ export class Encoder {
     return HEADER_BYTES + body.length;
   }
 
+  /** Afterwards, `out` holds all complete frames and nothing else. */
   closePack(): void {
+    this.#dropOpenFrame();
     if (this.#pack.length === 0) return;
     const { flags, bytes } = encodePack(this.#pack.written(), this.#codec, this.segment.name);
     const at = this.#begin(this.out, PACK, this.#seq, 1 + bytes.length);
@@ -84,16 +89,29 @@ export class Encoder {
   }
 
   #begin(target: ByteWriter, kind: number, seq: number, length: number): number {
+    this.#dropOpenFrame();
+    this.target = target;
+    this.#frameStart = target.length;
+    this.#isOpen = true;
     const at = target.extend(HEADER_BYTES + length);
     writeHeader(target.view, at, kind, seq, length);
-    this.target = target;
-    this.#frameStart = at;
     this.#seq = seq;
     return at + HEADER_BYTES;
+  }
+
+  /**
+   * An exception can leave a frame open. So can Firefox, which aborts the script of a closing tab and
+   * still runs its tasks. The frame would shift the next write back over committed records.
+   */
+  #dropOpenFrame(): void {
+    if (!this.#isOpen) return;
+    this.target.length = this.#frameStart;
+    this.#isOpen = false;
   }
 
   #seal(): void {
     if (this.#isChecked) sealFrame(this.out.view, this.#frameStart, this.segment.salt);
     this.segment.size += this.out.length - this.#frameStart;
+    this.#isOpen = false;
   }
 }

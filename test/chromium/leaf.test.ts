@@ -248,6 +248,8 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
       // Timers never fire here, which is worse than in any background tab.
       await page.addInitScript("globalThis.setTimeout = globalThis.setInterval = () => 0");
       await page.goto(site);
+      if (!(await page.evaluate(() => navigator.onLine)))
+        return t.skip("a network interface is missing, so Chromium never goes online");
       // This loads the code of the spool while the site can still be reached.
       await start(page);
       await page.evaluate(() => leaf.stop());
@@ -274,6 +276,44 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
         return [(await events.next()).value.type, (await events.next()).value.type];
       });
       deepEqual(types, ["link.down", "link.up"]);
+      await page.close();
+    },
+  );
+
+  await all.test(
+    "a write is stored whole or not at all if its script is aborted",
+    devtoolsOnly,
+    async () => {
+      const page = await open();
+      const devtools = await page.context().newCDPSession(page);
+      await start(page);
+      const hanging = page.waitForEvent("console", {
+        predicate: (line) => line.text() === "hanging",
+        timeout: 0,
+      });
+      await page.evaluate(async () => {
+        await leaf.flush();
+        const put = Reflect.get(IDBObjectStore.prototype, "put");
+        let puts = 0;
+        IDBObjectStore.prototype.put = function (...args) {
+          if (++puts !== 3) return put.apply(this, args);
+          console.log("hanging");
+          for (;;);
+        };
+        setTimeout(() => leaf.publish("notes.new", new Uint8Array(100_000)));
+      });
+      await hanging;
+      await devtools.send("Runtime.terminateExecution");
+      // This transaction starts when the interrupted one has ended.
+      await page.evaluate(async () => {
+        const opening = indexedDB.open("frond:spool");
+        await new Promise((done) => opening.addEventListener("success", done));
+        const reading = opening.result.transaction("pages").objectStore("pages").count();
+        await new Promise((done) => reading.addEventListener("success", done));
+      });
+      await page.reload();
+      await start(page);
+      equal(await page.evaluate(() => leaf.spools[0]?.damaged), 0);
       await page.close();
     },
   );

@@ -61,6 +61,24 @@ test("an idle log writes nothing and sets no timer, also after a restart", () =>
   deepEqual([it.disk.counts.writes, it.host.timers], [writes, 0]);
 });
 
+for (const isCompressed of [false, true]) {
+  for (const later of [[], ["later"]]) {
+    const variant = `${isCompressed ? "compressed" : "plain"}, ${later.length} more appended`;
+    test(`a record that is begun and never ended does not harm the others (${variant})`, () => {
+      const it = setUp();
+      if (isCompressed) it.log.setCompression(new S2Workspace());
+      it.append("committed");
+      it.log.flush();
+      it.append("same batch");
+      it.log.begin(30);
+      it.append(...later);
+      it.log.flush();
+      it.crash();
+      deepEqual([it.texts(), it.host.lines], [["committed", "same batch", ...later], []]);
+    });
+  }
+}
+
 test("a torn tail is cut off and logged, and its sequence is not used again", () => {
   const it = setUp();
   it.append(...numbered(3));
