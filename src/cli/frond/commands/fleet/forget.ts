@@ -148,11 +148,13 @@ async function inFiles(
   }
   for (const end = performance.now() + FILE_TIMEOUT; existsSync(request);) {
     const failure = readFailure(request);
-    if (failure !== null) {
+    const isLate = performance.now() > end;
+    // The file is empty until the hub has written it, and stays empty on a full disk.
+    if (failure !== null && (failure !== "" || isLate)) {
       removeRequest(request);
       throw new CliError(printable(failure) || `the hub could not forget ${name}; see its log`);
     }
-    if (performance.now() > end) return `The hub will forget ${name} when it runs again`;
+    if (isLate) return `The hub will forget ${name} when it runs again`;
     await sleep(POLL_INTERVAL);
   }
   if (isKnown()) throw online(name);

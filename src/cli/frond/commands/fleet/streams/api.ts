@@ -58,7 +58,8 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
 ]);
 
 const RETRY_PAUSE = 500;
-const MAX_RETRY_TIME = 10_000;
+/** A round of an election takes nats-server up to 9 s, and a split vote needs a second one. */
+const MAX_RETRY_TIME = 20_000;
 
 export class ApiError extends CliError {
   readonly code: number;
