@@ -41,7 +41,7 @@ const PAGES = {
   "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
 };
 const TIMEOUT_MS = 180_000;
-/** A person takes a moment between two commands, in which a reload or shutdown completes. */
+/** A person takes a moment between two commands, in which a reload completes. */
 const PAUSE_MS = 1000;
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -101,6 +101,9 @@ function newUser(home, blocks) {
 async function run({ kind, text }, expected, user, groups) {
   if (kind === "js") writeFileSync(join(user.cwd, "app.mjs"), text);
   const command = kind === "js" ? "node app.mjs" : text;
+  const stopped = [...text.matchAll(/--signal term=(\S+)/g)].map(([, file = ""]) =>
+    Number(readFileSync(join(user.cwd, file), "utf8")),
+  );
   const child = spawn("bash", ["-ec", command], {
     ...user,
     detached: true,
@@ -124,7 +127,20 @@ async function run({ kind, text }, expected, user, groups) {
   });
   const failure = await Promise.race([outcome, sleep(TIMEOUT_MS, "timed out", { ref: false })]);
   if (failure !== null) throw new Error(`${text}\n${failure}:\n${output}`);
+  await Promise.all(stopped.map(exited));
   if (kind !== "js") await sleep(PAUSE_MS);
+}
+
+/** A server keeps its ports and its store until it has exited. @param {number} pid */
+async function exited(pid) {
+  for (const end = performance.now() + TIMEOUT_MS; performance.now() < end; await sleep(50)) {
+    try {
+      process.kill(pid, 0);
+    } catch {
+      return;
+    }
+  }
+  throw new Error(`process ${pid} did not exit`);
 }
 
 /** @param {string} page @param {(block: Block) => boolean} wanted */

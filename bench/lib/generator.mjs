@@ -41,7 +41,8 @@ export function generate(node, load, job, timeoutMs = 120_000, whileIdle = (wait
       else if (typeof message.error === "string") reject(new Error(message.error));
       else resolve(message.result);
     });
-    child.once("exit", (code) => {
+    // Unlike "exit", this event follows the last message.
+    child.once("close", (code) => {
       endIdle();
       clearTimeout(timer);
       running.delete(child);
