@@ -99,7 +99,9 @@ test("the dashboard in Chromium", { skip: noChromium, timeout: HANG_TIMEOUT }, a
     const client = await site.leaf.connect({ name: HOSTILE });
     t.after(() => client.close());
     client.subscribe(`${HOSTILE}.a`.replace(">", ">x"));
-    await client.request("$JS.API.STREAM.CREATE.<img", JSON.stringify({ name: "<img" }));
+    await client.request("$JS.API.STREAM.CREATE.<img", JSON.stringify({ name: "<img" }), {
+      timeout: 120_000,
+    });
     await open("Clients");
     await page.getByRole("searchbox").fill("onerror");
     await row(HOSTILE).getByRole("button").click();

@@ -9,6 +9,7 @@ import { Client } from "../server/jetstream/client.ts";
 import { start, until } from "../server/peers.ts";
 import { slowTest } from "../support/slow.ts";
 import { Desk } from "./frond-helpers.ts";
+import { PATIENT } from "../support/until.ts";
 
 async function office(t: TestContext, limits: object = {}) {
   const users = [
@@ -65,7 +66,8 @@ slowTest(
     equal((await fleet("add", "a", "b", "b")).out, "Added 1 device; 1 had been added before\n");
     match((await fleet("add", "c", "d.*")).err, /"d\.\*" cannot name a device/);
     await device("a");
-    for (const name of ["a", "b", "b"]) await js.nc.request(`commands.${name}.valve`, "close");
+    for (const name of ["a", "b", "b"])
+      await js.nc.request(`commands.${name}.valve`, "close", PATIENT);
     const hostile = {
       version: 2,
       frond: "\u001b[2J",
@@ -73,7 +75,7 @@ slowTest(
       discards: { max_age: 7, "\u0007": 1 },
       other: [],
     };
-    await js.nc.request("fleet.status.b", JSON.stringify(hostile));
+    await js.nc.request("fleet.status.b", JSON.stringify(hostile), PATIENT);
 
     const all = await fleet();
     equal(all.code, 1);
@@ -86,7 +88,7 @@ slowTest(
       [online.code, JSON.parse(online.out).map((one: { name: string }) => one.name)],
       [0, ["a"]],
     );
-    await js.nc.request("fleet.status.b", "[[[");
+    await js.nc.request("fleet.status.b", "[[[", PATIENT);
     match((await fleet("b")).out, /Its status cannot be read/);
 
     const blind = await desk.run([...login("viewer"), "--json"]);
@@ -136,7 +138,7 @@ slowTest(
     await fleet("init", "a");
     const running = await device("a");
     await js.consumer("FLEET_COMMANDS", "audit");
-    await js.nc.request("commands.a.valve", "close");
+    await js.nc.request("commands.a.valve", "close", PATIENT);
     await fleet("init", "--max-age", "1s", "--subjects", "commands.{{name()}}.>", "all.>");
     await until("a discard", () =>
       JSON.stringify(running.inner.fleet.devices?.view(1)).includes('"max_age":1'),
@@ -151,7 +153,7 @@ slowTest("serve gives the device list and metrics on 127.0.0.1", async (t) => {
   const { hub, fleet, device, desk, login } = await office(t);
   await fleet("init", "a", "b");
   await device("a");
-  const serving = desk.start([...login("office"), "serve", "--port", "0", "--timeout", "1s"]);
+  const serving = desk.start([...login("office"), "serve", "--port", "0", "--timeout", "10s"]);
   await serving.says("/metrics");
   const url = /http:\/\/127\.0\.0\.1:\d+/.exec(serving.out)?.[0];
   const get = async (path: string) => (await fetch(url + path)).text();

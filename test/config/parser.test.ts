@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import { canonicalJson } from "../../src/config/language/digest.ts";
 import { SyntaxFault, parseFile, parseText } from "../../src/config/language/parser.ts";
 import { load, memoryHost } from "./host.ts";
 import { slowTest } from "../support/slow.ts";
+import * as fc from "../support/properties.ts";
 
 function json(text: string, env: Readonly<Record<string, string>> = {}): string {
   const entries = parseText(memoryHost({}, env), text, "t.conf");

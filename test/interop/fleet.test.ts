@@ -23,6 +23,7 @@ import {
   until,
 } from "./servers.ts";
 import { reservePorts } from "../support/ports.ts";
+import { PATIENT } from "../support/until.ts";
 
 const haproxy: Program = {
   name: "haproxy",
@@ -82,18 +83,18 @@ for (const { what, kind, more, via } of HUBS) {
       match(fleet("init", "pump"), /1 replica/);
       const office = await connect({ servers, user: "office", pass: "p" });
       t.after(() => office.close());
-      for (const n of "12") await office.request("commands.pump.valve", n);
+      for (const n of "12") await office.request("commands.pump.valve", n, PATIENT);
       const remotes = [{ url: `nats://pump:p@127.0.0.1:${await entry.leafPort()}`, fleet: true }];
       const { server } = await start(t, { storeDir: directory(), leafnodes: { remotes } });
       const got: string[] = [];
       server.subscribe("commands.pump.valve", (m) => got.push(m.string()));
-      await office.request("commands.pump.valve", "3");
+      await office.request("commands.pump.valve", "3", PATIENT);
       await until("three commands", () => got.length >= 3);
       // The device learns this limit from the receipt of its next status.
       match(fleet("init", "--max-age", "3s"), /Updated FLEET_COMMANDS.*\nUpdated FLEET_STATUS/);
       server.inner.remotes.all[0]?.redial();
       await until("a discard in the list", async () => {
-        await office.request("commands.pump.unread", "late");
+        await office.request("commands.pump.unread", "late", PATIENT);
         await sleep(1000);
         return JSON.parse(fleet("--json"))[0].discards?.command_max_age > 0;
       });

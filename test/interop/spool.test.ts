@@ -152,7 +152,8 @@ test(
   "below a 2.10 cluster, refused messages are stored once the stream has room",
   { skip: skipWithout(natsServer210) },
   async (t) => {
-    const ports = await reservePorts(3);
+    // With three members that start together, 2.10 sometimes never admits the last one.
+    const ports = await reservePorts(2);
     const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
     const members = await Promise.all(
       ports.map((port) =>
@@ -171,16 +172,19 @@ test(
     const stream = {
       name: "T",
       subjects: ["t.>"],
-      num_replicas: 3,
+      num_replicas: 2,
       retention: "workqueue",
       discard: "new",
     };
-    const api = async (subject: string, body?: object): Promise<number | undefined> => {
-      const request = nc.request(`$JS.API.STREAM.${subject}.T`, body && JSON.stringify(body));
-      return (await request.catch(() => null))?.json<{ state?: { messages: number } }>().state
-        ?.messages;
-    };
-    while ((await api("CREATE", { ...stream, max_msgs: 10 })) === undefined) await sleep(250);
+    /** Repeats a request until the cluster has a leader for it. Returns the stream's state. */
+    const api = (subject: string, body?: object) =>
+      until(`an answer to ${subject}`, async () => {
+        const request = nc.request(`$JS.API.STREAM.${subject}.T`, body && JSON.stringify(body));
+        return (
+          (await request.catch(() => null))?.json<{ state?: { messages: number } }>().state ?? null
+        );
+      });
+    await api("CREATE", { ...stream, max_msgs: 10 });
     const site = await Site.start(t, await hub.leafPort());
     await site.publish("t.a", numbers(1, 100));
     await site.up();
@@ -190,7 +194,7 @@ test(
     );
     await api("UPDATE", stream);
     await drained(site.server);
-    equal(await api("INFO"), 100);
+    equal((await api("INFO")).messages, 100);
   },
 );
 

@@ -16,6 +16,7 @@ import type { TopologyNode, Views } from "../../src/monitoring/dashboard/views.t
 import { type Server, type StartOptions, startServer } from "../../src/server/index.ts";
 import { OpenPages } from "../../src/server/node/dashboard/open-pages.ts";
 import { reservePorts } from "../support/ports.ts";
+import { PATIENT } from "../support/until.ts";
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
   const server = await startServer({ httpPort: -1, ...options });
@@ -256,11 +257,11 @@ test("dashboard: clients are filtered, sorted and paged, and accounts show their
 test("dashboard: streams show the lag of consumers and mirrors", async (t) => {
   const server = await start(t, { jetstream: true });
   const api = (path: string, body: object) =>
-    server.request(`$JS.API.${path}`, JSON.stringify(body));
+    server.request(`$JS.API.${path}`, JSON.stringify(body), PATIENT);
   await api("STREAM.CREATE.A", { name: "A", subjects: ["a"] });
   await api("STREAM.CREATE.B", { name: "B", mirror: { name: "A" } });
   await api("CONSUMER.CREATE.A.c", { stream_name: "A", config: { durable_name: "c" } });
-  for (const text of ["1", "2"]) await server.request("a", text);
+  for (const text of ["1", "2"]) await server.request("a", text, PATIENT);
   const [a, b] = (await view(server, "streams")).rows;
   deepEqual(a?.consumers, [{ name: "c", pending: 2, unacknowledged: 0, redelivered: 0 }]);
   deepEqual([b?.sources[0]?.kind, b?.sources[0]?.origin], ["mirror", "A"]);

@@ -17,6 +17,7 @@ import {
   STREAM_FOLDERS,
   type StoredStream,
 } from "./sample-stores.ts";
+import { PATIENT } from "../support/until.ts";
 
 const LIMIT = { timeout: 120_000 };
 
@@ -127,7 +128,11 @@ for (const release of releasesWith("clock-jump")) {
     while (leaf.spools[0]?.msgs !== 0) await sleep(10);
     const texts = [];
     for (const seq of [1, 2, 3, 4]) {
-      const answer = await hub.request("$JS.API.STREAM.MSG.GET.AGED", JSON.stringify({ seq }));
+      const answer = await hub.request(
+        "$JS.API.STREAM.MSG.GET.AGED",
+        JSON.stringify({ seq }),
+        PATIENT,
+      );
       texts.push(atob(JSON.parse(answer.string()).message?.data ?? ""));
     }
     deepEqual(texts, ["before", "after", "before", "after"]);

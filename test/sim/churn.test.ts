@@ -1,11 +1,11 @@
 /** What the match cache and the interest table know, against recounts, while subscriptions come and go. */
 import assert from "node:assert/strict";
-import * as fc from "fast-check";
 import { isOpen, type Link } from "../../src/core/index.ts";
 import { covers, recount } from "../../src/testing/checks/invariants.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { BareServer } from "./bare-server.ts";
 import { slowTest } from "../support/slow.ts";
+import * as fc from "../support/properties.ts";
 
 const SUBJECTS = ["a", "b", "a.a", "a.b", "b.a", "a.a.a", "a.b.c", "c"];
 const PATTERNS = [...SUBJECTS, "*", ">", "a.*", "*.a", "a.>", "*.*", "a.*.c", "*.b.>", "b.>"];

@@ -1,12 +1,12 @@
 /** Properties of the parser, seen from outside: how bytes are cut or spelled changes nothing. */
 import assert from "node:assert/strict";
-import * as fc from "fast-check";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { conversation } from "../fuzz/conversation.ts";
 import { garbage, mutate, type Role } from "../fuzz/grammar.ts";
 import { wrongOutput } from "../fuzz/output.ts";
 import { BareServer } from "./bare-server.ts";
 import { slowTest } from "../support/slow.ts";
+import * as fc from "../support/properties.ts";
 
 const LIMITS = { maxPayload: 1024, maxControlLine: 512 };
 

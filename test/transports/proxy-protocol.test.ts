@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import { parseProxyHeader, type ProxyHeader } from "../../src/transports/node/index.ts";
+import * as fc from "../support/properties.ts";
 
 const ascii = (text: string): Uint8Array => Buffer.from(text, "latin1");
 const v2 = (hex: string): Uint8Array =>

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import {
   applyMask,
   deflateMessage,
   FrameReader,
   writeFrameHeader,
 } from "../../src/transports/node/websocket/websocket-frames.ts";
+import * as fc from "../support/properties.ts";
 
 function frame(firstByte: number, payload: Uint8Array, mask: number | null): Uint8Array {
   const out = new Uint8Array(14 + payload.length);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 import { slowTest } from "../../support/slow.ts";
+import * as fc from "../../support/properties.ts";
 
 slowTest("text of any length becomes the bytes that Node makes of it, and comes back", () => {
   fc.assert(

@@ -1,7 +1,6 @@
 /** JSON of strangers, read as Go reads it into a struct. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import {
   any,
   bool,
@@ -17,6 +16,7 @@ import {
   uint8,
 } from "../../../src/core/bytes/json-struct.ts";
 import { slowTest } from "../../support/slow.ts";
+import * as fc from "../../support/properties.ts";
 
 const INNER = { risk: string, max: int64, list: listOf(string), map: mapOf(int64) };
 const TYPE = struct("T", {

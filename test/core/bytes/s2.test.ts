@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import type { CompressionMode } from "../../../src/core/index.ts";
 import { crc32c, maskedCrc } from "../../../src/core/bytes/crc32c.ts";
 import { decodeBlock, S2Workspace } from "../../../src/core/bytes/s2/block.ts";
@@ -8,6 +7,7 @@ import { S2Decoder } from "../../../src/core/bytes/s2/decode.ts";
 import { S2Encoder } from "../../../src/core/bytes/s2/encode.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 import { slowTest } from "../../support/slow.ts";
+import * as fc from "../../support/properties.ts";
 
 const MODES: readonly CompressionMode[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
 const workspace = new S2Workspace();

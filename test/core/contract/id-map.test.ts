@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import * as fc from "fast-check";
 import { IdMap } from "../../../src/core/index.ts";
 import { slowTest } from "../../support/slow.ts";
+import * as fc from "../../support/properties.ts";
 
 test("a registry behaves like a Map under insertions and deletions", () => {
   const step = fc.record({ add: fc.boolean(), id: fc.integer({ min: 1, max: 300 }) });

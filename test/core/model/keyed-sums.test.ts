@@ -1,8 +1,8 @@
 /** Sums by key against a map. */
 import assert from "node:assert/strict";
 import test from "node:test";
-import * as fc from "fast-check";
 import { KeyedSums } from "../../../src/core/model/keyed-sums.ts";
+import * as fc from "../../support/properties.ts";
 
 test("keyed sums behave like a Map that deletes entries at 0", () => {
   const step = fc.record({

@@ -1,9 +1,9 @@
 /** The one-pass scanner of lines with headers agrees with the tokenizer. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import { readMessageLine } from "../../../src/core/protocol/message-line.ts";
 import { Frame, scanHeaderLine, Tokens } from "../../../src/core/protocol/message.ts";
+import * as fc from "../../support/properties.ts";
 
 const KEY = Int32Array.from({ length: 256 }, (_, i) => i * 7919);
 const token = fc.constantFrom("a.b", "é", "12", "12", "30", "30", "0", "+", "-1", "1234567890", "");
@@ -27,6 +27,6 @@ test("a line that the scanner accepts gives the tokenizer's frame, and no part o
     for (let cut = 0; cut < bytes.length; cut++)
       assert.ok(scanHeaderLine(scanned, bytes, 0, cut, KEY) < 0);
   });
-  fc.assert(agrees, { numRuns: 20_000, seed: 1 });
+  fc.assert(agrees, { numRuns: 20_000 });
   assert.ok(accepted > 100, `${accepted} lines`);
 });

@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
 import { routeOptions } from "../../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { slowTest } from "../../support/slow.ts";
+import * as fc from "../../support/properties.ts";
 
 /** Messages in runs: subject, payload size, how many. */
 const script = fc.array(

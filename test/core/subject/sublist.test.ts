@@ -1,7 +1,6 @@
 /** The trie of subscriptions against a matcher of ten lines, under random insertion and removal. */
 import assert from "node:assert/strict";
 import test from "node:test";
-import * as fc from "fast-check";
 import {
   collide,
   hasWildcard,
@@ -13,6 +12,7 @@ import {
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
 import { areTokensWithin } from "../../../src/core/subject/subject.ts";
+import * as fc from "../../support/properties.ts";
 
 /** The rules of matching, as the protocol's text gives them. */
 function matchesNaively(pattern: string, subject: string): boolean {

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { getHeapStatistics } from "node:v8";
-import * as fc from "fast-check";
 import { Sublist, utf8ToLatin1 } from "../../../src/core/index.ts";
 import { hashText } from "../../../src/core/bytes/ascii.ts";
 import { TextMap } from "../../../src/core/subject/text-map.ts";
+import * as fc from "../../support/properties.ts";
 
 const text = fc.nat({ max: 30 }).map((n) => "foo.".repeat(n % 3) + String(n));
 

@@ -10,7 +10,7 @@ import { slowTest } from "../../support/slow.ts";
 import { Operator, push, request, user } from "../operators.ts";
 import { dialPlain, start } from "../peers.ts";
 import { Client, monitor, numbers } from "./client.ts";
-import { until } from "../../support/until.ts";
+import { PATIENT, until } from "../../support/until.ts";
 
 const login = (name: string) => ({ user: name, pass: "p" });
 const account = (name: string, more: object = {}) => ({
@@ -36,7 +36,7 @@ test("a store_dir keeps streams and consumers across a restart, and admits one s
   await before.consumer("S", "C");
   await before.fill("S", 1, 3);
   const [one] = await before.pull("S", "C", 1);
-  await before.nc.request(one?.reply ?? "");
+  await before.nc.request(one?.reply ?? "", "", PATIENT);
   await assert.rejects(startServer(options), { code: "STORE_FAILED" });
   await first.stop();
   assert.deepEqual(readdirSync(options.jetstream.storeDir), ["jetstream"]);
@@ -209,7 +209,7 @@ test("another account publishes, pulls, acknowledges, mirrors and captures throu
   await imported.consumer("S", "C");
   const [pulled] = await imported.pull("S", "C", 1);
   assert.equal(pulled?.subject, "orders.new");
-  await b.nc.request(pulled.reply ?? "");
+  await b.nc.request(pulled.reply ?? "", "", PATIENT);
   assert.equal((await a.ok("CONSUMER.INFO.S.C"))["num_ack_pending"], 0);
 
   await b.stream("M", { mirror: { name: "S", external: { api: "A.API", deliver: "out" } } });

@@ -5,7 +5,7 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { slowTest } from "../../support/slow.ts";
 import { logged, start } from "../peers.ts";
 import { Client, external, monitor, numbers, pair } from "./client.ts";
-import { until } from "../../support/until.ts";
+import { PATIENT, until } from "../../support/until.ts";
 
 test("each end has its own API, and reaches the other's by its domain", async (t) => {
   const { atHub, atLeaf } = await pair(t);
@@ -18,7 +18,7 @@ test("each end has its own API, and reaches the other's by its domain", async (t
   await atLeaf.consumer("S", "C");
   const [pulled] = await atHub.via("$JS.leaf.API").pull("S", "C", 1);
   assert.equal(pulled?.subject, "s.a");
-  await atHub.nc.request(pulled.reply ?? "");
+  await atHub.nc.request(pulled.reply ?? "", "", PATIENT);
   assert.equal((await atLeaf.ok("CONSUMER.INFO.S.C"))["num_ack_pending"], 0);
 });
 

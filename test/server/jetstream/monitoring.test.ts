@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { start } from "../peers.ts";
 import { Client, monitor } from "./client.ts";
+import { PATIENT } from "../../support/until.ts";
 
 async function hosting(t: TestContext) {
   const users = (user: string) => ({ users: [{ user, password: "p" }] });
@@ -96,7 +97,7 @@ test("/healthz finds an account, a stream and a consumer, or says which is missi
 test("the system account's services report JetStream", async (t) => {
   const { nc } = await Client.of(t, await hosting(t), { user: "sys", pass: "p" });
   const ask = async (subject: string, body = "") =>
-    JSON.parse((await nc.request(`$SYS.REQ.${subject}`, body)).string());
+    JSON.parse((await nc.request(`$SYS.REQ.${subject}`, body, PATIENT)).string());
   const { server, statsz } = await ask("SERVER.PING");
   assert.deepEqual(
     [server.jetstream, server.domain, statsz.jetstream.stats.memory],

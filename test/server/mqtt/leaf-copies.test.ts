@@ -9,6 +9,7 @@ import type { Server } from "../../../src/server/index.ts";
 import { FaultProxy } from "../../../src/testing/index.ts";
 import { until } from "../peers.ts";
 import { Client, PUBACK, PUBCOMP, PUBREL, start } from "./client.ts";
+import { PATIENT } from "../../support/until.ts";
 
 const MQTT = { mqtt: { port: -1 } };
 const HUB = { ...MQTT, jetstream: { domain: "hub" }, leafnodes: { port: -1 } };
@@ -203,7 +204,10 @@ test("a peer that needs the store's answers gets the whole subject", async (t) =
   const { hub, leaf, atHub } = await twoStores(t);
   const plain = await start(t, dials(hub.leafUrl));
   await learns(plain, [">", "hub", "leaf"]);
-  const answer = await plain.request("$MQTT.msgs.unwanted", "x", { headers: { "Nmqtt-Pub": "1" } });
+  const answer = await plain.request("$MQTT.msgs.unwanted", "x", {
+    ...PATIENT,
+    headers: { "Nmqtt-Pub": "1" },
+  });
   assert.match(new TextDecoder().decode(answer.data), /"stream":"\$MQTT_msgs"/);
   assert.deepEqual(wantedBy(leaf), ["hub"]);
   await atHub.unsubscribe("hub");

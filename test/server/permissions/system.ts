@@ -113,6 +113,7 @@ export class System {
     const options = {
       ...LOCAL,
       serverName: node.name,
+      authorization: { timeout: TIMEOUT },
       websocket: { ...LOCAL, noTls: true },
       ...((site === null || members.length > 1) && { cluster }),
     };

@@ -6,6 +6,7 @@ import { monitor } from "../jetstream/client.ts";
 import { Client, natsClient } from "../mqtt/client.ts";
 import { dialPlain, logged, start, until } from "../peers.ts";
 import { Hub } from "../spool/fleet.ts";
+import { PATIENT } from "../../support/until.ts";
 
 const NOT_AUTHORIZED = 0x87;
 const LOCAL = { host: "127.0.0.1", port: -1 };
@@ -63,10 +64,18 @@ test("a consumer's deliveries do not reach a subscription that is wider than its
   const [admin, limited] = [natsClient(t, server, "admin"), natsClient(t, server)];
   match(await limited("SUB push.> 1\r\n"), /Permissions Violation for Subscription to "push\.>"/);
   await admin("SUB push.eu.x 1\r\n");
-  await server.request("$JS.API.STREAM.CREATE.S", JSON.stringify({ name: "S", subjects: ["s"] }));
-  await server.request("s", "secret");
+  await server.request(
+    "$JS.API.STREAM.CREATE.S",
+    JSON.stringify({ name: "S", subjects: ["s"] }),
+    PATIENT,
+  );
+  await server.request("s", "secret", PATIENT);
   const config = { deliver_subject: "push.eu.x", ack_policy: "none" };
-  await server.request("$JS.API.CONSUMER.CREATE.S", JSON.stringify({ stream_name: "S", config }));
+  await server.request(
+    "$JS.API.CONSUMER.CREATE.S",
+    JSON.stringify({ stream_name: "S", config }),
+    PATIENT,
+  );
   await until("the delivery", async () => (await admin()).includes("secret"));
   doesNotMatch(await limited(), /secret/);
 });

@@ -28,7 +28,10 @@ for (const [cause, dates] of Object.entries(CAUSES)) {
     const remotes = [{ url: hub.server.leafUrl, credentials }];
     const { server, log } = await start(t, { leafnodes: { remotes } });
 
-    await until("the refusal", () => server.remotes.list()[0]?.lastError !== "");
+    await until(
+      "the refusal",
+      () => server.remotes.list()[0]?.lastError.startsWith("Authorization") === true,
+    );
     const error = server.remotes.list()[0]?.lastError ?? "";
     assert.equal(error, `Authorization Violation: ${cause}`);
     assert.equal(shortCause(error), cause);

@@ -9,14 +9,13 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { samplesOf } from "../../support/prometheus.ts";
 import { issue, saved } from "../../transports/x509.ts";
 import { logged, start, until } from "../peers.ts";
+import { PATIENT } from "../../support/until.ts";
 
 const HUB = { serverName: "hub", httpPort: -1, leafnodes: { host: "127.0.0.1", port: -1 } };
 const SYSTEM = {
   accounts: { SYS: { users: [{ user: "s", password: "s" }] } },
   systemAccount: "SYS",
 };
-
-const PATIENT = { timeout: 120_000 };
 
 const get = (server: Server, path: string) => fetch(`${server.monitoringUrl}${path}`);
 const scrape = async (server: Server) => samplesOf(await (await get(server, "/metrics")).text());

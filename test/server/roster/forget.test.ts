@@ -7,6 +7,7 @@ import { readFailure, writeRequest } from "../../../src/server/node/roster-folde
 import { until } from "../peers.ts";
 import { Hub } from "../spool/fleet.ts";
 import { failDeletions, LEAFNODES, logIn, startHub, states, visit } from "./devices.ts";
+import { PATIENT } from "../../support/until.ts";
 
 const accounts = Object.fromEntries(
   ["north", "south", "SYS"].map((user) => [user, { users: [{ user, password: "p" }] }]),
@@ -34,7 +35,10 @@ test("a check counts what a request would forget, and deletes nothing", async (t
   await logIn(hub, { name: "here", user: "north", pass: "p" });
   const check = async (name: string) => {
     const body = JSON.stringify({ check: name });
-    const answer = await hub.request("$SYS.REQ.SERVER.PING.FORGET", body, { account: "SYS" });
+    const answer = await hub.request("$SYS.REQ.SERVER.PING.FORGET", body, {
+      ...PATIENT,
+      account: "SYS",
+    });
     const { forgotten, online } = JSON.parse(answer.string()).data;
     return [forgotten, online];
   };
