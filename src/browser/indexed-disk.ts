@@ -17,7 +17,7 @@ type PageKey = [path: string, page: number];
 
 /** The changes that one transaction stores. */
 class Changes {
-  /** The files whose stored pages are deleted first. */
+  /** The files that are stored anew, or deleted if they no longer exist. */
   readonly cleared = new Set<string>();
   /** The numbers of the changed pages of each file. */
   readonly pages = new Map<string, Set<number>>();
@@ -25,6 +25,13 @@ class Changes {
 
   addPage(path: string, page: number): void {
     this.pages.set(path, (this.pages.get(path) ?? new Set<number>()).add(page));
+  }
+
+  addRange(path: string, start: number, end: number): void {
+    let page = Math.floor(start / PAGE_BYTES);
+    // An empty file has one empty page.
+    do this.addPage(path, page);
+    while (++page * PAGE_BYTES < end);
   }
 }
 
@@ -110,25 +117,25 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     const file = this.created(path);
     const start = Math.min(position, file.size);
     file.write(position, bytes);
-    this.#changed(path, start, position + bytes.length);
+    this.#next.addRange(path, start, position + bytes.length);
     this.#commit(done);
   }
 
   override truncate(path: string, size: number): void {
     super.truncate(path, size);
-    this.#replaced(path);
+    this.#next.cleared.add(path);
   }
 
   override rename(from: string, to: string): void {
     const paths = this.within(from);
     super.rename(from, to);
-    for (const path of [...paths, ...this.within(to)]) this.#replaced(path);
+    for (const path of [...this.within(to), ...paths]) this.#next.cleared.add(path);
   }
 
   override remove(path: string, done: Completion): void {
     const paths = this.within(path);
     super.remove(path, () => {});
-    for (const one of paths) this.#replaced(one);
+    for (const one of paths) this.#next.cleared.add(one);
     if (paths.length === 0) done(null);
     else this.#commit(done);
   }
@@ -149,19 +156,6 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     this.#commit(() => {});
   }
 
-  #changed(path: string, start: number, end: number): void {
-    let page = Math.floor(start / PAGE_BYTES);
-    // An empty file has one empty page.
-    do this.#next.addPage(path, page);
-    while (++page * PAGE_BYTES < end);
-  }
-
-  /** The file is stored anew, or deleted if it no longer exists. */
-  #replaced(path: string): void {
-    this.#next.cleared.add(path);
-    this.#changed(path, 0, this.size(path));
-  }
-
   #commit(done: Completion): void {
     this.#next.waiters.push(done);
     if (this.#running === null) this.#begin();
@@ -174,16 +168,17 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     try {
       const begun = this.#database.transaction(STORE, "readwrite", { durability: "strict" });
       transaction = begun;
-      begun.addEventListener("complete", () => this.#ended(changes, null));
       begun.addEventListener("abort", () =>
         this.#ended(changes, begun.error ?? "the write was aborted"),
       );
       const store = begun.objectStore(STORE);
       // A browser may abort the script of a closing tab, and would then commit a part of the changes.
+      // This request's callback runs afterwards, and aborts an incomplete transaction.
       let isWhole = false;
       store.getKey(0).addEventListener("success", () => isWhole || begun.abort());
       this.#store(changes, store);
       isWhole = true;
+      begun.addEventListener("complete", () => this.#ended(changes, null));
       // Without this, a page that closes now would abort the transaction.
       begun.commit();
     } catch (error) {
@@ -192,9 +187,12 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     }
   }
 
-  #store({ cleared, pages }: Changes, store: IDBObjectStore): void {
-    for (const path of cleared) store.delete(IDBKeyRange.bound([path, 0], [path, Infinity]));
-    for (const [path, numbers] of pages) {
+  #store(changes: Changes, store: IDBObjectStore): void {
+    for (const path of changes.cleared) {
+      store.delete(IDBKeyRange.bound([path, 0], [path, Infinity]));
+      changes.addRange(path, 0, this.size(path));
+    }
+    for (const [path, numbers] of changes.pages) {
       for (const page of numbers) {
         const length = Math.min(PAGE_BYTES, this.size(path) - page * PAGE_BYTES);
         if (length < 0) continue;

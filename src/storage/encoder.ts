@@ -56,8 +56,8 @@ export class Encoder {
     const isSecret = kind === NOTE && this.#codec.cipher !== null;
     const at = this.#begin(isSecret ? this.#pack : this.out, kind, seq, body.length);
     this.target.bytes.set(body, at);
-    if (isSecret) this.closePack();
-    else this.#seal();
+    this.end();
+    this.closePack();
     this.segment.last = seq;
   }
 

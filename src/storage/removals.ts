@@ -8,6 +8,8 @@ export class Removals {
   /** The lowest sequence added since the last `take`; Infinity if there is none. */
   lowest = Infinity;
   readonly #ranges = new ByteWriter();
+  /** The bytes of `#ranges` that hold whole ranges. An aborted script can leave half of another. */
+  #complete = 0;
   #from = 0;
   #to = -1;
 
@@ -24,13 +26,15 @@ export class Removals {
   take(batch: number): Uint8Array {
     this.#closeRange();
     const body = new ByteWriter().varint(batch).put(this.#ranges.written()).written();
-    this.#ranges.length = 0;
+    this.#complete = 0;
     this.lowest = Infinity;
     return body;
   }
 
   #closeRange(): void {
+    this.#ranges.length = this.#complete;
     if (this.#to >= this.#from) this.#ranges.varint(this.#from).varint(this.#to - this.#from);
+    this.#complete = this.#ranges.length;
     this.#to = -1;
   }
 }

@@ -1,7 +1,7 @@
 /** The log on a simulated disk: durability, damage, a full disk, and reclaiming space. */
 import { deepEqual, equal, fail, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { S2Workspace } from "../../src/core/index.ts";
+import { ByteWriter, S2Workspace } from "../../src/core/index.ts";
 import { xxh32 } from "../../src/storage/checksum.ts";
 import { Log, readFile, RecordView, viewOf } from "../../src/storage/index.ts";
 import { numbered, setUp } from "./log-fixture.ts";
@@ -61,12 +61,25 @@ test("an idle log writes nothing and sets no timer, also after a restart", () =>
   deepEqual([it.disk.counts.writes, it.host.timers], [writes, 0]);
 });
 
-for (const isCompressed of [false, true]) {
-  for (const later of [[], ["later"]]) {
-    const variant = `${isCompressed ? "compressed" : "plain"}, ${later.length} more appended`;
-    test(`a record that is begun and never ended does not harm the others (${variant})`, () => {
-      const it = setUp();
-      if (isCompressed) it.log.setCompression(new S2Workspace());
+const flipped = (_context: string, bytes: Uint8Array) => bytes.map((byte) => ~byte);
+const CODECS = {
+  plain: {},
+  compressed: { compression: new S2Workspace() },
+  encrypted: { cipher: { seal: flipped, open: flipped } },
+};
+
+for (const [name, codec] of Object.entries(CODECS)) {
+  test(`${name}: a note survives a crash`, () => {
+    const it = setUp(codec);
+    it.log.setNote("key", "value");
+    it.log.flush();
+    it.crash();
+    equal(it.log.getNote("key"), "value");
+  });
+
+  test(`${name}: a record that is begun and never ended does not harm the others`, () => {
+    for (const later of [[], ["later"]]) {
+      const it = setUp(codec);
       it.append("committed");
       it.log.flush();
       it.append("same batch");
@@ -75,9 +88,23 @@ for (const isCompressed of [false, true]) {
       it.log.flush();
       it.crash();
       deepEqual([it.texts(), it.host.lines], [["committed", "same batch", ...later], []]);
-    });
-  }
+    }
+  });
 }
+
+test("a removal that is interrupted while it is encoded removes no other record", (t) => {
+  const it = setUp();
+  it.append(...numbered(10));
+  it.log.flush();
+  it.log.remove(3);
+  t.mock
+    .method(ByteWriter.prototype, "varint")
+    .mock.mockImplementationOnce(() => fail("aborted"), 1);
+  throws(() => it.log.flush(), /aborted/);
+  it.log.flush();
+  it.crash();
+  deepEqual([it.texts(), it.host.lines], [numbered(10).toSpliced(2, 1), []]);
+});
 
 test("a torn tail is cut off and logged, and its sequence is not used again", () => {
   const it = setUp();

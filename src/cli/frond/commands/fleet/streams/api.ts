@@ -58,8 +58,7 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
 ]);
 
 const RETRY_PAUSE = 500;
-/** A round of an election takes nats-server up to 9 s, and a split vote needs a second one. */
-const MAX_RETRY_TIME = 20_000;
+const MAX_RETRY_TIME = 10_000;
 
 export class ApiError extends CliError {
   readonly code: number;
