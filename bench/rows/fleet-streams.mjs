@@ -69,7 +69,9 @@ async function wireBytes(port) {
 async function measure(context, dir) {
   const names = Array.from({ length: context.quick ? QUICK_DEVICES : DEVICES }, (_, i) => `d${i}`);
   const { server, leafPort } = await startHub(context, dir);
-  await fleet(context, server, "init", "--replicas", "3");
+  const init = () => fleet(context, server, "init", "--replicas", "3");
+  // After a split vote, a new cluster's election outlasts the command's own retries.
+  await init().catch(init).catch(init);
   const addedAt = performance.now();
   await fleet(context, server, "add", ...names);
   const addMs = performance.now() - addedAt;
