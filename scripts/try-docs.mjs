@@ -101,7 +101,7 @@ function newUser(home, blocks) {
 async function run({ kind, text }, expected, user, groups) {
   if (kind === "js") writeFileSync(join(user.cwd, "app.mjs"), text);
   const command = kind === "js" ? "node app.mjs" : text;
-  const stopped = [...text.matchAll(/--signal term=(\S+)/g)].map(([, file = ""]) =>
+  const signalledPids = [...text.matchAll(/--signal term=(\S+)/g)].map(([, file = ""]) =>
     Number(readFileSync(join(user.cwd, file), "utf8")),
   );
   const child = spawn("bash", ["-ec", command], {
@@ -127,12 +127,12 @@ async function run({ kind, text }, expected, user, groups) {
   });
   const failure = await Promise.race([outcome, sleep(TIMEOUT_MS, "timed out", { ref: false })]);
   if (failure !== null) throw new Error(`${text}\n${failure}:\n${output}`);
-  await Promise.all(stopped.map(exited));
+  await Promise.all(signalledPids.map(waitForExit));
   if (kind !== "js") await sleep(PAUSE_MS);
 }
 
 /** A server keeps its ports and its store until it has exited. @param {number} pid */
-async function exited(pid) {
+async function waitForExit(pid) {
   for (const end = performance.now() + TIMEOUT_MS; performance.now() < end; await sleep(50)) {
     try {
       process.kill(pid, 0);

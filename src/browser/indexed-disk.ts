@@ -129,6 +129,7 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
   override rename(from: string, to: string): void {
     const paths = this.within(from);
     super.rename(from, to);
+    // The new names come first, so that a stopped script cannot delete a file without storing it.
     for (const path of [...this.within(to), ...paths]) this.#next.cleared.add(path);
   }
 
@@ -172,8 +173,8 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
         this.#ended(changes, begun.error ?? "the write was aborted"),
       );
       const store = begun.objectStore(STORE);
-      // A browser may abort the script of a closing tab, and would then commit a part of the changes.
-      // This request's callback runs afterwards, and aborts an incomplete transaction.
+      // A browser may stop a closing tab's script inside `#store`, and commit the pages put so far.
+      // This read exists only for its callback, which runs later and aborts such a transaction.
       let isWhole = false;
       store.getKey(0).addEventListener("success", () => isWhole || begun.abort());
       this.#store(changes, store);

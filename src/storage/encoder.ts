@@ -69,7 +69,7 @@ export class Encoder {
     return HEADER_BYTES + body.length;
   }
 
-  /** Afterwards, `out` holds all complete frames and nothing else. */
+  /** Discards an unfinished frame, and moves the packed records to `out`. */
   closePack(): void {
     this.#dropOpenFrame();
     if (this.#pack.length === 0) return;
@@ -100,8 +100,9 @@ export class Encoder {
   }
 
   /**
-   * An exception can leave a frame open. So can Firefox, which aborts the script of a closing tab and
-   * still runs its tasks. The frame would shift the next write back over committed records.
+   * Discards a frame that was begun and not ended. `segment.size` does not count its bytes, so the
+   * next write would start too early and overwrite committed records. Firefox leaves such a frame
+   * when it stops a closing tab's script and still runs the tab's queued tasks.
    */
   #dropOpenFrame(): void {
     if (!this.#isOpen) return;

@@ -8,7 +8,7 @@ export class Removals {
   /** The lowest sequence added since the last `take`; Infinity if there is none. */
   lowest = Infinity;
   readonly #ranges = new ByteWriter();
-  /** The bytes of `#ranges` that hold whole ranges. An aborted script can leave half of another. */
+  /** The valid length of `#ranges`. A stopped script can leave half of a range after it. */
   #complete = 0;
   #from = 0;
   #to = -1;

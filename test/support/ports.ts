@@ -1,4 +1,4 @@
-/** Gives tests that run side by side ports that no other test gets, even while nothing listens on them. */
+/** Reserves TCP ports, so that parallel tests never choose the same one. */
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
