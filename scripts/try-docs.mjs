@@ -35,6 +35,7 @@ const PAGES = {
   "README.md": (/** @type {Block} */ { text }) => !text.startsWith("npm ci"),
   "docs/tutorial.md": () => true,
   "docs/fleets.md": () => true,
+  "docs/roster.md": () => true,
   "docs/global-service.md": () => true,
   "docs/api.md": () => true,
   "docs/auth.md": () => true,
