@@ -3,7 +3,7 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { devicePermissions } from "../../src/server/fleet/names.ts";
+import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Client } from "../server/jetstream/client.ts";
 import { start, until } from "../server/peers.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, credsAuthenticator, headers, type NatsConnection } from "@nats-io/transport-node";
-import { devicePermissions } from "../../src/server/fleet/names.ts";
+import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { start } from "../server/peers.ts";

@@ -15,7 +15,7 @@ const { loadConfigText } = await import("../../src/config/index.ts");
 const { SimulatedDisk, StorageError } = await import("../../src/storage/index.ts");
 const { nodePlatform } = await import("../../src/server/node/platform.ts");
 const { ProgramClients } = await import("../../src/server/program/clients.ts");
-const names = await import("../../src/server/fleet/names.ts");
+const names = await import("../../src/fleet/contract/names.ts");
 const servers = await import("../../src/server/server.ts");
 const lines = await import("./line.ts");
 

@@ -18,12 +18,12 @@ import {
 import { type JsonObject, omit } from "../../monitoring/index.ts";
 import type { Disk } from "../../storage/index.ts";
 import type { Remote } from "../remotes/remote.ts";
-import type { Delivery } from "./delivery.ts";
-import { Dispatcher } from "./dispatcher.ts";
-import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
-import { hasConsumer } from "./link-checks.ts";
-import { CommandQueue, type QueueHost } from "./queue.ts";
-import { Reporter } from "./reporter.ts";
+import type { Delivery } from "../../fleet/device/delivery.ts";
+import { Dispatcher } from "../../fleet/device/dispatcher.ts";
+import { HubLink, type HubLinkOwner, type Postponed } from "../../fleet/device/hub-link.ts";
+import { hasConsumer } from "../../fleet/device/link-checks.ts";
+import { CommandQueue, type QueueHost } from "../../fleet/device/queue.ts";
+import { Reporter } from "../../fleet/device/reporter.ts";
 import type { FleetServer } from "./slot.ts";
 import { commandLosses, deviceStatus, type Expiries } from "./summary.ts";
 

@@ -3,9 +3,9 @@ import { type Millis, printable } from "../../core/index.ts";
 import { remoteHealth } from "../../monitoring/index.ts";
 import type { Remote } from "../remotes/remote.ts";
 import { FROND_VERSION } from "../version.ts";
-import type { CommandQueue } from "./queue.ts";
+import type { CommandQueue } from "../../fleet/device/queue.ts";
 import type { FleetServer } from "./slot.ts";
-import { type Status, STATUS_VERSION } from "./status.ts";
+import { type Status, STATUS_VERSION } from "../../fleet/contract/status.ts";
 
 const MAX_TEXT = 120;
 

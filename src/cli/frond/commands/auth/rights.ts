@@ -1,6 +1,6 @@
 /** The flags for the limits and permissions of a user, or of all users of a scoped signing key. */
 import type { Command } from "commander";
-import { devicePermissions } from "../../../../server/fleet/names.ts";
+import { devicePermissions } from "../../../../fleet/contract/names.ts";
 import type { NscStore } from "../../client/nsc-store.ts";
 import { wholeNumber } from "../../flags.ts";
 import { type Claims, createKey, membersOf } from "./claims.ts";

@@ -15,14 +15,14 @@ import {
   hasConsumer,
   hasInterest,
   missingPermissions,
-} from "../../../../server/fleet/link-checks.ts";
+} from "../../../../fleet/device/link-checks.ts";
 import { configuredLogin } from "../../../../server/fleet/login.ts";
 import {
   COMMANDS_STREAM,
   inboxPrefix,
   STATUS_STREAM,
   statusSubject,
-} from "../../../../server/fleet/names.ts";
+} from "../../../../fleet/contract/names.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
 import { Examination, type Finding } from "./finding.ts";

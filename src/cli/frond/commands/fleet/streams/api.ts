@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { errors, type Msg } from "@nats-io/transport-node";
 import { printable } from "../../../../../core/index.ts";
-import { COMMANDS_STREAM } from "../../../../../server/fleet/names.ts";
+import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import type { Link } from "../../../client/connect.ts";
 import { CliError, errorText } from "../../../errors.ts";
 

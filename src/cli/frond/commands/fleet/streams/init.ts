@@ -9,8 +9,8 @@ import {
   receiptSubject,
   STATUS_STREAM,
   statusSubject,
-} from "../../../../../server/fleet/names.ts";
-import { MAX_STATUS_BYTES } from "../../../../../server/fleet/status.ts";
+} from "../../../../../fleet/contract/names.ts";
+import { MAX_STATUS_BYTES } from "../../../../../fleet/contract/status.ts";
 import { CliError } from "../../../errors.ts";
 import { bytes, outLine } from "../../../text/output.ts";
 import {

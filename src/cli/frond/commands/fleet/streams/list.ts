@@ -6,8 +6,8 @@ import {
   deliverSubject,
   STATUS_STREAM,
   statusSubject,
-} from "../../../../../server/fleet/names.ts";
-import { MAX_STATUS_BYTES, STATUS } from "../../../../../server/fleet/status.ts";
+} from "../../../../../fleet/contract/names.ts";
+import { MAX_STATUS_BYTES, STATUS } from "../../../../../fleet/contract/status.ts";
 import { errorText } from "../../../errors.ts";
 import { commas } from "../../../text/output.ts";
 import {

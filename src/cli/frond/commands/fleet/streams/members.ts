@@ -7,7 +7,7 @@ import {
   deliverSubject,
   STATUS_STREAM,
   statusSubject,
-} from "../../../../../server/fleet/names.ts";
+} from "../../../../../fleet/contract/names.ts";
 import { CliError, errorText } from "../../../errors.ts";
 import { commas, outLine } from "../../../text/output.ts";
 import {

@@ -1,6 +1,6 @@
 /** Runs the `frond fleet` commands against a hub's streams, and tells such a hub from a roster. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { COMMANDS_STREAM } from "../../../../../server/fleet/names.ts";
+import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import { type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { isUnset } from "../../../client/reports.ts";

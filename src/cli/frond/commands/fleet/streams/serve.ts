@@ -21,7 +21,7 @@ import {
   type Reply,
 } from "../../../../../server/node/dashboard/dashboard.ts";
 import { isKnownHost, SECURITY_HEADERS } from "../../../../../server/node/dashboard/http.ts";
-import { COMMANDS_STREAM } from "../../../../../server/fleet/names.ts";
+import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import { hostPort } from "../../../client/connect.ts";
 import { CliError, errorText } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";

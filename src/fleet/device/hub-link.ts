@@ -23,7 +23,7 @@ import {
 import { textOf } from "../../storage/index.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
 import { missingPermissions } from "./link-checks.ts";
-import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "./names.ts";
+import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "../contract/names.ts";
 
 /** The rest of `ACK_WAIT` is for the first packet, and for the way back to the hub. */
 const MAX_BLOCK_TIME: Millis = 0.4 * ACK_WAIT;

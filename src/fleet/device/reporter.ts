@@ -1,6 +1,6 @@
 /** Decides when a device publishes its status: at link-up, on an important change, and hourly. */
 import { type Millis, utf8Bytes } from "../../core/index.ts";
-import type { Status } from "./status.ts";
+import type { Status } from "../contract/status.ts";
 
 const HOUR: Millis = 3_600_000;
 /** No 24 hours cost more than the sum of these two, which stays below 30 KB. */

@@ -14,7 +14,7 @@ import {
   type StorageHost,
 } from "../../storage/index.ts";
 import { type Delivery, isRepeat, withDelivery } from "./delivery.ts";
-import { DEFAULT_MAX_AGE } from "./names.ts";
+import { DEFAULT_MAX_AGE } from "../contract/names.ts";
 import { type CommandRecord, decode, emptyState, encodeCommand, encodeState } from "./records.ts";
 
 const LOG_FOLDER = "commands";

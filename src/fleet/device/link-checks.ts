@@ -1,6 +1,6 @@
 /** What a link to the hub shows about a device's permissions and its consumer, without a request. */
 import { type LeafState, type Link, utf8ToLatin1 } from "../../core/index.ts";
-import { ackPrefix, deliverSubject, statusSubject } from "./names.ts";
+import { ackPrefix, deliverSubject, statusSubject } from "../contract/names.ts";
 
 /** What a device cannot do without, and what the permissions of this link deny. */
 export function missingPermissions(
