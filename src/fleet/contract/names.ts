@@ -3,12 +3,14 @@ import type { Millis } from "../../core/index.ts";
 
 export const COMMANDS_STREAM = "FLEET_COMMANDS";
 export const STATUS_STREAM = "FLEET_STATUS";
+export const RESULTS_STREAM = "FLEET_RESULTS";
 export const DEFAULT_MAX_AGE: Millis = 7 * 86_400_000;
 /** A consumer sends a command again after this time, unless the device postpones that. */
 export const ACK_WAIT: Millis = 15_000;
 
 export const deliverSubject = (name: string): string => `fleet.deliver.${name}`;
 export const statusSubject = (name: string): string => `fleet.status.${name}`;
+export const resultSubject = (name: string, id: string): string => `fleet.result.${name}.${id}`;
 export const inboxPrefix = (name: string): string => `_INBOX.${name}.fleet.`;
 export const ackPrefix = (name: string, stream = COMMANDS_STREAM): string =>
   `$JS.ACK.${stream}.${name}.`;
@@ -28,6 +30,7 @@ export const devicePermissions = (name: string): Record<"publish" | "subscribe",
   publish: [
     `telemetry.${name}.>`,
     statusSubject(name),
+    resultSubject(name, ">"),
     `${ackPrefix(name)}>`,
     `$JS.ACK._.*.${COMMANDS_STREAM}.${name}.>`,
   ],

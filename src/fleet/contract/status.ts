@@ -7,6 +7,44 @@ export const MAX_STATUS_BYTES = 4096;
 
 const { int, string, struct } = json;
 
+/** The lasting faults that a device finds itself. */
+export type DeviceProblemCode =
+  | "missing_permission"
+  | "oversized_command"
+  | "not_added"
+  | "store_failed"
+  | "queue_full"
+  | "excluded_subject"
+  | "failing_command"
+  | "duplicate_device"
+  | "results_denied"
+  | "results_not_stored"
+  | "spool_failed"
+  | "spool_full"
+  | "readings_denied"
+  | "readings_waiting";
+
+export interface DeviceProblem {
+  readonly code: DeviceProblemCode;
+  /** Continues a sentence whose subject is the device, such as "has a full spool". */
+  readonly text: string;
+}
+
+/** What a device's queue holds, in sequences of the command stream. A member that is 0 is omitted. */
+const STORE = struct("store", {
+  id: string,
+  /** The highest command that it has received, and the consumer's sequence of its last delivery. */
+  seq: int,
+  consumer_seq: int,
+  /** Of each request above this that the consumer has sent, up to `seq`, it has or had the result. */
+  complete_after: int,
+  /** The hub's date when it last noticed that deliveries had gone elsewhere. */
+  missed_at: int,
+  /** The oldest requests whose result the hub has not acknowledged, and the number of further ones. */
+  open: json.listOf(int),
+  more_open: int,
+});
+
 /** Durations and dates are in seconds. */
 export const STATUS = struct("status", {
   version: int,
@@ -18,8 +56,11 @@ export const STATUS = struct("status", {
   commands: struct("commands", { msgs: int, oldest_age: int }),
   /** Lost messages by cause. The causes of commands begin with `command_`. */
   discards: json.mapOf(int),
-  /** A problem that lasts, such as a disk that cannot be written. */
+  /** The text of the first of `problems`. Version 0.3.0 sends and reads only this. */
   problem: string,
+  problems: json.listOf(struct("problem", { code: string, text: string })),
+  /** Absent in version 0.3.0, which treats a request as a plain command. */
+  store: STORE,
   last_error: string,
   jwt_expires: int,
   cert_expires: int,

@@ -1,0 +1,51 @@
+/** The headers of a request and of its result. `docs/fleet-reference.md` describes them. */
+import { type Millis, parseDuration } from "../../core/index.ts";
+
+export const REQUEST_HEADER = "Frond-Request";
+export const ATTEMPTS_HEADER = "Frond-Attempts";
+export const TIMEOUT_HEADER = "Frond-Timeout";
+export const TTL_HEADER = "Nats-TTL";
+
+export const STATE_HEADER = "Frond-State";
+/** Why a request is not done: the program's own text, or the device's. */
+export const ERROR_HEADER = "Nats-Service-Error";
+export const ERROR_CODE_HEADER = "Nats-Service-Error-Code";
+/** The full size in bytes of an answer that was cut. */
+export const TRUNCATED_HEADER = "Frond-Truncated";
+
+export const DEFAULT_ATTEMPTS = 3;
+export const DEFAULT_ANSWER_TIMEOUT: Millis = 600_000;
+
+/** The states that a device publishes. The manager derives all others. */
+export type ResultState = "done" | "failed" | "timeout" | "expired";
+
+export interface RequestTerms {
+  readonly id: string;
+  readonly attempts: number;
+  readonly timeout: Millis;
+  /** Why the request is invalid, or "". */
+  readonly fault: string;
+}
+
+export const isRequestId = (id: string): boolean => /^[\w-]{1,64}$/.test(id);
+
+/** Reads seconds, or a duration such as `1m30s`. Returns 0 for anything else. */
+export function headerDuration(text: string): Millis {
+  const time = /^\d+$/.test(text) ? 1000 * Number(text) : parseDuration(text);
+  return typeof time === "number" && time > 0 ? time : 0;
+}
+
+/** Null for a plain command. `header` returns the value of a header, if the command has it. */
+export function readRequest(header: (name: string) => string | undefined): RequestTerms | null {
+  const id = header(REQUEST_HEADER);
+  if (id === undefined) return null;
+  const [count = `${DEFAULT_ATTEMPTS}`, time] = [header(ATTEMPTS_HEADER), header(TIMEOUT_HEADER)];
+  const attempts = /^\d{1,9}$/.test(count) ? Number(count) : 0;
+  const timeout = time === undefined ? DEFAULT_ANSWER_TIMEOUT : headerDuration(time);
+  const faults = [
+    !isRequestId(id) && `${REQUEST_HEADER} must have 1 to 64 letters, digits, - and _`,
+    attempts === 0 && `${ATTEMPTS_HEADER} must be a whole number above 0`,
+    timeout === 0 && `${TIMEOUT_HEADER} must be a duration such as 30s`,
+  ];
+  return { id, attempts, timeout, fault: faults.find((fault) => fault !== false) ?? "" };
+}
