@@ -8,7 +8,9 @@ import { headers } from "@nats-io/nats-core";
 import { connectAsync } from "mqtt";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { pack } from "./releases.ts";
+import { writeSampleCommands } from "./sample-commands.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
+import { writeSampleResolver } from "./sample-resolver.ts";
 
 /** The folders with streams, and the JetStream options that open each. */
 export const STREAM_FOLDERS = { streams: {}, "encrypted-streams": { key: "protects nothing" } };
@@ -47,6 +49,8 @@ export async function writeSampleStores(folder: string): Promise<void> {
   const others = ["spool", "mqtt", "clock-jump", "learned-streams"];
   for (const name of [...Object.keys(STREAM_FOLDERS), ...others]) pack(join(folder, name));
   await writeSampleFleet(folder);
+  await writeSampleCommands(folder);
+  await writeSampleResolver(folder);
 }
 
 /** A stream and a spool, each with a message from before and after the clock was set from 1970. */

@@ -1,6 +1,6 @@
-/** Folders that version 0.1.0 wrote open with all their content. Their keys protect nothing. */
+/** Folders that a release wrote open with all their content. Their keys protect nothing. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { credsAuthenticator } from "@nats-io/nats-core";
@@ -8,7 +8,9 @@ import { startServer } from "../../src/server/index.ts";
 import { Desk } from "../cli/frond-helpers.ts";
 import { mailOf } from "../service/rig.ts";
 import { Rig } from "../service/service-rig.ts";
-import { copyOf } from "./releases.ts";
+import { PATIENT } from "../support/until.ts";
+import { copyOf, filesIn, releasesWith } from "./releases.ts";
+import { logIn, resolverIn } from "./sample-resolver.ts";
 import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -99,3 +101,20 @@ test("an auth store and contexts keep their settings and keys", async (t) => {
   await frond("auth account edit shop --connections 8");
   await frond("auth user add carl shop");
 });
+
+for (const release of releasesWith("deleted-account")) {
+  test(`${release}: a .jwt.deleted file keeps an old JWT from restoring its account`, async (t) => {
+    const dir = copyOf(release, "deleted-account");
+    const server = await resolverIn(dir);
+    t.after(() => server.stop());
+    const admin = await logIn(server, dir, "system");
+    t.after(() => admin.close());
+    const isRestored = async () => {
+      await admin.request("$SYS.REQ.CLAIMS.UPDATE", readFileSync(join(dir, "gone.jwt")), PATIENT);
+      return filesIn(join(dir, "jwt")).filter((name) => name.endsWith(".jwt")).length === 2;
+    };
+    equal(await isRestored(), false);
+    rmSync(join(dir, filesIn(dir).find((name) => name.endsWith(".jwt.deleted")) ?? ""));
+    equal(await isRestored(), true);
+  });
+}

@@ -1,15 +1,17 @@
-/** The roster, its `forget` requests and the `spool-dirs` that a release wrote open whole. */
+/** The roster, a fleet's streams, the command queue and the `spool-dirs` that a release wrote open whole. */
 import { deepEqual, equal } from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import type { Device } from "../../src/server/index.ts";
+import type { Device, Server } from "../../src/server/index.ts";
+import { PATIENT, until } from "../support/until.ts";
 import { copyOf, releasesWith } from "./releases.ts";
+import { commandHub, COMMANDS, frondFleet, type ListRow, pump } from "./sample-commands.ts";
 import { deviceIn, fleetHub, sortedDevices } from "./sample-fleet.ts";
 
 /** The fields that a release recorded. A later build may add more. */
-const fieldsOf = (device: Device | undefined, like: object) =>
+const fieldsOf = (device: object | undefined, like: object) =>
   Object.fromEntries(Object.entries(device ?? {}).filter(([key]) => key in like));
 
 for (const release of releasesWith("roster")) {
@@ -59,7 +61,7 @@ for (const release of releasesWith("spool-dirs")) {
     const records = join(home, "state/spool-dirs");
     const [name = ""] = readdirSync(records);
     const text = readFileSync(join(records, name), "utf8");
-    const [old = "", moved] = [text.split("\n")[1], join(home, "first", "spool")];
+    const [old = "", moved] = [/\/[^"]+/.exec(text)?.[0], join(home, "first", "spool")];
     equal(name, nameOf(old));
     rmSync(join(records, name));
     writeFileSync(join(records, nameOf(moved)), text.replace(old, moved));
@@ -68,4 +70,52 @@ for (const release of releasesWith("spool-dirs")) {
     t.after(() => device.stop());
     equal(device.spools[0]?.msgs, 3);
   });
+}
+
+/** Subscribes, and expects the sample's commands of these kinds, in order for each subject. */
+async function expectCommands(device: Server, ...kinds: (keyof typeof COMMANDS)[]): Promise<void> {
+  const expected = kinds.flatMap((kind) =>
+    COMMANDS[kind].map((part, i) => [`commands.pump.${part}`, `${kind} ${i}`, "bar"]),
+  );
+  const got: string[][] = [];
+  device.subscribe("commands.>", (message) => {
+    got.push([message.subject, message.string(), ...(message.headers.get("Unit") ?? [])]);
+  });
+  await until("the commands", () => got.length >= expected.length);
+  const bySubject = ([a = ""]: string[], [b = ""]: string[]) => a.localeCompare(b);
+  deepEqual(got.toSorted(bySubject), expected.toSorted(bySubject));
+}
+
+for (const release of releasesWith("command-queue")) {
+  test(`${release}: a command queue delivers its commands without the hub`, async (t) => {
+    const device = await pump(copyOf(release, "command-queue"));
+    t.after(() => device.stop());
+    await expectCommands(device, "queued");
+  });
+
+  test(`${release}: a fleet's streams list their devices and statuses`, async (t) => {
+    const rows: ListRow[] = JSON.parse(readFileSync(copyOf(release, "fleet-streams.json"), "utf8"));
+    const hub = await commandHub(copyOf(release, "fleet-streams"));
+    t.after(() => hub.stop());
+    const { code, out } = await frondFleet(hub, "--json");
+    const listed = (JSON.parse(out) as ListRow[]).map((row, i) => fieldsOf(row, rows[i] ?? {}));
+    deepEqual([code, listed], [1, rows]);
+  });
+
+  for (const repeatsInit of [false, true]) {
+    const when = repeatsInit ? "after another frond fleet init" : "unchanged";
+    test(`${release}: a fleet's consumer and permissions serve a device, ${when}`, async (t) => {
+      const hub = await commandHub(copyOf(release, "fleet-streams"));
+      t.after(() => hub.stop());
+      if (repeatsInit) equal((await frondFleet(hub, "init", "pump")).code, 0);
+      const device = await pump(copyOf(release, "command-queue"), hub);
+      t.after(() => device.stop());
+      await expectCommands(device, "queued", "waiting");
+      await until("the acknowledgements", async () => {
+        const options = { ...PATIENT, account: "FLEET" };
+        const info = await hub.request("$JS.API.CONSUMER.INFO.FLEET_COMMANDS.pump", "", options);
+        return JSON.parse(info.string()).ack_floor.stream_seq === 5;
+      });
+    });
+  }
 }
