@@ -1,14 +1,11 @@
 /** The compiled code that one start leaves to the next. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import module from "node:module";
 import { join } from "node:path";
 import test, { type TestContext } from "node:test";
 import { ServerProcess, until } from "./server-process.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { slowTest } from "../support/slow.ts";
-
-const skip = !("getCompileCacheDir" in module) && "this Node has no compile cache";
 
 /** The files that are kept, with the time when each was written. */
 function kept(folder: string): string[] {
@@ -18,25 +15,21 @@ function kept(folder: string): string[] {
     .map((file) => `${file} ${statSync(join(folder, file)).mtimeMs}`);
 }
 
-slowTest(
-  "the second start of a server takes the code that the first one kept",
-  { skip },
-  async (t) => {
-    const folder = directory();
-    process.env["NODE_COMPILE_CACHE"] = folder;
-    const start = async (context: TestContext): Promise<void> => {
-      const server = ServerProcess.start(context, ["-a", "127.0.0.1", "-p", "-1"]);
-      await server.ready();
-      await until("the code of the server and of its command", () => kept(folder).length === 2);
-      server.signal("SIGTERM");
-      assert.equal(await server.exited(), 0);
-    };
-    await start(t);
-    const first = kept(folder);
-    await start(t);
-    assert.deepEqual(kept(folder), first);
-  },
-);
+slowTest("the second start of a server takes the code that the first one kept", async (t) => {
+  const folder = directory();
+  process.env["NODE_COMPILE_CACHE"] = folder;
+  const start = async (context: TestContext): Promise<void> => {
+    const server = ServerProcess.start(context, ["-a", "127.0.0.1", "-p", "-1"]);
+    await server.ready();
+    await until("the code of the server and of its command", () => kept(folder).length === 2);
+    server.signal("SIGTERM");
+    assert.equal(await server.exited(), 0);
+  };
+  await start(t);
+  const first = kept(folder);
+  await start(t);
+  assert.deepEqual(kept(folder), first);
+});
 
 test("no file of the commands uses import(), which fails in code that is loaded this way", () => {
   const folder = new URL("../../cjs/", import.meta.url);
