@@ -11,7 +11,7 @@ const quoted = (/** @type {string} */ text) => `'${text.replaceAll("'", `'"'"'`)
 export function runBlackBox(folder, defaultJobs) {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { jobs: { type: "string" }, executable: { type: "string" } },
+    options: { jobs: { type: "string" }, executable: { type: "string" }, only: { type: "string" } },
   });
   const built = fileURLToPath(new URL("../dist/bin/frond-server.js", import.meta.url));
   // An executable gets an empty PATH, which shows that it needs no Node.
@@ -26,6 +26,7 @@ export function runBlackBox(folder, defaultJobs) {
     `--ref=${quoted(String(referenceServer({ install: true })))}`,
     `-j${values.jobs ?? defaultJobs}`,
     "--retry",
+    ...(values.only ? [`--only=${values.only}`] : []),
     ...positionals.flatMap((word) => ["-k", word]),
   ];
   const env = { ...process.env, PATH: path, PYTHONDONTWRITEBYTECODE: "1" };

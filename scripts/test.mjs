@@ -8,7 +8,7 @@
  *
  * Tests that need other programs (nats-server, nsc, browsers, the executables) or the npm registry run only
  * when a word names them.
- * Other flags are passed on to `node --test`.
+ * `--except=WORD` leaves out the files whose path contains the word. Other flags are passed on to `node --test`.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -35,7 +35,8 @@ process.on("exit", () => rmSync(root + together, { recursive: true, force: true 
 const parts = process.argv.slice(2).filter((a) => !a.startsWith("--"));
 const onlySlow = process.argv.includes("--slow");
 const onlyQuick = parts.length === 0 && !onlySlow && !process.argv.includes("--all");
-const flags = process.argv.slice(2).filter((a) => /^--(?!slow$|all$)/.test(a));
+const flags = process.argv.slice(2).filter((a) => /^--(?!slow$|all$|except=)/.test(a));
+const excepted = process.argv.flatMap((a) => /^--except=(.+)/.exec(a)?.[1] ?? []);
 const isSlowFile = (/** @type {string} */ file) => file.endsWith(".slow.test.js");
 const hasSlowTests = (/** @type {string} */ file) =>
   isSlowFile(file) || readFileSync(root + file, "utf8").includes("support/slow.js");
@@ -46,6 +47,7 @@ const files = readdirSync(root, { recursive: true, encoding: "utf8" })
   // The compiler does not delete the output of a renamed file.
   .filter((file) => existsSync(new URL(`../test/${file.replace(/js$/, "ts")}`, import.meta.url)))
   .filter(parts.length === 0 ? (file) => !holds(WITH_OTHERS)(file) : holds(parts))
+  .filter((file) => !holds(excepted)(file))
   .filter((file) => (onlySlow ? hasSlowTests(file) : !(onlyQuick && isSlowFile(file))))
   .sort();
 if (files.length === 0) {

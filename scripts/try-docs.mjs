@@ -2,6 +2,8 @@
  * Follows pages of the manual as a new user would, each in an empty folder beside the clone:
  * `node scripts/try-docs.mjs [--executables FOLDER] [PAGE…]`. The ports that the pages name must be
  * free. With `--executables`, the commands are those of `npm run package`, and Node is not on the PATH.
+ * `--only installing` selects the pages that install the clone, which rebuilds its bundles, and
+ * `--only others` the rest.
  *
  * - A block whose first line is `# name.conf` is saved under that name.
  * - A `js` block is run as a program, and an `sh` block by bash. Both must exit with 0.
@@ -47,9 +49,12 @@ const PAUSE_MS = 1000;
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const {
-  values: { executables },
+  values: { executables, only },
   positionals: pages,
-} = parseArgs({ allowPositionals: true, options: { executables: { type: "string" } } });
+} = parseArgs({
+  allowPositionals: true,
+  options: { executables: { type: "string" }, only: { type: "string" } },
+});
 
 /** Links the executables and the system's programs except Node into a folder. @param {string} bin */
 function linkExecutables(bin) {
@@ -175,7 +180,13 @@ async function follow(page, wanted) {
   }
 }
 
-const chosen = Object.entries(PAGES).filter(([page]) => pages.length === 0 || pages.includes(page));
+const kindOf = (/** @type {string} */ page) =>
+  /^npm install.*\.\.\/frond/m.test(readFileSync(join(root, page), "utf8"))
+    ? "installing"
+    : "others";
+const chosen = Object.entries(PAGES)
+  .filter(([page]) => pages.length === 0 || pages.includes(page))
+  .filter(([page]) => only === undefined || only === kindOf(page));
 let failed = 0;
 for (const [page, wanted] of chosen) {
   await follow(page, wanted).catch((error) => {
@@ -184,4 +195,4 @@ for (const [page, wanted] of chosen) {
   });
 }
 console.log(`pages: ${chosen.length - failed} passed, ${failed} failed`);
-process.exitCode = failed === 0 ? 0 : 1;
+process.exitCode = failed === 0 && chosen.length > 0 ? 0 : 1;

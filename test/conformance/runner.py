@@ -5,18 +5,23 @@ repeated or forbidden message, so it is final, also when it occurs during a retr
 """
 
 import time
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from typing import NamedTuple
 
 from lib import Skip, Transient
+
+SAMPLE_SECONDS = 0.5
+MIN_IDLE_SHARE = 0.35
+# Cases that mostly wait are busy at their start, so they do not all start together.
+WAITING_CASE_GAP_SECONDS = 2
 
 
 class Case(NamedTuple):
     name: str
     run: Callable[[], None]
-    # A case that sleeps most of the time starts at once and does not count against `jobs`.
+    # A case that sleeps most of the time starts first and does not count against `jobs`.
     mostly_waits: bool = False
 
 
@@ -31,7 +36,49 @@ def attempt(case):
     return error, time.monotonic() - start
 
 
-def run_cases(cases, jobs, retries, verbose=False):
+class Cores:
+    """Watches the machine's idle time. Without /proc/stat, the cores never count as idle."""
+
+    def __init__(self):
+        self._sampled_at, self._ticks = time.monotonic(), self._read()
+
+    def were_idle(self):
+        """True at most once per sample, so that the load of one extra case shows before the next starts."""
+        if time.monotonic() - self._sampled_at < SAMPLE_SECONDS:
+            return False
+        before, self._ticks, self._sampled_at = self._ticks, self._read(), time.monotonic()
+        return self._ticks[0] - before[0] > MIN_IDLE_SHARE * (self._ticks[1] - before[1])
+
+    @staticmethod
+    def _read():
+        """The idle and the total clock ticks."""
+        try:
+            with open("/proc/stat") as stat:
+                ticks = [int(word) for word in stat.readline().split()[1:9]]
+        except OSError:
+            return 0, 0
+        return ticks[3], sum(ticks)
+
+
+def attempt_all(cases, jobs, extra_jobs):
+    """Yields (case, exception, seconds) as the cases end. Up to `extra_jobs` more run while the cores are idle."""
+    queue, running, cores = deque(case for case in cases if not case.mostly_waits), {}, Cores()
+    with ThreadPoolExecutor(len(cases)) as pool:
+        for case in cases:
+            if case.mostly_waits:
+                running[pool.submit(attempt, case)] = case
+                wait(running, WAITING_CASE_GAP_SECONDS)
+        while queue or running:
+            busy = sum(not case.mostly_waits for case in running.values())
+            if queue and (busy < jobs or (cores.were_idle() and busy < jobs + extra_jobs)):
+                case = queue.popleft()
+                running[pool.submit(attempt, case)] = case
+                continue
+            for future in wait(running, SAMPLE_SECONDS, FIRST_COMPLETED).done:
+                yield running.pop(future), *future.result()
+
+
+def run_cases(cases, jobs, retries, verbose=False, extra_jobs=0):
     """Prints every failure, retry and skip, then the totals. Returns the exit code."""
     totals = Counter()
 
@@ -49,14 +96,11 @@ def run_cases(cases, jobs, retries, verbose=False):
                 print(f"ok   {label}", flush=True)
 
     to_retry = []
-    with ThreadPoolExecutor(jobs) as busy, ThreadPoolExecutor(len(cases)) as waiting:
-        running = {(waiting if case.mostly_waits else busy).submit(attempt, case): case for case in cases}
-        for future in as_completed(running):
-            error, seconds = future.result()
-            if retries and isinstance(error, Transient):
-                to_retry.append((running[future], error))
-            else:
-                report(running[future], error, seconds)
+    for case, error, seconds in attempt_all(cases, jobs, extra_jobs):
+        if retries and isinstance(error, Transient):
+            to_retry.append((case, error))
+        else:
+            report(case, error, seconds)
 
     # Retries run alone, because the load of other cases is the usual cause of a timing failure.
     for case, error in to_retry:

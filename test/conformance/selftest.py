@@ -6,11 +6,14 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
+import time
 import unittest
 from pathlib import Path
 from unittest import mock
 
 import lib
+import runner
 
 CONFORMANCE = Path(__file__).resolve().parent
 REPORTS = CONFORMANCE.parent / "reports"
@@ -110,6 +113,28 @@ class ScenarioRunner(RetryRules, unittest.TestCase):
 
     def test_a_script_that_dies_without_output_fails(self):
         self.assertEqual(self.run_case("import os; os._exit(3)"), (1, 1))
+
+
+class Jobs(unittest.TestCase):
+    def assert_concurrency(self, expected, is_idle):
+        together, running, counts = threading.Barrier(expected), [], []
+
+        def case():
+            running.append(None)
+            together.wait(20)
+            time.sleep(0.05)
+            counts.append(len(running))
+            running.pop()
+
+        with mock.patch("runner.Cores.were_idle", return_value=is_idle):
+            errors = [error for _, error, _ in runner.attempt_all([runner.Case("case", case)] * 6, 2, extra_jobs=1)]
+        self.assertEqual((errors, max(counts)), ([None] * 6, expected))
+
+    def test_busy_cores_get_no_extra_case(self):
+        self.assert_concurrency(2, is_idle=False)
+
+    def test_idle_cores_get_extra_cases_up_to_the_limit(self):
+        self.assert_concurrency(3, is_idle=True)
 
 
 class Ports(unittest.TestCase):

@@ -50,6 +50,7 @@ def main():
     parser.add_argument("--ref", required=True, help="command of the reference server")
     parser.add_argument("-k", action="append", default=[], help="run the scripts whose name contains this word")
     parser.add_argument("-j", type=int, default=3, help="scripts to run at a time")
+    parser.add_argument("--only", choices=["lines", "others"], help="run the scripts with or without an emulated line")
     parser.add_argument("--retry", action="store_true", help="retry start-up and timing failures up to twice")
     parser.add_argument("files", nargs="*", type=Path)
     args = parser.parse_args()
@@ -57,10 +58,11 @@ def main():
         Case(path.stem, partial(run_script, path, args.sut, args.ref), mostly_waits(path))
         for path in args.files or sorted(Path(__file__).parent.glob("[0-9]*.py"))
         if not args.k or any(word in path.name for word in args.k)
+        if not args.only or mostly_waits(path) == (args.only == "lines")
     ]
     if not cases:
         sys.exit("no scenario was found")
-    sys.exit(run_cases(cases, args.j, retries=2 if args.retry else 0, verbose=True))
+    sys.exit(run_cases(cases, args.j, retries=2 if args.retry else 0, verbose=True, extra_jobs=args.j // 2))
 
 
 if __name__ == "__main__":
