@@ -2,13 +2,15 @@
  * The life cycle of an optional feature. Its slot always exists, and loads the feature's code when
  * an option first asks for it, so other servers start no slower.
  */
-import type { ClosedState, Link } from "../core/index.ts";
+import type { ClosedState, Link, Millis } from "../core/index.ts";
 
 /** A feature that is running. */
 export interface FeatureService {
   /** A leaf link has completed its handshake. */
   linkUp(link: Link): void;
   linkClosed?(link: Link, reason: ClosedState): void;
+  /** The system clock was set, or the machine was suspended for the time `slept`. */
+  clockSet?(slept: Millis): void;
   /** Resolves when what the feature has accepted is stored. */
   stop(): Promise<void>;
 }

@@ -1,10 +1,10 @@
 /**
  * The composition root of a server. It creates the engine, its timer, the listeners, the remotes
- * and the monitor from the options, and starts and stops them in order.
+ * and the monitor from the options, and connects them. `lifecycle.ts` starts and stops them.
  */
 import type { FeatureSlot } from "./feature-slot.ts";
 import { resolve } from "node:path";
-import { encodePublicKey, encodeSeed, exceedsTimeWindow } from "../auth/index.ts";
+import { encodePublicKey, encodeSeed } from "../auth/index.ts";
 import { type Options, type OptionsOrigin } from "../config/index.ts";
 import {
   type AcceptedUser,
@@ -23,7 +23,7 @@ import {
   messageOf,
 } from "../core/index.ts";
 import type { LimitName } from "../core/contract/limits.ts";
-import { prepareThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
+import { WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { warmUpSoon } from "./listen/warm-up.ts";
 import { Authentication } from "./login/authentication.ts";
@@ -31,11 +31,12 @@ import { authenticationHost } from "./node/authentication-host.ts";
 import { applyAccounts } from "./accounts/accounts.ts";
 import type { ProfileName } from "./system/profilez.ts";
 import { System } from "./system/system.ts";
-import { date, now, watchClock } from "./clock.ts";
+import { now } from "./clock.ts";
 import { Connection, ConnectionHub } from "./connection.ts";
 import { engineOptions } from "./engine-options.ts";
 import { JetStreamSlot } from "./jetstream/slot.ts";
 import { LameDuck } from "./lame-duck.ts";
+import { Lifecycle } from "./lifecycle.ts";
 import type { ListenersHost } from "./listen/listener-kinds.ts";
 import { Listeners } from "./listen/listeners.ts";
 import { PrintableLogger, type Logger } from "./logger.ts";
@@ -44,7 +45,6 @@ import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
 import { DashboardSlot } from "./node/dashboard/slot.ts";
 import { gzipped } from "./node/gzip.ts";
 import { operatorSettings, withOperator } from "./accounts/operator-settings.ts";
-import { machineUptime } from "./node/world.ts";
 import { Events } from "./program/events.ts";
 import { LeafRemotes } from "./remotes/leaf-remotes.ts";
 import type { StreamWatcher } from "../jetstream/index.ts";
@@ -58,7 +58,6 @@ import { publishTrace } from "./system/trace-events.ts";
 import { Unauthenticated, type UnauthenticatedHost } from "./listen/unauthenticated.ts";
 import type { MonitorState } from "../monitoring/index.ts";
 import { EngineTimer } from "./engine-timer.ts";
-import { finishInput } from "./finish-input.ts";
 import { closingLine } from "./close-log-line.ts";
 import { Monitoring } from "./monitor/monitoring.ts";
 import type { Authenticate } from "./program/authenticate.ts";
@@ -106,7 +105,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly mqtt: MqttSlot = new MqttSlot(this);
   readonly roster: RosterSlot = new RosterSlot(this);
   readonly fleet: FleetSlot = new FleetSlot(this);
-  /** In the order in which they learn of links and reloads. */
+  /** In the order in which they learn of links, reloads and clock changes. */
   readonly features: readonly FeatureSlot[];
   /** The source of `server.events()`. */
   readonly events = new Events();
@@ -116,7 +115,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
    */
   onReloadRequest: (() => Promise<void>) | null = null;
   readonly #timer: EngineTimer;
-  #unwatchClock = (): void => {};
+  readonly #lifecycle: Lifecycle;
   #stopping: Promise<void> | null = null;
   #lameDuck: LameDuck | null = null;
   #prepared: Promise<void> | null = null;
@@ -185,6 +184,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     });
     this.hub.engine = this.engine;
     this.#timer = new EngineTimer(this.engine, this.platform.clock);
+    this.#lifecycle = new Lifecycle(this, this.#monitoring, this.#timer);
     applyAccounts(this.engine, this.options, null);
     this.system = new System(this);
     this.hub.afterCall = () => {
@@ -211,54 +211,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
    * StartError.
    */
   start(): Promise<void> {
-    this.#starting ??= this.#start();
+    this.#starting ??= this.#lifecycle.start();
     return this.#starting;
-  }
-
-  async #start(): Promise<void> {
-    if (!prepareThreads())
-      this.log(
-        "warn",
-        "",
-        "No more threads can be started: all work is done in one until there is room",
-      );
-    try {
-      await this.prepare();
-      this.authentication.operator?.start();
-      this.listeners.loadTls(this.options);
-      this.gateways.loadTls(this.options.gateway);
-      this.system.serve();
-      for (const remote of this.options.leafnodes.remotes) this.remotes.create(remote).awaitStart();
-      await this.roster.start();
-      await this.#monitoring.start();
-      // MQTT comes first: spools take its copies, and it watches the streams that are recovered.
-      await this.mqtt.start();
-      await this.spools.start();
-      await this.roster.serveRequests();
-      await this.jetstream.start();
-      await this.fleet.start();
-      this.checkRunning();
-      await this.listeners.open();
-    } catch (error) {
-      await this.jetstream.stop();
-      await Promise.all([this.spools.abandon(), this.roster.stop(), this.fleet.stop()]);
-      await this.listeners.close();
-      await this.#monitoring.close();
-      throw error;
-    }
-    this.#unwatchClock = watchClock((slept) => this.#clockSet(slept), machineUptime);
-    this.#applyOptions();
-    this.gateways.start();
-    this.listeners.announce();
-    this.system.start();
-    for (const remote of this.remotes.all) remote.start();
-    this.log("notice", "", "Server is ready");
-    this.routes.start();
   }
 
   /** Closes everything; resolves when nothing of this server keeps the process alive. */
   stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
+    this.#stopping ??= this.#lifecycle.stop();
     return this.#stopping;
   }
 
@@ -446,7 +405,11 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.drive(() => this.engine.close(link, reason));
   }
 
-  // Internal methods, shared with reload and lame duck mode.
+  // Internal methods, shared with the life cycle, reload and lame duck mode.
+
+  cancelLameDuck(): void {
+    this.#lameDuck?.cancel();
+  }
 
   async closeAcceptors(): Promise<void> {
     await this.listeners.close();
@@ -458,7 +421,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.#timer.update();
   }
 
-  #applyOptions(): void {
+  applyOptions(): void {
     Object.assign(this.engine.options, this.#engineOptions());
     this.slices.add(this.engine.accounts.caches.follow());
     this.#monitoring.closed.max = this.options.maxClosedClients;
@@ -480,7 +443,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.options = options;
     this.origin = origin;
     this.loaded = now();
-    this.#applyOptions();
+    this.applyOptions();
     applyAccounts(this.engine, this.options, before);
     this.engine.authenticator = this.authentication.make();
     this.authentication.operator?.reloaded();
@@ -540,50 +503,5 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.remotes.closed(link);
     if (link.leaf === null) return;
     for (const { service } of this.features) service?.linkClosed?.(link, reason);
-  }
-
-  /** Re-evaluates everything that expires at a date, after the system clock has changed. */
-  #clockSet(slept: number): void {
-    this.engine.clockSet(now());
-    for (const link of this.engine.links.values())
-      if (link.user !== null && exceedsTimeWindow(link.user, date()))
-        this.engine.refuse(link, "userExpired");
-    this.authentication.operator?.clockSet();
-    this.jetstream.service?.clockSet(slept);
-    this.fleet.devices?.clockSet(slept);
-    this.#timer.update();
-  }
-
-  async #stop(): Promise<void> {
-    this.#unwatchClock();
-    this.log("notice", "", "Initiating Shutdown...");
-    // Subscribers confirm their last commands while their links still run.
-    const fleetStopped = this.fleet.stop();
-    if (this.fleet.devices !== null) await fleetStopped;
-    // Wills and sessions are stored while JetStream and the links still run.
-    if (this.mqtt.service !== null) await this.mqtt.stop();
-    finishInput(this.engine, now);
-    this.#timer.update();
-    this.system.stop();
-    this.dashboard.stop();
-    this.slices.stop();
-    this.#lameDuck?.cancel();
-    this.routes.stop();
-    this.gateways.stop();
-    for (const remote of this.remotes.all) remote.stop("Server Shutdown", true);
-    await this.listeners.close();
-    this.unauthenticated.close();
-    // The links are still open, so that publishers get their last acknowledgements.
-    await this.jetstream.stop();
-    this.authentication.operator?.stop();
-    await this.#monitoring.close();
-    this.drive(() => {
-      for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");
-    });
-    await Promise.all([this.spools.stop(), this.roster.stop()]);
-    this.#timer.stop();
-    await Promise.all([this.crypto.close(), this.hub.allClosed()]);
-    this.events.end();
-    this.log("notice", "", "Server Exiting..");
   }
 }

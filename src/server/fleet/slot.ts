@@ -41,6 +41,7 @@ export class FleetSlot extends FeatureSlot {
     this.service = {
       linkUp: (link) => this.#linkUp(link),
       linkClosed: (link, reason) => this.devices?.linkClosed(link, reason),
+      clockSet: (slept) => this.devices?.clockSet(slept),
       stop: async () => this.devices?.stop(),
     };
   }

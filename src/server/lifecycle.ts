@@ -1,0 +1,111 @@
+/** The order in which a server's parts start, learn of a clock change, and stop. */
+import { exceedsTimeWindow } from "../auth/index.ts";
+import { prepareThreads } from "../transports/node/index.ts";
+import { date, now, watchClock } from "./clock.ts";
+import type { EngineTimer } from "./engine-timer.ts";
+import { finishInput } from "./finish-input.ts";
+import type { Monitoring } from "./monitor/monitoring.ts";
+import { machineUptime } from "./node/world.ts";
+import type { FrondServer } from "./server.ts";
+
+export class Lifecycle {
+  readonly #server: FrondServer;
+  readonly #monitoring: Monitoring;
+  readonly #timer: EngineTimer;
+  #unwatchClock = (): void => {};
+
+  constructor(server: FrondServer, monitoring: Monitoring, timer: EngineTimer) {
+    this.#server = server;
+    this.#monitoring = monitoring;
+    this.#timer = timer;
+  }
+
+  async start(): Promise<void> {
+    const server = this.#server;
+    if (!prepareThreads())
+      server.log(
+        "warn",
+        "",
+        "No more threads can be started: all work is done in one until there is room",
+      );
+    try {
+      await server.prepare();
+      server.authentication.operator?.start();
+      server.listeners.loadTls(server.options);
+      server.gateways.loadTls(server.options.gateway);
+      server.system.serve();
+      for (const remote of server.options.leafnodes.remotes)
+        server.remotes.create(remote).awaitStart();
+      await server.roster.start();
+      await this.#monitoring.start();
+      // MQTT comes first: spools take its copies, and it watches the streams that are recovered.
+      await server.mqtt.start();
+      await server.spools.start();
+      await server.roster.serveRequests();
+      await server.jetstream.start();
+      await server.fleet.start();
+      server.checkRunning();
+      await server.listeners.open();
+    } catch (error) {
+      await server.jetstream.stop();
+      await Promise.all([server.spools.abandon(), server.roster.stop(), server.fleet.stop()]);
+      await server.listeners.close();
+      await this.#monitoring.close();
+      throw error;
+    }
+    this.#unwatchClock = watchClock((slept) => this.#clockSet(slept), machineUptime);
+    server.applyOptions();
+    server.gateways.start();
+    server.listeners.announce();
+    server.system.start();
+    for (const remote of server.remotes.all) remote.start();
+    server.log("notice", "", "Server is ready");
+    server.routes.start();
+  }
+
+  /** Re-evaluates everything that expires at a date, after the system clock has changed. */
+  #clockSet(slept: number): void {
+    const server = this.#server;
+    server.engine.clockSet(now());
+    for (const link of server.engine.links.values())
+      if (link.user !== null && exceedsTimeWindow(link.user, date()))
+        server.engine.refuse(link, "userExpired");
+    server.authentication.operator?.clockSet();
+    for (const { service } of server.features) service?.clockSet?.(slept);
+    this.#timer.update();
+  }
+
+  async stop(): Promise<void> {
+    const server = this.#server;
+    this.#unwatchClock();
+    server.log("notice", "", "Initiating Shutdown...");
+    // Subscribers confirm their last commands while their links still run.
+    const fleetStopped = server.fleet.stop();
+    if (server.fleet.devices !== null) await fleetStopped;
+    // Wills and sessions are stored while JetStream and the links still run.
+    if (server.mqtt.service !== null) await server.mqtt.stop();
+    finishInput(server.engine, now);
+    this.#timer.update();
+    server.system.stop();
+    server.dashboard.stop();
+    server.slices.stop();
+    server.cancelLameDuck();
+    server.routes.stop();
+    server.gateways.stop();
+    for (const remote of server.remotes.all) remote.stop("Server Shutdown", true);
+    await server.listeners.close();
+    server.unauthenticated.close();
+    // The links are still open, so that publishers get their last acknowledgements.
+    await server.jetstream.stop();
+    server.authentication.operator?.stop();
+    await this.#monitoring.close();
+    server.drive(() => {
+      for (const link of server.engine.links.values()) server.engine.close(link, "Server Shutdown");
+    });
+    await Promise.all([server.spools.stop(), server.roster.stop()]);
+    this.#timer.stop();
+    await Promise.all([server.crypto.close(), server.hub.allClosed()]);
+    server.events.end();
+    server.log("notice", "", "Server Exiting..");
+  }
+}
