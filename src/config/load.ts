@@ -80,6 +80,12 @@ export function loadConfig(host: ConfigHost, file: string, guest?: GuestBlock): 
   return fromEntries(host, file, (fractions) => parseFile(host, file, fractions), guest);
 }
 
+/** As `loadConfig`, for a file that nats-server will run. Options that Frond lacks are skipped. */
+export function loadNatsServerConfig(host: ConfigHost, file: string): LoadedOptions {
+  const parse = () => parseFile(host, file, () => false);
+  return fromEntries(host, file, parse, undefined, new Reading(host, true));
+}
+
 /** Reads configuration text. `file` names it in errors, and includes are relative to it. */
 export function loadConfigText(host: ConfigHost, text: string, file = ""): LoadedOptions {
   return fromEntries(host, file, (fractions) => parseText(host, text, file, fractions));
@@ -90,6 +96,7 @@ function fromEntries(
   file: string,
   parse: (fractions: FractionRule) => Map<string, ConfigNode>,
   guest?: GuestBlock,
+  reading = new Reading(host),
 ): LoadedOptions {
   let entries: Map<string, ConfigNode>;
   try {
@@ -98,7 +105,6 @@ function fromEntries(
     if (e instanceof SyntaxFault) throw syntaxError(e, guest !== undefined);
     throw new ConfigError([problemAt(null, messageOf(e))]);
   }
-  const reading = new Reading(host);
   const digest = digestOf(host, entries);
   if (guest !== undefined) {
     guest.read(entries.get(guest.name) ?? null, reading);

@@ -19,8 +19,8 @@ export function jetStreamFault(options: Options): string | null {
   return (
     defaultDomainFault(options) ??
     domainFault(options.jetstream.domain) ??
-    clusteringFault(options) ??
-    systemAccountFault(options)
+    systemAccountFault(options) ??
+    clusteringFault(options)
   );
 }
 
@@ -67,7 +67,7 @@ function domainFault(domain: string): string | null {
 }
 
 /** nats-server would form a Raft group in each of these cases, and Frond has no Raft. */
-function clusteringFault(options: Options): string | null {
+export function clusteringFault(options: Options): string | null {
   const { jetstream, cluster, gateway, leafnodes } = options;
   if (!jetstream.enabled) return null;
   const refusal = (what: string): string =>

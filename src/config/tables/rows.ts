@@ -152,10 +152,13 @@ export class Reading {
   account = "$G";
   /** True inside a Frond-only option, where type errors use plain words instead of Go's. */
   isOurs = false;
+  /** The options are for nats-server, which has those that Frond lacks, and none of Frond's own. */
+  readonly isForNatsServer: boolean;
   readonly #path: string[] = [];
 
-  constructor(host: ConfigHost | null) {
+  constructor(host: ConfigHost | null, isForNatsServer = false) {
     this.host = host;
+    this.isForNatsServer = isForNatsServer;
   }
 
   error(node: ConfigNode | null, message: string): undefined {
@@ -229,6 +232,8 @@ export function readInto<B>(
       continue;
     if (entry === undefined) {
       reading.unknown(child, key, [...schema.byName.keys()], schema.unknownField?.(key));
+    } else if (reading.isForNatsServer && isFrondOnly(entry)) {
+      reading.unknown(child, key, [], `nats-server does not have Frond's option ${quote(key)}`);
     } else if ("directive" in entry) {
       entry.directive.apply(draft, child, reading, key);
     } else {
@@ -236,6 +241,10 @@ export function readInto<B>(
     }
   }
   schema.finish?.(draft, node, reading);
+}
+
+function isFrondOnly<B>(entry: Entry<B>): boolean {
+  return FROND_ONLY.test("directive" in entry ? entry.directive.doc : entry.row.doc);
 }
 
 /** Checks the shape of a program's value. Returns false for a bad one, or a null meaning unset. */

@@ -3,7 +3,7 @@ import type { Kind, Reading } from "./rows.ts";
 import type { ConfigNode } from "../language/value.ts";
 
 export const refuse = (key: string, node: ConfigNode, reading: Reading): undefined =>
-  reading.error(node, `${key} is not supported yet`);
+  reading.isForNatsServer ? undefined : reading.error(node, `${key} is not supported yet`);
 
 const OFF_WORDS = ["", "false", "off", "disable", "disabled", "none", "never"];
 

@@ -9,27 +9,44 @@ import { placeText } from "../../../../config/config-error.ts";
 import type { Finding, Severity } from "./finding.ts";
 import { colour, outLine, toJson } from "../../text/output.ts";
 
+interface Flags {
+  readonly config?: readonly string[];
+  readonly natsServer?: readonly string[] | true;
+  readonly quiet?: boolean;
+  readonly json?: boolean;
+}
+
 export function addDoctor(program: Command): void {
   const command = program
     .command("doctor")
     .description("Find common mistakes in configuration files")
-    .requiredOption(
+    .option(
       "-c, --config <file...>",
       "The server's file; add its hub's and cluster members' files to check them together",
     )
+    .option(
+      "--nats-server [file...]",
+      "Files that nats-server will run; without a value, those of -c",
+    )
     .option("-q, --quiet", "Leave out notes")
     .option("-j, --json", "Print the result as JSON");
-  command.action(async (options: { config: string[]; quiet?: boolean; json?: boolean }) => {
+  command.action(async (options: Flags) => {
+    const { config = [], natsServer = [] } = options;
+    const ofNats = natsServer === true ? config : natsServer;
+    const ofFrond = config.filter((file) => !ofNats.includes(file));
+    const files = [...ofFrond, ...ofNats];
+    if (files.length === 0)
+      command.error("error: required option '-c, --config <file...>' not specified");
     // Imported lazily, so that other commands do not load the server's code.
     const { examineWithStores } = await import("./run-checks.ts");
     const { examineFleets } = await import("./fleet.ts");
-    const ofFiles = await examineWithStores(options.config);
-    const ofHubs = await Promise.all(options.config.map(examineFleets));
+    const ofFiles = await examineWithStores(files, ofNats);
+    const ofHubs = await Promise.all(ofFrond.map(examineFleets));
     const findings = [...ofFiles, ...ofHubs.flat()].filter(
       ({ severity }) => options.quiet !== true || severity !== "note",
     );
     if (options.json === true) printJson(findings);
-    else printText(findings, options.config);
+    else printText(findings, files);
     if (findings.some(({ severity }) => severity === "error")) process.exitCode = 1;
   });
 }

@@ -6,15 +6,16 @@ import {
   formatProblem,
   loadConfig,
   placeText,
-  validateOptions,
   type ConfigProblem,
 } from "../../../../config/index.ts";
+import { loadNatsServerConfig } from "../../../../config/load.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { areMembers, checkCluster } from "./cluster.ts";
 import { checkCertificates } from "./credential-files.ts";
 import { Examination, type Finding, type Severity } from "./finding.ts";
 import { checkDomainPair, checkJetStream } from "./jetstream.ts";
 import { checkLeafLogins } from "./leaf-login.ts";
+import { checkStart, loadsInNatsServer, onlyNatsServer } from "./nats-server.ts";
 import { checkRemotes } from "./remotes.ts";
 import { checkPair, checkServer } from "./server.ts";
 import { checkStores } from "./stores.ts";
@@ -34,30 +35,35 @@ const CORRECTIONS: Readonly<Record<string, string>> = {
   max_message_size: "max_payload",
 };
 
-/** The findings in the text of these files, most severe first. */
-export function examine(files: readonly string[]): Finding[] {
+/** The findings in the text of these files, most severe first. nats-server runs those in `ofNats`. */
+export function examine(files: readonly string[], ofNats: readonly string[] = []): Finding[] {
   const findings: Finding[] = [];
-  return ranked(findings, checkFiles(files, findings));
+  return ranked(findings, checkFiles(files, ofNats, findings));
 }
 
 /** Also predicts what a start on this machine would do with the stored data. */
-export async function examineWithStores(files: readonly string[]): Promise<Finding[]> {
+export async function examineWithStores(
+  files: readonly string[],
+  ofNats: readonly string[] = [],
+): Promise<Finding[]> {
   const findings: Finding[] = [];
-  const sound = checkFiles(files, findings);
-  for (const exam of sound) await checkStores(exam);
+  const sound = checkFiles(files, ofNats, findings);
+  for (const exam of sound) if (!ofNats.includes(exam.file)) await checkStores(exam);
   return ranked(findings, sound);
 }
 
 /** Returns the files that load. `findings` gets the errors of the others. */
-function checkFiles(files: readonly string[], findings: Finding[]): Examination[] {
+function checkFiles(
+  files: readonly string[],
+  ofNats: readonly string[],
+  findings: Finding[],
+): Examination[] {
   const sound: Examination[] = [];
   for (const file of files) {
     if (!existsSync(file)) throw new CliError(`open ${file}: no such file or directory`);
-    const exam = load(file, findings);
+    const exam = load(file, ofNats.includes(file), findings);
     if (exam === null) continue;
-    for (const fault of validateOptions(exam.loaded.options)) {
-      exam.add("error", [], [fault, "the server will not start", ""]);
-    }
+    checkStart(exam, ofNats.includes(file));
     for (const warning of exam.loaded.warnings) findings.push(ofProblem(warning, "warning"));
     for (const { place, problem, fix } of findMistakes(exam.loaded.origin.places))
       findings.push({ severity: "warning", place, problem, why: "", fix });
@@ -91,11 +97,13 @@ function ranked(findings: Finding[], sound: readonly Examination[]): Finding[] {
 
 const RANK: Readonly<Record<Severity, number>> = { error: 0, warning: 1, note: 2 };
 
-function load(file: string, findings: Finding[]): Examination | null {
+function load(file: string, isForNatsServer: boolean, findings: Finding[]): Examination | null {
   try {
-    return new Examination(file, loadConfig(nodeHost(), file));
+    const read = isForNatsServer ? loadNatsServerConfig : loadConfig;
+    return new Examination(file, read(nodeHost(), file));
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
+    const hint = !isForNatsServer && loadsInNatsServer(file) && onlyNatsServer(file);
     const warnings = new Set(error.warnings);
     for (const problem of error.errors) {
       // A likely mistake at the place of an error is its explanation.
@@ -103,7 +111,11 @@ function load(file: string, findings: Finding[]): Examination | null {
         (one) => one.line > 0 && placeText(one) === placeText(problem),
       );
       if (advice !== undefined) warnings.delete(advice);
-      findings.push({ ...ofProblem(problem, "error"), ...(advice && { fix: advice.message }) });
+      findings.push({
+        ...ofProblem(problem, "error"),
+        ...hint,
+        ...(advice && { fix: advice.message }),
+      });
     }
     for (const problem of warnings) findings.push(ofProblem(problem, "warning"));
     return null;

@@ -1,11 +1,13 @@
 /** The doctor's checks of a server's listeners, name and passwords, and of two linked servers. */
-import { isBcryptHash, type Options } from "../../../../config/index.ts";
+import { isBcryptHash, type Options, type TlsOptions } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 
-const LOOPBACK = /^(localhost|127\.|::1)/;
+const LOOPBACK = /^(localhost|127\.|\[?::1)/;
 
 export function checkServer(exam: Examination): void {
   checkLeafListener(exam);
+  checkPeerListener(exam, "cluster", "route");
+  checkPeerListener(exam, "gateway", "gateway");
   checkNames(exam);
   checkPasswords(exam);
 }
@@ -51,6 +53,40 @@ function checkLeafListener(exam: Examination): void {
       "set advertise: public.host:port; on leaves, ignore_discovered_servers: true",
     ]);
   }
+}
+
+/** Routes and gateways have logins of their own, and carry the messages of all accounts. */
+function checkPeerListener(exam: Examination, block: "cluster" | "gateway", kind: string): void {
+  const { options } = exam.loaded;
+  const listener = options[block];
+  if (listener === null || listener.port === 0 || LOOPBACK.test(listener.host)) return;
+  const { host, port, authorization, tls } = listener;
+  if (!authenticatesClients(options) || authorization?.user || restrictsPeers(tls)) return;
+  const stranger = tls === null ? "any server" : "any server with a publicly trusted certificate";
+  exam.add(
+    "warning",
+    [block, exam.has(block, "port") ? "port" : "listen"],
+    [
+      `the ${kind} port ${host || "0.0.0.0"}:${port} is open: it has no login, although clients need one`,
+      `${stranger} can join, and then read and publish in every account`,
+      `add ${block} { authorization { user, password } }, or ${block} { tls } with the ca_file of your own authority`,
+    ],
+  );
+}
+
+/** These ports always ask for a certificate, but by default accept those of all public authorities. */
+function restrictsPeers(tls: TlsOptions | null): boolean {
+  if (tls === null) return false;
+  return tls.caFile !== null || tls.pinnedCerts.length > 0 || tls.verifyCertAndCheckKnownUrls;
+}
+
+function authenticatesClients(options: Options): boolean {
+  const { websocket, mqtt, leafnodes } = options;
+  return (
+    hasUsers(options) ||
+    [websocket, mqtt].some((one) => one?.authorization?.user || one?.authorization?.token) ||
+    [options, websocket, mqtt, leafnodes].some((one) => one?.tls?.verify === true)
+  );
 }
 
 function hasUsers(options: Options): boolean {
