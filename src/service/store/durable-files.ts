@@ -2,7 +2,7 @@
 import { closeSync, fsync, fsyncSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
-import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { writeAtomically, writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 /** How Windows and some network file systems refuse to open or sync a directory. */
 const NO_DIRECTORY_SYNC = ["EPERM", "EACCES", "EISDIR", "EINVAL", "ENOTSUP"];
@@ -54,6 +54,23 @@ export function writeSynced(path: string, data: string | Uint8Array, mode: numbe
 export function replaceFile(path: string, text: string, mode = 0o600): void {
   writeAtomicallySync(path, text, { mode, flush: true });
   syncDirectorySync(dirname(path));
+}
+
+const PARALLEL_WRITES = 16;
+
+/**
+ * As `replaceFile` for many private files, by path, and creates their directories. The syncs overlap,
+ * and each directory is synced once.
+ */
+export async function replaceFiles(texts: ReadonlyMap<string, string>): Promise<void> {
+  const directories = new Set([...texts.keys()].map((path) => dirname(path)));
+  for (const directory of directories) makeDirectoryDurably(directory);
+  const remaining = texts.entries();
+  const write = async (): Promise<void> => {
+    for (const [path, text] of remaining) await writeAtomically(path, text, { flush: true });
+  };
+  await Promise.all(Array.from({ length: PARALLEL_WRITES }, write));
+  for (const directory of directories) await syncDirectory(directory);
 }
 
 function withFile(fd: number, use: (fd: number) => void): void {

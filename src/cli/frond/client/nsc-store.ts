@@ -7,8 +7,13 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeWhole, type WholeJwt } from "../../../auth/index.ts";
 import { NodeCrypto } from "../../../server/node/crypto.ts";
+import { credsText } from "../../../service/setup/creds-text.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
-import { makeDirectoryDurably, replaceFile } from "../../../service/store/durable-files.ts";
+import {
+  makeDirectoryDurably,
+  replaceFile,
+  replaceFiles,
+} from "../../../service/store/durable-files.ts";
 import { CliError } from "../errors.ts";
 
 export const crypto = new NodeCrypto();
@@ -24,6 +29,12 @@ export interface Entry {
   readonly name: string;
   readonly jwt: string;
   readonly token: WholeJwt;
+}
+
+/** A user that has been signed, but is not in the store yet. */
+export interface NewUser extends NewKey {
+  readonly name: string;
+  readonly jwt: string;
 }
 
 export class NscStore {
@@ -136,13 +147,25 @@ export class NscStore {
   }
 
   saveUser(operator: string, account: string, name: string, jwt: string): void {
-    const dir = join(this.#stores, operator, "accounts", account, "users");
-    writeSecret(join(dir, `${name}.jwt`), jwt);
+    writeSecret(this.#userFile(operator, account, name), jwt);
+  }
+
+  /** Saves the JWTs last, so that an interruption leaves no user without its key. */
+  async saveNewUsers(operator: string, account: string, users: readonly NewUser[]): Promise<void> {
+    const secrets = new Map<string, string>();
+    const jwts = new Map<string, string>();
+    for (const { name, key, seed, jwt } of users) {
+      secrets.set(this.#keyFile(key), seed);
+      secrets.set(this.#credsFile(operator, account, name), credsText(jwt, seed));
+      jwts.set(this.#userFile(operator, account, name), jwt);
+    }
+    await replaceFiles(secrets);
+    await replaceFiles(jwts);
   }
 
   /** Saves a user's creds file where nsc keeps it, and returns the path. */
   saveCreds(operator: string, account: string, name: string, text: string): string {
-    const file = join(this.#keys, "creds", operator, account, `${name}.creds`);
+    const file = this.#credsFile(operator, account, name);
     writeSecret(file, text);
     return file;
   }
@@ -153,9 +176,17 @@ export class NscStore {
     if (account === undefined) rmSync(root, { recursive: true });
     else if (user === undefined) rmSync(join(root, "accounts", account), { recursive: true });
     else {
-      rmSync(join(root, "accounts", account, "users", `${user}.jwt`));
-      rmSync(join(this.#keys, "creds", operator, account, `${user}.creds`), { force: true });
+      rmSync(this.#userFile(operator, account, user));
+      rmSync(this.#credsFile(operator, account, user), { force: true });
     }
+  }
+
+  #userFile(operator: string, account: string, name: string): string {
+    return join(this.#stores, operator, "accounts", account, "users", `${name}.jwt`);
+  }
+
+  #credsFile(operator: string, account: string, name: string): string {
+    return join(this.#keys, "creds", operator, account, `${name}.creds`);
   }
 
   #keyFile(key: string): string {

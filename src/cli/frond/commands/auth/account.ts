@@ -13,7 +13,7 @@ import {
   texts,
   type Claims,
 } from "./claims.ts";
-import { newScope } from "./rights.ts";
+import { newScope, withResults } from "./rights.ts";
 import { CliError } from "../../errors.ts";
 import { wholeNumber } from "../../flags.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
@@ -139,20 +139,28 @@ function withLimits(command: Command): Command {
     .addOption(
       new Option(
         "--fleet",
-        `Grant JetStream, and create the signing key "${DEVICE_ROLE}" for a fleet's devices`,
+        `Grant JetStream, and create or update the fleet's signing key "${DEVICE_ROLE}"`,
       ).implies({ jetstream: true }),
     );
 }
 
-/** The claims that `--fleet` changes. An existing key keeps its permissions. */
-function deviceKey(store: NscStore, { fleet }: Flags, keys: readonly unknown[]): Claims {
+/** The claims that `--fleet` changes. An existing key gains at most the permission for results. */
+function deviceKey(store: NscStore, { fleet }: Flags, before: readonly unknown[]): Claims {
   if (fleet !== true) return {};
-  if (!keys.some((key) => membersOf(key)["role"] === DEVICE_ROLE))
-    return { signing_keys: [...keys, newScope(store, DEVICE_ROLE, { fleet })] };
-  log(
-    `The key "${DEVICE_ROLE}" exists and keeps its permissions; "account keys add --fleet" creates another`,
-  );
-  return {};
+  const keys = before.map((key) => withResults(membersOf(key)) ?? key);
+  for (const key of keys.filter((one) => !before.includes(one))) {
+    log(
+      `The devices of the key "${String(membersOf(key)["role"])}" may now publish results; give the servers the new account JWT, with nsc push or frond auth operator config`,
+    );
+  }
+  const device = keys.find((key) => membersOf(key)["role"] === DEVICE_ROLE);
+  if (device === undefined) keys.push(newScope(store, DEVICE_ROLE, { fleet }));
+  else if (before.includes(device)) {
+    log(
+      `The key "${DEVICE_ROLE}" exists and keeps its permissions; "account keys add --fleet" creates another`,
+    );
+  }
+  return { signing_keys: keys };
 }
 
 function given(flags: LimitFlags, before: Claims = {}): Claims {

@@ -1,9 +1,13 @@
 /** The flags for the limits and permissions of a user, or of all users of a scoped signing key. */
 import type { Command } from "commander";
-import { devicePermissions } from "../../../../fleet/contract/names.ts";
+import {
+  devicePermissions,
+  resultSubject,
+  statusSubject,
+} from "../../../../fleet/contract/names.ts";
 import type { NscStore } from "../../client/nsc-store.ts";
 import { wholeNumber } from "../../flags.ts";
-import { type Claims, createKey, membersOf } from "./claims.ts";
+import { type Claims, createKey, membersOf, texts } from "./claims.ts";
 
 export interface RightsFlags {
   readonly payload?: number;
@@ -67,4 +71,17 @@ export function newScope(
     ...givenRights({ ...flags, ...(flags.fleet === true && ofFleet) }, {}),
   };
   return { kind: "user_scope", key: createKey(store, "account").key, role, template };
+}
+
+/**
+ * Lets the devices of a fleet's signing key publish results, which a key from Frond 0.3 does not.
+ * Null if the key has that permission, or is not a fleet's.
+ */
+export function withResults(scope: Claims): Claims | null {
+  const template = membersOf(scope["template"]);
+  const pub = membersOf(template["pub"]);
+  const allow = texts(pub["allow"]);
+  const results = resultSubject("{{name()}}", ">");
+  if (!allow.includes(statusSubject("{{name()}}")) || allow.includes(results)) return null;
+  return { ...scope, template: { ...template, pub: { ...pub, allow: [...allow, results] } } };
 }

@@ -8,12 +8,15 @@ const NAME = /\{\{\s*name\(\)\s*\}\}/gi;
 
 /** Writes the warnings to standard error. They never change the exit code. */
 export function warnAboutUser(account: Entry, user: Entry): void {
-  for (const text of [nameWarning(account, user), revocationWarning(account, user)])
+  for (const text of [nameWarning(account, user.token), revocationWarning(account, user)])
     if (text !== null) process.stderr.write(`frond: warning: ${printable(text)}\n`);
 }
 
 /** Servers put a name into a template as it is, so it can add tokens or wildcards to a subject. */
-function nameWarning(account: Entry, { token: { name, issuer } }: Entry): string | null {
+export function nameWarning(
+  account: Entry,
+  { name, issuer }: Pick<Entry["token"], "name" | "issuer">,
+): string | null {
   const scope = scopeOf(account, issuer);
   if (scope === null || !/[.\s*>]/.test(name)) return null;
   const rules = (["pub", "sub"] as const).flatMap((way) =>

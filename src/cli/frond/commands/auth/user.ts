@@ -1,19 +1,16 @@
 /** `frond auth user`: manages the users of an account in nsc's store, and writes their creds. */
 import { existsSync, writeFileSync } from "node:fs";
-import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { credsText } from "../../../../service/setup/creds-text.ts";
 import { changeAccount, ofOperator } from "./account.ts";
 import {
   checkName,
-  createKey,
   keyOf,
   limitText,
   membersOf,
   resign,
   roleOf,
   scopeOf,
-  sign,
   signerOf,
   texts,
   type Claims,
@@ -22,12 +19,13 @@ import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
 import { issueDate, revocationDate, revokedAt, waitForLaterDate } from "./revocation.ts";
 import { warnAboutUser } from "./user-warnings.ts";
-import { givenRights, NO_LIMITS, type RightsFlags, withRights } from "./rights.ts";
-import { type Entry, NscStore } from "../../client/nsc-store.ts";
+import { givenRights, type RightsFlags, withRights } from "./rights.ts";
+import { KEY_FLAG, type Place, placeOf, userIssuer } from "./issuer.ts";
+import { addManyUsers } from "./many-users.ts";
+import type { Entry } from "../../client/nsc-store.ts";
 import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
 
 interface Flags extends RightsFlags {
-  readonly operator?: string;
   readonly key?: string;
   readonly credential?: string;
   readonly expire?: number;
@@ -41,24 +39,19 @@ const REINSTATE = [
   "Let a revoked user in again; its older credentials stay revoked",
 ] as const;
 
-interface Place {
-  readonly store: NscStore;
-  readonly operator: Entry;
-  readonly account: Entry;
-}
-
 export function addAuthUser(auth: Command): void {
   const user = auth
     .command("user")
     .aliases(["u", "usr", "users"])
     .description("Create and change the users of an account");
   const add = withRights(verb(user, "add", "Create a user and its key", "The new user's name"))
-    .option("--key <role>", "Sign with this signing key, given by its role or its public key")
+    .option(...KEY_FLAG)
     .option("--credential <file>", "Also write a .creds file")
     .option(...EXPIRE, duration);
   add.action((name: string, account: string | undefined, flags: Flags) =>
     addUser(placeOf(add, account), checkName(name), flags),
   );
+  addManyUsers(user);
   const edit = withRights(verb(user, "edit", "Change a user's rights", "The user's name"));
   edit.option(...REINSTATE).action((name: string, account: string | undefined, flags: Flags) => {
     const place = placeOf(edit, account);
@@ -112,21 +105,9 @@ function addUser(place: Place, name: string, flags: Flags): void {
     throw new CliError("--expire applies to a .creds file: add --credential FILE");
   if (credential !== undefined && existsSync(credential))
     throw new CliError(`${credential} already exists`);
-  const by =
-    flags.key === undefined ? signerOf(store, account, operator) : keyOf(store, account, flags.key);
-  const role = roleOf(account, by.key);
-  const rights = givenRights(flags, {});
-  if (role !== null && !isDeepStrictEqual(rights, givenRights({}, {})))
-    throw new CliError(`the role ${role} sets all limits and permissions of its users`);
-  const key = createKey(store, "user");
-  const nats = {
-    // Servers refuse a user of a scoped key that has limits of its own, even unlimited ones.
-    ...(role === null && NO_LIMITS),
-    ...rights,
-    type: "user",
-    ...(by.key !== account.token.subject && { issuer_account: account.token.subject }),
-  };
-  const user = save(place, name, sign(by, { subject: key.key, name, nats }), key.seed);
+  const created = userIssuer(place, flags).create(name);
+  store.saveKey(created);
+  const user = save(place, name, created.jwt, created.seed);
   announce(place, user);
   if (credential !== undefined) writeCreds(place, user, credential, flags);
 }
@@ -194,12 +175,6 @@ function verb(user: Command, name: string, description: string, which: string): 
     .description(description)
     .argument("<name>", which)
     .argument("[account]", "Account of the user");
-}
-
-function placeOf(command: Command, account: string | undefined): Place {
-  const store = new NscStore();
-  const operator = store.operator(command.opts<Flags>().operator);
-  return { store, operator, account: store.account(operator.name, account) };
 }
 
 /** A user JWT that is signed by a signing key must name its account. */

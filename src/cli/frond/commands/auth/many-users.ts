@@ -1,0 +1,90 @@
+/**
+ * `frond auth user add-many`: creates the logins of a fleet. It checks all names before it writes
+ * anything, and a repeat creates only what is missing.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Command } from "commander";
+import { printable } from "../../../../core/index.ts";
+import { credsText } from "../../../../service/setup/creds-text.ts";
+import { replaceFiles } from "../../../../service/store/durable-files.ts";
+import type { Entry } from "../../client/nsc-store.ts";
+import { CliError } from "../../errors.ts";
+import { outLine } from "../../text/output.ts";
+import { ofOperator } from "./account.ts";
+import { checkName } from "./claims.ts";
+import { KEY_FLAG, type Place, placeOf, userIssuer } from "./issuer.ts";
+import { revokedAt } from "./revocation.ts";
+import { nameWarning } from "./user-warnings.ts";
+
+interface Flags {
+  readonly key: string;
+  readonly dir: string;
+}
+
+export function addManyUsers(user: Command): void {
+  const command = ofOperator(user.command("add-many"))
+    .description("Create the users that are missing, with a .creds file for each")
+    .argument("<account>", "The account's name")
+    .argument("<names...>", "The users' names")
+    // Without a key, every user would silently get all permissions.
+    .requiredOption(...KEY_FLAG)
+    .option("--dir <folder>", "Where to write NAME.creds", "creds");
+  command.action((account: string, names: string[], flags: Flags) => {
+    // Names from `$(cat FILE)` can have a byte order mark or a carriage return.
+    const trimmed = names.map((name) => name.trim()).filter((name) => name !== "");
+    return addUsers(placeOf(command, account), [...new Set(trimmed)].map(checkName), flags);
+  });
+}
+
+async function addUsers(place: Place, names: readonly string[], flags: Flags): Promise<void> {
+  const { store, operator, account } = place;
+  const issuer = userIssuer(place, flags);
+  const stored = new Map(store.users(operator.name, account.name).map((one) => [one.name, one]));
+  const fileOf = (name: string): string => join(flags.dir, `${name}.creds`);
+  const newNames = names.filter((name) => !stored.has(name));
+  checkLetterCase([...stored.keys()], newNames);
+  for (const name of newNames) {
+    const fault = nameWarning(account, { name, issuer: issuer.key });
+    if (fault !== null) throw new CliError(printable(fault));
+    if (existsSync(fileOf(name))) throw new CliError(`${fileOf(name)} already exists`);
+  }
+  const files = new Map<string, string>();
+  const existing = names.flatMap((name) => stored.get(name) ?? []);
+  for (const user of existing) {
+    if (user.token.issuer !== issuer.key)
+      throw new CliError(
+        `user ${user.name} already exists, and the key ${flags.key} did not sign it`,
+      );
+    if (revokedAt(account, user.token) !== null)
+      process.stderr.write(`frond: warning: skipped ${printable(user.name)}, which is revoked\n`);
+    else if (!existsSync(fileOf(user.name))) files.set(fileOf(user.name), credsOf(place, user));
+  }
+  const created = newNames.map((name) => issuer.create(name));
+  for (const { name, jwt, seed } of created) files.set(fileOf(name), credsText(jwt, seed));
+  await store.saveNewUsers(operator.name, account.name, created);
+  await replaceFiles(files);
+  const kept = existing.length === 0 ? "" : ` (${existing.length} existed)`;
+  const added = `Added ${count(created.length, "user")} to ${account.name}${kept}`;
+  outLine(`${added}, and wrote ${count(files.size, "file")} to ${flags.dir}`);
+}
+
+/** On macOS and Windows, the files of one such user would replace those of the other. */
+function checkLetterCase(stored: readonly string[], added: readonly string[]): void {
+  const spellings = new Map(stored.map((name) => [name.toLowerCase(), name]));
+  for (const name of added) {
+    const other = spellings.get(name.toLowerCase());
+    if (other !== undefined)
+      throw new CliError(`the names ${other} and ${name} differ only in letter case`);
+    spellings.set(name.toLowerCase(), name);
+  }
+}
+
+function credsOf({ store }: Place, { name, jwt, token }: Entry): string {
+  const seed = store.seed(token.subject);
+  if (seed === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
+  return credsText(jwt, seed);
+}
+
+const count = (n: number, noun: string): string =>
+  `${n.toLocaleString("en-US")} ${noun}${n === 1 ? "" : "s"}`;
