@@ -1,6 +1,6 @@
-/** The layers: what ARCHITECTURE.md says of them is what the compiler enforces. */
+/** The imports and the TypeScript projects of the layers match the tables of ARCHITECTURE.md. */
 import { deepEqual, ok } from "node:assert/strict";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { test } from "node:test";
 import { filesBelow, textOf } from "./tree.ts";
 
@@ -54,6 +54,24 @@ for (const layer of documentedLayers()) {
   });
 }
 
+/** The innermost layer that contains a file. */
+function layerOf(file: string): string | undefined {
+  return projects.toSorted().findLast((name) => file.startsWith(`src/${name}/`));
+}
+
+// The compiler cannot check this, because project references are transitive.
+test("each file imports only its own layer and those in its layer's row", () => {
+  const layers = documentedLayers();
+  const unlisted = filesBelow(["src"], [".ts", ".tsx"]).flatMap((file) => {
+    const layer = layers.find(({ name }) => name === layerOf(file));
+    ok(layer, `${file} is in no layer`);
+    return importsOf(file)
+      .filter((target) => ![layer.name, ...layer.imports].includes(layerOf(target) ?? ""))
+      .map((target) => `${file} imports ${target}`);
+  });
+  deepEqual(unlisted, []);
+});
+
 test("dependencies point down only", () => {
   const below = new Map<string, readonly string[]>();
   for (const layer of documentedLayers()) {
@@ -77,9 +95,9 @@ function foldersIn(heading: string): string[] {
 const JETSTREAM = filesBelow(["src/jetstream"], [".ts"]);
 const CORE = filesBelow(["src/core"], [".ts"]);
 
-/** What a file imports, types included. */
+/** What a file imports or re-exports, including types and `import()`. */
 function importsOf(file: string): string[] {
-  return [...textOf(file).matchAll(/ from "(\.[^"]+)"/g)].map((match) =>
+  return [...textOf(file).matchAll(/(?: from |\bimport[ (]\s*)"(\.[^"]+)"/g)].map((match) =>
     join(dirname(file), match[1] ?? ""),
   );
 }
@@ -106,10 +124,15 @@ for (const [heading, files] of Object.entries({ Core: CORE, JetStream: JETSTREAM
 }
 
 test("features use the core only through its index, and publish and set timers only through their port", () => {
-  const folders = ["mqtt", "spool", "server/jetstream", "server/spool", "server/mqtt"];
-  const files = filesBelow(
-    folders.map((folder) => `src/${folder}`),
-    [".ts"],
+  // A feature has a slot in a folder of `server`, and usually a layer of the same name.
+  const all = filesBelow(["src"], [".ts"]);
+  const features = all
+    .filter((file) => textOf(file).includes("extends FeatureSlot"))
+    .map((file) => basename(dirname(file)))
+    .filter((name) => name !== "fleet");
+  ok(features.length > 0);
+  const files = all.filter((file) =>
+    new RegExp(`^src/(server/)?(${features.join("|")})/`).test(file),
   );
   const isDeep = (target: string): boolean =>
     target.startsWith("src/core/") && target !== "src/core/index.ts";

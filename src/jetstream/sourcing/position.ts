@@ -6,12 +6,13 @@
  * A power failure can lose copies although later writes survive. The note therefore also has the
  * last position that was synced, and copying goes back to the first loss after it.
  */
-import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
-import { effort, getHeader, latin1, latin1ToUtf8, type Task } from "../../core/index.ts";
+import { json, effort, getHeader, latin1, latin1ToUtf8, type Task } from "../../core/index.ts";
 import { SLICE_EFFORT } from "../base/worker.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import type { Origin } from "./origin.ts";
 import type { SourcingTarget } from "./target.ts";
+
+const { int, readStruct, string, struct, uint64 } = json;
 
 export const SOURCE_HEADER = "Nats-Stream-Source";
 const VERSION = 1;

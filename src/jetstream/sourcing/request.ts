@@ -1,6 +1,6 @@
 /** The request that creates or resets a consumer at the origin, and its response. */
-import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
 import {
+  json,
   accountHash,
   appendHeader,
   getHeader,
@@ -17,6 +17,8 @@ import { bodyTextOf } from "../base/messaging.ts";
 import type { Origin } from "./origin.ts";
 import type { Position } from "./position.ts";
 import type { SourcingTarget } from "./target.ts";
+
+const { int, readStruct, string, struct, uint64 } = json;
 
 const IDENTITY_HEADER = "Nats-Stream-Identity";
 const SECOND = 1e9;

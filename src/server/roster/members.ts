@@ -2,8 +2,8 @@
  * Asks the other cluster members which devices they have, so that a device that has moved counts as
  * online. It asks only when somebody reads the roster, and only if a device is absent here.
  */
-import { listOf, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
 import {
+  json,
   type Account,
   type InternalMessage,
   latin1,
@@ -15,6 +15,8 @@ import { now } from "../clock.ts";
 import type { SystemBus } from "../system/bus.ts";
 import { Timer } from "../timer.ts";
 import type { Roster } from "./roster.ts";
+
+const { listOf, readStruct, string, struct } = json;
 
 /** A reader waits this long for the answers. A later answer serves the next reader. */
 const TIMEOUT: Millis = 2000;

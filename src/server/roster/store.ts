@@ -1,6 +1,5 @@
 /** Keeps the roster in a record log, as one JSON record for each device. See docs/formats.md. */
-import { bool, int, listOf, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
-import { type Millis, utf8Bytes } from "../../core/index.ts";
+import { json, type Millis, utf8Bytes } from "../../core/index.ts";
 import { HUB_CRASHED, LEFT_MEMBER } from "../../monitoring/index.ts";
 import {
   type Disk,
@@ -11,6 +10,8 @@ import {
   textOf,
 } from "../../storage/index.ts";
 import { RosterEntry } from "./entry.ts";
+
+const { bool, int, listOf, readStruct, string, struct } = json;
 
 const FORMAT_VERSION = 1;
 const LOG_FOLDER = "devices";
