@@ -486,6 +486,7 @@ type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
 interface SpoolState {
     /** Stored messages, including those in flight. */
     readonly msgs: number;
+    /** The size of the stored messages. */
     readonly bytes: number;
     /** In milliseconds; 0 if the spool is empty. */
     readonly oldestAge: number;
@@ -493,6 +494,7 @@ interface SpoolState {
     readonly inFlight: number;
     /** Messages that were sent again after a link was lost. */
     readonly resent: number;
+    /** The number of discarded messages, by reason. */
     readonly discarded: Readonly<Record<DiscardReason, number>>;
     /** Messages on `latest` subjects that a newer one replaced. They are not in `discarded`. */
     readonly replaced: number;
@@ -704,18 +706,25 @@ type RemoteCredentials = {
 };
 /** The state of a remote at one moment. `link` is null while it is not connected. */
 interface RemoteSnapshot {
+    /** Identifies the remote in `server.remotes` and `/linkz`. */
     readonly id: number;
+    /** The local account that the link binds to. */
     readonly account: string;
+    /** `disabled`, `waiting`, `connecting`, `handshake`, `up` or `stopped`. */
     readonly state: DialState;
     /** When `state` was entered, in milliseconds since the epoch. */
     readonly since: Millis;
+    /** Whether `/healthz?links=1` depends on this link. */
     readonly required: boolean;
     /** The URL that is in use, or was last tried, without credentials. */
     readonly url: string;
+    /** The configured and the discovered URLs, without credentials. */
     readonly urls: readonly string[];
+    /** The kind of login: `creds`, `nkey`, `user`, `token` or `none`. */
     readonly credentials: CredentialsKind;
     /** Why the last attempt failed or the last link closed; "" if neither has happened. */
     readonly lastError: string;
+    /** When `lastError` occurred, or null. */
     readonly lastErrorAt: Millis | null;
     /** When the link became suspect: it is up, but the hub does not answer. Otherwise null. */
     readonly suspectSince?: Millis | null;
@@ -723,14 +732,17 @@ interface RemoteSnapshot {
     readonly unconfirmed?: number;
     /** Failed attempts since the link was last up. */
     readonly attempts: number;
+    /** When the next attempt starts, or null if none is scheduled. */
     readonly nextRetry: Millis | null;
     /** How often the link went down after it had been up. */
     readonly flaps: number;
+    /** The `last` round trip, and the percentiles `p50` and `p99`; null until measured. */
     readonly rtt: {
         readonly last: Millis | null;
         readonly p50: Millis | null;
         readonly p99: Millis | null;
     };
+    /** The link's peer, compression, TLS, interest and traffic; null without a link. */
     readonly link: RemoteLink | null;
     /** Null if the remote has no spool. */
     readonly spool: SpoolState | null;
@@ -767,7 +779,9 @@ declare class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnap
     #private;
     private constructor();
     [Symbol.iterator](): Iterator<RemoteSnapshot>;
+    /** Returns a snapshot of each remote. */
     list(): RemoteSnapshot[];
+    /** Returns a remote's snapshot, or null for an unknown ID. */
     get(id: number): RemoteSnapshot | null;
     /**
      * Adds a remote and starts dialling it. Throws a `ConfigError` for invalid options, or a
@@ -780,6 +794,7 @@ declare class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnap
     rotate(id: number, credentials: RemoteCredentials): void;
     /** Closes a remote's link and stops dialling until `enable` is called. */
     disable(id: number): void;
+    /** Lets a disabled remote dial again. */
     enable(id: number): void;
 }
 

@@ -1,6 +1,7 @@
 // Writes docs/config.md, docs/lifecycle.md, the table in docs/limits.md and the option types from the
 // tables in the source. With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { describeOptions } from "../dist/src/config/index.js";
 import {
   LINK_STATES,
@@ -20,18 +21,65 @@ const code = (text) => (text === "" ? "" : `\`${cell(text)}\``);
 
 /** @typedef {ReturnType<typeof describeOptions>[number]} Block */
 
-/** Limits are described in docs/limits.md, and only named here. @param {Block} block */
-function blockText({ name, options }) {
-  const title = name === "options" ? "Top level" : `\`${name}\``;
+/** Fewer equal options are quicker to read again than to look up. */
+const MIN_SHARED_OPTIONS = 3;
+
+/** @param {Block["options"]} options */
+const namesOf = (options) => options.map((option) => code(option.name)).join(", ");
+
+/**
+ * The first of the other blocks that has several of a block's options, with those options.
+ * @param {Block} block
+ * @param {Block[]} others
+ */
+function sharedOptions(block, others) {
+  return others
+    .map(({ name, options }) => ({
+      name,
+      options: block.options.filter((own) =>
+        options.some((other) => isDeepStrictEqual(own, other)),
+      ),
+    }))
+    .find(({ options }) => options.length >= MIN_SHARED_OPTIONS);
+}
+
+/**
+ * Options that Frond refuses or ignores, in one list item for each reason.
+ * @param {Block["options"]} options
+ */
+function unusedList(options) {
+  const items = [...new Set(options.map(({ doc }) => doc))].map((doc) => {
+    const alike = options.filter((option) => option.doc === doc);
+    return `- ${alike.flatMap(({ name, aliases }) => [name, ...aliases].map(code)).join(", ")}. ${doc}`;
+  });
+  return items.join("\n");
+}
+
+/**
+ * Options that docs/limits.md or an earlier block describes are only named.
+ * @param {Block} block
+ * @param {Block[]} earlier
+ */
+function blockText(block, earlier) {
+  const { name, options } = block;
   const inLimits = { options: LIMITS, bounds: ADVANCED_LIMITS }[name] ?? {};
   const named = options.filter((option) => option.name in inLimits);
-  const described = options.filter((option) => !named.includes(option));
-  const names = named.map((option) => code(option.name)).join(", ");
-  const parts = [
-    `## ${title}`,
-    ...(named.length > 0 ? [`[Limits](limits.md#all-limits) describes ${names}.`] : []),
-    ...(described.length > 0 ? [optionTable(described)] : []),
-  ];
+  const shared = sharedOptions(block, earlier);
+  const own = options.filter(
+    (option) => !named.includes(option) && !shared?.options.includes(option),
+  );
+  const unused = own.filter(
+    ({ unsupported, doc }) => unsupported || doc.startsWith("Has no effect"),
+  );
+  const described = own.filter((option) => !unused.includes(option));
+  const parts = [`## ${name === "options" ? "Top level" : code(name)}`];
+  if (named.length > 0) parts.push(`[Limits](limits.md#all-limits) describes ${namesOf(named)}.`);
+  if (shared !== undefined) {
+    const link = `[${code(shared.name)}](#${shared.name.replaceAll(".", "")})`;
+    parts.push(`These options are the same as in ${link}: ${namesOf(shared.options)}.`);
+  }
+  if (described.length > 0) parts.push(optionTable(described));
+  if (unused.length > 0) parts.push(unusedList(unused));
   return `${parts.join("\n\n")}\n`;
 }
 
@@ -41,10 +89,17 @@ function optionTable(options) {
     [option.name, ...option.aliases].map(code).join(", "),
     cell(option.kind),
     code(option.fallback),
-    option.unsupported ? "-" : option.reload,
+    option.reload,
     cell(option.doc),
   ]);
-  return table(["option", "type", "default", "reload", "meaning"], rows);
+  const head = ["option", "type", "default", "reload", "meaning"];
+  const reloads = new Set(options.map(({ reload }) => reload));
+  if (reloads.size > 1 || options.length < MIN_SHARED_OPTIONS) return table(head, rows);
+  const note = reloads.has("hot")
+    ? "A reload applies these options."
+    : "These options need a restart.";
+  const shown = (/** @type {string[]} */ cells) => cells.toSpliced(head.indexOf("reload"), 1);
+  return `${note}\n\n${table(shown(head), rows.map(shown))}`;
 }
 
 /**
@@ -74,7 +129,16 @@ Frond's own options take sizes and durations with or without quotes, such as \`1
 have no quotes, minutes need them, and the longest unit is \`h\`.
 `;
 
-const text = `${intro}\n${describeOptions().map(blockText).join("\n")}`;
+/** Each block follows its parent: `leafnodes`, `leafnodes.remotes`, `leafnodes.spool`. */
+const blocks = describeOptions()
+  .filter(({ name }) => !name.includes("."))
+  .flatMap((parent) =>
+    describeOptions()
+      .filter(({ name }) => name.split(".")[0] === parent.name)
+      .toSorted((a, b) => a.name.localeCompare(b.name, "en")),
+  );
+if (blocks.length !== describeOptions().length) throw new Error("a block of options has no parent");
+const text = `${intro}\n${blocks.map((block, i) => blockText(block, blocks.slice(0, i))).join("\n")}`;
 
 /**
  * A table of transitions as a drawing that GitHub shows.
@@ -159,29 +223,22 @@ function amount(value, unit) {
  * @param {string} name
  * @param {import("../src/core/contract/limits.ts").LimitRow} limit
  */
-function limitCells(name, { unit, min, max, zero, description, effect, ...limit }) {
-  const range = [
-    min === undefined ? "" : `from ${min}${min > 0 && unit === "duration" ? " ms" : ""}`,
-    max === undefined ? "" : `up to ${amount(max, unit)}`,
-  ];
+function limitCells(name, { unit, max, zero, description, effect, ...limit }) {
   const meaning = zero === undefined ? description : `${description} 0 ${zero}.`;
-  const shownRange = range.join(" ").trim() || "any";
   return [
     [name, ...(limit.aliases ?? [])].map(code).join(", "),
     amount(limit.default, unit),
-    shownRange,
+    max === undefined ? "" : amount(max, unit),
     cell(limit.standard ? `${meaning} Also in \`nats-server\`.` : meaning),
     cell(effect),
   ];
 }
 
 const limitsTable = table(
-  ["option", "default", "range", "what it limits", "when it is reached"],
+  ["option", "default", "maximum", "what it limits", "when it is reached"],
   [
     ...Object.entries(LIMITS).map(([name, limit]) => limitCells(name, limit)),
-    ...Object.entries(ADVANCED_LIMITS).map(([name, limit]) =>
-      limitCells(`bounds.${name}`, { min: 1, ...limit }),
-    ),
+    ...Object.entries(ADVANCED_LIMITS).map(([name, limit]) => limitCells(`bounds.${name}`, limit)),
   ],
 );
 

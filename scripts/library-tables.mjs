@@ -26,7 +26,7 @@ function description(member) {
 }
 
 /**
- * The own members of a class or interface. A member without a comment is described by its type.
+ * The own members of a class or interface. Each must have a comment.
  * @param {string} name
  * @returns {string[][]}
  */
@@ -39,9 +39,9 @@ export function memberCells(name) {
     const parameters = isMethod
       ? `(${member.parameters.map((p) => `${p.name.getText()}${p.questionToken ? "?" : ""}`).join(", ")})`
       : "";
-    const declared = /** @type {ts.MethodSignature} */ (member).type;
-    const typeText = `\`${declared?.getText().replaceAll("readonly ", "")}\``;
-    return [[`\`${member.name.text}${parameters}\``, description(member) || typeText]];
+    if (description(member) === "")
+      throw new Error(`${name}.${member.name.text} needs a doc comment`);
+    return [[`\`${member.name.text}${parameters}\``, description(member)]];
   });
   return [["Name", "Description"], ...rows];
 }

@@ -4,6 +4,7 @@
  * it only reports whether they are current.
  */
 import { readFileSync, writeFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { format } from "oxfmt";
 import {
   allCells,
@@ -30,26 +31,80 @@ function table(head, rows) {
   return lines.map((cells) => `| ${cells.map(cell).join(" | ")} |`).join("\n");
 }
 
+/** @typedef {import("commander").Command} Command */
+/** @typedef {{ name: string, usage: string, meaning: string }} Flag */
+
+/** @param {Command} command @returns {Flag[]} */
+function flagsOf(command) {
+  const help = command.createHelp();
+  return command.options
+    .filter((option) => !option.hidden && option.description !== "")
+    .map((option) => ({
+      name: `\`${option.long ?? option.short}\``,
+      usage: `\`${option.flags}\``,
+      meaning: help.optionDescription(option),
+    }));
+}
+
+/** @param {Command} command @returns {Flag[]} */
+const flagsBelow = (command) =>
+  command.commands.flatMap((sub) => [...flagsOf(sub), ...flagsBelow(sub)]);
+
+/** @param {Flag[]} flags */
+const flagTable = (flags) =>
+  table(
+    ["Flag", "Meaning"],
+    flags.map(({ usage, meaning }) => [usage, meaning]),
+  );
+
+/**
+ * A verb with its commands. The flags that several of them have are described once, before them.
+ * @param {Command} verb
+ */
+function verbSections(verb) {
+  const name = `frond ${verb.name()}`;
+  const all = flagsBelow(verb);
+  // If a flag has two meanings, the commands with the second one describe it themselves.
+  const shared = all
+    .filter((flag) => all.some((other) => other !== flag && isDeepStrictEqual(other, flag)))
+    .filter((flag, i, repeated) => repeated.findIndex((other) => other.name === flag.name) === i);
+  if (shared.length < 2) return commandSections(verb, name, [], "");
+  return [
+    `### Shared flags of \`${name}\``,
+    flagTable(shared),
+    ...commandSections(verb, name, shared, `#shared-flags-of-frond-${verb.name()}`),
+  ];
+}
+
 /**
  * A command with its flags, followed by its subcommands.
- * @param {import("commander").Command} command
+ * @param {Command} command
  * @param {string} name
+ * @param {Flag[]} shared the flags that the section at `anchor` describes
+ * @param {string} anchor
  * @returns {string[]}
  */
-function commandSections(command, name) {
-  const help = command.createHelp();
-  const flags = command.options
-    .filter((option) => !option.hidden && option.description !== "")
-    .map((option) => [`\`${option.flags}\``, help.optionDescription(option)]);
-  const flagTable = flags.length > 0 ? [table(["Flag", "Meaning"], flags)] : [];
-  const below = command.commands.flatMap((sub) => commandSections(sub, `${name} ${sub.name()}`));
-  if (command.parent === null) return ["These flags apply to every verb.", ...flagTable, ...below];
+function commandSections(command, name, shared, anchor) {
+  const flags = flagsOf(command);
+  const below = command.commands.flatMap((sub) =>
+    commandSections(sub, `${name} ${sub.name()}`, shared, anchor),
+  );
   if (below.length > 0 && flags.length === 0) return below;
+  const own = flags.filter((flag) => !shared.some((other) => isDeepStrictEqual(other, flag)));
+  const named = flags.filter((flag) => !own.includes(flag)).map((flag) => flag.name);
   const usage = [name, ...command.registeredArguments.map(argumentText)].join(" ");
   const [summary = ""] = command.description().split("\n");
-  const aliases = command.aliases().map((alias) => ` Alias: \`${alias}\`.`);
-  const text = `${summary.replace(/\.?$/, ".")}${aliases.join("")}`;
-  return [`### \`${usage}\``, text, ...flagTable, ...below];
+  const aliases = command.aliases().map((alias) => `\`${alias}\``);
+  const sentences = [summary.replace(/\.?$/, ".")];
+  if (aliases.length > 0)
+    sentences.push(`${aliases.length > 1 ? "Aliases" : "Alias"}: ${aliases.join(", ")}.`);
+  if (named.length > 0) sentences.push(`[Shared flags](${anchor}): ${named.join(", ")}.`);
+  return [
+    `### \`${usage}\``,
+    sentences.join(" "),
+    ...(own.length > 0 ? [flagTable(own)] : []),
+    ...below,
+  ];
 }
 
 /** @param {import("commander").Argument} argument */
@@ -73,6 +128,7 @@ const LIBRARY_TYPES = [
   "FleetFilter",
 ];
 
+const program = createProgram();
 const PAGES = {
   "README.md": { speed: `${runText}\n\n${tableOf(headlineCells)}` },
   "docs/performance.md": {
@@ -94,7 +150,11 @@ const PAGES = {
   },
   "docs/cli.md": {
     "frond-server": `\`\`\`text\n${usageText().trim()}\n\`\`\``,
-    frond: commandSections(createProgram(), "frond").join("\n\n"),
+    frond: [
+      "These flags apply to every verb.",
+      flagTable(flagsOf(program)),
+      ...program.commands.flatMap(verbSections),
+    ].join("\n\n"),
   },
 };
 

@@ -159,6 +159,7 @@ export class Server {
     return programFleet(this.inner);
   }
 
+  /** The server's public nkey, which is new at each start. */
   get serverId(): string {
     return this.inner.serverId;
   }
@@ -293,6 +294,7 @@ export class Server {
    * server.events())`. `{ failures: true }` adds the failed attempts of remotes.
    */
   events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
+  /** Yields the events without the failed attempts. */
   events(): AsyncIterableIterator<ServerEvent>;
   events(options: EventOptions = {}): AsyncIterableIterator<ServerEvent | LinkFailedEvent> {
     this.inner.checkRunning();

@@ -45,6 +45,7 @@ export interface Counters {
 export interface SpoolState {
   /** Stored messages, including those in flight. */
   readonly msgs: number;
+  /** The size of the stored messages. */
   readonly bytes: number;
   /** In milliseconds; 0 if the spool is empty. */
   readonly oldestAge: number;
@@ -52,6 +53,7 @@ export interface SpoolState {
   readonly inFlight: number;
   /** Messages that were sent again after a link was lost. */
   readonly resent: number;
+  /** The number of discarded messages, by reason. */
   readonly discarded: Readonly<Record<DiscardReason, number>>;
   /** Messages on `latest` subjects that a newer one replaced. They are not in `discarded`. */
   readonly replaced: number;

@@ -30,18 +30,25 @@ export type RemoteCredentials =
 
 /** The state of a remote at one moment. `link` is null while it is not connected. */
 export interface RemoteSnapshot {
+  /** Identifies the remote in `server.remotes` and `/linkz`. */
   readonly id: number;
+  /** The local account that the link binds to. */
   readonly account: string;
+  /** `disabled`, `waiting`, `connecting`, `handshake`, `up` or `stopped`. */
   readonly state: DialState;
   /** When `state` was entered, in milliseconds since the epoch. */
   readonly since: Millis;
+  /** Whether `/healthz?links=1` depends on this link. */
   readonly required: boolean;
   /** The URL that is in use, or was last tried, without credentials. */
   readonly url: string;
+  /** The configured and the discovered URLs, without credentials. */
   readonly urls: readonly string[];
+  /** The kind of login: `creds`, `nkey`, `user`, `token` or `none`. */
   readonly credentials: CredentialsKind;
   /** Why the last attempt failed or the last link closed; "" if neither has happened. */
   readonly lastError: string;
+  /** When `lastError` occurred, or null. */
   readonly lastErrorAt: Millis | null;
   /** When the link became suspect: it is up, but the hub does not answer. Otherwise null. */
   readonly suspectSince?: Millis | null;
@@ -49,14 +56,17 @@ export interface RemoteSnapshot {
   readonly unconfirmed?: number;
   /** Failed attempts since the link was last up. */
   readonly attempts: number;
+  /** When the next attempt starts, or null if none is scheduled. */
   readonly nextRetry: Millis | null;
   /** How often the link went down after it had been up. */
   readonly flaps: number;
+  /** The `last` round trip, and the percentiles `p50` and `p99`; null until measured. */
   readonly rtt: {
     readonly last: Millis | null;
     readonly p50: Millis | null;
     readonly p99: Millis | null;
   };
+  /** The link's peer, compression, TLS, interest and traffic; null without a link. */
   readonly link: RemoteLink | null;
   /** Null if the remote has no spool. */
   readonly spool: SpoolState | null;
@@ -109,10 +119,12 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     for (const remote of this.#server.remotes.all) yield this.#snapshot(remote);
   }
 
+  /** Returns a snapshot of each remote. */
   list(): RemoteSnapshot[] {
     return [...this];
   }
 
+  /** Returns a remote's snapshot, or null for an unknown ID. */
   get(id: number): RemoteSnapshot | null {
     const remote = this.#server.remotes.all.find((one) => one.id === id);
     return remote === undefined ? null : this.#snapshot(remote);
@@ -160,6 +172,7 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     remote.stop("Client Closed", false);
   }
 
+  /** Lets a disabled remote dial again. */
   enable(id: number): void {
     const remote = this.#find(id);
     if (remote.state !== "disabled") return;
