@@ -609,6 +609,7 @@ interface FleetOptions {
     /** Null: `fleet` in `store_dir`, or in the working directory. */
     readonly dir: string | null;
     readonly maxBytes: number;
+    readonly requestsOnly?: boolean;
 }
 
 /** A limit or rate of 0 means none. */

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
-import { devicePermissions } from "../../dist/src/server/fleet/names.js";
+import { devicePermissions } from "../../dist/src/fleet/contract/names.js";
 import { freePort, natsSide } from "../lib/servers.mjs";
 
 /** @typedef {import("./row.mjs").Context} Context */

@@ -13,6 +13,7 @@ export interface FleetOptions {
   /** Null: `fleet` in `store_dir`, or in the working directory. */
   readonly dir: string | null;
   readonly maxBytes: number;
+  readonly requestsOnly?: boolean;
 }
 
 /** Why a name cannot be both a token of a subject and the name of a consumer, or null. */

@@ -1234,10 +1234,12 @@ export interface LeafnodesFleetInput {
    */
   readonly dir?: string | null | undefined;
   /**
-   * While the waiting commands have this size, further ones stay at the hub. 0 means no limit.
-   * Default: `67108864`.
+   * While the waiting commands and results have this size, further commands stay at the hub. 0
+   * means no limit. Default: `67108864`.
    */
   readonly maxBytes?: number | string | undefined;
+  /** Discards and counts commands that are not requests. Default: `false`. */
+  readonly requestsOnly?: boolean | undefined;
 }
 
 export interface JetstreamLimitsBatchInput {

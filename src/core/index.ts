@@ -190,6 +190,8 @@ export { explainGateway } from "./routing/explain/explain-gateway.ts";
 
 // The interface for features, and the types and helpers that its users need.
 export { DENIED, FeaturePort, type Origin } from "./features/port.ts";
+export { IntakePort } from "./features/intake-port.ts";
+export { type Handover, type HandoverState, isReader, readerOf } from "./features/handover.ts";
 export { Outbound } from "./features/outbound.ts";
 export { type Route, Sender } from "./features/sender.ts";
 export * from "./features/client-link.ts";
@@ -200,7 +202,7 @@ export {
   identityOf,
   type UserIdentity,
 } from "./model/link/identity.ts";
-export type { LinkCodec, Receiver } from "./model/link/link.ts";
+export type { HandlerOutcome, LinkCodec, Receiver } from "./model/link/link.ts";
 export type { Intake, Relay } from "./model/link/relay.ts";
 export { IMPORTED_NOT, Message, replyOf, subjectOf } from "./model/message.ts";
 export { type Match, MatchResult, type QueueGroup } from "./model/account/match.ts";
@@ -210,7 +212,7 @@ export { roomForRelay } from "./runtime/output/queue-share.ts";
 export type { PacedOutput } from "./model/flow/paced-output.ts";
 export { pacedMark, pendingLimit, waitingFor } from "./runtime/output/leaf-backpressure.ts";
 export { isLeafEcho } from "./routing/forward/to-leaf.ts";
-export { hasGatewayPrefix } from "./subject/gateway-reply.ts";
+export { hasGatewayPrefix, permittedAs } from "./subject/gateway-reply.ts";
 export { MAX_HASHED } from "./subject/long-text-map.ts";
 export { Slab } from "./bytes/buffer-pool.ts";
 export { copyBytes, putBytes, putLineEnd, putNumber, putText, type Source } from "./bytes/put.ts";

@@ -135,6 +135,11 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     return this.session?.deliveries.live(source, m, sub, this.onRead) ?? 0;
   }
 
+  answersBy(sub: Subscription): "reply" | "acknowledgement" | "nothing" {
+    if (this.isV5) return "reply";
+    return this.session?.deliveries.filters.get(sub)?.qos === 0 ? "nothing" : "acknowledgement";
+  }
+
   checkHeader(first: number, length: number): void {
     const { link } = this;
     if (this.session !== null) {

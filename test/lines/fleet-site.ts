@@ -47,6 +47,8 @@ export class FleetSite {
   program!: ProgramClient;
   readonly #options: FleetSiteOptions;
   #power = { isOn: true };
+  /** The disk operations in flight. A power failure fails them, so that the old server can stop. */
+  readonly #pending = new Set<(error: Error) => void>();
   #accept: (wire: never) => void = () => {};
 
   private constructor(options: FleetSiteOptions) {
@@ -185,6 +187,7 @@ export class FleetSite {
     this.#power.isOn = false;
     this.disk.powerOff();
     this.line.forget();
+    for (const done of this.#pending) done(new StorageError("io", "no power"));
     this.device.remotes.all[0]?.stop("Client Closed", true);
     await this.stopDevice();
   }
@@ -266,12 +269,19 @@ export class FleetSite {
       if (typeof done !== "function") throw error;
       done(error);
     };
+    const tracked = (argument: unknown): unknown => {
+      if (typeof argument !== "function") return argument;
+      const done = (error: Error): unknown => this.#pending.delete(done) && argument(error);
+      this.#pending.add(done);
+      return done;
+    };
     return new Proxy(disk, {
       get(_, member) {
         const value: unknown = member === "close" ? () => {} : Reflect.get(disk, member);
         if (typeof value !== "function") return value;
         const changes = /^(write|sync|truncate|rename|remove)/.test(String(member));
-        return changes && !power.isOn ? fail : value.bind(disk);
+        if (!changes) return value.bind(disk);
+        return power.isOn ? (...args: unknown[]) => value.apply(disk, args.map(tracked)) : fail;
       },
     }) as never;
   }

@@ -81,7 +81,7 @@ for (const clockError of [0, 400 * DAY, -HOUR]) {
     await run(17 * MINUTE);
     await site.startDevice();
     site.subscribe();
-    await run(MINUTE);
+    await run(MINUTE + SECOND);
     deepEqual(site.got, ["ttl new"], "a command that may have expired waits for the hub's time");
     site.line.isOn = true;
     deepEqual(await site.received(3, 2 * MINUTE), ["ttl new", "age never", "age new"]);
@@ -238,9 +238,9 @@ test("waiting for commands sends only the hourly status", async (t) => {
 slowTest(
   "statuses cost less than 30 KB in a day of lost links, restarts and discards",
   async (t) => {
-    const site = await online(t);
+    const site = await online(t, { fleet: "requests_only: true" });
     for (const end = clock.now + DAY - MINUTE; clock.now < end; await run(10 * MINUTE)) {
-      site.send("valve", "late", { "Nats-TTL": "10s" });
+      site.send("valve", "discarded");
       if (site.random.next() < 0.7) site.line.reset();
       else await site.stopDevice().then(() => site.wake());
     }

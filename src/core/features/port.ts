@@ -8,7 +8,6 @@ import type { Account } from "../model/account/account.ts";
 import type { Match, QueueGroup } from "../model/account/match.ts";
 import type { FeatureIdentity, Identity } from "../model/link/identity.ts";
 import { permitsInterest } from "../model/link/leaf-state.ts";
-import type { Intake } from "../model/link/relay.ts";
 import { Link, type Receiver, type Subscription } from "../model/link/link.ts";
 import { Message, subjectOf } from "../model/message.ts";
 import { FrameBuilder, type FrameParts } from "../protocol/frame-builder.ts";
@@ -141,15 +140,6 @@ export class FeaturePort extends FeatureRunner {
     const { deadlines } = link;
     writePing(this.engine, link);
     (deadlines.pongWaiters ??= []).push({ left: deadlines.unansweredPings, answered });
-    this.requestFlush();
-  }
-
-  /** Sets the intake of a leaf link, and announces or withdraws the interest that this changes. */
-  setIntake(link: Link, intake: Intake | null): void {
-    if (link.leaf === null || link.state !== "active") return;
-    link.leaf.intake = intake;
-    this.engine.output.announcer.reannounce(link);
-    this.engine.output.announcer.finish(link);
     this.requestFlush();
   }
 

@@ -36,6 +36,8 @@ const STORE = struct("store", {
   /** The highest command that it has received, and the consumer's sequence of its last delivery. */
   seq: int,
   consumer_seq: int,
+  /** The hub's timestamp of the command at `seq`, in milliseconds. It tells a recreated stream. */
+  seq_time: int,
   /** Of each request above this that the consumer has sent, up to `seq`, it has or had the result. */
   complete_after: int,
   /** The hub's date when it last noticed that deliveries had gone elsewhere. */

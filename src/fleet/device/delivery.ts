@@ -1,10 +1,12 @@
 /** Reads what a consumer says about a delivery in its reply subject, and recognises repeats. */
-import { crc32c, type Latin1, latin1Bytes, latin1ToUtf8 } from "../../core/index.ts";
-import { permittedAs } from "../../core/subject/gateway-reply.ts";
+import { crc32c, type Latin1, latin1Bytes, latin1ToUtf8, permittedAs } from "../../core/index.ts";
 
 export interface Delivery {
   readonly stream: string;
   readonly seq: number;
+  /** The number of deliveries that the consumer has made: in all, and of this command. */
+  readonly consumerSeq: number;
+  readonly count: number;
   /** When the hub stored the command, in milliseconds by the hub's clock. */
   readonly time: number;
   readonly subject: Latin1;
@@ -14,16 +16,19 @@ export interface Delivery {
 
 /** `$JS.ACK.[domain.account.]stream.consumer.count.seq.consumer-seq.time.pending[.more]@subject` */
 const REPLY =
-  /^(\$JS\.ACK\.(?:[^.]+\.[^.]+\.)??(([^.]+)\.[^.]+\.\d+\.(\d+)\.\d+\.(\d+)\.\d+)(?:\.[^.@]+)*)@(.+)$/s;
+  /^(\$JS\.ACK\.(?:[^.]+\.[^.]+\.)??(([^.]+)\.[^.]+\.(\d+)\.(\d+)\.(\d+)\.(\d+)\.\d+)(?:\.[^.@]+)*)@(.+)$/s;
 
 /** Null if the reply is not that of a consumer's delivery. */
 export function readDelivery(reply: Latin1): Delivery | null {
   const found = REPLY.exec(permittedAs(reply));
   if (found === null) return null;
-  const [, ack = "", short = "", stream = "", seq, nanos = "", subject = ""] = found;
+  const [, ack = "", short = "", stream = "", count, seq, consumerSeq, nanos = "", subject = ""] =
+    found;
   return {
     stream: latin1ToUtf8(stream as Latin1),
     seq: Number(seq),
+    consumerSeq: Number(consumerSeq),
+    count: Number(count),
     time: Number(nanos.slice(0, -6)),
     subject: subject as Latin1,
     acks: [ack, `$JS.ACK.${short}`].map((one) => latin1ToUtf8(one as Latin1)),
@@ -55,7 +60,7 @@ const checksumOf = (subject: Latin1): number =>
 const placeOf = ({ recent }: Received, checksum: number): number =>
   recent.findIndex((value, at) => at % 2 === 0 && value === checksum);
 
-function isSameStream(had: Received, { stream, seq, time }: Delivery): boolean {
+export function isSameStream(had: Received, { stream, seq, time }: Delivery): boolean {
   if (stream !== had.stream) return false;
   if (seq >= had.last_seq) return seq > had.last_seq || time === had.last_time;
   // An older command of a further subject is earlier in both sequence and time.

@@ -1,88 +1,138 @@
 /**
- * Decides which waiting command is handed over next. Each subject has one command under way at most,
- * and so does each connection, so that a program which leaves after one command takes no second.
+ * Decides which waiting command is handed over next. Each subject has one attempt at a time. A
+ * connection gets no command before it has read the last, so a program that leaves takes no second.
  */
-import type {
-  Account,
-  BaseEngine,
-  FeaturePort,
-  Latin1,
-  Link,
-  Millis,
-  Subscription,
+import {
+  type Account,
+  formatDuration,
+  type IntakePort,
+  isReader,
+  type Latin1,
+  type Link,
+  type Millis,
+  readerOf,
+  type Subscription,
+  type Timer,
 } from "../../core/index.ts";
-import { Handover, readerOf, isReader, subscribersOf } from "./handover.ts";
+import { Answers } from "./answers.ts";
+import { Attempt, type Outcome, USUAL_ATTEMPTS } from "./attempt.ts";
+import { resultOf } from "./headers.ts";
 import type { Command, CommandQueue } from "./queue.ts";
+import { isHandler, subscribersOf } from "./subscribers.ts";
 
 /** With many waiting subjects, new subscriptions are looked at after this time for each subject. */
 const PAUSE_PER_SUBJECT: Millis = 0.2;
 const FEW_SUBJECTS = 100;
+/** Each attempt is checked before every flush. */
+const MAX_RUNNING = 256;
+/** A command that keeps ending its program leaves it this long for others. Each attempt doubles it. */
+const [MIN_HEAD_START, MAX_HEAD_START]: readonly [Millis, Millis] = [1000, 60_000];
 
 export interface DispatcherOwner {
-  readonly engine: BaseEngine;
-  readonly port: FeaturePort;
+  readonly port: IntakePort;
+  now(): Millis;
   /** Undefined until the account is loaded. */
   account(): Account | undefined;
   mayDeliver(subject: Latin1): boolean;
 }
 
+/** What the running attempts leave for another. */
+interface Load {
+  readonly busy: ReadonlySet<Link>;
+  readonly working: ReadonlySet<Link>;
+  readonly alone: readonly Attempt[];
+}
+
 export class Dispatcher {
-  /** While this is set, handovers are completed but none is begun. */
+  /** While this is set, attempts are completed but none is begun. */
   isPaused = false;
   /** The waiting subjects that the owner does not allow. */
   readonly refused = new Set<Latin1>();
   readonly #owner: DispatcherOwner;
   readonly #queue: CommandQueue;
-  readonly #underWay = new Map<Command, Handover>();
+  readonly #answers: Answers;
+  readonly #timer: Timer;
+  readonly #running = new Map<Command, Attempt>();
   /** The subscribers of the waiting subjects, until the account gets a new subscription. */
   readonly #subscribers = new Map<Latin1, readonly Subscription[]>();
-  /** The subjects whose subscribers missed their last command. `retry` clears it. */
+  /** The subjects whose last attempt has failed. `retry` clears it. */
   readonly #missed = new Set<Latin1>();
-  /** The links of all those subscribers. It is complete after a pass over the whole queue. */
+  /** When a failing command may next go to this subscription. */
+  readonly #headStarts = new WeakMap<
+    Command,
+    { readonly sub: Subscription; readonly until: Millis }
+  >();
+  /** The links of all subscribers. It is complete after a pass over the whole queue. */
   readonly #readers = new Set<Link>();
   #areReadersKnown = false;
-  #inserts = -1;
-  #matchedAt: Millis = -Infinity;
+  #matched = { inserts: -1, at: -Infinity };
   #isDue = true;
 
   constructor(owner: DispatcherOwner, queue: CommandQueue) {
     this.#owner = owner;
     this.#queue = queue;
+    this.#answers = new Answers(owner.port, queue);
+    this.#timer = owner.port.timer(() => this.wake());
   }
 
   get isIdle(): boolean {
-    return this.#underWay.size === 0;
+    return this.#running.size === 0;
   }
 
-  /** A command has arrived, or the hub has told its time. */
+  /** A plain command that has ended its program several times. */
+  get failing(): Command | undefined {
+    return [...this.#queue.attempts.keys()].find((command) => this.#isFailing(command));
+  }
+
+  hasHandler(command: Command): boolean {
+    const account = this.#owner.account();
+    return account !== undefined && this.#handlerOf(account, command) !== undefined;
+  }
+
+  /** A command has arrived, the queue has room for results, or the hub has told its time. */
   wake(): void {
     this.#areReadersKnown = false;
     this.#isDue = true;
+    this.#owner.port.requestFlush();
   }
 
   /** Discards the expired commands, and tries all others again. */
   retry(): void {
-    for (const command of this.#queue.commands)
-      if (!this.#underWay.has(command)) this.#queue.judge(command);
+    this.#storeAnswers();
+    for (const command of this.#queue.commands.values())
+      if (!this.#running.has(command)) this.#queue.judge(command);
     this.#forgetSubscribers();
+    const account = this.#owner.account();
+    const mayBeAnswered = [...this.#queue.attempts.keys()].some(({ request }) => request !== null);
+    if (account !== undefined && mayBeAnswered) this.#answers.listen(account);
   }
 
   /** Runs before each flush. */
   run(): void {
     if (this.#queue.commands.size === 0) return;
-    for (const [command, handover] of this.#underWay) this.#complete(command, handover);
-    const account = this.#owner.account();
-    if (account === undefined || this.isPaused) return;
+    const [account, now] = [this.#owner.account(), this.#owner.now()];
+    if (account === undefined) return;
+    this.#storeAnswers();
     const subjects = this.#subscribers.size;
     const pause = subjects > FEW_SUBJECTS ? subjects * PAUSE_PER_SUBJECT : 0;
     const { inserts } = account.sublist;
-    if (inserts !== this.#inserts && this.#owner.engine.now >= this.#matchedAt + pause) {
-      [this.#inserts, this.#matchedAt] = [inserts, this.#owner.engine.now];
+    if (inserts !== this.#matched.inserts && now >= this.#matched.at + pause) {
+      this.#matched = { inserts, at: now };
       this.#forgetSubscribers();
     }
-    if (!this.#isDue) return;
+    for (const attempt of this.#running.values()) this.#advance(account, attempt, now);
+    if (!this.#isDue || this.isPaused) return;
     this.#isDue = false;
-    this.#dispatch(account);
+    this.#dispatch(account, now);
+  }
+
+  close(): void {
+    for (const attempt of this.#running.values()) {
+      if (attempt.phase === "handedOver") attempt.end();
+      else this.#end(attempt, "unread");
+    }
+    this.#answers.close();
+    this.#timer.cancel();
   }
 
   #forgetSubscribers(): void {
@@ -93,49 +143,163 @@ export class Dispatcher {
     this.wake();
   }
 
-  /** Returns false if the command is still in the queue. */
-  #complete(command: Command, handover: Handover): boolean {
-    const state = handover.check();
-    if (state === "sent") return false;
-    this.#underWay.delete(command);
-    this.#isDue = true;
-    if (state === "read") this.#queue.remove(command, "delivered");
-    else this.#missed.add(command.subject);
-    return state === "read";
+  #storeAnswers(): void {
+    for (const [command, result] of this.#answers.received) {
+      this.#answers.received.delete(command);
+      this.#release(command);
+      if (this.#queue.commands.has(command.seq)) this.#queue.finish(command, result, "delivered");
+    }
   }
 
-  #dispatch(account: Account): void {
-    const { engine, port } = this.#owner;
+  #advance(account: Account, attempt: Attempt, now: Millis): void {
+    const { command, phase } = attempt;
+    if (phase === "storing") return;
+    if (phase === "unstored" || (phase === "stored" && !this.#handOver(account, attempt, now)))
+      return this.#end(attempt, "unread");
+    const outcome = attempt.check(now, () => this.hasHandler(command));
+    if (outcome !== null) return this.#end(attempt, outcome);
+    const busyCount = attempt.busyLinks.length;
+    this.#isDue ||= busyCount < attempt.busyCount;
+    attempt.busyCount = busyCount;
+    this.#wakeAt(attempt.deadlines.answer);
+  }
+
+  /** The subscribers and the command's age may have changed while the attempt was being stored. */
+  #handOver(account: Account, attempt: Attempt, now: Millis): boolean {
+    const { command } = attempt;
+    const subs = this.#choose(account, attempt, this.#load(attempt));
+    if (subs.length === 0 || this.isPaused || this.#queue.clock.judge(command) !== "valid")
+      return false;
+    const content = this.#queue.read(command);
+    if (content === null) return false;
+    let reply = "";
+    if (command.request !== null) {
+      for (const sub of subs) this.#answers.listen(readerOf(sub).account);
+      reply = this.#answers.subjectFor(command);
+      attempt.deadlines.answer = now + command.request.timeout;
+    }
+    attempt.handOver(this.#owner.port, account, subs, { ...content, reply });
+    return true;
+  }
+
+  #end({ command }: Attempt, outcome: Outcome): void {
     const queue = this.#queue;
-    const busy = new Set<Link>([...this.#underWay.values()].flatMap(({ links }) => links));
-    const isFree = (sub: Subscription): boolean => isReader(sub) && !busy.has(readerOf(sub).link);
-    const areAllBusy = (): boolean =>
-      this.#areReadersKnown && [...this.#readers].every((link) => busy.has(link));
-    if (areAllBusy()) return;
-    const blocked = new Set(this.#missed);
-    for (const command of queue.commands) {
-      const { subject } = command;
-      if (blocked.has(subject)) continue;
-      blocked.add(subject);
-      const subs = this.#subscribersOf(account, subject);
-      if (this.#underWay.has(command) || !subs.some(isFree)) continue;
-      const record = queue.judge(command) === "valid" ? queue.read(command) : null;
-      if (record !== null) {
-        // A queue group chooses among its free members, if it has any.
-        const freeGroups = new Set(subs.filter(isFree).map((sub) => sub.queue));
-        const chosen = subs.filter(
-          (sub) => sub.queue === "" || isFree(sub) || !freeGroups.has(sub.queue),
-        );
-        const handover = new Handover(port, engine.output.pool, account, chosen, record);
-        this.#underWay.set(command, handover);
-        for (const link of handover.links) busy.add(link);
-        // A subscriber that needs no PING gets one command in each task, so that others get a turn.
-        if (this.#complete(command, handover)) return port.defer(() => {});
-        if (areAllBusy()) return;
-      }
-      if (!queue.commands.has(command)) blocked.delete(subject);
+    this.#release(command);
+    if (!queue.commands.has(command.seq)) return;
+    if (outcome === "confirmed") return queue.finish(command, resultOf("done"), "delivered");
+    if (outcome === "timeout") {
+      const error = `no answer within ${formatDuration(Math.ceil(command.request?.timeout ?? 0))}`;
+      return queue.finish(command, resultOf("timeout", error));
+    }
+    if (outcome === "unread") queue.countAttempt(command, -1);
+    if (queue.judge(command) !== "removed") this.#missed.add(command.subject);
+  }
+
+  #release(command: Command): void {
+    this.#running.get(command)?.end();
+    this.#running.delete(command);
+    this.#headStarts.delete(command);
+    this.#isDue = true;
+  }
+
+  #dispatch(account: Account, now: Millis): void {
+    const queue = this.#queue;
+    let load = this.#load();
+    const isSaturated = (): boolean =>
+      this.#running.size >= MAX_RUNNING ||
+      (this.#areReadersKnown && [...this.#readers].every((link) => load.busy.has(link)));
+    if (isSaturated()) return;
+    for (const command of this.#candidates(account, now)) {
+      const attempt = new Attempt(command, (queue.attempts.get(command) ?? 0) + 1);
+      const subs = this.#choose(account, attempt, load);
+      if (subs.length === 0 || queue.judge(command) !== "valid") continue;
+      this.#begin(attempt, subs);
+      load = this.#load();
+      if (isSaturated()) return;
     }
     this.#areReadersKnown = true;
+  }
+
+  /** The first command of each subject, oldest first. The failing ones come last, and take turns. */
+  *#candidates(account: Account, now: Millis): Generator<Command> {
+    const { commands, attempts, error, isFullOfResults } = this.#queue;
+    const blocked = new Set(this.#missed);
+    const failing: Command[] = [];
+    for (const command of commands.values()) {
+      const { subject, request, seq } = command;
+      if (blocked.has(subject)) continue;
+      const lacksRoom = request !== null && (error !== "" || isFullOfResults);
+      if (this.hasHandler(command) && !this.#running.has(command) && !lacksRoom) {
+        if (this.#isFailing(command)) failing.push(command);
+        else yield command;
+      }
+      if (commands.has(seq)) blocked.add(subject);
+    }
+    failing.sort((a, b) => (attempts.get(a) ?? 0) - (attempts.get(b) ?? 0));
+    yield* failing.filter((command) => this.#isHeadStartOver(account, command, now));
+  }
+
+  /** A plain command needs its count only against a crash of this process, and goes out even if the disk fails. */
+  #begin(attempt: Attempt, subs: readonly Subscription[]): void {
+    const [queue, { command }] = [this.#queue, attempt];
+    attempt.links = subs.filter((sub) => isHandler(command, sub)).map((sub) => readerOf(sub).link);
+    attempt.busyCount = attempt.links.length;
+    this.#running.set(command, attempt);
+    queue.countAttempt(command, 1);
+    const stored = (isStored: boolean): void =>
+      this.#owner.port.defer(() => (attempt.phase = isStored ? "stored" : "unstored"));
+    if (command.request === null) queue.write(() => stored(true));
+    else queue.sync((error) => stored(error === null));
+  }
+
+  #load(without?: Attempt): Load {
+    const all = [...this.#running.values()].filter((attempt) => attempt !== without);
+    return {
+      busy: new Set(
+        all.flatMap((attempt) => (attempt.runsAlone ? attempt.links : attempt.busyLinks)),
+      ),
+      working: new Set(all.flatMap(({ links }) => links)),
+      alone: all.filter(({ runsAlone }) => runsAlone),
+    };
+  }
+
+  /** The subscriptions that get the command, or none if no handler is free. */
+  #choose(account: Account, attempt: Attempt, load: Load): Subscription[] {
+    const { command } = attempt;
+    const taken = attempt.runsAlone ? load.working : load.busy;
+    const subs = this.#subscribersOf(account, command.subject);
+    const isFree = (sub: Subscription): boolean =>
+      isHandler(command, sub) && !taken.has(readerOf(sub).link);
+    if (!subs.some(isFree) || load.alone.some((other) => other.excludes(attempt))) return [];
+    // A queue group chooses among its free members, if it has any.
+    const freeGroups = new Set(subs.filter(isFree).map((sub) => sub.queue));
+    return subs.filter((sub) => sub.queue === "" || isFree(sub) || !freeGroups.has(sub.queue));
+  }
+
+  #isFailing(command: Command): boolean {
+    const ended = (this.#queue.attempts.get(command) ?? 0) - Number(this.#running.has(command));
+    return command.request === null && ended >= USUAL_ATTEMPTS;
+  }
+
+  /** A program that has just started needs time for its other subscriptions, and an embedded device for its link. */
+  #isHeadStartOver(account: Account, command: Command, now: Millis): boolean {
+    let start = this.#headStarts.get(command);
+    if (start === undefined || start.sub.closed) {
+      const doublings = (this.#queue.attempts.get(command) ?? 0) - USUAL_ATTEMPTS;
+      const until = now + Math.min(MAX_HEAD_START, MIN_HEAD_START * 2 ** doublings);
+      start = { sub: this.#handlerOf(account, command) as Subscription, until };
+      this.#headStarts.set(command, start);
+    }
+    if (now < start.until) this.#wakeAt(start.until);
+    return now >= start.until;
+  }
+
+  #wakeAt(time: Millis): void {
+    if (time < (this.#timer.at || Infinity)) this.#timer.set(time);
+  }
+
+  #handlerOf(account: Account, command: Command): Subscription | undefined {
+    return this.#subscribersOf(account, command.subject).find((sub) => isHandler(command, sub));
   }
 
   #subscribersOf(account: Account, subject: Latin1): readonly Subscription[] {

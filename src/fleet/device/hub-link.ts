@@ -3,13 +3,13 @@
  * keeps the consumer from sending a command again while that command is still arriving.
  */
 import {
-  type FeaturePort,
+  appendHeader,
   getHeader,
   type Intake,
+  isReader,
   isSubset,
   json,
   type Latin1,
-  latin1,
   latin1Bytes,
   type LeafState,
   type Link,
@@ -21,9 +21,16 @@ import {
   utf8ToLatin1,
 } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
-import { type Delivery, readDelivery } from "./delivery.ts";
-import { missingPermissions } from "./link-checks.ts";
 import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "../contract/names.ts";
+import { answerInbox } from "./answers.ts";
+import { type Delivery, readDelivery } from "./delivery.ts";
+import { DeliveryState } from "./delivery-state.ts";
+import { type Content, contentOf, DELIVERED_HEADER } from "./headers.ts";
+import type { DeviceHost } from "./host.ts";
+import { missingPermissions } from "./link-checks.ts";
+import type { CommandQueue } from "./queue.ts";
+import { ResultSender, STREAM_ACK } from "./result-sender.ts";
+import { subscribersOf } from "./subscribers.ts";
 
 /** The rest of `ACK_WAIT` is for the first packet, and for the way back to the hub. */
 const MAX_BLOCK_TIME: Millis = 0.4 * ACK_WAIT;
@@ -31,40 +38,47 @@ const MAX_BLOCK_TIME: Millis = 0.4 * ACK_WAIT;
 const MIN_BLOCK_BYTES = 1000;
 const ARRIVAL_DELAY: Millis = 2 * ACK_WAIT;
 const HUB_DELAY: Millis = 50;
-const MAX_CONTROL_LINE = 8192;
+/** While the queue is full, the hub is asked to keep the next command back for this time. */
+const FULL_DELAY: Millis = 600_000;
+const MIN_ANSWER_TIME: Millis = 5000;
+const TOKEN_LENGTH = 6;
+/** The positions in the list of taken subjects. The subjects of commands come last. */
+const [DELIVERIES, INBOX, COMMANDS] = [0, 1, 3];
 /** A larger answer than this server's `max_payload` would close the link. */
 const MIN_PAYLOAD_FOR_INFO = 16 * 1024;
 const STORED = "stored";
 
 const ANSWER = json.struct("answer", {
-  seq: json.int,
+  ...STREAM_ACK.members,
   ts: json.string,
   config: json.struct("config", { max_age: json.int }),
 });
 
 export interface HubLinkOwner {
-  readonly port: FeaturePort;
-  readonly name: string;
-  /** The subjects of its commands. */
-  readonly subjects: readonly Latin1[];
-  now(): Millis;
-  /** The parts of the message are valid only during the call. */
-  received(delivery: Delivery, header: Uint8Array, payload: Uint8Array): void;
+  readonly host: DeviceHost;
+  readonly queue: CommandQueue;
+  /** The payload is valid only during the call. `done` learns whether the command may be acknowledged. */
+  received(delivery: Delivery, content: Content, done: (isSafe: boolean) => void): void;
   /** `maxAge` is 0 for no limit. */
   setHubTime(hubTime: number, maxAge: Millis | null): void;
   statusStored(): void;
+  resultStored(): void;
 }
 
 /** A delivery that the consumer must not repeat before `until`. */
 export interface Postponed {
-  readonly delivery: Delivery;
+  readonly acks: readonly string[];
   readonly until: Millis;
 }
 
 export class HubLink implements Intake {
   readonly link: Link;
-  postponed: Postponed | null = null;
-  hasDelivered = false;
+  readonly results: ResultSender;
+  /** The first reading that the link's permissions have stopped, and the time of the last. */
+  deniedReading: { readonly subject: Latin1; readonly at: Millis } | null = null;
+  readonly #host: DeviceHost;
+  /** It belongs to the link: on a later one, its acknowledgement could hit a new stream's command. */
+  readonly #current = new DeliveryState();
   readonly #owner: HubLinkOwner;
   readonly #leaf: LeafState;
   readonly #deliverSubject: Latin1;
@@ -72,39 +86,67 @@ export class HubLink implements Intake {
   /** All that `takes` matches, and that as bytes. */
   readonly #taken: readonly Latin1[];
   readonly #patterns: readonly Uint8Array[];
-  /** Only the hub can answer on this subject, because nobody else knows it. */
-  readonly #infoToken: string;
+  /** Begins the reply subjects on which only the hub can answer, because nobody else knows it. */
+  readonly #token: string;
   #isListening = false;
   #hasInbox = false;
   #hasInfo = false;
-  #isClosed = false;
+  #isStopping = false;
   /** The link's counters at the last check, and since when its input has not been readable. */
   #input = { wire: 0, decodedAt: 0, checkedAt: 0 };
   #block: { readonly since: Millis; readonly wire: number } | null = null;
   #answeredAt: Millis = -Infinity;
 
-  constructor(owner: HubLinkOwner, link: Link, random: number) {
+  constructor(owner: HubLinkOwner, link: Link) {
+    const { port, name } = (this.#host = owner.host);
     this.#owner = owner;
     this.link = link;
     this.#leaf = link.leaf as LeafState;
-    this.#deliverSubject = utf8ToLatin1(deliverSubject(owner.name));
-    this.#inbox = utf8ToLatin1(inboxPrefix(owner.name));
-    this.#taken = [this.#deliverSubject, `${this.#inbox}*` as Latin1, ...owner.subjects];
+    this.#deliverSubject = utf8ToLatin1(deliverSubject(name));
+    this.#inbox = utf8ToLatin1(inboxPrefix(name));
+    this.#taken = [
+      this.#deliverSubject,
+      `${this.#inbox}*` as Latin1,
+      answerInbox(owner.queue),
+      ...owner.queue.settings.subjects,
+    ];
     this.#patterns = this.#taken.map(latin1Bytes);
-    this.#infoToken = `i${random.toString(36).slice(2)}`;
-    this.#input.checkedAt = owner.now();
-    owner.port.setIntake(link, this);
+    this.#token = owner.host.newToken(TOKEN_LENGTH);
+    const inbox = (): Latin1 | null =>
+      this.#hasInbox ? ((this.#inbox + this.#token) as Latin1) : null;
+    this.results = new ResultSender({ port, name, link, inbox }, owner.queue);
+    this.#input.checkedAt = owner.host.now();
+    port.setIntake(link, this);
     this.#openInbox();
   }
 
   /** The subjects that the device needs and may not use, such as `publish to fleet.status.a`. */
   get missingPermissions(): string[] {
-    return missingPermissions(this.#leaf, this.#owner.name);
+    return missingPermissions(this.#leaf, this.#host.name);
   }
 
-  /** When a delivery that the last acknowledgement has set off will have arrived. */
+  /** When the hub will have the results, and the delivery that the last answer has set off will have arrived. */
   get settledAt(): Millis {
+    if (this.#current.state === "storing" || this.results.isSending) return Infinity;
     return this.#answeredAt + (this.link.paced?.line.answerTime ?? 0) + HUB_DELAY;
+  }
+
+  /** How long the hub may take to announce a consumer, or to send a receipt. */
+  get answerTime(): Millis {
+    return MIN_ANSWER_TIME + 4 * (this.link.paced?.line.answerTime ?? 0);
+  }
+
+  get hasDelivered(): boolean {
+    return this.#current.delivery !== null;
+  }
+
+  get unacknowledged(): Delivery | null {
+    return this.#current.unacknowledged;
+  }
+
+  get postponed(): Postponed | null {
+    const { delivery, repeatAt } = this.#current;
+    return delivery === null || repeatAt === 0 ? null : { acks: delivery.acks, until: repeatAt };
   }
 
   get hasInbox(): boolean {
@@ -113,16 +155,27 @@ export class HubLink implements Intake {
 
   /** A live message on a command's subject is dropped, because the stream delivers it too. */
   takes(m: Message): boolean {
-    const { bytes, subjectStart, subjectEnd } = m;
-    const patterns = this.#patterns;
-    let at = 0;
-    while (
-      at < patterns.length &&
-      !matchesBytes(patterns[at] as Uint8Array, bytes, subjectStart, subjectEnd)
-    )
-      at++;
-    if (at < 2) this.#take(m, at === 0);
-    return at < patterns.length;
+    const at = this.#indexOf(m, DELIVERIES);
+    if (at === DELIVERIES) this.#delivered(m);
+    else if (at === INBOX && this.#hasInbox)
+      this.#answered(subjectOf(m).slice(this.#inbox.length), contentOf(m));
+    return at >= 0;
+  }
+
+  /** Marks a command that was published here and has a local subscriber, because the stream returns it. */
+  headerFor(m: Message): Uint8Array | null {
+    if (this.#indexOf(m, COMMANDS) < 0) return null;
+    const [{ header, payload }, { id }] = [contentOf(m), this.#owner.queue];
+    if (getHeader(header, DELIVERED_HEADER) !== undefined) return null;
+    if (!subscribersOf(this.link.account, subjectOf(m)).some(isReader)) return null;
+    const marked = appendHeader(header, DELIVERED_HEADER, id);
+    const fits = marked.length + payload.length <= (this.#leaf.peerMaxPayload || Infinity);
+    return fits ? latin1Bytes(marked) : null;
+  }
+
+  denied(subject: Latin1): void {
+    if (!subject.startsWith("telemetry.")) return;
+    this.deniedReading = { subject: this.deniedReading?.subject ?? subject, at: this.#host.now() };
   }
 
   covers(subject: Latin1): boolean {
@@ -131,93 +184,103 @@ export class HubLink implements Intake {
 
   /** Asks for commands, unless that is denied or would repeat one. Call it every few seconds. */
   check(): void {
-    if (this.#isClosed) return;
-    const now = this.#owner.now();
+    if (this.#isStopping) return;
+    const now = this.#host.now();
     this.#openInbox();
     const { checkedAt } = this.#input;
     const isInsideBlock = this.#isInsideBlock(now);
     const arriving = this.#arriving();
-    if (arriving !== null) this.postpone(arriving, ARRIVAL_DELAY);
+    if (arriving !== null) this.#delay("arrive", arriving, ARRIVAL_DELAY);
     // The hub must process the last answer before it learns that the device listens again.
-    const mayResume = this.#answeredAt < checkedAt;
+    const mayResume = this.#current.state !== "storing" && this.#answeredAt < checkedAt;
     const isWanted =
       (!isInsideBlock || arriving !== null) && this.#mayReceive(this.#deliverSubject);
     if (!isWanted || mayResume) this.#listen(isWanted);
   }
 
-  acknowledge(delivery: Delivery): void {
-    this.postponed = null;
+  /** Acknowledges the stored delivery, if there is one. */
+  acknowledge(): void {
+    const delivery = this.unacknowledged;
+    if (delivery === null) return;
+    this.#current.enter("acknowledge", delivery);
     this.#answer(delivery, "");
   }
 
-  /** Makes the consumer wait before it repeats a delivery. Call it again within half of `delay`. */
-  postpone(delivery: Delivery, delay: Millis): void {
-    const now = this.#owner.now();
-    const known = this.postponed?.delivery.seq === delivery.seq ? this.postponed.until : 0;
-    if (known > now + delay / 2) return;
-    this.postponed = { delivery, until: now + delay };
-    this.#answer(delivery, `-NAK ${delay}ms`);
+  /** Keeps the stored delivery unacknowledged. Call it every few seconds while the queue is full. */
+  postpone(): void {
+    if (this.unacknowledged !== null) this.#delay("postpone", this.unacknowledged, FULL_DELAY);
   }
 
   /** Asks for a delivery that an earlier link has postponed. */
-  resume({ delivery, until }: { delivery: Pick<Delivery, "acks">; until: Millis }): void {
+  resume(postponed: Postponed): void {
     // If the consumer is about to repeat it anyway, a request could cause a second copy.
-    if (until - this.#owner.now() > MAX_BLOCK_TIME) this.#answer(delivery, "-NAK");
+    if (postponed.until - this.#host.now() > MAX_BLOCK_TIME) this.#answer(postponed, "-NAK");
   }
 
   /** With `wantsAck`, the stream's acknowledgement is requested too. False if it is denied. */
   sendStatus(text: string, wantsAck: boolean): boolean {
-    const { name } = this.#owner;
+    const { name } = this.#host;
     const reply = wantsAck && this.#hasInbox ? inboxPrefix(name) + STORED : "";
     return this.#send(statusSubject(name), reply, text);
   }
 
   /** Asks for a stream's `max_age`, if the login may. */
-  askForInfo(stream: string, maxPayload: number): void {
-    if (!this.#hasInbox || maxPayload < MIN_PAYLOAD_FOR_INFO) return;
-    this.#send(
-      `$JS.API.STREAM.INFO.${stream}`,
-      inboxPrefix(this.#owner.name) + this.#infoToken,
-      "",
-    );
+  askForInfo(stream: string): void {
+    if (!this.#hasInbox || this.#host.maxPayload() < MIN_PAYLOAD_FOR_INFO) return;
+    this.#send(`$JS.API.STREAM.INFO.${stream}`, inboxPrefix(this.#host.name) + this.#token, "");
   }
 
   /** Stops asking for commands. Those that still arrive are returned to the consumer. */
-  close(): void {
-    this.#isClosed = true;
+  stopListening(): void {
+    this.#isStopping = true;
     this.#listen(false);
+  }
+
+  close(): void {
+    this.stopListening();
     if (this.#hasInbox)
-      this.#owner.port.announceMarker(this.link, `${this.#inbox}*` as Latin1, false);
+      this.#host.port.announceMarker(this.link, `${this.#inbox}*` as Latin1, false);
     this.#hasInbox = false;
   }
 
   #openInbox(): void {
     if (!this.#hasInbox && this.#mayReceive(`${this.#inbox}0` as Latin1))
-      this.#hasInbox = this.#owner.port.announceMarker(
-        this.link,
-        `${this.#inbox}*` as Latin1,
-        true,
-      );
+      this.#hasInbox = this.#host.port.announceMarker(this.link, `${this.#inbox}*` as Latin1, true);
   }
 
-  #take(m: Message, isDelivery: boolean): void {
-    const start = m.payloadStart + m.headerLength;
-    const header = m.bytes.subarray(m.payloadStart, start);
-    const payload = m.bytes.subarray(start, m.payloadStart + m.size);
-    const token = subjectOf(m).slice(this.#inbox.length);
-    if (!isDelivery) return this.#isClosed ? undefined : this.#answered(token, header, payload);
+  /** HOT PATH. The first of the taken subjects, from `start` on, that matches the message, or -1. */
+  #indexOf({ bytes, subjectStart, subjectEnd }: Message, start: number): number {
+    const patterns = this.#patterns;
+    for (let at = start; at < patterns.length; at++)
+      if (matchesBytes(patterns[at] as Uint8Array, bytes, subjectStart, subjectEnd)) return at;
+    return -1;
+  }
+
+  #delivered(m: Message): void {
     const delivery = m.replyEnd === 0 ? null : readDelivery(replyOf(m));
     if (delivery === null || !this.#mayReceive(this.#deliverSubject)) return;
-    if (this.#isClosed) return this.#answer(delivery, "-NAK");
-    this.hasDelivered = true;
-    // Listening again before the acknowledgement could cause a second copy.
-    this.#answeredAt = this.#owner.now() + ACK_WAIT;
-    this.#owner.received(delivery, header, payload);
+    if (this.#isStopping) return this.#answer(delivery, "-NAK");
+    const current = this.#current;
+    current.enter("receive", delivery);
+    this.#owner.received(delivery, contentOf(m), (isSafe) => {
+      if (current.state === "storing" && current.isOf(delivery))
+        current.enter(isSafe ? "sync" : "fail", delivery);
+      this.#host.port.requestFlush();
+    });
   }
 
-  #answered(token: string, header: Uint8Array, payload: Uint8Array): void {
+  /** Makes the consumer wait before it repeats a delivery. Call it again within half of `delay`. */
+  #delay(event: "arrive" | "postpone", delivery: Delivery, delay: Millis): void {
+    const [current, now] = [this.#current, this.#host.now()];
+    current.enter(event, delivery);
+    if (current.repeatAt > now + delay / 2) return;
+    current.repeatAt = now + delay;
+    this.#answer(delivery, `-NAK ${delay}ms`);
+  }
+
+  #answered(token: string, { header, payload }: Content): void {
     const owner = this.#owner;
-    const stored = Date.parse(getHeader(latin1(header, 0, header.length), "Nats-Time-Stamp") ?? "");
+    const stored = Date.parse(getHeader(header, "Nats-Time-Stamp") ?? "");
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       owner.statusStored();
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
@@ -227,7 +290,12 @@ export class HubLink implements Intake {
     if (!read.ok) return;
     const { seq = 0, ts = "", config } = read.value;
     if (token === STORED && seq > 0) owner.statusStored();
-    if (token !== this.#infoToken || config === undefined || !(Date.parse(ts) > 0)) return;
+    if (!token.startsWith(this.#token)) return;
+    if (token !== this.#token) {
+      this.results.answered(token.slice(TOKEN_LENGTH), read.value, this.#host.now());
+      return owner.resultStored();
+    }
+    if (config === undefined || !(Date.parse(ts) > 0)) return;
     this.#hasInfo = true;
     owner.setHubTime(Date.parse(ts), (config.max_age ?? 0) / 1e6);
   }
@@ -250,19 +318,13 @@ export class HubLink implements Intake {
     );
   }
 
-  /** The delivery of which the parser has the control line, but not the whole payload. */
   #arriving(): Delivery | null {
-    const { carry, length, need } = this.link.parse;
-    if (carry === null || need === 0) return null;
-    const [line = ""] = latin1(carry.bytes, 0, Math.min(length, MAX_CONTROL_LINE)).split("\r\n", 1);
-    const [, subject, second = "", third = ""] = line.split(" ");
-    return subject === this.#deliverSubject
-      ? readDelivery((second === "+" ? third : second) as Latin1)
-      : null;
+    const message = this.#host.port.arriving(this.link);
+    return message?.subject === this.#deliverSubject ? readDelivery(message.reply) : null;
   }
 
   #listen(isOn: boolean): void {
-    const { port } = this.#owner;
+    const { port } = this.#host;
     if (isOn === this.#isListening || !port.announceMarker(this.link, this.#deliverSubject, isOn))
       return;
     this.#isListening = isOn;
@@ -270,19 +332,19 @@ export class HubLink implements Intake {
   }
 
   #answer({ acks }: Pick<Delivery, "acks">, body: string): void {
-    this.#answeredAt = this.#owner.now();
+    this.#answeredAt = this.#host.now();
     if (acks.some((subject) => this.#send(subject, "", body))) this.#sendAtOnce();
   }
 
   /** The send window may be full, because the hub's PONGs wait behind the command that is arriving. */
   #sendAtOnce(): void {
-    this.#owner.port.sendInterest(this.link);
+    this.#host.port.sendInterest(this.link);
   }
 
   #send(subject: string, reply: string, body: string): boolean {
     const isAllowed = this.#leaf.sendFilter?.allows(utf8ToLatin1(subject)) !== false;
     if (isAllowed && this.link.state === "active")
-      this.#owner.port.askPeer(this.link, subject, reply, body);
+      this.#host.port.askPeer(this.link, subject, reply, body);
     return isAllowed;
   }
 

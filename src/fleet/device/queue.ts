@@ -1,11 +1,15 @@
 /**
- * The commands that a device has received and no subscriber has read yet, on a record log.
- *
- * A command's age is the hub's time minus the hub's timestamp. The device advances the hub's last
- * known time only by what it has measured, so the age is never too high. Its own dates say how long
- * it was off, but may be wrong: a command that only they would expire waits for the hub's time.
+ * What a device keeps on its record log: the commands that no program has finished, and the results
+ * that the hub has not acknowledged.
  */
-import { getHeader, type Latin1, latin1, type Millis, parseDuration } from "../../core/index.ts";
+import {
+  appendHeader,
+  getHeader,
+  type Latin1,
+  type Millis,
+  removeHeader,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import {
   type Completion,
   type Disk,
@@ -13,75 +17,114 @@ import {
   RecordView,
   type StorageHost,
 } from "../../storage/index.ts";
+import { resultSubject } from "../contract/names.ts";
+import {
+  headerDuration,
+  isRequestId,
+  readRequest,
+  type RequestTerms,
+  TTL_HEADER,
+} from "../contract/request.ts";
 import { type Delivery, isRepeat, withDelivery } from "./delivery.ts";
-import { DEFAULT_MAX_AGE } from "../contract/names.ts";
-import { type CommandRecord, decode, emptyState, encodeCommand, encodeState } from "./records.ts";
+import {
+  type Content,
+  cutResult,
+  DELIVERED_HEADER,
+  findHeader,
+  resultOf,
+  SEQUENCE_HEADER,
+} from "./headers.ts";
+import { type DeviceClocks, type Expiring, HubClock } from "./hub-clock.ts";
+import { isTakenElsewhere, noteGap } from "./other-stores.ts";
+import {
+  decode,
+  emptyState,
+  encodeMessage,
+  encodeState,
+  type MessageRecord,
+  type State,
+} from "./records.ts";
 
 const LOG_FOLDER = "commands";
 /** Applies to removals. A new command is synced before it is acknowledged. */
 const SYNC_INTERVAL: Millis = 1000;
 const SEGMENT_BYTES = 2 ** 20;
-const MAX_COMMANDS = 10_000;
-/** The hub's clock is taken to run this fast, so that a fast clock here expires nothing early. */
-const HUB_CLOCK_RATE = 0.9995;
-/** After this time without word from the hub, the device believes its own dates. */
-const DOUBT_TIME: Millis = 3_600_000;
-/** 2025-01-01. A clock that shows an earlier date has not been set. */
-const EARLIEST_DATE = 1_735_689_600_000;
+const MAX_ENTRIES = 10_000;
+const [ID_LENGTH, SECRET_LENGTH] = [10, 22];
 
-export interface QueueHost extends StorageHost {
-  now(): Millis;
-  date(): number;
+export interface QueueHost extends StorageHost, DeviceClocks {
+  /** Returns letters and digits that nobody can guess. */
+  newToken(length: number): string;
 }
 
-export interface Command {
+export interface QueueSettings {
+  readonly subjects: readonly Latin1[];
+  /** 0 for no limit. */
+  readonly maxBytes: number;
+  readonly requestsOnly: boolean;
+}
+
+export interface Entry {
+  /** Its sequence in the log. */
   readonly seq: number;
+  /** For a request or a result, the sequence in the hub's stream. 0 if version 0.3.0 stored it. */
+  readonly streamSeq: number;
   readonly subject: Latin1;
   readonly size: number;
-  readonly downtime: Millis;
-  readonly hubTime: number;
-  /** Its `Nats-TTL`: 0 if it has none, and infinite for "never". */
-  readonly ttl: Millis;
 }
 
+export interface Command extends Entry, Expiring {
+  /** Null for a plain command. */
+  readonly request: RequestTerms | null;
+}
+
+type Counter = "delivered" | Extract<keyof State, `discarded_${string}`>;
+
 export class CommandQueue {
-  /** In the order of arrival. */
-  readonly commands = new Set<Command>();
+  /** Both by their sequence in the log, and in that order. */
+  readonly commands = new Map<number, Command>();
+  readonly results = new Map<number, Entry>();
+  /** How many attempts a command has had, if any. */
+  readonly attempts = new Map<Command, number>();
   readonly state = emptyState();
-  /** How long before this start the state was saved, by the device's dates. */
-  readonly downtime: Millis;
+  readonly clock: HubClock;
+  /** Tells this store from the device's earlier ones. */
+  readonly id: string;
+  /** The reply subjects of requests derive from it. */
+  readonly secret: string;
+  settings: QueueSettings = { subjects: [], maxBytes: 0, requestsOnly: false };
+  /** The size of the commands. */
   bytes = 0;
   /** Gives the value of `state.status_debt` for each save. */
   statusDebt = (): number => 0;
-  /** Whether the hub has told its time since the start. */
-  hasHubTime = false;
-  /** Until then, a command with a TTL waits for that. Some hubs deliver one that has expired. */
-  awaitsHubUntil: Millis = 0;
   readonly #host: QueueHost;
+  readonly #name: string;
   readonly #log: Log;
-  readonly #startedAt: Millis;
+  #resultBytes = 0;
   #stateSeq = 0;
   #malformed = 0;
-  /** A time that the hub had reached at `at`. */
-  #hub: { readonly time: number; readonly at: Millis };
 
   /** Throws a `StorageError` if the log cannot be opened. */
-  constructor(host: QueueHost, disk: Disk, label: string) {
+  constructor(host: QueueHost, disk: Disk, name: string) {
     this.#host = host;
+    this.#name = name;
     const settings = { syncInterval: SYNC_INTERVAL, segmentBytes: SEGMENT_BYTES, isQueue: true };
-    this.#log = new Log({ disk, host, folder: LOG_FOLDER, label, ...settings });
+    this.#log = new Log({
+      disk,
+      host,
+      folder: LOG_FOLDER,
+      label: `the commands of ${name}`,
+      ...settings,
+    });
     try {
       this.#recover();
     } catch (error) {
       this.#log.abandon(() => {});
       throw error;
     }
-    const { state } = this;
-    this.downtime =
-      state.date < EARLIEST_DATE ? 0 : Math.max(0, Math.floor(host.date()) - state.date);
-    state.downtime += this.downtime;
-    this.#startedAt = host.now();
-    this.#hub = { time: state.hub_time, at: this.#startedAt };
+    this.clock = new HubClock(host, this.state);
+    this.id = this.#token("id", ID_LENGTH);
+    this.secret = this.#token("secret", SECRET_LENGTH);
   }
 
   get damaged(): number {
@@ -93,104 +136,163 @@ export class CommandQueue {
     return this.#log.failure?.message ?? "";
   }
 
-  get maxAge(): Millis {
-    const known = this.state.max_age;
-    return known < 0 ? Infinity : known || DEFAULT_MAX_AGE;
+  get isFull(): boolean {
+    const unwritten = this.#log.failure === null ? 0 : this.#log.pendingBytes;
+    const bytes = this.bytes + this.#resultBytes + unwritten;
+    return this.commands.size + this.results.size >= MAX_ENTRIES || bytes >= this.#maxBytes;
   }
 
-  /** `maxBytes` is 0 for no limit. */
-  isFull(maxBytes: number): boolean {
-    const bytes = this.bytes + (this.#log.failure === null ? 0 : this.#log.pendingBytes);
-    return this.commands.size >= MAX_COMMANDS || (maxBytes > 0 && bytes >= maxBytes);
+  /** The queue is full, and results take more than half of it. */
+  get isFullOfResults(): boolean {
+    return (
+      this.isFull && (2 * this.results.size > MAX_ENTRIES || 2 * this.#resultBytes > this.#maxBytes)
+    );
   }
 
   /** Returns null, and stores nothing, for a repeat or for the marker of an expired command. */
-  add(delivery: Delivery, header: Uint8Array, payload: Uint8Array): Command | null {
+  add(delivery: Delivery, { header, payload }: Content): Command | null {
     const { state } = this;
-    if (isRepeat(state, delivery)) return null;
-    const { subject, time } = delivery;
-    // An earlier timestamp at a later sequence means that the hub's clock was set back.
-    const isSetBack = time < state.last_time && delivery.seq > state.last_seq;
-    if (isSetBack || time > this.#hubTime()) this.#hub = { time, at: this.#host.now() };
-    Object.assign(state, withDelivery(state, delivery));
-    const marker = getHeader(latin1(header, 0, header.length), "Nats-Marker-Reason");
-    if (marker !== undefined && payload.length === 0) {
-      if (marker === "MaxAge") state.discarded_max_age++;
+    const isNew = !isRepeat(state, delivery) && !isTakenElsewhere(state, delivery);
+    if (isNew) {
+      this.clock.stamped(delivery.time, delivery.seq);
+      noteGap(state, delivery, this.settings.subjects);
+      Object.assign(state, withDelivery(state, delivery));
+    }
+    state.consumer_seq = delivery.consumerSeq;
+    const marker = payload.length === 0 ? getHeader(header, "Nats-Marker-Reason") : undefined;
+    if (isNew && marker === "MaxAge") state.discarded_max_age++;
+    const isRequest = termsOf(header) !== null;
+    const isEcho = getHeader(header, DELIVERED_HEADER) === this.id;
+    if (!isNew || marker !== undefined || (isEcho && !isRequest)) {
       this.save();
       return null;
     }
-    const record = { downtime: state.downtime, hubTime: time, subject, header, payload };
+    const record = {
+      isResult: false,
+      downtime: state.downtime,
+      hubTime: delivery.time,
+      subject: delivery.subject,
+      header: isRequest ? withSequence(header, delivery.seq) : header,
+      payload,
+    };
     let seq = 0;
     this.#log.atomically(() => {
-      seq = this.#log.append(encodeCommand(record));
+      seq = this.#log.append(encodeMessage(record));
       this.save();
     });
-    return this.#list(seq, record);
-  }
-
-  /** The hub has told its time, and perhaps the `max_age` of its commands (0 for no limit). */
-  setHubTime(hubTime: number, maxAge: Millis | null): void {
-    this.#hub = { time: hubTime, at: this.#host.now() };
-    if (maxAge !== null) this.state.max_age = Math.ceil(maxAge) || -1;
-    this.state.checked_downtime = this.state.downtime;
-    this.hasHubTime = true;
-    this.save();
-  }
-
-  /** Null if the command is damaged, and then removed, or if the disk fails. */
-  read(command: Command): CommandRecord | null {
-    const record = this.#read(command.seq);
-    if (record !== null && "subject" in record) return record;
-    if (!this.#log.index.has(command.seq)) this.#unlist(command);
+    const command = this.#listCommand(seq, record);
+    if (!isEcho) return command;
+    this.finish(
+      command,
+      resultOf(
+        "failed",
+        "it was published on the device, and delivered there as an ordinary message",
+      ),
+    );
     return null;
   }
 
-  ageOf({ hubTime }: Command): Millis {
-    return Math.max(0, this.#hubTime() - hubTime);
+  /** Null if the entry is damaged, and then removed, or if the disk fails. */
+  read(entry: Entry): Content | null {
+    const record = this.#read(entry.seq);
+    if (record !== null && "subject" in record)
+      return { header: removeHeader(record.header, SEQUENCE_HEADER), payload: record.payload };
+    if (!this.#log.index.has(entry.seq)) this.#lose(entry);
+    return null;
   }
 
-  /** An expired command is removed and counted. One in doubt must be neither that nor delivered. */
-  judge(command: Command): "valid" | "expired" | "doubtful" {
-    const { ttl, downtime } = command;
-    const [{ state }, now] = [this, this.#host.now()];
-    const byTtl = ttl === Infinity || (ttl > 0 && ttl < this.maxAge);
-    const left = (byTtl ? ttl : this.maxAge) - this.ageOf(command);
-    const unmeasured = state.downtime - Math.max(downtime, state.checked_downtime);
-    if (left > unmeasured) {
-      const awaitsHub = byTtl && ttl < Infinity && !this.hasHubTime && now < this.awaitsHubUntil;
-      return awaitsHub ? "doubtful" : "valid";
+  /** Whether a waiting command may be handed over now. One that never may is removed. */
+  judge(command: Command): "valid" | "doubtful" | "removed" {
+    const { request } = command;
+    const used = this.attempts.get(command) ?? 0;
+    const age = this.clock.judge(command);
+    if (request === null && this.settings.requestsOnly) this.remove(command, "discarded_plain");
+    else if (request !== null && !isRequestId(request.id))
+      this.remove(command, "discarded_invalid");
+    else if (request?.fault) this.finish(command, resultOf("failed", request.fault));
+    else if (request !== null && used >= request.attempts)
+      this.finish(command, resultOf("failed", unanswered(used)));
+    else if (age === "valid" || age === "doubtful") return age;
+    else {
+      // A request that may have run must not be called expired.
+      const result =
+        used === 0
+          ? resultOf("expired")
+          : resultOf("failed", `${unanswered(used)}, and then the request expired`);
+      this.finish(command, result, `discarded_${age}`);
     }
-    if (left > 0 && now < this.#startedAt + DOUBT_TIME) return "doubtful";
-    this.remove(command, byTtl ? "discarded_ttl" : "discarded_max_age");
-    return "expired";
+    return "removed";
   }
 
-  remove(command: Command, counter: "delivered" | "discarded_ttl" | "discarded_max_age"): void {
-    this.#unlist(command);
-    this.#log.remove(command.seq, true);
+  /** Counts an attempt, or takes one back that has reached no program. */
+  countAttempt(command: Command, change: 1 | -1): void {
+    const used = (this.attempts.get(command) ?? 0) + change;
+    if (used > 0) this.attempts.set(command, used);
+    else this.attempts.delete(command);
+    this.save();
+  }
+
+  /** Removes a command, and stores the result in the place of a request. */
+  finish(command: Command, result: Content, counter?: Counter): void {
+    const { request, hubTime, downtime, streamSeq } = command;
+    if (request === null) return this.remove(command, counter);
+    const { header, payload } = cutResult(result, this.#maxBytes - this.#resultBytes);
+    const subject = this.#resultSubject(request);
+    const record = {
+      isResult: true,
+      downtime,
+      hubTime,
+      subject,
+      header: withSequence(header, streamSeq),
+      payload,
+    };
+    this.#listResult(this.#log.append(encodeMessage(record)), record);
+    this.#log.remove(command.seq);
+    this.remove(command, counter);
+    this.#log.sync(() => this.#host.defer(() => {}));
+  }
+
+  /** Whether a crash can no longer undo an entry. If the disk fails, waiting would not help. */
+  isSettled({ seq }: Entry): boolean {
+    return seq <= this.#log.syncedSeq || this.#log.failure !== null;
+  }
+
+  remove(entry: Entry, counter?: Counter): void {
+    this.#unlist(entry);
+    this.#log.remove(entry.seq, true);
+    if (counter === undefined) return;
     this.state[counter]++;
     this.save();
+  }
+
+  /** Makes room for commands, by discarding the oldest results. */
+  evictResults(): void {
+    for (const result of this.results.values()) {
+      if (!this.isFullOfResults) return;
+      this.#lose(result);
+      this.remove(result, "discarded_result");
+    }
   }
 
   /** Replaces the record of `state`. */
   save(): void {
     const { state } = this;
-    state.hub_time = Math.floor(this.#hubTime());
-    state.date = Math.floor(this.#host.date());
+    this.clock.save();
     state.status_debt = this.statusDebt();
+    state.attempts = [...this.attempts].flatMap(([{ seq }, count]) => [seq, count]);
     const before = this.#stateSeq;
     this.#stateSeq = this.#log.append(encodeState(state));
     this.#log.remove(before);
   }
 
-  sync(done: Completion): void {
-    this.#log.sync(done);
+  /** Calls back when all changes would survive a crash of the process. */
+  write(done: Completion): void {
+    this.#log.whenCommitted(done);
   }
 
-  /** The date has jumped. The machine has measured `slept`, for which its monotonic clock stood still. */
-  clockSet(slept: Millis): void {
-    this.#hub = { ...this.#hub, at: this.#hub.at - slept };
-    if (this.commands.size > 0) this.save();
+  /** Calls back when all changes would survive a power failure. */
+  sync(done: Completion): void {
+    this.#log.sync(done);
   }
 
   close(done: Completion): void {
@@ -198,25 +300,48 @@ export class CommandQueue {
     this.#log.close(done);
   }
 
-  #hubTime(): number {
-    const { time, at } = this.#hub;
-    return time === 0 ? 0 : time + (this.#host.now() - at) * HUB_CLOCK_RATE;
+  get #maxBytes(): number {
+    return this.settings.maxBytes || Infinity;
   }
 
-  /** The newest state counts. A crash can leave an older one too. */
+  #resultSubject({ id }: RequestTerms): Latin1 {
+    return utf8ToLatin1(resultSubject(this.#name, id));
+  }
+
+  /** A note of the log, unlike a new member of the state, survives a run of version 0.3.0. */
+  #token(key: string, length: number): string {
+    const token = this.#log.getNote(key) ?? this.#host.newToken(length);
+    this.#log.setNote(key, token);
+    return token;
+  }
+
+  /** A crash can leave an older state beside the newest, and a request beside its result. */
   #recover(): void {
-    const log = this.#log;
+    const [log, { state }] = [this.#log, this];
+    const finished = new Set<string>();
     for (let seq = log.index.next(1); seq !== 0; seq = log.index.next(seq + 1)) {
       const record = this.#read(seq);
       if (record === null && log.index.has(seq)) throw new Error("a record cannot be read");
       if (record === null) continue;
-      if ("subject" in record) this.#list(seq, record);
-      else {
+      if (!("subject" in record)) {
         log.remove(this.#stateSeq);
-        Object.assign(this.state, record);
+        Object.assign(state, record);
         this.#stateSeq = seq;
-      }
+      } else if (record.isResult)
+        finished.add(`${this.#listResult(seq, record).streamSeq} ${record.subject}`);
+      else this.#listCommand(seq, record);
     }
+    for (const command of this.commands.values()) {
+      const { streamSeq, request } = command;
+      if (request !== null && finished.has(`${streamSeq} ${this.#resultSubject(request)}`))
+        this.remove(command);
+    }
+    for (let at = 0; at < state.attempts.length; at += 2) {
+      const command = this.commands.get(state.attempts[at] ?? 0);
+      if (command !== undefined) this.attempts.set(command, state.attempts[at + 1] ?? 1);
+    }
+    // Version 0.3.0 writes no `consumer_seq`, and delivers requests without a result.
+    if (state.consumer_seq === 0 || this.damaged > 0) state.complete_after = state.last_seq;
   }
 
   #read(seq: number): ReturnType<typeof decode> {
@@ -227,22 +352,56 @@ export class CommandQueue {
     return record;
   }
 
-  #list(seq: number, { downtime, hubTime, subject, header, payload }: CommandRecord): Command {
-    const size = subject.length + header.length + payload.length;
-    const command = { seq, subject, size, downtime, hubTime, ttl: ttlOf(header) };
-    this.commands.add(command);
-    this.bytes += size;
+  #listCommand(seq: number, record: MessageRecord): Command {
+    const { downtime, hubTime, header } = record;
+    const command = {
+      ...entryOf(seq, record),
+      downtime,
+      hubTime,
+      ttl: ttlOf(header),
+      request: termsOf(header),
+    };
+    this.commands.set(seq, command);
+    this.bytes += command.size;
     return command;
   }
 
-  #unlist(command: Command): void {
-    if (this.commands.delete(command)) this.bytes -= command.size;
+  #listResult(seq: number, record: MessageRecord): Entry {
+    const result = entryOf(seq, record);
+    this.results.set(seq, result);
+    this.#resultBytes += result.size;
+    return result;
+  }
+
+  /** The manager must not conclude from the missing result that the request never arrived. */
+  #lose(entry: Entry): void {
+    this.#unlist(entry);
+    this.state.complete_after = Math.max(this.state.complete_after, entry.streamSeq);
+  }
+
+  #unlist({ seq, size }: Entry): void {
+    const command = this.commands.get(seq);
+    if (command !== undefined) this.attempts.delete(command);
+    if (this.commands.delete(seq)) this.bytes -= size;
+    if (this.results.delete(seq)) this.#resultBytes -= size;
   }
 }
 
-function ttlOf(header: Uint8Array): Millis {
-  const text = getHeader(latin1(header, 0, header.length), "Nats-TTL") ?? "";
-  if (text.toLowerCase() === "never") return Infinity;
-  const time = /^\d+$/.test(text) ? 1000 * Number(text) : parseDuration(text);
-  return typeof time === "number" && time > 0 ? time : 0;
+const unanswered = (attempts: number): string =>
+  `its handler ended without an answer in ${attempts} attempt${attempts === 1 ? "" : "s"}`;
+
+const withSequence = (header: string, seq: number): string =>
+  appendHeader(removeHeader(header, SEQUENCE_HEADER), SEQUENCE_HEADER, `${seq}`);
+
+const termsOf = (header: string): RequestTerms | null =>
+  readRequest((name) => findHeader(header, name)?.trim());
+
+function entryOf(seq: number, { subject, header, payload }: MessageRecord): Entry {
+  const streamSeq = Number(getHeader(header, SEQUENCE_HEADER)) || 0;
+  return { seq, streamSeq, subject, size: subject.length + header.length + payload.length };
+}
+
+function ttlOf(header: string): Millis {
+  const text = getHeader(header, TTL_HEADER) ?? "";
+  return text.toLowerCase() === "never" ? Infinity : headerDuration(text);
 }

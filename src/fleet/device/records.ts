@@ -1,4 +1,4 @@
-/** The two kinds of record in a command queue. `docs/formats.md` describes the format. */
+/** The records of a command queue. `docs/formats.md` describes the format. */
 import { json, type Latin1, latin1, utf8Bytes } from "../../core/index.ts";
 import {
   ByteReader,
@@ -7,19 +7,19 @@ import {
   StorageError,
   textOf,
 } from "../../storage/index.ts";
+import type { Content } from "./headers.ts";
 
 const FORMAT_VERSION = 1;
-const [COMMAND, STATE] = [1, 2];
+/** A result has the layout of a command, so version 0.3.0 keeps it as one that it may not deliver. */
+const [COMMAND, STATE, RESULT] = [1, 2, 3];
 
-export interface CommandRecord {
+export interface MessageRecord extends Content {
+  readonly isResult: boolean;
   /** The state's `downtime` when it arrived. */
   readonly downtime: number;
   /** When the hub stored it, by the hub's clock. */
   readonly hubTime: number;
   readonly subject: Latin1;
-  /** The header block with its final empty line; empty if there are no headers. */
-  readonly header: Uint8Array;
-  readonly payload: Uint8Array;
 }
 
 const { int } = json;
@@ -32,6 +32,15 @@ const STATE_JSON = json.record("state", {
   max_time: int,
   recent: json.listOf(int),
   floor_seq: int,
+  /** See the status's `store`. */
+  consumer_seq: int,
+  complete_after: int,
+  missed_at: int,
+  /** Another store has taken the commands of these subjects up to this sequence. */
+  taken_seq: int,
+  taken_subjects: json.listOf(json.string),
+  /** Pairs of a command's sequence in the log and the number of its attempts. */
+  attempts: json.listOf(int),
   /** The device's date at the save. */
   date: int,
   /** The earliest that the hub's time can have been then, or 0. */
@@ -39,6 +48,8 @@ const STATE_JSON = json.record("state", {
   /** The total time between runs by the device's dates, and the part before the hub last told its time. */
   downtime: int,
   checked_downtime: int,
+  /** The commands from this stream sequence on have waited at the hub for an unknown time. 0 for none. */
+  untimed_seq: int,
   /** The acknowledgement subject of a delivery that a full queue has postponed, or "". */
   held_ack: json.string,
   /** In milliseconds. 0 means that the hub has not told it, and -1 that there is no limit. */
@@ -46,28 +57,32 @@ const STATE_JSON = json.record("state", {
   delivered: int,
   discarded_max_age: int,
   discarded_ttl: int,
+  discarded_plain: int,
+  discarded_invalid: int,
+  discarded_result: int,
   /** The bytes of the status budget that are used up. */
   status_debt: int,
 });
 
-type State = json.ValueOf<typeof STATE_JSON>;
+export type State = json.ValueOf<typeof STATE_JSON>;
 export const emptyState = (): State => STATE_JSON.zero();
 
 const begin = (kind: number): ByteWriter => new ByteWriter().byte(FORMAT_VERSION).byte(kind);
 
-export function encodeCommand({
+export function encodeMessage({
+  isResult,
   downtime,
   hubTime,
   subject,
   header,
   payload,
-}: CommandRecord): Uint8Array {
-  const head = begin(COMMAND)
+}: MessageRecord): Uint8Array {
+  const head = begin(isResult ? RESULT : COMMAND)
     .varint(downtime)
     .varint(hubTime)
     .varint(subject.length)
     .varint(header.length);
-  return head.text(subject).put(header).put(payload).written();
+  return head.text(subject).text(header).put(payload).written();
 }
 
 export const encodeState = (state: State): Uint8Array =>
@@ -76,12 +91,13 @@ export const encodeState = (state: State): Uint8Array =>
     .written();
 
 /** Null for a malformed record. Throws a `StorageError` for a newer format. */
-export function decode(bytes: Uint8Array): CommandRecord | State | null {
+export function decode(bytes: Uint8Array): MessageRecord | State | null {
   const reader = new ByteReader(bytes);
   try {
     if (reader.byte() > FORMAT_VERSION)
       throw new StorageError("version", "it was written by a newer Frond");
-    if (reader.byte() === STATE) {
+    const kind = reader.byte();
+    if (kind === STATE) {
       const read = json.readStruct(textOf(reader.take(reader.remaining)), STATE_JSON);
       return read.ok ? read.value : null;
     }
@@ -92,8 +108,15 @@ export function decode(bytes: Uint8Array): CommandRecord | State | null {
       reader.varint(),
     ];
     const subject = latin1(reader.take(subjectLength), 0, subjectLength);
-    const header = reader.take(headerLength);
-    return { downtime, hubTime, subject, header, payload: reader.take(reader.remaining) };
+    const header = latin1(reader.take(headerLength), 0, headerLength);
+    return {
+      isResult: kind === RESULT,
+      downtime,
+      hubTime,
+      subject,
+      header,
+      payload: reader.take(reader.remaining),
+    };
   } catch (error) {
     if (error instanceof MalformedError) return null;
     throw error;

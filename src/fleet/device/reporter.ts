@@ -54,6 +54,15 @@ export class Reporter {
     this.#awaitsReceipt = false;
   }
 
+  /** Sends a status outside the budget, because a command needs it or its receipt. */
+  sendNow(now: Millis): void {
+    const status = { ...this.#owner.status() };
+    // A command that has just arrived is no backlog, whose end would need another status.
+    if (status.commands?.msgs === 1 && this.#sent?.commands === undefined) delete status.commands;
+    [this.#debt, this.#sentAt, this.#sent, this.#isLinkNew] = [this.debt(now), now, status, false];
+    this.#awaitsReceipt = this.#owner.send(JSON.stringify(status), false);
+  }
+
   /** Call it every few seconds while the link is up. */
   check(now: Millis): void {
     const silence = now - this.#sentAt;
@@ -80,8 +89,8 @@ const hasNews = ({ discards = {}, problem, commands }: Status): boolean =>
   Object.keys(discards).length > 0 || (problem ?? commands) !== undefined;
 
 function differs(sent: Status, status: Status): boolean {
-  const facts = ({ discards, problem, jwt_expires, cert_expires }: Status): string =>
-    JSON.stringify([discards, problem, jwt_expires, cert_expires]);
+  const facts = ({ discards, problems, jwt_expires, cert_expires }: Status): string =>
+    JSON.stringify([discards, problems, jwt_expires, cert_expires]);
   const hasMoved = (part: "backlog" | "commands"): boolean => {
     const [had, { oldest_age: age = 0, msgs = 0 } = {}] = [sent[part]?.msgs ?? 0, status[part]];
     const hadAge = sent[part]?.oldest_age ?? 0;

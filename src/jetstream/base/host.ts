@@ -52,7 +52,7 @@ export interface Bus {
   /** The interest is announced over leaf links like that of a client. */
   subscribe(subject: Latin1, handler: Handler, queue?: Latin1): Closable;
   /** The same for a stream's subject. Only such a handler sees messages that are only traced. */
-  capture(subject: Latin1, handler: Handler): Closable;
+  capture(subject: Latin1, handler: Handler, allowsTtl: () => boolean): Closable;
   /** Receives only the subjects that `accepts`. A request on another one has no responders. */
   subscribeIf(pattern: Latin1, accepts: (subject: Latin1) => boolean, handler: Handler): Closable;
   /** Routes a message by its subject. May be called from a handler. */

@@ -16,7 +16,7 @@ import type { FleetDevices } from "./devices.ts";
 
 export interface FleetServer {
   readonly engine: BaseEngine;
-  readonly options: Pick<Options, "serverName" | "storeDir">;
+  readonly options: Pick<Options, "serverName" | "storeDir" | "cluster">;
   readonly platform: Platform;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;

@@ -1,12 +1,16 @@
 /** Builds a device's status from the health of its link and from its command queue. */
-import { type Millis, printable } from "../../core/index.ts";
-import { remoteHealth } from "../../monitoring/index.ts";
+import { goQuote, isTextSubset, latin1ToUtf8, type Millis, printable } from "../../core/index.ts";
+import { type DeviceProblem, type Status, STATUS_VERSION } from "../../fleet/contract/status.ts";
+import type { Device } from "../../fleet/device/device.ts";
+import { commandLosses, queueStatus } from "../../fleet/device/queue-status.ts";
+import { remoteHealth, type SpoolView } from "../../monitoring/index.ts";
 import type { Remote } from "../remotes/remote.ts";
 import { FROND_VERSION } from "../version.ts";
-import type { CommandQueue } from "../../fleet/device/queue.ts";
 import type { FleetServer } from "./slot.ts";
-import { type Status, STATUS_VERSION } from "../../fleet/contract/status.ts";
 
+const MAX_PROBLEMS = 4;
+/** A denied reading stays a problem for this time. */
+const DENIAL_TIME: Millis = 3_600_000;
 const MAX_TEXT = 120;
 
 /** When the device's credentials expire, in seconds since 1970, or 0. */
@@ -18,21 +22,36 @@ export interface Expiries {
 const seconds = (time: Millis): number => Math.floor(time / 1000);
 const short = (text: string): string => printable(text).slice(0, MAX_TEXT);
 
-export function commandLosses({ state, damaged }: CommandQueue): Record<string, number> {
-  return { max_age: state.discarded_max_age, ttl: state.discarded_ttl, damaged };
+function spoolProblems({ state: { error, isFull, refusal } }: SpoolView): DeviceProblem[] {
+  const problems: DeviceProblem[] = [];
+  if (error !== "")
+    problems.push({ code: "spool_failed", text: `cannot write its spool: ${error}` });
+  if (isFull) problems.push({ code: "spool_full", text: "has a full spool" });
+  if (refusal !== "") problems.push({ code: "readings_waiting", text: `keeps ${refusal}` });
+  return problems;
+}
+
+/** The remote's own export lists stop readings on purpose. */
+function deniedReadings({ hub }: Device, { options }: Remote, now: Millis): DeviceProblem[] {
+  const denied = hub?.deniedReading ?? null;
+  if (denied === null || now > denied.at + DENIAL_TIME) return [];
+  const covers = (rule: string): boolean => isTextSubset(latin1ToUtf8(denied.subject), rule);
+  if (options.denyExports.some(covers) || options.allowExports?.some(covers) === false) return [];
+  return [
+    { code: "readings_denied", text: `has no permission to publish to ${goQuote(denied.subject)}` },
+  ];
 }
 
 export function deviceStatus(
   server: FleetServer,
   remote: Remote,
-  queue: CommandQueue,
-  problem: string,
+  device: Device,
   expiries: Expiries,
 ): Status {
   const now = server.platform.clock.now();
   const spools = server.spools.service?.views().filter((one) => one.remoteId === remote.id) ?? [];
   const { spool, dropped } = remoteHealth({ engine: server.engine, now, spools }, remote);
-  const [oldest] = queue.commands;
+  const { queue } = device;
   const discards = [
     ...(spool?.losses ?? []).map(({ cause, count }) => [cause, count] as const),
     ["dropped", dropped] as const,
@@ -40,11 +59,13 @@ export function deviceStatus(
       ([cause, count]) => [`command_${cause}`, count] as const,
     ),
   ].filter(([, count]) => count > 0);
-  const spoolError = spools[0]?.state.error;
-  const spoolProblem = spoolError
-    ? `cannot write its spool: ${spoolError}`
-    : spool?.isFull && "has a full spool";
-  const trouble = problem || spoolProblem;
+  const problems = [
+    ...device.problems,
+    ...deniedReadings(device, remote, now),
+    ...spools.flatMap(spoolProblems),
+  ]
+    .slice(0, MAX_PROBLEMS)
+    .map(({ code, text }) => ({ code, text: short(text) }));
   return {
     version: STATUS_VERSION,
     frond: FROND_VERSION,
@@ -56,10 +77,8 @@ export function deviceStatus(
       ...(spool && spool.discardsIn !== null && { discards_in: seconds(spool.discardsIn) }),
     },
     discards: Object.fromEntries(discards),
-    ...(oldest && {
-      commands: { msgs: queue.commands.size, oldest_age: seconds(queue.ageOf(oldest)) },
-    }),
-    ...(trouble && { problem: short(trouble) }),
+    ...queueStatus(queue),
+    ...(problems[0] && { problem: problems[0].text, problems }),
     ...(remote.lastError && { last_error: short(remote.lastErrorText) }),
     ...(expiries.jwt > 0 && { jwt_expires: expiries.jwt }),
     ...(expiries.cert > 0 && { cert_expires: expiries.cert }),

@@ -113,8 +113,10 @@ export class AccountBus implements Bus {
     return this.listen(subject, queue, new Listener(this.context.scheduler, handler));
   }
 
-  capture(subject: Latin1, handler: Handler): Closable {
-    return this.listen(subject, "", new Listener(this.context.scheduler, handler, this));
+  capture(subject: Latin1, handler: Handler, allowsTtl: () => boolean): Closable {
+    const listener = new Listener(this.context.scheduler, handler, this);
+    listener.allowsTtl = allowsTtl;
+    return this.listen(subject, "", listener);
   }
 
   subscribeIf(pattern: Latin1, accepts: (subject: Latin1) => boolean, handler: Handler): Closable {
@@ -267,6 +269,7 @@ export class AccountBus implements Bus {
 export class Listener implements Receiver, Recipient {
   readonly takesImports = true;
   isClosed = false;
+  allowsTtl?: () => boolean;
   readonly #scheduler: HandlerScheduler;
   readonly #handler: Handler;
   readonly #streamBus: AccountBus | null;

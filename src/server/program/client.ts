@@ -22,6 +22,7 @@ import { queueMicrotask, setImmediate, nextTick } from "../../transports/timers.
 import { NO_HANDLER, type Wire, type WireHandler } from "../../transports/wire.ts";
 import { Encoder, sizeOf } from "./encoder.ts";
 import { MessageError } from "./errors.ts";
+import { type HandlerWatch, runWatched } from "./handler-watch.ts";
 import { type Data, headerBlock, Message } from "./message.ts";
 import { type Frame, FrameReader } from "./reader.ts";
 import { Requests } from "./requests.ts";
@@ -67,6 +68,9 @@ interface Sub {
   readonly handler: MessageHandler;
   /** The subject, if it has no wildcard. It saves decoding the subject of each message. */
   readonly literal: string | null;
+  /** The messages that it has got. */
+  count: number;
+  readonly watches: HandlerWatch[];
 }
 
 export class ProgramClient implements Wire {
@@ -102,6 +106,13 @@ export class ProgramClient implements Wire {
     this.#host = host;
     this.link = host.open(this);
     this.link.readsAtOnce = true;
+    this.link.handlers = {
+      watch: (sid, count, done) => {
+        const sub = this.#subs.get(Number(sid));
+        if (sub === undefined) done("unread");
+        else sub.watches.push({ count, done });
+      },
+    };
   }
 
   /** Sends CONNECT with these members. Call it first. */
@@ -148,13 +159,20 @@ export class ProgramClient implements Wire {
       throw new MessageError("BAD_ARGUMENT", "subscribe: expected a message handler function");
     }
     const sid = ++this.#lastSid;
-    this.#subs.set(sid, { handler, literal: /[*>]/.test(subject) ? null : subject });
+    const watches: HandlerWatch[] = [];
+    this.#subs.set(sid, {
+      handler,
+      literal: /[*>]/.test(subject) ? null : subject,
+      count: 0,
+      watches,
+    });
     this.#out.line(`SUB ${subject}${queue === "" ? "" : ` ${queue}`} ${sid}`);
     if (max > 0) this.#out.line(`UNSUB ${sid} ${max}`);
     // Send at once if possible, so that the next message from any publisher finds the subscription.
     this.#send();
     const unsubscribe = (): void => {
       if (!this.#subs.delete(sid) || this.#isClosed) return;
+      for (const { done } of watches.splice(0)) done("unread");
       this.#out.line(`UNSUB ${sid}`);
       this.#soon();
     };
@@ -335,8 +353,12 @@ export class ProgramClient implements Wire {
     const known = replyEnd === 0 ? sub.literal : null;
     const subject = known ?? latin1ToUtf8(latin1(bytes, subjectStart, subjectEnd));
     const reply = replyEnd === 0 ? "" : latin1ToUtf8(latin1(bytes, replyStart, replyEnd));
+    const message = new Message(subject, reply, { bytes, start, dataStart, end }, this);
+    const { watches } = sub;
+    sub.count++;
     try {
-      sub.handler(new Message(subject, reply, { bytes, start, dataStart, end }, this));
+      if (watches.length === 0 || watches[0]?.count !== sub.count) sub.handler(message);
+      else runWatched(sub.handler, message, watches.shift() as HandlerWatch);
     } catch (error) {
       // As with an event listener, rethrow as an uncaught error and deliver the other messages.
       nextTick(() => {

@@ -65,6 +65,8 @@ test("both forms of a delivery's reply give its sequence, time and subject", () 
     const expected = {
       stream: "S",
       seq: 42,
+      consumerSeq: 5,
+      count: 1,
       time: 1_800_000_000_123,
       subject: "commands.7.a@b",
       acks: [ack, short],
@@ -78,6 +80,8 @@ test("a recreated stream is recognised even if the hub's clock was set back", ()
   const at = (seq: number, time: number) => ({
     stream: "S",
     seq,
+    consumerSeq: seq,
+    count: 1,
     time,
     subject: "" as const,
     acks: [],

@@ -9,7 +9,7 @@ import { asWritten, quote } from "../../language/value.ts";
 import { subjectList } from "../permissions.ts";
 import { ownSize } from "../quantities.ts";
 import { defaultsOf, defineSchema, type Kind, readBlock, type Row } from "../rows.ts";
-import { dataFolder, oneOf, text } from "../value-readers.ts";
+import { dataFolder, flag, oneOf, text } from "../value-readers.ts";
 
 const row = <T>(kind: Kind<T>, fallback: T, doc: string): Row<T, FleetOptions> => ({
   aliases: [],
@@ -46,7 +46,12 @@ const FLEET = defineSchema<FleetOptions>({
     max_bytes: row(
       ownSize,
       64 * 2 ** 20,
-      "While the waiting commands have this size, further ones stay at the hub. 0 means no limit.",
+      "While the waiting commands and results have this size, further commands stay at the hub. 0 means no limit.",
+    ),
+    requests_only: row<boolean | undefined>(
+      flag,
+      false,
+      "Discards and counts commands that are not requests.",
     ),
   },
   finish({ name, subjects }, node, reading) {

@@ -193,6 +193,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
   #ping(link: Link): void {
     const engine = this.#engine;
     link.lastActivity = engine.now;
+    link.deadlines.pingWatchers?.forEach((pinged) => pinged());
     const pong = (): void => this.#pong(link);
     const answer = (): void => {
       if (link.connectionType !== "IN_PROCESS" || !engine.output.heldPongs.hold(link, pong)) pong();

@@ -67,6 +67,8 @@ export interface Receiver {
   readonly isRelay?: boolean;
   /** For a shadow subscription, the subscription that it forwards to. */
   readonly target?: Subscription;
+  /** Present for a stream: whether it accepts a message with `Nats-TTL`. */
+  allowsTtl?(): boolean;
   /** Takes a message; returns how many it was delivered to. */
   receive(source: Link | null, m: Message, queue: Latin1): number;
 }
@@ -82,6 +84,8 @@ export interface LinkCodec {
   readonly connectTimeout: Millis;
   /** While this is set, each delivery calls it when the client has the message, or will not get it. */
   onRead?: ((isRead: boolean) => void) | null;
+  /** How the client answers a request on this subscription. The default is on its reply subject. */
+  answersBy?(sub: Subscription): "reply" | "acknowledgement" | "nothing";
   /** Like `parseChunk`: returns the number of bytes consumed. */
   parse(chunk: Uint8Array): number;
   /** Returns 1 if the subscription took the message, else 0. */
@@ -90,6 +94,14 @@ export interface LinkCodec {
   accepted(): void;
   /** The link is closing. What is written now is still sent. */
   closing(reason: ClosedState): void;
+}
+
+export type HandlerOutcome = "read" | "unread" | "failed";
+
+/** The message handlers of a program in this process. */
+interface Handlers {
+  /** Calls `done` when the handler has finished with the subscription's message of this number. */
+  watch(sid: Latin1, count: number, done: (outcome: HandlerOutcome) => void): void;
 }
 
 export interface SubscriptionNames {
@@ -261,6 +273,8 @@ export class Link {
   readsAtOnce = false;
   /** Its new subscriptions get the messages that pass this server, but no other server learns of them. */
   isPassive = false;
+  /** Set for the client behind `server.subscribe`. */
+  handlers: Handlers | null = null;
 
   // Identity.
   /** The peer's address; a PROXY header may replace it. */

@@ -31,4 +31,8 @@ export interface Intake {
   takes(m: Message): boolean;
   /** Whether it takes all messages of a subject, whose local interest the peer then does not learn. */
   covers(subject: Latin1): boolean;
+  /** HOT PATH. Sees each message to the peer that has other receivers too. May return new headers for it. */
+  headerFor?(m: Message): Uint8Array | null;
+  /** The link's permissions have stopped a message to the peer. */
+  denied?(subject: Latin1): void;
 }

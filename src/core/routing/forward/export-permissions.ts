@@ -20,11 +20,13 @@ export function permits(
   const leaf = link.leaf;
   if (leaf === null) return null;
   const subject = (): Latin1 => subjectOf(m);
-  for (const filter of [leaf.sendFilter, leaf.quietSend]) {
+  // A message that stops at the JetStream border anyway is no fault of the permissions.
+  for (const filter of [leaf.quietSend, leaf.sendFilter]) {
     if (filter === null || match.allows(filter, subject)) continue;
     if (engine.world.wantsDebug?.() !== false)
       engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject())}`);
     leaf.refusedOut++;
+    leaf.intake?.denied?.(subject());
     if (filter === leaf.quietSend) engine.router.refusals.noteBorder(link, "out", subject());
     else engine.router.refusals.note(link, "out", subject());
     return null;
@@ -53,7 +55,7 @@ export function permitsQueue(
   const leaf = link.leaf;
   if (leaf === null) return false;
   const subject = subjectOf(m);
-  for (const filter of [leaf.sendFilter, leaf.quietSend]) {
+  for (const filter of [leaf.quietSend, leaf.sendFilter]) {
     if (filter === null) continue;
     if (filter.allows(subject) && !filter.denies(subject, sub.queue)) continue;
     if (filter === leaf.quietSend) engine.router.refusals.noteBorder(link, "out", subject);

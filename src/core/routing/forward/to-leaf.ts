@@ -25,6 +25,7 @@ import {
 } from "../deliver/deliver-one.ts";
 import type { ChosenGroups, Forwarder, RoutingHost } from "../host.ts";
 import { enterForPeer } from "../rewrite/leaf-identity.ts";
+import { KEEP_REPLY, sameSubject } from "../rewrite/rewrite.ts";
 import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 import { permits, permitsQueue } from "./export-permissions.ts";
 import { filtered } from "./link-filter.ts";
@@ -108,7 +109,7 @@ export function canShareLeafFrame(
     if (leaf === null || !link.headers || link.checksDelivery || leaf.unannounced !== null)
       return false;
     if (link !== source && isLeafEcho(source, m, link)) return false;
-    if (leaf.relay !== null || link.paced?.overflows !== null) return false;
+    if (leaf.relay !== null || leaf.intake !== null || link.paced?.overflows !== null) return false;
     if (named && leaf.solicited) return false;
   }
   return true;
@@ -135,6 +136,10 @@ function sendToLeaf(
 ): number {
   const leaf = link.leaf as LeafState;
   if (leaf.relay !== null && leaf.relay.claims(m)) return 0;
+  if (leaf.intake !== null && match.result.count > 1) {
+    const header = leaf.intake.headerFor?.(m) ?? null;
+    if (header !== null) return sendWithHeader(engine, m, header, match, link, groups);
+  }
   if (leaf.filter !== null) return applyFilter(engine, m, match, link, groups);
   if (m.headerEnd !== 0 && m.replyEnd !== 0 && leaf.solicited && leaf.remoteAccount !== "") {
     const renamed = enterForPeer(engine, m);
@@ -145,6 +150,21 @@ function sendToLeaf(
     }
   }
   return traceIfAsked(engine, m, match, link, groups);
+}
+
+function sendWithHeader(
+  engine: RoutingHost,
+  m: Message,
+  header: Uint8Array,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  const view = engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, header);
+  if (view === null) return 0;
+  const delivered = sendToLeaf(engine, null, view, match, link, groups);
+  engine.router.rewriter.leave();
+  return delivered;
 }
 
 /** The filter may change the subject. The cached permission verdicts in `match` are void then. */
@@ -185,7 +205,7 @@ function writeTraced(
 }
 
 /** Checks the link's permissions and `max_pending`. */
-function writeIfPermitted(
+export function writeIfPermitted(
   engine: RoutingHost,
   m: Message,
   match: Match,

@@ -58,9 +58,13 @@ export class Ingest {
     if (!allow_atomic) this.#atomic.clear();
     if (!allow_batched) this.#fast.clear();
     this.#unsubscribeExcept(new Set(subjects));
+    const allowsTtl = (): boolean => stream.config.allow_msg_ttl;
     yield* each(subjects, (subject) => {
       if (stream.isStopped || this.#subscriptions.has(subject)) return;
-      this.#subscriptions.set(subject, stream.bus.capture(utf8ToLatin1(subject), this.#receive));
+      this.#subscriptions.set(
+        subject,
+        stream.bus.capture(utf8ToLatin1(subject), this.#receive, allowsTtl),
+      );
       effort.steps += 64 + subject.length;
     });
   }

@@ -1,0 +1,74 @@
+/**
+ * The local inbox on which programs answer requests. A request keeps its reply subject across
+ * attempts and restarts, so the answer of a program that has reconnected still counts.
+ */
+import {
+  type Account,
+  type FeaturePort,
+  type Latin1,
+  latin1,
+  type Link,
+  type Message,
+  nuidOf,
+  sha256,
+  subjectOf,
+  type Subscription,
+  utf8Bytes,
+} from "../../core/index.ts";
+import { type Content, contentOf, resultOfAnswer } from "./headers.ts";
+import type { Command, CommandQueue } from "./queue.ts";
+
+const KEY_LENGTH = 12;
+const MAX_ACK_BYTES = 512;
+const STREAM_ACK =
+  /^\{("error":\{.*\},)?"stream":"[^"]+", ?("domain":"[^"]+", ?)?"seq": ?\d+(,"duplicate": ?true)?\}$/;
+
+export const answerInbox = ({ id }: CommandQueue): Latin1 => `_INBOX.${id}.*.*` as Latin1;
+
+export class Answers {
+  /** The results of the answered requests. The dispatcher takes them out. */
+  readonly received = new Map<Command, Content>();
+  readonly #port: FeaturePort;
+  readonly #queue: CommandQueue;
+  readonly #subs = new Map<Account, Subscription>();
+
+  constructor(port: FeaturePort, queue: CommandQueue) {
+    this.#port = port;
+    this.#queue = queue;
+  }
+
+  /** A handler answers in its own account, which may import the commands. */
+  listen(account: Account): void {
+    if (this.#subs.get(account)?.closed === false) return;
+    const receive = (source: Link | null, m: Message): number => this.#receive(source, m);
+    this.#subs.set(account, this.#port.subscribe(account, answerInbox(this.#queue), { receive }));
+  }
+
+  /** A program cannot guess the subject of another program's request. */
+  subjectFor({ seq }: Command): string {
+    const { id, secret } = this.#queue;
+    return `_INBOX.${id}.${seq}.${nuidOf(sha256(utf8Bytes(`${secret} ${seq}`))).slice(0, KEY_LENGTH)}`;
+  }
+
+  close(): void {
+    for (const sub of this.#subs.values()) this.#port.unsubscribe(sub);
+  }
+
+  #receive(source: Link | null, m: Message): number {
+    const subject = subjectOf(m);
+    const command = this.#queue.commands.get(Number(subject.split(".")[2]));
+    if (command === undefined || this.received.has(command) || subject !== this.subjectFor(command))
+      return 1;
+    const answer = contentOf(m);
+    if (source?.kind.isServer === true && isOfServer(answer)) return 1;
+    this.received.set(command, resultOfAnswer(answer));
+    this.#port.requestFlush();
+    return 1;
+  }
+}
+
+/** A server below the device may answer by itself: with a status, or with a stream's acknowledgement. */
+function isOfServer({ header, payload }: Content): boolean {
+  if (header !== "") return header.startsWith("NATS/1.0 503");
+  return payload.length <= MAX_ACK_BYTES && STREAM_ACK.test(latin1(payload, 0, payload.length));
+}

@@ -1,0 +1,152 @@
+/** One try to have a command done: it is stored, handed over, and then watched until it ends. */
+import {
+  type Account,
+  type Handover,
+  type HandoverState,
+  type IntakePort,
+  isOpen,
+  type Link,
+  type Millis,
+  readerOf,
+  removeHeader,
+  removeHeadersWithPrefix,
+  type Subscription,
+} from "../../core/index.ts";
+import { TTL_HEADER } from "../contract/request.ts";
+import { type Content, DELIVERED_HEADER, headerBytes } from "./headers.ts";
+import type { Command } from "./queue.ts";
+import { isHandler } from "./subscribers.ts";
+
+/** After this many attempts, a plain command lets other subjects go first. */
+export const USUAL_ATTEMPTS = 3;
+/** A program behind another server that drains has this long to answer. */
+const WITHDRAWAL_TIME: Millis = 2000;
+
+/**
+ * - `confirmed`: a program has read a plain command, or acknowledged a request over MQTT 3.
+ * - `unread`: no program has got the command, so the attempt does not count.
+ * - `ended`: every handler that got it has ended.
+ */
+export type Outcome = "confirmed" | "unread" | "ended" | "timeout";
+
+export class Attempt {
+  readonly command: Command;
+  /** 1 for a command's first attempt. */
+  readonly number: number;
+  phase: "storing" | "unstored" | "stored" | "handedOver" = "storing";
+  /** The links that will get the command, and then those that have got it. */
+  links: readonly Link[] = [];
+  /** The number of `busyLinks` when the dispatcher last looked. */
+  busyCount = 0;
+  readonly deadlines = { answer: Infinity, withdrawal: Infinity };
+  #handovers: readonly Handover[] = [];
+
+  constructor(command: Command, number: number) {
+    this.command = command;
+    this.number = number;
+  }
+
+  /** The links that have yet to read the command. They get no other until then. */
+  get busyLinks(): readonly Link[] {
+    if (this.phase !== "handedOver") return this.links;
+    return this.#handovers.filter(({ state }) => state === "sent").map(({ link }) => link);
+  }
+
+  /** A command that may end its program, or that has no attempt to spare, shares no connection. */
+  get runsAlone(): boolean {
+    if (this.command.request === null) return this.number > USUAL_ATTEMPTS;
+    return this.number > 1 || this.#isLast;
+  }
+
+  /** One program can have several connections, so a request's last repeat runs beside no other. */
+  excludes(other: Attempt): boolean {
+    const areRepeats = [this, other].every(({ number, runsAlone }) => runsAlone && number > 1);
+    return areRepeats && (this.#isLast || other.#isLast);
+  }
+
+  /** Only handlers get `reply`, so that no stream or observer answers a request. */
+  handOver(
+    port: IntakePort,
+    account: Account,
+    subs: readonly Subscription[],
+    message: Content & { readonly reply: string },
+  ): void {
+    const { command } = this;
+    const header = removeHeader(message.header, DELIVERED_HEADER);
+    const copy = {
+      subject: command.subject,
+      reply: "",
+      header: headerBytes(header),
+      payload: message.payload,
+    };
+    const handlers = subs.filter((sub) => isHandler(command, sub));
+    const others = subs.filter((sub) => !isHandler(command, sub));
+    this.#handovers = port.handOver(account, handlers, { ...copy, reply: message.reply });
+    this.links = this.#handovers.map(({ link }) => link);
+    this.phase = "handedOver";
+    if (this.links.length === 0) return;
+    const isStream = (sub: Subscription): boolean =>
+      readerOf(sub).receiver?.allowsTtl !== undefined;
+    const isServed = ({ link }: Subscription): boolean =>
+      link.kind.isServer && this.links.includes(link);
+    port.publishTo(
+      account,
+      others.filter((sub) => !isStream(sub) && !isServed(readerOf(sub))),
+      copy,
+    );
+    // A local stream must not refuse the command for headers that were meant for the hub's.
+    const unconditional = removeHeadersWithPrefix(header, "Nats-Expected-");
+    for (const stream of others.filter(isStream)) {
+      const kept = readerOf(stream).receiver?.allowsTtl?.()
+        ? unconditional
+        : removeHeader(unconditional, TTL_HEADER);
+      port.publishTo(account, [stream], { ...copy, header: headerBytes(kept) });
+    }
+  }
+
+  /** Null while it goes on. `hasHandler` tells whether the subject has a handler now. */
+  check(now: Millis, hasHandler: () => boolean): Outcome | null {
+    for (const handover of this.#handovers) handover.check(now);
+    return this.command.request === null
+      ? this.#checkCommand()
+      : this.#checkRequest(now, hasHandler);
+  }
+
+  end(): void {
+    for (const handover of this.#handovers) handover.end();
+  }
+
+  get #isLast(): boolean {
+    return this.number === this.command.request?.attempts;
+  }
+
+  #checkCommand(): Outcome | null {
+    const has = (...states: HandoverState[]): boolean =>
+      this.#handovers.some(({ state }) => states.includes(state));
+    if (has("read")) return "confirmed";
+    if (has("sent", "running", "draining")) return null;
+    return has("failed") ? "ended" : "unread";
+  }
+
+  #checkRequest(now: Millis, hasHandler: () => boolean): Outcome | null {
+    const { deadlines } = this;
+    const reached = this.#handovers.filter(({ state }) => state !== "unread");
+    if (reached.length === 0) return "unread";
+    if (reached.some(isAcknowledged)) return "confirmed";
+    const alive = reached.filter(({ state, link }) => state !== "failed" && isOpen(link));
+    if (alive.length === 0) return "ended";
+    if (!alive.every(isWithdrawn)) return now < deadlines.answer ? null : "timeout";
+    // The program may have unsubscribed and still be working, so only a successor ends the wait early.
+    deadlines.withdrawal = Math.min(deadlines.withdrawal, now + WITHDRAWAL_TIME);
+    return now >= deadlines.answer || (now >= deadlines.withdrawal && hasHandler())
+      ? "ended"
+      : null;
+  }
+}
+
+const isAcknowledged = ({ state, link, subs }: Handover): boolean =>
+  state === "read" && subs.some((sub) => (link.codec?.answersBy?.(sub) ?? "reply") !== "reply");
+
+/** Another server shows the end of its client only by withdrawing the subscription. */
+const isWithdrawn = ({ link, subs }: Handover): boolean =>
+  link.kind.isServer && subs.every(({ closed }) => closed);

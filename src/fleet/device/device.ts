@@ -1,0 +1,230 @@
+/** One device of a fleet: connects its queue to the hub and to the local subscribers. */
+import type { ClosedState, Link, Millis, Timer } from "../../core/index.ts";
+import type { Completion, Disk } from "../../storage/index.ts";
+import type { DeviceProblem } from "../contract/status.ts";
+import type { Delivery } from "./delivery.ts";
+import { Dispatcher } from "./dispatcher.ts";
+import type { Content } from "./headers.ts";
+import type { DeviceHost } from "./host.ts";
+import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
+import { Problems } from "./problems.ts";
+import { CommandQueue, type QueueSettings } from "./queue.ts";
+import { Reporter } from "./reporter.ts";
+
+const CHECK_INTERVAL: Millis = 2000;
+const INFO_INTERVAL: Millis = 60_000;
+/** A stop waits this long for subscribers to finish the commands that they have got. */
+const STOP_TIMEOUT: Millis = 1000;
+/** Each link may carry this many statuses beyond the budget, to learn the hub's time. */
+const MAX_TIME_REQUESTS = 3;
+
+export class Device implements HubLinkOwner {
+  readonly host: DeviceHost;
+  readonly queue: CommandQueue;
+  hub: HubLink | null = null;
+  readonly #dispatcher: Dispatcher;
+  readonly #reporter: Reporter;
+  readonly #problems: Problems;
+  readonly #timer: Timer;
+  readonly #deadlines = {
+    /** The stream's `max_age` is asked for. Infinite until a command or link is new. */
+    info: Infinity,
+    /** It may be asked for again. */
+    nextInfo: 0,
+    /** The receipt of the last status is overdue. */
+    receipt: 0,
+  };
+  /** What the last link has postponed. */
+  #postponed: Postponed | null = null;
+  #timeRequests = 0;
+  /** Set while a stop waits for the subscribers and the hub. */
+  #stop: { readonly deadline: Millis; readonly timer: Timer } | "closed" | null = null;
+
+  /** Throws if the queue cannot be opened. */
+  constructor(host: DeviceHost, disk: Disk) {
+    this.host = host;
+    const queue = (this.queue = new CommandQueue(host, disk, host.name));
+    this.#dispatcher = new Dispatcher(host, queue);
+    this.#problems = new Problems(host, queue, this.#dispatcher);
+    const reports = {
+      name: host.name,
+      status: () => host.status(),
+      send: (text: string, isRetry: boolean) => this.#sendStatus(text, isRetry),
+    };
+    this.#reporter = new Reporter(
+      reports,
+      host.now(),
+      queue.state.status_debt,
+      queue.clock.downtime,
+    );
+    queue.statusDebt = () => this.#reporter.debt(host.now());
+    this.#timer = host.port.timer(() => this.#check());
+    host.port.beforeFlush(() => this.#run());
+  }
+
+  get isClosing(): boolean {
+    return this.#stop !== null;
+  }
+
+  get problems(): DeviceProblem[] {
+    return this.#problems.list(this.hub);
+  }
+
+  /** Call `connect` afterwards if the link is up. */
+  configure(settings: QueueSettings): void {
+    this.queue.settings = settings;
+    if (this.#timer.at === 0) this.#timer.set(this.host.now() + CHECK_INTERVAL);
+    this.#dispatcher.retry();
+  }
+
+  connect(link: Link): void {
+    this.disconnect();
+    const [hub, now] = [(this.hub = new HubLink(this, link)), this.host.now()];
+    this.#problems.consumerMissingAt = now + hub.answerTime;
+    this.#deadlines.info = this.#deadlines.receipt = this.#timeRequests = 0;
+    // The status comes first, so that its receipt tells the hub's time before a command arrives.
+    this.#reporter.linkUp();
+    this.#reporter.check(now);
+    this.#askForTime();
+    hub.check();
+    const ack = this.queue.state.held_ack;
+    const postponed = this.#postponed ?? (ack === "" ? null : { acks: [ack], until: Infinity });
+    if (postponed !== null) hub.resume(postponed);
+    this.#timer.set(now + CHECK_INTERVAL);
+    this.#problems.check(hub);
+  }
+
+  disconnect(reason?: ClosedState): void {
+    if (this.hub === null) return;
+    this.#problems.hasSeenOversize ||= reason === "Maximum Message Payload Exceeded";
+    this.hub.close();
+    this.#postponed = this.hub.postponed;
+    this.hub = null;
+  }
+
+  received(delivery: Delivery, content: Content, done: (isSafe: boolean) => void): void {
+    const { queue } = this;
+    const { last_seq: lastSeq, complete_after: completeAfter } = queue.state;
+    this.#problems.hasSeenOversize = false;
+    const command = queue.add(delivery, content);
+    // Without this status, the manager could not tell which store has the request.
+    if (lastSeq === 0 || completeAfter !== queue.state.complete_after)
+      this.#reporter.sendNow(this.host.now());
+    if (command !== null && queue.judge(command) !== "removed") {
+      this.#dispatcher.wake();
+      this.#deadlines.info = this.#deadlines.nextInfo;
+      if (command.ttl > 0 || !this.#dispatcher.hasHandler(command)) this.#askForTime();
+    }
+    // A command that its subscriber has read is safe, even if the disk fails.
+    queue.sync((error) => done(error === null || queue.commands.size + queue.results.size === 0));
+  }
+
+  setHubTime(hubTime: number, maxAge: Millis | null): void {
+    this.queue.clock.told(hubTime, maxAge);
+    this.queue.save();
+    this.#dispatcher.wake();
+  }
+
+  statusStored(): void {
+    this.#reporter.stored();
+  }
+
+  resultStored(): void {
+    this.#dispatcher.wake();
+  }
+
+  /** The date has jumped. The machine has measured `slept`, for which its monotonic clock stood still. */
+  clockSet(slept: Millis): void {
+    this.queue.clock.slept(slept);
+    if (this.queue.commands.size > 0) this.queue.save();
+  }
+
+  /** The link may stay up. `done` gets the error of the last write, if any. */
+  close(done: Completion): void {
+    const { port } = this.host;
+    this.#dispatcher.isPaused = true;
+    this.#timer.cancel();
+    this.hub?.stopListening();
+    const timer = port.timer(() => {
+      this.#stop = "closed";
+      this.#dispatcher.close();
+      this.hub?.close();
+      this.queue.close((error) => {
+        if (!this.queue.isFull) this.hub?.acknowledge();
+        done(error);
+      });
+    });
+    this.#stop = { deadline: this.host.now() + STOP_TIMEOUT, timer };
+    timer.set(this.#stop.deadline);
+    port.requestFlush();
+  }
+
+  #run(): void {
+    const [{ hub, queue }, stop] = [this, this.#stop];
+    if (stop === "closed") return;
+    this.#dispatcher.run();
+    if (queue.results.size > 0) hub?.results.run(this.host.now());
+    if (hub !== null) this.#answerDelivery(hub);
+    if (stop === null || !this.#dispatcher.isIdle) return;
+    // A command on its way must be returned, or the next contact would wait for its `ack_wait`.
+    stop.timer.set(Math.min(stop.deadline, Math.max(this.host.now(), hub?.settledAt ?? 0)));
+  }
+
+  #answerDelivery(hub: HubLink): void {
+    const delivery = hub.unacknowledged;
+    if (delivery === null) return;
+    const { state, isFull } = this.queue;
+    const ack = isFull ? (delivery.acks.at(-1) ?? "") : "";
+    if (ack !== state.held_ack) {
+      state.held_ack = ack;
+      this.queue.save();
+    }
+    if (isFull) hub.postpone();
+    else hub.acknowledge();
+  }
+
+  #check(): void {
+    const [{ hub, queue }, deadlines, now] = [this, this.#deadlines, this.host.now()];
+    this.#askForTime();
+    this.#dispatcher.retry();
+    hub?.results.check(now);
+    this.#run();
+    if (hub !== null || queue.commands.size > 0) this.#timer.set(now + CHECK_INTERVAL);
+    this.#problems.check(hub);
+    if (hub === null) return;
+    hub.check();
+    this.#reporter.check(now);
+    if (queue.commands.size === 0 || now < deadlines.info) return;
+    [deadlines.info, deadlines.nextInfo] = [Infinity, now + INFO_INTERVAL];
+    hub.askForInfo(queue.state.stream);
+  }
+
+  /** Only the receipt of a status brings the hub's time, and expiry must not wait for the budget. */
+  #askForTime(): void {
+    const [{ clock, commands, state }, now] = [this.queue, this.host.now()];
+    const { receipt } = this.#deadlines;
+    // A hub that has never sent a receipt may have no stream for that, and is asked only once.
+    const mayAsk = state.max_age === 0 ? receipt === 0 : this.#timeRequests < MAX_TIME_REQUESTS;
+    if (clock.isKnown || this.hub?.hasInbox !== true || !mayAsk || now < receipt) return;
+    const isNeeded = [...commands.values()].some(
+      (one) =>
+        one.ttl < Infinity &&
+        (one.ttl > 0 || state.untimed_seq > 0 || clock.judge(one) === "doubtful"),
+    );
+    if (!isNeeded) return;
+    this.#timeRequests++;
+    this.#reporter.sendNow(now);
+  }
+
+  #sendStatus(text: string, isRetry: boolean): boolean {
+    const { queue, hub } = this;
+    queue.save();
+    // A stream that `frond fleet init` has made sends a receipt by itself.
+    const wantsAck = isRetry || queue.state.max_age === 0;
+    this.#deadlines.receipt = this.host.now() + (hub?.answerTime ?? 0);
+    if (hub?.sendStatus(text, wantsAck) !== true || !hub.hasInbox) return false;
+    // The next check may ask again, before a command with a TTL stops waiting.
+    queue.clock.awaitedUntil = this.#deadlines.receipt + CHECK_INTERVAL;
+    return true;
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * The hub's time as a device knows it, by which commands expire.
+ *
+ * The device advances the hub's last known time only by what it has measured, so an age is never too
+ * high. Its own dates say how long it was off, but may be wrong: a command that only they would
+ * expire waits for the hub's time.
+ */
+import type { Millis } from "../../core/index.ts";
+import { DEFAULT_MAX_AGE } from "../contract/names.ts";
+import type { State } from "./records.ts";
+
+/** The hub's clock is taken to run this fast, so that a fast clock here expires nothing early. */
+const HUB_CLOCK_RATE = 0.9995;
+/** After this time without word from the hub, the device believes its own dates. */
+const DOUBT_TIME: Millis = 3_600_000;
+/** 2025-01-01. A clock that shows an earlier date has not been set. */
+const EARLIEST_DATE = 1_735_689_600_000;
+
+export interface DeviceClocks {
+  now(): Millis;
+  date(): number;
+}
+
+export interface Expiring {
+  /** 0 for a plain command. */
+  readonly streamSeq: number;
+  /** The state's `downtime` when it arrived. */
+  readonly downtime: Millis;
+  readonly hubTime: number;
+  /** Its `Nats-TTL`: 0 if it has none, and infinite for "never". */
+  readonly ttl: Millis;
+}
+
+export class HubClock {
+  /** How long before this start the state was saved, by the device's dates. */
+  readonly downtime: Millis;
+  /** Whether the hub has told its time since the start. */
+  isKnown = false;
+  /** Until then, a command with a TTL waits for that. Some hubs deliver one that has expired. */
+  awaitedUntil: Millis = 0;
+  readonly #clocks: DeviceClocks;
+  readonly #state: State;
+  readonly #startedAt: Millis;
+  /** A time that the hub had reached at `at`. */
+  #mark: { readonly time: number; readonly at: Millis };
+
+  constructor(clocks: DeviceClocks, state: State) {
+    this.#clocks = clocks;
+    this.#state = state;
+    this.downtime =
+      state.date < EARLIEST_DATE ? 0 : Math.max(0, Math.floor(clocks.date()) - state.date);
+    state.downtime += this.downtime;
+    this.#startedAt = clocks.now();
+    this.#mark = { time: state.hub_time, at: this.#startedAt };
+  }
+
+  /** Call it with the timestamp of a new command, before the state records that command. */
+  stamped(time: number, seq: number): void {
+    if (!this.isKnown) this.#state.untimed_seq ||= seq;
+    // An earlier timestamp at a later sequence means that the hub's clock was set back.
+    const isSetBack = time < this.#state.last_time && seq > this.#state.last_seq;
+    if (isSetBack || time > this.#time) this.#mark = { time, at: this.#clocks.now() };
+  }
+
+  /** The hub has told its time, and perhaps the `max_age` of its commands (0 for no limit). */
+  told(time: number, maxAge: Millis | null): void {
+    const state = this.#state;
+    this.#mark = { time, at: this.#clocks.now() };
+    if (maxAge !== null) state.max_age = Math.ceil(maxAge) || -1;
+    state.checked_downtime = state.downtime;
+    state.untimed_seq = 0;
+    this.isKnown = true;
+  }
+
+  /** The machine has measured a time for which its monotonic clock stood still. */
+  slept(time: Millis): void {
+    this.#mark = { ...this.#mark, at: this.#mark.at - time };
+  }
+
+  /** Writes both times into the state. */
+  save(): void {
+    this.#state.hub_time = Math.floor(this.#time);
+    this.#state.date = Math.floor(this.#clocks.date());
+  }
+
+  ageOf({ hubTime }: Expiring): Millis {
+    return Math.max(0, this.#time - hubTime);
+  }
+
+  /** Returns the limit that a command has reached. One in doubt is neither removed nor delivered. */
+  judge(command: Expiring): "valid" | "doubtful" | "ttl" | "max_age" {
+    const { ttl, downtime } = command;
+    const [state, now] = [this.#state, this.#clocks.now()];
+    const maxAge = state.max_age < 0 ? Infinity : state.max_age || DEFAULT_MAX_AGE;
+    const byTtl = ttl === Infinity || (ttl > 0 && ttl < maxAge);
+    const left = (byTtl ? ttl : maxAge) - this.ageOf(command);
+    const unmeasured = state.downtime - Math.max(downtime, state.checked_downtime);
+    if (left > unmeasured) {
+      // The manager may have called such a request expired, so it waits for a hub that sends receipts.
+      const isUntimed = state.max_age !== 0 && command.streamSeq >= (state.untimed_seq || Infinity);
+      const awaitsHub =
+        byTtl && ttl < Infinity && !this.isKnown && (isUntimed || now < this.awaitedUntil);
+      return awaitsHub ? "doubtful" : "valid";
+    }
+    if (left > 0 && now < this.#startedAt + DOUBT_TIME) return "doubtful";
+    return byTtl ? "ttl" : "max_age";
+  }
+
+  /** The earliest that the hub's time can be, or 0. */
+  get #time(): number {
+    const { time, at } = this.#mark;
+    return time === 0 ? 0 : time + (this.#clocks.now() - at) * HUB_CLOCK_RATE;
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * Notices deliveries that went to another store of the same device, such as an earlier card or a
+ * clone. The consumer numbers its deliveries, so those leave a gap.
+ */
+import { isTextSubset, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { type Delivery, isSameStream } from "./delivery.ts";
+import type { State } from "./records.ts";
+
+/** Call it for a new command, before the state records it. `subjects` are the device's. */
+export function noteGap(state: State, delivery: Delivery, subjects: readonly Latin1[]): void {
+  const { seq, consumerSeq, count, time } = delivery;
+  const isContinued = isSameStream(state, delivery);
+  if (!isContinued) state.consumer_seq = state.complete_after = state.taken_seq = 0;
+  if (consumerSeq - count <= state.consumer_seq) return;
+  state.complete_after = Math.max(state.complete_after, seq - 1);
+  // Version 0.3.0 has not recorded its deliveries.
+  if (isContinued && state.consumer_seq === 0) return;
+  state.taken_seq = Math.max(state.taken_seq, seq - 1);
+  state.taken_subjects = subjects.map(latin1ToUtf8);
+  state.missed_at = time;
+}
+
+/** Whether a recreated consumer repeats a command from before the last gap. */
+export function isTakenElsewhere(state: State, delivery: Delivery): boolean {
+  if (delivery.seq > state.taken_seq || !isSameStream(state, delivery)) return false;
+  return state.taken_subjects.some((pattern) =>
+    isTextSubset(latin1ToUtf8(delivery.subject), pattern),
+  );
+}

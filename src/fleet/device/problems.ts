@@ -1,0 +1,102 @@
+/** Finds the lasting faults of a device's link, queue and programs, and logs each when it begins. */
+import { goQuote, type Millis } from "../../core/index.ts";
+import type { DeviceProblem, DeviceProblemCode } from "../contract/status.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import type { DeviceHost } from "./host.ts";
+import type { HubLink } from "./hub-link.ts";
+import { hasConsumer } from "./link-checks.ts";
+import type { CommandQueue } from "./queue.ts";
+
+/** A consumer that the hub has stopped announcing is missing after this time. */
+const MISSING_TIME: Millis = 30_000;
+
+const DISCARDS = [
+  ["expired command", ["discarded_max_age", "discarded_ttl"], ""],
+  ["plain command", ["discarded_plain"], ", because of requests_only"],
+  ["request", ["discarded_invalid"], " with an invalid ID"],
+  ["result", ["discarded_result"], " that the hub did not take"],
+] as const;
+
+export class Problems {
+  /** A message above `max_payload` has closed a link, and no command has arrived since. */
+  hasSeenOversize = false;
+  consumerMissingAt: Millis = Infinity;
+  readonly #host: DeviceHost;
+  readonly #queue: CommandQueue;
+  readonly #dispatcher: Dispatcher;
+  #hasSeenConsumer = false;
+  #logged: { readonly texts: readonly string[]; readonly discards: readonly number[] };
+
+  constructor(host: DeviceHost, queue: CommandQueue, dispatcher: Dispatcher) {
+    this.#host = host;
+    this.#queue = queue;
+    this.#dispatcher = dispatcher;
+    this.#logged = { texts: [], discards: this.#discards };
+  }
+
+  /** The most serious comes first. */
+  list(hub: HubLink | null): DeviceProblem[] {
+    const [host, queue] = [this.#host, this.#queue];
+    const missing = hub?.missingPermissions ?? [];
+    // Isolation hides a consumer that works.
+    const isProven = hub?.hasDelivered === true && !this.#hasSeenConsumer;
+    const lacksConsumer =
+      hub !== null && missing.length === 0 && host.now() > this.consumerMissingAt && !isProven;
+    const isolation = host.isIsolated() ? ", or request_isolation cuts it off from the hub" : "";
+    const {
+      failing,
+      refused: [refused],
+    } = this.#dispatcher;
+    const twin = host.twin();
+    const found: (readonly [DeviceProblemCode, string | false | undefined])[] = [
+      ["missing_permission", missing.length > 0 && `may not ${missing.join(", or ")}`],
+      [
+        "oversized_command",
+        this.hasSeenOversize &&
+          `loses its link to a message above its max_payload of ${host.maxPayload()}`,
+      ],
+      [
+        "not_added",
+        lacksConsumer && `finds no consumer at the hub: it needs "frond fleet add"${isolation}`,
+      ],
+      ["store_failed", queue.error && `cannot store commands: ${queue.error}`],
+      ["queue_full", queue.isFull && "has a full command queue"],
+      [
+        "excluded_subject",
+        refused &&
+          `keeps a command on ${goQuote(refused)}, which fleet.subjects or the remote's imports exclude`,
+      ],
+      [
+        "failing_command",
+        failing &&
+          `keeps a command on ${goQuote(failing.subject)} that ends its program at each attempt`,
+      ],
+      [
+        "duplicate_device",
+        twin && `gets each command twice, because the cluster member ${twin} has fleet too`,
+      ],
+    ];
+    const problems = found.flatMap(([code, text]) => (text ? { code, text } : []));
+    return problems.concat(hub?.results.problem ?? []);
+  }
+
+  /** Call it every few seconds. */
+  check(hub: HubLink | null): void {
+    const [host, logged, discards] = [this.#host, this.#logged, this.#discards];
+    if (hub !== null && hasConsumer(hub.link, host.name, this.#queue.state.stream || undefined))
+      [this.consumerMissingAt, this.#hasSeenConsumer] = [host.now() + MISSING_TIME, true];
+    const warn = (text: string): void => host.log("warn", `The device ${host.name} ${text}`);
+    const texts = this.list(hub).map(({ text }) => text);
+    for (const text of texts) if (!logged.texts.includes(text)) warn(text);
+    for (const [i, [what, , why]] of DISCARDS.entries()) {
+      const count = (discards[i] ?? 0) - (logged.discards[i] ?? 0);
+      if (count > 0) warn(`has discarded ${count} ${what}${count === 1 ? "" : "s"}${why}`);
+    }
+    this.#logged = { texts, discards };
+  }
+
+  get #discards(): number[] {
+    const { state } = this.#queue;
+    return DISCARDS.map(([, counters]) => counters.reduce((sum, one) => sum + state[one], 0));
+  }
+}

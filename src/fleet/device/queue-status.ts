@@ -1,0 +1,48 @@
+/** The members of a device's status that describe its queue. */
+import type { Status } from "../contract/status.ts";
+import type { CommandQueue } from "./queue.ts";
+
+const MAX_LISTED_REQUESTS = 16;
+
+const withoutZeros = (counts: Record<string, number>): Record<string, number> =>
+  Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+
+export function commandLosses({ state, damaged }: CommandQueue): Record<string, number> {
+  const { discarded_plain: plain, discarded_invalid: invalid, discarded_result: result } = state;
+  return {
+    max_age: state.discarded_max_age,
+    ttl: state.discarded_ttl,
+    damaged,
+    ...withoutZeros({ plain, invalid, result }),
+  };
+}
+
+export function queueStatus({
+  id,
+  state,
+  clock,
+  commands,
+  results,
+}: CommandQueue): Pick<Status, "commands" | "store"> {
+  const [oldest] = commands.values();
+  const requests = [...commands.values()].filter(({ request }) => request !== null);
+  const all = [...requests, ...results.values()]
+    .map(({ streamSeq }) => streamSeq)
+    .sort((a, b) => a - b);
+  // A request of unknown sequence could be any, so none is listed then.
+  const open = all[0] === 0 ? [] : all.slice(0, MAX_LISTED_REQUESTS);
+  const numbers = {
+    seq: state.last_seq,
+    seq_time: state.last_time,
+    consumer_seq: state.consumer_seq,
+    complete_after: state.complete_after,
+    missed_at: Math.floor(state.missed_at / 1000),
+    more_open: all.length - open.length,
+  };
+  return {
+    ...(oldest && {
+      commands: { msgs: commands.size, oldest_age: Math.floor(clock.ageOf(oldest) / 1000) },
+    }),
+    store: { id, ...withoutZeros(numbers), ...(open.length > 0 && { open }) },
+  };
+}

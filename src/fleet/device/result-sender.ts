@@ -1,0 +1,177 @@
+/** Sends the queue's results over one link, and removes each when the hub's stream has acknowledged it. */
+import {
+  type IntakePort,
+  json,
+  type Latin1,
+  latin1ToUtf8,
+  type Link,
+  type Millis,
+} from "../../core/index.ts";
+import { inboxPrefix, RESULTS_STREAM, resultSubject } from "../contract/names.ts";
+import type { DeviceProblem } from "../contract/status.ts";
+import { cutResult, headerBytes } from "./headers.ts";
+import { hasInterest } from "./link-checks.ts";
+import type { CommandQueue, Entry } from "./queue.ts";
+
+const [WINDOW_RESULTS, WINDOW_BYTES] = [32, 16 * 1024];
+/** The stream has this long to answer, besides the line's own time. */
+const ACK_TIMEOUT: Millis = 5000;
+/** Each failure doubles the pause before the next try. */
+const [MIN_PAUSE, MAX_PAUSE]: readonly [Millis, Millis] = [1000, 600_000];
+/** A lasting fault may cost 10 bytes a second, so a large result waits longer. */
+const PAUSE_PER_BYTE: Millis = 100;
+/** Isolation hides a stream that works, so one that the hub does not announce is tried this rarely. */
+const UNANNOUNCED_PAUSE: Millis = 3_600_000;
+/** The election of a stream's leader causes fewer failures in a row. */
+const LASTING_FAILURES = 3;
+/** JetStream's error for a message above the stream's `max_msg_size`. */
+const TOO_LARGE = 10_054;
+
+export const STREAM_ACK = json.struct("ack", {
+  seq: json.int,
+  error: json.struct("error", { err_code: json.int, description: json.string }),
+});
+
+export interface ResultRoute {
+  readonly port: IntakePort;
+  readonly name: string;
+  readonly link: Link;
+  /** The start of the reply subjects, or null if the login has no inbox. */
+  inbox(): Latin1 | null;
+}
+
+interface Flight {
+  readonly size: number;
+  readonly hasAnswer: boolean;
+  /** Where it ends in the link's output. */
+  readonly position: number;
+  deadline: Millis;
+}
+
+export class ResultSender {
+  readonly #route: ResultRoute;
+  readonly #queue: CommandQueue;
+  readonly #flights = new Map<number, Flight>();
+  /** The failures since the last acknowledgement. `refusal` is "" if the hub did not answer. */
+  #failed: { readonly count: number; readonly refusal: string; readonly retryAt: Millis } | null =
+    null;
+  #stream: "unannounced" | "announced" | "hidden" = "unannounced";
+  #maxSize = Infinity;
+
+  constructor(route: ResultRoute, queue: CommandQueue) {
+    this.#route = route;
+    this.#queue = queue;
+  }
+
+  /** Why results cannot reach the hub. Null if none waits. */
+  get problem(): DeviceProblem | null {
+    const [oldest] = this.#queue.results.values();
+    const { name, link } = this.#route;
+    if (oldest === undefined) return null;
+    const denied = (what: string): DeviceProblem => ({
+      code: "results_denied",
+      text: `cannot report results: it may not ${what}`,
+    });
+    if (link.leaf?.sendFilter?.allows(oldest.subject) === false)
+      return denied(`publish to ${resultSubject(name, ">")}`);
+    if (this.#route.inbox() === null) return denied(`subscribe to ${inboxPrefix(name)}*`);
+    const { count = 0, refusal = "" } = this.#failed ?? {};
+    const isMissing = this.#stream === "unannounced";
+    if (count < (isMissing ? 1 : LASTING_FAILURES)) return null;
+    const silence = isMissing
+      ? `the hub has no stream ${RESULTS_STREAM}`
+      : `the stream ${RESULTS_STREAM} does not answer`;
+    return { code: "results_not_stored", text: `cannot report results: ${refusal || silence}` };
+  }
+
+  /** Whether results wait, and nothing suggests that the hub will not take them. */
+  get isSending(): boolean {
+    return this.#queue.results.size > 0 && this.#failed === null && this.problem === null;
+  }
+
+  /** Runs before each flush. After a failure, it sends one result at a time. */
+  run(now: Millis): void {
+    const [queue, flights, failed] = [this.#queue, this.#flights, this.#failed];
+    const { problem } = this;
+    if (problem !== null) queue.evictResults();
+    if (problem?.code === "results_denied" || now < (failed?.retryAt ?? 0)) return;
+    let bytes = 0;
+    for (const result of queue.results.values()) {
+      const isFull =
+        flights.size >= (failed === null ? WINDOW_RESULTS : 1) || bytes >= WINDOW_BYTES;
+      if (isFull || !queue.isSettled(result)) return;
+      if (!flights.has(result.seq)) this.#send(result, now);
+      bytes += result.size;
+    }
+  }
+
+  /** Call it every few seconds. */
+  check(now: Millis): void {
+    const { port, link } = this.#route;
+    this.#lookForStream();
+    for (const flight of this.#flights.values()) {
+      if (now < flight.deadline) continue;
+      if ((link.paced?.confirmed(false) ?? 0) >= flight.position)
+        return this.#fail(flight, "", now);
+      // On a slow line the result may still be on its way. A PONG shows that the hub has read it.
+      port.confirmMessages(link, true);
+      flight.deadline = now + (link.paced?.line.answerTime ?? 0);
+    }
+  }
+
+  /** `token` is the end of the reply subject. */
+  answered(
+    token: string,
+    { seq: storedAt = 0, error }: json.ValueOf<typeof STREAM_ACK>,
+    now: Millis,
+  ): void {
+    const seq = Number.parseInt(token, 36);
+    const [flight, result] = [this.#flights.get(seq), this.#queue.results.get(seq)];
+    if (error === undefined && storedAt === 0) return;
+    this.#lookForStream();
+    if (this.#stream === "unannounced") this.#stream = "hidden";
+    this.#flights.delete(seq);
+    if (error === undefined) {
+      this.#failed = null;
+      if (result !== undefined) this.#queue.remove(result);
+    } else if (error.err_code === TOO_LARGE && flight?.hasAnswer === true)
+      this.#maxSize = Math.min(this.#maxSize, flight.size >> 1);
+    else if (flight !== undefined) this.#fail(flight, error.description ?? "", now);
+  }
+
+  /** A stream's leader subscribes to its subjects, so new interest ends the pause. */
+  #lookForStream(): void {
+    const [oldest] = this.#queue.results.values();
+    if (oldest === undefined || this.#stream === "hidden") return;
+    const isAnnounced = hasInterest(this.#route.link, latin1ToUtf8(oldest.subject));
+    if (isAnnounced && this.#stream === "unannounced") this.#failed = null;
+    this.#stream = isAnnounced ? "announced" : "unannounced";
+  }
+
+  #send(result: Entry, now: Millis): void {
+    const { port, link } = this.#route;
+    const stored = link.state === "active" ? this.#queue.read(result) : null;
+    if (stored === null || link.paced === null) return;
+    const limit = Math.min(this.#maxSize, link.leaf?.peerMaxPayload || Infinity);
+    const { header, payload } = cutResult(stored, limit);
+    const reply = `${this.#route.inbox()}${result.seq.toString(36)}`;
+    port.sendToPeer(link, { subject: result.subject, reply, header: headerBytes(header), payload });
+    this.#flights.set(result.seq, {
+      size: header.length + payload.length,
+      hasAnswer: payload.length > 0,
+      position: link.paced.position(link, false),
+      deadline: now + ACK_TIMEOUT + link.paced.line.answerTime,
+    });
+  }
+
+  #fail({ size }: Flight, refusal: string, now: Millis): void {
+    const count = (this.#failed?.count ?? 0) + 1;
+    const longest = Math.max(MAX_PAUSE, size * PAUSE_PER_BYTE);
+    const pause =
+      this.#stream === "unannounced"
+        ? Math.max(longest, UNANNOUNCED_PAUSE)
+        : Math.min(longest, MIN_PAUSE * 2 ** (count - 1));
+    this.#flights.clear();
+    this.#failed = { count, refusal, retryAt: now + pause };
+  }
+}

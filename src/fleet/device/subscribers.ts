@@ -1,0 +1,28 @@
+/** Decides which local subscriptions get a command, and which of them can finish it. */
+import {
+  type Account,
+  isReader,
+  type Latin1,
+  readerOf,
+  type Subscription,
+} from "../../core/index.ts";
+import type { Command } from "./queue.ts";
+
+/** The subscriptions that may get a command. It never goes to a hub, whose stream would store it again. */
+export function subscribersOf(account: Account, subject: Latin1): Subscription[] {
+  return account.sublist.match(subject, []).filter((sub) => {
+    const { link, receiver, closed } = readerOf(sub);
+    const isUpward = link.leaf !== null && (link.leaf.isSpoke || link.leaf.intake !== null);
+    return !closed && !isUpward && receiver?.isRelay !== true;
+  });
+}
+
+/** A subscription that begins with a wildcard only observes requests, as does one that cannot answer. */
+export function isHandler({ request }: Command, sub: Subscription): boolean {
+  if (!isReader(sub)) return false;
+  if (request === null) return true;
+  const reader = readerOf(sub);
+  return (
+    !/^[*>](\.|$)/.test(reader.subject) && reader.link.codec?.answersBy?.(reader) !== "nothing"
+  );
+}
