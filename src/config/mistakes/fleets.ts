@@ -48,7 +48,7 @@ function isolatedDevices(places: ConfigPlaces): Mistake[] {
   return options.filter(isTrue).map((place) => ({
     place: place as ConfigNode,
     problem:
-      "isolate cuts this server's leaf nodes off from the hub above it, because their subscriptions do not cross the remote's link",
-    fix: "remove it, and keep the leaf nodes apart with permissions",
+      "isolate cuts this server's leaf nodes off from the hub above it, except for the subjects of this server's spools",
+    fix: "if other subjects must cross, remove it, and keep the leaf nodes apart with permissions",
   }));
 }

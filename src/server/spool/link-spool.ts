@@ -38,6 +38,9 @@ import {
 } from "./spool-link.ts";
 import type { WantedSpool } from "./wanted.ts";
 
+const UNTRUSTED_HUB =
+  "takes no messages of other leaf nodes: with isolate, only a server in remotes counts as the hub. Dial the hub from here, or remove isolate";
+
 const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
 export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
@@ -216,6 +219,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
     absent.isolated = leaf.isolated;
+    if (leaf.isolated && leaf.isSpoke && !leaf.isUplink) shared.log("warn", UNTRUSTED_HUB);
     const peerOf = (isUrgent: boolean): LinkPeer =>
       new LinkPeer(shared, this.spool, policy, isUrgent);
     this.spool.connect(shared, peerOf).configure(options.subjects.map(utf8ToLatin1));
@@ -280,7 +284,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   #take(source: Link | null, m: Message, index: number): number {
     // Of overlapping subjects, only the first stores the message.
     if (this.#selection.indexOf(m) !== index) return 0;
-    if (isLeafEcho(source, m, this.#peer?.link ?? this.#absentLink)) return 0;
+    if (isLeafEcho(source, m, this.#peer?.link ?? this.#absentLink, true)) return 0;
     if (source !== this.#writer) {
       if (this.#writer !== null) this.#written.set(this.#writer, this.spool.queue.log.lastSeq);
       this.#writer = source;
@@ -317,8 +321,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.#interest = this.#subscriptions.map(
       ({ subject }) => new Subscription(0, link, { subject, queue: "", sid: subject }),
     );
-    for (const sub of this.#interest) interest.count(sub, 1);
-    for (const sub of before) interest.count(sub, 0);
+    for (const sub of this.#interest) interest.countSpool(sub, 1);
+    for (const sub of before) interest.countSpool(sub, 0);
     this.host.port.interestChanged(this.#account);
   }
 
@@ -333,6 +337,8 @@ function servedGroups(source: Link | null, m: Message, queues: readonly QueueGro
   let served = "";
   for (const { name, subs } of queues) {
     let isServed = m.queues !== null && !m.queues.includes(name);
+    // An isolated sender cannot name the groups behind other leaf links, and has served only its own.
+    if (isServed && source?.leaf?.isolated === true) isServed = hasMemberAt(source, subs);
     for (let i = 0; i < subs.length && !isServed; i++) {
       const { link } = subs[i] as Subscription;
       isServed =
@@ -343,4 +349,9 @@ function servedGroups(source: Link | null, m: Message, queues: readonly QueueGro
     if (isServed) served = served === "" ? name : `${served} ${name}`;
   }
   return served;
+}
+
+function hasMemberAt(link: Link, members: readonly Subscription[]): boolean {
+  for (const member of members) if (member.link === link) return true;
+  return false;
 }

@@ -80,7 +80,7 @@ export class System {
     const servers = [...this.#servers.values()];
     await until("account B's import", () => servers.every((one) => this.#hasImport(one)));
     await Promise.all([...this.#peers.values()].map(ping));
-    for (let round = 0; round < ROUNDS; round++) await Promise.all(servers.map(pingServers));
+    await settleServers(servers);
     await Promise.all([...this.#peers.values()].map(ping));
   }
 
@@ -204,6 +204,11 @@ async function ping(peer: Peer): Promise<void> {
   peer.send("PING\r\n");
   await soon("a PONG", () => peer.closed || peer.received.includes("PONG\r\n", from));
   if (peer.closed) throw new Error(`a client was disconnected: ${peer.received}`);
+}
+
+/** Waits until the servers have passed on what they have received. */
+export async function settleServers(servers: readonly Server[]): Promise<void> {
+  for (let round = 0; round < ROUNDS; round++) await Promise.all(servers.map(pingServers));
 }
 
 /** Waits until all neighbours of a server have processed what it has sent them. */

@@ -108,7 +108,7 @@ export class InterestTable {
   /** Freed slots whose bits have not been cleared from all entries yet. */
   readonly #unclean = new Set<number>();
   #isSweeping = false;
-  /** The slots of the links that are not isolated, and whether one of them is in `#unclean`. */
+  /** The slots of uplinks and of links without isolation, and whether one of them is in `#unclean`. */
   readonly #unisolated = new Set<number>();
   #needsFullSweep = false;
   /**
@@ -117,6 +117,8 @@ export class InterestTable {
    */
   #forIsolated: Set<InterestEntry> | null = null;
   #isForIsolatedComplete = false;
+  /** The interest of the spools of uplinks (`up`) and of other links. Null without spools. */
+  #spooled: Readonly<Record<"up" | "down", KeyedSums<InterestEntry>>> | null = null;
   /** The entry of `withhold`. Any change of its counts may change what some link must know. */
   #withheld: InterestEntry | null = null;
   /**
@@ -181,6 +183,18 @@ export class InterestTable {
     else this.addLocal(subject, sub.queue, delta);
     if (member !== null) member.weight += delta;
     sub.counted = weight;
+  }
+
+  /**
+   * Adds (1) or removes (0) the interest of the spool of `sub.link`. It counts as the peer's own,
+   * except that isolation does not hide it between an uplink and the other leaf links.
+   */
+  countSpool(sub: Subscription, weight: 0 | 1): void {
+    const entry = this.#entry(sub.subject, "");
+    this.#mark(entry);
+    const { up, down } = (this.#spooled ??= { up: new KeyedSums(), down: new KeyedSums() });
+    (sub.link.leaf?.isUplink === true ? up : down).add(entry, weight - sub.counted);
+    this.count(sub, weight);
   }
 
   /** Adds local interest; a negative `delta` removes it. */
@@ -256,15 +270,15 @@ export class InterestTable {
     while (this.#slots.length < free) this.#slots.push(null);
     leaf.slot = free;
     this.#slots[free] = link;
-    if (leaf.isolated) this.#forIsolated ??= new Set();
+    if (leaf.isolated && !leaf.isUplink) this.#forIsolated ??= new Set();
     else this.#unisolated.add(free);
     leaf.unannounced = this.#entriesFor(leaf);
   }
 
   /** Iterates over the entries that may concern a link, after counting those of cluster members. */
-  *#entriesFor({ isolated }: LeafState): Generator<InterestEntry | null> {
+  *#entriesFor({ isolated, isUplink }: LeafState): Generator<InterestEntry | null> {
     yield* this.#countRouted();
-    if (!isolated) yield* this.#entries.values();
+    if (!isolated || isUplink) yield* this.#entries.values();
     else if (this.#isForIsolatedComplete) yield* this.#forIsolated ?? [];
     else {
       for (const entry of this.#entries.values()) yield this.#noteForIsolated(entry) ? entry : null;
@@ -276,7 +290,7 @@ export class InterestTable {
   #noteForIsolated(entry: InterestEntry): boolean {
     const entries = this.#forIsolated;
     if (entries === null) return false;
-    if (entry.local > 0 || entry.near > 0) entries.add(entry);
+    if (entry.local > 0 || entry.near > 0 || this.#spooled?.up.of(entry)) entries.add(entry);
     else if (entry.announced === null) entries.delete(entry);
     return entries.has(entry);
   }
@@ -396,7 +410,7 @@ export class InterestTable {
           ? (entry.clusters?.of(leaf.remoteCluster) ?? 0)
           : this.#downOfCluster(entry, leaf.remoteCluster);
       } else if (!leaf.isSpoke || includesUp) n -= entry.leaves?.of(link) ?? 0;
-    }
+    } else n += this.#spooled?.[leaf.isUplink ? "down" : "up"].of(entry) ?? 0;
     if (n > 0 && !mayAnnounceTo(leaf, entry.subject)) n = this.#ofLoops(entry, n);
     if (n <= 0) return 0;
     return entry.queue === "" ? 1 : n;

@@ -115,6 +115,11 @@ export class LeafState extends PeerState {
     this.isSpoke = isSpoke;
   }
 
+  /** This server's own options make the peer its hub. Any accepted peer could claim `is_hub`. */
+  get isUplink(): boolean {
+    return this.solicited && this.isSpoke;
+  }
+
   /** The last `-ERR` text of the peer, for link views. */
   get lastError(): string {
     return this.#lastError;

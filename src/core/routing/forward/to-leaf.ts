@@ -10,7 +10,7 @@ import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { Match } from "../../model/account/match.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
-import { IMPORTED_NOT, type Message } from "../../model/message.ts";
+import { IMPORTED_NOT, type Message, subjectOf } from "../../model/message.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import { admitsAll, countDropped, hasRoomFor } from "../../runtime/output/leaf-backpressure.ts";
 import { sharedQueue } from "../../runtime/output/queue-share.ts";
@@ -53,13 +53,20 @@ export const TO_LEAF: Forwarder = {
  * Within one account, its origin is the cluster it came from. An imported message may go to that
  * cluster, because the links of the importing account have not seen it. It never goes from a hub to
  * a hub: an import there would send it round for ever, and loop detection sees only one account.
+ *
+ * `isForSpool`: the receiver is the spool of `to`, and not the link itself.
  */
-export function isLeafEcho(source: Link | null, m: Message, to: Link): boolean {
+export function isLeafEcho(source: Link | null, m: Message, to: Link, isForSpool = false): boolean {
   if (to === source) return true;
   const leaf = to.leaf as LeafState;
   const isImported = m.imported !== IMPORTED_NOT;
   if (source === null) return m.isOfHub && isImported && leaf.isSpoke;
-  if (leaf.isolated && isSubjectToIsolation(source, m)) return true;
+  if (
+    leaf.isolated &&
+    isSubjectToIsolation(source, m) &&
+    !isSpoolTraffic(source, m, leaf, isForSpool)
+  )
+    return true;
   const { leaf: from, route } = source;
   if (route !== null && !m.isRoutedAnswer) {
     // Each member of a cluster has its own link to the hub above it.
@@ -79,6 +86,20 @@ export function isLeafEcho(source: Link | null, m: Message, to: Link): boolean {
  */
 export function isSubjectToIsolation({ leaf, route }: Link, m: Message): boolean {
   return (leaf !== null || (route !== null && route.origin !== "")) && !m.isOfService;
+}
+
+/**
+ * A spool is an explicit permission too, but only between the hub above and a leaf node below. The
+ * answers that return over a spool's link pass as well, because a sender may wait for them.
+ */
+function isSpoolTraffic(
+  { leaf: from }: Link,
+  m: Message,
+  to: LeafState,
+  isForSpool: boolean,
+): boolean {
+  if (from === null || from.isUplink === to.isUplink) return false;
+  return isForSpool || (from.relay !== null && subjectOf(m).startsWith("_INBOX"));
 }
 
 /**
