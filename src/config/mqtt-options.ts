@@ -6,11 +6,13 @@ import type { MqttOptions } from "./options.ts";
 const MQTT_PORT = 1883;
 
 /** Replaces the zeros that stand for defaults. `/varz` and reload logs show the values as given. */
-export function withMqttDefaults(options: MqttOptions): MqttOptions {
+export function withMqttDefaults(options: MqttOptions): MqttOptions & { maxQos2Pending: number } {
   return {
     ...options,
     ackWait: options.ackWait || 30_000,
     maxAckPending: options.maxAckPending || 1024,
+    // Mosquitto takes 20 by default, and drops further messages.
+    maxQos2Pending: options.maxAckPending || 20,
     jsApiTimeout: options.jsApiTimeout || 5000,
     streamReplicas: Math.max(1, options.streamReplicas),
     consumerInactiveThreshold: Math.max(0, options.consumerInactiveThreshold),

@@ -8,6 +8,8 @@ export interface MqttSettings {
   readonly authTimeout: Millis;
   readonly ackWait: Millis;
   readonly maxAckPending: number;
+  /** The limit on open QoS 2 deliveries to a client of MQTT 3, which cannot announce its own. */
+  readonly maxQos2Pending: number;
   readonly jsApiTimeout: Millis;
   readonly streamReplicas: number;
   readonly consumerMemoryStorage: boolean;

@@ -67,7 +67,7 @@ export const MQTT = defineSchema<MqttOptions>({
       window,
       0,
       "hot",
-      "Maximum unacknowledged deliveries per client. 0 means 1024.",
+      "Maximum unacknowledged deliveries per client. 0 means 1024, and 20 at QoS 2 of MQTT 3.",
       "max_pending",
       "max_inflight",
     ),

@@ -70,6 +70,7 @@ export class Outgoing {
   /** By packet identifier, in the order of their last transmission. */
   readonly #inFlight = new Map<number, OutgoingPublish>();
   #inFlightBytes = 0;
+  #qos2InFlight = 0;
   /** Completed copies that the feed's floor has not passed yet. */
   readonly #completed = new Fifo<Copy>();
   readonly #timer: Timer;
@@ -100,6 +101,7 @@ export class Outgoing {
   resumeRelease(id: number): void {
     const delivery = new OutgoingPublish(null, 2);
     delivery.id = id;
+    this.#qos2InFlight++;
     this.#transmit(delivery);
   }
 
@@ -116,6 +118,7 @@ export class Outgoing {
   acknowledged(id: number, qos: number): void {
     const delivery = this.#inFlight.get(id);
     if (delivery?.qos !== qos) return;
+    if (qos === 2) this.#qos2InFlight--;
     this.#inFlight.delete(id);
     this.#inFlightBytes -= sizeOf(delivery);
     delivery.onRead?.(true);
@@ -199,7 +202,8 @@ export class Outgoing {
     const { engine, host, encoder } = this.#context;
     const maxBytes = engine.options.maxPending * IN_FLIGHT_SHARE;
     const window = Math.min(host.settings.maxAckPending, this.#client.receiveMaximum);
-    while (this.#inFlight.size < window) {
+    const qos2Window = this.#client.isV5 ? window : host.settings.maxQos2Pending;
+    while (this.#inFlight.size < window && this.#qos2InFlight < qos2Window) {
       const delivery = this.#waiting.first;
       if (delivery === undefined) return;
       if (this.#inFlightBytes > 0 && this.#inFlightBytes + sizeOf(delivery) > maxBytes) return;
@@ -217,6 +221,7 @@ export class Outgoing {
         this.#settle(delivery);
       } else {
         this.#inFlightBytes += sizeOf(delivery);
+        if (delivery.qos === 2) this.#qos2InFlight++;
         if (receipt !== null && delivery.copy >= 0) this.lastSent = receipt.seq;
       }
       this.#dequeued(delivery);

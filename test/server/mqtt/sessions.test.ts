@@ -91,6 +91,34 @@ test("overlapping filters each deliver, and replacing or removing one takes effe
   );
 });
 
+test("by default, only QoS 2 of MQTT 3 is limited to the 20 messages that Mosquitto takes", async (t) => {
+  for (const [qos, v5, maxAckPending, expected] of [
+    [2, false, 0, 20],
+    [1, false, 0, 50],
+    [2, true, 0, 50],
+    [2, false, 30, 30],
+  ] as const) {
+    const server = await start(t, { mqtt: { port: -1, maxAckPending } });
+    const [client, sender] = [await Client.connect(server, { v5 }), await Client.connect(server)];
+    await client.subscribe("t", qos);
+    for (const text of numbers(50)) {
+      sender.send(packet(0x34, field("t") + u16(1) + text));
+      await sender.next(PUBREC);
+      sender.ack(PUBREL, 1);
+      await sender.next(PUBCOMP);
+    }
+    const sent = await client.drain(false);
+    assert.equal(sent.length, expected);
+    if (expected === 50) continue;
+    const id = sent[0]?.id ?? 0;
+    client.ack(PUBREC, id);
+    await client.next(PUBREL);
+    assert.equal((await client.drain(false)).length, 0);
+    client.ack(PUBCOMP, id);
+    assert.equal((await client.drain(false)).length, 1);
+  }
+});
+
 test("the receive maximum limits the deliveries in flight", async (t) => {
   const server = await start(t, MQTT);
   const client = await Client.connect(server, { v5: true, properties: bytes(0x21) + u16(2) });
