@@ -133,6 +133,7 @@ export const DUPLICATE_NAME = "another server uses the same server_name";
 /** Short causes for error texts. The first match applies. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/^Authentication Timeout/, "the hub's authorization timeout is too short for this line"],
+  [/proxy.*remote error: tls: .*certificate/, "the proxy requires a valid client certificate"],
   [
     /the hub ended the handshake after/,
     "the hub's TLS or authorization timeout may be too short for this line",

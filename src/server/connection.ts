@@ -15,6 +15,7 @@ import {
   type WireMeter,
   type WireTraffic,
 } from "../core/index.ts";
+import { tlsAlert } from "../transports/tls-alert.ts";
 import {
   isTlsRecordsError,
   type LastInput,
@@ -144,7 +145,13 @@ export class Connection implements WireHandler, WireMeter {
   }
 
   #lost(error: Error | null): void {
-    if (this.link !== null) this.loss ??= { error };
+    const { link } = this;
+    if (link === null || this.loss !== null) return;
+    this.loss = { error };
+    // The attempt of a leaf remote reports its own alert.
+    const alert = link.kind.carriesManyAccounts ? tlsAlert(error) : null;
+    if (alert !== null)
+      this.#hub.engine.world.log("error", link.label, `TLS error: ${alert.error}`);
   }
 }
 

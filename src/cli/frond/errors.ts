@@ -6,6 +6,7 @@
  */
 import { errors } from "@nats-io/transport-node";
 import { KEY_USAGE_ADVICE } from "../../transports/node/tls/key-usage.ts";
+import { tlsAlert } from "../../transports/tls-alert.ts";
 
 /** Ends the command with one line on standard error. */
 export class CliError extends Error {
@@ -62,6 +63,8 @@ export function errorText(error: unknown): string {
   if (errorCode(error, (name) => name === "INVALID_PURPOSE") !== undefined) {
     return `nats: tls error: tls: failed to verify certificate: x509: ${KEY_USAGE_ADVICE}`;
   }
+  const alert = tlsAlert(error);
+  if (alert !== null) return `nats: ${alert.error}`;
   const code = errorCode(error, (name) => CERTIFICATE.test(name));
   if (code !== undefined || UNTRUSTED.test(error.message)) {
     return `nats: tls error: tls: failed to verify certificate: x509: ${certificateFault(error)}`;

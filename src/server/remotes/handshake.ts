@@ -14,6 +14,7 @@ import {
 } from "../../core/index.ts";
 import type { TlsState } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
+import { type TlsAlert, tlsAlert } from "../../transports/tls-alert.ts";
 import { NO_HANDLER, type Wire } from "../../transports/wire.ts";
 import { date } from "../clock.ts";
 import type { Connection } from "../connection.ts";
@@ -28,14 +29,6 @@ export const TLS_BYTES = 12_000;
 const PROXY_TLS_MISMATCH =
   "TLS configuration mismatch: Hub requires TLS but leafnode remote is not configured for TLS. " +
   "When using a proxy, ensure TLS leafnode configuration matches the Hub requirements.";
-
-/** Go's names for the TLS alerts that OpenSSL names differently. */
-const ALERT_NAMES: Readonly<Record<string, string>> = {
-  CERTIFICATE_EXPIRED: "expired certificate",
-  CERTIFICATE_REVOKED: "revoked certificate",
-  CERTIFICATE_UNKNOWN: "unknown certificate",
-  UNKNOWN_CA: "unknown certificate authority",
-};
 
 const CLOSED_AFTER_TLS = "closed by the hub after the TLS handshake";
 
@@ -138,16 +131,12 @@ export class Handshake {
    * Why the hub ended the connection before the link was up, if known. In TLS 1.3 a hub rejects a
    * client certificate only after the client's handshake has ended, and not always with an alert.
    */
-  rejection(): { readonly error: string; readonly cause: DialCause } | null {
+  rejection(): TlsAlert | null {
     const { loss } = this.#connection;
-    if (loss === null) return null;
-    const code = loss.error !== null && "code" in loss.error ? String(loss.error.code) : "";
-    const alert = /^ERR_SSL_.*_ALERT_(\w+)$/.exec(code)?.[1];
-    if (alert !== undefined) {
-      const name = ALERT_NAMES[alert] ?? alert.toLowerCase().replaceAll("_", " ");
-      const cause = /CERTIFICATE|UNKNOWN_CA/.test(alert) ? "authentication" : "tls";
-      return { error: `remote error: tls: ${name}`, cause };
-    }
+    return loss && (tlsAlert(loss.error) ?? this.#silentRejection());
+  }
+
+  #silentRejection(): TlsAlert | null {
     if (this.#ownNotAfter === undefined) return null;
     const hasExpired = this.#ownNotAfter < date();
     const why = hasExpired
@@ -186,9 +175,10 @@ export class Handshake {
       this.#host.log("debug", link.label, `Leafnode ${traits}`);
       return wire;
     } catch (error) {
-      const text = `Error soliciting websocket connection: ${messageOf(error)}`;
+      const rejection = causeOf(error) === null ? this.#silentRejection() : null;
+      const text = `Error soliciting websocket connection: ${rejection?.error ?? messageOf(error)}`;
       if (this.#connection.link !== null)
-        this.#fail(link, text, causeOf(error) ?? "closed", "Read Error");
+        this.#fail(link, text, causeOf(error) ?? rejection?.cause ?? "closed", "Read Error");
       return null;
     }
   }

@@ -9,6 +9,7 @@ import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { TlsOptions } from "@nats-io/transport-node";
 import { nodeTlsOptions } from "../../../server/node/client-transport.ts";
+import { tlsAlert } from "../../../transports/tls-alert.ts";
 
 /** The reason this server refuses a TLS client with these files; undefined if it does not. */
 export async function tlsRefusal(
@@ -64,8 +65,7 @@ function alertOf(
   const secure = connectTls({ ...nodeTlsOptions(host, tls), socket });
   return new Promise((resolve) => {
     secure.on("error", (error) => {
-      const alert = /alert ([a-z ]+)/.exec(error.message)?.[1]?.trim();
-      resolve(alert === undefined ? undefined : `remote error: tls: ${alert}`);
+      resolve(tlsAlert(error)?.error);
     });
     secure.on("close", () => {
       resolve(undefined);

@@ -9,7 +9,7 @@ import { joinHostPort } from "../../address-format.ts";
 import { dialTcp } from "./tcp.ts";
 import type { ClientTls } from "../tls/tls-options.ts";
 import { upgradeClientTls } from "../tls/tls.ts";
-import { readResponse } from "../websocket/websocket-dial.ts";
+import { closeError, readResponse } from "../websocket/websocket-dial.ts";
 import type { WireHandler } from "../../wire.ts";
 
 /** The default timeout for the TLS handshake with an https proxy. */
@@ -112,7 +112,7 @@ async function openTunnel(
   const answer = await readResponse(wire, options.timeoutMs + lineTime);
   if (answer === "timeout")
     throw withCause(new Error("failed to read proxy response: i/o timeout"), "timeout");
-  if (answer === "closed") throw new Error("failed to read proxy response: unexpected EOF");
+  if (answer === "closed") throw prefixed("failed to read proxy response", closeError(wire));
   if (answer.status === 0) {
     throw new Error(
       `failed to read proxy response: malformed HTTP response ${JSON.stringify(answer.statusLine)}`,

@@ -81,7 +81,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
   #early: Uint8Array | null = null;
   /** The unread input that was recovered when a write failed. */
   #last: Uint8Array | null = null;
-  #error: Error | null = null;
+  error: Error | null = null;
   #writer: S2Writer | null = null;
   #reader: S2Reader | null = null;
   /**
@@ -408,7 +408,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
 
   /** @internal */
   broken(error: string): void {
-    this.#error = new Error(error);
+    this.error = new Error(error);
     this.destroy();
   }
 
@@ -429,7 +429,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
 
   /** @internal */
   failed(error: Error): void {
-    this.#error ??= error;
+    this.error ??= error;
   }
 
   /**
@@ -478,7 +478,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
     this.#enter("close");
     this.#early = null;
     this.#last = null;
-    this.handler.closed(this.#error);
+    this.handler.closed(this.error);
     this.#afterClose?.();
   }
 }

@@ -4,6 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { withCause } from "../../../core/contract/dial-cause.ts";
+import { tlsAlert } from "../../tls-alert.ts";
 import { peek } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import { acceptKey } from "./websocket-accept.ts";
@@ -33,12 +34,20 @@ export async function dialWebSocket(
     wire.write(Buffer.from(requestText(options, key), "latin1"));
     const response = await readResponse(wire, options.timeoutMs);
     if (response === "timeout") throw withCause(new Error("i/o timeout"), "timeout");
-    if (response === "closed") throw new Error("unexpected EOF");
+    if (response === "closed") throw closeError(wire);
     return agree(wire, options, key, response);
   } catch (error) {
     wire.destroy();
     throw error;
   }
+}
+
+/** Why a connection has ended without a response. */
+export function closeError(wire: SocketWire): Error {
+  const alert = tlsAlert(wire.error);
+  return alert === null
+    ? new Error("unexpected EOF")
+    : withCause(new Error(alert.error), alert.cause);
 }
 
 /**
