@@ -38,8 +38,9 @@ With -c, the server is asked at the monitoring port that its file names. Without
 the monitoring URL of a Frond server (default: http://127.0.0.1:8222), or a client URL with a user
 of the system account, which shows every Frond server that the account reaches.
 
-The exit code is 1 if a link is down or has a warning, or if a spool is full or losing messages.
-Disabled remotes and offline devices do not count by themselves; frond fleet checks the devices.`,
+The exit code is 1 if a link is down or has a fault, or if a spool is full or losing messages.
+Warnings of a possible loss, disabled remotes and offline devices do not count;
+frond fleet checks the devices.`,
     );
   command.action(async (flags: LinksFlags) => {
     // Imported lazily, so that other commands do not load the server's code.

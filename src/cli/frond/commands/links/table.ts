@@ -16,14 +16,20 @@ const HEADINGS = ["LINK", "PEER", "ACCOUNT", "RTT", "MSGS IN", "MSGS OUT", "SPOO
 const BYTES_HEADINGS = ["PEER", "DIRECTION", "WIRE BYTES", "COMPRESSION", "COSTLIEST SUBJECTS"];
 const SUBJECTS_SHOWN = 3;
 
-/** Whether a link is down or has a warning, or a spool has an alarm. An offline device is no link. */
+/** Whether a link is down or has a fault, or a spool has an alarm. An offline device is no link. */
 export function hasProblem({ remotes, accepted, spools = [], now }: LinkzReport): boolean {
-  const links = [...remotes, ...accepted].map((entry) => linkHealth(entry, now));
+  const links = [...remotes, ...accepted].map((entry) => linkHealth(withoutRisks(entry), now));
   return (
     links.some(
       ({ level, spool }) => level === "down" || level === "warning" || Boolean(spool?.alarm),
     ) || spools.some(({ spool }) => spoolHealth(spool, 0).alarm !== "")
   );
+}
+
+/** A spool's warning and forecast say what may go wrong later, and must not fail a health check. */
+function withoutRisks<T extends Pick<LinkzReport["remotes"][number], "spool">>(entry: T): T {
+  const { spool } = entry;
+  return { ...entry, spool: spool && { ...spool, warning: undefined, next_discard: undefined } };
 }
 
 export function renderLinks(reports: readonly LinkzReport[]): string {
