@@ -1,11 +1,15 @@
 /** What the server tells systemd, with a script in place of `systemd-notify`. */
 import { equal, match } from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { closeSync, fstatSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
+import { fileFailure } from "../../src/cli/server/systemd.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { reservePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 
 const PROGRAM = fileURLToPath(new URL("../../bin/frond-server.js", import.meta.url));
@@ -24,16 +28,71 @@ function unit() {
     const options = { cwd, env, encoding: "utf8", timeout: 120_000 } as const;
     return spawnSync(process.execPath, [PROGRAM, "-c", "a.conf", ...args], options);
   };
-  return { cwd, env, read, configure, run };
+  const begin = (t: TestContext, config: string) => {
+    configure(config);
+    const child = spawn(process.execPath, [PROGRAM, "-c", "a.conf"], { cwd, env, stdio: "ignore" });
+    t.after(() => child.kill("SIGKILL"));
+    return child;
+  };
+  return { cwd, env, read, configure, run, begin };
 }
 
 test("only a fault that needs an edit has the exit code that ends the restarts", LINUX, () => {
   const { run, read } = unit();
   equal(run("typo: 1").status, 78);
   match(read("notified"), /^--status=.*unknown field "typo"/);
+  equal(run('tls { cert_file: "a.conf", key_file: "a.conf" }').status, 1);
+  equal(run('typo: 1, tls { cert_file: "later", key_file: "later" }').status, 1);
+  equal(read("notified").includes("--ready"), false);
+});
+
+test("a server waits for each temporary fault, and shows it in its status", LINUX, async (t) => {
+  const { cwd, read, begin } = unit();
+  const [port] = await reservePorts(1);
+  const other = createServer().listen(port, "127.0.0.1").unref();
+  const child = begin(
+    t,
+    `listen: "127.0.0.1:${port}", log_file: "disk/log", jetstream { store_dir: data }, include "later.conf"`,
+  );
+  const shows = (pattern: RegExp) =>
+    until(
+      () => `${pattern} in ${read("notified")}`,
+      () => pattern.test(read("notified")),
+    );
+  await shows(/^--status=Waiting to start: .*later\.conf/m);
+  child.kill("SIGHUP");
+  writeFileSync(join(cwd, "later.conf"), "");
+  await shows(/^--status=Waiting to start: .*disk\/log/m);
+  mkdirSync(join(cwd, "disk"));
+  await shows(/^--status=Waiting to start: .*in use/m);
+  other.close();
+  await shows(/--ready/);
+  child.kill("SIGTERM");
+  equal((await once(child, "exit"))[0], 0);
+  equal(read("disk/log").match(/Trapped/g)?.length, 1);
+});
+
+test("a waiting server stops cleanly", LINUX, async (t) => {
+  const { read, begin } = unit();
+  const child = begin(t, 'tls { cert_file: "later", key_file: "later" }');
+  await until("the status", () => read("notified").includes("Waiting"));
+  child.kill("SIGTERM");
+  equal((await once(child, "exit"))[0], 0);
+});
+
+test("the child of another service does not wait", LINUX, () => {
+  const { run, env } = unit();
+  Object.assign(env, { SYSTEMD_EXEC_PID: "1" });
   equal(run('include "later.conf"').status, 1);
   equal(run('listen: "192.0.2.1:4222"').status, 1);
-  equal(read("notified").includes("--ready"), false);
+});
+
+test("a log file that may not be written is a temporary fault only at a mount point", LINUX, () => {
+  for (const code of ["EACCES", "EROFS"]) {
+    const error = Object.assign(new Error(code), { code });
+    equal(fileFailure(join(directory(), "log"), error).kind, "temporary");
+    equal(fileFailure(join(unit().cwd, "log"), error).kind, "lasting");
+  }
 });
 
 test("a server reports readiness, priorities and the result of each reload", LINUX, async (t) => {

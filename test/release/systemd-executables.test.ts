@@ -47,6 +47,12 @@ async function restartWith(config: string): Promise<void> {
   await succeeds("systemctl restart frond");
 }
 
+async function restartAndWait(cause: RegExp): Promise<void> {
+  await succeeds("systemctl restart --no-block frond");
+  await until(`${cause} in the status`, async () => cause.test(await property("StatusText")));
+  equal(await property("SubState"), "start");
+}
+
 /** A lasting fault fails the command, names its cause, and is not retried. */
 async function assertRefused(config: string, cause: RegExp): Promise<void> {
   configure(config);
@@ -139,7 +145,7 @@ describe("the package under systemd", { skip: cannotBoot(), timeout: 1_200_000 }
     configure(
       SOUND.replace("subjects", 'dir: "/srv/frond/disk", subjects').replace("7422", "7424"),
     );
-    await fails("systemctl restart frond");
+    await restartAndWait(/disk/);
     await succeeds("mount -t tmpfs -o uid=$(id -u frond) none /srv/frond/disk");
     await eventually("SubState", "running");
     await restartWith(SOUND);
@@ -147,11 +153,27 @@ describe("the package under systemd", { skip: cannotBoot(), timeout: 1_200_000 }
 
   test("an address or a file that does not exist yet is retried until it does", async () => {
     configure(`${SOUND.replace("127.0.0.1:4222", "192.0.2.1:4222")}include "later.conf"\n`);
-    await fails("systemctl restart frond");
+    await restartAndWait(/later\.conf/);
+    await succeeds(
+      "systemd-run --no-block --unit app -p Requires=frond.service -p After=frond.service sleep 1d",
+    );
     await warned(/later\.conf/);
     await succeeds("touch /etc/frond/later.conf");
     await warned(/cannot assign requested address/);
     await succeeds("ip address add 192.0.2.1/32 dev lo");
+    await eventually("SubState", "running");
+    await until(
+      "the unit that requires it",
+      async () => (await machine.run("systemctl is-active app")).code === 0,
+    );
+    await succeeds("systemctl stop app");
+  });
+
+  test("a log file on a disk that is mounted late is retried", async () => {
+    await succeeds("mkdir /srv/frond/logs");
+    configure(`${SOUND}log_file: "/srv/frond/logs/frond.log"\n`);
+    await restartAndWait(/frond\.log/);
+    await succeeds("mount -t tmpfs -o uid=$(id -u frond) none /srv/frond/logs");
     await eventually("SubState", "running");
   });
 

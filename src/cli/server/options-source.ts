@@ -15,6 +15,8 @@ import {
 } from "../../config/index.ts";
 import { messageOf } from "../../core/index.ts";
 
+const UNAVAILABLE = /no such (file|device)|read-only file system|no space left/;
+
 export class OptionsSource {
   /** As given with `-c`, or null. */
   readonly file: string | null;
@@ -29,6 +31,12 @@ export class OptionsSource {
     this.file = file;
     this.#overrides = overrides;
     this.#host = watching(host, (fault) => (this.lacksFile ||= !/permission denied/.test(fault)));
+  }
+
+  /** Whether the last load would succeed once its files and directories are there. */
+  lacksOnlyFiles(error: unknown): boolean {
+    const problems = error instanceof ConfigError ? error.errors : [];
+    return this.lacksFile && problems.every(({ message }) => UNAVAILABLE.test(message));
   }
 
   /** Reads the file again and applies the flags. Throws a `ConfigError`. */

@@ -27,6 +27,7 @@ import { portsFilePath, removePortsFile, writePidFile, writePortsFile } from "./
 import { sharedReloads } from "./reloads.ts";
 import { ServerLog } from "./server-log.ts";
 import { trapSignals } from "./signals.ts";
+import type { StartFailure } from "./systemd.ts";
 
 /** Limits heap growth. By default V8 lets garbage grow to three times the live data. */
 const MAX_GARBAGE = "--heap-growing-percent=70";
@@ -57,41 +58,47 @@ const V8_VERSION = Number.parseInt(process.versions.v8, 10);
 export async function runServer(file: string | null, flags: PlainOptions): Promise<number | null> {
   if (file !== null) adoptPackagedEnvironment(file);
   const systemd = process.env["NOTIFY_SOCKET"] ? await import("./systemd.ts") : null;
-  const refuse = (cause: string, isLasting: boolean): number | Promise<number> => {
-    const code = reportStartFailure(cause);
-    return systemd?.reportFailure(cause, isLasting) ?? code;
-  };
   const source = new OptionsSource(file, flags, nodeHost());
+  if (systemd !== null) return systemd.startPatiently(() => startOnce(source, systemd));
+  return (await startOnce(source, null)) === null ? null : 1;
+}
+
+function refuse(cause: string, kind: StartFailure["kind"] = "other"): StartFailure {
+  reportStartFailure(cause);
+  return { cause, kind };
+}
+
+/** Resolves with null if the server runs. A failure has been logged. */
+async function startOnce(source: OptionsSource, systemd: Systemd): Promise<StartFailure | null> {
   let loaded: LoadedOptions;
   try {
     loaded = source.load();
   } catch (error) {
-    return refuse(messageOf(error), !source.lacksFile);
+    if (!source.lacksFile) return refuse(messageOf(error), "lasting");
+    return refuse(messageOf(error), source.lacksOnlyFiles(error) ? "temporary" : "other");
   }
   for (const warning of loaded.warnings) printError(formatProblem(warning), "warn");
   const [fault] = validateOptions(loaded.options);
   if (fault !== undefined && !isFatalAtStart(fault)) {
     for (const text of mistakeWarnings(loaded.origin.places)) printError(text, "warn");
-    return refuse(fault, true);
+    return refuse(fault, "lasting");
   }
   let log: ServerLog;
   try {
     log = await ServerLog.open(loaded.options);
   } catch (error) {
-    const [cause, isLasting] = fileFault(loaded.options.logFile ?? "", error, systemd);
-    printError(`${dateText(new Date(), false)} ${cause}`);
-    return systemd?.reportFailure(cause, isLasting) ?? 1;
+    const failure = fileFailure(loaded.options.logFile, error, systemd);
+    printError(`${dateText(new Date(), false)} ${failure.cause}`);
+    return failure;
   }
-  return new ServerProcess(source, loaded, log, systemd).run(fault ?? null);
+  const running = new ServerProcess(source, loaded, log, systemd);
+  const failure = await running.run(fault ?? null);
+  if (failure?.kind === "temporary") await running.release();
+  return failure;
 }
 
-/** The text for a file that cannot be written, with its remedy in a unit, and whether the fault lasts. */
-function fileFault(path: string, error: unknown, systemd: Systemd): [string, boolean] {
-  let ofSystem = error as Error;
-  while (ofSystem.cause instanceof Error) ofSystem = ofSystem.cause;
-  const advice = systemd?.fileAdvice(path, ofSystem) ?? null;
-  return advice === null ? [messageOf(error), false] : [`${messageOf(error)}; ${advice}`, true];
-}
+const fileFailure = (path: string | null, error: unknown, systemd: Systemd): StartFailure =>
+  systemd?.fileFailure(path ?? "", error) ?? { cause: messageOf(error), kind: "other" };
 
 /** Whether nats-server reports this error only after it has begun to start. */
 export const isFatalAtStart = (fault: string): boolean =>
@@ -121,7 +128,7 @@ class ServerProcess {
     this.#log = log;
   }
 
-  async run(fault: string | null): Promise<number | null> {
+  async run(fault: string | null): Promise<StartFailure | null> {
     const { options, origin } = this.#loaded;
     let server: FrondServer;
     try {
@@ -131,24 +138,23 @@ class ServerProcess {
         commandLine: commandLine(),
         defaultStore: this.#source.isStoreImplied ? "memory" : "temporary folder",
       });
+      this.#server = server;
       await server.prepare();
     } catch (error) {
-      const code = reportStartFailure(messageOf(error));
-      return (
-        this.#systemd?.reportFailure(messageOf(error), this.#systemd.isLastingFault(error)) ?? code
-      );
+      return refuse(messageOf(error), this.#systemd?.kindOf(error));
     }
-    this.#server = server;
-    this.#trap(server);
+    const reload = sharedReloads(() => this.#reload(server));
+    server.onReloadRequest = reload;
+    this.#trap(server, reload);
     for (const { level, text } of bannerLines(options, origin, server.engine.options)) {
       this.#log.write(level, text);
     }
-    if (fault !== null) return this.#failStart(fault, true);
+    if (fault !== null) return this.#failStart(fault, "lasting");
     try {
       if (options.pidFile !== null) writePidFile(options.pidFile);
     } catch (error) {
-      const [cause, isLasting] = fileFault(options.pidFile ?? "", error, this.#systemd);
-      return this.#failStart(`Could not write pidfile: ${cause}`, isLasting);
+      const { cause, kind } = fileFailure(options.pidFile, error, this.#systemd);
+      return this.#failStart(`Could not write pidfile: ${cause}`, kind);
     }
     this.#writeHealth(options);
     try {
@@ -156,9 +162,10 @@ class ServerProcess {
     } catch (error) {
       // A signal may have interrupted the start.
       if (this.#stopping) return null;
-      return this.#failStart(messageOf(error), this.#systemd?.isLastingFault(error) === true);
+      return this.#failStart(messageOf(error), this.#systemd?.kindOf(error));
     }
     this.#writePorts(options);
+    this.#systemd?.serveReloads(() => this.#loggedReload(reload));
     void this.#systemd?.reportReady((error) =>
       this.#log.write("error", `Cannot tell systemd that the server is ready: ${error.message}`),
     );
@@ -172,10 +179,13 @@ class ServerProcess {
     return null;
   }
 
-  #trap(server: FrondServer): void {
-    const reload = sharedReloads(() => this.#reload(server));
-    server.onReloadRequest = reload;
-    this.#systemd?.serveReloads(() => this.#loggedReload(reload));
+  /** Releases the timers, threads and files of a failed start, so that the process can try again. */
+  async release(): Promise<void> {
+    await this.#server?.stop();
+    await this.#log.close();
+  }
+
+  #trap(server: FrondServer, reload: () => Promise<void>): void {
     trapSignals({
       trapped: (name) => this.#log.write("notice", `Trapped "${name}" signal`),
       interrupt: () => void this.#stop(server),
@@ -193,11 +203,11 @@ class ServerProcess {
     });
   }
 
-  async #failStart(cause: string, isLasting: boolean): Promise<number> {
-    const code = this.#fatal(cause);
+  #failStart(cause: string, kind: StartFailure["kind"] = "other"): StartFailure {
+    this.#fatal(cause);
     // `systemctl status` shows the journal, and not the log file.
     if (this.#loaded.options.logFile && isJournal()) printError(cause, "fatal");
-    return this.#systemd?.reportFailure(cause, isLasting) ?? code;
+    return { cause, kind };
   }
 
   #fatal(text: string): number {

@@ -9,7 +9,7 @@ export interface SignalActions {
   lameDuck(): void;
   reload(): void;
   /** Called for an uncaught error, after which the process must exit. */
-  crashed(error: unknown): void;
+  readonly crashed?: (error: unknown) => void;
 }
 
 type Action = Exclude<keyof SignalActions, "trapped" | "crashed">;
@@ -32,14 +32,20 @@ const WINDOWS_SIGNALS: Traps = [
   ["SIGHUP", "terminated", "terminate"],
 ];
 
-/** Installs the handlers for the rest of the process's life. */
+let trapped: SignalActions | null = null;
+
+/** Installs the handlers for the rest of the process's life. A later call replaces the actions. */
 export function trapSignals(actions: SignalActions): void {
+  const before = trapped;
+  trapped = actions;
+  // Unhandled promise rejections arrive here too.
+  if (before?.crashed) process.off("uncaughtException", before.crashed);
+  if (actions.crashed) process.on("uncaughtException", actions.crashed);
+  if (before !== null) return;
   for (const [signal, name, action] of process.platform === "win32" ? WINDOWS_SIGNALS : SIGNALS) {
     process.on(signal, () => {
-      actions.trapped(name);
-      actions[action]();
+      trapped?.trapped(name);
+      trapped?.[action]();
     });
   }
-  // Unhandled promise rejections arrive here too.
-  process.on("uncaughtException", (error) => actions.crashed(error));
 }

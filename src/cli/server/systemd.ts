@@ -3,14 +3,29 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
+import { dirname, resolve as absolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "node:stream/consumers";
-import { errorOf, loggable, messageOf } from "../../core/index.ts";
+import { causeOf, errorOf, loggable, messageOf } from "../../core/index.ts";
 import { StartError } from "../../server/start-error.ts";
 import { StorageError } from "../../storage/disk.ts";
-import { FolderFault } from "../../storage/node/folder-fault.ts";
+import {
+  fileAdvice,
+  FolderFault,
+  isMountedReadOnly,
+  mayAwaitMount,
+  stateDirectories,
+} from "../../storage/node/folder-fault.ts";
+import { trapSignals } from "./signals.ts";
 
-export { fileAdvice } from "../../storage/node/folder-fault.ts";
+export interface StartFailure {
+  readonly cause: string;
+  /**
+   * A `temporary` fault ends by itself, and a `lasting` one needs an edit. Any `other` fails the
+   * start at once, but a restart may succeed.
+   */
+  readonly kind: "temporary" | "lasting" | "other";
+}
 
 /** `EX_CONFIG`. The unit does not restart after this exit code. */
 const LASTING_FAULT = 78;
@@ -27,6 +42,9 @@ function notify(...args: string[]): Promise<Error | null> {
   ).catch(errorOf);
 }
 
+/** A container may have the socket, but not the command. */
+const lacksCommand = (error: NodeJS.ErrnoException | null): boolean => error?.code === "ENOENT";
+
 /** Sets the line that `systemctl status` shows. */
 const status = (line: string): string =>
   `--status=${line.split("\n").map(loggable).join("; ").slice(0, MAX_STATUS)}`;
@@ -37,18 +55,69 @@ export async function reportReady(failed: (error: Error) => void): Promise<void>
     const error = await notify("--ready", status("Running"));
     if (error === null) return;
     if (attempt === 1) failed(error);
-    // A container may have the socket, but not the command.
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
+    if (lacksCommand(error)) return;
     await sleep(attempt * RETRY_INTERVAL, null, { ref: false });
   }
 }
 
-/** Returns the exit code. */
-export async function reportFailure(cause: string, isLasting: boolean): Promise<number> {
-  await notify(status(cause));
+/**
+ * Repeats `start` while its fault is temporary. An exit would fail the start job, and systemd would
+ * then never start the units that require this one. Resolves with an exit code, or null on success.
+ */
+export async function startPatiently(
+  start: () => Promise<StartFailure | null>,
+): Promise<number | null> {
   // A child of another service only inherits the socket, and keeps the exit code of nats-server.
   const isMain = Number(process.env["SYSTEMD_EXEC_PID"] ?? process.pid) === process.pid;
-  return isLasting && isMain ? LASTING_FAULT : 1;
+  for (let failure = await start(); failure !== null; failure = await start()) {
+    const { cause, kind } = failure;
+    // A later remount does not reach the unit's mount namespace, so only a new process can write.
+    const waits = kind === "temporary" && isMain && !stateDirectories().some(isMountedReadOnly);
+    if (waits) trapWhileWaiting();
+    const error = await notify(status(waits ? `Waiting to start: ${cause}` : cause));
+    if (!waits || lacksCommand(error)) return kind === "lasting" && isMain ? LASTING_FAULT : 1;
+    await sleep(RETRY_INTERVAL);
+  }
+  return null;
+}
+
+/** Each attempt reads the configuration and opens the log again, so those signals need no action. */
+function trapWhileWaiting(): void {
+  const [exit, ignore] = [() => process.exit(0), () => {}];
+  trapSignals({
+    trapped: ignore,
+    interrupt: exit,
+    terminate: exit,
+    lameDuck: exit,
+    reopen: ignore,
+    reload: ignore,
+  });
+}
+
+/** A log or PID file cannot be written. The cause includes the remedy in a unit. */
+export function fileFailure(path: string, error: unknown): StartFailure {
+  const cause = messageOf(error);
+  const ofSystem = rootCause(error);
+  const advice = fileAdvice(path, ofSystem);
+  const isMistake = ofSystem.code === undefined || ["EISDIR", "ENOTDIR"].includes(ofSystem.code);
+  if (advice === null) return { cause, kind: isMistake ? "other" : "temporary" };
+  if (!mayAwaitMount(dirname(absolute(path))))
+    return { cause: `${cause}; ${advice}`, kind: "lasting" };
+  const mount = "if it belongs on another disk, mount that";
+  return { cause: `${cause}; ${mount}; otherwise ${advice}`, kind: "temporary" };
+}
+
+function rootCause(error: unknown): NodeJS.ErrnoException {
+  return error instanceof Error && error.cause instanceof Error
+    ? rootCause(error.cause)
+    : errorOf(error);
+}
+
+export function kindOf(error: unknown): StartFailure["kind"] {
+  if (isLastingFault(error)) return "lasting";
+  const isMistake =
+    !(error instanceof StartError) || error.code === "BAD_TLS" || error.cause instanceof RangeError;
+  return isMistake ? "other" : "temporary";
 }
 
 /** Whether a start that failed with this error will fail again until somebody changes something. */
@@ -56,7 +125,7 @@ export function isLastingFault(error: unknown): boolean {
   if (!(error instanceof StartError)) return false;
   const { code, cause } = error;
   if (code === "LISTEN_FAILED") return (cause as NodeJS.ErrnoException).code === "EACCES";
-  if (code !== "STORE_FAILED") return code === "BAD_OPTIONS";
+  if (code !== "STORE_FAILED") return code === "BAD_OPTIONS" && causeOf(error) !== "unreachable";
   if (cause instanceof FolderFault) return cause.isLasting;
   // A store's other errors are about what it holds, such as another server's messages.
   if (!(cause instanceof StorageError)) return !Object.hasOwn(Object(cause), "errno");

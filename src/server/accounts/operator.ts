@@ -25,7 +25,7 @@ import {
   type OperatorAuthOptions,
 } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
-import { type Account, type Engine, messageOf, type Millis } from "../../core/index.ts";
+import { type Account, type Engine, messageOf, withCause, type Millis } from "../../core/index.ts";
 import type { AccountFacts } from "../../monitoring/index.ts";
 import type { SharedAccount } from "./accounts.ts";
 import { validImports, type ValidImports } from "./token-imports.ts";
@@ -143,7 +143,7 @@ export class OperatorMode {
       const fault = await new Promise<string | null>((resolve) => {
         resolver.probe(resolve);
       });
-      if (fault !== null) throw new StartError("BAD_OPTIONS", fault);
+      if (fault !== null) throw withCause(new StartError("BAD_OPTIONS", fault), "unreachable");
     }
     const { systemAccount, operators } = this.settings;
     if (systemAccount === "" || (this.#store !== null && operators.length === 0)) return;

@@ -46,14 +46,32 @@ function orNull<T>(query: () => T): T | null {
   }
 }
 
-/** Whether a read-only place may become writable without an edit: by a mount, or by a remount. */
-function mayBecomeWritable(configured: string): boolean {
-  const isBelow = (parent: string): boolean => `${configured}/`.startsWith(join(parent, "/"));
-  if (process.env["STATE_DIRECTORY"]?.split(":").some(isBelow) === true) return true;
+const isBelow = (path: string, parent: string): boolean => `${path}/`.startsWith(join(parent, "/"));
+
+/** The directories above a path at or below which disks are usually mounted. */
+function mountPlaces(path: string): string[] {
   const fstab = orNull(() => readFileSync("/etc/fstab", "utf8")) ?? "";
   const disks = [...fstab.matchAll(/^\s*[^#\s]\S*\s+(\/\S+)/gm)].map(([, at = ""]) => at);
-  return !existsSync(configured) && ["/mnt", "/media", ...disks].some(isBelow);
+  return ["/mnt", "/media", ...disks].filter((place) => isBelow(path, place));
 }
+
+/** Whether a directory may belong on a disk that is not mounted yet. */
+export function mayAwaitMount(folder: string): boolean {
+  const existing = nearestExisting(folder);
+  if (orNull(() => readdirSync(existing).length) === 0) return true;
+  const mounted = mountOf(existing)?.at ?? "/";
+  return mountPlaces(folder).some((place) => !isBelow(mounted, place));
+}
+
+/** Whether a read-only place may become writable without an edit: by a mount, or by a remount. */
+function mayBecomeWritable(configured: string): boolean {
+  if (stateDirectories().some((state) => isBelow(configured, state))) return true;
+  return (
+    mountPlaces(configured).length > 0 && (!existsSync(configured) || mayAwaitMount(configured))
+  );
+}
+
+export const stateDirectories = (): string[] => process.env["STATE_DIRECTORY"]?.split(":") ?? [];
 
 export const unitAdvice = (folder: string): string =>
   `keep the data below /var/lib/frond, or create the directory for the service's user and add ReadWritePaths=${folder} with "systemctl edit frond"`;
@@ -103,7 +121,9 @@ export function folderFault(folder: string): FolderFault | null {
 }
 
 /** Linux reports a missing permission first, although the permission alone would not help. */
-function isMountedReadOnly(path: string): boolean {
+export const isMountedReadOnly = (path: string): boolean => mountOf(path)?.mode === "ro";
+
+function mountOf(path: string): { at: string; mode: string | undefined } | undefined {
   try {
     const own = `${realpathSync(path)}/`;
     const mounts = [
@@ -111,16 +131,16 @@ function isMountedReadOnly(path: string): boolean {
     ]
       .map(([, at = "", mode]) => ({ at: join(at.replaceAll("\\040", " "), "/"), mode }))
       .filter(({ at }) => own.startsWith(at));
-    return mounts.sort((a, b) => a.at.length - b.at.length).at(-1)?.mode === "ro";
+    return mounts.sort((a, b) => a.at.length - b.at.length).at(-1);
   } catch {
-    return false;
+    return undefined;
   }
 }
 
 /** A container's user may have no name. */
 const ownName = (): string => orNull(() => userInfo().username) ?? String(process.geteuid?.());
 
-/** The remedy for a log or PID file that cannot be written until somebody acts, or null. */
+/** The remedy for a log or PID file that this process may not write, or null. */
 export function fileAdvice(path: string, error: unknown): string | null {
   if (codeOf(error) !== "EACCES" && codeOf(error) !== "EROFS") return null;
   if (codeOf(error) === "EACCES" && existsSync(path))
