@@ -21,3 +21,12 @@ export function deviceNameFault(name: string): string | null {
   if (withName("a.{{name()}}", name) !== null && !/[/\\]/.test(name)) return null;
   return `${quote(name)} cannot name a device: use 1 to 255 characters, without spaces or any of . * > / \\`;
 }
+
+/** The directory of a remote's command queue, or "" if it has none on disk. */
+export function queueDirectory(
+  fleet: FleetOptions | null | undefined,
+  storeDir: string | null,
+): string {
+  if (fleet?.store !== "file") return "";
+  return fleet.dir ?? (storeDir === null ? "fleet" : `${storeDir}/fleet`);
+}

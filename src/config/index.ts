@@ -50,6 +50,11 @@ export { parseServerUrl } from "./tables/server-url.ts";
 export { textOfBytes } from "./language/characters.ts";
 export { parseDuration } from "../core/bytes/duration.ts";
 export { describeOptions } from "./tables/describe.ts";
-export { ConfigPlaces, type PlaceStep } from "./source-positions.ts";
-export { DEFAULT_COMMAND_SUBJECTS, deviceNameFault, type FleetOptions } from "./fleet-options.ts";
+export { ConfigPlaces, isFromEnvironment, type PlaceStep } from "./source-positions.ts";
+export {
+  DEFAULT_COMMAND_SUBJECTS,
+  deviceNameFault,
+  queueDirectory,
+  type FleetOptions,
+} from "./fleet-options.ts";
 export { maxConnectLineOf, mlDsaKeysOf } from "./tables/algorithms.ts";

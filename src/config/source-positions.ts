@@ -83,6 +83,12 @@ export class ConfigPlaces {
   }
 }
 
+/** Whether an environment variable has given this option, or a block that contains it. */
+export function isFromEnvironment(places: ConfigPlaces, steps: readonly PlaceStep[]): boolean {
+  const nodes = steps.map((_, i) => places.node(...steps.slice(0, i + 1)));
+  return !nodes.includes(null) && nodes.some((node) => node && "isFromEnvironment" in node.value);
+}
+
 const PUBLISH = ["publish", "pub", "import"];
 const SUBSCRIBE = ["subscribe", "sub", "export"];
 

@@ -244,7 +244,7 @@ class Parser {
       throw new SyntaxFault(`${where} could not be parsed: ${messageOf(e)}`);
     }
     if (value === null) throw new SyntaxFault(`${where} can not be found`);
-    return value;
+    return Object.assign(value, { isFromEnvironment: true });
   }
 
   #environment(name: string): ConfigValue | null {

@@ -2,13 +2,14 @@
 import { deviceNameFault, type FleetOptions, remoteName } from "../../config/index.ts";
 import { type ClosedState, type Link, messageOf, type Millis } from "../../core/index.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
-import { folderName, MemoryDisk } from "../../storage/index.ts";
-import { certificateExpiry, soleDeviceIn } from "../node/fleet-files.ts";
+import { MemoryDisk } from "../../storage/index.ts";
+import { certificateExpiry } from "../node/fleet-files.ts";
 import type { Remote } from "../remotes/remote.ts";
 import type { OpenDisk } from "../spool/slot.ts";
 import { StartError } from "../start-error.ts";
 import { FleetDevice } from "./device.ts";
 import { configuredLogin, type DeviceLogin, loginOf } from "./login.ts";
+import { QueueFolders } from "./queue-folders.ts";
 import type { FleetServer } from "./slot.ts";
 
 interface Entry {
@@ -21,6 +22,7 @@ interface Entry {
 export class FleetDevices {
   readonly #server: FleetServer;
   readonly #openDisk: OpenDisk;
+  readonly #folders: QueueFolders;
   readonly #open = new Map<Remote, Entry>();
   /** The login of each remote's last link. */
   readonly #logins = new WeakMap<Remote, DeviceLogin & { readonly link: number }>();
@@ -28,6 +30,7 @@ export class FleetDevices {
   constructor(server: FleetServer, openDisk: OpenDisk) {
     this.#server = server;
     this.#openDisk = openDisk;
+    this.#folders = new QueueFolders(server);
   }
 
   /** Rejects with a `StartError` for the first remote that fails, after it has tried all. */
@@ -80,8 +83,7 @@ export class FleetDevices {
       const text = `The remote ${remoteName(remote.options)} cannot join the fleet: ${fault}`;
       throw new StartError("BAD_OPTIONS", `${text}. Give it a name with fleet { name: … }`);
     }
-    const path =
-      options.store === "memory" ? "" : `${this.#directory(options)}/${folderName(name)}`;
+    const path = this.#folders.pathOf(options, name);
     const known = this.#open.get(remote);
     if (known !== undefined && (known.device.name !== name || known.path !== path))
       await this.#close(remote);
@@ -105,8 +107,10 @@ export class FleetDevices {
     try {
       if (path !== "" && [...this.#open.values()].some((other) => other.path === path))
         throw new Error("another remote has this name: give one of them its own fleet { dir }");
+      await this.#folders.adopt(remote.options, name);
       const disk = path === "" ? null : await this.#openDisk(path);
       unlock = () => disk?.close();
+      this.#folders.record(remote.options, path);
       const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());
       const entry = { device, path, unlock };
       this.#open.set(remote, entry);
@@ -140,21 +144,15 @@ export class FleetDevices {
     );
   }
 
-  #directory({ dir }: FleetOptions): string {
-    const { storeDir } = this.#server.options;
-    return dir ?? (storeDir === null ? "fleet" : `${storeDir}/fleet`);
-  }
-
   /** Null while the name is not known yet. */
   #nameOf(remote: Remote): string | null {
-    const { serverName, storeDir } = this.#server.options;
+    const { serverName } = this.#server.options;
     const options = remote.options.fleet as FleetOptions;
     if (options.name !== null) return options.name;
     const login = this.#loginOf(remote);
     if (login !== null) return login.name || (serverName ?? "");
-    // The commands of the last run must not wait for the hub. The working directory may be shared.
-    const isOwn = options.store === "file" && (options.dir ?? storeDir) !== null;
-    return isOwn ? soleDeviceIn(this.#directory(options)) : null;
+    // The commands of the last run must not wait for the hub.
+    return this.#folders.lastName(options);
   }
 
   #loginOf(remote: Remote): DeviceLogin | null {

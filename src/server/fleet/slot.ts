@@ -1,5 +1,5 @@
 /** Loads the device's side of a fleet when a remote first has `fleet`. */
-import type { Options } from "../../config/index.ts";
+import type { Options, OptionsOrigin } from "../../config/index.ts";
 import {
   type Account,
   type BaseEngine,
@@ -16,7 +16,8 @@ import type { FleetDevices } from "./devices.ts";
 
 export interface FleetServer {
   readonly engine: BaseEngine;
-  readonly options: Pick<Options, "serverName" | "storeDir" | "cluster">;
+  readonly options: Options;
+  readonly origin: OptionsOrigin | null;
   readonly platform: Platform;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
@@ -80,7 +81,7 @@ export class FleetSlot extends FeatureSlot {
       return;
     this.#warned.add(account);
     const text =
-      "This leaf node has request_isolation, which cuts it off from the hub above this server: it learns none of the hub's subscriptions";
+      "This leaf node has request_isolation, which cuts it off from the hub above this server, except for the subjects of this server's spools";
     this.#server.log("warn", label, text);
   }
 }

@@ -141,6 +141,8 @@ for (const [way, config] of [
   ["flags", { name: "" }],
   ["flags, without names", { name: "" }],
   ["variables, without names", { name: "", top: "store_dir: $DEVICE" }],
+  ["a variable behind another", { name: "", top: "D: $DEVICE, jetstream { store: $D }" }],
+  ["a variable for dir", { name: "", spool: "dir: $DEVICE" }],
 ] as const) {
   test(`servers that share a file keep their own backlogs (${way})`, async (t) => {
     enterHome(t);
@@ -166,6 +168,26 @@ test("the backlog of a server without a name follows an edit, but no other worki
   const elsewhere = await run(t, { name: "", top: "store_dir: data" });
   deepEqual([msgs, elsewhere.msgs, existsSync(path)], [3, 0, true]);
   match(elsewhere.warnings.join(), /holds 3 messages .* another server may have written it/);
+});
+
+for (const top of ["store_dir: data", "jetstream { store_dir: data }", "store_dir: $DATA"]) {
+  test(`a variable in another option does not keep a backlog from following ${top}`, async (t) => {
+    enterHome(t);
+    Object.assign(process.env, { AGE: '"1h"', DATA: "data" });
+    const unnamed = { name: "", spool: "max_age: $AGE" };
+    await run(t, { ...unnamed, count: 3 });
+    const { msgs, warnings } = await run(t, { ...unnamed, top });
+    deepEqual([msgs, warnings], [3, []]);
+  });
+}
+
+test("a backlog follows store_dir although Frond 0.3 has recorded a variable", async (t) => {
+  enterHome(t);
+  await run(t, { name: "", count: 3 });
+  const records = "state/frond/spool-dirs";
+  const record = join(records, readdirSync(records).join());
+  writeFileSync(record, readFileSync(record, "utf8").replace(":true", ":false"));
+  equal((await run(t, { name: "", top: "store_dir: data" })).msgs, 3);
 });
 
 test("a server without flags leaves the backlog of one that got its directory from a flag", async (t) => {

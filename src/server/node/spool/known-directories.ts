@@ -1,5 +1,5 @@
 /**
- * Remembers the spool directories that configuration files have used. An edited file no longer
+ * Remembers the directories of spools and queues that configuration files have used. An edited file no longer
  * says where the old directory is. These records are only hints, so failures are ignored.
  */
 import { createHash } from "node:crypto";
@@ -11,11 +11,16 @@ import { keepOwner, makeFolders } from "../../../storage/node/ownership.ts";
 
 /** Version 1 is followed by the path, and version 2 by `RECORD` as JSON. */
 const [VERSION_1, VERSION_2] = ["version 1\n", "version 2\n"];
-const RECORD = struct("record", { directory: string, identified_by_file: bool, cwd: string });
+const RECORD = struct("record", {
+  directory: string,
+  identified_by_file: bool,
+  cwd: string,
+  exact: bool,
+});
 
 /** How the last server that used a directory got it. */
 export interface DirectoryUse {
-  /** The configuration file alone identified that server, without flags or variables. */
+  /** The configuration file alone identified that server, without flags or variables for its name and directories. */
   readonly isIdentifiedByFile: boolean;
   /** The working directory, if the configured path was relative. Otherwise "". */
   readonly cwd: string;
@@ -45,7 +50,8 @@ export function knownDirectories(configFile: string): Map<string, DirectoryUse |
 export function rememberDirectory(configFile: string, directory: string, use: DirectoryUse): void {
   const name = `${hashOf(dirname(configFile))}-${hashOf(directory)}`;
   const record = { directory, identified_by_file: use.isIdentifiedByFile, cwd: use.cwd };
-  const text = VERSION_2 + JSON.stringify(record);
+  const text =
+    VERSION_2 + JSON.stringify(use.isIdentifiedByFile ? record : { ...record, exact: true });
   try {
     const folder = recordsFolder();
     if (readRecord(name) === text) return;
@@ -77,6 +83,8 @@ function parseRecord(text: string): KnownDirectory | null {
   if (text.startsWith(VERSION_1)) return { directory: text.slice(VERSION_1.length), use: null };
   const read = text.startsWith(VERSION_2) ? readStruct(text.slice(VERSION_2.length), RECORD) : null;
   if (read?.ok !== true) return null;
-  const { directory, identified_by_file: isIdentifiedByFile = false, cwd = "" } = read.value;
+  const { directory, identified_by_file: byFile = false, cwd = "", exact = false } = read.value;
+  // Frond 0.3 wrote false for a variable in any option. No variable has chosen the default directory.
+  const isIdentifiedByFile = byFile || (!exact && directory === join(cwd, "spool"));
   return directory ? { directory, use: { isIdentifiedByFile, cwd } } : null;
 }

@@ -1,4 +1,4 @@
-/** Moves a folder of files, also to another file system. After a crash, one whole copy exists. */
+/** Moves a folder, also to another file system. After a crash, one whole copy exists. */
 import { copyFile, mkdir, open, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { keepOwner } from "../../../storage/node/ownership.ts";
@@ -12,14 +12,7 @@ export async function moveFolder(from: string, to: string): Promise<void> {
   const partial = `${to}.partial`;
   await rm(partial, { recursive: true, force: true });
   try {
-    await mkdir(partial, { mode: 0o700 });
-    keepOwner(partial);
-    for (const name of await readdir(from)) {
-      await copyFile(join(from, name), join(partial, name));
-      keepOwner(join(partial, name));
-      await sync(join(partial, name), "r+");
-    }
-    await syncFolder(partial);
+    await copyFolder(from, partial);
     await rename(partial, to);
   } finally {
     await rm(partial, { recursive: true, force: true });
@@ -27,6 +20,22 @@ export async function moveFolder(from: string, to: string): Promise<void> {
   await syncFolder(dirname(to));
   // An original that remains, as on a read-only card, is reported at the next start.
   await rm(from, { recursive: true }).catch(() => {});
+}
+
+async function copyFolder(from: string, to: string): Promise<void> {
+  await mkdir(to, { mode: 0o700 });
+  keepOwner(to);
+  for (const entry of await readdir(from, { withFileTypes: true })) {
+    const [source, copy] = [join(from, entry.name), join(to, entry.name)];
+    if (entry.isDirectory()) await copyFolder(source, copy);
+    // A socket is the lock of a server that has crashed.
+    else if (!entry.isSocket()) {
+      await copyFile(source, copy);
+      keepOwner(copy);
+      await sync(copy, "r+");
+    }
+  }
+  await syncFolder(to);
 }
 
 async function sync(path: string, flags: string): Promise<void> {

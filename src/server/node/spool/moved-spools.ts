@@ -7,9 +7,8 @@ import { type NodeDisk, nodeHost, openNodeDisk } from "../../../storage/node/ind
 import type { SpoolServer } from "../../spool/slot.ts";
 import type { SpoolsOptions, WantedSpool } from "../../spool/wanted.ts";
 import { querySystem } from "../system-query.ts";
-import { rememberDirectory } from "./known-directories.ts";
 import { moveFolder } from "./move-folder.ts";
-import { absolutePath, Ownership } from "./ownership.ts";
+import { Ownership } from "./ownership.ts";
 import { type Change, leftBehind, type Remark, Survey } from "./survey.ts";
 
 const MAX_LOGGED_FOLDERS = 10;
@@ -52,12 +51,9 @@ export function rememberSpools(
   wanted: readonly WantedSpool[],
   configFile: string,
 ): void {
-  if (configFile === "") return;
   const ownership = new Ownership(options, configFile, process.env["FROND_DEFAULT_NAME"]);
-  for (const directory of new Set(wanted.flatMap((one) => one.directory || []))) {
-    const path = absolutePath(directory);
-    if (path !== null) rememberDirectory(configFile, path, ownership.useOf(directory));
-  }
+  for (const directory of new Set(wanted.flatMap((one) => one.directory || [])))
+    ownership.remember(directory);
 }
 
 function describeChange({ directory, folder, owner, target }: Change): string {

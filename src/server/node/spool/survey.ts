@@ -2,7 +2,7 @@
  * Finds the spools that an edit has left under another name or in another directory: a new or
  * removed `store_dir` or `dir`, another working directory, or `store: memory`. It only reads.
  */
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { friendlyBytes, type LogLevel, quoteText } from "../../../core/index.ts";
 import {
   type FolderEntry,
@@ -19,7 +19,7 @@ import { foreignBacklog } from "../../spool/foreign-backlog.ts";
 import { withIdentity } from "../../spool/identity.ts";
 import { Templates } from "../../spool/templates.ts";
 import type { SpoolsOptions, WantedSpool } from "../../spool/wanted.ts";
-import { type DirectoryUse, knownDirectories } from "./known-directories.ts";
+import type { DirectoryUse } from "./known-directories.ts";
 import { absolutePath, Ownership } from "./ownership.ts";
 
 const CLOCKS = { now, date: () => date() };
@@ -73,16 +73,9 @@ export class Survey {
     this.used = directoriesOf(wanted);
     this.#name = options.serverName ?? "";
     this.#ownership = new Ownership(options, configFile, defaultName);
-    this.#known = configFile === "" ? new Map() : knownDirectories(configFile);
-    const candidates = [
-      absolutePath("spool"),
-      options.storeDir === null ? null : absolutePath(join(options.storeDir, "spool")),
-      configFile === "" ? null : join(dirname(configFile), "spool"),
-      ...this.#known.keys(),
-    ];
-    for (const directory of new Set([...this.used, ...candidates])) {
+    this.#known = this.#ownership.earlierDirectories("spool");
+    for (const directory of new Set([...this.used, ...this.#known.keys()])) {
       try {
-        if (directory === null) continue;
         if (this.used.includes(directory)) this.#findRenamed(directory);
         else for (const found of this.ownedIn(directory)) this.#judge(found);
       } catch (error) {

@@ -1,0 +1,148 @@
+/**
+ * Finds the folder of a command queue, and moves it there from an earlier directory. The hub does
+ * not send acknowledged commands again, so a queue that stays behind loses them.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type FleetOptions, type LeafRemoteOptions, queueDirectory } from "../../config/index.ts";
+import { json, messageOf } from "../../core/index.ts";
+import { CommandQueue } from "../../fleet/device/queue.ts";
+import { folderName, readOnly } from "../../storage/index.ts";
+import { NodeDisk, nodeHost, openNodeDisk } from "../../storage/node/index.ts";
+import { makeFolders } from "../../storage/node/ownership.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
+import { date, now } from "../clock.ts";
+import { writeAtomicallySync } from "../node/files/atomic-write.ts";
+import { soleDeviceIn } from "../node/fleet-files.ts";
+import { moveFolder } from "../node/spool/move-folder.ts";
+import { absolutePath, Ownership } from "../node/spool/ownership.ts";
+import { querySystem } from "../node/system-query.ts";
+import type { FleetServer } from "./slot.ts";
+
+const OWNER_FILE = "owner.json";
+const OWNER = json.record("owner", {
+  version: json.int,
+  server: json.string,
+  config: json.string,
+  peers: json.listOf(json.string),
+});
+type QueueOwner = json.ValueOf<typeof OWNER>;
+
+export class QueueFolders {
+  readonly #server: FleetServer;
+  /** The directories of this run. A program without a configuration file has no other record. */
+  readonly #used = new Set<string>();
+
+  constructor(server: FleetServer) {
+    this.#server = server;
+  }
+
+  /** "" for a queue in memory. */
+  pathOf(options: FleetOptions, name: string): string {
+    const directory = this.#directory(options);
+    return directory && `${directory}/${folderName(name)}`;
+  }
+
+  /** The name of the last run's device, or null. The working directory may hold another server's. */
+  lastName(options: FleetOptions): string | null {
+    const isOwn =
+      options.store === "file" && (options.dir ?? this.#server.options.storeDir) !== null;
+    return isOwn ? soleDeviceIn(this.#directory(options)) : null;
+  }
+
+  /** Call it before the queue is opened. It warns about commands that it cannot move. */
+  async adopt(remote: LeafRemoteOptions, name: string): Promise<void> {
+    const own = this.#ownerFor(remote);
+    const ownership = this.#ownership(own);
+    const target = this.#directory(remote.fleet);
+    const inUse = this.#server.remotes.all
+      .flatMap(({ options }) => this.#directory(options.fleet) || [])
+      .map(absolutePath);
+    const known = ownership.earlierDirectories("fleet");
+    for (const directory of new Set([...this.#used, ...known.keys()])) {
+      const from = join(directory, folderName(name));
+      if (inUse.includes(directory) || !existsSync(from)) continue;
+      // Frond 0.3 recorded no owner.
+      const owner = readOwner(from) ?? { ...own, server: "" };
+      const isOfProgram = own.config === "" && owner.config === "" && !ownership.isForeign(owner);
+      const isOwn =
+        owner.peers.some((peer) => own.peers.includes(peer)) &&
+        (isOfProgram || ownership.mayMove(owner, directory, target, known.get(directory) ?? null));
+      if (target === "") this.#leave(from, "the device now has store: memory");
+      else if (isOwn) await this.#move(from, join(target, folderName(name)));
+      else this.#leave(from, "another server, or a device of another hub, may have written it");
+    }
+  }
+
+  /** Call it when the queue is open, so that a later start can find and recognise it. */
+  record(remote: LeafRemoteOptions, path: string): void {
+    if (!existsSync(path)) return;
+    const own = this.#ownerFor(remote);
+    const directory = dirname(path);
+    this.#used.add(absolutePath(directory) ?? directory);
+    this.#ownership(own).remember(directory);
+    const text = JSON.stringify(own);
+    if (JSON.stringify(readOwner(path)) === text) return;
+    // A queue on a full or read-only disk must still open.
+    querySystem(
+      () => writeAtomicallySync(join(path, OWNER_FILE), text, { keepsOwner: true }),
+      undefined,
+    );
+  }
+
+  async #move(from: string, to: string): Promise<void> {
+    if (existsSync(to)) return this.#leave(from, `the device already has ${to}`);
+    try {
+      // This fails if a running server has the queue.
+      (await openNodeDisk(from)).close();
+      makeFolders(dirname(to));
+      await moveFolder(from, to);
+      this.#server.log("notice", "", `Moved the command queue from ${from} to ${to}`);
+    } catch (error) {
+      this.#leave(from, messageOf(error));
+    }
+  }
+
+  #leave(path: string, obstacle: string): void {
+    const content = contentOf(path);
+    if (content === null) return;
+    const advice = `Set fleet { dir } to ${dirname(path)} to deliver them, or delete the folder`;
+    this.#server.log("warn", "", `The command queue in ${path} ${content}: ${obstacle}. ${advice}`);
+  }
+
+  #directory(options: LeafRemoteOptions["fleet"]): string {
+    return queueDirectory(options, this.#server.options.storeDir);
+  }
+
+  #ownerFor({ urls }: LeafRemoteOptions): QueueOwner {
+    const { options, origin } = this.#server;
+    const config = (origin?.file && absolutePath(origin.file)) ?? "";
+    const peers = urls.map(({ host, port }) => joinHostPort(host, port));
+    return { version: 1, server: options.serverName ?? "", config, peers };
+  }
+
+  #ownership({ config }: QueueOwner): Ownership {
+    return new Ownership(this.#server.options, config, process.env["FROND_DEFAULT_NAME"]);
+  }
+}
+
+function readOwner(path: string): QueueOwner | null {
+  const text = querySystem(() => readFileSync(join(path, OWNER_FILE), "utf8"), "");
+  const read = json.readStruct(text, OWNER);
+  return read.ok ? read.value : null;
+}
+
+/** Describes the commands of a closed queue without changing it. Null if it has none. */
+function contentOf(path: string): string | null {
+  const ignore = (): void => {};
+  const host = { ...nodeHost(ignore), now, date, defer: ignore, after: () => ignore };
+  const disk = new NodeDisk(path, ignore);
+  try {
+    const { size } = new CommandQueue(host, readOnly(disk), path).commands;
+    return size === 0 ? null : `holds ${size} commands that are not delivered`;
+  } catch (error) {
+    return `may hold commands, but cannot be read (${messageOf(error)})`;
+  } finally {
+    disk.close();
+  }
+}

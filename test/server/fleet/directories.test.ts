@@ -1,0 +1,99 @@
+/** Command queues whose directory changes between two starts. */
+import { deepEqual, equal, match } from "node:assert/strict";
+import fs, { cpSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { resolve } from "node:path";
+import { test, type TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
+import type { StartOptions } from "../../../src/server/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { start } from "../peers.ts";
+import { queueOf } from "./hub.ts";
+
+const FIXTURE = fileURLToPath(new URL("../../../../test/server/fleet/format-1", import.meta.url));
+const MOVED = { msgs: 2, warnings: "" };
+
+/** Enters a working directory in which Frond 0.3 has left two commands for `pump`. */
+function enterHome(t: TestContext): void {
+  const [cwd, env] = [process.cwd(), process.env];
+  t.after(() => {
+    process.chdir(cwd);
+    process.env = env;
+  });
+  process.chdir(directory());
+  process.env = { ...env, STATE_DIRECTORY: resolve("state") };
+  cpSync(FIXTURE, ".", { recursive: true });
+}
+
+function configure({ top = "", fleet = "", hub = 1, configFile = "leaf.conf" }): StartOptions {
+  process.env["HUB_URL"] = `"nats://pump:p@127.0.0.1:${hub}"`;
+  const remote = `url: $HUB_URL, disabled: true, fleet { ${fleet} }`;
+  writeFileSync(
+    configFile,
+    `listen: "127.0.0.1:-1", leafnodes { remotes: [{ ${remote} }] }\n${top}`,
+  );
+  return { configFile };
+}
+
+async function run(t: TestContext, options: StartOptions) {
+  const { server, log } = await start(t, options);
+  const msgs = queueOf(server)?.msgs;
+  await server.stop();
+  return { msgs, warnings: log.filter((line) => line.includes("The command queue in")).join() };
+}
+
+test("acknowledged commands follow each edit that changes their directory", async (t) => {
+  enterHome(t);
+  for (const edit of [
+    { top: "store_dir: data" },
+    { top: "store_dir: other" },
+    { fleet: "dir: own" },
+    {},
+  ])
+    deepEqual(await run(t, configure(edit)), MOVED);
+});
+
+test("commands follow the storeDir of a program to another file system", async (t) => {
+  enterHome(t);
+  const { mock } = t.mock.method(fs.promises, "rename");
+  mock.mockImplementationOnce(() => Promise.reject(Object.assign(new Error(), { code: "EXDEV" })));
+  syncBuiltinESMExports();
+  const remotes = [{ url: "nats://pump:p@127.0.0.1:1", disabled: true, fleet: true }];
+  const found = await run(t, { storeDir: "data", leafnodes: { remotes } });
+  const renames = mock.callCount();
+  mock.restore();
+  syncBuiltinESMExports();
+  deepEqual([found, renames], [MOVED, 2]);
+});
+
+test("commands follow a reload", async (t) => {
+  enterHome(t);
+  const { server } = await start(t, configure({}));
+  await server.reload(configure({ fleet: "dir: own" }));
+  deepEqual([queueOf(server)?.msgs, fs.readdirSync("fleet")], [2, []]);
+});
+
+test("commands that cannot be moved safely stay, and are named at every start", async (t) => {
+  enterHome(t);
+  await run(t, configure({}));
+  for (const [edit, cause] of [
+    [{ fleet: "store: memory" }, /store: memory/],
+    [{ top: "store_dir: one", hub: 2 }, /another hub/],
+    [{ top: "store_dir: two", configFile: "other.conf" }, /another server/],
+    [{ top: "store_dir: two" }, /already has/],
+  ] as const) {
+    const { msgs, warnings } = await run(t, configure(edit));
+    equal(msgs, 0);
+    match(warnings, /holds 2 commands/);
+    match(warnings, cause);
+  }
+  deepEqual(await run(t, configure({})), MOVED);
+});
+
+test("the queue of a running server is not moved", async (t) => {
+  enterHome(t);
+  await start(t, configure({}));
+  const { msgs, warnings } = await run(t, configure({ top: "store_dir: data" }));
+  equal(msgs, 0);
+  match(warnings, /in use/);
+});
