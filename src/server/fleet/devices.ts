@@ -9,7 +9,7 @@ import type { OpenDisk } from "../spool/slot.ts";
 import { StartError } from "../start-error.ts";
 import { FleetDevice } from "./device.ts";
 import { configuredLogin, type DeviceLogin, loginOf } from "./login.ts";
-import { QueueFolders } from "./queue-folders.ts";
+import { QueueFolders } from "../node/spool/queue-folders.ts";
 import type { FleetServer } from "./slot.ts";
 
 interface Entry {

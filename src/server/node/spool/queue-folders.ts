@@ -4,20 +4,20 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type FleetOptions, type LeafRemoteOptions, queueDirectory } from "../../config/index.ts";
-import { json, messageOf } from "../../core/index.ts";
-import { CommandQueue } from "../../fleet/device/queue.ts";
-import { folderName, readOnly } from "../../storage/index.ts";
-import { NodeDisk, nodeHost, openNodeDisk } from "../../storage/node/index.ts";
-import { makeFolders } from "../../storage/node/ownership.ts";
-import { joinHostPort } from "../../transports/address-format.ts";
-import { date, now } from "../clock.ts";
-import { writeAtomicallySync } from "../node/files/atomic-write.ts";
-import { soleDeviceIn } from "../node/fleet-files.ts";
-import { moveFolder } from "../node/spool/move-folder.ts";
-import { absolutePath, Ownership } from "../node/spool/ownership.ts";
-import { querySystem } from "../node/system-query.ts";
-import type { FleetServer } from "./slot.ts";
+import { type FleetOptions, type LeafRemoteOptions, queueDirectory } from "../../../config/index.ts";
+import { json, messageOf } from "../../../core/index.ts";
+import { CommandQueue } from "../../../fleet/device/queue.ts";
+import { folderName, readOnly } from "../../../storage/index.ts";
+import { NodeDisk, nodeHost, openNodeDisk } from "../../../storage/node/index.ts";
+import { makeFolders } from "../../../storage/node/ownership.ts";
+import { joinHostPort } from "../../../transports/address-format.ts";
+import { date, now } from "../../clock.ts";
+import { writeAtomicallySync } from "../files/atomic-write.ts";
+import { soleDeviceIn } from "../fleet-files.ts";
+import { moveFolder } from "./move-folder.ts";
+import { absolutePath, Ownership } from "./ownership.ts";
+import { querySystem } from "../system-query.ts";
+import type { FleetServer } from "../../fleet/slot.ts";
 
 const OWNER_FILE = "owner.json";
 const OWNER = json.record("owner", {
