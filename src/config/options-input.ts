@@ -682,7 +682,10 @@ export interface MqttInput {
   readonly noAuthUser?: string | null | undefined;
   /** Time until an unacknowledged delivery is repeated. 0 means 30 s. Default: `0s`. */
   readonly ackWait?: number | string | undefined;
-  /** Maximum unacknowledged deliveries per client. 0 means 1024. Default: `0`. */
+  /**
+   * Maximum unacknowledged deliveries per client. 0 means 1024, and 20 at QoS 2 of MQTT 3. Default:
+   * `0`.
+   */
   readonly maxAckPending?: number | undefined;
   /** The JetStream domain that holds the MQTT state. */
   readonly jsDomain?: string | undefined;
