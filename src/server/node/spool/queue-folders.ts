@@ -4,7 +4,11 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type FleetOptions, type LeafRemoteOptions, queueDirectory } from "../../../config/index.ts";
+import {
+  type FleetOptions,
+  type LeafRemoteOptions,
+  queueDirectory,
+} from "../../../config/index.ts";
 import { json, messageOf } from "../../../core/index.ts";
 import { CommandQueue } from "../../../fleet/device/queue.ts";
 import { folderName, readOnly } from "../../../storage/index.ts";
@@ -132,14 +136,22 @@ function readOwner(path: string): QueueOwner | null {
   return read.ok ? read.value : null;
 }
 
-/** Describes the commands of a closed queue without changing it. Null if it has none. */
+/** Describes a closed queue without changing it. Null if it is empty. */
 function contentOf(path: string): string | null {
   const ignore = (): void => {};
-  const host = { ...nodeHost(ignore), now, date, defer: ignore, after: () => ignore };
+  const host = {
+    ...nodeHost(ignore),
+    now,
+    date,
+    defer: ignore,
+    after: () => ignore,
+    newToken: () => "",
+  };
   const disk = new NodeDisk(path, ignore);
   try {
-    const { size } = new CommandQueue(host, readOnly(disk), path).commands;
-    return size === 0 ? null : `holds ${size} commands that are not delivered`;
+    const { commands, results } = new CommandQueue(host, readOnly(disk), path);
+    if (commands.size + results.size === 0) return null;
+    return `holds ${commands.size} commands and ${results.size} results that are not delivered`;
   } catch (error) {
     return `may hold commands, but cannot be read (${messageOf(error)})`;
   } finally {
