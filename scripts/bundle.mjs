@@ -23,6 +23,7 @@ const LIBRARY = {
   frond: "server/index",
   config: "compat/config",
   core: "compat/core",
+  fleet: "fleet/manager/index",
   service: "service/index",
   testing: "compat/testing",
 };

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import type { Paged } from "../../monitoring/dashboard/views.ts";
-import type { StateCounts, StreamDeviceRow } from "../../monitoring/roster/stream-device.ts";
+import type { StateCounts, StreamDeviceRow } from "../../fleet/contract/rows.ts";
 import { type Live, useView } from "../api.ts";
 import { Icon, Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";

@@ -83,23 +83,28 @@ const CAUSES: Readonly<Record<string, string>> = {
   [HUB_CRASHED]: "not seen since the hub restarted",
 };
 
-/** The device's credential that expires first, or null if none does. */
-export function firstExpiry(entry: DeviceEntry): { what: string; at: number } | null {
-  const [jwt, cert] = [entry.jwt_expires, entry.cert_expires].map((text) =>
-    text === undefined ? Infinity : Date.parse(text),
-  ) as [number, number];
-  if (Math.min(jwt, cert) === Infinity) return null;
-  return jwt <= cert ? { what: "JWT", at: jwt } : { what: "certificate", at: cert };
+export type Expiring = Pick<DeviceEntry, "jwt_expires" | "cert_expires">;
+
+const timeOf = (date = ""): number => Date.parse(date) || Infinity;
+
+/** When the device's first credential expires, in milliseconds since 1970, or Infinity. */
+export const expiryOf = (device: Expiring): number =>
+  Math.min(timeOf(device.jwt_expires), timeOf(device.cert_expires));
+
+/** The time left to credentials that have expired or will soon, or null. */
+export function expiryWarning(device: Expiring, now: number): number | null {
+  const left = expiryOf(device) - now;
+  return left < EXPIRY_WARNING ? left : null;
 }
 
 /** For example "Offline for 3 min: stopped answering". `now` is the report's `now`. */
 export function deviceStatus(entry: DeviceEntry, now: string): LinkStatus {
   const at = Date.parse(now);
   const age = roughDuration(at - Date.parse(entry.since));
-  const expiry = firstExpiry(entry);
-  const left = expiry === null ? Infinity : expiry.at - at;
-  const when = left > 0 ? `expires in ${roughDuration(left)}` : `has expired`;
-  const warning = left < EXPIRY_WARNING ? `its ${expiry?.what} ${when}` : "";
+  const left = expiryWarning(entry, at);
+  const what = expiryOf(entry) === timeOf(entry.jwt_expires) ? "JWT" : "certificate";
+  const when = left !== null && left > 0 ? `expires in ${roughDuration(left)}` : `has expired`;
+  const warning = left === null ? "" : `its ${what} ${when}`;
   if (entry.state === "online") {
     if (warning === "") return { level: "up", text: `Online for ${age}` };
     return { level: "warning", text: `Online for ${age}, but ${warning}` };

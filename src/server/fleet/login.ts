@@ -1,12 +1,12 @@
 /** What a remote's login says about its device: the name, and when the JWT expires. */
-import { decodeBase64Url, decoratedJwt, publicKeyOfSeed } from "../../auth/index.ts";
+import { decoratedJwt, publicKeyOfSeed } from "../../auth/index.ts";
 import type { LeafRemoteOptions } from "../../config/index.ts";
-import { type Credentials, json } from "../../core/index.ts";
-import { textOf } from "../../storage/index.ts";
+import type { Credentials } from "../../core/index.ts";
 import type { LeafPlatform } from "../platform.ts";
 import { credentialsInUrl } from "../remotes/credentials.ts";
+import { claimsOf } from "../remotes/login-dates.ts";
 
-const CLAIMS = json.struct("claims", { name: json.string, sub: json.string, exp: json.int });
+const text = (claim: unknown): string => (typeof claim === "string" ? claim : "");
 
 export interface DeviceLogin {
   /** "" if the login has no name. */
@@ -22,12 +22,11 @@ export function loginOf({
   pass,
   nkey = "",
 }: Partial<Credentials>): DeviceLogin {
-  const read = json.readStruct(
-    textOf(decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array()),
-    CLAIMS,
-  );
-  const { name = "", sub = "", exp = 0 } = read.ok ? read.value : {};
-  return { name: name || (pass === undefined ? "" : user) || nkey || sub, expires: exp };
+  const { name, sub, exp } = claimsOf(jwt) ?? {};
+  return {
+    name: text(name) || (pass === undefined ? "" : user) || nkey || text(sub),
+    expires: Math.floor(Number(exp)) || 0,
+  };
 }
 
 /** The login by the options alone. Null if only a connection attempt can tell it. */

@@ -1,7 +1,6 @@
-/** Reads the dates of a remote's JWT, and explains a refusal that they account for. */
+/** Reads a remote's JWT, and explains a refusal that its dates account for. */
 import { decodeBase64Url } from "../../core/bytes/base64.ts";
-import { any, readStruct, struct } from "../../core/bytes/json-struct.ts";
-import { latin1 } from "../../core/index.ts";
+import { latin1, latin1ToUtf8 } from "../../core/index.ts";
 import { WIRE_ERRORS } from "../../core/protocol/errors.ts";
 
 /** Dates in milliseconds. `expires` is infinite if it is not known, and the others are NaN. */
@@ -11,13 +10,21 @@ export interface Validity {
   readonly expires: number;
 }
 
-/** A token that is not a NATS JWT may have fractions of a second. */
-const DATES = struct("ClaimsData", { iat: any, nbf: any, exp: any });
+type Claims = Readonly<Partial<Record<"name" | "sub" | "iat" | "nbf" | "exp" | "nats", unknown>>>;
+
+/** Checks no signature and no type, because a token need not be a NATS JWT. Null if it is no JWT. */
+export function claimsOf(jwt: string): Claims | null {
+  const bytes = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
+  try {
+    const claims: unknown = JSON.parse(latin1ToUtf8(latin1(bytes, 0, bytes.length)));
+    return typeof claims === "object" ? claims : null;
+  } catch {
+    return null;
+  }
+}
 
 export function validityOf(jwt: string): Validity {
-  const claims = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
-  const read = readStruct(latin1(claims, 0, claims.length), DATES);
-  const { iat, nbf, exp } = read.ok ? read.value : {};
+  const { iat, nbf, exp } = claimsOf(jwt) ?? {};
   const expires = Number(exp) * 1000 || Infinity;
   return { issued: Number(iat) * 1000, starts: Number(nbf) * 1000, expires };
 }

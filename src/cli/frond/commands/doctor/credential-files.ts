@@ -5,6 +5,7 @@ import { decoratedJwt, parseCredentials } from "../../../../auth/index.ts";
 import type { LeafRemoteOptions, PlaceStep, TlsOptions } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 import { errorText } from "../../errors.ts";
+import { claimsOf } from "../../../../server/remotes/login-dates.ts";
 
 const DAY = 86_400_000;
 
@@ -54,7 +55,7 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
 }
 
 function checkJwt(exam: Examination, at: readonly PlaceStep[], file: string, jwt: string): void {
-  const claims = decode(jwt);
+  const claims = claimsOf(jwt) as Claims | null;
   if (claims === null || claims.nats?.type !== "user") {
     exam.add("error", at, [
       `the JWT of ${file} is not a user JWT`,
@@ -74,19 +75,9 @@ function checkJwt(exam: Examination, at: readonly PlaceStep[], file: string, jwt
   ]);
 }
 
-export interface Claims {
+interface Claims {
   readonly exp?: number;
   readonly nats?: { readonly type?: string };
-}
-
-export function decode(jwt: string): Claims | null {
-  try {
-    const json = Buffer.from(jwt.split(".")[1] ?? "", "base64url").toString();
-    const value: unknown = JSON.parse(json);
-    return typeof value === "object" ? value : null;
-  } catch {
-    return null;
-  }
 }
 
 /** Reports certificates in any TLS block that have expired or will soon. */

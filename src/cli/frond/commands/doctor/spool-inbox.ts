@@ -4,7 +4,7 @@ import { decoratedJwt } from "../../../../auth/index.ts";
 import { allUsers, type LeafRemoteOptions, type Options } from "../../../../config/index.ts";
 import { SubjectFilter, type SubjectRules, withName } from "../../../../core/index.ts";
 import { Inbox, inboxRuleFor } from "../../../../server/spool/inbox.ts";
-import { decode } from "./credential-files.ts";
+import { claimsOf } from "../../../../server/remotes/login-dates.ts";
 import type { Examination } from "./finding.ts";
 
 interface Rights {
@@ -78,7 +78,7 @@ function jwtSources({ credentials }: LeafRemoteOptions, hubs: readonly Options[]
   const name = String(user.name);
   const scopes = hubs
     .flatMap(({ resolverPreload }) => Object.values(resolverPreload ?? {}))
-    .flatMap((jwt) => (decode(jwt) as Claims | null)?.nats?.signing_keys as (Scope | null)[])
+    .flatMap((jwt) => (claimsOf(jwt) as Claims | null)?.nats?.signing_keys as (Scope | null)[])
     .filter((scope) => scope?.key === user.iss);
   return [
     {
@@ -96,7 +96,7 @@ function jwtSources({ credentials }: LeafRemoteOptions, hubs: readonly Options[]
 
 function claimsIn(file: string): Claims | null {
   try {
-    return decode(decoratedJwt(readFileSync(file, "latin1"))) as Claims | null;
+    return claimsOf(decoratedJwt(readFileSync(file, "latin1"))) as Claims | null;
   } catch {
     // `checkCredentials` reports that.
     return null;

@@ -8,11 +8,11 @@ import { duration } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
 import type { ForgetFlags } from "./forget.ts";
-import { mergeReports, ORDERS, type Selection, select } from "./select.ts";
+import { mergeReports, ORDERS, type RosterSelection, select } from "./select.ts";
 import { addStreamCommands } from "./streams/commands.ts";
 import { renderFleet } from "./table.ts";
 
-interface ListFlags extends Selection {
+interface ListFlags extends RosterSelection {
   readonly config?: string;
   readonly json?: boolean;
 }

@@ -2,60 +2,51 @@
 import {
   announcedName,
   type DeviceEntry,
-  firstExpiry,
   type FleetzReport,
 } from "../../../../monitoring/roster/device-status.ts";
+import {
+  byText,
+  mostFirst,
+  type Order,
+  selected,
+  type Selection,
+  SHARED_ORDERS,
+} from "./selection.ts";
 
-type Order = (a: DeviceEntry, b: DeviceEntry) => number;
+const bySpool = mostFirst<DeviceEntry>(({ spool }) => spool?.msgs);
 
-const byText = new Intl.Collator("en", { numeric: true }).compare;
-const expiryOf = (device: DeviceEntry): number => firstExpiry(device)?.at ?? Number.MAX_VALUE;
-const bytesOf = (device: DeviceEntry): number => device.in.bytes + device.out.bytes;
-
-/** Each order begins with the devices that most need attention. */
 export const ORDERS = {
-  state: (a, b) => byText(a.state, b.state),
-  name: (a, b) => byText(a.name, b.name),
+  ...SHARED_ORDERS,
   account: (a, b) => byText(a.account_name ?? a.account, b.account_name ?? b.account),
-  version: (a, b) => byText(a.version, b.version),
   "first-seen": (a, b) => Date.parse(b.first_seen) - Date.parse(a.first_seen),
-  "last-seen": (a, b) => Date.parse(a.last_seen) - Date.parse(b.last_seen),
   reconnects: (a, b) => b.reconnects - a.reconnects,
-  bytes: (a, b) => bytesOf(b) - bytesOf(a),
-  spool: (a, b) => (b.spool?.msgs ?? -1) - (a.spool?.msgs ?? -1),
-  // These two are columns of a fleet in streams.
-  waiting: (a, b) => (b.spool?.msgs ?? -1) - (a.spool?.msgs ?? -1),
+  bytes: mostFirst<DeviceEntry>((device) => device.in.bytes + device.out.bytes),
+  spool: bySpool,
+  waiting: bySpool,
   discarded: () => 0,
-  expires: (a, b) => expiryOf(a) - expiryOf(b),
-} satisfies Record<string, Order>;
+} satisfies Record<string, Order<DeviceEntry>>;
 
-export interface Selection {
+export interface RosterSelection extends Selection {
   readonly account?: string;
-  readonly online?: boolean;
-  readonly offline?: boolean;
-  readonly expiring?: number;
   readonly sort?: keyof typeof ORDERS;
-  readonly reverse?: boolean;
 }
 
 export function select(
-  { devices, now }: FleetzReport,
+  report: FleetzReport,
   words: readonly string[],
-  { account, online, offline, expiring, sort = "state", reverse }: Selection,
+  flags: RosterSelection,
 ): DeviceEntry[] {
-  const wanted = words.map((word) => word.toLowerCase());
-  const found = devices.filter((device) => {
-    const { name, login = "", ip, version, state } = device;
-    const text = `${name} ${login} ${ip} ${version}`.toLowerCase();
-    return (
-      (account === undefined || account === device.account || account === device.account_name) &&
-      (state === "online" ? offline : online) !== true &&
-      (expiring === undefined || expiryOf(device) <= Date.parse(now) + expiring) &&
-      wanted.every((word) => text.includes(word))
-    );
-  });
-  found.sort((a, b) => ORDERS[sort](a, b) || ORDERS.name(a, b) || ORDERS.account(a, b));
-  return reverse === true ? found.toReversed() : found;
+  const devices = report.devices
+    .filter(({ account, account_name }) =>
+      [undefined, account, account_name].includes(flags.account),
+    )
+    .sort(ORDERS.account);
+  return selected(
+    { devices, now: Date.parse(report.now) },
+    words,
+    flags,
+    ORDERS[flags.sort ?? "state"],
+  );
 }
 
 /** One report with each device once. There must be at least one report. */

@@ -4,11 +4,11 @@ import { roughDuration } from "../../../../monitoring/link-status.ts";
 import {
   type DeviceEntry,
   deviceStatus,
-  firstExpiry,
   type FleetzReport,
 } from "../../../../monitoring/roster/device-status.ts";
 import { bytes, colour, commas } from "../../text/output.ts";
 import { aligned, stateText } from "../../text/peer-text.ts";
+import { expiryCell } from "./selection.ts";
 
 /** A column is left out if `cell` returns "" for every device. */
 const COLUMNS: Readonly<Record<string, (device: DeviceEntry, report: FleetzReport) => string>> = {
@@ -24,10 +24,7 @@ const COLUMNS: Readonly<Record<string, (device: DeviceEntry, report: FleetzRepor
   IN: (device) => bytes(device.in.bytes),
   OUT: (device) => bytes(device.out.bytes),
   SPOOL: ({ spool }) => (spool ? `${commas(spool.msgs)} (${bytes(spool.bytes)})` : ""),
-  EXPIRES(device) {
-    const expiry = firstExpiry(device);
-    return expiry === null ? "" : new Date(expiry.at).toISOString().slice(0, 10);
-  },
+  EXPIRES: expiryCell,
 };
 
 /** `devices` are those of the report that the filters have left. */

@@ -2,8 +2,7 @@
 import type { Command } from "commander";
 import { target } from "../../../client/connect.ts";
 import { byteSize, countOf, duration } from "../../../flags.ts";
-import type { InitFlags } from "./init.ts";
-import type { AddFlags } from "./members.ts";
+import type { AddOptions, InitOptions } from "../../../../../fleet/manager/index.ts";
 import type { ServeFlags } from "./serve.ts";
 
 const DEFAULT_PORT = 8223;
@@ -18,7 +17,7 @@ export function addStreamCommands(fleet: Command): void {
     .option("--replicas <number>", "Copies of each stream (default: 3 if the hub can)", countOf)
     .option("--subjects <subject...>", "A device's commands (default: commands.{{name()}}.>)");
   // Imported lazily, so that other commands do not load the server's code.
-  init.action(async (names: string[], flags: InitFlags) =>
+  init.action(async (names: string[], flags: InitOptions) =>
     (await import("./run.ts")).init(target(init), names, flags),
   );
   const add = fleet
@@ -30,7 +29,7 @@ export function addStreamCommands(fleet: Command): void {
       "Copies of each consumer (default: the stream's, or 1 above 1,000 devices)",
       countOf,
     );
-  add.action(async (names: string[], flags: AddFlags) =>
+  add.action(async (names: string[], flags: AddOptions) =>
     (await import("./run.ts")).add(target(add), names, flags),
   );
   const serve = fleet

@@ -2,11 +2,11 @@
 import { labelSet, MetricsWriter } from "../../../../../core/bytes/prometheus.ts";
 import {
   countStates,
-  expiryOf,
   silenceOf,
   type StreamDevice,
   type StreamFleet,
-} from "../../../../../monitoring/roster/stream-device.ts";
+} from "../../../../../fleet/contract/rows.ts";
+import { expiryOf } from "../../../../../monitoring/roster/device-status.ts";
 
 type Gauge = readonly [
   help: string,

@@ -1,52 +1,82 @@
 /** Runs the `frond fleet` commands against a hub's streams, and tells such a hub from a roster. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
-import { type Target, withLink } from "../../../client/connect.ts";
+import {
+  ApiError,
+  CODES,
+  type JetStreamApi,
+  type StreamInfo,
+} from "../../../../../fleet/manager/api.ts";
+import { cannot, noStream } from "../../../../../fleet/manager/errors.ts";
+import {
+  AddError,
+  type AddOptions,
+  type AddReport,
+  type FleetManager,
+  type InitOptions,
+  type StreamReport,
+} from "../../../../../fleet/manager/index.ts";
+import { readFleet } from "../../../../../fleet/manager/list.ts";
+import { checkNames } from "../../../../../fleet/manager/members.ts";
+import { counted } from "../../../../../fleet/manager/words.ts";
+import { roughDuration } from "../../../../../monitoring/link-status.ts";
+import type { Target } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { isUnset } from "../../../client/reports.ts";
 import { CliError, errorText } from "../../../errors.ts";
-import { log, outLine } from "../../../text/output.ts";
+import { bytes, commas, log, outLine } from "../../../text/output.ts";
 import { safeJson } from "../../../text/peer-text.ts";
-import { ApiError, cannot, CODES, hasCode, JetStreamApi, noFleet, type StreamInfo } from "./api.ts";
-import { type InitFlags, initFleet } from "./init.ts";
-import { readFleet } from "./list.ts";
-import { addDevices, type AddFlags, checkNames, forgetInStreams } from "./members.ts";
+import type { Selection } from "../selection.ts";
+import { withManager } from "./manager.ts";
 import type { ServeFlags } from "./serve.ts";
-import { renderDevices, selectDevices, type StreamSelection } from "./table.ts";
+import { renderDevices, selectDevices } from "./table.ts";
 
 const SYSTEM_PROBE_DELAY = 500;
-/** What a user of the system account may get from the JetStream API. */
-const WITHOUT_JETSTREAM = [
-  CODES.noResponders,
-  CODES.denied,
-  CODES.noAccount,
-  CODES.notEnabled,
-  CODES.notEnabledForAccount,
-];
+const VERBS = { created: "Created", updated: "Updated", kept: "Kept" };
 
-function withApi<T>(to: Target, work: (api: JetStreamApi) => Promise<T>): Promise<T> {
-  if (givenMonitor(to) !== null)
-    throw new CliError(
-      "this command needs the hub's client port and a login of the devices' account",
-    );
-  return withLink(to, (link) => work(new JetStreamApi(link)));
-}
-
-export function init(to: Target, names: readonly string[], flags: InitFlags): Promise<void> {
+export function init(to: Target, names: readonly string[], flags: InitOptions): Promise<void> {
   checkNames(names);
-  return withApi(to, async (api) => {
-    await initFleet(api, flags);
-    if (names.length > 0) await addDevices(api, names, {});
+  return withManager(to, async (fleet) => {
+    const { streams, notes } = await fleet.init(flags);
+    for (const line of [...streams.map(streamLine), ...notes]) outLine(line);
+    if (names.length > 0) await addAndPrint(fleet, names, {});
   });
 }
 
-export function add(to: Target, names: readonly string[], flags: AddFlags): Promise<void> {
+function streamLine({ name, action, subjects, replicas, maxAge, maxBytes }: StreamReport): string {
+  const facts = [
+    subjects.join(", "),
+    counted(replicas, "replica"),
+    maxAge > 0 && `kept for ${roughDuration(maxAge)}`,
+    maxBytes > 0 && `up to ${bytes(maxBytes)}`,
+  ];
+  return `${VERBS[action]} ${name}: ${facts.filter(Boolean).join(", ")}`;
+}
+
+export function add(to: Target, names: readonly string[], flags: AddOptions): Promise<void> {
   checkNames(names);
-  return withApi(to, (api) => addDevices(api, names, flags));
+  return withManager(to, (fleet) => addAndPrint(fleet, names, flags));
+}
+
+function addAndPrint(
+  fleet: FleetManager,
+  names: readonly string[],
+  flags: AddOptions,
+): Promise<void> {
+  return fleet.add(names, flags).then(printAdded, (error: unknown) => {
+    if (error instanceof AddError) printAdded(error.report);
+    throw error;
+  });
+}
+
+function printAdded({ added, existing, updated, notes }: AddReport): void {
+  const before = existing.length === 0 ? "" : `; ${commas(existing.length)} had been added before`;
+  for (const line of [`Added ${counted(added.length, "device")}${before}`, ...notes]) outLine(line);
+  if (updated.length > 0) outLine(`Updated the consumers of ${counted(updated.length, "device")}`);
 }
 
 export function serve(to: Target, flags: ServeFlags): Promise<void> {
-  return withApi(to, async (api) => (await import("./serve.ts")).serveFleet(api, flags));
+  return withManager(to, async ({ api }) => (await import("./serve.ts")).serveFleet(api, flags));
 }
 
 /**
@@ -56,17 +86,20 @@ export function serve(to: Target, flags: ServeFlags): Promise<void> {
 async function inStreamsOrRoster(
   to: Target,
   isOfRoster: boolean,
-  inStreams: (api: JetStreamApi, stream: StreamInfo | ApiError) => Promise<void>,
+  inStreams: (manager: FleetManager, stream: StreamInfo | ApiError) => Promise<void>,
   inRoster: () => Promise<void>,
 ): Promise<void> {
   if (isOfRoster || isUnset(to) || givenMonitor(to) !== null) return inRoster();
-  const fault = await withApi(to, async (api) => {
+  const fault = await withManager(to, async (manager) => {
+    const { api } = manager;
     const answered = new AbortController();
     const stream = api.stream(COMMANDS_STREAM).catch(asFault);
     const found = await Promise.race([stream, isSystemAccount(api, answered.signal)]);
     answered.abort();
-    if (found === null) throw noFleet();
-    return hasCode(found, ...WITHOUT_JETSTREAM) ? found : inStreams(api, found);
+    if (found === null) throw noStream(COMMANDS_STREAM);
+    // A user of the system account gets one of these errors.
+    const isOutside = found instanceof ApiError && ["NO_JETSTREAM", "DENIED"].includes(found.code);
+    return isOutside ? found : inStreams(manager, found);
   });
   if (fault === undefined) return;
   const unknown = `the devices are unknown: cannot read ${COMMANDS_STREAM}: ${fault.message}`;
@@ -82,17 +115,18 @@ const asFault = (error: unknown): ApiError =>
   error instanceof ApiError ? error : cannot(`read ${COMMANDS_STREAM}`)(error);
 
 /** Resolves only for the system account, where a subscriber can keep JetStream's absence from showing. */
-async function isSystemAccount({ link }: JetStreamApi, signal: AbortSignal): Promise<ApiError> {
+async function isSystemAccount(
+  { nc, timeout }: JetStreamApi,
+  signal: AbortSignal,
+): Promise<ApiError> {
   await sleep(SYSTEM_PROBE_DELAY, null, { signal }).catch(() => new Promise(() => {}));
-  const answer = await link.nc
-    .request("$SYS.REQ.SERVER.PING.IDZ", "", { timeout: link.target.globals.timeoutMs })
-    .catch(() => null);
+  const answer = await nc.request("$SYS.REQ.SERVER.PING.IDZ", "", { timeout }).catch(() => null);
   return answer === null
     ? new Promise(() => {})
     : new ApiError(CODES.notEnabledForAccount, "the login belongs to the system account");
 }
 
-type ListFlags = StreamSelection & {
+type ListFlags = Selection & {
   readonly config?: string;
   readonly account?: string;
   readonly json?: boolean;
@@ -104,10 +138,10 @@ export function list(
   flags: ListFlags,
   inRoster: () => Promise<void>,
 ): Promise<void> {
-  const inStreams = async (api: JetStreamApi, stream: StreamInfo | ApiError): Promise<void> => {
+  const inStreams = async (manager: FleetManager, stream: StreamInfo | ApiError): Promise<void> => {
     if (flags.account !== undefined)
       throw new CliError("--account needs a user of the system account");
-    const fleet = await readFleet(api, stream).catch((error: unknown) => {
+    const fleet = await readFleet(manager.api, stream).catch((error: unknown) => {
       if (flags.json === true) outLine("[]");
       throw new CliError(`the devices are unknown: ${errorText(error)}`);
     });
@@ -129,9 +163,14 @@ export function forget(
   isOfRoster: boolean,
   inRoster: () => Promise<void>,
 ): Promise<void> {
-  const inStreams = async (api: JetStreamApi, stream: StreamInfo | ApiError): Promise<void> => {
+  const inStreams = async (manager: FleetManager, stream: StreamInfo | ApiError): Promise<void> => {
     if (stream instanceof ApiError) return cannot(`forget ${name}`)(stream);
-    outLine(await forgetInStreams(api, stream, name).catch(cannot(`forget ${name}`)));
+    const { discarded, isConnected } = await manager.forget(name);
+    const loss = discarded === 0 ? "" : ` and discarded ${counted(discarded, "waiting command")}`;
+    const advice = isConnected
+      ? ". It is still connected: revoke its credentials to keep it out"
+      : "";
+    outLine(`Forgot ${name}${loss}${advice}`);
   };
   return inStreamsOrRoster(to, isOfRoster, inStreams, inRoster);
 }

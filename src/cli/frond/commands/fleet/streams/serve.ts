@@ -8,12 +8,10 @@ import { pageOf } from "../../../../../monitoring/dashboard/paging.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import {
   countStates,
-  expiryOf,
   silenceOf,
   type StreamDeviceRow,
-  streamDeviceStatus,
   type StreamFleet,
-} from "../../../../../monitoring/roster/stream-device.ts";
+} from "../../../../../fleet/contract/rows.ts";
 import {
   asset,
   escapeText,
@@ -25,10 +23,12 @@ import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import { hostPort } from "../../../client/connect.ts";
 import { CliError, errorText } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";
-import { type JetStreamApi, noFleet } from "./api.ts";
-import { readFleet } from "./list.ts";
+import { noStream } from "../../../../../fleet/manager/errors.ts";
+import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
+import { readFleet } from "../../../../../fleet/manager/list.ts";
 import { fleetMetrics } from "./metrics.ts";
-import { selectDevices, STREAM_ORDERS } from "./table.ts";
+import { selectDevices, STREAM_ORDERS, streamDeviceStatus } from "./table.ts";
+import { expiryOf } from "../../../../../monitoring/roster/device-status.ts";
 
 /** A reading is reused for this long, or for a multiple of the time that it took, up to a limit. */
 const [MIN_REUSE, REUSE_FACTOR, MAX_REUSE] = [1000, 4, 10_000];
@@ -64,7 +64,7 @@ class Readings {
     this.last = await this.#api
       .stream(COMMANDS_STREAM, false)
       .then((stream) =>
-        stream === null ? Promise.reject(noFleet()) : readFleet(this.#api, stream),
+        stream === null ? Promise.reject(noStream(COMMANDS_STREAM)) : readFleet(this.#api, stream),
       )
       .catch((error: unknown) => ({ error: errorText(error) }));
     const now = performance.now();
@@ -103,9 +103,7 @@ export async function serveFleet(api: JetStreamApi, { host, port }: ServeFlags):
   const stopped = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]).then(
     () => null,
   );
-  const lost = api.link.nc
-    .closed()
-    .then((error) => error ?? new Error("the hub closed the connection"));
+  const lost = api.nc.closed().then((error) => error ?? new Error("the hub closed the connection"));
   const error = await Promise.race([stopped, lost]);
   server.close();
   if (error !== null) throw error;

@@ -1,64 +1,69 @@
 /** Filters, sorts and prints the devices of a fleet that lives in streams. Every cell is escaped. */
-import { roughDuration } from "../../../../../monitoring/link-status.ts";
+import { type LinkStatus, roughDuration } from "../../../../../monitoring/link-status.ts";
 import {
   countStates,
-  expiryOf,
   silenceOf,
   type StreamDevice,
-  streamDeviceStatus,
   type StreamFleet,
-} from "../../../../../monitoring/roster/stream-device.ts";
+} from "../../../../../fleet/contract/rows.ts";
 import { CliError } from "../../../errors.ts";
 import { bytes, commas } from "../../../text/output.ts";
 import { aligned, stateText } from "../../../text/peer-text.ts";
+import { expiryWarning } from "../../../../../monitoring/roster/device-status.ts";
+import {
+  expiryCell,
+  mostFirst,
+  type Order,
+  selected,
+  type Selection,
+  SHARED_ORDERS,
+} from "../selection.ts";
 
-type Order = (a: StreamDevice, b: StreamDevice) => number;
-
-const byText = new Intl.Collator("en", { numeric: true }).compare;
-const byName: Order = (a, b) => byText(a.name, b.name);
-const RANKS = { offline: 0, unknown: 1, online: 2 };
-const seenAt = ({ last_seen }: StreamDevice): number => Date.parse(last_seen ?? "") || 0;
-
-/** Each order begins with the devices that most need attention. */
-export const STREAM_ORDERS: Readonly<Record<string, Order>> = {
-  state: (a, b) => RANKS[a.state] - RANKS[b.state],
-  name: byName,
-  version: (a, b) => byText(a.version ?? "", b.version ?? ""),
-  "last-seen": (a, b) => seenAt(a) - seenAt(b),
-  waiting: (a, b) => (b.waiting ?? -1) - (a.waiting ?? -1),
-  spool: (a, b) => (b.backlog?.msgs ?? -1) - (a.backlog?.msgs ?? -1),
-  discarded: (a, b) => (b.discarded ?? -1) - (a.discarded ?? -1),
-  expires: (a, b) => expiryOf(a) - expiryOf(b) || 0,
+export const STREAM_ORDERS: Readonly<Record<string, Order<StreamDevice>>> = {
+  ...SHARED_ORDERS,
+  waiting: mostFirst(({ waiting }) => waiting),
+  spool: mostFirst(({ backlog }) => backlog?.msgs),
+  discarded: mostFirst(({ discarded }) => discarded),
 };
 
-export interface StreamSelection {
-  readonly online?: boolean;
-  readonly offline?: boolean;
-  readonly expiring?: number;
-  readonly sort?: string;
-  readonly reverse?: boolean;
-}
-
-/** A device whose state is unknown may be offline, so `offline` selects it too. */
 export function selectDevices(
-  { devices, now }: StreamFleet,
+  fleet: StreamFleet,
   words: readonly string[],
-  { online, offline, expiring, sort = "state", reverse }: StreamSelection,
+  flags: Selection,
 ): StreamDevice[] {
+  const { sort = "state" } = flags;
   const order = Object.hasOwn(STREAM_ORDERS, sort) ? STREAM_ORDERS[sort] : undefined;
   if (order === undefined)
     throw new CliError(`this list can be sorted by ${Object.keys(STREAM_ORDERS).join(", ")}`);
-  const wanted = words.map((word) => word.toLowerCase());
-  const found = devices.filter((device) => {
-    const text = `${device.name} ${device.version ?? ""}`.toLowerCase();
-    return (
-      (device.state === "online" ? offline : online) !== true &&
-      (expiring === undefined || expiryOf(device) <= now + expiring) &&
-      wanted.every((word) => text.includes(word))
-    );
-  });
-  found.sort((a, b) => order(a, b) || byName(a, b));
-  return reverse === true ? found.toReversed() : found;
+  return selected(fleet, words, flags, order);
+}
+
+/** A backlog that will reach a limit within this many seconds is a warning. */
+const DISCARD_WARNING = 3600;
+
+/** For example "Offline, last seen 3 h ago. It has discarded 12 messages (12 max_age)". */
+export function streamDeviceStatus(device: StreamDevice, { now, maxAge }: StreamFleet): LinkStatus {
+  const { state, fault, problem, discarded = 0, discards = {}, backlog } = device;
+  const silence = silenceOf(device, now);
+  const seen = silence === null ? "never seen" : `last seen ${roughDuration(silence)} ago`;
+  const left = expiryWarning(device, now);
+  const causes = Object.entries(discards).map(([cause, count]) => `${count} ${cause}`);
+  const discardsIn = state === "online" ? (backlog?.discards_in ?? Infinity) : Infinity;
+  const warnings = [
+    discarded > 0 &&
+      `It has discarded ${discarded} message${discarded === 1 ? "" : "s"} (${causes.join(", ")})`,
+    discardsIn < DISCARD_WARNING &&
+      `Its spool was ${roughDuration(1000 * discardsIn)} from a limit`,
+    problem !== undefined && `It ${problem}`,
+    fault,
+    left !== null && left <= 0 && "Its credentials have expired",
+    left !== null && left > 0 && `Its credentials expire in ${roughDuration(left)}`,
+    maxAge > 0 && (silence ?? 0) > maxAge && "The hub may have removed commands that it never got",
+  ].filter(Boolean);
+  const head = { online: "Online", offline: `Offline, ${seen}`, unknown: "Unknown" }[state];
+  const level =
+    state === "offline" ? "down" : state === "unknown" || warnings.length > 0 ? "warning" : "up";
+  return { level, text: [head, ...warnings].join(". ") };
 }
 
 /** A column is left out if its cell is "" for every device. */
@@ -80,8 +85,7 @@ const COLUMNS: Readonly<Record<string, (device: StreamDevice, now: number) => st
     const { msgs, bytes: size, oldest_age: age } = backlog;
     return msgs === 0 ? "0" : `${commas(msgs)} (${bytes(size)}, ${roughDuration(1000 * age)} old)`;
   },
-  EXPIRES: (device) =>
-    expiryOf(device) === Infinity ? "" : new Date(expiryOf(device)).toISOString().slice(0, 10),
+  EXPIRES: expiryCell,
   "LAST ERROR": ({ last_error = "" }) => last_error,
 };
 

@@ -1,12 +1,6 @@
 /**
- * A device of a fleet that lives in a hub's streams, and its state in words, for the terminal and the
- * page of `frond fleet serve`. Most members come from the device's own status: escape them.
+ * The rows of a fleet's device list. Most members come from the device's own status: escape them.
  */
-import { type LinkStatus, roughDuration } from "../link-status.ts";
-
-const EXPIRY_WARNING = 14 * 86_400_000;
-/** A backlog that will reach a limit within this many seconds is a warning. */
-const DISCARD_WARNING = 3600;
 
 /** Dates are RFC 3339, and durations are in seconds. A member is absent if it is not known. */
 export interface StreamDevice {
@@ -55,7 +49,7 @@ export type StateCounts = Record<StreamDevice["state"], number>;
 
 /** A row of the page. */
 export interface StreamDeviceRow extends StreamDevice {
-  readonly level: LinkStatus["level"];
+  readonly level: "up" | "warning" | "down" | "off";
   readonly status: string;
   readonly silence: number | null;
   readonly expiresIn: number | null;
@@ -67,37 +61,6 @@ export function countStates(devices: readonly StreamDevice[]): StateCounts {
   return counts;
 }
 
-/** When its first credential expires, in milliseconds since 1970, or Infinity. */
-export function expiryOf({ jwt_expires, cert_expires }: StreamDevice): number {
-  const [jwt, cert] = [jwt_expires, cert_expires].map((date) => Date.parse(date ?? "") || Infinity);
-  return Math.min(jwt as number, cert as number);
-}
-
 export function silenceOf({ last_seen }: StreamDevice, now: number): number | null {
   return last_seen === undefined ? null : Math.max(0, now - Date.parse(last_seen));
-}
-
-/** For example "Offline, last seen 3 h ago. It has discarded 12 messages (12 max_age)". */
-export function streamDeviceStatus(device: StreamDevice, { now, maxAge }: StreamFleet): LinkStatus {
-  const { state, fault, problem, discarded = 0, discards = {}, backlog } = device;
-  const silence = silenceOf(device, now);
-  const seen = silence === null ? "never seen" : `last seen ${roughDuration(silence)} ago`;
-  const left = expiryOf(device) - now;
-  const causes = Object.entries(discards).map(([cause, count]) => `${count} ${cause}`);
-  const discardsIn = state === "online" ? (backlog?.discards_in ?? Infinity) : Infinity;
-  const warnings = [
-    discarded > 0 &&
-      `It has discarded ${discarded} message${discarded === 1 ? "" : "s"} (${causes.join(", ")})`,
-    discardsIn < DISCARD_WARNING &&
-      `Its spool was ${roughDuration(1000 * discardsIn)} from a limit`,
-    problem !== undefined && `It ${problem}`,
-    fault,
-    left <= 0 && "Its credentials have expired",
-    left > 0 && left < EXPIRY_WARNING && `Its credentials expire in ${roughDuration(left)}`,
-    maxAge > 0 && (silence ?? 0) > maxAge && "The hub may have removed commands that it never got",
-  ].filter(Boolean);
-  const head = { online: "Online", offline: `Offline, ${seen}`, unknown: "Unknown" }[state];
-  const level =
-    state === "offline" ? "down" : state === "unknown" || warnings.length > 0 ? "warning" : "up";
-  return { level, text: [head, ...warnings].join(". ") };
 }

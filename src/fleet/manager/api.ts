@@ -1,10 +1,9 @@
 /** Calls a hub's JetStream API with an ordinary login, and explains its refusals. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { errors, type Msg } from "@nats-io/transport-node";
-import { printable } from "../../../../../core/index.ts";
-import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
-import type { Link } from "../../../client/connect.ts";
-import { CliError, errorText } from "../../../errors.ts";
+import type { Msg, MsgHdrs, NatsConnection } from "@nats-io/transport-node";
+import { messageOf, printable } from "../../core/index.ts";
+import { COMMANDS_STREAM } from "../contract/names.ts";
+import { cannot, FleetError, type FleetErrorCode, noStream } from "./errors.ts";
 
 /** JetStream's error codes, and negative ones for a request that got no answer. */
 export const CODES = {
@@ -59,27 +58,52 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
 
 const RETRY_PAUSE = 500;
 const MAX_RETRY_TIME = 10_000;
+const DEFAULT_TIMEOUT = 5000;
 
-export class ApiError extends CliError {
-  readonly code: number;
+const ERROR_CODES: ReadonlyMap<number, FleetErrorCode> = new Map([
+  [CODES.denied, "DENIED"],
+  [CODES.timeout, "UNAVAILABLE"],
+  [CODES.unavailable, "UNAVAILABLE"],
+  [CODES.noPeers, "UNAVAILABLE"],
+  [CODES.noResponders, "NO_JETSTREAM"],
+  [CODES.noAccount, "NO_JETSTREAM"],
+  [CODES.notEnabled, "NO_JETSTREAM"],
+  [CODES.notEnabledForAccount, "NO_JETSTREAM"],
+]);
+
+export class ApiError extends FleetError {
+  readonly apiCode: number;
   readonly reason: string;
 
   constructor(code: number, reason: string) {
-    super(`${reason}${ADVICE.has(code) ? `. ${ADVICE.get(code)}` : ""}`);
-    this.code = code;
+    super(
+      ERROR_CODES.get(code) ?? "REFUSED",
+      `${reason}${ADVICE.has(code) ? `. ${ADVICE.get(code)}` : ""}`,
+    );
+    this.apiCode = code;
     this.reason = reason;
   }
 }
 
 export const hasCode = (error: unknown, ...codes: readonly number[]): error is ApiError =>
-  error instanceof ApiError && codes.includes(error.code);
+  error instanceof ApiError && codes.includes(error.apiCode);
 
-/** Turns a rejection into an error that begins with what could not be done. */
-export const cannot =
-  (what: string) =>
-  (error: unknown): never => {
-    throw new CliError(`cannot ${what}: ${errorText(error)}`, 1, error);
+/** For `catch`: turns these errors into null. */
+export const absentIf =
+  (...codes: readonly number[]) =>
+  (error: unknown): null => {
+    if (hasCode(error, ...codes)) return null;
+    throw error;
   };
+
+export interface FleetManagerOptions {
+  /** The hub's JetStream domain, if the connection reaches it through a leaf link. */
+  readonly domain?: string | undefined;
+  /** The prefix of an imported JetStream API. */
+  readonly apiPrefix?: string | undefined;
+  /** Milliseconds to wait for each answer of the hub. The default is 5,000. */
+  readonly timeout?: number | undefined;
+}
 
 export interface StreamConfig {
   readonly name: string;
@@ -105,58 +129,47 @@ export interface StreamInfo {
 }
 
 export class JetStreamApi {
-  readonly link: Link;
-  readonly #prefix: string;
+  readonly nc: NatsConnection;
+  readonly prefix: string;
+  readonly timeout: number;
 
-  constructor(link: Link) {
-    this.link = link;
-    link.logsErrors = false;
-    const { jetstream_api_prefix: prefix, jetstream_domain: domain } = link.target.settings;
-    this.#prefix = prefix.replace(/\.$/, "") || (domain === "" ? "$JS.API" : `$JS.${domain}.API`);
+  constructor(nc: NatsConnection, { apiPrefix, domain, timeout }: FleetManagerOptions) {
+    this.nc = nc;
+    this.prefix = apiPrefix?.replace(/\.$/, "") || (domain ? `$JS.${domain}.API` : "$JS.API");
+    this.timeout = timeout ?? DEFAULT_TIMEOUT;
   }
 
   /** Rejects with an `ApiError` if there is no answer. The timeout is at least `minTimeout`. */
-  async request(subject: string, body?: object, minTimeout = 0): Promise<Msg> {
-    const { nc, target } = this.link;
-    const full = `${this.#prefix}.${subject}`;
-    const timeout = Math.max(minTimeout, target.globals.timeoutMs);
+  request(subject: string, body?: object, minTimeout = 0): Promise<Msg> {
+    const timeout = Math.max(minTimeout, this.timeout);
+    return this.#ask(`${this.prefix}.${subject}`, body ? JSON.stringify(body) : "", { timeout });
+  }
+
+  async #ask(
+    subject: string,
+    data: string | Uint8Array,
+    options: { timeout: number; headers?: MsgHdrs },
+  ): Promise<Msg> {
     try {
-      const text = body === undefined ? "" : JSON.stringify(body);
-      return await withoutStacks(() => nc.request(full, text, { timeout }));
+      return await withoutStacks(() => this.nc.request(subject, data, options));
     } catch (error) {
-      const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-      if (cause instanceof errors.PermissionViolationError) {
-        const action = cause.operation === "publish" ? "publish" : "subscribe";
-        throw new ApiError(
-          CODES.denied,
-          `the login lacks the permission to ${action} to ${cause.subject}`,
-        );
-      }
-      if (cause instanceof errors.NoRespondersError)
-        throw new ApiError(CODES.noResponders, "no JetStream answers this login");
-      if (cause instanceof errors.TimeoutError)
-        throw new ApiError(CODES.timeout, "JetStream did not answer in time");
-      throw error;
+      throw explained(error);
     }
   }
 
   async call<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
-    const reply = await this.request(subject, body, minTimeout);
-    const answer = reply.json<T & { error?: { err_code?: number; description?: string } }>();
-    if (answer.error === undefined) return answer;
-    throw new ApiError(answer.error.err_code ?? 0, printable(answer.error.description ?? "error"));
+    return answerOf(await this.request(subject, body, minTimeout)) as T;
   }
 
   /** For a request that may be repeated. It waits for a cluster that is electing a leader. */
-  async callWithRetries<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
-    for (const end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
-      try {
-        return await this.call<T>(subject, body, minTimeout);
-      } catch (error) {
-        const isPassing = hasCode(error, CODES.timeout, CODES.unavailable, CODES.noPeers);
-        if (!isPassing || performance.now() > end) throw error;
-      }
-    }
+  callWithRetries<T>(subject: string, body?: object, minTimeout = 0): Promise<T> {
+    return retrying(() => this.call<T>(subject, body, minTimeout));
+  }
+
+  async existingStream(name: string): Promise<StreamInfo> {
+    const stream = await this.stream(name).catch(cannot(`read ${name}`));
+    if (stream === null) throw noStream(name);
+    return stream;
   }
 
   /** Null if there is no such stream. */
@@ -165,9 +178,7 @@ export class JetStreamApi {
     const asked = withRetries
       ? this.callWithRetries<StreamInfo>(subject)
       : this.call<StreamInfo>(subject);
-    return asked.catch((error: unknown) =>
-      hasCode(error, CODES.streamNotFound) ? null : Promise.reject(error),
-    );
+    return asked.catch(absentIf(CODES.streamNotFound));
   }
 
   async consumerNames(): Promise<string[]> {
@@ -194,8 +205,41 @@ function withoutStacks<T>(work: () => T): T {
   }
 }
 
-export const noFleet = (): CliError =>
-  new CliError(`this account has no stream ${COMMANDS_STREAM}: run "frond fleet init" first`);
+/** Goes by names, because the connection may come from another copy of the client. */
+function explained(error: unknown): FleetError {
+  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+  const {
+    name = "",
+    operation,
+    subject,
+  } = cause as { name?: string; operation?: string; subject?: string };
+  if (name === "PermissionViolationError") {
+    const action = operation === "publish" ? "publish" : "subscribe";
+    return new ApiError(CODES.denied, `the login lacks the permission to ${action} to ${subject}`);
+  }
+  if (name.startsWith("NoResponders"))
+    return new ApiError(CODES.noResponders, "no JetStream answers this login");
+  if (name === "TimeoutError")
+    return new ApiError(CODES.timeout, "JetStream did not answer in time");
+  return new FleetError("UNAVAILABLE", messageOf(error), error);
+}
+
+function answerOf(reply: Msg): unknown {
+  const answer = reply.json<{ error?: { err_code?: number; description?: string } }>();
+  if (answer.error === undefined) return answer;
+  throw new ApiError(answer.error.err_code ?? 0, printable(answer.error.description ?? "error"));
+}
+
+async function retrying<T>(attempt: () => Promise<T>, ...also: readonly number[]): Promise<T> {
+  for (const end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const isPassing = hasCode(error, CODES.timeout, CODES.unavailable, CODES.noPeers, ...also);
+      if (!isPassing || performance.now() > end) throw error;
+    }
+  }
+}
 
 /** Runs `work` for each item, `width` at a time. After a failure it begins no more, and rejects. */
 export async function inParallel<T>(

@@ -1,50 +1,61 @@
-/** `frond fleet add` and `forget`: create and delete the consumers that stand for devices. */
-import { deviceNameFault } from "../../../../../config/index.ts";
-import { isNameTemplate, printable, withName } from "../../../../../core/index.ts";
-import {
-  ACK_WAIT,
-  COMMANDS_STREAM,
-  deliverSubject,
-  STATUS_STREAM,
-  statusSubject,
-} from "../../../../../fleet/contract/names.ts";
-import { CliError, errorText } from "../../../errors.ts";
-import { commas, outLine } from "../../../text/output.ts";
-import {
-  cannot,
-  CODES,
-  hasCode,
-  inParallel,
-  type JetStreamApi,
-  noFleet,
-  type StreamInfo,
-} from "./api.ts";
+/** Creates and deletes the consumers that stand for devices. */
+import { deviceNameFault } from "../../config/index.ts";
+import { isNameTemplate, messageOf, printable, withName } from "../../core/index.ts";
+import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../contract/names.ts";
+import { consumerSettings } from "../contract/settings.ts";
+import { absentIf, CODES, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
+import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
 import { commandSubjects, subjectTemplates } from "./init.ts";
 import { type ConsumerInfo, hasExpectedConfig, readConsumers } from "./list.ts";
+import { counted, someOf } from "./words.ts";
 
 /** Each replicated consumer costs every member CPU time while it is idle. */
 const MAX_REPLICATED = 1000;
 const CONCURRENCY = 32;
-const MAX_NAMED = 5;
 
-export interface AddFlags {
+export interface AddOptions {
+  /** The copies of each new consumer. The default is that of the stream, or 1 above 1,000 devices. */
   readonly replicas?: number;
 }
 
-const devices = (count: number): string => `${commas(count)} device${count === 1 ? "" : "s"}`;
+export interface AddReport {
+  readonly added: string[];
+  /** The devices that had been added before. */
+  readonly existing: string[];
+  /** Those of `existing` whose consumer had other settings. */
+  readonly updated: string[];
+  readonly notes: string[];
+}
+
+/** Some devices could not be added. `report` names the others. */
+export class AddError extends FleetError {
+  readonly report: AddReport;
+
+  constructor(message: string, report: AddReport, cause: unknown) {
+    super(codeOf(cause), message, cause);
+    this.report = report;
+  }
+}
+
+export interface ForgetReport {
+  /** The commands that waited for the device. */
+  readonly discarded: number;
+  /** Only revoking its credentials disconnects a device. */
+  readonly isConnected: boolean;
+}
 
 export function checkNames(names: readonly string[]): void {
   for (const fault of names.map(deviceNameFault))
-    if (fault !== null) throw new CliError(printable(fault));
+    if (fault !== null) throw badArgument(printable(fault));
 }
 
 export async function addDevices(
   api: JetStreamApi,
   names: readonly string[],
-  flags: AddFlags,
-): Promise<void> {
-  const stream = await api.stream(COMMANDS_STREAM).catch(cannot(`read ${COMMANDS_STREAM}`));
-  if (stream === null) throw noFleet();
+  flags: AddOptions,
+): Promise<AddReport> {
+  checkNames(names);
+  const stream = await api.existingStream(COMMANDS_STREAM);
   const known = new Set(await api.consumerNames().catch(cannot("list the devices")));
   const wanted = [...new Set(names)];
   const missing = wanted.filter((name) => !known.has(name));
@@ -55,40 +66,40 @@ export async function addDevices(
     const body = {
       stream_name: COMMANDS_STREAM,
       action: "create",
-      config: consumerConfig(stream, name, replicas),
+      config: { ...consumerConfig(stream, name, replicas), deliver_policy: "all" },
     };
     await api.callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body);
     added.add(name);
-  }).catch((error: unknown) => errorText(error));
+  }).catch((error: unknown) => error);
   const existing = wanted.filter((name) => known.has(name));
-  const had = existing.length;
-  outLine(
-    `Added ${devices(added.size)}${had === 0 ? "" : `; ${commas(had)} had been added before`}`,
-  );
+  const report: AddReport = { added: [...added], existing, updated: [], notes: [] };
   if (isLarge && flags.replicas === undefined && added.size > 0)
-    outLine(
-      `The fleet has more than ${devices(MAX_REPLICATED)}, so the new consumers have one replica (see --replicas)`,
+    report.notes.push(
+      `The fleet has more than ${counted(MAX_REPLICATED, "device")}, so the new consumers have one replica (see --replicas)`,
     );
-  if (failure === undefined) return had === 0 ? undefined : repair(api, stream, existing);
-  const left = missing.filter((name) => !added.has(name));
-  const more = left.length > MAX_NAMED ? ` and ${commas(left.length - MAX_NAMED)} more` : "";
-  throw new CliError(
-    `cannot add ${printable(left.slice(0, MAX_NAMED).join(", "))}${more}: ${failure}`,
-  );
+  if (failure !== undefined) {
+    const left = someOf(missing.filter((name) => !added.has(name)));
+    throw new AddError(`cannot add ${left}: ${messageOf(failure)}`, report, failure);
+  }
+  if (existing.length > 0)
+    await repair(api, stream, report).catch((error: unknown) => {
+      throw new AddError(messageOf(error), report, error);
+    });
+  return report;
 }
 
 /** Gives existing consumers the settings of new ones, as after a change of the stream's subjects. */
 async function repair(
   api: JetStreamApi,
   stream: StreamInfo,
-  names: readonly string[],
+  { existing, updated }: AddReport,
 ): Promise<void> {
   const consumers = await readConsumers(api, stream.state.consumer_count, []);
-  let updated = 0;
-  await inParallel(names, CONCURRENCY, async (name) => {
+  await inParallel(existing, CONCURRENCY, async (name) => {
     const info = consumers.get(name);
     if (info === undefined)
-      throw new CliError(
+      throw new FleetError(
+        "REFUSED",
         `the consumer ${printable(name)} exists, but does not deliver to a device`,
       );
     if (info === null || hasExpectedConfig(name, info, stream.config)) return;
@@ -98,35 +109,22 @@ async function repair(
     await api
       .callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body)
       .catch(cannot(`update the consumer ${printable(name)}`));
-    updated++;
+    updated.push(name);
   });
-  if (updated > 0) outLine(`Updated the consumers of ${devices(updated)}`);
 }
 
 /** With 0 replicas, a consumer has as many as its stream. */
 function consumerConfig({ config }: StreamInfo, name: string, replicas: number): object {
-  const filters = commandSubjects(config, name);
-  return {
-    durable_name: name,
-    deliver_subject: deliverSubject(name),
-    ...(filters.length === 1 ? { filter_subject: filters[0] } : { filter_subjects: filters }),
-    deliver_policy: "all",
-    ack_policy: "explicit",
-    ack_wait: ACK_WAIT * 1e6,
-    max_ack_pending: 1,
-    num_replicas: replicas,
-  };
+  return { ...consumerSettings(name, commandSubjects(config, name)), num_replicas: replicas };
 }
 
 /** The consumer is deleted last, so that the command can be repeated after a failure. */
-export async function forgetInStreams(
+export async function forgetDevice(
   api: JetStreamApi,
   stream: StreamInfo,
   name: string,
-): Promise<string> {
+): Promise<ForgetReport> {
   checkNames([name]);
-  const absentIf = (code: number) => (error: unknown) =>
-    hasCode(error, code) ? null : Promise.reject(error);
   const purge = async (from: string, filter: string): Promise<number> => {
     const purged = api.callWithRetries<{ purged: number }>(`STREAM.PURGE.${from}`, { filter });
     return (await purged.catch(absentIf(CODES.streamNotFound)))?.purged ?? 0;
@@ -144,19 +142,14 @@ export async function forgetInStreams(
   ]);
   let purged = await purge(STATUS_STREAM, statusSubject(name));
   for (const subject of own) purged += await purge(COMMANDS_STREAM, subject);
-  if (consumer === null && purged === 0) throw new CliError(`no device is named "${name}"`);
-  if (consumer === null) return `Forgot ${name}`;
+  if (consumer === null && purged === 0)
+    throw new FleetError("NO_DEVICE", `no device is named "${name}"`);
+  if (consumer === null) return { discarded: 0, isConnected: false };
   await api
     .callWithRetries(`CONSUMER.DELETE.${COMMANDS_STREAM}.${name}`)
     .catch(absentIf(CODES.consumerNotFound));
-  const waiting = consumer.num_pending + consumer.num_ack_pending;
-  const discarded =
-    waiting === 0
-      ? ""
-      : ` and discarded ${commas(waiting)} waiting command${waiting === 1 ? "" : "s"}`;
-  const online =
-    consumer.push_bound === true
-      ? ". It is still connected: revoke its credentials to keep it out"
-      : "";
-  return `Forgot ${name}${discarded}${online}`;
+  return {
+    discarded: consumer.num_pending + consumer.num_ack_pending,
+    isConnected: consumer.push_bound === true,
+  };
 }

@@ -1,15 +1,14 @@
 /** Reads a fleet from its hub: the consumers say who exists and is online, and the statuses the rest. */
-import { json } from "../../../../../core/index.ts";
-import type { StreamDevice, StreamFleet } from "../../../../../monitoring/roster/stream-device.ts";
+import { json, messageOf } from "../../core/index.ts";
+import type { StreamDevice, StreamFleet } from "../contract/rows.ts";
 import {
   COMMANDS_STREAM,
   deliverSubject,
   STATUS_STREAM,
   statusSubject,
-} from "../../../../../fleet/contract/names.ts";
-import { MAX_STATUS_BYTES, STATUS } from "../../../../../fleet/contract/status.ts";
-import { errorText } from "../../../errors.ts";
-import { commas } from "../../../text/output.ts";
+} from "../contract/names.ts";
+import { MAX_STATUS_BYTES, STATUS } from "../contract/status.ts";
+import { NANOS, receiptSettings } from "../contract/settings.ts";
 import {
   ApiError,
   CODES,
@@ -19,7 +18,8 @@ import {
   type StreamConfig,
   type StreamInfo,
 } from "./api.ts";
-import { commandSubjects, receiptSettings } from "./init.ts";
+import { commandSubjects } from "./init.ts";
+import { commas } from "./words.ts";
 
 const PAGE_SIZE = 256;
 const PARALLEL_PAGES = 48;
@@ -79,7 +79,7 @@ export async function readFleet(
   const began = performance.now();
   const [consumers, statusStream] = await Promise.all([
     readConsumers(api, stream.state.consumer_count, gaps),
-    api.stream(STATUS_STREAM).catch((error: unknown) => errorText(error)),
+    api.stream(STATUS_STREAM).catch((error: unknown) => messageOf(error)),
   ]);
   const statuses = new Map<string, StoredStatus | null>();
   const statusFault =
@@ -87,7 +87,7 @@ export async function readFleet(
       ? (statusStream ?? `there is no stream ${STATUS_STREAM}: run "frond fleet init"`)
       : await inParallel([...consumers.keys()], PARALLEL_STATUSES, async (name) => {
           statuses.set(name, await readStatus(api, statusStream, name));
-        }).catch((error: unknown) => errorText(error));
+        }).catch((error: unknown) => messageOf(error));
   if (statusFault !== undefined)
     gaps.push(
       `the status of ${commas(consumers.size - statuses.size)} devices is unknown: ${statusFault}`,
@@ -103,7 +103,7 @@ export async function readFleet(
   });
   const told = typeof statusStream === "object" ? statusStream?.config.republish?.dest : undefined;
   const isMaxAgeStale =
-    told !== undefined && told !== receiptSettings(stream.config).republish.dest;
+    told !== undefined && told !== receiptSettings(stream.config.max_age / NANOS).republish.dest;
   return { now, maxAge: stream.config.max_age / 1e6, devices, gaps, isMaxAgeStale };
 }
 
@@ -141,7 +141,7 @@ export async function readConsumers(
     const offsets: number[] = [];
     for (; next === 0 || next < total; next += PAGE_SIZE) offsets.push(next);
     await inParallel(offsets, PARALLEL_PAGES, readPage).catch((error: unknown) => {
-      cause = errorText(error);
+      cause = messageOf(error);
       [total, next] = [Infinity, Infinity];
     });
   }

@@ -1,0 +1,17 @@
+/** Connects a fleet manager with the command's login. */
+import { FleetManager } from "../../../../../fleet/manager/index.ts";
+import { type Target, withLink } from "../../../client/connect.ts";
+import { givenMonitor } from "../../../client/monitoring.ts";
+import { CliError } from "../../../errors.ts";
+
+export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promise<T>): Promise<T> {
+  if (givenMonitor(to) !== null)
+    throw new CliError(
+      "this command needs the hub's client port and a login of the devices' account",
+    );
+  return withLink(to, (link) => {
+    link.logsErrors = false;
+    const { jetstream_api_prefix: apiPrefix, jetstream_domain: domain } = link.target.settings;
+    return work(new FleetManager(link.nc, { apiPrefix, domain, timeout: to.globals.timeoutMs }));
+  });
+}

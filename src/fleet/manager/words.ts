@@ -1,0 +1,15 @@
+/** Counts and lists of names, for the manager's messages. */
+import { printable } from "../../core/index.ts";
+
+const MAX_NAMED = 5;
+
+export const commas = (count: number): string => count.toLocaleString("en");
+
+export const counted = (count: number, noun: string): string =>
+  `${commas(count)} ${noun}${count === 1 ? "" : "s"}`;
+
+/** For example "a, b, c, d, e and 12 more". */
+export function someOf(names: readonly string[]): string {
+  const more = names.length > MAX_NAMED ? ` and ${commas(names.length - MAX_NAMED)} more` : "";
+  return `${printable(names.slice(0, MAX_NAMED).join(", "))}${more}`;
+}
