@@ -1,5 +1,23 @@
 import { NatsConnection } from '@nats-io/transport-node';
 
+/** The lasting faults that a device finds itself. */
+type DeviceProblemCode = "missing_permission" | "oversized_command" | "not_added" | "store_failed" | "queue_full" | "excluded_subject" | "failing_command" | "duplicate_device" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "readings_denied" | "readings_waiting";
+
+/** What the manager concludes about a device. `other` is a reported problem without a known code. */
+type FoundProblemCode = "discards" | "spool_near_limit" | "credentials_expiring" | "credentials_expired" | "away_too_long" | "store_changed" | "consumer_settings" | "unreadable_status" | "other";
+type HubProblemCode = "stream_full" | "account_full" | "stray_commands" | "stale_max_age" | "ttl_refused" | "super_cluster";
+type ProblemCode = DeviceProblemCode | FoundProblemCode | HubProblemCode;
+interface Problem {
+    readonly code: ProblemCode;
+    readonly scope: "device" | "hub";
+    /** A sentence that can contain the device's own text: escape it. */
+    readonly text: string;
+    readonly remedy: string;
+}
+
+/** The states that a device publishes. The manager derives all others. */
+type ResultState = "done" | "failed" | "timeout" | "expired";
+
 /** Dates are RFC 3339, and durations are in seconds. A member is absent if it is not known. */
 interface StreamDevice {
     readonly name: string;
@@ -9,9 +27,12 @@ interface StreamDevice {
     readonly waiting?: number | undefined;
     /** What is wrong with its consumer or its status. */
     readonly fault?: string | undefined;
+    readonly problems: readonly Problem[];
     /** When the hub stored the status, which the remaining members come from. */
     readonly status_time?: string | undefined;
     readonly version?: string | undefined;
+    /** Changes with a new card or a deleted `store_dir`. */
+    readonly store_id?: string | undefined;
     readonly uptime?: number | undefined;
     /** The commands that wait on the device for a subscriber. */
     readonly queued?: number | undefined;
@@ -37,11 +58,30 @@ interface StreamFleet {
     readonly devices: readonly StreamDevice[];
     /** What could not be learned, in sentences. */
     readonly gaps: readonly string[];
-    /** The devices are told another `max_age` than the stream has. */
-    readonly isMaxAgeStale: boolean;
+    /** The problems of the hub. Each device has its own. */
+    readonly problems: readonly Problem[];
+}
+type RequestState = ResultState | "waiting" | "queued" | "cancelled" | "lost" | "unknown";
+/** What has become of a request at one device. */
+interface RequestRow {
+    readonly id: string;
+    readonly name: string;
+    readonly state: RequestState;
+    /** `data` as UTF-8 text, or null without a result. */
+    readonly answer: string | null;
+    readonly data?: Uint8Array | undefined;
+    /** Why the request is not done, unless it is still on its way. */
+    readonly error: string | null;
+    readonly error_code?: string | undefined;
+    /** The full size in bytes of an answer that was cut. */
+    readonly truncated?: number | undefined;
+    readonly subject?: string | undefined;
+    /** When the hub stored the request and its result, in RFC 3339. */
+    readonly sent?: string | undefined;
+    readonly finished?: string | undefined;
 }
 
-type FleetErrorCode = "BAD_ARGUMENT" | "NO_FLEET" | "NO_DEVICE" | "NO_JETSTREAM" | "DENIED" | "UNAVAILABLE" | "REFUSED";
+type FleetErrorCode = "BAD_ARGUMENT" | "NO_FLEET" | "NO_DEVICE" | "NO_REQUEST" | "ID_IN_USE" | "NO_JETSTREAM" | "DENIED" | "UNAVAILABLE" | "REFUSED";
 declare class FleetError extends Error {
     name: string;
     readonly code: FleetErrorCode;
@@ -80,6 +120,8 @@ interface InitReport {
     readonly streams: StreamReport[];
     /** How the settings were adapted to the hub, in sentences. */
     readonly notes: string[];
+    /** What does not work or is unsafe below this hub, with the remedy. */
+    readonly warnings: string[];
 }
 
 interface AddOptions {
@@ -106,6 +148,53 @@ interface ForgetReport {
     readonly isConnected: boolean;
 }
 
+interface PruneOptions {
+    /** Also forgets the requests that ended at least this many milliseconds ago. Their IDs become free. */
+    readonly results?: number | undefined;
+}
+interface PruneReport {
+    /** The numbers of commands that were deleted, and that no device has taken yet. */
+    readonly deleted: number;
+    readonly kept: number;
+    /** The number of IDs whose results were deleted. */
+    readonly forgotten: number;
+    /** What could not be learned, in sentences. The commands of those devices were kept. */
+    readonly gaps: string[];
+}
+
+interface ResultsOptions {
+    /** Only the rows of these devices. */
+    readonly devices?: readonly string[] | undefined;
+    /** Resolves only when no request is `waiting` or `queued`. The wait outlasts outages of the hub. */
+    readonly wait?: boolean | undefined;
+    /** Ends the wait. The promise then resolves with the states so far, and the request stays in place. */
+    readonly signal?: AbortSignal | undefined;
+    /** Called during the wait, whenever the states may have changed. */
+    readonly onProgress?: ((rows: RequestRow[]) => void) | undefined;
+}
+
+interface RequestOptions {
+    /** Up to 64 letters, digits, `-` and `_`. The default is a random one. */
+    readonly id?: string | undefined;
+    /** Milliseconds until the request expires, at least 1,000. The default is the stream's `max_age`. */
+    readonly ttl?: number | undefined;
+    /** How often a device hands it to a program that ends without answering. The default is 3. */
+    readonly attempts?: number | undefined;
+    /** Milliseconds that a program has for its answer. The default is 10 minutes. */
+    readonly answerTimeout?: number | undefined;
+    /** Called with the ID before anything is sent. */
+    readonly onStart?: ((id: string) => void) | undefined;
+}
+interface SentRequest {
+    readonly id: string;
+    /** All devices that the names match. */
+    readonly devices: string[];
+    /** Those that did not have the request yet. */
+    readonly sent: string[];
+    /** Sentences about devices that will not report a result. */
+    readonly warnings: string[];
+}
+
 /** Manages the fleet of a connection's account. Its methods reject with a `FleetError`. */
 declare class FleetManager {
     constructor(nc: NatsConnection, options?: FleetManagerOptions);
@@ -117,6 +206,14 @@ declare class FleetManager {
     forget(name: string): Promise<ForgetReport>;
     /** Reads the devices and their problems from the hub. */
     list(): Promise<StreamFleet>;
+    /** Stores a request for each device at the hub. `*` in a name stands for any characters. */
+    request(devices: string | readonly string[], subject: string, payload?: string | Uint8Array, options?: RequestOptions): Promise<SentRequest>;
+    /** Reads each device's state and answer. With `wait`, it resolves when all have ended. */
+    results(id: string, options?: ResultsOptions): Promise<RequestRow[]>;
+    /** Withdraws a request where the hub has not sent it, and resolves with all states. */
+    cancel(id: string): Promise<RequestRow[]>;
+    /** Deletes the commands that devices have taken. */
+    prune(options?: PruneOptions): Promise<PruneReport>;
 }
 
 export { AddError, FleetError, FleetManager };
@@ -128,6 +225,15 @@ export type {
   ForgetReport,
   InitOptions,
   InitReport,
+  Problem,
+  ProblemCode,
+  PruneOptions,
+  PruneReport,
+  RequestOptions,
+  RequestRow,
+  RequestState,
+  ResultsOptions,
+  SentRequest,
   StreamDevice,
   StreamFleet,
   StreamReport,

@@ -45,9 +45,13 @@ export function useView<Name extends keyof Views>(
   name: Name,
   parameters: Parameters = {},
 ): Live<Views[Name]> {
+  return usePolled(name, parameters);
+}
+
+export function usePolled<T>(name: string, parameters: Parameters): Live<T> {
   const pairs = Object.entries(parameters).map(([key, value]) => [key, String(value)]);
   const path = `${name}?${new URLSearchParams([...pairs, ["page", PAGE_ID]]).toString()}`;
-  const [live, setLive] = useState<Live<Views[Name]>>({
+  const [live, setLive] = useState<Live<T>>({
     data: null,
     receivedAt: null,
     failure: null,
@@ -59,7 +63,7 @@ export function useView<Name extends keyof Views>(
       clearTimeout(timer);
       const own = ++latest;
       if (document.hidden) return;
-      const result = await request<Views[Name]>(path);
+      const result = await request<T>(path);
       if (own !== latest) return;
       setLive((before) =>
         "failure" in result

@@ -1,15 +1,16 @@
-/** The page of `frond fleet serve`: the devices of a fleet that lives in a hub's streams. */
+/** The pages of `frond fleet serve`: the devices of a fleet that lives in a hub's streams. */
 import type { VNode } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { Paged } from "../../monitoring/dashboard/views.ts";
-import type { StateCounts, StreamDeviceRow } from "../../fleet/contract/rows.ts";
-import { type Live, useView } from "../api.ts";
-import { Icon, Pair, State } from "../components/status.tsx";
+import type { StateCounts, StreamDeviceRow, StreamFleet } from "../../fleet/contract/rows.ts";
+import { usePolled } from "../api.ts";
+import { Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
 import { ThemeButton } from "../components/theme.tsx";
-import { count, duration, NONE, plural, sentence, size } from "../format.ts";
+import { count, duration, NONE, plural, size } from "../format.ts";
+import { Alerts, dateText, linkTo, Requests, Results } from "./fleet-requests.tsx";
 
-type FleetView = Paged<StreamDeviceRow> & StateCounts & { readonly gaps: readonly string[] };
+type FleetView = Paged<StreamDeviceRow> & StateCounts & Pick<StreamFleet, "gaps" | "problems">;
 
 const COLUMNS: readonly Column<StreamDeviceRow>[] = [
   {
@@ -17,16 +18,18 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     look: "wide",
     sort: "name",
     cell: ({ name, version }) => (
-      <Pair below={version === undefined ? "" : `Frond ${version}`}>
-        <b>{name}</b>
-      </Pair>
+      <Pair below={version === undefined ? "" : `Frond ${version}`}>{linkTo("device", name)}</Pair>
     ),
   },
   {
     title: "State",
     look: "wide",
     sort: "state",
-    cell: ({ level, status }) => <State level={level}>{status}</State>,
+    cell: ({ level, status, problems }) => (
+      <Pair below={[...new Set(problems.map(({ remedy }) => remedy))].join(". ")}>
+        <State level={level}>{status}</State>
+      </Pair>
+    ),
   },
   {
     title: "Last seen",
@@ -79,10 +82,9 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
   { title: "Last link error", look: "extra", cell: ({ last_error }) => last_error ?? NONE },
 ];
 
-export function FleetPage(): VNode {
+function Devices(): VNode {
   const table = useTable();
-  // That process answers this view with rows of its own.
-  const live = useView("devices", table.query) as unknown as Live<FleetView>;
+  const live = usePolled<FleetView>("devices", table.query);
   const { data, failure } = live;
   const counts = data && [
     `${count(data.online)} online`,
@@ -93,7 +95,78 @@ export function FleetPage(): VNode {
     failure === null ? (data?.gaps ?? []) : [`the devices are unknown: ${failure.text}`];
   const alarm =
     failure === null ? (data?.offline ? `(${data.offline} offline) ` : "") : "(unknown) ";
-  useEffect(() => void (document.title = `${alarm}Fleet · Frond`), [alarm]);
+  useEffect(() => {
+    document.title = `${alarm}Fleet · Frond`;
+    return () => void (document.title = "Fleet · Frond");
+  }, [alarm]);
+  return (
+    <>
+      <Alerts failures={alerts} problems={data?.problems} />
+      <div class={failure ? "stack stale" : "stack"}>
+        <TableCard
+          title="Devices"
+          note={counts?.filter(Boolean).join(", ") ?? ""}
+          state={table}
+          live={live}
+          columns={COLUMNS}
+          rowKey={(row) => row.name}
+          rowClass={(row) => row.level}
+          empty='The fleet has no devices. Add one with "frond fleet add NAME".'
+        />
+      </div>
+    </>
+  );
+}
+
+const FACTS: readonly Column<StreamDeviceRow>[] = [
+  { title: "State", cell: ({ level, status }) => <State level={level}>{status}</State> },
+  ...COLUMNS.filter(({ look }) => look !== "wide"),
+  { title: "Version", cell: ({ version = NONE }) => version },
+  { title: "Store", cell: ({ store_id = NONE }) => store_id },
+  { title: "Last status", cell: ({ status_time }) => dateText(status_time) },
+];
+
+function Device({ name }: { name: string }): VNode {
+  const { data, failure } = usePolled<StreamDeviceRow>("device", { name });
+  return (
+    <>
+      <Alerts failures={failure ? [failure.text] : []} problems={data?.problems} />
+      <div class="stack">
+        {data && (
+          <section class={failure ? "card stale" : "card"} aria-label="Device">
+            <div class="card-head">
+              <h2>{data.name}</h2>
+            </div>
+            <dl class="facts">
+              {FACTS.map(({ title, cell }) => (
+                <div key={title}>
+                  <dt>{title}</dt>
+                  <dd>{cell(data)}</dd>
+                </div>
+              ))}
+            </dl>
+          </section>
+        )}
+        <Results of={{ name }} />
+      </div>
+    </>
+  );
+}
+
+function viewOf(tab: string, key: string): VNode {
+  if (tab === "device") return <Device name={key} />;
+  if (tab === "request") return <Results of={{ id: key }} />;
+  return tab === "requests" ? <Requests /> : <Devices />;
+}
+
+export function FleetPage(): VNode {
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => {
+    document.title = "Fleet · Frond";
+    addEventListener("hashchange", () => setHash(location.hash));
+  }, []);
+  const [, tab = "", part = ""] = hash.split("/");
+  const isRequests = tab.startsWith("request");
   return (
     <>
       <header>
@@ -105,32 +178,16 @@ export function FleetPage(): VNode {
           <ThemeButton />
         </div>
         <nav aria-label="Views">
-          <a href="#/" aria-current="page">
+          <a href="#/" aria-current={isRequests ? undefined : "page"}>
             Devices
+          </a>
+          <a href="#/requests" aria-current={isRequests ? "page" : undefined}>
+            Requests
           </a>
         </nav>
       </header>
-      <main>
-        <div role="alert">
-          {alerts.map((text) => (
-            <div key={text} class="banner down offline">
-              <Icon level="down" />
-              <p>{sentence(text)}</p>
-            </div>
-          ))}
-        </div>
-        <div class={failure ? "stack stale" : "stack"}>
-          <TableCard
-            title="Devices"
-            note={counts?.filter(Boolean).join(", ") ?? ""}
-            state={table}
-            live={live}
-            columns={COLUMNS}
-            rowKey={(row) => row.name}
-            rowClass={(row) => row.level}
-            empty='The fleet has no devices. Add one with "frond fleet add NAME".'
-          />
-        </div>
+      <main key={hash} class="fleet">
+        {viewOf(tab, new URLSearchParams(`key=${part}`).get("key") ?? "")}
       </main>
     </>
   );

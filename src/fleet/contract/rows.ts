@@ -1,6 +1,8 @@
 /**
- * The rows of a fleet's device list. Most members come from the device's own status: escape them.
+ * The rows of a fleet's lists of devices and requests. Most texts come from devices: escape them.
  */
+import type { Problem } from "./problems.ts";
+import type { ResultState } from "./request.ts";
 
 /** Dates are RFC 3339, and durations are in seconds. A member is absent if it is not known. */
 export interface StreamDevice {
@@ -11,9 +13,12 @@ export interface StreamDevice {
   readonly waiting?: number | undefined;
   /** What is wrong with its consumer or its status. */
   readonly fault?: string | undefined;
+  readonly problems: readonly Problem[];
   /** When the hub stored the status, which the remaining members come from. */
   readonly status_time?: string | undefined;
   readonly version?: string | undefined;
+  /** Changes with a new card or a deleted `store_dir`. */
+  readonly store_id?: string | undefined;
   readonly uptime?: number | undefined;
   /** The commands that wait on the device for a subscriber. */
   readonly queued?: number | undefined;
@@ -41,8 +46,8 @@ export interface StreamFleet {
   readonly devices: readonly StreamDevice[];
   /** What could not be learned, in sentences. */
   readonly gaps: readonly string[];
-  /** The devices are told another `max_age` than the stream has. */
-  readonly isMaxAgeStale: boolean;
+  /** The problems of the hub. Each device has its own. */
+  readonly problems: readonly Problem[];
 }
 
 export type StateCounts = Record<StreamDevice["state"], number>;
@@ -63,4 +68,68 @@ export function countStates(devices: readonly StreamDevice[]): StateCounts {
 
 export function silenceOf({ last_seen }: StreamDevice, now: number): number | null {
   return last_seen === undefined ? null : Math.max(0, now - Date.parse(last_seen));
+}
+
+export type RequestState = ResultState | "waiting" | "queued" | "cancelled" | "lost" | "unknown";
+
+/** What has become of a request at one device. */
+export interface RequestRow {
+  readonly id: string;
+  readonly name: string;
+  readonly state: RequestState;
+  /** `data` as UTF-8 text, or null without a result. */
+  readonly answer: string | null;
+  readonly data?: Uint8Array | undefined;
+  /** Why the request is not done, unless it is still on its way. */
+  readonly error: string | null;
+  readonly error_code?: string | undefined;
+  /** The full size in bytes of an answer that was cut. */
+  readonly truncated?: number | undefined;
+  readonly subject?: string | undefined;
+  /** When the hub stored the request and its result, in RFC 3339. */
+  readonly sent?: string | undefined;
+  readonly finished?: string | undefined;
+}
+
+export type RequestCounts = Record<RequestState, number>;
+
+export function countRequests(rows: readonly Pick<RequestRow, "state">[]): RequestCounts {
+  const counts = {
+    done: 0,
+    failed: 0,
+    timeout: 0,
+    expired: 0,
+    cancelled: 0,
+    lost: 0,
+    unknown: 0,
+    queued: 0,
+    waiting: 0,
+  };
+  for (const { state } of rows) counts[state]++;
+  return counts;
+}
+
+/** For example "9,970 done, 2 failed, 28 waiting". */
+export const requestSummary = (rows: readonly RequestRow[]): string =>
+  Object.entries(countRequests(rows))
+    .filter(([, count]) => count > 0)
+    .map(([state, count]) => `${count.toLocaleString("en")} ${state}`)
+    .join(", ");
+
+export const REQUEST_LEVELS: Readonly<Record<RequestState, StreamDeviceRow["level"]>> = {
+  failed: "down",
+  timeout: "down",
+  lost: "down",
+  expired: "warning",
+  unknown: "warning",
+  queued: "off",
+  waiting: "off",
+  cancelled: "off",
+  done: "up",
+};
+
+/** A row of the page's list of requests. */
+export interface RequestOverview extends Pick<RequestRow, "id" | "subject" | "sent"> {
+  readonly level: StreamDeviceRow["level"];
+  readonly summary: string;
 }

@@ -6,6 +6,7 @@ import {
   DEFAULT_MAX_AGE,
   deliverSubject,
   receiptSubject,
+  RESULTS_STREAM,
   STATUS_STREAM,
   statusSubject,
 } from "./names.ts";
@@ -34,6 +35,22 @@ export const STATUS_SETTINGS = {
   max_msg_size: MAX_STATUS_BYTES,
   allow_direct: true,
 } as const;
+
+/**
+ * A device can make the hub publish a message without headers on any subject. The stream therefore has
+ * no limit per subject and evicts nothing, so that such a message cannot displace a result or a record.
+ */
+export const RESULTS_SETTINGS = {
+  name: RESULTS_STREAM,
+  description: "The results of the requests to the devices of a fleet",
+  subjects: ["fleet.result.>"],
+  discard: "new",
+  allow_direct: true,
+} as const;
+
+/** Results outlive their commands, so that a request that has expired still has a state. */
+export const resultsMaxAge = (commands: Millis): Millis =>
+  commands === 0 ? 0 : commands + DEFAULT_MAX_AGE;
 
 /** What makes `FLEET_STATUS` tell each device the hub's time and the `max_age` of its commands. */
 export const receiptSettings = (

@@ -10,6 +10,7 @@ export const CODES = {
   noResponders: -1,
   denied: -2,
   timeout: -3,
+  accountFull: 10_002,
   noPeers: 10_005,
   unavailable: 10_008,
   consumerNotFound: 10_014,
@@ -19,18 +20,24 @@ export const CODES = {
   noAccount: 10_035,
   noMessage: 10_037,
   notEnabledForAccount: 10_039,
+  sequenceNotFound: 10_043,
   noStorage: 10_047,
+  deleteFailed: 10_057,
   streamNotFound: 10_059,
   subjectsOverlap: 10_065,
   notClustered: 10_074,
   notEnabled: 10_076,
+  storeFailed: 10_077,
   needsMaxBytes: 10_113,
   noTier: 10_120,
+  streamOffline: 10_118,
   maxBytesTooLarge: 10_122,
+  duplicateInProcess: 10_158,
 } as const;
 
 const NO_JETSTREAM =
   "The login's account needs JetStream: frond auth account edit ACCOUNT --jetstream";
+const PRUNE = 'Make room with "frond fleet prune", or raise the limit';
 const MEMBER_DOWN = "A member of the hub's cluster that this needs may be down";
 
 const ADVICE: ReadonlyMap<number, string> = new Map([
@@ -43,11 +50,16 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
     CODES.maxConsumers,
     `Each device needs a consumer: raise max_consumers of the account or of ${COMMANDS_STREAM}`,
   ],
-  [CODES.maxStreams, "A fleet needs two streams: raise the account's limit on streams"],
+  [
+    CODES.maxStreams,
+    "A fleet needs two streams, and a third for requests: raise the account's limit on streams",
+  ],
   [
     CODES.noStorage,
     "Raise the account's limit on disk storage, or give a lower --max-bytes or --replicas",
   ],
+  [CODES.accountFull, PRUNE],
+  [CODES.storeFailed, PRUNE],
   [CODES.maxBytesTooLarge, "Give a lower --max-bytes"],
   [
     CODES.subjectsOverlap,
@@ -55,6 +67,9 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
   ],
   [CODES.noPeers, "Start all members of the hub's cluster, or give a lower --replicas"],
 ]);
+
+/** Names the temporary consumers of `scan`. It sorts last, so that they do not shift the pages of a list. */
+export const READER_PREFIX = "~frond-reader-";
 
 const RETRY_PAUSE = 500;
 const MAX_RETRY_TIME = 10_000;
@@ -64,6 +79,7 @@ const ERROR_CODES: ReadonlyMap<number, FleetErrorCode> = new Map([
   [CODES.denied, "DENIED"],
   [CODES.timeout, "UNAVAILABLE"],
   [CODES.unavailable, "UNAVAILABLE"],
+  [CODES.streamOffline, "UNAVAILABLE"],
   [CODES.noPeers, "UNAVAILABLE"],
   [CODES.noResponders, "NO_JETSTREAM"],
   [CODES.noAccount, "NO_JETSTREAM"],
@@ -111,6 +127,7 @@ export interface StreamConfig {
   readonly num_replicas: number;
   readonly max_age: number;
   readonly max_bytes: number;
+  readonly max_msgs?: number;
   readonly duplicate_window?: number;
   readonly allow_direct?: boolean;
   readonly allow_msg_ttl?: boolean;
@@ -124,8 +141,24 @@ export interface StreamConfig {
 
 export interface StreamInfo {
   readonly config: StreamConfig;
-  readonly state: { readonly consumer_count: number };
+  readonly state: {
+    readonly consumer_count: number;
+    readonly messages: number;
+    readonly bytes: number;
+    readonly last_seq: number;
+    readonly subjects?: Readonly<Record<string, number>>;
+  };
+  readonly cluster?: {
+    readonly name?: string;
+    readonly replicas?: readonly { lag?: number; offline?: boolean }[];
+  };
   readonly ts?: string;
+}
+
+/** The hub's time in milliseconds since 1970, from an answer that has just arrived. */
+export function clockOf({ ts = "" }: StreamInfo): () => number {
+  const offset = (Date.parse(ts) || Date.now()) - performance.now();
+  return () => Math.round(offset + performance.now());
 }
 
 export class JetStreamApi {
@@ -166,6 +199,42 @@ export class JetStreamApi {
     return retrying(() => this.call<T>(subject, body, minTimeout));
   }
 
+  /** Resolves with the message's sequence. It retries, so a repeat must be harmless. */
+  async publish(
+    subject: string,
+    data: string | Uint8Array,
+    headers: MsgHdrs,
+    ...passing: readonly number[]
+  ): Promise<number> {
+    const attempt = async (): Promise<number> => {
+      const { seq } = answerOf(
+        await this.#ask(subject, data, { timeout: this.timeout, headers }),
+      ) as { seq?: number };
+      // nats-server 2.10 gives no sequence for the duplicate of a message that it is still replicating.
+      if (!seq)
+        throw new ApiError(CODES.unavailable, `no stream has acknowledged ${printable(subject)}`);
+      return seq;
+    };
+    return retrying(attempt, CODES.noResponders, CODES.duplicateInProcess, ...passing);
+  }
+
+  /** Resolves with the number of deleted messages. With `below`, it keeps that sequence and later ones. */
+  async purge(stream: string, filter: string, below?: number): Promise<number> {
+    const asked = this.callWithRetries<{ purged: number }>(`STREAM.PURGE.${stream}`, {
+      filter,
+      seq: below,
+    });
+    return (await asked.catch(absentIf(CODES.streamNotFound)))?.purged ?? 0;
+  }
+
+  /** The number of messages on each subject, for the first 100,000 subjects. */
+  async subjects(stream: string): Promise<[subject: string, count: number][]> {
+    const { state } = await this.call<StreamInfo>(`STREAM.INFO.${stream}`, {
+      subjects_filter: ">",
+    });
+    return Object.entries(state.subjects ?? {});
+  }
+
   async existingStream(name: string): Promise<StreamInfo> {
     const stream = await this.stream(name).catch(cannot(`read ${name}`));
     if (stream === null) throw noStream(name);
@@ -189,7 +258,8 @@ export class JetStreamApi {
         { offset: names.length },
       );
       for (const name of page.consumers ?? []) names.push(name);
-      if (names.length >= page.total || !page.consumers?.length) return names;
+      if (names.length >= page.total || !page.consumers?.length)
+        return names.filter((name) => !name.startsWith(READER_PREFIX));
     }
   }
 }
@@ -225,7 +295,12 @@ function explained(error: unknown): FleetError {
 }
 
 function answerOf(reply: Msg): unknown {
-  const answer = reply.json<{ error?: { err_code?: number; description?: string } }>();
+  let answer: { error?: { err_code?: number; description?: string } };
+  try {
+    answer = reply.json<typeof answer | null>() ?? {};
+  } catch {
+    throw new ApiError(CODES.unavailable, "a subscriber has answered in place of JetStream");
+  }
   if (answer.error === undefined) return answer;
   throw new ApiError(answer.error.err_code ?? 0, printable(answer.error.description ?? "error"));
 }

@@ -5,6 +5,8 @@ export type FleetErrorCode =
   | "BAD_ARGUMENT"
   | "NO_FLEET"
   | "NO_DEVICE"
+  | "NO_REQUEST"
+  | "ID_IN_USE"
   | "NO_JETSTREAM"
   | "DENIED"
   | "UNAVAILABLE"

@@ -1,18 +1,32 @@
 /** Creates a fleet's streams, or changes what the options name. */
 import { headers } from "@nats-io/transport-node";
 import { DEFAULT_COMMAND_SUBJECTS } from "../../config/index.ts";
-import { forAnyName, isNameTemplate, isValidSubject, withName } from "../../core/index.ts";
-import { COMMANDS_STREAM, receiptSubject, STATUS_STREAM } from "../contract/names.ts";
+import {
+  forAnyName,
+  isNameTemplate,
+  isValidSubject,
+  messageOf,
+  withName,
+} from "../../core/index.ts";
+import {
+  COMMANDS_STREAM,
+  receiptSubject,
+  RESULTS_STREAM,
+  STATUS_STREAM,
+} from "../contract/names.ts";
 import {
   COMMANDS_SETTINGS,
   NANOS,
   receiptSettings,
+  RESULTS_SETTINGS,
+  resultsMaxAge,
   STATUS_SETTINGS,
 } from "../contract/settings.ts";
 import { CODES, hasCode, type JetStreamApi, type StreamConfig, type StreamInfo } from "./api.ts";
 import { badArgument, cannot } from "./errors.ts";
+import { hasMessageTtl, hubWarnings, isSuperCluster, SUPER_CLUSTER_KEY } from "./hub-checks.ts";
+import { SUBJECTS_KEY } from "./subjects.ts";
 
-const SUBJECTS_KEY = "frond.subjects";
 const REPLICAS = 3;
 /** For an account that requires a size of each stream. A smaller account gets a fraction of it. */
 const [REQUIRED_BYTES, SHRINK_FACTOR, MIN_BYTES] = [64 * 2 ** 20, 16, 64 * 1024];
@@ -43,6 +57,8 @@ export interface InitReport {
   readonly streams: StreamReport[];
   /** How the settings were adapted to the hub, in sentences. */
   readonly notes: string[];
+  /** What does not work or is unsafe below this hub, with the remedy. */
+  readonly warnings: string[];
 }
 
 interface Setup {
@@ -50,20 +66,20 @@ interface Setup {
   readonly report: InitReport;
 }
 
-/** The subjects of one device's commands, with `{{name()}}` for its name. */
-export const subjectTemplates = ({ metadata }: StreamConfig): string[] =>
-  metadata?.[SUBJECTS_KEY]?.split(" ") ?? [...DEFAULT_COMMAND_SUBJECTS];
-
-export const commandSubjects = (config: StreamConfig, name: string): string[] =>
-  subjectTemplates(config).flatMap((template) => withName(template, name) ?? []);
-
 export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<InitReport> {
-  const report: InitReport = { streams: [], notes: [] };
+  const report: InitReport = { streams: [], notes: [], warnings: [] };
   const setup = { api, report };
   const { maxAge, maxBytes, replicas, subjects } = flags;
   checkFlags(flags);
   const before = await api.stream(COMMANDS_STREAM).catch(cannot(`read ${COMMANDS_STREAM}`));
   const window = before?.config.duplicate_window ?? 0;
+  const isSuper = await isSuperCluster(api);
+  const templates = subjects ?? (before === null ? DEFAULT_COMMAND_SUBJECTS : undefined);
+  const metadata = {
+    ...before?.config.metadata,
+    ...(templates && { [SUBJECTS_KEY]: templates.join(" ") }),
+    ...(isSuper !== null && { [SUPER_CLUSTER_KEY]: isSuper ? "true" : undefined }),
+  };
   const changes = {
     ...(maxAge !== undefined && { max_age: maxAge * NANOS }),
     ...(maxAge !== undefined &&
@@ -71,12 +87,11 @@ export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<
       window > maxAge * NANOS && { duplicate_window: maxAge * NANOS }),
     ...(maxBytes !== undefined && { max_bytes: maxBytes || -1 }),
     ...(replicas !== undefined && { num_replicas: replicas }),
-    ...(subjects !== undefined && subjectSettings(subjects, before?.config)),
+    ...(templates && { subjects: streamSubjects(templates) }),
+    ...(Object.values({ ...metadata, ...before?.config.metadata }).some(Boolean) && { metadata }),
   };
-  const commands = await ensure(setup, before, changes, {
-    ...COMMANDS_SETTINGS,
-    ...subjectSettings(DEFAULT_COMMAND_SUBJECTS),
-  });
+  const commands = await ensure(setup, before, changes, COMMANDS_SETTINGS);
+  if (commands.allow_msg_ttl !== true) await allowTtl(setup, commands);
   const status = await api.stream(STATUS_STREAM).catch(cannot(`read ${STATUS_STREAM}`));
   const statusChanges = {
     ...receiptSettings(commands.max_age / NANOS),
@@ -90,9 +105,54 @@ export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<
   await ensure(setup, status, statusChanges, { ...STATUS_SETTINGS, num_replicas }, statusBytes);
   if (status !== null && status.config.republish?.dest !== statusChanges.republish.dest)
     await tellDevices(api, commands);
-  if (commands.allow_msg_ttl !== true)
-    report.notes.push("The hub does not expire single commands: devices apply Nats-TTL themselves");
+  await ensureResults(setup, commands, flags, statusBytes).catch((error: unknown) => {
+    report.warnings.push(
+      `Plain commands work, but requests need ${RESULTS_STREAM}: ${messageOf(error)}`,
+    );
+  });
+  report.warnings.push(...hubWarnings(api, commands));
   return report;
+}
+
+/** A stream that nats-server 2.10 has created refuses `Nats-TTL` after the hub's upgrade. */
+async function allowTtl({ api, report }: Setup, config: StreamConfig): Promise<void> {
+  if (!(await hasMessageTtl(api))) {
+    report.notes.push("The hub does not expire single commands: devices apply Nats-TTL themselves");
+    return;
+  }
+  try {
+    await api.callWithRetries(`STREAM.UPDATE.${config.name}`, { ...config, allow_msg_ttl: true });
+    report.streams[0] &&= { ...report.streams[0], action: "updated" };
+    report.notes.push(`${config.name} now accepts Nats-TTL`);
+  } catch (error) {
+    report.warnings.push(
+      `${config.name} refuses Nats-TTL until the hub is upgraded: ${messageOf(error)}`,
+    );
+  }
+}
+
+/** Results are never kept for a shorter time than before, unless that time had no limit. */
+async function ensureResults(
+  setup: Setup,
+  commands: StreamConfig,
+  flags: InitOptions,
+  size: number,
+): Promise<void> {
+  const before = await setup.api.stream(RESULTS_STREAM);
+  const max_age = resultsMaxAge(commands.max_age / NANOS) * NANOS;
+  const kept = before?.config.max_age ?? 0;
+  const isWrong = kept === 0 ? flags.maxAge !== undefined : kept < (max_age || Infinity);
+  const changes = {
+    ...(isWrong && { max_age }),
+    ...(flags.replicas !== undefined && { num_replicas: flags.replicas }),
+  };
+  await ensure(
+    setup,
+    before,
+    changes,
+    { ...RESULTS_SETTINGS, max_age, num_replicas: commands.num_replicas },
+    size,
+  );
 }
 
 /** Gives the connected devices a receipt with the new `max_age`. The others get it with their next status. */
@@ -121,15 +181,14 @@ function checkFlags({ maxAge = 0, replicas = 1, subjects = [] }: InitOptions): v
     );
 }
 
-function subjectSettings(templates: readonly string[], before?: StreamConfig): object {
+function streamSubjects(templates: readonly string[]): string[] {
   const all = [...new Set(templates.map(forAnyName))];
   const isCovered = (subject: string): boolean =>
     all.some(
       (other) =>
         other !== subject && other.endsWith(".>") && subject.startsWith(other.slice(0, -1)),
     );
-  const metadata = { ...before?.metadata, [SUBJECTS_KEY]: templates.join(" ") };
-  return { subjects: all.filter((subject) => !isCovered(subject)), metadata };
+  return all.filter((subject) => !isCovered(subject));
 }
 
 type NewStream = Record<string, unknown> & { readonly name: string };

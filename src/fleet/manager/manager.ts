@@ -1,7 +1,7 @@
 /** The managing side of a fleet. All of its state is in the hub's streams. */
 import type { NatsConnection } from "@nats-io/transport-node";
 import { COMMANDS_STREAM } from "../contract/names.ts";
-import type { StreamFleet } from "../contract/rows.ts";
+import type { RequestRow, StreamFleet } from "../contract/rows.ts";
 import { ApiError, type FleetManagerOptions, JetStreamApi } from "./api.ts";
 import { cannot, noStream } from "./errors.ts";
 import { initFleet, type InitOptions, type InitReport } from "./init.ts";
@@ -11,8 +11,13 @@ import {
   type AddOptions,
   type AddReport,
   forgetDevice,
+  checkNames,
   type ForgetReport,
 } from "./members.ts";
+import { prune, type PruneOptions, type PruneReport } from "./prune.ts";
+import { cancelRequest } from "./requests/cancel.ts";
+import { readResults, type ResultsOptions } from "./requests/results.ts";
+import { type RequestOptions, sendRequest, type SentRequest } from "./requests/send.ts";
 
 /** Manages the fleet of a connection's account. Its methods reject with a `FleetError`. */
 export class FleetManager {
@@ -46,5 +51,32 @@ export class FleetManager {
       .catch((error: unknown) => (error instanceof ApiError ? error : Promise.reject(error)));
     if (stream === null) throw noStream(COMMANDS_STREAM);
     return readFleet(this.api, stream);
+  }
+
+  /** Stores a request for each device at the hub. `*` in a name stands for any characters. */
+  request(
+    devices: string | readonly string[],
+    subject: string,
+    payload: string | Uint8Array = "",
+    options: RequestOptions = {},
+  ): Promise<SentRequest> {
+    const data = typeof payload === "string" ? Buffer.from(payload) : payload;
+    return sendRequest(this.api, { ...options, patterns: [devices].flat(), subject, data });
+  }
+
+  /** Reads each device's state and answer. With `wait`, it resolves when all have ended. */
+  async results(id: string, options: ResultsOptions = {}): Promise<RequestRow[]> {
+    checkNames(options.devices ?? []);
+    return readResults(this.api, id, options);
+  }
+
+  /** Withdraws a request where the hub has not sent it, and resolves with all states. */
+  cancel(id: string): Promise<RequestRow[]> {
+    return cancelRequest(this.api, id);
+  }
+
+  /** Deletes the commands that devices have taken. */
+  prune(options: PruneOptions = {}): Promise<PruneReport> {
+    return prune(this.api, options);
   }
 }

@@ -1,12 +1,14 @@
 /** Creates and deletes the consumers that stand for devices. */
 import { deviceNameFault } from "../../config/index.ts";
-import { isNameTemplate, messageOf, printable, withName } from "../../core/index.ts";
+import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../contract/names.ts";
 import { consumerSettings } from "../contract/settings.ts";
 import { absentIf, CODES, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
-import { commandSubjects, subjectTemplates } from "./init.ts";
-import { type ConsumerInfo, hasExpectedConfig, readConsumers } from "./list.ts";
+import { cancelAllOf } from "./requests/cancel.ts";
+import { lastTaken } from "./resume.ts";
+import { commandSubjects, ownSubjects } from "./subjects.ts";
+import { type ConsumerInfo, hasExpectedConfig, readConsumers } from "./consumers.ts";
 import { counted, someOf } from "./words.ts";
 
 /** Each replicated consumer costs every member CPU time while it is idle. */
@@ -61,12 +63,20 @@ export async function addDevices(
   const missing = wanted.filter((name) => !known.has(name));
   const isLarge = known.size + missing.length > MAX_REPLICATED && stream.config.num_replicas > 1;
   const replicas = flags.replicas ?? (isLarge ? 1 : 0);
+  const taken = await lastTaken(api, stream, missing).catch(
+    cannot("read what the devices have taken"),
+  );
   const added = new Set<string>();
   const failure = await inParallel(missing, CONCURRENCY, async (name) => {
+    const seq = taken.get(name);
+    const start =
+      seq === undefined
+        ? { deliver_policy: "all" }
+        : { deliver_policy: "by_start_sequence", opt_start_seq: seq + 1 };
     const body = {
       stream_name: COMMANDS_STREAM,
       action: "create",
-      config: { ...consumerConfig(stream, name, replicas), deliver_policy: "all" },
+      config: { ...consumerConfig(stream, name, replicas), ...start },
     };
     await api.callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body);
     added.add(name);
@@ -125,23 +135,19 @@ export async function forgetDevice(
   name: string,
 ): Promise<ForgetReport> {
   checkNames([name]);
-  const purge = async (from: string, filter: string): Promise<number> => {
-    const purged = api.callWithRetries<{ purged: number }>(`STREAM.PURGE.${from}`, { filter });
-    return (await purged.catch(absentIf(CODES.streamNotFound)))?.purged ?? 0;
-  };
   const consumer = await api
     .callWithRetries<ConsumerInfo>(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`)
     .catch(absentIf(CODES.consumerNotFound));
   const { filter_subject: filter, filter_subjects: filters = [] } = consumer?.config ?? {};
   // A subject without the device's name, such as that of a broadcast, belongs to other devices too.
   const own = new Set([
-    ...subjectTemplates(stream.config)
-      .filter(isNameTemplate)
-      .flatMap((template) => withName(template, name) ?? []),
+    ...ownSubjects(stream.config, name),
     ...[filter ?? "", ...filters].filter((one) => one.split(".").slice(1).includes(name)),
   ]);
-  let purged = await purge(STATUS_STREAM, statusSubject(name));
-  for (const subject of own) purged += await purge(COMMANDS_STREAM, subject);
+  // If this fails, as in a fleet without results, the state of its requests is `unknown`.
+  if (consumer !== null) await cancelAllOf(api, name).catch(() => null);
+  let purged = await api.purge(STATUS_STREAM, statusSubject(name));
+  for (const subject of own) purged += await api.purge(COMMANDS_STREAM, subject);
   if (consumer === null && purged === 0)
     throw new FleetError("NO_DEVICE", `no device is named "${name}"`);
   if (consumer === null) return { discarded: 0, isConnected: false };

@@ -1,8 +1,9 @@
-/** Declares `frond fleet init`, `add` and `serve`, for a fleet that lives in a hub's streams. */
+/** Declares the commands for a fleet that lives in a hub's streams. */
 import type { Command } from "commander";
 import { target } from "../../../client/connect.ts";
 import { byteSize, countOf, duration } from "../../../flags.ts";
-import type { AddOptions, InitOptions } from "../../../../../fleet/manager/index.ts";
+import type { AddOptions, InitOptions, PruneOptions } from "../../../../../fleet/manager/index.ts";
+import type { RequestFlags, ResultFlags } from "./requests.ts";
 import type { ServeFlags } from "./serve.ts";
 
 const DEFAULT_PORT = 8223;
@@ -32,10 +33,54 @@ export function addStreamCommands(fleet: Command): void {
   add.action(async (names: string[], flags: AddOptions) =>
     (await import("./run.ts")).add(target(add), names, flags),
   );
+  addRequestCommands(fleet);
   const serve = fleet
     .command("serve")
-    .description("Serve the device list and /metrics of a fleet over HTTP, without a login")
+    .description("Serve the devices, requests and /metrics of a fleet over HTTP, without a login")
     .option("--host <host>", "The address to listen on", "127.0.0.1")
     .option("--port <port>", "The port to listen on, or 0 for any", countOf, DEFAULT_PORT);
   serve.action(async (flags: ServeFlags) => (await import("./run.ts")).serve(target(serve), flags));
+}
+
+function addRequestCommands(fleet: Command): void {
+  const json = ["-j, --json", "Print an array with each device's state and answer"] as const;
+  const request = fleet
+    .command("request")
+    .description("Send a request that waits for its devices, and print their answers")
+    .argument("<name>", "A device, or a pattern such as 'pump-*'")
+    .argument("<subject>", "What follows commands.NAME.")
+    .argument("[body]", "The payload", "")
+    .option("--id <id>", "Its ID; a repeat sends only what is missing (default: random)")
+    .option("--ttl <duration>", "When it expires (default: the fleet's --max-age)", duration)
+    .option("--attempts <number>", "Handovers to a program that crashes (default: 3)", countOf)
+    .option("--answer-timeout <duration>", "A program's time to answer (default: 10m)", duration)
+    .option("--no-wait", "Print the ID, and do not wait")
+    .option(...json);
+  request.action(async (name: string, subject: string, body: string, flags: RequestFlags) =>
+    (await import("./requests.ts")).request(target(request), [name, subject, body], flags),
+  );
+  const result = fleet
+    .command("result")
+    .description("Print the states and answers of a request; exit with 0 if all are done")
+    .argument("<id>", "The request's ID")
+    .option("--wait", "Wait until it has ended at all devices")
+    .option(...json);
+  result.action(async (id: string, flags: ResultFlags) =>
+    (await import("./requests.ts")).result(target(result), id, flags),
+  );
+  const cancel = fleet
+    .command("cancel")
+    .description("Withdraw a request where the hub has not sent it")
+    .argument("<id>", "The request's ID")
+    .option(...json);
+  cancel.action(async (id: string, flags: ResultFlags) =>
+    (await import("./requests.ts")).cancel(target(cancel), id, flags),
+  );
+  const prune = fleet
+    .command("prune")
+    .description("Delete the commands that devices have taken")
+    .option("--results <age>", "Also forget the requests that ended this long ago", duration);
+  prune.action(async (flags: PruneOptions) =>
+    (await import("./requests.ts")).prune(target(prune), flags),
+  );
 }

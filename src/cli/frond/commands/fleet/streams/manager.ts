@@ -1,8 +1,9 @@
-/** Connects a fleet manager with the command's login. */
+/** Connects a fleet manager with the command's login, and prints its warnings. */
 import { FleetManager } from "../../../../../fleet/manager/index.ts";
 import { type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
+import { printable } from "../../../../../core/index.ts";
 
 export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promise<T>): Promise<T> {
   if (givenMonitor(to) !== null)
@@ -14,4 +15,8 @@ export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promis
     const { jetstream_api_prefix: apiPrefix, jetstream_domain: domain } = link.target.settings;
     return work(new FleetManager(link.nc, { apiPrefix, domain, timeout: to.globals.timeoutMs }));
   });
+}
+
+export function warn(text: string): void {
+  process.stderr.write(`frond: warning: ${printable(text)}\n`);
 }

@@ -1,7 +1,9 @@
 /** The metrics of `frond fleet serve`. Those that a Frond hub has too keep their names. */
 import { labelSet, MetricsWriter } from "../../../../../core/bytes/prometheus.ts";
 import {
+  countRequests,
   countStates,
+  type RequestRow,
   silenceOf,
   type StreamDevice,
   type StreamFleet,
@@ -42,8 +44,11 @@ const GAUGES: Readonly<Record<string, Gauge>> = {
   ],
 };
 
-/** `fleet` is null if the hub could not be read. */
-export function fleetMetrics(fleet: StreamFleet | null): string {
+/** An argument is null if it could not be read. */
+export function fleetMetrics(
+  fleet: StreamFleet | null,
+  requests: readonly RequestRow[] | null,
+): string {
   const out = new MetricsWriter();
   out
     .metric("frond_fleet_complete", "gauge", "1 if the hub has reported on all devices.")
@@ -63,5 +68,26 @@ export function fleetMetrics(fleet: StreamFleet | null): string {
       metric.add(labels[i] as string, value(device, fleet.now) ?? null),
     );
   }
+  addProblems(out, fleet);
+  if (requests === null) return out.text();
+  const states = out.metric(
+    "frond_fleet_requests",
+    "gauge",
+    "The requests that the hub remembers, one for each device, by state.",
+  );
+  for (const [state, count] of Object.entries(countRequests(requests)))
+    states.add(labelSet({ state }), count);
   return out.text();
+}
+
+/** The labels have no text of a device, which could create any number of series. */
+function addProblems(out: MetricsWriter, { problems, devices }: StreamFleet): void {
+  const hub = out.metric("frond_fleet_problem", "gauge", "1 for each problem of the hub.");
+  for (const labels of new Set(problems.map(({ code, remedy }) => labelSet({ code, remedy }))))
+    hub.add(labels, 1);
+  const own = out.metric("frond_device_problem", "gauge", "1 for each problem of a device.");
+  const all = devices.flatMap(({ name, problems: found }) =>
+    found.map(({ code, remedy }) => labelSet({ name, code, remedy })),
+  );
+  for (const labels of new Set(all)) own.add(labels, 1);
 }

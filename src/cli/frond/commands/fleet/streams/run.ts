@@ -1,6 +1,6 @@
 /** Runs the `frond fleet` commands against a hub's streams, and tells such a hub from a roster. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
+import { COMMANDS_STREAM, RESULTS_STREAM } from "../../../../../fleet/contract/names.ts";
 import {
   ApiError,
   CODES,
@@ -24,12 +24,12 @@ import type { Target } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { isUnset } from "../../../client/reports.ts";
 import { CliError, errorText } from "../../../errors.ts";
-import { bytes, commas, log, outLine } from "../../../text/output.ts";
+import { bytes, commas, outLine } from "../../../text/output.ts";
 import { safeJson } from "../../../text/peer-text.ts";
 import type { Selection } from "../selection.ts";
-import { withManager } from "./manager.ts";
+import { warn, withManager } from "./manager.ts";
 import type { ServeFlags } from "./serve.ts";
-import { renderDevices, selectDevices } from "./table.ts";
+import { remedyLines, renderDevices, selectDevices } from "./table.ts";
 
 const SYSTEM_PROBE_DELAY = 500;
 const VERBS = { created: "Created", updated: "Updated", kept: "Kept" };
@@ -37,9 +37,17 @@ const VERBS = { created: "Created", updated: "Updated", kept: "Kept" };
 export function init(to: Target, names: readonly string[], flags: InitOptions): Promise<void> {
   checkNames(names);
   return withManager(to, async (fleet) => {
-    const { streams, notes } = await fleet.init(flags);
-    for (const line of [...streams.map(streamLine), ...notes]) outLine(line);
-    if (names.length > 0) await addAndPrint(fleet, names, {});
+    const { streams, notes, warnings } = await fleet.init(flags);
+    const results = streams.find(({ name }) => name === RESULTS_STREAM);
+    for (const line of [...streams.filter((one) => one !== results).map(streamLine), ...notes])
+      outLine(line);
+    try {
+      if (names.length > 0) await addAndPrint(fleet, names, {});
+    } finally {
+      // This comes last, so that scripts find the other lines where 0.3.0 prints them.
+      if (results !== undefined) outLine(streamLine(results));
+      for (const warning of warnings) warn(warning);
+    }
   });
 }
 
@@ -146,11 +154,14 @@ export function list(
       throw new CliError(`the devices are unknown: ${errorText(error)}`);
     });
     const devices = selectDevices(fleet, words, flags);
-    outLine(flags.json === true ? safeJson(devices, 2) : renderDevices(fleet, devices));
-    if (fleet.isMaxAgeStale)
-      log(
-        `The max_age of ${COMMANDS_STREAM} has changed: run "frond fleet init" to tell the devices`,
-      );
+    // The array has no other place for the hub's problems, which affect every device.
+    const rows = devices.map((device) => ({
+      ...device,
+      problems: [...device.problems, ...fleet.problems],
+    }));
+    outLine(flags.json === true ? safeJson(rows, 2) : renderDevices(fleet, devices));
+    if (flags.json !== true) for (const line of remedyLines(devices)) warn(line);
+    for (const { text, remedy } of fleet.problems) warn(`${text}. ${remedy}`);
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
     if (fleet.gaps.length > 0) throw new CliError(fleet.gaps.join("; "));
   };

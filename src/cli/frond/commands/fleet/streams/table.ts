@@ -6,10 +6,11 @@ import {
   type StreamDevice,
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
+import { groupBy } from "../../../../../fleet/manager/group-by.ts";
+import { someOf } from "../../../../../fleet/manager/words.ts";
 import { CliError } from "../../../errors.ts";
 import { bytes, commas } from "../../../text/output.ts";
 import { aligned, stateText } from "../../../text/peer-text.ts";
-import { expiryWarning } from "../../../../../monitoring/roster/device-status.ts";
 import {
   expiryCell,
   mostFirst,
@@ -38,32 +39,26 @@ export function selectDevices(
   return selected(fleet, words, flags, order);
 }
 
-/** A backlog that will reach a limit within this many seconds is a warning. */
-const DISCARD_WARNING = 3600;
-
 /** For example "Offline, last seen 3 h ago. It has discarded 12 messages (12 max_age)". */
-export function streamDeviceStatus(device: StreamDevice, { now, maxAge }: StreamFleet): LinkStatus {
-  const { state, fault, problem, discarded = 0, discards = {}, backlog } = device;
+export function streamDeviceStatus(device: StreamDevice, { now }: StreamFleet): LinkStatus {
+  const { state, problems } = device;
   const silence = silenceOf(device, now);
   const seen = silence === null ? "never seen" : `last seen ${roughDuration(silence)} ago`;
-  const left = expiryWarning(device, now);
-  const causes = Object.entries(discards).map(([cause, count]) => `${count} ${cause}`);
-  const discardsIn = state === "online" ? (backlog?.discards_in ?? Infinity) : Infinity;
-  const warnings = [
-    discarded > 0 &&
-      `It has discarded ${discarded} message${discarded === 1 ? "" : "s"} (${causes.join(", ")})`,
-    discardsIn < DISCARD_WARNING &&
-      `Its spool was ${roughDuration(1000 * discardsIn)} from a limit`,
-    problem !== undefined && `It ${problem}`,
-    fault,
-    left !== null && left <= 0 && "Its credentials have expired",
-    left !== null && left > 0 && `Its credentials expire in ${roughDuration(left)}`,
-    maxAge > 0 && (silence ?? 0) > maxAge && "The hub may have removed commands that it never got",
-  ].filter(Boolean);
   const head = { online: "Online", offline: `Offline, ${seen}`, unknown: "Unknown" }[state];
   const level =
-    state === "offline" ? "down" : state === "unknown" || warnings.length > 0 ? "warning" : "up";
-  return { level, text: [head, ...warnings].join(". ") };
+    state === "offline" ? "down" : state === "unknown" || problems.length > 0 ? "warning" : "up";
+  return { level, text: [head, ...problems.map(({ text }) => text)].join(". ") };
+}
+
+/** One line for each kind of problem among these devices. */
+export function remedyLines(devices: readonly StreamDevice[]): string[] {
+  const found = devices.flatMap(({ name, problems }) =>
+    problems.map((problem) => ({ ...problem, name })),
+  );
+  return [...groupBy(found, ({ code }) => code)].map(
+    ([code, all]) =>
+      `${someOf([...new Set(all.map(({ name }) => name))])} (${code}): ${all[0]?.remedy}`,
+  );
 }
 
 /** A column is left out if its cell is "" for every device. */

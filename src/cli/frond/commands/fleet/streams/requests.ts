@@ -1,0 +1,201 @@
+/** Runs `frond fleet request`, `result`, `cancel` and `prune`. Answers come from devices, and are escaped. */
+import { isUtf8 } from "node:buffer";
+import { constants } from "node:os";
+import { printable } from "../../../../../core/index.ts";
+import {
+  countRequests,
+  REQUEST_LEVELS,
+  requestSummary,
+} from "../../../../../fleet/contract/rows.ts";
+import type {
+  FleetManager,
+  PruneOptions,
+  RequestOptions,
+  RequestRow,
+} from "../../../../../fleet/manager/index.ts";
+import { counted } from "../../../../../fleet/manager/words.ts";
+import type { Target } from "../../../client/connect.ts";
+import { CliError } from "../../../errors.ts";
+import { bytes, commas, outLine } from "../../../text/output.ts";
+import { aligned, safeJson, stateText } from "../../../text/peer-text.ts";
+import { warn, withManager } from "./manager.ts";
+
+/** A table shows this much of each answer. */
+const MAX_SHOWN = 200;
+/** An answer that comes sooner is printed without progress. */
+const PROGRESS_INTERVAL = 500;
+const CLEAR_LINE = "\r\u001b[K";
+const SIGNALS = ["SIGINT", "SIGTERM"] as const;
+
+export interface ResultFlags {
+  readonly wait?: boolean;
+  readonly json?: boolean;
+}
+
+export type RequestFlags = RequestOptions & ResultFlags;
+
+const note = (text: string): boolean => process.stderr.write(`${text}\n`);
+
+/** Ends `work` at a signal, with `advice` as the error. */
+async function interruptible(advice: () => string, work: () => Promise<void>): Promise<void> {
+  let stop!: (signal: NodeJS.Signals) => void;
+  const stopped = new Promise<never>((_, reject) => {
+    stop = (signal) => {
+      if (process.stderr.isTTY) note("");
+      reject(new CliError(`interrupted. ${advice()}`, 128 + constants.signals[signal]));
+    };
+  });
+  for (const signal of SIGNALS) process.once(signal, stop);
+  try {
+    await Promise.race([work(), stopped]);
+  } finally {
+    for (const signal of SIGNALS) process.off(signal, stop);
+  }
+}
+
+const staysInPlace = (id: string): string =>
+  `The request ${id} stays in place: see "frond fleet result ${id}" or "frond fleet cancel ${id}"`;
+
+export function request(
+  to: Target,
+  [name, subject, body]: readonly [string, string, string],
+  flags: RequestFlags,
+): Promise<void> {
+  let advice = "Nothing was sent";
+  const onStart = (id: string): void => {
+    advice = `Repeat the request with --id ${id} to send what is missing`;
+  };
+  const work = async (fleet: FleetManager): Promise<void> => {
+    const { id, devices, sent, warnings } = await fleet.request(name, subject, body, {
+      ...flags,
+      onStart,
+    });
+    advice = staysInPlace(id);
+    for (const warning of warnings) warn(warning);
+    const had = devices.length - sent.length;
+    const summary = `Sent the request ${id} to ${counted(sent.length, "device")}${had === 0 ? "" : `; ${commas(had)} had it already`}`;
+    if (flags.wait !== true) {
+      if (flags.json === true) return print(await fleet.results(id, { devices }), flags);
+      if (process.stderr.isTTY || had > 0) note(summary);
+      return outLine(id);
+    }
+    if (had > 0) note(summary);
+    const rows = await waitFor(fleet, id, devices);
+    if (flags.json === true || name.includes("*")) print(rows, flags);
+    else printAnswer(rows[0] as RequestRow);
+    if (rows.some(({ state }) => state !== "done")) process.exitCode = 1;
+  };
+  return withManager(to, (fleet) =>
+    interruptible(
+      () => advice,
+      () => work(fleet),
+    ),
+  );
+}
+
+async function waitFor(
+  fleet: FleetManager,
+  id: string,
+  devices?: readonly string[],
+): Promise<RequestRow[]> {
+  const { stderr } = process;
+  let [line, shown] = ["", ""];
+  const onProgress = (rows: RequestRow[]): void => {
+    const reason = rows.find(({ state }) => state === "unknown")?.error;
+    line = printable(`Request ${id}: ${requestSummary(rows)}${reason ? ` (${reason})` : ""}`);
+  };
+  const timer = setInterval(() => {
+    if (line !== shown)
+      stderr.write(
+        stderr.isTTY ? CLEAR_LINE + line.slice(0, (stderr.columns || 80) - 1) : `${line}\n`,
+      );
+    shown = line;
+  }, PROGRESS_INTERVAL).unref();
+  try {
+    return await fleet.results(id, { devices, wait: true, onProgress });
+  } finally {
+    clearInterval(timer);
+    if (stderr.isTTY) stderr.write(CLEAR_LINE);
+  }
+}
+
+function printAnswer({ id, name, state, answer, error, truncated }: RequestRow): void {
+  if (answer)
+    outLine(
+      answer
+        .replace(/\r?\n$/, "")
+        .replaceAll("\r\n", "\n")
+        .replaceAll(/[^\t\n]+/g, (text) => printable(text)),
+    );
+  if (truncated !== undefined) warn(`The answer was cut: it had ${bytes(truncated)}`);
+  if (state !== "done")
+    throw new CliError(printable(`request ${id} to ${name}: ${state}${error ? `: ${error}` : ""}`));
+}
+
+function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
+  if (json === true) {
+    const plain = rows.map(({ data, ...row }) =>
+      data === undefined || isUtf8(data)
+        ? row
+        : { ...row, answer_base64: Buffer.from(data).toString("base64") },
+    );
+    return outLine(safeJson(plain, 2));
+  }
+  // The summary and the rows that need attention come last, where a long table leaves them visible.
+  const order = Object.keys(REQUEST_LEVELS);
+  const lines = rows
+    .toSorted((a, b) => order.indexOf(b.state) - order.indexOf(a.state))
+    .map(({ name, state, answer, error, truncated }) => {
+      const whole = [error, answer].filter(Boolean).join(": ") || "-";
+      const shown =
+        whole.length > MAX_SHOWN && rows.length > 1
+          ? `${whole.slice(0, MAX_SHOWN)}… (see --json)`
+          : whole;
+      const text = truncated === undefined ? shown : `${shown} (cut from ${bytes(truncated)})`;
+      return { cells: [name, state], state: stateText({ level: REQUEST_LEVELS[state], text }) };
+    });
+  outLine([...aligned(["DEVICE", "STATE", "ANSWER"], lines), requestSummary(rows)].join("\n"));
+}
+
+export function result(to: Target, id: string, flags: ResultFlags): Promise<void> {
+  const work = async (fleet: FleetManager): Promise<void> => {
+    const rows = await (flags.wait === true ? waitFor(fleet, id) : fleet.results(id));
+    print(rows, flags);
+    if (rows.some(({ state }) => state !== "done")) process.exitCode = 1;
+  };
+  return withManager(to, (fleet) =>
+    interruptible(
+      () => staysInPlace(id),
+      () => work(fleet),
+    ),
+  ).catch((error: unknown) => {
+    if (flags.json === true) outLine("[]");
+    throw error;
+  });
+}
+
+export function cancel(to: Target, id: string, flags: ResultFlags): Promise<void> {
+  return withManager(to, async (fleet) => {
+    const rows = await fleet.cancel(id);
+    print(rows, flags);
+    const { cancelled, expired, waiting, queued } = countRequests(rows);
+    if (waiting + queued > 0)
+      warn(
+        `The hub had sent the request to ${counted(waiting + queued, "device")}, where it can still run`,
+      );
+    if (cancelled === 0 && expired < rows.length)
+      throw new CliError(`it is too late to cancel ${id}`);
+  });
+}
+
+export function prune(to: Target, flags: PruneOptions): Promise<void> {
+  return withManager(to, async (fleet) => {
+    const { deleted, kept, forgotten, gaps } = await fleet.prune(flags);
+    outLine(
+      `Deleted ${counted(deleted, "command")} that devices have taken, and kept ${commas(kept)}`,
+    );
+    if (flags.results !== undefined)
+      outLine(`Deleted the results of ${counted(forgotten, "request")}`);
+    if (gaps.length > 0) throw new CliError(gaps.join("; "));
+  });
+}

@@ -1,0 +1,158 @@
+/** The requests on the pages of `frond fleet serve`: all of them, those of one ID, and those of one device. */
+import type { VNode } from "preact";
+import type { Problem } from "../../fleet/contract/problems.ts";
+import {
+  REQUEST_LEVELS,
+  type RequestOverview,
+  type RequestRow,
+} from "../../fleet/contract/rows.ts";
+import type { Paged } from "../../monitoring/dashboard/views.ts";
+import { type Live, usePolled } from "../api.ts";
+import { Icon, Pair, State } from "../components/status.tsx";
+import { type Column, TableCard, useTable } from "../components/table.tsx";
+import { NONE, sentence, size } from "../format.ts";
+
+export const linkTo = (kind: "device" | "request", key: string): VNode => (
+  <a href={`#/${kind}/${encodeURIComponent(key)}`}>{key}</a>
+);
+
+export const dateText = (date?: string): string =>
+  date === undefined
+    ? NONE
+    : new Date(date).toLocaleString([], { dateStyle: "medium", timeStyle: "medium" });
+
+export function Alerts({
+  failures,
+  problems = [],
+}: {
+  failures: readonly string[];
+  problems?: readonly Problem[] | undefined;
+}): VNode {
+  return (
+    <div role="alert">
+      {failures.map((text) => (
+        <div key={text} class="banner down offline">
+          <Icon level="down" />
+          <p>{sentence(text)}</p>
+        </div>
+      ))}
+      {problems.map(({ text, remedy }) => (
+        <div key={text} class="banner warning offline">
+          <Icon level="warning" />
+          <p>
+            <b>{sentence(text)}</b> {sentence(remedy)}
+          </p>
+        </div>
+      ))}
+    </div>
+  );
+}
+
+/** A table without data shows the failure itself. */
+function Refreshed({
+  live: { data, failure },
+  children,
+}: {
+  live: Live<unknown>;
+  children: VNode;
+}): VNode {
+  return (
+    <div>
+      <Alerts
+        failures={data !== null && failure ? [`the states may have changed: ${failure.text}`] : []}
+      />
+      <div class={data !== null && failure ? "stack stale" : "stack"}>{children}</div>
+    </div>
+  );
+}
+
+const REQUEST: Column<Pick<RequestRow, "id" | "subject">> = {
+  title: "Request",
+  look: "wide",
+  cell: ({ id, subject = "" }) => <Pair below={subject}>{linkTo("request", id)}</Pair>,
+};
+const DEVICE: Column<RequestRow> = {
+  title: "Device",
+  look: "wide",
+  cell: ({ name, subject = "" }) => <Pair below={subject}>{linkTo("device", name)}</Pair>,
+};
+const SENT: Column<Pick<RequestRow, "sent">> = {
+  title: "Sent",
+  cell: ({ sent }) => dateText(sent),
+};
+
+const OVERVIEW: readonly Column<RequestOverview>[] = [
+  REQUEST,
+  {
+    title: "Devices",
+    look: "wide",
+    cell: ({ level, summary }) => <State level={level}>{summary}</State>,
+  },
+  SENT,
+];
+
+const OUTCOME: readonly Column<RequestRow>[] = [
+  {
+    title: "State",
+    look: "wide",
+    cell: ({ state, error }) => (
+      <State level={REQUEST_LEVELS[state]}>{error ? `${state}: ${error}` : state}</State>
+    ),
+  },
+  {
+    title: "Answer",
+    look: "wide",
+    cell: ({ answer, truncated }) =>
+      answer && (
+        <Pair below={truncated === undefined ? "" : `Cut from ${size(truncated)}`}>
+          <code>{answer}</code>
+        </Pair>
+      ),
+  },
+  SENT,
+  { title: "Finished", cell: ({ finished }) => dateText(finished) },
+];
+
+export function Requests(): VNode {
+  const table = useTable();
+  const live = usePolled<Paged<RequestOverview>>("requests", table.query);
+  return (
+    <Refreshed live={live}>
+      <TableCard
+        title="Requests"
+        state={table}
+        live={live}
+        columns={OVERVIEW}
+        rowKey={(row) => row.id}
+        rowClass={(row) => row.level}
+        empty='The hub has no requests. Send one with "frond fleet request NAME SUBJECT BODY".'
+      />
+    </Refreshed>
+  );
+}
+
+export function Results({ of }: { of: { id: string } | { name: string } }): VNode {
+  const table = useTable();
+  const live = usePolled<Paged<RequestRow> & { summary: string }>("results", {
+    ...table.query,
+    ...of,
+  });
+  return (
+    <Refreshed live={live}>
+      <TableCard
+        title={"id" in of ? `Request ${of.id}` : "Requests"}
+        note={live.data?.summary ?? ""}
+        state={table}
+        live={live}
+        columns={["id" in of ? DEVICE : REQUEST, ...OUTCOME]}
+        rowKey={({ id, name }) => `${id} ${name}`}
+        rowClass={({ state }) => REQUEST_LEVELS[state]}
+        empty={
+          "id" in of
+            ? "The hub has no request with this ID."
+            : "The hub has no requests for this device."
+        }
+      />
+    </Refreshed>
+  );
+}

@@ -1,0 +1,65 @@
+/** What an ordinary login can learn about a hub's version and shape. */
+import { problemOf } from "../contract/problems.ts";
+import type { JetStreamApi, StreamConfig } from "./api.ts";
+
+/** In the metadata of the command stream. `init` sets it, so that a list need not ask every server. */
+export const SUPER_CLUSTER_KEY = "frond.super_cluster";
+export const SUPER_CLUSTER = problemOf(
+  "super_cluster",
+  "The hub is a super-cluster, where a wildcard subscriber such as fleet.> can stop a device's commands or make it look online",
+);
+/** Another cluster may be on another continent. */
+const ANSWER_TIME = 750;
+
+interface Connz {
+  readonly server?: { readonly name?: string; readonly cluster?: string; readonly domain?: string };
+  readonly data?: { readonly connections?: readonly { kind?: string; name?: string }[] };
+}
+
+/** Every server reports an account's connections to its users. Null if the login may not ask. */
+export async function isSuperCluster({ nc }: JetStreamApi): Promise<boolean | null> {
+  const own = nc.info?.cluster;
+  if (!own) return false;
+  const answers: Connz[] = [];
+  try {
+    const maxWait = ANSWER_TIME + (await nc.rtt());
+    for await (const msg of await nc.requestMany("$SYS.REQ.ACCOUNT.PING.CONNZ", "", { maxWait }))
+      answers.push({ ...msg.json<Connz>() });
+  } catch {
+    return null;
+  }
+  // Servers beyond a leaf link answer too, and are no part of the hub.
+  const links = answers.flatMap(({ data }) => data?.connections ?? []);
+  const leaves = new Set(links.filter(({ kind }) => kind === "Leafnode").map(({ name }) => name));
+  const servers = answers.flatMap(({ server }) => server ?? []);
+  const known = new Set([
+    own,
+    ...servers.filter(({ name }) => leaves.has(name)).map(({ cluster }) => cluster),
+  ]);
+  return servers.length === 0
+    ? null
+    : servers.some(({ cluster }) => cluster && !known.has(cluster));
+}
+
+/** From API level 1, a hub refuses `Nats-TTL` unless the stream allows it. Older hubs ignore the header. */
+export async function hasMessageTtl(api: JetStreamApi): Promise<boolean> {
+  const account = await api.call<{ api?: { level?: number } }>("INFO").catch(() => null);
+  return account === null
+    ? !/^2\.(9|10)\./.test(api.nc.info?.version ?? "")
+    : (account.api?.level ?? 0) > 0;
+}
+
+/** Whether this nats-server checks all messages from a leaf node against its publish permissions. */
+export function checksLeafPermissions(version: string): boolean {
+  const [major, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
+  return major !== 2 || minor > 12 || (minor === 12 && patch >= 7) || (minor === 11 && patch >= 16);
+}
+
+export function hubWarnings({ nc }: JetStreamApi, { metadata }: StreamConfig): string[] {
+  const version = metadata?.["_nats.ver"] ?? nc.info?.version ?? "";
+  return [
+    !checksLeafPermissions(version) &&
+      `Below nats-server ${version}, a device's login can bypass its permissions, command other devices and purge streams. Upgrade the hub to 2.11.16, 2.12.7, 2.14 or later (see docs/security.md#a-stolen-device-login)`,
+    metadata?.[SUPER_CLUSTER_KEY] !== undefined && `${SUPER_CLUSTER.text}. ${SUPER_CLUSTER.remedy}`,
+  ].filter((warning) => warning !== false);
+}

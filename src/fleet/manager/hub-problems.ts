@@ -1,0 +1,134 @@
+/** Finds the problems of a fleet that belong to no single device. */
+import { COMMANDS_STREAM, RESULTS_STREAM } from "../contract/names.ts";
+import { type Problem, problemOf } from "../contract/problems.ts";
+import { NANOS, receiptSettings } from "../contract/settings.ts";
+import type { JetStreamApi, StreamInfo } from "./api.ts";
+import { type Consumers, receiversIn } from "./consumers.ts";
+import { hasMessageTtl, SUPER_CLUSTER, SUPER_CLUSTER_KEY } from "./hub-checks.ts";
+import { scan } from "./scan.ts";
+import { nameIn } from "./subjects.ts";
+import { counted, someOf } from "./words.ts";
+
+const WARNING_SHARE = 0.8;
+const MAX_HOLDERS = 3;
+/** In a larger stream, the devices are ranked by their number of messages, which needs no scan. */
+const MAX_SCANNED = 20_000;
+/** About what a stream stores with each message besides its subject and payload. */
+const OVERHEAD = 30;
+
+interface Usage {
+  readonly storage: number;
+  readonly limits: { readonly max_storage: number };
+  readonly tiers?: Readonly<Record<string, Usage>>;
+}
+
+const shareOf = (used: number, limit = 0): number => (limit > 0 ? used / limit : 0);
+const percent = (share: number): string => `${Math.floor(100 * share)} %`;
+
+/** Never rejects: a check is left out if the login may not make it, or the hub does not answer. */
+export async function hubProblems(
+  api: JetStreamApi,
+  commands: StreamInfo,
+  status: StreamInfo | null,
+  consumers: Consumers,
+): Promise<Problem[]> {
+  const { config } = commands;
+  const told = status?.config.republish?.dest;
+  const [full, stray, refusesTtl] = await Promise.all([
+    storageProblems(api, commands, status),
+    strayCommands(api, commands, consumers).catch(() => []),
+    config.allow_msg_ttl !== true && hasMessageTtl(api),
+  ]);
+  return [
+    ...full,
+    ...stray,
+    told !== undefined &&
+      told !== receiptSettings(config.max_age / NANOS).republish.dest &&
+      problemOf("stale_max_age", `The max_age of ${COMMANDS_STREAM} has changed`),
+    refusesTtl && problemOf("ttl_refused", `${COMMANDS_STREAM} refuses commands with Nats-TTL`),
+    config.metadata?.[SUPER_CLUSTER_KEY] !== undefined && SUPER_CLUSTER,
+  ].filter((problem) => problem !== false);
+}
+
+async function strayCommands(
+  api: JetStreamApi,
+  { config }: StreamInfo,
+  consumers: Consumers,
+): Promise<Problem[]> {
+  const subjects = await api.subjects(COMMANDS_STREAM);
+  const receivers = receiversIn(config, consumers);
+  const stray = subjects.filter(([subject]) => receivers(subject).length === 0);
+  const total = stray.reduce((sum, [, count]) => sum + count, 0);
+  const text = `No device gets ${counted(total, "command")} on ${someOf(stray.map(([subject]) => subject.slice(0, 200)))}`;
+  return total === 0 ? [] : [problemOf("stray_commands", text)];
+}
+
+async function storageProblems(
+  api: JetStreamApi,
+  commands: StreamInfo,
+  status: StreamInfo | null,
+): Promise<Problem[]> {
+  const [results, account] = await Promise.all([
+    api.stream(RESULTS_STREAM, false).catch(() => null),
+    api.call<Usage>("INFO").catch(() => null),
+  ]);
+  const problems: Problem[] = [];
+  const add = async (code: Problem["code"], text: string, stream: StreamInfo): Promise<void> => {
+    const names = stream === status ? "" : await holders(api, stream).catch(() => "");
+    const problem = problemOf(
+      code,
+      names === "" ? text : `${text}. Most of it belongs to ${names}`,
+    );
+    problems.push({
+      ...problem,
+      remedy:
+        stream === results
+          ? problem.remedy.replace("prune", "prune --results AGE")
+          : problem.remedy,
+    });
+  };
+  for (const stream of [commands, status, results].filter((one) => one !== null)) {
+    const { config, state } = stream;
+    const share = Math.max(
+      shareOf(state.bytes, config.max_bytes),
+      shareOf(state.messages, config.max_msgs),
+    );
+    if (share >= WARNING_SHARE)
+      await add("stream_full", `${config.name} is at ${percent(share)} of its limit`, stream);
+  }
+  if (account === null) return problems;
+  // The usage counts every replica. A tier's limit is for one of them.
+  const replicas = commands.config.num_replicas;
+  const tier = account.tiers?.[`R${replicas}`];
+  const { storage, limits } = tier ?? account;
+  const share = shareOf(storage, limits.max_storage * (tier ? replicas : 1));
+  if (share < WARNING_SHARE) return problems;
+  const largest =
+    results !== null && results.state.bytes > commands.state.bytes ? results : commands;
+  const part = percent(Math.min(1, shareOf(largest.state.bytes * replicas, storage)));
+  await add(
+    "account_full",
+    `The account is at ${percent(share)} of its storage limit, where the hub refuses commands and readings. ${largest.config.name} has ${part} of the data`,
+    largest,
+  );
+  return problems;
+}
+
+/** For example "pump-1 (93 %), pump-2 (4 %)". */
+async function holders(api: JetStreamApi, { config, state }: StreamInfo): Promise<string> {
+  const amounts = new Map<string, number>();
+  let total = 0;
+  const count = (subject: string, amount: number): void => {
+    const name = config.name === RESULTS_STREAM ? subject.split(".")[2] : nameIn(config, subject);
+    total += amount;
+    if (name?.includes("/") === false) amounts.set(name, (amounts.get(name) ?? 0) + amount);
+  };
+  if (state.messages > MAX_SCANNED)
+    for (const [subject, messages] of await api.subjects(config.name)) count(subject, messages);
+  else
+    await scan(api, { stream: config.name, to: state.last_seq }, ({ subject, size }) =>
+      count(subject, OVERHEAD + subject.length + size),
+    );
+  const most = [...amounts].sort(([, a], [, b]) => b - a).slice(0, MAX_HOLDERS);
+  return someOf(most.map(([name, amount]) => `${name} (${percent(amount / total)})`));
+}

@@ -1,0 +1,117 @@
+/** Withdraws requests that the hub has not sent. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { COMMANDS_STREAM } from "../../contract/names.ts";
+import type { RequestRow } from "../../contract/rows.ts";
+import { CODES, hasCode, inParallel, type JetStreamApi } from "../api.ts";
+import { cannot, FleetError } from "../errors.ts";
+import { nameIn } from "../subjects.ts";
+import { someOf } from "../words.ts";
+import { isUnsent } from "./judge.ts";
+import { Ledger } from "./ledger.ts";
+import { baselineOf, type Note, writeNotes } from "./records.ts";
+import { noRequest } from "./results.ts";
+import { type Case, casesOf, findings, rowsOf, survey, type Survey } from "./survey.ts";
+
+const PARALLEL_DELETES = 64;
+const REPLICA_POLL = 100;
+
+/** Resolves with the number of those that were still there. */
+export async function deleteCommands(api: JetStreamApi, seqs: readonly number[]): Promise<number> {
+  let deleted = 0;
+  await inParallel(seqs, PARALLEL_DELETES, async (seq) => {
+    try {
+      await api.callWithRetries(`STREAM.MSG.DELETE.${COMMANDS_STREAM}`, { seq, no_erase: true });
+      deleted++;
+    } catch (error) {
+      const isGone =
+        hasCode(error, CODES.sequenceNotFound, CODES.noMessage) ||
+        (hasCode(error, CODES.deleteFailed) && /no message|not found/.test(error.reason));
+      if (!isGone) throw error;
+    }
+  });
+  return deleted;
+}
+
+/** Writes the notes before the deletion. In a full account, only the deletion makes room for them. */
+export async function recordAndDelete(
+  api: JetStreamApi,
+  notes: readonly Note[],
+  deletion: () => Promise<number>,
+): Promise<number> {
+  const isRecorded = await writeNotes(api, notes).then(
+    () => true,
+    (error: unknown) =>
+      hasCode(error, CODES.accountFull) ? false : cannot("record the requests")(error),
+  );
+  const deleted = await deletion();
+  // The members of a cluster learn each other's usage with a delay.
+  if (!isRecorded)
+    await writeNotes(api, notes, CODES.accountFull).catch(cannot("record the deleted requests"));
+  return deleted;
+}
+
+/** A consumer reads its own member's replica, which applies a deletion after the leader. */
+async function awaitReplicas(api: JetStreamApi): Promise<void> {
+  for (const end = performance.now() + api.timeout; performance.now() < end;) {
+    const { cluster } = await api.existingStream(COMMANDS_STREAM);
+    if (cluster?.replicas === undefined) return;
+    await sleep(REPLICA_POLL);
+    if (cluster.replicas.every(({ lag = 0, offline }) => lag === 0 || offline)) return;
+  }
+}
+
+/** A request for a name that has never been a device was not sent either. */
+const isStray = ({ consumer, report }: Case): boolean =>
+  consumer === undefined && report === undefined;
+
+async function withdraw(api: JetStreamApi, ledger: Ledger): Promise<Survey> {
+  const before = await survey(api, ledger);
+  const stored = casesOf(before).filter(({ isStored }) => isStored);
+  // A request on a shared subject is one message, which only all of its devices can give up.
+  const isShared = ({ request }: Case): boolean =>
+    ledger.scope.names !== undefined && nameIn(before.stream.config, request.subject) === undefined;
+  const kept = new Set(
+    stored
+      .filter((one) => isShared(one) || !(isUnsent(one) || isStray(one)))
+      .map(({ note }) => note.seq),
+  );
+  const chosen = stored.filter(({ note }) => !kept.has(note.seq));
+  const marks = chosen.map(({ note, consumer }): Note => ({
+    ...note,
+    consumer: consumer ? baselineOf(consumer) : undefined,
+  }));
+  const seqs = new Set(marks.map(({ seq }) => seq));
+  const needed = findings(ledger, before);
+  await recordAndDelete(api, needed, () => deleteCommands(api, [...seqs]));
+  if (chosen.length === 0) return before;
+  await Promise.all([awaitReplicas(api), ledger.update()]);
+  for (const mark of marks) ledger.apply(mark);
+  // The hub may have sent a request between the survey and the deletion.
+  const notes = casesOf(await survey(api, ledger, true))
+    .filter((one) => seqs.has(one.note.seq) && !one.isStored && one.note.event === "sent")
+    .map((one): Note => ({
+      ...one.note,
+      event: isUnsent(one) || isStray(one) ? "cancelled" : "sent",
+    }));
+  for (const note of notes) ledger.apply(note);
+  // If a full stream refuses these, a reader still sees that the commands are gone and were not sent.
+  await writeNotes(api, notes).catch(() => null);
+  return survey(api, ledger, true);
+}
+
+export async function cancelRequest(api: JetStreamApi, id: string): Promise<RequestRow[]> {
+  const ledger = new Ledger(api, { id, withAnswers: true });
+  const found = await withdraw(api, ledger);
+  if (ledger.entries.length === 0) throw noRequest(id);
+  const left = casesOf(found).filter(({ isStored, consumer }) => isStored && consumer === null);
+  if (left.length === 0) return rowsOf(ledger, found);
+  throw new FleetError(
+    "UNAVAILABLE",
+    `cannot cancel the request to ${someOf(left.map(({ note }) => note.name))}: the hub cannot report on their consumers. Try again later`,
+  );
+}
+
+/** Gives the requests of a device their last state, before its commands and its consumer are deleted. */
+export async function cancelAllOf(api: JetStreamApi, name: string): Promise<void> {
+  await withdraw(api, new Ledger(api, { names: [name] }));
+}

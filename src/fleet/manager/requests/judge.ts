@@ -1,0 +1,181 @@
+/**
+ * Derives the state of a request that has no result. `expired` and `cancelled` need a proof that the
+ * hub never sent it. The facts must be read in the order command, consumer, status, result, which is
+ * the order in which a request travels.
+ */
+import type { RequestState } from "../../contract/rows.ts";
+import { NANOS } from "../../contract/settings.ts";
+import type { StreamConfig } from "../api.ts";
+import { type ConsumerInfo, takenUpTo } from "../consumers.ts";
+import { hasProblem, isAfterLastAck, isPlainOnly, type Report, skewOf } from "../statuses.ts";
+import type { Note } from "./records.ts";
+
+/** A device knows the hub's time only to within its link's delay. */
+const DEVICE_CLOCK_ERROR = 2000;
+
+export interface Facts {
+  /** With the members of its plan. */
+  readonly request: Note;
+  /** The command stream still has it. */
+  readonly isStored: boolean;
+  /** Null if the hub cannot report on it, and undefined if there is none. */
+  readonly consumer: ConsumerInfo | null | undefined;
+  /** Null if the hub cannot read it, and undefined if there is none. */
+  readonly report: Report | null | undefined;
+  /** The sequences of other stored commands for the device. */
+  readonly others: readonly number[];
+  readonly config: Pick<StreamConfig, "max_age" | "allow_msg_ttl">;
+  /** Before the command stream was read. */
+  readonly now: number;
+}
+
+export interface Verdict {
+  readonly state: RequestState;
+  readonly error: string | null;
+  /** The state is `unknown` only until the hub has recovered. */
+  readonly isPassing?: boolean;
+}
+
+export const unknown = (error: string, isPassing = false): Verdict => ({
+  state: "unknown",
+  error,
+  isPassing,
+});
+
+const WAITING: Verdict = { state: "waiting", error: null };
+const QUEUED: Verdict = { state: "queued", error: null };
+const EXPIRED: Verdict = { state: "expired", error: "it expired before the hub could send it" };
+const CANCELLED: Verdict = { state: "cancelled", error: "it was withdrawn before the hub sent it" };
+const LOST: Verdict = {
+  state: "lost",
+  error: "it went to a store that the device no longer has, such as an old card or a clone",
+};
+const PLAIN = unknown(
+  "Frond 0.3.0 on the device treats a request as a plain command, and sends no result",
+);
+
+export const expiryOf = ({ time, ttl }: Note, { max_age }: Facts["config"]): number =>
+  ttl < 0 ? Infinity : time + Math.min(ttl || Infinity, max_age / NANOS || Infinity);
+
+/** When the hub deletes the request. nats-server 2.10 ignores its TTL. */
+export const removalOf = (request: Note, config: Facts["config"]): number =>
+  expiryOf(config.allow_msg_ttl === true ? request : { ...request, ttl: 0 }, config);
+
+export function judge(facts: Facts): Verdict {
+  const { request, consumer, isStored, config, now } = facts;
+  if (request.event === "cancelled") return CANCELLED;
+  if (request.event === "expired") return EXPIRED;
+  if (consumer === null)
+    return unknown(
+      "the hub cannot report on the device's consumer, as when a member is down",
+      true,
+    );
+  if (consumer === undefined) return unknown("the device has not been added, or was forgotten");
+  const overdue = now - expiryOf(request, config);
+  if (isUnsent(facts)) {
+    if (isStored) return overdue > DEVICE_CLOCK_ERROR ? EXPIRED : WAITING;
+    return overdue > -skewOf(consumer) ? EXPIRED : CANCELLED;
+  }
+  if (isStored && !isTaken(facts) && !isHeld(facts))
+    return overdue > DEVICE_CLOCK_ERROR
+      ? unknown("it has expired, and the device has not acknowledged its delivery")
+      : WAITING;
+  return judgeSent(facts, consumer);
+}
+
+function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
+  const { request, report, config, now } = facts;
+  if (report === null) return unknown("the hub cannot read the device's status", true);
+  if (isPlainOnly(report)) return PLAIN;
+  if (hasProblem(report, "results_denied"))
+    return unknown(
+      'the device lacks the permission to publish results: run "frond auth account edit ACCOUNT --fleet"',
+    );
+  if (hasProblem(report, "results_not_stored"))
+    return unknown("the device cannot report, because the hub does not store its results", true);
+  if (isHeld(facts)) return QUEUED;
+  const removal = removalOf(request, config);
+  const lastAck = Date.parse(consumer.ack_floor.last_active ?? "");
+  const hasArrived =
+    isTaken(facts) ||
+    (lastAck > request.time - skewOf(consumer) && lastAck < removal - skewOf(consumer));
+  if (report === undefined || !covers(report, facts, consumer)) {
+    if (!isTaken(facts) && !isSameConsumer(facts, consumer))
+      return unknown("the device's consumer has been replaced since");
+    const canReport = hasArrived || now < removal || consumer.push_bound === true;
+    return canReport
+      ? QUEUED
+      : unknown(
+          "the hub may have sent it before it expired, and the device has not reported since",
+        );
+  }
+  if (request.plain === true) return PLAIN;
+  if (!hasArrived) return unknown("the hub may have sent it, but the device does not have it");
+  return isInHistory(facts)
+    ? unknown("the device has finished or discarded it, but the hub has no result")
+    : LOST;
+}
+
+export const isTaken = ({ request, isStored, consumer }: Facts): boolean =>
+  request.event === "taken" || (isStored && request.seq <= (consumer ? takenUpTo(consumer) : 0));
+
+/** Whether the status lists the request as open, or may have left it out of a long list. */
+function isHeld({ request: { seq }, report }: Facts): boolean {
+  const { open = [], more_open = 0, seq: last = 0 } = report?.status?.store ?? {};
+  return open.includes(seq) || (more_open > 0 && seq <= last && open.every((one) => one < seq));
+}
+
+/** Whether this store has received all deliveries around the request's sequence. */
+function isInHistory({ request, report }: Facts): boolean {
+  const { seq = 0, complete_after = 0 } = report?.status?.store ?? {};
+  return complete_after < request.seq && request.seq <= seq;
+}
+
+/** Whether the status was written after the request's delivery, so that it would list it. */
+function covers(report: Report, facts: Facts, consumer: ConsumerInfo): boolean {
+  const { request, config } = facts;
+  if (report.status?.store === undefined || report.time < request.time - skewOf(consumer))
+    return false;
+  const { seq = 0 } = report.status.store;
+  if (request.seq <= seq || report.time > removalOf(request, config) + skewOf(consumer))
+    return true;
+  // A store sends a status before it acknowledges its first delivery.
+  return isTaken(facts) && (seq === 0 || isAfterLastAck(report, consumer));
+}
+
+/** An earlier consumer may have sent the request, unless the device has never connected. */
+function isSameConsumer({ request, isStored, report }: Facts, consumer: ConsumerInfo): boolean {
+  const created = Date.parse(consumer.created);
+  return (
+    created <= request.time ||
+    created === request.consumer?.[0] ||
+    (isStored && report === undefined)
+  );
+}
+
+/** Whether it is certain that the hub has never sent the request. */
+export function isUnsent(facts: Facts): boolean {
+  const { request, consumer, report, isStored, others } = facts;
+  if (!consumer || request.event === "taken" || isHeld(facts) || !isSameConsumer(facts, consumer))
+    return false;
+  const { delivered, ack_floor, num_ack_pending } = consumer;
+  // nats-server 2.10 sends a message before its replicas have stored the new position.
+  if (num_ack_pending > 0 && delivered.consumer_seq === ack_floor.consumer_seq) return false;
+  if (delivered.stream_seq < request.seq) return true;
+  if (isStored) return false;
+  // Each other command that the consumer has passed took a delivery. That may leave none for this one.
+  const isAccountedFor = (deliveries = 0, seq = 0): boolean =>
+    seq < request.seq &&
+    delivered.consumer_seq - deliveries ===
+      others.filter((one) => one > seq && one <= delivered.stream_seq).length;
+  const { store, discards = {} } = report?.status ?? {};
+  if (isAccountedFor(request.consumer?.[1], request.consumer?.[2])) return true;
+  if (store === undefined || request.plain === true) return false;
+  const keptAllResults = !discards["command_result"] && !discards["command_damaged"];
+  const isOfThisStream =
+    (store.seq ?? 0) <= delivered.stream_seq && (report?.time ?? 0) > request.time;
+  return (
+    isAccountedFor(store.consumer_seq, store.seq) ||
+    (isInHistory(facts) && keptAllResults && isOfThisStream)
+  );
+}

@@ -1,0 +1,298 @@
+/**
+ * Sends a request to each of its devices. The plan is recorded first and the sequences afterwards, so
+ * that a repeat after a crash at any point sends only what is missing.
+ */
+import { createHash, randomBytes } from "node:crypto";
+import { headers, type MsgHdrs } from "@nats-io/transport-node";
+import { isValidLiteral, messageOf, printable, utf8ToLatin1 } from "../../../core/index.ts";
+import { COMMANDS_STREAM } from "../../contract/names.ts";
+import {
+  ATTEMPTS_HEADER,
+  REQUEST_HEADER,
+  TIMEOUT_HEADER,
+  TTL_HEADER,
+} from "../../contract/request.ts";
+import { clockOf, inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
+import { type ConsumerInfo, type Consumers, readSomeConsumers, receiversIn } from "../consumers.ts";
+import { badArgument, cannot, codeOf, FleetError } from "../errors.ts";
+import { hasMessageTtl } from "../hub-checks.ts";
+import { hasProblem, isPlainOnly, readStatuses, type Report, skewOf } from "../statuses.ts";
+import { requestSubject } from "../subjects.ts";
+import { someOf } from "../words.ts";
+import { removalOf } from "./judge.ts";
+import { type Entry, Ledger } from "./ledger.ts";
+import { baselineOf, type Note, writeNotes } from "./records.ts";
+import { filterFor, readCommands } from "./survey.ts";
+
+const [MAX_IN_FLIGHT, MAX_BYTES_IN_FLIGHT] = [512, 2 ** 21];
+
+export interface RequestOptions {
+  /** Up to 64 letters, digits, `-` and `_`. The default is a random one. */
+  readonly id?: string | undefined;
+  /** Milliseconds until the request expires, at least 1,000. The default is the stream's `max_age`. */
+  readonly ttl?: number | undefined;
+  /** How often a device hands it to a program that ends without answering. The default is 3. */
+  readonly attempts?: number | undefined;
+  /** Milliseconds that a program has for its answer. The default is 10 minutes. */
+  readonly answerTimeout?: number | undefined;
+  /** Called with the ID before anything is sent. */
+  readonly onStart?: ((id: string) => void) | undefined;
+}
+
+export interface SentRequest {
+  readonly id: string;
+  /** All devices that the names match. */
+  readonly devices: string[];
+  /** Those that did not have the request yet. */
+  readonly sent: string[];
+  /** Sentences about devices that will not report a result. */
+  readonly warnings: string[];
+}
+
+export interface Outgoing extends RequestOptions {
+  readonly patterns: readonly string[];
+  readonly subject: string;
+  readonly data: Uint8Array;
+}
+
+interface Sending {
+  readonly api: JetStreamApi;
+  readonly request: Outgoing;
+  readonly id: string;
+  readonly ledger: Ledger;
+  readonly stream: StreamInfo;
+  readonly clock: () => number;
+}
+
+export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise<SentRequest> {
+  const { id = randomBytes(6).toString("hex"), subject, data } = request;
+  checkRequest(request);
+  const ledger = new Ledger(api, { id });
+  const stream = await api.existingStream(COMMANDS_STREAM);
+  const sending = { api, request, id, ledger, stream, clock: clockOf(stream) };
+  const { consumers, reports } = await findDevices(sending);
+  const devices = [...consumers.keys()];
+  await checkDeliverable(sending, consumers);
+  const found = await findEarlier(sending, consumers);
+  const digest = createHash("sha256").update(`${subject} `).update(data).digest("hex").slice(0, 16);
+  const earlier = devices.flatMap((name) => ledger.get(id, name) ?? []);
+  const changed = earlier.filter(({ plan }) => plan?.event === "planned" && plan.digest !== digest);
+  if (changed.length > 0)
+    throw new FleetError(
+      "ID_IN_USE",
+      `the ID ${id} belongs to another request to ${someOf(changed.map(({ name }) => name))}: choose a new one`,
+    );
+  const sent = devices.filter((name) =>
+    isMissing(sending, ledger.get(id, name), consumers.get(name)),
+  );
+  const shared = {
+    id,
+    seq: stream.state.last_seq,
+    time: sending.clock(),
+    ttl: 1000 * ttlSeconds(request),
+    subject,
+    digest,
+  };
+  const plans = sent.map((name): Note => {
+    const info = consumers.get(name);
+    return {
+      ...shared,
+      name,
+      event: "planned",
+      consumer: info ? baselineOf(info) : undefined,
+      plain: isPlainOnly(reports.get(name)) || undefined,
+    };
+  });
+  request.onStart?.(id);
+  await writeNotes(api, [...found, ...plans]).catch(cannot("record the request"));
+  await publishAll(sending, plans);
+  const resent = new Set(sent);
+  const unsure = earlier.filter(
+    ({ name, copies, result }) => !result && copies.size === 0 && !resent.has(name),
+  );
+  const warnings = Object.entries({
+    "These devices run Frond 0.3.0, which treats a request as a plain command and sends no result":
+      devices.filter((name) => isPlainOnly(reports.get(name))),
+    'These devices may not publish results until you run "frond auth account edit ACCOUNT --fleet"':
+      devices.filter((name) => hasProblem(reports.get(name), "results_denied")),
+    "An interrupted sender may have reached these devices, so only a new ID sends to them again":
+      unsure.map(({ name }) => name),
+  }).flatMap(([text, names]) => (names.length === 0 ? [] : `${text}: ${someOf(names)}`));
+  return { id, devices, sent, warnings };
+}
+
+/** A hub counts a TTL in whole seconds. */
+const ttlSeconds = ({ ttl = 0 }: Outgoing): number => Math.floor(ttl / 1000);
+
+function checkRequest({
+  patterns,
+  subject,
+  ttl = 1000,
+  attempts = 1,
+  answerTimeout = 1,
+}: Outgoing): void {
+  if (patterns.length === 0) throw badArgument("a request needs at least one device");
+  if (!isValidLiteral(utf8ToLatin1(subject)) || /\s/.test(subject))
+    throw badArgument(
+      `"${printable(subject)}" is not a subject without wildcards, such as valve.close`,
+    );
+  if (!Number.isFinite(ttl) || ttl < 1000) throw badArgument("--ttl must be at least 1s");
+  if (!/^[1-9]\d{0,8}$/.test(`${attempts}`))
+    throw badArgument("--attempts must be a whole number above 0");
+  if (!Number.isFinite(answerTimeout) || answerTimeout <= 0)
+    throw badArgument("--answer-timeout must be above 0");
+}
+
+/** `*` in a name stands for any characters. */
+async function findDevices({
+  api,
+  stream,
+  request: { patterns },
+}: Sending): Promise<{ consumers: Consumers; reports: ReadonlyMap<string, Report> }> {
+  const all = await api.consumerNames().catch(cannot("list the devices"));
+  const known = new Set(all);
+  const matches = patterns.map((pattern) => {
+    if (!pattern.includes("*")) return known.has(pattern) ? [pattern] : [];
+    const parts = pattern.split(/\*+/).map((part) => part.replaceAll(/[$()+.?[\\\]^{|}]/g, "\\$&"));
+    const expression = new RegExp(`^${parts.join(".*")}$`, "s");
+    return all.filter((name) => expression.test(name));
+  });
+  const names = new Set(matches.flat());
+  const [read, reports] = await Promise.all([
+    readSomeConsumers(api, stream, [...names]),
+    readStatuses(api, [...names]).catch(() => new Map<string, Report>()),
+  ]);
+  const unmatched = patterns.filter((_, i) => !matches[i]?.some((name) => read.has(name)));
+  if (unmatched.length > 0)
+    throw new FleetError(
+      "NO_DEVICE",
+      `no device matches ${someOf(unmatched.map((name) => `"${name}"`))}`,
+    );
+  return {
+    consumers: new Map(
+      [...names].filter((name) => read.has(name)).map((name) => [name, read.get(name) ?? null]),
+    ),
+    reports,
+  };
+}
+
+async function checkDeliverable(sending: Sending, consumers: Consumers): Promise<void> {
+  const {
+    api,
+    request,
+    stream: { config },
+  } = sending;
+  const names = [...consumers.keys()];
+  const receivers = receiversIn(config, consumers);
+  const deaf = names.filter(
+    (name) => !receivers(requestSubject(config, name, request.subject)).includes(name),
+  );
+  if (deaf.length > 0)
+    throw new FleetError(
+      "REFUSED",
+      `the consumers of ${someOf(deaf)} lack this subject: run "frond fleet add" for them`,
+    );
+  const longest = names.reduce((a, b) => (Buffer.byteLength(b) > Buffer.byteLength(a) ? b : a));
+  const head = Array.from(
+    headersFor(sending, longest),
+    ([name, [value]]) => `${name}: ${value}\r\n`,
+  );
+  const room =
+    (api.nc.info?.max_payload ?? Infinity) - Buffer.byteLength(`NATS/1.0\r\n${head.join("")}\r\n`);
+  if (request.data.length > room)
+    throw badArgument(
+      `the request has ${request.data.length} bytes, and the hub's max_payload leaves ${room}`,
+    );
+  if (request.ttl !== undefined && config.allow_msg_ttl !== true && (await hasMessageTtl(api)))
+    throw new FleetError("REFUSED", `${COMMANDS_STREAM} refuses a TTL: run "frond fleet init"`);
+}
+
+/** Fills the ledger, and returns notes for the requests with this ID that are stored without a record. */
+async function findEarlier(
+  { api, request, id, ledger, stream }: Sending,
+  consumers: Consumers,
+): Promise<Note[]> {
+  await ledger.update();
+  const unsure = [...consumers.keys()].filter(
+    (name) => !ledger.get(id, name)?.copies.size && !ledger.get(id, name)?.result,
+  );
+  if (request.id === undefined || unsure.length === 0) return [];
+  const from =
+    unsure.reduce((seq, name) => Math.min(seq, ledger.get(id, name)?.plan?.seq ?? 0), Infinity) + 1;
+  const commands = await readCommands(api, stream, { from, filter: filterFor(stream, unsure) });
+  const receivers = receiversIn(stream.config, consumers);
+  for (const command of commands.filter((one) => one.id === id))
+    for (const name of receivers(command.subject)) ledger.adopt(command, name);
+  // `prune` may have replaced a command by a record meanwhile.
+  await ledger.update();
+  return ledger.open.flatMap(({ copies }) =>
+    [...copies.values()].filter((note) => !ledger.isRecorded(note)),
+  );
+}
+
+/** A planned request that is not in the stream was never stored, unless it can have expired there. */
+function isMissing(
+  { stream, clock }: Sending,
+  entry: Entry | undefined,
+  consumer: ConsumerInfo | null | undefined,
+): boolean {
+  if (entry === undefined) return true;
+  const { plan, copies, result } = entry;
+  if (result !== undefined || copies.size > 0 || plan === undefined) return false;
+  if (plan.event === "refused" || clock() < removalOf(plan, stream.config) - skewOf(stream))
+    return true;
+  const [created, deliveries] = consumer ? baselineOf(consumer) : [];
+  return created !== undefined && created === plan.consumer?.[0] && deliveries === plan.consumer[1];
+}
+
+function headersFor({ id, request, ledger }: Sending, name: string): MsgHdrs {
+  const { ttl, attempts, answerTimeout } = request;
+  const head = headers();
+  head.set(REQUEST_HEADER, id);
+  // This covers retries and simultaneous senders. A cluster remembers the ID of a refused message too.
+  head.set("Nats-Msg-Id", `${id}/${name}/${ledger.get(id, name)?.refusals ?? 0}`);
+  if (ttl !== undefined) head.set(TTL_HEADER, `${ttlSeconds(request)}s`);
+  if (attempts !== undefined) head.set(ATTEMPTS_HEADER, `${attempts}`);
+  if (answerTimeout !== undefined) head.set(TIMEOUT_HEADER, `${Math.ceil(answerTimeout)}ms`);
+  return head;
+}
+
+async function publishAll(sending: Sending, plans: readonly Note[]): Promise<void> {
+  const {
+    api,
+    id,
+    stream,
+    clock,
+    request: { data },
+  } = sending;
+  const width = Math.min(MAX_IN_FLIGHT, Math.ceil(MAX_BYTES_IN_FLIGHT / data.length));
+  const notes: Note[] = [];
+  const [left, unanswered] = [new Set(plans), new Set<Note>()];
+  const failure = await inParallel(plans, width, async (plan) => {
+    const { name, subject, ttl } = plan;
+    try {
+      const seq = await api.publish(
+        requestSubject(stream.config, name, subject),
+        data,
+        headersFor(sending, name),
+      );
+      notes.push({ id, name, event: "sent", seq, time: clock(), ttl, subject });
+      left.delete(plan);
+    } catch (error) {
+      if (!["REFUSED", "DENIED"].includes(codeOf(error))) unanswered.add(plan);
+      throw error;
+    }
+  }).catch((error: unknown) => error);
+  const refused = [...left]
+    .filter((plan) => !unanswered.has(plan))
+    .map((plan): Note => ({ ...plan, event: "refused", error: messageOf(failure) }));
+  // Without these notes, a reader finds the requests by their plan.
+  await Promise.allSettled([writeNotes(api, notes), writeNotes(api, refused)]);
+  if (failure === undefined) return;
+  const names = someOf([...left].map(({ name }) => name));
+  throw new FleetError(
+    codeOf(failure),
+    `cannot send to ${names}: ${messageOf(failure)}. Repeat the request with --id ${id} to send what is missing`,
+    failure,
+  );
+}

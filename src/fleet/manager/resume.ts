@@ -1,0 +1,48 @@
+/** Finds where the new consumer of a known device must start, so that it repeats nothing. */
+import type { JetStreamApi, StreamInfo } from "./api.ts";
+import { receiversIn } from "./consumers.ts";
+import { codeOf } from "./errors.ts";
+import { Ledger } from "./requests/ledger.ts";
+import { filterFor, readCommands } from "./requests/survey.ts";
+import { readStatuses } from "./statuses.ts";
+
+/** A fleet works without `FLEET_RESULTS`, and a login for `add` need not be allowed to read messages. */
+function unlessOutage(error: unknown): null {
+  if (codeOf(error) === "UNAVAILABLE") throw error;
+  return null;
+}
+
+/**
+ * The highest sequence that each device is known to have taken. A device takes its commands in order,
+ * so it has taken the earlier ones too. Timestamps tell a command from one in a recreated stream.
+ */
+export async function lastTaken(
+  api: JetStreamApi,
+  stream: StreamInfo,
+  names: readonly string[],
+): Promise<Map<string, number>> {
+  const last = new Map<string, number>();
+  if (stream.state.messages === 0 || names.length === 0) return last;
+  const reports = await readStatuses(api, names).catch(unlessOutage);
+  const known = names.filter((name) => reports?.has(name));
+  if (known.length === 0) return last;
+  const ledger = new Ledger(api, { names: known });
+  await ledger.update().catch(unlessOutage);
+  const commands = await readCommands(api, stream, { filter: filterFor(stream, known) }).catch(
+    unlessOutage,
+  );
+  const receivers = receiversIn(stream.config, new Map(known.map((name) => [name, null])));
+  const seen = new Set<object | undefined>();
+  for (const { id, seq, time, subject } of commands ?? []) {
+    for (const name of receivers(subject)) {
+      const store = reports?.get(name)?.status?.store;
+      const entry = ledger.get(id, name);
+      // A result belongs to the first request with its ID.
+      const isAnswered = !seen.has(entry) && (entry?.result?.time ?? 0) >= time;
+      const isReported = store?.seq === seq && Math.abs((store.seq_time ?? 0) - time) <= 1;
+      if (isAnswered || isReported) last.set(name, seq);
+      seen.add(entry);
+    }
+  }
+  return last;
+}

@@ -1,0 +1,130 @@
+/** A hub with one account for each test, and clients that play a device's part of the contract step by step. */
+import { deepEqual } from "node:assert/strict";
+import type { TestContext } from "node:test";
+import { connect, headers, type Msg, type NatsConnection } from "@nats-io/transport-node";
+import type { Status } from "../../../src/fleet/contract/status.ts";
+import type { ConsumerInfo } from "../../../src/fleet/manager/consumers.ts";
+import {
+  FleetManager,
+  type InitOptions,
+  type RequestRow,
+} from "../../../src/fleet/manager/index.ts";
+import { reservePorts } from "../../support/ports.ts";
+import { type Program, ServerUnderTest, until } from "../servers.ts";
+
+/** Resolves with its address. The account with `limits[i]` has the user `u{i}`. */
+export async function startHub(
+  t: TestContext,
+  kind: Program,
+  size: number,
+  limits: readonly string[],
+): Promise<string> {
+  const accounts = limits.map(
+    (limit, i) => `A${i} { jetstream: ${limit}, users: [{ user: u${i}, password: p }] }`,
+  );
+  const ports = await reservePorts(size);
+  const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
+  const members = await Promise.all(
+    ports.map((port) =>
+      ServerUnderTest.start(
+        t,
+        kind,
+        `listen: "127.0.0.1:-1", server_name: n${port}, jetstream { store_dir: js }
+    accounts { ${accounts.join("\n")} }
+    ${size > 1 ? `cluster { name: hub, listen: "127.0.0.1:${port}", routes: ${routes} }` : ""}`,
+      ),
+    ),
+  );
+  return `127.0.0.1:${await members[0]?.clientPort()}`;
+}
+
+export class Office {
+  readonly nc: NatsConnection;
+  readonly fleet: FleetManager;
+
+  constructor(nc: NatsConnection) {
+    this.nc = nc;
+    this.fleet = new FleetManager(nc);
+  }
+
+  /** With the devices `a`, `b` and `c`. */
+  static async open(
+    t: TestContext,
+    servers: string,
+    account = 0,
+    options: InitOptions = {},
+  ): Promise<Office> {
+    const office = new Office(
+      await connect({ servers, user: `u${account}`, pass: "p", maxReconnectAttempts: -1 }),
+    );
+    t.after(() => office.nc.close());
+    await until("JetStream", () => office.fleet.init(options).catch(() => null));
+    await office.fleet.add(["a", "b", "c"]);
+    return office;
+  }
+
+  publish(subject: string, data = "", fields: Record<string, string> = {}): Promise<number> {
+    const head = headers();
+    for (const [name, value] of Object.entries(fields)) head.set(name, value);
+    return this.fleet.api.publish(subject, data, head);
+  }
+
+  status(name: string, status: Status): Promise<number> {
+    return this.publish(`fleet.status.${name}`, JSON.stringify({ version: 1, ...status }));
+  }
+
+  answer(name: string, id: string, data = "", state = "done", more = {}): Promise<number> {
+    return this.publish(`fleet.result.${name}.${id}`, data, { "Frond-State": state, ...more });
+  }
+
+  consumer(name: string): Promise<ConsumerInfo> {
+    return this.fleet.api.callWithRetries(`CONSUMER.INFO.FLEET_COMMANDS.${name}`);
+  }
+
+  /** Gets one delivery, and leaves without acknowledging it. */
+  async receive(name: string): Promise<Msg> {
+    const before = (await this.consumer(name)).delivered.consumer_seq;
+    const { value } = await this.nc
+      .subscribe(`fleet.deliver.${name}`, { max: 1 })
+      [Symbol.asyncIterator]()
+      .next();
+    await until("the device's absence", async () => {
+      const { push_bound, delivered } = await this.consumer(name);
+      return push_bound !== true && delivered.consumer_seq > before;
+    });
+    return value as Msg;
+  }
+
+  async take(name: string): Promise<Msg> {
+    const msg = await this.receive(name);
+    msg.respond();
+    await until("the acknowledgement", async () => {
+      const { delivered, ack_floor } = await this.consumer(name);
+      return delivered.consumer_seq === ack_floor.consumer_seq;
+    });
+    return msg;
+  }
+
+  async stored(): Promise<number> {
+    return (await this.fleet.api.existingStream("FLEET_COMMANDS")).state.messages;
+  }
+
+  async has(id: string, states: Record<string, string>): Promise<RequestRow[]> {
+    const rows = await this.fleet.results(id);
+    deepEqual(statesOf(rows), states);
+    return rows;
+  }
+
+  /** A manager that awaits `hook` before each of its requests. */
+  hooked(hook: (subject: string) => unknown): FleetManager {
+    const nc = Object.create(this.nc) as NatsConnection;
+    nc.request = async (subject, ...rest) => {
+      await hook(subject);
+      return this.nc.request(subject, ...rest);
+    };
+    return new FleetManager(nc);
+  }
+}
+
+export const statesOf = (rows: readonly RequestRow[]): Record<string, string> =>
+  Object.fromEntries(rows.map(({ name, state }) => [name, state]));
