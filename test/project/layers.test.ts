@@ -128,8 +128,7 @@ test("features use the core only through its index, and publish and set timers o
   const all = filesBelow(["src"], [".ts"]);
   const features = all
     .filter((file) => textOf(file).includes("extends FeatureSlot"))
-    .map((file) => basename(dirname(file)))
-    .filter((name) => name !== "fleet");
+    .map((file) => basename(dirname(file)));
   ok(features.length > 0);
   const files = all.filter((file) =>
     new RegExp(`^src/(server/)?(${features.join("|")})/`).test(file),
