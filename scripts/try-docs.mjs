@@ -2,8 +2,8 @@
  * Follows pages of the manual as a new user would, each in an empty folder beside the clone:
  * `node scripts/try-docs.mjs [--executables FOLDER] [PAGE…]`. The ports that the pages name must be
  * free. With `--executables`, the commands are those of `npm run package`, and Node is not on the PATH.
- * `--only installing` selects the pages that install the clone, which rebuilds its bundles, and
- * `--only others` the rest.
+ * `--only installing` selects the pages that install packages, which needs a registry and rebuilds
+ * the clone's bundles. `--only others` selects the rest, and `--list` only prints the selection.
  *
  * - A block whose first line is `# name.conf` is saved under that name.
  * - A `js` block is run as a program, and an `sh` block by bash. Both must exit with 0.
@@ -49,11 +49,11 @@ const PAUSE_MS = 1000;
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const {
-  values: { executables, only },
+  values: { executables, only, list },
   positionals: pages,
 } = parseArgs({
   allowPositionals: true,
-  options: { executables: { type: "string" }, only: { type: "string" } },
+  options: { executables: { type: "string" }, only: { type: "string" }, list: { type: "boolean" } },
 });
 
 /** Links the executables and the system's programs except Node into a folder. @param {string} bin */
@@ -181,12 +181,16 @@ async function follow(page, wanted) {
 }
 
 const kindOf = (/** @type {string} */ page) =>
-  /^npm install.*\.\.\/frond/m.test(readFileSync(join(root, page), "utf8"))
+  /^[\w./ -]*(npm|pip3?) install/m.test(readFileSync(join(root, page), "utf8"))
     ? "installing"
     : "others";
 const chosen = Object.entries(PAGES)
   .filter(([page]) => pages.length === 0 || pages.includes(page))
   .filter(([page]) => only === undefined || only === kindOf(page));
+if (list) {
+  console.log(chosen.map(([page]) => page).join("\n"));
+  process.exit(0);
+}
 let failed = 0;
 for (const [page, wanted] of chosen) {
   await follow(page, wanted).catch((error) => {
