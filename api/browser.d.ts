@@ -285,7 +285,7 @@ interface RemoteOptionsInput {
     /**
      * The maximum delay between connection attempts. The delay doubles up to this value. If it is not
      * set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login.
-     * Only Frond. Default: `30s`.
+     * Only Frond.
      */
     readonly reconnectMax?: number | string | undefined;
     /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */

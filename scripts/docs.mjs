@@ -10,7 +10,7 @@ import {
   TRANSPORT_PHASES,
 } from "../dist/src/core/contract/link-state.js";
 import { ADVANCED_LIMITS, LIMITS } from "../dist/src/core/contract/limits.js";
-import { DIALLER_STATES } from "../dist/src/core/links/dialler.js";
+import { REMOTE_STATES } from "../dist/src/core/contract/remote-states.js";
 import { SOCKET_LIFE } from "../dist/src/transports/node/tcp/socket-wire.js";
 import { optionsInput } from "./options-input.mjs";
 
@@ -174,7 +174,7 @@ const transportPhases = Object.entries(TRANSPORT_PHASES).map(([phase, text]) => 
 
 const lifecycle = `# Life cycles of links, remotes and sockets
 
-Generated from the transition tables by \`npm run docs\`; do not edit. An event that a phase does not list is a
+Generated from the transition tables by \`npm run docs\`; do not edit. An event that a link's phase does not list is a
 bug: it closes that connection, and the log says where.
 
 ## A link
@@ -200,9 +200,9 @@ ${drawing(TRANSPORT_STATES)}
 
 ## A remote
 
-A leaf node connection that this server wants, whether it is up or not (\`src/core/links/dialler.ts\`).
+A remote has the state of its most advanced connection (\`src/server/remotes/dialling.ts\`). A suspect link stays \`up\`.
 
-${drawing(DIALLER_STATES)}
+${drawing(REMOTE_STATES)}
 
 ## A socket
 

@@ -7,14 +7,14 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.server_name }} has no link to {{ $labels.url }}"
+          summary: "{{ $labels.server_name }} has no working link to {{ $labels.url }}"
           description: "`frond links` on that server shows the cause."
       - alert: FrondRequiredLinkDown
         expr: frond_link_up == 0 and frond_link_enabled == 1 and frond_link_required == 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.server_name }} has no link to {{ $labels.url }}, which is required"
+          summary: "{{ $labels.server_name }} has no working link to {{ $labels.url }}, which is required"
           description: "`frond links` on that server shows the cause."
       - alert: FrondLinkFlapping
         expr: increase(frond_link_flaps_total[15m]) > 5

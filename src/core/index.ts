@@ -228,3 +228,4 @@ export {
   VERSION_LINE,
   withoutRequestInfo,
 } from "./protocol/header-block.ts";
+export { Replacement } from "./links/leaf/replacement.ts";

@@ -136,7 +136,8 @@ export function absentLeafText(connection: string, spool: SpoolHealth | null): s
 
 /** Describes an entry of `remotes` or `accepted`. `now` is the report's `now`. */
 export function linkHealth(entry: RemoteEntry | AcceptedEntry, now: string): LinkHealth {
-  const age = Date.parse(now) - Date.parse("state" in entry ? entry.changed : entry.since);
+  const changed = "state" in entry ? (entry.silent_since ?? entry.changed) : entry.since;
+  const age = Date.parse(now) - Date.parse(changed);
   const { level, text: connection } = connectionOf(entry, age, now);
   const isUp = level === "up" || level === "warning";
   const spool = entry.spool === undefined ? null : spoolHealth(entry.spool, isUp ? 0 : age);
@@ -175,6 +176,11 @@ function connectionOf(
   now: string,
 ): Pick<LinkHealth, "level" | "text"> {
   const age = roughDuration(time);
+  if ("state" in entry && entry.silent_since !== undefined)
+    return {
+      level: "down",
+      text: `Down for ${age}: the connection is open, but the hub does not answer`,
+    };
   if (!("state" in entry) || entry.state === "up") {
     const problem = problemWhileUp(entry, now);
     if (problem === null) return { level: "up", text: `Up for ${age}` };

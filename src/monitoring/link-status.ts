@@ -69,6 +69,8 @@ export interface RemoteEntry extends EntryBase {
   readonly last_error_at?: string;
   /** The link is up, but the hub has not answered since then. */
   readonly suspect_since?: string;
+  /** The link has been silent since then, and counts as down although its `state` is `up`. */
+  readonly silent_since?: string;
   readonly fleet?: {
     readonly problem?: string;
     readonly discarded?: Readonly<Record<string, number>>;
@@ -163,6 +165,10 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/Authentication Expired/i, "credentials expired"],
   [/Authentication Revoked/i, "credentials revoked"],
   [/^Duplicate Remote LeafNode Connection/, DUPLICATE_NAME],
+  [
+    /is linked to another cluster of the super-cluster/,
+    "the servers of this site dial different regions, which would duplicate messages. Give them the URLs of the same hub cluster",
+  ],
   [/^Loop detected/, "the links form a loop"],
   [/wrong port/, "the port is not a leaf node port. Dial the one for leaf nodes, usually 7422"],
   [/^Stale (Leaf Node )?Connection/, "the hub stopped answering"],

@@ -1,5 +1,5 @@
 /**
- * The loop that keeps dialling one outgoing link: a leaf remote, a route, or a simulated one. The
+ * The loop that keeps dialling one outgoing link: a route, a gateway, or a simulated link. The
  * core's `Dialler` decides when and where to dial. This class adds the timer and cancellation.
  *
  * The owner opens the connection in `attempt`, and reports each step: `failed` or `connected`, then
@@ -28,7 +28,7 @@ export class DialLoop<Url extends DialUrl> {
   readonly #runtime: Runtime;
   readonly #owner: DialOwner<Url>;
   readonly #timer: Timer;
-  #abort = new AbortController();
+  readonly #abort = new AbortController();
 
   constructor(
     runtime: Runtime,
@@ -52,7 +52,6 @@ export class DialLoop<Url extends DialUrl> {
 
   /** Schedules the first attempt. */
   start(delay: Millis = 0): void {
-    this.#abort = new AbortController();
     this.dialler.start(this.#now, delay);
     this.#schedule();
   }
@@ -130,33 +129,17 @@ export class DialLoop<Url extends DialUrl> {
     this.#schedule();
   }
 
-  /** Makes no more attempts, but leaves the state of a live link as it is. */
-  pause(): void {
-    this.dialler.suspend();
-    this.#cancel();
-  }
-
-  /** Makes no more attempts until the next `start`. */
-  stop(): void {
-    this.dialler.stop(this.#now);
-    this.#cancel();
-  }
-
   /** Ends the loop for good. */
   end(): void {
     if (this.dialler.state === "stopped") return;
     this.dialler.end(this.#now);
-    this.#cancel();
+    this.#abort.abort();
+    this.#timer.cancel();
     this.#owner.ended?.();
   }
 
   get #now(): Millis {
     return this.#runtime.clock.now();
-  }
-
-  #cancel(): void {
-    this.#abort.abort();
-    this.#timer.cancel();
   }
 
   #retry(): void {

@@ -4,6 +4,7 @@
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { Random } from "../../src/testing/simulator/random.ts";
 import { slowTest } from "../support/slow.ts";
 import type { Line } from "./line.ts";
 import { type Fault, reference } from "./reference.ts";
@@ -11,6 +12,7 @@ import { MINUTE, SECOND, Site, type SiteOptions, users } from "./site.ts";
 import { clock, run } from "./virtual-time.ts";
 
 const MARGIN = 15 * SECOND;
+const SEED = Number(process.env["FROND_SEED"] ?? 1);
 const LAN = { up: 100_000, roundTrip: 1, spool: null, stream: null };
 const MOBILE = { ...LAN, up: 256, roundTrip: 300 };
 
@@ -52,7 +54,9 @@ for (const [name, [connection, set]] of Object.entries(FAULTS)) {
       const live = site.atHub.subscribe("live");
       await run(SECOND);
       const { roundTrip, deadAddresses = 0 } = options;
-      for (const duration of [3, 14, 30, 70, 310].map((seconds) => seconds * SECOND)) {
+      const random = new Random(SEED);
+      const drawn = [random.between(5, 120), random.between(120, 240)];
+      for (const duration of [3, 14, 30, 70, 310, ...drawn].map((seconds) => seconds * SECOND)) {
         const model = reference({ connection, duration, roundTrip, deadAddresses });
         const [start, first] = [clock.now, site.published + 1];
         set(site.line, true);
@@ -72,6 +76,17 @@ for (const [name, [connection, set]] of Object.entries(FAULTS)) {
     });
   }
 }
+
+test("outages in a row lose nothing", async (t) => {
+  const site = await linked(t, { ...MOBILE, deadAddresses: 3 });
+  for (const seconds of [20, 40, 55, 25, 30]) {
+    for (const isOn of [false, true]) {
+      site.line.isOn = isOn;
+      await publishFor(site, (isOn ? seconds + 20 : seconds) * SECOND);
+    }
+  }
+  deepEqual([site.seen.count, site.remote.flaps], [site.published, 0]);
+});
 
 for (const more of [
   {},

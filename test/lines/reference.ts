@@ -1,6 +1,6 @@
 /**
  * A model of a nats-server leaf node with default settings, whose timers are fixed. Where it has
- * jitter, the model takes the shortest time, so it is never slower than the real server.
+ * jitter, the model takes the shortest time, unless waiting longer would save the link.
  */
 const RECONNECT = 1000;
 /** Both the dial and the wait for INFO time out after this. */
@@ -33,6 +33,9 @@ export function reference({ connection, duration, roundTrip, deadAddresses }: Fa
     retryAt += wait;
   const heardAt = { paused: duration, dropped: retryAt, forgotten: Infinity, reset: Infinity };
   if (heardAt[connection] < STALE_TIME) return { backAt: heardAt[connection], losesNothing: true };
+  // Depending on when its keepalives are due, the server may still have the link when TCP recovers.
+  if (connection === "dropped" && duration < STALE_TIME)
+    return { backAt: retryAt, losesNothing: false };
   // The dead addresses come first. At the end of a long fault, the right one may just be due.
   const closedAt = connection === "reset" ? 0 : STALE_TIME;
   const firstTry = closedAt + RECONNECT + deadAddresses * (TIMEOUT + RECONNECT);

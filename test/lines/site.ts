@@ -5,7 +5,7 @@
 import { ok } from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { ServerPlatform } from "../../src/server/node/platform.ts";
-import type { Connector } from "../../src/server/platform.ts";
+import type { Connector, Outgoing } from "../../src/server/platform.ts";
 import type { FrondServer } from "../../src/server/server.ts";
 import type { SpoolState } from "../../src/server/index.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
@@ -68,7 +68,7 @@ export class Site {
   readonly #deadLine: Line;
   #options: SiteOptions;
   /** The leaf node ports, by server name. */
-  readonly #accepts = new Map<string, (wire: SocketWire) => void>();
+  readonly #accepts = new Map<string, Accept>();
   /** The line from a machine below the leaf. */
   readonly #lan: Line;
   readonly #machines: FrondServer[] = [];
@@ -135,12 +135,7 @@ export class Site {
 
   async stop(): Promise<void> {
     this.line.reset();
-    let stopped = 0;
-    const all = [...this.#machines, this.leaf, this.hub];
-    for (const server of all) void server.stop().then(() => stopped++);
-    ok(await runUntil(() => stopped === all.length, MINUTE), "all servers stop");
-    const errors = this.log.filter((line) => line.includes("Internal error"));
-    ok(errors.length === 0, errors.join("\n"));
+    await stopAll([...this.#machines, this.leaf, this.hub], this.log);
   }
 
   /** Reloads one server with changed options. */
@@ -225,49 +220,73 @@ export class Site {
           ${spool === null ? "" : spoolBlock(spool)} }] }`;
   }
 
-  async #start(config: string): Promise<FrondServer> {
-    const real = nodePlatform();
-    const platform: ServerPlatform = {
-      ...real,
-      files: { ...real.files, readCredentials: (path) => this.files.get(path) ?? "" },
-      connector: () => this.#connector,
-      listen: (_, accept) => {
-        this.#accepts.set(options.serverName ?? "", accept);
-        return Promise.resolve({ host: "0.0.0.0", port: 7422, close: () => Promise.resolve() });
+  #start(config: string): Promise<FrondServer> {
+    return startSimulated(config, {
+      log: this.log,
+      files: this.files,
+      listen: (name, _, accept) => this.#accepts.set(name, accept),
+      connect: ({ host }, { timeoutMs }) => {
+        if (host === "leaf") return connectOver(this.#lan, timeoutMs, this.#accepts.get(host));
+        const line = host.startsWith("10.") ? this.#deadLine : this.line;
+        return connectOver(line, timeoutMs, this.#accepts.get("hub"));
       },
-    };
-    const { options, origin } = loadConfigText(platform.files.config, config);
-    const log = (_level: string, label: string, text: string): void =>
-      void this.log.push(`${(clock.now / 1000).toFixed(3)} ${options.serverName} ${label} ${text}`);
-    const logger = {
-      log: (level: string, label: string, text: string) =>
-        level !== "debug" && log(level, label, text),
-      debugEnabled: false,
-      traceEnabled: false,
-    };
-    const deps = { platform, logger, origin, takesClients: false, defaultStore: "memory" } as const;
-    const server = new servers.FrondServer(options, deps);
-    await settled(server.start());
-    return server;
+    });
   }
+}
 
-  readonly #connector: Connector = {
-    connect: async ({ host }, { timeoutMs }) => {
-      const line = host.startsWith("10.")
-        ? this.#deadLine
-        : host === "leaf"
-          ? this.#lan
-          : this.line;
-      const accept = (hub: unknown): void =>
-        this.#accepts.get(host === "leaf" ? host : "hub")?.(hub as never);
-      // Without TLS, a listener uses only the members of `Wire`.
-      const wire = await line.dial(timeoutMs, accept);
-      const webSocket = (): never => {
-        throw new Error("the simulation has no WebSockets");
-      };
-      return { wire, upgrade: { tls: (tls) => wire.startTls(tls.timeoutMs), webSocket } };
+export type Accept = (wire: SocketWire) => void;
+
+/** What a simulated server has in place of sockets and files. */
+interface Surroundings extends Pick<Connector, "connect"> {
+  readonly log: string[];
+  readonly files?: ReadonlyMap<string, string>;
+  listen(serverName: string, port: number, accept: Accept): void;
+}
+
+export async function startSimulated(config: string, around: Surroundings): Promise<FrondServer> {
+  const real = nodePlatform();
+  const platform: ServerPlatform = {
+    ...real,
+    files: { ...real.files, readCredentials: (path) => around.files?.get(path) ?? "" },
+    connector: () => around,
+    listen: ({ port }, accept) => {
+      around.listen(options.serverName ?? "", port, accept);
+      return Promise.resolve({ host: "0.0.0.0", port, close: () => Promise.resolve() });
     },
   };
+  const { options, origin } = loadConfigText(platform.files.config, config);
+  const logger = {
+    log: (level: string, label: string, text: string) =>
+      level !== "debug" &&
+      around.log.push(`${(clock.now / 1000).toFixed(3)} ${options.serverName} ${label} ${text}`),
+    debugEnabled: false,
+    traceEnabled: false,
+  };
+  const deps = { platform, logger, origin, takesClients: false, defaultStore: "memory" } as const;
+  const server = new servers.FrondServer(options, deps);
+  await settled(server.start());
+  return server;
+}
+
+export async function connectOver(
+  line: Line,
+  timeout: number,
+  accept: Accept | undefined,
+): Promise<Outgoing> {
+  // Without TLS, a listener uses only the members of `Wire`.
+  const wire = await line.dial(timeout, (hub) => accept?.(hub as never));
+  const webSocket = (): never => {
+    throw new Error("the simulation has no WebSockets");
+  };
+  return { wire, upgrade: { tls: (tls) => wire.startTls(tls.timeoutMs), webSocket } };
+}
+
+export async function stopAll(all: readonly FrondServer[], log: readonly string[]): Promise<void> {
+  let stopped = 0;
+  for (const server of all) void server.stop().then(() => stopped++);
+  ok(await runUntil(() => stopped === all.length, MINUTE), "all servers stop");
+  const errors = log.filter((line) => line.includes("Internal error"));
+  ok(errors.length === 0, errors.join("\n"));
 }
 
 const spoolBlock = (more: string): string =>

@@ -58,7 +58,7 @@ test("a connection that opens after the loop was stopped is destroyed", async ()
   let destroyed = 0;
   const wire = { destroy: () => void destroyed++ } as Partial<Wire> as Wire;
   const connecting = loop.connect(Promise.resolve({ wire, upgrade: null }), assert.fail);
-  loop.stop();
+  loop.end();
   assert.equal(await connecting, null);
   assert.equal(destroyed, 1);
 });

@@ -134,6 +134,11 @@ for (const [hubs, linksUp] of [
     const sub = client("l2").subscribe("news");
     sim.run(3000);
     equal(remotes.filter(({ isUp }) => isUp).length, linksUp);
+    const advised = members.filter((one) => one.logged("the URLs of the same hub cluster"));
+    deepEqual(
+      advised.map(({ name }) => name),
+      remotes.filter(({ isUp }) => !isUp).map((one) => one.server.name),
+    );
     client("l1").publish("news", "once");
     sim.run(100);
     equal(sub.received.length, 1);

@@ -27,6 +27,8 @@ export interface Kind<T> extends Labelled {
 }
 
 interface Described {
+  /** The server ignores `fallback`, so the documentation shows no default. */
+  readonly hidesFallback?: boolean;
   readonly aliases: readonly string[];
   readonly reload: ReloadClass;
   /** For `docs/config.md`. With "Only Frond" in it, type errors use plain words instead of Go's. */

@@ -1,5 +1,5 @@
 /** The accounts of an engine. Each is created on first use. */
-import { nuidOf, utf8ToLatin1 } from "../bytes/ascii.ts";
+import { type Latin1, nuidOf, utf8ToLatin1 } from "../bytes/ascii.ts";
 import { Account } from "../model/account/account.ts";
 import { InterestTable } from "../model/interest/interest.ts";
 import { PermissionsCache } from "../model/link/permissions.ts";
@@ -10,6 +10,10 @@ import { MappedReplies } from "../model/requests/mapped-replies.ts";
 
 /** The account of clients that the configuration assigns to no other. */
 export const GLOBAL = "$G";
+
+/** A unique loop detection subject. */
+export const newLds = (world: OutputHost["world"]): Latin1 =>
+  utf8ToLatin1(`$LDS.${nuidOf(world.randomBytes(22))}`);
 
 export class Accounts extends Map<string, Account> {
   readonly hashKey: HashKey;
@@ -52,11 +56,10 @@ export class Accounts extends Map<string, Account> {
     let account = this.get(name);
     if (account === undefined) {
       const { cluster, clustering, observer, options, output, scheduler, world } = this.#host;
-      const lds = utf8ToLatin1(`$LDS.${nuidOf(world.randomBytes(22))}`);
       const members = options.route && clustering && clustering.memberInterest();
       const gateways = options.gateway && clustering && clustering.gatewayInterest();
-      const table = new InterestTable(lds, members, gateways);
-      account = new Account(name, this.hashKey, this.caches.share(name), output.pool, lds, table);
+      const table = new InterestTable(newLds(world), members, gateways);
+      account = new Account(name, this.hashKey, this.caches.share(name), output.pool, table);
       this.set(name, account);
       account.mappedReplies =
         options.gateway && new MappedReplies(account.caches, scheduler.timers);

@@ -68,6 +68,7 @@ const REMOTE = {
   id: int,
   last_error_text: string,
   suspect_since: string,
+  silent_since: string,
   state: string,
   changed: string,
   url: string,

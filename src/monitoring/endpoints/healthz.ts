@@ -91,15 +91,15 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
   }
   const lapse = options.operatorsValid === true ? state.operatorLapse?.() : null;
   if (lapse) return failed(503, details, [{ type: "CONNECTION", account: "", error: lapse }]);
-  const disconnected = options.leafRemotesConnected === true ? state.remotes.filter(isDown) : [];
+  const absent = state.remotes.filter((one) => isDown(state, one));
+  const disconnected = options.leafRemotesConnected === true ? absent : [];
   if (disconnected.length > 0) {
     const problems = disconnected
       .map(notConnected)
       .toSorted((a, b) => (a.error < b.error ? -1 : Number(a.error > b.error)));
     return failed(503, details, details ? problems : problems.slice(0, 1));
   }
-  const missing =
-    options.links === true ? state.remotes.filter((one) => one.required && isDown(one)) : [];
+  const missing = options.links === true ? absent.filter((one) => one.required) : [];
   const spools = options.links === true ? state.spools.flatMap(spoolProblems) : [];
   const ofLinks = [...missing.map(linkProblem), ...spools];
   if (ofLinks.length > 0) return failed(503, details, ofLinks);
@@ -160,9 +160,10 @@ function spoolProblems(spool: SpoolView): HealthProblem[] {
 
 function linkProblem(remote: RemoteView): HealthProblem {
   const why = remote.lastError === "" ? "" : `: ${remote.lastError}`;
+  const state = remote.state === "up" ? "silent: the hub does not answer" : remote.state + why;
   return {
     type: "LINK",
     account: remote.account,
-    error: `leafnode remote "${remoteAddress(remote)}" (account ${remote.account}) is ${remote.state}${why}`,
+    error: `leafnode remote "${remoteAddress(remote)}" (account ${remote.account}) is ${state}`,
   };
 }

@@ -61,8 +61,8 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     server_id: engine.options.serverId,
     server_name: engine.options.serverName,
     now: dated(state, state.now),
-    up: remotes.filter((remote) => remote.state === "up").length,
-    down: remotes.filter(isDown).length,
+    up: remotes.filter((remote) => isUp(state, remote)).length,
+    down: remotes.filter((remote) => isDown(state, remote)).length,
     caches,
     subscription_memory: { max_bytes: Number.isFinite(limit) ? limit : undefined, bytes: used },
     bounds,
@@ -139,9 +139,27 @@ function pausedProducer(state: MonitorState, link: Link): JsonObject | undefined
   };
 }
 
-/** Whether a remote is enabled but not connected. */
-export function isDown(remote: RemoteView): boolean {
-  return remote.state !== "up" && remote.state !== "disabled";
+/** A link that has been silent for this long counts as down once a second connection has failed. */
+const MAX_SILENCE = 45_000;
+/** A second connection that has brought no link in this time counts as failed. */
+const STALLED_ATTEMPT = 30_000;
+
+/** When a link fell silent that is still open but counts as down. Otherwise null. */
+function silentSince({ now }: LinkState, remote: RemoteView): number | null {
+  const { suspectSince, attempts, link } = remote;
+  if (!suspectSince || !link?.paced) return null;
+  const hasFailed = attempts > 0 || now - suspectSince >= STALLED_ATTEMPT;
+  return hasFailed && now - link.paced.progressAt >= MAX_SILENCE ? link.paced.progressAt : null;
+}
+
+/** Whether a remote has a link whose hub answers. */
+export function isUp(state: LinkState, remote: RemoteView): boolean {
+  return remote.state === "up" && silentSince(state, remote) === null;
+}
+
+/** Whether a remote is enabled but not up. */
+export function isDown(state: LinkState, remote: RemoteView): boolean {
+  return remote.state !== "disabled" && !isUp(state, remote);
 }
 
 /** Whether the hub recently replaced this remote's link with another server of the same name. */
@@ -163,6 +181,7 @@ export function remoteHealth(state: LinkState, remote: RemoteView): LinkHealth {
 
 function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
   const { link } = remote;
+  const silent = silentSince(state, remote);
   return {
     id: remote.id,
     state: remote.state,
@@ -178,6 +197,7 @@ function remoteEntry(state: LinkState, remote: RemoteView): JsonObject {
     last_error_text: omit(remote.lastErrorText),
     last_cause: remote.lastFailure?.cause,
     suspect_since: remote.suspectSince ? dated(state, remote.suspectSince) : undefined,
+    silent_since: silent === null ? undefined : dated(state, silent),
     attempts: remote.attempts,
     next_retry: remote.nextRetry === null ? undefined : dated(state, remote.nextRetry),
     next_retry_in:

@@ -2,7 +2,7 @@
 import { DistinctLabels, labelSet } from "../../core/bytes/prometheus.ts";
 import { DIALLER_STATES } from "../../core/links/dialler.ts";
 import { each, type Link, type Task } from "../../core/index.ts";
-import { hasDuplicateName, pendingBytes } from "../endpoints/linkz.ts";
+import { hasDuplicateName, isUp, pendingBytes } from "../endpoints/linkz.ts";
 import { seconds } from "../formats.ts";
 import { listDevices } from "../roster/devices.ts";
 import type { SpoolView } from "../spools.ts";
@@ -12,8 +12,8 @@ import { compressionRatio, topSubjects, wireTraffic } from "../link-bytes.ts";
 
 /** Every metric's help text, by its name after `frond_`. Names that end in `_total` are counters. */
 const HELP = {
-  link_up: "1 if the remote is connected.",
-  link_suspect: "1 if the link is up, but the hub does not answer.",
+  link_up: "1 if the remote is connected, and its hub answers.",
+  link_suspect: "1 if the link is open, but the hub does not answer.",
   link_state: "1 for the current state of the remote, 0 for the others.",
   link_enabled: "0 if the remote is disabled or stopped.",
   link_required: "1 if the remote is configured as required.",
@@ -185,7 +185,7 @@ function addRemote(scrape: Scrape, labels: string, remote: RemoteView): void {
   const { link, state, traffic, wireTraffic: wire } = remote;
   const isMeasured = state === "up" && link !== null && link.rtt > 0;
   add(scrape, labels, {
-    link_up: state === "up",
+    link_up: isUp(scrape.state, remote),
     link_suspect: Boolean(remote.suspectSince),
     link_enabled: state !== "disabled" && state !== "stopped",
     link_required: remote.required,

@@ -72,6 +72,7 @@ export class Attempt {
   #sentJwt = "";
   #activeAt: Millis;
   #received = 0;
+  #record = 0;
 
   constructor(host: RemoteHost, remote: AttemptRemote, address: Address, events: AttemptEvents) {
     this.#host = host;
@@ -148,6 +149,12 @@ export class Attempt {
     if (this.link !== null) this.#host.engine.close(this.link, reason);
   }
 
+  /** Returns the address, and makes its next attempt use the same DNS record as this one. */
+  retrace(): Address {
+    this.address.record = this.#record;
+    return this.address;
+  }
+
   /** Opens a connection to the address. */
   async connect(signal: AbortSignal): Promise<Outgoing | null> {
     const { options, origin, platform } = this.#host;
@@ -169,7 +176,7 @@ export class Attempt {
       const outgoing = await this.#remote.connector.connect(this.url, {
         signal,
         timeoutMs,
-        record: this.address.record++,
+        record: (this.#record = this.address.record++),
         lineTime,
       });
       // Behind a proxy, `lineTime` has taken the sample, and the wire names the target.

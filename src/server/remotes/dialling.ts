@@ -2,21 +2,24 @@
  * Keeps one remote connected. It starts attempts while the remote has no link or a suspect one, and
  * lets only one of them log in. An attempt that stalls keeps running while the next one starts.
  */
-import type { ClosedState, DialState, Link, Millis } from "../../core/index.ts";
+import {
+  type ClosedState,
+  type DialState,
+  type Link,
+  type Millis,
+  Replacement,
+} from "../../core/index.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import { Timer } from "../timer.ts";
 import { type Address, Addresses, isRefusal } from "./addresses.ts";
 import { Attempt, type AttemptEvents, type AttemptRemote } from "./attempt.ts";
 import type { RemoteHistory } from "./history.ts";
 import type { RemoteHost } from "./host.ts";
-import type { Ending } from "./link-ending.ts";
+import { type Ending, isOneSided } from "./link-ending.ts";
 import type { Renewed } from "./renewal.ts";
-import { timeToRecover } from "./replacement.ts";
 
 /** How often running attempts are checked for progress. */
 const CHECK_INTERVAL: Millis = 1000;
-/** A hub's answer counts this long after the old link's time to recover. A later contact starts anew. */
-const ANSWER_VALID_TIME: Millis = 60_000;
 /** A connection without an INFO for this long, beyond the line's time, shows a hub that pauses. */
 const PAUSE_TIME: Millis = 2000;
 
@@ -44,10 +47,11 @@ export class Dialling {
   readonly #timer: Timer;
   /** No address is dialled before this. */
   #notBefore: Millis = 0;
-  /** When the suspect link may be replaced; 0 until a hub has answered. */
-  #replaceAt: Millis = 0;
-  /** The address to dial next, because its hub is known to be reachable. */
-  #preferred: Address | null = null;
+  readonly #replacement = new Replacement();
+  /** The addresses to dial next, in this order. */
+  #preferred: readonly Address[] = [];
+  /** When an attempt last failed. */
+  #failedAt: Millis = 0;
   /** The attempts in a row that opened no connection. */
   #failedDials = 0;
   /** The last attempt opened a connection, and then timed out. */
@@ -113,7 +117,7 @@ export class Dialling {
 
   /** Dials an address without a timer, which a hidden tab would delay. */
   dialAgain(address: Address): void {
-    this.#preferred = address;
+    this.#preferred = [address];
     this.#endPauses();
     queueMicrotask(() => {
       this.#dial();
@@ -128,7 +132,8 @@ export class Dialling {
     this.#remove(attempt);
     this.current = attempt;
     attempt.upSince = this.#now;
-    this.#remote.attempts = this.#replaceAt = 0;
+    this.#preferred = [];
+    this.#remote.attempts = this.#replacement.at = 0;
     this.#update();
   }
 
@@ -191,7 +196,7 @@ export class Dialling {
       this.#update();
     },
     proceeds: (attempt, stage) => {
-      const isAllowed = this.current === null || this.#admitReplacement(attempt);
+      const isAllowed = this.current === null || this.#admitReplacement(attempt, this.current);
       const isBehind = (other: Attempt): boolean =>
         other !== attempt && (stage === "login" || !other.hasAnswered);
       this.#cancel(isAllowed ? this.pending.filter(isBehind) : this.pending);
@@ -203,31 +208,27 @@ export class Dialling {
     suspicionChanged: () => {
       // An attempt that has logged in has already made the hub close the old link.
       this.#cancel(this.pending.filter(({ stage }) => stage !== "login"));
-      this.#remote.attempts = this.#replaceAt = 0;
-      this.#preferred = null;
+      this.#remote.attempts = this.#replacement.at = 0;
+      this.#preferred = this.suspect && this.current ? [this.current.retrace()] : [];
       this.addresses.forgetFailures();
       this.#update();
     },
   };
 
   /** A hub has answered a second connection. If that must wait, it is dialled again later. */
-  #admitReplacement({ address }: Attempt): boolean {
-    const old = this.suspect;
-    if (!old?.paced) return false;
-    const now = this.#now;
-    if (this.#replaceAt === 0 || now > this.#replaceAt + ANSWER_VALID_TIME) {
-      const { roundTrip, answerTime } = address.line;
-      const sawOutage = this.#remote.attempts > 0;
-      const isLate = ({ link }: Attempt): boolean =>
-        link !== null && now - link.opened > PAUSE_TIME + answerTime;
-      const sawPause = this.pending.some(isLate) || (sawOutage && this.#wasUnanswered);
-      const holdsUpSpool = old.leaf?.relay?.hasMessages === true && old.paced.liveInFlight === 0;
-      const silence = now - old.paced.progressAt;
-      this.#replaceAt =
-        now + timeToRecover({ silence, roundTrip, sawOutage, sawPause, holdsUpSpool });
-    }
-    if (now >= this.#replaceAt) return true;
-    this.#preferred = address;
+  #admitReplacement({ address, link }: Attempt, old: Attempt): boolean {
+    const [now, suspect] = [this.#now, this.suspect];
+    if (suspect === null) return false;
+    const { roundTrip, answerTime } = address.line;
+    const sawOutage = this.#failedAt > (old.upSince ?? 0);
+    const isLate = (one: Attempt): boolean =>
+      one.link !== null && now - one.link.opened > PAUSE_TIME + answerTime;
+    const sawPause =
+      this.pending.some(isLate) || (this.#remote.attempts > 0 && this.#wasUnanswered);
+    const place = { serverId: link?.leaf?.remoteId, isAtOldAddress: address === old.address };
+    if (this.#replacement.admits(suspect, { ...place, roundTrip, sawOutage, sawPause }, now))
+      return true;
+    this.#preferred = [old.address, address];
     this.#endPauses();
     return false;
   }
@@ -236,7 +237,10 @@ export class Dialling {
     const now = this.#now;
     const { address, link, upSince, traffic } = attempt;
     const { cause } = ending;
-    if (upSince === null) this.#remote.attempts++;
+    if (upSince === null) {
+      this.#remote.attempts++;
+      this.#failedAt = now;
+    } else if (isOneSided(link)) this.#preferred = [attempt.retrace()];
     this.#wasUnanswered = link !== null && cause === "timeout";
     if (cause === "lost") this.addresses.forgetFailures();
     else {
@@ -275,7 +279,7 @@ export class Dialling {
     return Math.max(
       address.dueAt,
       this.#notBefore,
-      this.current === null ? 0 : this.#replaceAt,
+      this.current === null ? 0 : this.#replacement.at,
       ...held,
     );
   }
@@ -283,14 +287,14 @@ export class Dialling {
   #dial(): void {
     const now = this.#now;
     const due = this.#wantsLink ? this.addresses.all.filter((one) => this.#dueAt(one) <= now) : [];
-    const preferred = due.filter((one) => one === this.#preferred);
+    const preferred = this.#preferred.filter((one) => due.includes(one)).slice(0, 1);
     const address = this.addresses.choose(preferred.length > 0 ? preferred : due);
     if (address !== undefined) {
       // The oldest may be crossing a slow line, and the newest has had the least time.
       const stalled = this.pending.filter((one) => one.address === address && !one.hasAnswered);
       this.#close(stalled.slice(1, -1), "Client Closed");
       const attempt = new Attempt(this.#host, this.#remote, address, this.#events);
-      this.#preferred = null;
+      this.#preferred = this.#preferred.filter((one) => one !== address);
       this.last = address;
       this.pending = [...this.pending, attempt];
       attempt.start(this.#owner.takeRenewed());

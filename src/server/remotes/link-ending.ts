@@ -26,6 +26,10 @@ export interface Ending {
 const causeOfError = (text: string): DialCause =>
   HUB_ERRORS.find(([pattern]) => pattern.test(text))?.[1] ?? "protocol";
 
+/** Whether the hub may still have a link that has ended here. It closes it if the leaf returns. */
+export const isOneSided = (link: Link | null): boolean =>
+  link?.shutdown.reason === "Stale Connection" || link?.shutdown.reason === "Read Error";
+
 /** The ending of a link that had been up for `age`. */
 export function endingOfLink(link: Link, age: Millis): Ending {
   const error = link.leaf?.lastError ?? "";

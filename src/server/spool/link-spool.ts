@@ -150,10 +150,6 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     return this.#peer?.sendsUrgent === true;
   }
 
-  get hasMessages(): boolean {
-    return this.spool.queue.count > 0;
-  }
-
   get keepsDenied(): boolean {
     return !this.denials.isEmpty;
   }

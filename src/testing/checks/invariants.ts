@@ -128,7 +128,7 @@ export function checkConvergence(sim: Simulation): string[] {
   for (const server of sim.servers.values()) {
     if (!server.isRunning) continue;
     for (const account of server.engine.accounts.values()) {
-      for (const link of account.leaves) checkTable(server, account, link, faults);
+      for (const link of account.leaves) checkTable(server.name, account, link, faults);
     }
     faults.push(...gatewayFaults(server));
     checkQuiet(server, faults);
@@ -155,6 +155,16 @@ export function checkConvergence(sim: Simulation): string[] {
     compareEnds(remote.spec.id, link, other, faults);
     compareEnds(`${remote.spec.id} (hub end)`, other, link, faults);
   }
+  return faults;
+}
+
+/** Checks the interest at both ends of one idle leaf link, for servers outside a `Simulation`. */
+export function leafLinkFaults(atLeaf: Link, atHub: Link): string[] {
+  const faults: string[] = [];
+  checkTable("leaf", atLeaf.account, atLeaf, faults);
+  checkTable("hub", atHub.account, atHub, faults);
+  compareEnds("leaf", atLeaf, atHub, faults);
+  compareEnds("hub", atHub, atLeaf, faults);
   return faults;
 }
 
@@ -189,9 +199,9 @@ export function interestKnownOf({ options }: Engine, receiver: Engine): Announce
 }
 
 /** Compares the interest announced on a link with the engine's `wanted` and with the recount. */
-function checkTable(server: SimServer, account: Account, link: Link, faults: string[]): void {
+function checkTable(server: string, account: Account, link: Link, faults: string[]): void {
   if (link.leaf === null || !link.isRegistered) return;
-  const where = `${server.name}/${account.name} ${link.label}`;
+  const where = `${server}/${account.name} ${link.label}`;
   const announced = announcedTo(account, link);
   for (const entry of account.interest.entries()) {
     const wanted = account.interest.wanted(link, entry);

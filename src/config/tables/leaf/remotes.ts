@@ -409,6 +409,7 @@ export const REMOTE = defineSchema<
       aliases: [],
       kind: ownDuration("reconnect_max"),
       fallback: 30_000,
+      hidesFallback: true,
       reload: "hot",
       doc: "The maximum delay between connection attempts. The delay doubles up to this value. If it is not set, the cause of the failure decides: at most 12 s, unless the hub keeps refusing the login. Only Frond.",
     },

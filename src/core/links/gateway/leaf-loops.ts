@@ -14,6 +14,8 @@ import { loopText } from "../leaf/errors.ts";
 const LOOP_DELAY = 30_000;
 /** `$LDS.GW.<server>.<hub cluster>` says which cluster a member of a leaf cluster is linked to. */
 const MARKER = "$LDS.GW.";
+const ONE_REGION =
+  "This link is closed, because links to two regions would duplicate messages. Give all servers of this site the URLs of the same hub cluster";
 
 /** The account's loop detection subject went up a leaf link and came back from `cluster`. */
 export function endLoopThroughHub(engine: LinksHost, account: Account, cluster: string): void {
@@ -56,7 +58,7 @@ export function checkHubInterest(engine: LinksHost, link: Link, subject: Latin1)
   // Both members see the other's marker, and the order of the hashes picks the one that yields.
   if (subject.slice(-hub.length) < hub) {
     const other = `member ${quoteText(member.name)} is linked to another cluster of the super-cluster`;
-    endLoop(engine, link, `${other} of ${quoteText(leaf.remoteCluster)}`);
+    endLoop(engine, link, `${other} of ${quoteText(leaf.remoteCluster)}. ${ONE_REGION}`);
   }
   return true;
 }

@@ -34,6 +34,7 @@ import { describeConnect } from "../../runtime/log/peer-text.ts";
 import { traceOperation } from "../../runtime/log/protocol-trace.ts";
 import { sendUtf8, fail } from "../../runtime/output/send.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
+import { newLds } from "../../registry/accounts.ts";
 import { bind } from "../../registry/subscriptions.ts";
 
 /** The time for the hub's own work on a CONNECT. The line's time is added to it. */
@@ -112,6 +113,7 @@ export class LeafSolicitor {
     const leaf = link.leaf;
     const remote = leaf?.remote ?? null;
     if (leaf === null || remote === null) return;
+    leaf.remoteId = fields.string("server_id");
     if (remote.proceeds?.("answered") === false) return;
     if (leaf.agreedCompression !== null) endStep(engine, link);
     else if (link.tls === null && !remote.websocket) {
@@ -179,7 +181,6 @@ export class LeafSolicitor {
     link.login.nonce = fields.string("nonce");
     link.headers = engine.options.headers && fields.bool("headers") === true;
     leaf.remoteName = fields.string("server_name") || fields.string("server_id");
-    leaf.remoteId = fields.string("server_id");
     leaf.announcesReplies = isBeforeBlocks(fields.string("version"));
     leaf.remoteCluster = cluster;
     leaf.remoteDomain = fields.string("domain");
@@ -321,6 +322,10 @@ export class LeafSolicitor {
       const isBefore = other.id < link.id && other.leaf?.remote?.id === remote.id;
       if (isBefore && (other.shutdown.isDisconnected || other.shutdown.transport === "halfClosed"))
         engine.scheduler.deferredInput.hold(link, other);
+    }
+    if (account.interest.mayEcho) {
+      account.interest.renewLds(newLds(engine.world));
+      engine.output.announcer.changed(account);
     }
     bind(engine, link, account);
     register(engine, link);

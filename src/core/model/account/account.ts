@@ -69,8 +69,6 @@ export class Account {
   readonly leafPeers = new LongTextMap<number>();
   /** The accepted leaf links that a new link with the same key replaces. */
   readonly leavesByName = new LongTextMap<readonly Link[]>();
-  /** This account's loop detection subject. */
-  readonly lds: Latin1;
   /** The account's share of the cache memory budget. */
   readonly caches: CacheShare;
   /** The estimated memory of its subscriptions, including their shadows in other accounts. */
@@ -119,7 +117,6 @@ export class Account {
     key: HashKey,
     caches: CacheShare,
     pool: BufferPool,
-    lds: Latin1,
     interest: InterestTable,
   ) {
     this.name = name;
@@ -127,9 +124,13 @@ export class Account {
     this.caches = caches;
     this.#results = new SharedResults(pool, caches);
     this.label = name;
-    this.lds = lds;
     this.interest = interest;
     this.#cache = new MatchCache(key, caches);
+  }
+
+  /** This account's loop detection subject. */
+  get lds(): Latin1 {
+    return this.interest.lds;
   }
 
   /** The name from the account's JWT, or else its own name. */

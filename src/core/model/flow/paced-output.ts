@@ -162,6 +162,8 @@ export class PacedOutput {
   ponged(now: Millis, link: Link): Millis {
     const time = this.window.ponged(now, link.inBytes);
     this.progressAt = now;
+    // Against a report from before this answer, the next one would show progress on a dead line.
+    this.#report = null;
     this.relayed?.forEach((starts, queue) => {
       const first = starts.findIndex((start) => start >= this.confirmed(queue === 1));
       starts.splice(0, first < 0 ? starts.length : first);

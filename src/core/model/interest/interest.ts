@@ -94,7 +94,11 @@ export function announcementLine(entry: InterestEntry, weight: number): Slab {
 
 export class InterestTable {
   /** The account's own loop detection subject. */
-  readonly #lds: Latin1;
+  lds: Latin1;
+  /** A dialled link has ended since `lds` was chosen, and its hub may still have its interest. */
+  mayEcho = false;
+  /** The loop detection entries that are newer than the last `renewLds`; null before the first. */
+  #newerLds: WeakSet<InterestEntry> | null = null;
   /** Whether local interest changed since the last announcement. Such changes are never delayed. */
   localChanged = false;
   /** The interest announced to other cluster members; null without a cluster. */
@@ -133,7 +137,7 @@ export class InterestTable {
     members: MemberInterest | null,
     gateways: GatewayInterest | null = null,
   ) {
-    this.#lds = lds;
+    this.lds = lds;
     this.members = members;
     this.gateways = gateways;
     this.addLocal(lds, "", 1);
@@ -213,6 +217,18 @@ export class InterestTable {
       this.#mark(entry);
     }
     entry.local = local;
+  }
+
+  /**
+   * Replaces the account's loop detection subject. A hub's member keeps a dead link for minutes, and
+   * the other members announce that link's subjects back to this server, which looks like a loop.
+   * Only a real loop returns the new subject, so the older ones are not passed back to their owners.
+   */
+  renewLds(lds: Latin1): void {
+    this.mayEcho = false;
+    this.#newerLds = new WeakSet();
+    this.addLocal(this.lds, "", -1);
+    this.addLocal((this.lds = lds), "", 1);
   }
 
   /**
@@ -344,6 +360,7 @@ export class InterestTable {
     this.#slots[slot] = null;
     while (this.#slots.length > 0 && this.#slots.at(-1) === null) this.#slots.pop();
     if (link.leaf !== null) {
+      this.mayEcho ||= link.leaf.solicited;
       link.leaf.slot = -1;
       link.leaf.announced = 0;
       link.leaf.unannounced = null;
@@ -403,7 +420,7 @@ export class InterestTable {
       n += entry.near + (entry.routed === null ? 0 : routedFor(leaf, entry.routed));
     if (!leaf.isolated) {
       // Interest from one hub is not announced to another hub, except for loop detection.
-      const includesUp = !leaf.isSpoke || entry.isLds;
+      const includesUp = entry.isLds ? !this.#isEcho(entry, link) : !leaf.isSpoke;
       n += entry.down + (includesUp ? entry.up : 0);
       if (leaf.remoteCluster !== "") {
         n -= includesUp
@@ -420,6 +437,15 @@ export class InterestTable {
     yield* this.#entries.values();
   }
 
+  /** Whether a hub's interest in a loop detection subject may only be left from an ended link. */
+  #isEcho(entry: InterestEntry, to: Link): boolean {
+    if (entry.leaves === null || this.#newerLds?.has(entry) !== false) return false;
+    if (entry.leaves.of(to) > 0) return true;
+    // The subscriptions of an ended link are removed in steps, which its successor may overtake.
+    for (const [link] of entry.leaves) if (link.subs !== null) return false;
+    return true;
+  }
+
   #downOfCluster(entry: InterestEntry, cluster: string): number {
     let sum = 0;
     if (entry.leaves === null) return 0;
@@ -433,7 +459,7 @@ export class InterestTable {
    * The interest to announce although permissions deny it: only servers' loop detection subjects.
    */
   #ofLoops(entry: InterestEntry, n: number): number {
-    if (entry.subject === this.#lds) return 1;
+    if (entry.subject === this.lds) return 1;
     if (entry.subject === GATEWAY_REPLIES && this.gateways !== null) return 1;
     return entry.isLds ? n - entry.local : 0;
   }
@@ -467,6 +493,7 @@ export class InterestTable {
     let entry = this.#entries.get(key);
     if (entry === undefined) {
       this.#entries.add(key, (entry = new InterestEntry(key, subject, queue)));
+      if (entry.isLds) this.#newerLds?.add(entry);
     }
     return entry;
   }

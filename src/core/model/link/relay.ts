@@ -10,8 +10,6 @@ export interface Relay {
   readonly sendsUrgent?: boolean;
   /** How long ago the message being sent was published. `linger` counts from then. */
   readonly sendingAge?: Millis;
-  /** The relay has messages that the peer has not confirmed. */
-  readonly hasMessages?: boolean;
   /** The relay keeps messages that the link's permissions deny. */
   readonly keepsDenied?: boolean;
   /** HOT PATH. Whether the relay sends this message later, so that routing must not send it now. */

@@ -3,10 +3,11 @@
  * replaces it, or count as dropped. Sent ones that no PONG has confirmed are counted and never sent
  * again, because they may have arrived. A relay's messages are left out, as it still has them.
  */
+import { quoteText } from "../../bytes/ascii.ts";
 import { FrameWalk } from "../../model/flow/frame-walk.ts";
 import type { Outbox } from "../../model/flow/outbox.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
-import type { Inheritance, UnsentFrame } from "../../model/link/leaf-state.ts";
+import type { Inheritance, LeafState, UnsentFrame } from "../../model/link/leaf-state.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
 
@@ -39,6 +40,26 @@ export function countUndelivered(engine: OutputHost, link: Link): void {
       link,
       `Leafnode link ends before the hub has confirmed ${unconfirmed} messages, which may be lost`,
     );
+  // A link that is cut off comes here again when it closes.
+  if (output.suspectAt > 0 && !isOpen(link)) warnOfHubLosses(engine, link, link.leaf);
+}
+
+/** Only the hub knows what it has sent to a silent link, so those messages cannot be counted here. */
+function warnOfHubLosses(engine: OutputHost, link: Link, leaf: LeafState): void {
+  const silence = Math.round((engine.now - (link.paced as PacedOutput).progressAt) / 1000);
+  const end = leaf.successor === null ? "ends" : "is replaced";
+  engine.log(
+    "warn",
+    link,
+    `Leafnode link ${end} after ${silence}s without an answer. Any messages that the hub has sent on it since it fell silent are lost`,
+  );
+  const next = leaf.successor?.leaf;
+  if (!next || next.remoteName === leaf.remoteName || leaf.remoteCluster === "") return;
+  engine.log(
+    "warn",
+    link,
+    `The new link leads to ${quoteText(next.remoteName)}. Until ${quoteText(leaf.remoteName)} closes the old one, a share of the messages for this server's queue groups may be lost`,
+  );
 }
 
 export function dropFrame(engine: OutputHost, output: PacedOutput, frame: UnsentFrame): void {
