@@ -1,7 +1,9 @@
 /**
- * A `Disk` in IndexedDB. Reads must be synchronous, so the files are also held in memory. Each
- * transaction stores all changes so far, and the database is therefore always a consistent
- * snapshot. A Web Lock admits one page or worker at a time. docs/formats.md describes the format.
+ * A `Disk` in IndexedDB. Reads must be synchronous, so the files are also held in memory. A Web Lock
+ * admits one page or worker at a time. docs/formats.md describes the format.
+ *
+ * A transaction stores all changes so far. If they do not fit, each operation is repeated with only
+ * its own files. A failed write therefore never blocks the deletion that would make room for it.
  */
 import { messageOf } from "../core/index.ts";
 import type { LockedDisk } from "../server/spool/slot.ts";
@@ -13,15 +15,43 @@ const STORE = "pages";
 /** Each write stores whole pages. */
 const PAGE_BYTES = 16 * 1024;
 
+const SCRATCH_DATABASE = "frond-scratch";
+/** LevelDB compacts a file after one missed lookup for each 16 KiB, and its files have up to 4 MiB. */
+const COMPACTING_LOOKUPS = 300;
+
 type PageKey = [path: string, page: number];
 
-/** The changes that one transaction stores. */
+/** A call that waits until the changes to some files are stored. */
+interface Operation {
+  readonly paths: readonly string[];
+  readonly done: Completion;
+}
+
+/** One transaction. */
+interface Batch {
+  readonly changes: Changes;
+  readonly operations: readonly Operation[];
+}
+
+/** The differences between the files in memory and those in the database. */
 class Changes {
   /** The files that are stored anew, or deleted if they no longer exist. */
   readonly cleared = new Set<string>();
   /** The numbers of the changed pages of each file. */
   readonly pages = new Map<string, Set<number>>();
-  readonly waiters: Completion[] = [];
+
+  get paths(): string[] {
+    return [...this.cleared, ...this.pages.keys()];
+  }
+
+  moveTo(target: Changes, paths: readonly string[] = this.paths): Changes {
+    for (const path of paths) {
+      if (this.cleared.delete(path)) target.cleared.add(path);
+      for (const page of this.pages.get(path) ?? []) target.addPage(path, page);
+      this.pages.delete(path);
+    }
+    return target;
+  }
 
   addPage(path: string, page: number): void {
     this.pages.set(path, (this.pages.get(path) ?? new Set<number>()).add(page));
@@ -74,6 +104,18 @@ function resultOf<T>(request: IDBRequest<T>, database?: IDBDatabase): Promise<T>
   });
 }
 
+/**
+ * Chromium counts deleted pages against the quota until LevelDB compacts its files. That normally
+ * takes further writes, which a full storage refuses. Deleting any database makes LevelDB write its
+ * deletions to a file, and lookups of a missing key then make it compact that file.
+ */
+async function reclaimSpace(database: IDBDatabase): Promise<void> {
+  (await resultOf(indexedDB.open(SCRATCH_DATABASE))).close();
+  await resultOf(indexedDB.deleteDatabase(SCRATCH_DATABASE));
+  const store = database.transaction(STORE).objectStore(STORE);
+  for (let i = 0; i < COMPACTING_LOOKUPS; i++) store.getKey(0);
+}
+
 export function storageError(name: string, error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   switch (error instanceof DOMException ? error.name : "") {
@@ -92,8 +134,15 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
   override readonly isVolatile = false;
   readonly #database: IDBDatabase;
   readonly #unlock: () => void;
-  #next = new Changes();
-  #running: Changes | null = null;
+  readonly #next = new Changes();
+  /** The files that were renamed or truncated since the last sync. */
+  readonly #unsynced: string[] = [];
+  readonly #waiting: Operation[] = [];
+  /** The operations of a transaction that did not fit. Each gets a transaction of its own. */
+  readonly #separate: Operation[] = [];
+  #running: Batch | null = null;
+  /** The transactions that did not fit since the last deletion. */
+  #refusals = 0;
   #isClosed = false;
 
   constructor(database: IDBDatabase, unlock: () => void, keys: PageKey[], pages: Uint8Array[]) {
@@ -118,19 +167,19 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     const start = Math.min(position, file.size);
     file.write(position, bytes);
     this.#next.addRange(path, start, position + bytes.length);
-    this.#commit(done);
+    this.#commit([path], done);
   }
 
   override truncate(path: string, size: number): void {
     super.truncate(path, size);
-    this.#next.cleared.add(path);
+    this.#replace(path);
   }
 
   override rename(from: string, to: string): void {
     const paths = this.within(from);
     super.rename(from, to);
     // The new names come first, so that a stopped script cannot delete a file without storing it.
-    for (const path of [...this.within(to), ...paths]) this.#next.cleared.add(path);
+    for (const path of [...this.within(to), ...paths]) this.#replace(path);
   }
 
   override remove(path: string, done: Completion): void {
@@ -138,7 +187,7 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     super.remove(path, () => {});
     for (const one of paths) this.#next.cleared.add(one);
     if (paths.length === 0) done(null);
-    else this.#commit(done);
+    else this.#commit(paths, done);
   }
 
   override sync(_path: string, done: Completion): void {
@@ -146,31 +195,36 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
   }
 
   override syncFolder(_folder: string, done: Completion): void {
-    if (this.#next.cleared.size > 0) this.#commit(done);
-    else if (this.#running !== null && this.#running.cleared.size > 0)
-      this.#running.waiters.push(done);
+    if (this.#unsynced.length > 0) this.#commit(this.#unsynced.splice(0), done);
     else done(null);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#commit(() => {});
+    this.#commit(this.#next.paths, () => {});
   }
 
-  #commit(done: Completion): void {
-    this.#next.waiters.push(done);
+  #replace(path: string): void {
+    this.#next.cleared.add(path);
+    this.#unsynced.push(path);
+  }
+
+  #commit(paths: readonly string[], done: Completion): void {
+    this.#waiting.push({ paths, done });
     if (this.#running === null) this.#begin();
   }
 
   #begin(): void {
-    const changes = (this.#running = this.#next);
-    this.#next = new Changes();
+    const single = this.#separate.shift();
+    const changes = this.#next.moveTo(new Changes(), single?.paths);
+    const operations = single === undefined ? this.#waiting.splice(0) : [single];
+    const batch = (this.#running = { changes, operations });
     let transaction: IDBTransaction | undefined;
     try {
-      const begun = this.#database.transaction(STORE, "readwrite", { durability: "strict" });
+      const begun = this.#transactionFor(changes);
       transaction = begun;
       begun.addEventListener("abort", () =>
-        this.#ended(changes, begun.error ?? "the write was aborted"),
+        this.#ended(batch, begun.error ?? "the write was aborted"),
       );
       const store = begun.objectStore(STORE);
       // A browser may stop a closing tab's script inside `#store`, and commit the pages put so far.
@@ -179,13 +233,22 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
       store.getKey(0).addEventListener("success", () => isWhole || begun.abort());
       this.#store(changes, store);
       isWhole = true;
-      begun.addEventListener("complete", () => this.#ended(changes, null));
+      begun.addEventListener("complete", () => this.#ended(batch, null));
       // Without this, a page that closes now would abort the transaction.
       begun.commit();
     } catch (error) {
       transaction?.abort();
-      queueMicrotask(() => this.#ended(changes, error));
+      queueMicrotask(() => this.#ended(batch, error));
     }
+  }
+
+  /** After a quota error, Firefox gives the next transaction a mode of its own that can only delete. */
+  #transactionFor({ paths }: Changes): IDBTransaction {
+    const open = () => this.#database.transaction(STORE, "readwrite", { durability: "strict" });
+    const first = open();
+    return first.mode === "readwrite" || paths.every((path) => this.size(path) < 0)
+      ? first
+      : open();
   }
 
   #store(changes: Changes, store: IDBObjectStore): void {
@@ -204,20 +267,26 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     }
   }
 
-  #ended(changes: Changes, cause: unknown): void {
+  #ended(batch: Batch, cause: unknown): void {
     // A forced close and an abort may both end the same transaction.
-    if (changes !== this.#running) return;
+    if (batch !== this.#running) return;
+    const { changes, operations } = batch;
     const error = cause === null ? null : storageError(this.#database.name, cause);
-    if (error !== null) {
-      // The next transaction tries these changes again.
-      for (const path of changes.cleared) this.#next.cleared.add(path);
-      for (const [path, pages] of changes.pages)
-        for (const page of pages) this.#next.addPage(path, page);
+    const { paths } = changes;
+    if (error !== null) changes.moveTo(this.#next);
+    else if (changes.cleared.size > 0) this.#refusals = 0;
+    // Square numbers space the attempts out while the storage stays full.
+    if (error?.code === "full" && Number.isInteger(Math.sqrt(++this.#refusals)))
+      reclaimSpace(this.#database).catch(() => {});
+    // What the callbacks write is collected for one transaction.
+    for (const operation of operations) {
+      const mayFitAlone =
+        error?.code === "full" && paths.some((path) => !operation.paths.includes(path));
+      if (mayFitAlone) this.#separate.push(operation);
+      else operation.done(error);
     }
-    // What the waiters write is collected for one transaction.
-    for (const done of changes.waiters) done(error);
     this.#running = null;
-    if (this.#next.waiters.length > 0) this.#begin();
+    if (this.#separate.length + this.#waiting.length > 0) this.#begin();
     else if (this.#isClosed) {
       this.#database.close();
       this.#unlock();

@@ -20,7 +20,7 @@ import type { RecordView } from "./read/segment-reader.ts";
 import { cutAfter, recover } from "./recovery.ts";
 import { isPinned, putRecords, takeRecords } from "./space/relocation.ts";
 import { Removals } from "./removals.ts";
-import { isSegmentName, OFFSET, segmentName, type Segment } from "./segment.ts";
+import { isSegmentName, MARK_FILE, OFFSET, segmentName, type Segment } from "./segment.ts";
 import { runSteps, type Steps } from "./steps.ts";
 import { UnwrittenRemovals } from "./space/unwritten-removals.ts";
 import { WriteQueue } from "./write-queue.ts";
@@ -346,13 +346,28 @@ export class Log {
     try {
       yield (done) => this.sync(done);
     } catch (error) {
-      if (this.failure?.code === "full" && this.#unwritten().hasChanged)
-        yield* this.#unwritten().save();
+      if (this.failure?.code === "full" && this.#unwritten().hasChanged) {
+        const isSaved = yield* this.#unwritten().save();
+        if (!isSaved) yield* this.#deleteEmptyQueue();
+      }
       throw error;
     }
     if (this.#isClosed) return;
     this.#isClosed = true;
     yield* writeCheckpoint(this.#state);
+  }
+
+  /** On a disk that cannot even overwrite the mark, only this keeps removed records from returning. */
+  *#deleteEmptyQueue(): Steps {
+    const state = this.#state;
+    if (state.options.isQueue !== true || this.index.count > 0) return;
+    // A retried write would create a deleted file again.
+    yield (done) => this.abandon(() => done(null));
+    for (const name of [
+      MARK_FILE,
+      ...state.disk.list(state.options.folder).filter(isSegmentName).sort(),
+    ])
+      yield (done) => state.disk.remove(state.pathOf(name), done);
   }
 
   *#commitRemovals(): Steps {

@@ -25,24 +25,30 @@ export const noChromium: string | false =
 /** `page.evaluate` waits without a limit. With this one, a hang fails and the report names the test. */
 export const HANG_TIMEOUT = 600_000;
 
-/** A browser that closes with the test. It makes no requests of its own. */
+/** With these options, Chromium makes no requests of its own. */
+export const CHROMIUM = {
+  executablePath: executablePath ?? "chromium",
+  args: [
+    "--disable-gpu",
+    "--disable-quic",
+    "--disable-sync",
+    "--disable-background-networking",
+    "--disable-component-update",
+  ],
+};
+
+/** A browser that closes with the test. */
 export async function startChromium(t: TestContext): Promise<Browser> {
-  const browser = await chromium.launch({
-    executablePath: executablePath ?? "chromium",
-    args: [
-      "--disable-gpu",
-      "--disable-quic",
-      "--disable-sync",
-      "--disable-background-networking",
-      "--disable-component-update",
-    ],
-  });
+  const browser = await chromium.launch(CHROMIUM);
   t.after(() => browser.close());
   return browser;
 }
 
 /** An unmodified Firefox, driven through WebDriver BiDi. Without DNS it reaches no other host. */
-async function startFirefox(t: TestContext): Promise<Browser> {
+export async function startFirefox(
+  t: TestContext,
+  preferences: Record<string, number> = {},
+): Promise<Browser> {
   const browser = await firefox.launch({
     channel: "moz-firefox",
     executablePath: firefoxPath ?? "firefox",
@@ -52,6 +58,7 @@ async function startFirefox(t: TestContext): Promise<Browser> {
       "network.trr.mode": 5,
       "network.captive-portal-service.enabled": false,
       "network.connectivity-service.enabled": false,
+      ...preferences,
     },
   });
   t.after(() => browser.close());

@@ -264,6 +264,23 @@ test("a full disk that cannot even overwrite the mark keeps the last segment", (
   deepEqual([it.log.lastSeq, it.log.getNote("config")], [200, "value"]);
 });
 
+for (const closes of [false, true]) {
+  test(`a queue that is emptied${closes ? " and closed" : ""} stays empty if even the mark cannot be written`, (t) => {
+    const it = filled({ isQueue: true, segmentBytes: 10_000 });
+    t.mock.method(
+      it.disk,
+      "write",
+      (_path: string, _at: number, _bytes: Uint8Array, done: Completion) =>
+        done(new StorageError("full", "no space left on device")),
+    );
+    it.log.removeBelow(Infinity);
+    if (closes) it.host.wait((done) => it.log.close(done));
+    else it.host.run(5000);
+    it.crash();
+    deepEqual([it.texts(), it.log.lost.count], [[], 0]);
+  });
+}
+
 test("a segment can be dropped while a slow write to it is in flight", () => {
   const it = filled({ isQueue: true });
   fillDisk(it);

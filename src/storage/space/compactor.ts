@@ -16,7 +16,7 @@ import * as frame from "../frame.ts";
 import type { LogState } from "../log-state.ts";
 import { eachRange, Removals } from "../removals.ts";
 import { Scanner, type ScannedFrame } from "../read/segment-scan.ts";
-import { OWNER_COLUMN, REMOVED, type Segment } from "../segment.ts";
+import { MARK_FILE, OWNER_COLUMN, REMOVED, type Segment } from "../segment.ts";
 import { runSteps, type Steps } from "../steps.ts";
 import type { UnwrittenRemovals } from "./unwritten-removals.ts";
 import type { WriteQueue } from "../write-queue.ts";
@@ -155,7 +155,11 @@ export class Compactor {
     }
     this.#drop(unused);
     const hasChanged = unused.length > 0 || this.#log.unwritten.hasChanged;
-    if (hasChanged && this.#queue.failure?.code === "full") yield* this.#log.unwritten.save();
+    if (!hasChanged || this.#queue.failure?.code !== "full") return;
+    const isSaved = yield* this.#log.unwritten.save();
+    // Without any segment, an outdated mark would make recovery count removed records as lost.
+    if (!isSaved && unused.length > 0 && segments.every(({ written }) => written === 0))
+      this.#obsolete.unshift(this.#state.pathOf(MARK_FILE));
   }
 
   #drop(unused: readonly Segment[]): void {
