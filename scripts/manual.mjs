@@ -146,7 +146,11 @@ const PAGES = {
   },
   "docs/api-reference.md": {
     ...Object.fromEntries(LIBRARY_TYPES.map((name) => [name, tableOf(memberCells(name))])),
-    ServerEvent: tableOf([...eventCells("ServerEvent"), ...eventCells("LinkFailedEvent").slice(1)]),
+    ServerEvent: tableOf([
+      ...eventCells("ServerEvent"),
+      ...eventCells("LinkFailedEvent").slice(1),
+      ...eventCells("SpoolDiscardedEvent").slice(1),
+    ]),
   },
   "docs/cli.md": {
     "frond-server": `\`\`\`text\n${usageText().trim()}\n\`\`\``,

@@ -10,7 +10,13 @@ import type {
   PublishOptions,
 } from "../server/program/client.ts";
 import { type InAccount, ProgramClients } from "../server/program/clients.ts";
-import type { EventOptions, LinkFailedEvent, ServerEvent } from "../server/program/events.ts";
+import type {
+  DiscardEventOptions,
+  EventOptions,
+  LinkFailedEvent,
+  ServerEvent,
+  SpoolDiscardedEvent,
+} from "../server/program/events.ts";
 import { explainNow } from "../server/program/explain.ts";
 import type { Data, Message } from "../server/program/message.ts";
 import { interestReady, linksReady } from "../server/program/ready.ts";
@@ -47,11 +53,13 @@ export type {
 export type { LinkError } from "../monitoring/link-errors.ts";
 export type { LinkHealth, SpoolHealth } from "../monitoring/link-health.ts";
 export type {
+  DiscardEventOptions,
   EventConnection,
   EventOptions,
   EventSpool,
   LinkFailedEvent,
   ServerEvent,
+  SpoolDiscardedEvent,
 } from "../server/program/events.ts";
 export type { Data, Message } from "../server/program/message.ts";
 export type { RequestOptions } from "../server/program/requests.ts";
@@ -160,11 +168,17 @@ export class Leaf {
   }
 
   /** Yields the leaf node's events from now until it stops. */
+  events(
+    options: DiscardEventOptions,
+  ): AsyncIterableIterator<ServerEvent | LinkFailedEvent | SpoolDiscardedEvent>;
+  /** The same, without `spool.discarded`. */
   events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
   events(): AsyncIterableIterator<ServerEvent>;
-  events(options: EventOptions = {}): AsyncIterableIterator<ServerEvent | LinkFailedEvent> {
+  events(
+    options: EventOptions = {},
+  ): AsyncIterableIterator<ServerEvent | LinkFailedEvent | SpoolDiscardedEvent> {
     this.#node.checkRunning();
-    return this.#node.events.read(options);
+    return this.#node.events.read(options, this.#node.spools.service);
   }
 
   /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */

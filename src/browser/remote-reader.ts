@@ -172,7 +172,8 @@ function readSpool(fields: Fields): SpoolOptions {
     dir: fields.get("dir", TEXT) || "spool",
     maxBytes: fields.get("maxBytes", size) ?? DEFAULT_SPOOL_BYTES,
     maxMsgs: fields.get("maxMsgs", COUNT) ?? 0,
-    maxAge: fields.get("maxAge", DURATION) ?? 24 * 3_600_000,
+    // A page may stay closed for weeks, and its spool holds what a person wrote.
+    maxAge: fields.get("maxAge", DURATION) ?? 0,
     discard: fields.get("discard", word("old", "new")) ?? "old",
     sync: typeof sync === "number" ? sync : 120_000,
     rate: fields.get("rate", COUNT) ?? 0,

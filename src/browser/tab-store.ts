@@ -153,7 +153,13 @@ export class TabStore {
       for (const [{ target }, { folder }] of assign(claims, found)) {
         const source = new SpoolQueue(this.#host, { disk, folder, label: name });
         await this.#move(source, target);
-        if (source.count === 0) emptied++;
+        if (source.count === 0) {
+          emptied++;
+          this.#node.drive(() => {
+            target.spool.discards.inherited += source.log.lost.count;
+            target.host.wake();
+          });
+        }
         await new Promise((resolve) => source.log.close(resolve));
       }
       isEmpty = emptied === folders.length;

@@ -14,7 +14,13 @@ import { attach, type AttachOptions, type UpgradeSource } from "./listen/attach.
 import type { MessageHandler, ProgramSubscription, PublishOptions } from "./program/client.ts";
 import { type InAccount, ProgramClients } from "./program/clients.ts";
 import { explainNow } from "./program/explain.ts";
-import type { EventOptions, LinkFailedEvent, ServerEvent } from "./program/events.ts";
+import type {
+  DiscardEventOptions,
+  EventOptions,
+  LinkFailedEvent,
+  ServerEvent,
+  SpoolDiscardedEvent,
+} from "./program/events.ts";
 import { type Fleet, programFleet } from "./program/fleet.ts";
 import { WarningLog } from "./program/warning-log.ts";
 import type { Data, Message } from "./program/message.ts";
@@ -41,11 +47,13 @@ export type {
 export type { Authenticate, ConnectRequest, Identity } from "./program/authenticate.ts";
 export { MessageError, type MessageErrorCode } from "./program/errors.ts";
 export type {
+  DiscardEventOptions,
   EventConnection,
   EventOptions,
   EventSpool,
   LinkFailedEvent,
   ServerEvent,
+  SpoolDiscardedEvent,
 } from "./program/events.ts";
 export type { Fleet, FleetFilter } from "./program/fleet.ts";
 export type { Device, DeviceSpool } from "../monitoring/index.ts";
@@ -291,14 +299,21 @@ export class Server {
 
   /**
    * Yields the server's events from now until it stops: `for await (const event of
-   * server.events())`. `{ failures: true }` adds the failed attempts of remotes.
+   * server.events())`. `{ failures: true }` adds the failed attempts of remotes, and
+   * `{ discards: true }` the messages that spools give up.
    */
+  events(
+    options: DiscardEventOptions,
+  ): AsyncIterableIterator<ServerEvent | LinkFailedEvent | SpoolDiscardedEvent>;
+  /** The same, without `spool.discarded`. */
   events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
   /** Yields the events without the failed attempts. */
   events(): AsyncIterableIterator<ServerEvent>;
-  events(options: EventOptions = {}): AsyncIterableIterator<ServerEvent | LinkFailedEvent> {
+  events(
+    options: EventOptions = {},
+  ): AsyncIterableIterator<ServerEvent | LinkFailedEvent | SpoolDiscardedEvent> {
     this.inner.checkRunning();
-    return this.inner.events.read(options);
+    return this.inner.events.read(options, this.inner.spools.service);
   }
 
   /**

@@ -8,6 +8,7 @@ import {
   utf8ToLatin1,
 } from "../core/index.ts";
 import { type Completion, readFile, StorageError, textOf } from "../storage/index.ts";
+import { DiscardReports } from "./discard-reports.ts";
 import { PURGE_FILE } from "./folder.ts";
 import { Budget } from "./hub/budget.ts";
 import type { HubLink } from "./hub/hub-link.ts";
@@ -48,6 +49,7 @@ export class Spool implements SenderOwner, HubOwner {
   readonly payload = new PayloadLimit();
   readonly ids = new MessageIds();
   readonly bypassed = new Bypassed();
+  readonly discards = new DiscardReports();
   /** Set while the link is up. */
   hub: Hub | null = null;
   settings: SpoolSettings;
@@ -126,7 +128,7 @@ export class Spool implements SenderOwner, HubOwner {
       confirmed: { ...this.#confirmed },
       overheadBytes: this.budget.overhead,
       discarded: { ...this.#discarded },
-      damaged: queue.log.lost.count,
+      damaged: queue.log.lost.count + this.discards.inherited,
       isFull: this.#isFull,
       error: queue.log.failure?.message ?? "",
       ...this.#outlook.read(this.#host.now(), this.hub !== null, this.settings, this.#isFull),
@@ -297,6 +299,7 @@ export class Spool implements SenderOwner, HubOwner {
 
   close(done: Completion): void {
     this.disconnect();
+    this.discards.update(this.#discarded, this.queue.log.lost.count);
     this.#isClosed = true;
     this.#cancelWake?.();
     this.queue.checkClock();
@@ -519,6 +522,7 @@ export class Spool implements SenderOwner, HubOwner {
   }
 
   #report(): void {
+    this.discards.update(this.#discarded, this.queue.log.lost.count);
     const isFull = this.#isFull;
     if (isFull && !this.#wasFull) this.#notify({ type: "spool.full" });
     // A spool that hovers at its limit is reported once.

@@ -20,6 +20,12 @@ export interface SpoolSettings {
 
 export type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
 
+/** Messages that a spool has given up. */
+export interface SpoolDiscard {
+  readonly reason: DiscardReason | "damaged";
+  readonly count: number;
+}
+
 export const REMOVALS = [
   "maxBytes",
   "maxMsgs",

@@ -75,6 +75,37 @@ for (const { name, skip, launch } of BROWSERS) {
       };
     };
 
+    for (const maxAge of [undefined, "24h"]) {
+      await all.test(
+        `after a year with maxAge ${maxAge}, each note is sent or reported`,
+        async (t) => {
+          const [open, { url, stored }] = [await profile(t), await notesHub(t)];
+          const tabs = [await open(), await open()];
+          for (const tab of tabs) await start(tab, url, { maxAge });
+          for (const tab of tabs) await write(tab, numbered("note", 5));
+          for (const tab of tabs) await tab.evaluate(() => leaf.stop());
+          const later = await open();
+          await later.context().addInitScript(() => {
+            const { now } = Date;
+            Date.now = () => now() + 365 * 86_400_000;
+          });
+          await later.reload();
+          await start(later, url, { maxAge });
+          await connect(later);
+          const reported = await later.evaluate(async () => {
+            await leaf.drainSpools();
+            const events = leaf.events({ discards: true });
+            await leaf.stop();
+            const found = [];
+            for await (const event of events)
+              if (event.type === "spool.discarded") found.push(`${event.count} ${event.reason}`);
+            return found;
+          });
+          deepEqual([await stored(), reported], maxAge ? [0, ["10 maxAge"]] : [10, []]);
+        },
+      );
+    }
+
     for (const survivor of [0, 1, 2]) {
       await all.test(
         `tab ${survivor + 1} of 3 sends what the others leave during a replay`,

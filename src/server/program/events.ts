@@ -8,7 +8,7 @@ import {
   type Link,
 } from "../../core/index.ts";
 import type { LinkError } from "../../monitoring/link-errors.ts";
-import type { SpoolEvent } from "../../spool/types.ts";
+import type { DiscardReason, SpoolDiscard, SpoolEvent } from "../../spool/types.ts";
 import { dateNow } from "../../transports/timers.ts";
 
 /** The client or leaf link that an event is about. */
@@ -106,7 +106,30 @@ export interface EventOptions {
   readonly failures?: boolean | undefined;
 }
 
-type AnyEvent = ServerEvent | LinkFailedEvent;
+/** Only `events({ discards: true })` yields it. */
+export interface SpoolDiscardedEvent extends At {
+  /**
+   * With `discards: true`: a spool has given up `count` messages. The first events report all earlier
+   * discards, including those of the start. A slow reader gets sums, and misses none.
+   */
+  readonly type: "spool.discarded";
+  readonly spool: EventSpool;
+  readonly reason: DiscardReason | "damaged";
+  readonly count: number;
+}
+
+export interface DiscardEventOptions extends EventOptions {
+  /** Also yields `spool.discarded`. */
+  readonly discards: boolean;
+}
+
+export type NamedDiscard = Omit<SpoolDiscardedEvent, "type" | "at">;
+
+interface DiscardSource {
+  discards(): NamedDiscard[];
+}
+
+type AnyEvent = ServerEvent | LinkFailedEvent | SpoolDiscardedEvent;
 
 /** An event without its time. */
 type EventBody = AnyEvent extends infer E ? (E extends At ? Omit<E, "at"> : never) : never;
@@ -117,11 +140,19 @@ const MAX_WAITING = 4096;
 export class Events {
   readonly #readers = new Set<EventIterator>();
 
-  /** Yields all events from now until the server stops. */
-  read(options: EventOptions): AsyncIterableIterator<AnyEvent>;
+  /** Yields the earlier discards of `spools` if asked to, and then all events until the server stops. */
+  read(
+    options: Partial<DiscardEventOptions>,
+    spools: DiscardSource | null,
+  ): AsyncIterableIterator<AnyEvent>;
   read(): AsyncIterableIterator<ServerEvent>;
-  read({ failures = false }: EventOptions = {}): AsyncIterableIterator<AnyEvent> {
-    const reader = new EventIterator(failures, () => this.#readers.delete(reader));
+  read(
+    options: Partial<DiscardEventOptions> = {},
+    spools: DiscardSource | null = null,
+  ): AsyncIterableIterator<AnyEvent> {
+    const reader = new EventIterator(options, () => this.#readers.delete(reader));
+    if (options.discards === true)
+      for (const one of spools?.discards() ?? []) reader.pushDiscard(one);
     this.#readers.add(reader);
     return reader;
   }
@@ -163,6 +194,10 @@ export class Events {
     if (this.#readers.size > 0) this.#emit({ ...event, spool });
   }
 
+  discarded(discard: SpoolDiscard, spool: EventSpool): void {
+    for (const reader of this.#readers) reader.pushDiscard({ ...discard, spool });
+  }
+
   reloaded(): void {
     if (this.#readers.size > 0) this.#emit({ type: "reloaded" });
   }
@@ -191,16 +226,24 @@ function of(link: Link): { readonly connection: EventConnection } {
   };
 }
 
+const keyOf = ({ spool, reason }: NamedDiscard): string => JSON.stringify([spool, reason]);
+
 class EventIterator implements AsyncIterableIterator<AnyEvent> {
   readonly #wantsFailures: boolean;
+  /** The waiting event of each spool and reason, or null if the reader wants no discards. */
+  readonly #discards: Map<string, { count: number }> | null;
   readonly #leave: () => void;
   #waiting: AnyEvent[] = [];
   #missed = 0;
   #isOver = false;
   #wake: (() => void) | null = null;
 
-  constructor(wantsFailures: boolean, leave: () => void) {
-    this.#wantsFailures = wantsFailures;
+  constructor(
+    { failures = false, discards = false }: Partial<DiscardEventOptions>,
+    leave: () => void,
+  ) {
+    this.#wantsFailures = failures;
+    this.#discards = discards ? new Map() : null;
     this.#leave = leave;
   }
 
@@ -213,6 +256,7 @@ class EventIterator implements AsyncIterableIterator<AnyEvent> {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
     const value = this.#waiting.shift();
+    if (value?.type === "spool.discarded") this.#discards?.delete(keyOf(value));
     return value === undefined ? { done: true, value } : { done: false, value };
   }
 
@@ -233,6 +277,20 @@ class EventIterator implements AsyncIterableIterator<AnyEvent> {
       this.#waiting.push({ type: "missed", count: this.#missed, at: event.at });
       this.#missed = 0;
     }
+    this.#waiting.push(event);
+    this.#wake?.();
+  }
+
+  /** These events are exempt from `MAX_WAITING`, because the number of spools limits them. */
+  pushDiscard(discard: NamedDiscard): void {
+    if (this.#discards === null) return;
+    const waiting = this.#discards.get(keyOf(discard));
+    if (waiting !== undefined) {
+      waiting.count += discard.count;
+      return;
+    }
+    const event = { type: "spool.discarded" as const, ...discard, at: dateNow() };
+    this.#discards.set(keyOf(discard), event);
     this.#waiting.push(event);
     this.#wake?.();
   }

@@ -1,6 +1,7 @@
 /** The spools of a running server: applies configurations, and gives each leaf link its spool. */
 import type { ClosedState, Link } from "../../core/index.ts";
 import { Spool, type SpoolEvent } from "../../spool/index.ts";
+import type { EventSpool, NamedDiscard } from "../program/events.ts";
 import { ServerSpoolHost } from "./host.ts";
 import { withIdentity } from "./identity.ts";
 import type { LeafSpools } from "./leaf-spools.ts";
@@ -108,6 +109,17 @@ export class SpoolService {
     return this.active;
   }
 
+  /** What the spools have discarded since they were opened. */
+  discards(): NamedDiscard[] {
+    return this.views().flatMap((linked) =>
+      linked.spool.discards.totals.map(({ reason, count }) => ({
+        reason,
+        count,
+        spool: eventSpool(linked),
+      })),
+    );
+  }
+
   /** A leaf link has completed its handshake. The newest link of a peer gets its spool. */
   linkUp(link: Link): void {
     // A link can log in again, as somebody else.
@@ -146,16 +158,18 @@ export class SpoolService {
   }
 
   readonly #open: OpenSpool = (wanted, disk, folder, path) => {
-    const notify = (event: SpoolEvent): void => {
+    const { events } = this.#server;
+    const named = (): EventSpool => {
       this.views();
-      const { remoteId, account, peer } = linked;
-      this.#server.events.spool(event, { remoteId, account, peer });
+      return eventSpool(linked);
     };
+    const notify = (event: SpoolEvent): void => events.spool(event, named());
     const host = new ServerSpoolHost(this.#server, this.#host.port);
     // Limits apply from `commit` on, so that a refused reload discards nothing.
     const unlimited = { ...settingsOf(wanted), maxBytes: 0, maxMsgs: 0, latest: [] };
     const spool = new Spool(host, { disk, folder, label: labelOf(wanted) }, unlimited, notify);
     const linked: LinkSpool = new LinkSpool(this.#server, host, spool, path, wanted);
+    spool.discards.listener = (discard) => events.discarded(discard, named());
     host.wake = () => this.#scheduler.wake(linked);
     return linked;
   };
@@ -201,5 +215,11 @@ export class SpoolService {
     return this.#ofRemotes.get(this.#server.remotes.of(link)?.identity) ?? null;
   }
 }
+
+const eventSpool = ({ remoteId, account, peer }: LinkSpool): EventSpool => ({
+  remoteId,
+  account,
+  peer,
+});
 
 const isUp = (link: Link): boolean => link.isRegistered && link.state === "active";
