@@ -362,6 +362,8 @@ export interface ServerUrl {
   readonly path: string;
   /** The URL as configured, with the default port added. */
   readonly text: string;
+  /** `user` holds the remote's `token` option, and was not written in the URL. */
+  readonly hasTokenOption?: boolean;
 }
 
 export interface WebSocketOptions {

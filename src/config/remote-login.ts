@@ -33,6 +33,7 @@ export function withLogin(url: ServerUrl, login: RemoteLogin): ServerUrl {
     ...url,
     user,
     password,
+    hasTokenOption: typeof login.token === "string",
     text: `${url.scheme}://${userinfo}${host}:${url.port}${url.path}`,
   };
 }

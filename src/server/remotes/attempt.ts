@@ -25,6 +25,7 @@ import type { RemoteHost } from "./host.ts";
 import { type Ending, endingOfHandshake, endingOfLink } from "./link-ending.ts";
 import { datedRefusal } from "./login-dates.ts";
 import type { Renewed } from "./renewal.ts";
+import type { TokenLogin } from "./token-login.ts";
 
 /** An attempt that receives nothing holds back the next one for its line's time, within these limits. */
 const HEAD_START: Millis = 1000;
@@ -39,6 +40,7 @@ export interface AttemptRemote {
   readonly id: number;
   readonly options: LeafRemoteOptions;
   readonly connector: Connector;
+  readonly tokenLogin: TokenLogin;
   /** A hub has required TLS before. */
   readonly isTlsRequired: boolean;
   serverName(url: ServerUrl): string;
@@ -329,7 +331,7 @@ export class Attempt {
       credentials: (nonce) => {
         const sent = remoteCredentials(this.options, url, nonce, this.#host.platform, this.secrets);
         this.#sentJwt = sent.jwt ?? sent.authToken ?? sent.pass ?? "";
-        return sent;
+        return this.#remote.tokenLogin.present(sent, this.options, this.link);
       },
     };
   }

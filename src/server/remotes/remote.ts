@@ -25,6 +25,7 @@ import { RemoteHistory } from "./history.ts";
 import type { RemoteHost } from "./host.ts";
 import type { Ending } from "./link-ending.ts";
 import { Renewal } from "./renewal.ts";
+import { TokenLogin } from "./token-login.ts";
 
 /** How often a refused remote looks whether its credentials file has changed. */
 const LOGIN_CHECK_INTERVAL: Millis = 2000;
@@ -37,6 +38,7 @@ export class Remote extends RemoteHistory {
   /** Added through the library, so a reload keeps it. */
   addedByProgram = false;
   connector: Connector;
+  readonly tokenLogin = new TokenLogin();
   /** A hub has required TLS, so later connections use it. */
   isTlsRequired = false;
   readonly #host: RemoteHost;
@@ -237,7 +239,10 @@ export class Remote extends RemoteHistory {
     if (attempt === undefined || this.#dialling.current !== null) return;
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     const isDue = this.#renewal.linkClosed(link.leaf?.lastError ?? "");
-    if (isDue && this.options.secrets !== undefined) this.#dialling.dialAgain(attempt.address);
+    const now = this.#host.platform.clock.now();
+    const hasOtherForm = this.tokenLogin.linkClosed(link, now - (attempt.upSince ?? now));
+    if (hasOtherForm || (isDue && this.options.secrets !== undefined))
+      this.#dialling.dialAgain(attempt.address);
   }
 
   otherLinkClosed(link: Link): void {

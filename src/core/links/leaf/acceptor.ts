@@ -49,6 +49,7 @@ import { dropSubscriptionsTask } from "../../registry/drop-subscriptions.ts";
 import { cutOff, keepsLastInput } from "../../registry/close.ts";
 import { forgetRules } from "../../registry/release-memory.ts";
 import { awaitVerdict } from "../base-protocol.ts";
+import { atLeast } from "./versions.ts";
 
 export class LeafAcceptor {
   readonly #engine: LinksHost;
@@ -423,16 +424,4 @@ function announcedMode(configured: string, link: Link): string {
 function needsLabel(engine: LinksHost, mode: string): CompressionMode {
   if (needsCompression(engine.options.leaf.compression)) return "not supported";
   return mode === "" ? "not supported" : "off";
-}
-
-/** Compares `major.minor.patch` versions, ignoring suffixes. A malformed version is too old. */
-function atLeast(version: string, minimum: string): boolean {
-  const have = /^(\d+)\.(\d+)\.(\d+)/.exec(version);
-  const want = /^(\d+)\.(\d+)\.(\d+)/.exec(minimum);
-  if (have === null || want === null) return false;
-  for (let i = 1; i <= 3; i++) {
-    const difference = Number(have[i]) - Number(want[i]);
-    if (difference !== 0) return difference > 0;
-  }
-  return true;
 }

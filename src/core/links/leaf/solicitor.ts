@@ -188,6 +188,7 @@ export class LeafSolicitor {
     setDomainBorder(this.#engine, link);
     leaf.proto = fields.int("proto");
     leaf.peerMaxPayload = Math.max(0, fields.int("max_payload"));
+    leaf.peerVersion = fields.string("version");
     leaf.peerKind = peerKindOf(fields.string("go"));
     if (link.paced !== null)
       link.paced.window.trusted = remote.hub || !fields.string("go").startsWith("go");

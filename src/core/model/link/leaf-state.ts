@@ -46,6 +46,8 @@ export class LeafState extends PeerState {
   remoteDomain = "";
   /** A peer that has not shown itself to be Frond counts as nats-server. */
   peerKind: "nats-server" | "frond" = "nats-server";
+  /** The version of the server that this one has dialled. */
+  peerVersion = "";
   /** The round trip of the handshake that is under way: its start, and the wire bytes until then. */
   step = { at: 0, bytes: 0 };
   /** This server ended the handshake because the peer's answer was late. */

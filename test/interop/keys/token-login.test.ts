@@ -1,0 +1,117 @@
+/** A remote's `token` stays out of the hub's log, and still logs in where the hub reads it as a user. */
+import { doesNotMatch, equal } from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { encodeAuthorizationResponse, encodeUser } from "@nats-io/jwt";
+import { createAccount } from "@nats-io/nkeys";
+import { connect, type Msg } from "@nats-io/transport-node";
+import { type Server, startServer } from "../../../src/server/index.ts";
+import {
+  frondServer,
+  natsServer,
+  natsServer210,
+  oldNatsServer,
+  type Program,
+  ServerUnderTest,
+  skipWithout,
+  until,
+} from "../servers.ts";
+
+const LISTEN = 'listen: "127.0.0.1:-1"\nleafnodes { listen: "127.0.0.1:-1" }\n';
+const OFFICE = { user: "office", pass: "p" };
+const USERS = "users: [{ user: office, password: p }]";
+
+async function startHub(
+  t: TestContext,
+  kind: Program,
+  rules: string,
+  login: object = OFFICE,
+  more = "",
+) {
+  const config = `${LISTEN}authorization { timeout: 60, ${rules} }\n${more}`;
+  const hub = await ServerUnderTest.start(t, kind, config);
+  const office = await connect({ port: await hub.clientPort(), reconnect: false, ...login });
+  t.after(() => office.close());
+  office.subscribe("status", { callback: (_, message) => void message.respond("open") });
+  const address = `127.0.0.1:${await hub.leafPort()}`;
+  const join = async (remote: object): Promise<Server> => {
+    const remotes = [{ url: `nats://${address}`, ...remote }];
+    const leaf = await startServer({ leafnodes: { reconnect: 20, remotes } });
+    t.after(() => leaf.stop());
+    return leaf;
+  };
+  return {
+    office,
+    address,
+    async admits(remote: object): Promise<void> {
+      const leaf = await join(remote);
+      await leaf.ready({ interest: "status", timeout: 60_000 });
+      equal((await leaf.request("status", "", { timeout: 60_000 })).string(), "open");
+    },
+    async refusesWithoutLogging(token: unknown): Promise<void> {
+      const refusals = (): number => hub.text.split("authentication error").length;
+      const before = refusals();
+      const leaf = await join({ token });
+      await until("two refusals", () => refusals() >= before + 2);
+      await leaf.stop();
+      doesNotMatch(hub.text, /wrong-token/);
+    },
+  };
+}
+
+/** A hub whose callout admits the logins that have "right" in one field of their CONNECT. */
+async function calloutHub(t: TestContext, kind: Program, field: string) {
+  const issuer = createAccount();
+  const callout = `auth_callout { issuer: ${issuer.getPublicKey()}, auth_users: [office] }`;
+  const hub = await startHub(t, kind, `${USERS}, ${callout}`);
+  const answer = async (message: Msg): Promise<void> => {
+    const { nats } = JSON.parse(
+      Buffer.from(message.string().split(".")[1] ?? "", "base64url").toString(),
+    );
+    const result =
+      nats.connect_opts[field] === "right"
+        ? { jwt: await encodeUser("ann", nats.user_nkey, issuer, {}, { aud: "$G" }) }
+        : { error: "unknown" };
+    message.respond(
+      await encodeAuthorizationResponse(nats.user_nkey, nats.server_id.id, issuer, result, {}),
+    );
+  };
+  hub.office.subscribe("$SYS.REQ.USER.AUTH", { callback: (_, message) => void answer(message) });
+  await hub.office.flush();
+  return hub;
+}
+
+for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
+  const options = { skip: skipWithout(kind) };
+  const isCurrent = kind === frondServer || kind === natsServer;
+
+  test(`${kind.name} with a token admits the right one and logs no other`, options, async (t) => {
+    const hub = await startHub(t, kind, "token: right", { token: "right" });
+    for (const token of ["right", () => "right"]) await hub.admits({ token });
+    // Older hubs do not ask a leaf node for this token.
+    if (!isCurrent) return;
+    for (const token of ["wrong-token", () => "wrong-token"])
+      await hub.refusesWithoutLogging(token);
+  });
+
+  test(`${kind.name} admits a token that names a user without a password`, options, async (t) => {
+    const accounts = "accounts { OWN { users: [{ user: right }] } }";
+    const hub = await startHub(t, kind, "", { user: "right" }, accounts);
+    await hub.admits({ token: "right" });
+    await hub.admits({ url: `nats://right@${hub.address}` });
+    await hub.refusesWithoutLogging(() => "wrong-token");
+  });
+
+  for (const field of kind === oldNatsServer ? [] : ["auth_token", "user"]) {
+    test(
+      `${kind.name} admits a token through a callout that reads ${field}`,
+      options,
+      async (t) => {
+        const hub = await calloutHub(t, kind, field);
+        await hub.admits({ token: "right" });
+        if (isCurrent || field === "auth_token") await hub.admits({ token: () => "right" });
+        await hub.refusesWithoutLogging(() => "wrong-token");
+        if (isCurrent) await hub.refusesWithoutLogging("wrong-token");
+      },
+    );
+  }
+}
