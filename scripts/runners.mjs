@@ -28,6 +28,7 @@ const PACKAGES = [
   "esbuild@0.28.2",
   "express@5.2.1",
   "jest@30.2.0",
+  "jsdom@26.1.0",
   "moleculer@0.14.36",
   "nats@2.29.3",
   "postject@1.0.0-alpha.6",
@@ -48,6 +49,7 @@ const LIBRARY_TESTS = [
   "program/interest-ready",
   "program/program",
   "remotes/remotes",
+  "runtimes",
   "test-servers",
 ].map((name) => `./dist/test/server/${name}.test.js`);
 
@@ -65,6 +67,7 @@ const BUNDLING = readFileSync(`${root}/docs/bundling.md`, "utf8")
 /** @type {{ name: string, command: string[], env?: Record<string, string>, cwd?: string }[]} */
 const RUNS = [
   { name: "Vitest", command: ["npx", "vitest", "run", "vitest.test.mjs"] },
+  { name: "Vitest with jsdom", command: ["npx", "vitest", "run", "jsdom.test.mjs"] },
   {
     name: "Jest, ES modules",
     command: [...JEST, "**/jest.test.mjs"],

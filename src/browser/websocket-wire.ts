@@ -94,7 +94,8 @@ class WebSocketWire implements Wire {
   write(frame: Uint8Array): number {
     if (this.#socket.readyState !== WebSocket.OPEN) return 0;
     for (let at = 0; at < frame.length; at += MAX_MESSAGE_BYTES) {
-      this.#socket.send(frame.subarray(at, at + MAX_MESSAGE_BYTES) as Uint8Array<ArrayBuffer>);
+      // The engine reuses the frame, and jsdom's WebSocket reads its argument only later.
+      this.#socket.send(new Uint8Array(frame.subarray(at, at + MAX_MESSAGE_BYTES)));
     }
     this.#sentBytes += frame.length;
     const { queued } = this;

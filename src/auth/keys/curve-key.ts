@@ -14,6 +14,9 @@ export async function loadSealing(): Promise<void> {
   nkeys ??= await import("@nats-io/nkeys");
 }
 
+/** The library checks with `instanceof`, which fails for a `Buffer` under jsdom. */
+const inThisRealm = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
+
 /** A curve key pair of this server. */
 export class CurveKey {
   /** The encoded public key (`X…`). */
@@ -32,14 +35,14 @@ export class CurveKey {
 
   /** Encrypts `data` for `reader`, which must be a valid public curve key. */
   seal(data: Uint8Array, reader: string): Uint8Array {
-    return this.#pair().seal(data, reader, this.#crypto.randomBytes(24));
+    return this.#pair().seal(inThisRealm(data), reader, inThisRealm(this.#crypto.randomBytes(24)));
   }
 
   /** Decrypts `data` from the public key `writer`. Returns null if that fails. */
   open(data: Uint8Array, writer: string): Uint8Array | null {
     const pair = this.#pair();
     try {
-      return pair.open(data, writer);
+      return pair.open(inThisRealm(data), writer);
     } catch {
       // The library throws for a malformed message, and returns null for a wrong key.
       return null;

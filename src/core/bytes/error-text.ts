@@ -1,5 +1,9 @@
 /** Turns any thrown value into text or an `Error`, without ever throwing. */
 
+/** Also true for an error of another realm, which Node's own errors are under Jest. */
+export const isError = (value: unknown): value is Error =>
+  value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+
 /** The text of whatever was thrown. */
 export const messageOf = (error: unknown): string => textOf(error, "message");
 
@@ -8,7 +12,7 @@ export const stackOf = (error: unknown): string => textOf(error, "stack");
 
 function textOf(error: unknown, member: "message" | "stack"): string {
   try {
-    const text: unknown = error instanceof Error ? (error[member] ?? error.message) : error;
+    const text: unknown = isError(error) ? (error[member] ?? error.message) : error;
     return String(text);
   } catch {
     return "a value without a text";
@@ -18,7 +22,7 @@ function textOf(error: unknown, member: "message" | "stack"): string {
 /** Returns the value if it is an `Error`, and otherwise wraps its text in one. */
 export function errorOf(error: unknown): Error {
   try {
-    if (error instanceof Error) return error;
+    if (isError(error)) return error;
   } catch {
     // `instanceof` throws for a revoked Proxy.
   }

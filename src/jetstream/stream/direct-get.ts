@@ -284,10 +284,10 @@ export class DirectGet {
     const maxBytes = Math.min(this.#maxBytes(request), MULTI_LAST_BYTES_PER_CHECK);
     try {
       let selection = yield* this.#selectLast(request);
-      if (selection instanceof Uint8Array) return selection;
+      if (ArrayBuffer.isView(selection)) return selection;
       if (!(yield* held.load(selection.seqs, maxBytes))) {
         selection = yield* this.#selectLast(request);
-        if (selection instanceof Uint8Array) return selection;
+        if (ArrayBuffer.isView(selection)) return selection;
         // The replacements were just written, so they are in the page cache.
         finishBlocking(held.load(selection.seqs, maxBytes));
       }

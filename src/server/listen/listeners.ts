@@ -8,6 +8,7 @@ import type { ListenerView } from "../../monitoring/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import {
   buildServerTls,
+  unsupportedTlsOptions,
   type Listener,
   type ServerTls,
   type SocketWire,
@@ -54,7 +55,13 @@ export class Listeners {
     try {
       for (const [name, kind] of KINDS) {
         const tls = kind.tls(options);
-        if (tls !== null) loaded.set(name, buildServerTls(tls, options.bounds));
+        if (tls === null) continue;
+        const unsupported = kind.endpoint(this.#host) === null ? [] : unsupportedTlsOptions(tls);
+        if (unsupported.length > 0) {
+          const what = `the TLS listener for ${name} needs ${unsupported.join(" and ")}`;
+          throw new Error(`${what}, which Deno does not support; use Node or Bun`);
+        }
+        loaded.set(name, buildServerTls(tls, options.bounds));
       }
     } catch (error) {
       throw new StartError("BAD_TLS", messageOf(error), error);

@@ -5,6 +5,7 @@
 import { randomInt } from "node:crypto";
 import { createServer, type Server } from "node:net";
 import { bind } from "../../transports/node/tcp/listen.ts";
+import { isError } from "../../core/bytes/error-text.ts";
 
 /**
  * Above the ports that browsers block, and below the ranges of Kubernetes (30000), Linux (32768)
@@ -39,6 +40,6 @@ export async function freePorts(count: number, host = "127.0.0.1"): Promise<numb
 
 /** Windows reports reserved ports as `EACCES`. */
 function isTaken(error: unknown): boolean {
-  const code = error instanceof Error && "code" in error ? error.code : "";
+  const code = isError(error) && "code" in error ? error.code : "";
   return code === "EADDRINUSE" || code === "EACCES";
 }

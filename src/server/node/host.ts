@@ -20,6 +20,7 @@ import { buildClientTls, buildServerTls, unreadableFiles } from "../../transport
 import { NodeCrypto } from "./crypto.ts";
 import { fileErrorText } from "./os-error.ts";
 import { makeDirectory } from "./files/resolver-files.ts";
+import { isError } from "../../core/bytes/error-text.ts";
 
 const CRYPTO = new NodeCrypto();
 
@@ -43,7 +44,7 @@ const HOST: ConfigHost = {
     try {
       return textOfFile(readFileSync(path));
     } catch (error) {
-      const operation = error instanceof Error && "syscall" in error ? error.syscall : "open";
+      const operation = isError(error) && "syscall" in error ? error.syscall : "open";
       throw new Error(fileErrorText(String(operation), path, error), { cause: error });
     }
   },

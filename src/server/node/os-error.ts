@@ -3,6 +3,7 @@
  */
 import { messageOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
+import { isError } from "../../core/bytes/error-text.ts";
 
 /** The errors for which libuv's text differs from the system's. */
 const TEXTS: Readonly<Record<string, string>> = {
@@ -21,7 +22,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 
 /** The reason alone: `no such file or directory`. */
 export function osErrorText(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!isError(error)) return String(error);
   const code = "code" in error && typeof error.code === "string" ? error.code : "";
   // Node writes `ENOENT: no such file or directory, open 'x'`.
   const said = /^[A-Z0-9]+: (.*?), \w+/.exec(error.message)?.[1];

@@ -1,6 +1,7 @@
 /** Writes log lines synchronously, so that none are lost when the process exits. */
 import { writeSync } from "node:fs";
 import type { LineWriter } from "../logger.ts";
+import { isError } from "../../core/bytes/error-text.ts";
 
 /** Writes the whole text to a file descriptor, blocking while a pipe is full. */
 export function writeFully(fd: number, text: string): void {
@@ -10,7 +11,7 @@ export function writeFully(fd: number, text: string): void {
     try {
       done += writeSync(fd, bytes, done);
     } catch (error) {
-      const code = error instanceof Error && "code" in error ? error.code : "";
+      const code = isError(error) && "code" in error ? error.code : "";
       if (code !== "EAGAIN") throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
     }

@@ -163,7 +163,7 @@ export class ProgramUsers {
     const fault = await this.#host.accountFault(account);
     if (fault !== null) throw new Error(fault);
     const rules: Permissions | null = permissions ? readPermissions(permissions) : null;
-    const until = expires instanceof Date ? expires.getTime() : (expires ?? null);
+    const until = expires?.valueOf() ?? null;
     if (until !== null && !Number.isFinite(until)) throw new Error("expires: expected a date");
     const label = name === "" ? "" : `user:${name}`;
     const user = { ...anonymousUser(null), account, identity: label, label, authorizedUser: name };

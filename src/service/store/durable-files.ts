@@ -3,12 +3,13 @@ import { closeSync, fsync, fsyncSync, mkdirSync, openSync, writeFileSync } from 
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
 import { writeAtomically, writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { isError } from "../../core/bytes/error-text.ts";
 
 /** How Windows and some network file systems refuse to open or sync a directory. */
 const NO_DIRECTORY_SYNC = ["EPERM", "EACCES", "EISDIR", "EINVAL", "ENOTSUP"];
 
 export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && "code" in error && codes.includes(String(error.code));
+  return isError(error) && "code" in error && codes.includes(String(error.code));
 }
 
 /** Makes the names in a directory durable, where the platform can. */

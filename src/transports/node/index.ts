@@ -22,6 +22,7 @@ export {
 export {
   buildClientTls,
   buildServerTls,
+  unsupportedTlsOptions,
   trustAnchors,
   unreadableFiles,
 } from "./tls/tls-options.ts";

@@ -272,7 +272,6 @@ test("a tls:// URL joins no hub without TLS, and the log says why", async (t) =>
   assert.notEqual(leaf.remotes.get(1)?.state, "up");
 });
 
-// This file also runs in Bun and Deno, where Frond cannot be the TLS hub.
 test("a remote starts TLS after the hub's plain INFO", async (t) => {
   const { certFile, keyFile } = makeCertificate();
   let received = "";

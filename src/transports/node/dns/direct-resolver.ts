@@ -8,6 +8,7 @@ import { Resolver } from "node:dns/promises";
 import { existsSync, readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { clearTimeout, setTimeout, type Timer } from "../../timers.ts";
+import { isError } from "../../../core/bytes/error-text.ts";
 
 /** The system's resolver configuration. Tests supply their own. */
 export interface ResolverFiles {
@@ -77,7 +78,7 @@ export async function lookUpDirectly(
 }
 
 export function isQueryTimeout(error: unknown): boolean {
-  return error instanceof Error && "code" in error && error.code === "ETIMEOUT";
+  return isError(error) && "code" in error && error.code === "ETIMEOUT";
 }
 
 async function query(resolver: Resolver, name: string): Promise<LookupAddress[]> {

@@ -41,8 +41,8 @@ export function peek<T>(
     };
     const onClosed = (): void => finish("closed", 0);
     const onReadable = (): void => {
-      const read: unknown = socket.read();
-      if (!(read instanceof Uint8Array)) return;
+      const read = socket.read() as Buffer | null;
+      if (read === null) return;
       if (wire.isEnding) return finish("closed", 0);
       seen.put(read);
       const result = decide(seen.written(), seen.length - read.length);

@@ -28,6 +28,7 @@ import { readInto } from "../tls/tls-read.ts";
 import type { TransportMeter, Wire, WireHandler } from "../../wire.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../../timers.ts";
 import { detachHandle, handleOf, memberOf, tcpHandleOf } from "../handle.ts";
+import { RUNTIME } from "../runtime.ts";
 
 /** Larger reads save system calls, but above this size a chunk no longer fits the L2 cache. */
 const READ_BUFFER_BYTES = 256 * 1024;
@@ -44,7 +45,7 @@ const NOTHING = new Uint8Array(0);
 const TLS_RECORD_BYTES = 22;
 const SMALL_WRITE = 16 * 1024;
 /** Deno cannot start TLS on a socket that reads into the shared buffer, as leaf links need to. */
-const CAN_UPGRADE_SHARED = !("deno" in process.versions);
+const CAN_UPGRADE_SHARED = RUNTIME !== "Deno";
 const WIRE = Symbol("wire");
 /** Set on sockets that read into the shared buffer. */
 const SHARED = Symbol("shared");
@@ -293,8 +294,7 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
     // A half-closed peer may still read.
     socket.allowHalfOpen = true;
     // Bytes that a peek, TLS or the HTTP parser read ahead. Without a size, Node 26 reads one chunk.
-    const early: unknown = socket.readableLength > 0 ? socket.read(socket.readableLength) : null;
-    if (early instanceof Uint8Array) this.#early = early;
+    if (socket.readableLength > 0) this.#early = socket.read(socket.readableLength) as Buffer;
     const isShared =
       !this.#isForeign &&
       CAN_UPGRADE_SHARED &&
@@ -575,7 +575,9 @@ function onEnd(this: OwnedSocket): void {
 
 function onClose(this: OwnedSocket): void {
   deliverRecords();
-  this[WIRE]?.gone(this);
+  // Bun emits this before promise callbacks run, which would hide why a handshake has failed.
+  if (RUNTIME === "Bun") setImmediate(() => this[WIRE]?.gone(this));
+  else this[WIRE]?.gone(this);
 }
 
 function deliverEarly(wire: SocketWire): void {

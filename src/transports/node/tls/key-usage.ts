@@ -1,5 +1,6 @@
 /** Handles certificates that OpenSSL rejects for their key usage although Go accepts them. */
 import type { X509Certificate } from "node:crypto";
+import { RUNTIME } from "../runtime.ts";
 
 const ANY_EXTENDED_USAGE = "2.5.29.37.0";
 /** OpenSSL's trust settings, in DER: trusted for serverAuth and clientAuth. */
@@ -12,7 +13,7 @@ const TRUST_FOR_TLS = Buffer.from("3016301406082b0601050507030106082b06010505070
  */
 export function trustAnchor(certificate: X509Certificate): string {
   // Bun and Deno do not use OpenSSL, and ignore a TRUSTED CERTIFICATE block.
-  if ("bun" in process.versions || "deno" in process.versions) return certificate.toString();
+  if (RUNTIME !== "Node") return certificate.toString();
   const extendedUsage = certificate.keyUsage as readonly string[] | undefined;
   if (extendedUsage?.includes(ANY_EXTENDED_USAGE) === false) return certificate.toString();
   const body = Buffer.concat([certificate.raw, TRUST_FOR_TLS]).toString("base64");

@@ -10,6 +10,7 @@ import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
 import { messageOf } from "../../../core/bytes/error-text.ts";
 import { trustAnchor } from "./key-usage.ts";
 import { systemRoots } from "./system-roots.ts";
+import { RUNTIME } from "../runtime.ts";
 
 /** The part of a `tls {}` block that this file uses. `TlsOptions` has the same shape. */
 export interface TlsSettings {
@@ -38,7 +39,7 @@ export interface ServerTls {
   /**
    * The context that sockets are created with. It has no certificates or roots; `setKeyCert` adds
    * them later. Otherwise OpenSSL would extend the chain that it sends with roots, whereas Go sends
-   * only the configured chain.
+   * only the configured chain. Bun and Deno cannot add them later, and do not use this context.
    */
   readonly plain: SecureContext;
   /**
@@ -70,10 +71,33 @@ export interface ClientTls {
   readonly maxRecords: number;
 }
 
+/**
+ * The options of a listener that this runtime would ignore. On an upgraded socket, Deno accepts a
+ * client certificate that the authority has not signed, and reports no error.
+ */
+export function unsupportedTlsOptions(settings: TlsSettings): string[] {
+  if (RUNTIME !== "Deno") return [];
+  const isSet = {
+    verify: settings.verify !== false && !settings.verifyAndMap,
+    verify_and_map: settings.verifyAndMap,
+    cipher_suites: settings.cipherSuites.length > 0,
+    curve_preferences: settings.curvePreferences.length > 0,
+  };
+  return Object.entries(isSet).flatMap(([name, value]) => (value ? name : []));
+}
+
 /** Loads a listener's certificates. Throws an Error with nats-server's text. */
 export function buildServerTls(settings: TlsSettings, limits = DEFAULT_ADVANCED_LIMITS): ServerTls {
   const verify = settings.verifyAndMap || settings.verify;
-  const common = { ...commonOptions(settings), ...fallbackRoots(settings, verify !== false) };
+  // Disable session resumption when client certificates are verified. OpenSSL would abort such a
+  // handshake. If it did not, Node would treat a resumed session as verified even if it never had a
+  // certificate, such as a session of the monitoring port.
+  const secureOptions = verify === false ? 0 : constants.SSL_OP_NO_TICKET;
+  const common = {
+    ...commonOptions(settings),
+    ...fallbackRoots(settings, verify !== false),
+    secureOptions,
+  };
   const identities = loadPairs(settings).map((pair, i) => {
     try {
       return identity(pair, common);
@@ -82,13 +106,9 @@ export function buildServerTls(settings: TlsSettings, limits = DEFAULT_ADVANCED_
     }
   });
   let roots: readonly X509Certificate[] | undefined;
-  // Disable session resumption when client certificates are verified. OpenSSL would abort such a
-  // handshake. If it did not, Node would treat a resumed session as verified even if it never had a
-  // certificate, such as a session of the monitoring port.
-  const secureOptions = verify === false ? 0 : constants.SSL_OP_NO_TICKET;
   return {
     // Without `ca`, Node would add its own roots.
-    plain: makeContext({ ...common, secureOptions, ca: [] }),
+    plain: makeContext({ ...common, ca: [] }),
     identities,
     roots: () => (roots ??= certificatesIn(common.ca ?? systemRoots())),
     verify,

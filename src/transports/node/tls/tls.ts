@@ -5,8 +5,8 @@
  */
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
-import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
-import { errorOf } from "../../../core/bytes/error-text.ts";
+import { connect, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
+import { errorOf, isError } from "../../../core/bytes/error-text.ts";
 import type { DialCause } from "../../../core/contract/dial-cause.ts";
 import type { PeerCertificate, TlsState } from "../../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
@@ -19,6 +19,7 @@ import { isPinned } from "../../certificate-pins.ts";
 import { startTimeout, type Timeout } from "../../timers.ts";
 import { handleOf, memberOf } from "../handle.ts";
 import type { TlsSessions } from "./sessions.ts";
+import { RUNTIME } from "../runtime.ts";
 
 /** The first byte of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16;
@@ -89,21 +90,26 @@ export function serverSocket(
   tls: ServerTls,
   verify: ServerTls["verify"],
 ): TLSSocket {
+  // Bun and Deno have no working `setKeyCert`, so their sockets take a complete context.
+  const setsKeyCert = RUNTIME === "Node" && tls.identities.length > 0;
+  const present = (name: string): void => secure.setKeyCert(contextFor(tls, name));
   const secure: TLSSocket = new TLSSocket(socket, {
     isServer: true,
-    secureContext: tls.plain,
+    secureContext: setsKeyCert ? tls.plain : contextFor(tls, ""),
     requestCert: verify !== false,
     rejectUnauthorized: verify === true,
     // The callback suspends each handshake for a turn of the event loop.
     ...(tls.identities.length > 1 && {
-      SNICallback: (name: string, done: (error: null) => void) => {
-        present(secure, tls, name);
+      SNICallback: (name: string, done: (error: null, context?: SecureContext) => void) => {
+        if (!setsKeyCert) return done(null, contextFor(tls, name));
+        present(name);
         done(null);
       },
     }),
   });
-  const presentFirst = (): void => present(secure, tls, "");
-  if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
+  const presentFirst = (): void => present("");
+  if (setsKeyCert && (tls.identities.length < 2 || !whenNameless(secure, presentFirst)))
+    presentFirst();
   return secure.once("secure", () => guardTls(secure, tls.maxRecords));
 }
 
@@ -192,23 +198,30 @@ function withChain(state: TlsState, { roots }: ServerTls): TlsState {
 }
 
 /** Selects the first certificate that matches `name`, or else the default one. */
-function present(socket: TLSSocket, { identities }: ServerTls, name: string): void {
+function contextFor({ identities, plain }: ServerTls, name: string): SecureContext {
   const named = identities.find(
     (one) => name !== "" && one.certificate.checkHost(name) !== undefined,
   );
-  const chosen = named ?? identities[0];
-  if (chosen !== undefined) socket.setKeyCert(chosen.context);
+  return (named ?? identities[0])?.context ?? plain;
 }
 
 function checkVerified(socket: TLSSocket): void {
+  if (RUNTIME === "Bun") {
+    if (socket.authorized && peerCertificate(socket) !== null) return;
+    const code = String(socket.authorizationError);
+    throw translate(
+      Object.assign(new Error(`tls: failed to verify certificate: ${code}`), { code }),
+      socket,
+    );
+  }
   // `_handle.verifyError` is internal to Node. If it is missing, reject every peer.
   const handle = handleOf(socket);
   const verify = memberOf(handle, "verifyError");
-  if (typeof verify !== "function") {
+  if (typeof verify !== "function" || RUNTIME === "Deno") {
     throw new TlsHandshakeError("tls: cannot verify client certificates on this platform", {});
   }
   const error: unknown = verify.call(handle);
-  if (error instanceof Error) throw translate(error, socket);
+  if (isError(error)) throw translate(error, socket);
   if (error !== null && error !== undefined) {
     throw new TlsHandshakeError("tls: failed to verify certificate", {});
   }

@@ -60,7 +60,7 @@ function keptInflater(): (input: Uint8Array) => Uint8Array | null {
   // Both members are internal to Node.
   const [handle, state] = [handleOf(stream), memberOf(stream, "_writeState")];
   const write = memberOf(handle, "writeSync");
-  if (typeof write !== "function" || !(state instanceof Uint32Array)) return () => null;
+  if (typeof write !== "function" || !ArrayBuffer.isView(state)) return () => null;
   const output = Buffer.allocUnsafeSlow(BUFFER);
   let isBad = false;
   Reflect.set(handle as object, "onerror", () => (isBad = true));
@@ -68,7 +68,7 @@ function keptInflater(): (input: Uint8Array) => Uint8Array | null {
     isBad = false;
     stream.reset();
     write.call(handle, constants.Z_FINISH, input, 0, input.length, output, 0, output.length);
-    const [left = 0] = state;
+    const [left = 0] = state as Uint32Array;
     return isBad || left === 0 ? null : output.subarray(0, output.length - left);
   };
 }

@@ -234,7 +234,7 @@ export class WebSocketWire implements Wire, TransportMeter, FrameSink, Decompres
    */
   #handOver(): void {
     const inflated = this.#long?.inflated;
-    if (!(inflated instanceof Uint8Array)) return;
+    if (typeof inflated !== "object") return;
     this.#long = null;
     deliverInflated(inflated, this);
   }
