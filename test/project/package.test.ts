@@ -44,17 +44,42 @@ function pack(): Packed {
 const packed = pack();
 const files = packed.files.map(({ path }) => path);
 
-test("the package holds what runs, its declarations and the documents of the root", () => {
+test("the package holds what runs, its declarations and the manual", () => {
   const atRoot = files.filter((file) => !file.includes("/")).sort();
-  deepEqual(atRoot, ["CHANGELOG.md", "LICENSE", "NOTICE", "README.md", "package.json"]);
+  deepEqual(atRoot, [
+    "ARCHITECTURE.md",
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
+    "LICENSE",
+    "NOTICE",
+    "README.md",
+    "SECURITY.md",
+    "package.json",
+  ]);
   const folders = new Set(files.filter((file) => file.includes("/")).map((file) => dirname(file)));
-  const tops = [...folders].map((folder) => folder.split("/").slice(0, 2).join("/"));
-  deepEqual([...new Set(tops)].toSorted(), ["dist/bin", "dist/cjs", "dist/esm"]);
+  const tops = [...folders].map((folder) => /^(dist\/)?[^/]+/.exec(folder)?.[0] ?? "");
+  deepEqual([...new Set(tops)].toSorted(), [
+    "api",
+    "dist/bin",
+    "dist/cjs",
+    "dist/esm",
+    "docs",
+    "examples",
+  ]);
   deepEqual(
-    files.filter((file) => /\.map$|\.test\.|node_modules|tsbuildinfo/.test(file)),
+    files.filter((file) => /\.map$|^dist.*\.test\.|node_modules|tsbuildinfo/.test(file)),
     [],
   );
   ok(packed.unpackedSize < MAX_UNPACKED_SIZE, `${packed.unpackedSize} bytes`);
+});
+
+test("every file that the README links to is in the package", () => {
+  const links = [...textOf("README.md").matchAll(/(?:\]\(|src=")(?!\w+:)([^)#"]+)/g)];
+  ok(links.length > 0);
+  deepEqual(
+    links.map(([, path = ""]) => path).filter((path) => !files.includes(path)),
+    [],
+  );
 });
 
 test("everything the package exports and runs is in it", () => {
