@@ -632,6 +632,21 @@ interface EventOptions {
     /** Also yields `link.failed`. */
     readonly failures?: boolean | undefined;
 }
+/** Only `events({ discards: true })` yields it. */
+interface SpoolDiscardedEvent extends At {
+    /**
+     * With `discards: true`: a spool has given up `count` messages. The first events report all earlier
+     * discards, including those of the start. A slow reader gets sums, and misses none.
+     */
+    readonly type: "spool.discarded";
+    readonly spool: EventSpool;
+    readonly reason: DiscardReason | "damaged";
+    readonly count: number;
+}
+interface DiscardEventOptions extends EventOptions {
+    /** Also yields `spool.discarded`. */
+    readonly discards: boolean;
+}
 
 /** What a spool has lost since the server started, and what it is about to lose. */
 interface SpoolHealth {
@@ -888,6 +903,8 @@ declare class Leaf {
      */
     drainSpools(options?: DrainOptions): Promise<void>;
     /** Yields the leaf node's events from now until it stops. */
+    events(options: DiscardEventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent | SpoolDiscardedEvent>;
+    /** The same, without `spool.discarded`. */
     events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
     events(): AsyncIterableIterator<ServerEvent>;
     /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */
@@ -911,6 +928,7 @@ export { ConfigError, FROND_VERSION, Leaf, MessageError, StartError, startLeaf }
 export type {
   ConfigProblem,
   Data,
+  DiscardEventOptions,
   DiscardReason,
   DrainOptions,
   EventConnection,
@@ -944,6 +962,7 @@ export type {
   RequestOptions,
   SecretFunction,
   ServerEvent,
+  SpoolDiscardedEvent,
   SpoolEvent,
   SpoolHealth,
   SpoolState,

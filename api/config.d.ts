@@ -959,6 +959,8 @@ interface ServerUrl {
     readonly path: string;
     /** The URL as configured, with the default port added. */
     readonly text: string;
+    /** `user` holds the remote's `token` option, and was not written in the URL. */
+    readonly hasTokenOption?: boolean;
 }
 interface WebSocketOptions {
     readonly host: string;

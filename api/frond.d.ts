@@ -921,7 +921,10 @@ interface MqttInput {
     readonly noAuthUser?: string | null | undefined;
     /** Time until an unacknowledged delivery is repeated. 0 means 30 s. Default: `0s`. */
     readonly ackWait?: number | string | undefined;
-    /** Maximum unacknowledged deliveries per client. 0 means 1024. Default: `0`. */
+    /**
+     * Maximum unacknowledged deliveries per client. 0 means 1024, and 20 at QoS 2 of MQTT 3. Default:
+     * `0`.
+     */
     readonly maxAckPending?: number | undefined;
     /** The JetStream domain that holds the MQTT state. */
     readonly jsDomain?: string | undefined;
@@ -1699,6 +1702,21 @@ interface EventOptions {
     /** Also yields `link.failed`. */
     readonly failures?: boolean | undefined;
 }
+/** Only `events({ discards: true })` yields it. */
+interface SpoolDiscardedEvent extends At {
+    /**
+     * With `discards: true`: a spool has given up `count` messages. The first events report all earlier
+     * discards, including those of the start. A slow reader gets sums, and misses none.
+     */
+    readonly type: "spool.discarded";
+    readonly spool: EventSpool;
+    readonly reason: DiscardReason | "damaged";
+    readonly count: number;
+}
+interface DiscardEventOptions extends EventOptions {
+    /** Also yields `spool.discarded`. */
+    readonly discards: boolean;
+}
 
 /** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
 type RemoteCredentials = {
@@ -2131,8 +2149,11 @@ declare class Server {
     flush(options?: InAccount): Promise<void>;
     /**
      * Yields the server's events from now until it stops: `for await (const event of
-     * server.events())`. `{ failures: true }` adds the failed attempts of remotes.
+     * server.events())`. `{ failures: true }` adds the failed attempts of remotes, and
+     * `{ discards: true }` the messages that spools give up.
      */
+    events(options: DiscardEventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent | SpoolDiscardedEvent>;
+    /** The same, without `spool.discarded`. */
     events(options: EventOptions): AsyncIterableIterator<ServerEvent | LinkFailedEvent>;
     /** Yields the events without the failed attempts. */
     events(): AsyncIterableIterator<ServerEvent>;
@@ -2170,6 +2191,7 @@ export type {
   Data,
   Device,
   DeviceSpool,
+  DiscardEventOptions,
   DiscardReason,
   DrainOptions,
   EventConnection,
@@ -2239,6 +2261,7 @@ export type {
   SecretFunction,
   ServerAddress,
   ServerEvent,
+  SpoolDiscardedEvent,
   SpoolEvent,
   SpoolHealth,
   SpoolState,
