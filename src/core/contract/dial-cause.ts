@@ -1,5 +1,4 @@
 /** Why an outgoing link, or an attempt to open one, ended. Code acts on this, never on an error's text. */
-import { isError } from "../bytes/error-text.ts";
 
 export type DialCause =
   /** The host name did not resolve. */
@@ -33,8 +32,9 @@ export function withCause<E extends Error>(error: E, dialCause: DialCause): E {
 
 /** The cause of an error, or of the error that it wraps. */
 export function causeOf(error: unknown): DialCause | null {
-  if (!isError(error)) return null;
-  return (error as { dialCause?: DialCause }).dialCause ?? causeOf(error.cause);
+  if (typeof error !== "object" || error === null) return null;
+  const { dialCause, cause } = error as { dialCause?: DialCause; cause?: unknown };
+  return dialCause ?? causeOf(cause);
 }
 
 export interface DialFailure {
