@@ -16,6 +16,7 @@ export const NATS_SERVER_VERSION = "2.15.3";
 export const NATS_CLI_VERSION = "0.5.1";
 const NSC_VERSION = "2.15.0";
 const RUFF_VERSION = "0.17.8";
+const NATS_PY_VERSION = "2.17.0";
 const NATS_SERVER_210_VERSION = "2.10.29";
 const NATS_SERVER_NEWEST_VERSION = "2.15.4";
 /** Debian and conda-forge have no Go that builds the newest server. */
@@ -174,6 +175,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   console.log(`nats-server ${NATS_SERVER_210_VERSION}: ${referenceServer210({ install: true })}`);
   console.log(`nats ${NATS_CLI_VERSION}: ${referenceCli({ install: true })}`);
   console.log(`nsc ${NSC_VERSION}: ${referenceNsc({ install: true })}`);
+  console.log(`nats.py ${NATS_PY_VERSION}: ${pipInstall("nats-py", `nats-py==${NATS_PY_VERSION}`, `nats_py-${NATS_PY_VERSION}.dist-info`)}`);
   if (process.argv.includes("--newest"))
     console.log(
       `nats-server ${NATS_SERVER_NEWEST_VERSION}: ${referenceServerNewest({ install: true })}`,

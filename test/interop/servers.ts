@@ -1,6 +1,6 @@
 /** Server processes of either kind, and the command lines of both, for tests of one against the other. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -54,6 +54,11 @@ export const oldNatsServer = reference("nats-server 2.9.10");
 export const natsServer210 = reference("nats-server 2.10.29");
 export const frondCli: Program = { name: "frond", command: [process.execPath, FROND], missing: "" };
 export const natsCli = reference("nats");
+const NATS_PY = here("../../../.reference/nats-py");
+export const natsPython: Program = {
+  ...program("nats.py", existsSync(NATS_PY) ? NATS_PY : null),
+  command: ["env", `PYTHONPATH=${NATS_PY}`, "python3", "-B"],
+};
 export const nsc = reference("nsc");
 
 /** false, or why a test that needs all of these is skipped. */

@@ -4,6 +4,8 @@
  */
 import { ok } from "node:assert/strict";
 import type { TestContext } from "node:test";
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { FleetManager, RequestOptions, RequestRow } from "../../src/fleet/manager/index.ts";
 import type { ServerPlatform } from "../../src/server/node/platform.ts";
 import type { ProgramClient } from "../../src/server/program/client.ts";
 import type { FrondServer } from "../../src/server/server.ts";
@@ -16,10 +18,14 @@ const { SimulatedDisk, StorageError } = await import("../../src/storage/index.ts
 const { nodePlatform } = await import("../../src/server/node/platform.ts");
 const { ProgramClients } = await import("../../src/server/program/clients.ts");
 const names = await import("../../src/fleet/contract/names.ts");
+const { consumerSettings } = await import("../../src/fleet/contract/settings.ts");
+const fleets = await import("../../src/fleet/manager/index.ts");
+const { connectInProcess } = await import("../../src/server/node/connect.ts");
 const servers = await import("../../src/server/server.ts");
 const lines = await import("./line.ts");
 
 export const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+export const MOBILE = { up: 1000, roundTrip: 100 };
 
 export interface FleetSiteOptions extends LineOptions {
   readonly seed?: number;
@@ -29,12 +35,24 @@ export interface FleetSiteOptions extends LineOptions {
   readonly fleet?: string;
   /** The device's login may use all subjects. */
   readonly isUnrestricted?: boolean;
+  /** The device's login may not publish results, as in a fleet of version 0.3.0. */
+  readonly deniesResults?: boolean;
+  /** Further lines of the hub's file. */
+  readonly hub?: string;
+}
+
+/** Lets time pass until the work has ended. */
+export async function finished<T>(work: Promise<T>): Promise<T> {
+  let isOver = false;
+  work.finally(() => (isOver = true)).catch(() => {});
+  ok(await runUntil(() => isOver, MINUTE), "the work ends");
+  return work;
 }
 
 export class FleetSite {
   readonly line: Line;
   readonly random: Random;
-  readonly disk: InstanceType<typeof SimulatedDisk>;
+  disk!: InstanceType<typeof SimulatedDisk>;
   readonly log: string[] = [];
   /** What the device's programs have received, as `subject body`. */
   readonly got: string[] = [];
@@ -44,6 +62,7 @@ export class FleetSite {
   hub!: FrondServer;
   device!: FrondServer;
   office!: ProgramClient;
+  manager!: FleetManager;
   program!: ProgramClient;
   readonly #options: FleetSiteOptions;
   #power = { isOn: true };
@@ -56,6 +75,12 @@ export class FleetSite {
     const random = (this.random = new Random(options.seed ?? 1));
     this.line = new lines.Line(options, random.fork());
     seedMathRandom(options.seed ?? 1);
+    this.swapCard();
+  }
+
+  /** The device gets an empty disk. Stop it first. */
+  swapCard(): void {
+    const { random } = this;
     const after = (delay: number, task: () => void) => {
       const alarm = clock.after(delay, task);
       return () => clock.cancel(alarm);
@@ -73,52 +98,73 @@ export class FleetSite {
   static async start(t: TestContext, options: FleetSiteOptions): Promise<FleetSite> {
     const site = new FleetSite(options);
     t.after(() => site.#stop());
-    const permissions = options.isUnrestricted ? {} : names.devicePermissions("pump");
+    const { publish, subscribe } = names.devicePermissions("pump");
+    const allow = publish.filter((one) => !options.deniesResults || !one.startsWith("fleet.result."));
+    const permissions = options.isUnrestricted ? {} : { publish: allow, subscribe };
     site.hub = await site.#start(
       `server_name: hub, jetstream { max_mem: 1GB }, leafnodes { port: 7422, no_advertise: true }
-       accounts { A { jetstream: enabled, users: [{ user: pump, password: p, permissions: ${JSON.stringify(permissions)} }] } }`,
+       ${options.hub ?? ""}
+       accounts { A { jetstream: enabled, users: [{ user: office, password: p }, { user: pump, password: p, permissions: ${JSON.stringify(permissions)} }] } }`,
       0,
     );
     site.office = new ProgramClients(site.hub, () => true).of("A");
     site.office.subscribe("fleet.status.pump", (m) =>
       site.statuses.push({ at: clock.now, status: m.json() }),
     );
-    const dest = names.receiptSubject("{{wildcard(1)}}", options.maxAge ?? 7 * DAY);
-    await site.api("STREAM.CREATE.FLEET_STATUS", {
-      name: "FLEET_STATUS",
-      subjects: ["fleet.status.*"],
-      storage: "memory",
-      max_msgs_per_subject: 1,
-      republish: { src: "fleet.status.*", dest, headers_only: true },
-    });
-    await site.createStream();
+    site.manager = new fleets.FleetManager(await finished(connectInProcess(site.hub, { user: "office", pass: "p" })));
+    await site.init();
     return site;
   }
 
-  async createStream(verb = "CREATE", maxAge = this.#options.maxAge ?? 7 * DAY): Promise<void> {
-    const stream = {
-      name: "FLEET_COMMANDS",
-      subjects: ["commands.>"],
-      storage: "memory",
-      allow_msg_ttl: true,
-    };
-    await this.api(`STREAM.${verb}.FLEET_COMMANDS`, {
-      ...stream,
-      max_age: maxAge * 1e6,
-      duplicate_window: 1e9,
-    });
-    if (verb === "CREATE") await this.createConsumer();
+  /** Starts the hub and the device on a mobile line, and lets the link settle. */
+  static async online(t: TestContext, options: Partial<FleetSiteOptions> = {}): Promise<FleetSite> {
+    const site = await FleetSite.start(t, { ...MOBILE, ...options });
+    await site.wake();
+    await run(10 * SECOND);
+    return site;
   }
 
+  /** Creates the streams and the consumer that are missing. */
+  async init(): Promise<void> {
+    await finished(this.manager.init({ maxAge: this.#options.maxAge ?? 7 * DAY }));
+    await finished(this.manager.add("pump"));
+  }
+
+  /** Changes a stream without the manager. */
+  async editStream(name: string, changes: object): Promise<void> {
+    const { config } = await this.api(`STREAM.INFO.${name}`);
+    await this.api(`STREAM.UPDATE.${name}`, { ...(config as object), ...changes });
+  }
+
+  /** Sends a request whose payload is its ID. */
+  async request(subject: string, id: string, options: RequestOptions = {}): Promise<void> {
+    await finished(this.manager.request("pump", subject, id, { ...options, id }));
+  }
+
+  async result(id: string): Promise<RequestRow> {
+    return (await finished(this.manager.results(id)))[0] as RequestRow;
+  }
+
+  async states(...ids: string[]): Promise<string[]> {
+    const states: string[] = [];
+    for (const id of ids) states.push((await this.result(id)).state);
+    return states;
+  }
+
+  /** The codes of the problems in the last status. */
+  get problems(): string[] {
+    const problems = this.statuses.at(-1)?.status["problems"] ?? [];
+    return (problems as { code: string }[]).map(({ code }) => code);
+  }
+
+  /** Connects a nats.js client to the device. */
+  connect(): Promise<NatsConnection> {
+    return finished(connectInProcess(this.device, {}));
+  }
+
+  /** Creates the consumer without the manager, so that it starts at the first command. */
   async createConsumer(filter = "commands.pump.>"): Promise<void> {
-    const config = {
-      durable_name: "pump",
-      deliver_subject: "fleet.deliver.pump",
-      filter_subject: filter,
-      ack_policy: "explicit",
-      ack_wait: names.ACK_WAIT * 1e6,
-      max_ack_pending: 1,
-    };
+    const config = consumerSettings("pump", [filter]);
     await this.api("CONSUMER.CREATE.FLEET_COMMANDS.pump", {
       stream_name: "FLEET_COMMANDS",
       config,
@@ -150,6 +196,7 @@ export class FleetSite {
 
   get queue(): {
     msgs: number;
+    results?: number;
     delivered: number;
     discarded: Record<string, number>;
     problem?: string;

@@ -1,18 +1,9 @@
 /** The invariants of a fleet's commands and statuses, over slow and broken lines and with wrong clocks. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { slowTest } from "../support/slow.ts";
-import { DAY, FleetSite, type FleetSiteOptions, HOUR, MINUTE, SECOND } from "./fleet-site.ts";
+import { DAY, FleetSite, HOUR, MINUTE, MOBILE, SECOND } from "./fleet-site.ts";
 import { clock, run } from "./virtual-time.ts";
-
-const MOBILE = { up: 1000, roundTrip: 100 };
-
-async function online(t: TestContext, options: Partial<FleetSiteOptions> = {}): Promise<FleetSite> {
-  const site = await FleetSite.start(t, { ...MOBILE, ...options });
-  await site.wake();
-  await run(10 * SECOND);
-  return site;
-}
 
 test("a short contact takes all commands, which outlive a power failure and wait for the program", async (t) => {
   const site = await FleetSite.start(t, MOBILE);
@@ -28,7 +19,7 @@ test("a short contact takes all commands, which outlive a power failure and wait
 });
 
 test("a command without a subscriber does not hold up other subjects", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   site.subscribe("commands.pump.light");
   for (const subject of ["valve", "light", "valve", "light"]) site.send(subject, "on");
   deepEqual(await site.received(2), ["light on", "light on"]);
@@ -37,7 +28,7 @@ test("a command without a subscriber does not hold up other subjects", async (t)
 });
 
 test("a device without permissions gets no live copy, and returns no command to the hub", async (t) => {
-  const site = await online(t, { isUnrestricted: true });
+  const site = await FleetSite.online(t, { isUnrestricted: true });
   site.subscribe(">");
   await run(SECOND);
   site.send("valve", "once");
@@ -47,7 +38,7 @@ test("a device without permissions gets no live copy, and returns no command to 
 });
 
 test("a new consumer repeats nothing, and a new stream loses nothing", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   site.subscribe();
   for (const n of "123") site.send("valve", n);
   await site.received(3);
@@ -57,7 +48,7 @@ test("a new consumer repeats nothing, and a new stream loses nothing", async (t)
   deepEqual(await site.received(1), ["valve 4"]);
   for (const body of ["5", "6"]) {
     await site.api("STREAM.DELETE.FLEET_COMMANDS");
-    await site.createStream();
+    await site.init();
     site.send("valve", body);
     deepEqual(await site.received(1), [`valve ${body}`]);
   }
@@ -92,7 +83,7 @@ for (const clockError of [0, 400 * DAY, -HOUR]) {
 
 for (const hasHub of [true, false]) {
   test(`a date that jumps across a restart expires a stored command only without the hub (${hasHub})`, async (t) => {
-    const site = await online(t);
+    const site = await FleetSite.online(t);
     site.send("valve", "close");
     await run(5 * SECOND);
     await site.cutPower();
@@ -108,7 +99,7 @@ for (const hasHub of [true, false]) {
 }
 
 test("the hub's marker of an expired command is counted, and not delivered", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   site.subscribe();
   site.send("valve", "", { "Nats-Marker-Reason": "MaxAge" });
   site.send("valve", "close");
@@ -117,7 +108,7 @@ test("the hub's marker of an expired command is counted, and not delivered", asy
 });
 
 test("a consumer with a wider filter brings the older commands of its further subjects", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   site.subscribe();
   await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
   await site.createConsumer("commands.pump.valve");
@@ -132,7 +123,7 @@ test("a consumer with a wider filter brings the older commands of its further su
 });
 
 test("a device that restarts with a full queue gets the next commands as soon as it has room", async (t) => {
-  const site = await online(t, { fleet: "max_bytes: 1000" });
+  const site = await FleetSite.online(t, { fleet: "max_bytes: 1000" });
   for (const n of "1234") site.send("valve", n.padEnd(600));
   await run(MINUTE);
   await site.stopDevice();
@@ -142,7 +133,7 @@ test("a device that restarts with a full queue gets the next commands as soon as
 });
 
 test("a stop while commands flow returns the one that is on its way", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   for (let n = 0; n < 20; n++) site.send("valve", `${n}`);
   for (const pause of [410, 350, 380]) {
     await run(pause);
@@ -154,7 +145,7 @@ test("a stop while commands flow returns the one that is on its way", async (t) 
 });
 
 test("a clock that is far ahead after a restart expires no new command", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   await site.stopDevice();
   site.clockError = 400 * DAY;
   site.send("valve", "close", { "Nats-TTL": "10m" });
@@ -165,8 +156,8 @@ test("a clock that is far ahead after a restart expires no new command", async (
 });
 
 test("a device that may read the stream follows a max_age that was changed by hand", async (t) => {
-  const site = await online(t, { isUnrestricted: true });
-  await site.createStream("UPDATE", MINUTE);
+  const site = await FleetSite.online(t, { isUnrestricted: true });
+  await site.editStream("FLEET_COMMANDS", { max_age: MINUTE * 1e6, duplicate_window: 1e9 });
   site.send("valve", "close");
   await run(2 * MINUTE);
   deepEqual([site.queue.msgs, site.queue.discarded["max_age"]], [0, 1]);
@@ -174,7 +165,7 @@ test("a device that may read the stream follows a max_age that was changed by ha
 
 for (const compression of ["off", "s2_fast"]) {
   test(`a large command crosses a thin line once, with compression ${compression}`, async (t) => {
-    const site = await online(t, {
+    const site = await FleetSite.online(t, {
       up: 9.6,
       roundTrip: 2000,
       remote: `compression: ${compression}`,
@@ -203,7 +194,7 @@ for (const compression of ["off", "s2_fast"]) {
 }
 
 test("a full queue leaves further commands at the hub, at little cost, until it has room", async (t) => {
-  const site = await online(t, { fleet: "max_bytes: 3000" });
+  const site = await FleetSite.online(t, { fleet: "max_bytes: 3000" });
   for (let n = 1; n <= 6; n++) site.send("valve", `${n}`.padEnd(1000));
   await run(MINUTE);
   const before = site.device.remotes.all[0]?.link?.inMsgs ?? 0;
@@ -215,7 +206,7 @@ test("a full queue leaves further commands at the hub, at little cost, until it 
 });
 
 test("a command that cannot be stored is not acknowledged until the disk works again", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   site.disk.capacity = site.disk.usedBytes;
   for (const n of "12") site.send("valve", n);
   await run(MINUTE);
@@ -229,7 +220,7 @@ test("a command that cannot be stored is not acknowledged until the disk works a
 });
 
 test("waiting for commands sends only the hourly status", async (t) => {
-  const site = await online(t);
+  const site = await FleetSite.online(t);
   await run(3 * HOUR);
   const link = site.device.remotes.all[0]?.link;
   deepEqual([site.statuses.length, link?.inMsgs], [4, 5]);
@@ -238,7 +229,7 @@ test("waiting for commands sends only the hourly status", async (t) => {
 slowTest(
   "statuses cost less than 30 KB in a day of lost links, restarts and discards",
   async (t) => {
-    const site = await online(t, { fleet: "requests_only: true" });
+    const site = await FleetSite.online(t, { fleet: "requests_only: true" });
     for (const end = clock.now + DAY - MINUTE; clock.now < end; await run(10 * MINUTE)) {
       site.send("valve", "discarded");
       if (site.random.next() < 0.7) site.line.reset();

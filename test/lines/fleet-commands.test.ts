@@ -1,0 +1,130 @@
+/** Plain commands with programs that take time or crash, new cards, and a used-up budget for statuses. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { DAY, FleetSite, HOUR, MINUTE, SECOND } from "./fleet-site.ts";
+import { clock, run } from "./virtual-time.ts";
+
+test("an async handler confirms when its promise resolves, and holds up only its subject", async (t) => {
+  const site = await FleetSite.online(t);
+  const handler = (m: { string(): string }): unknown => {
+    site.got.push(m.string());
+    return new Promise<void>((resolve) => void clock.after(MINUTE, resolve));
+  };
+  site.program.subscribe("commands.pump.>", handler);
+  for (const [body, subject] of Object.entries({ a: "valve", b: "valve", c: "light" })) site.send(subject, body);
+  await run(30 * SECOND);
+  deepEqual([site.got, site.queue.delivered], [["a", "c"], 0]);
+  await run(MINUTE);
+  deepEqual([site.got, site.queue.delivered], [["a", "c", "b"], 2]);
+});
+
+test("a command that has ended its device three times lets other subjects go first, and is reported", async (t) => {
+  const site = await FleetSite.online(t);
+  site.send("config", "fatal");
+  for (let start = 0; start < 3; start++) {
+    site.program.subscribe("commands.pump.>", (): unknown => new Promise(() => {}));
+    await run(5 * SECOND);
+    await site.cutPower();
+    await site.wake();
+  }
+  site.send("valve", "close");
+  await run(MINUTE);
+  deepEqual(site.problems, ["failing_command"]);
+  site.subscribe();
+  deepEqual(await site.received(2), ["valve close", "config fatal"]);
+});
+
+for (const limit of ["ttl", "max_age"]) {
+  test(`a command expires by its ${limit} on a device without a clock whose budget for statuses is used up`, async (t) => {
+    const site = await FleetSite.online(t, { maxAge: limit === "ttl" ? DAY : MINUTE });
+    site.clockError = -1000 * DAY;
+    for (let wake = 0; wake < 15; wake++) await site.stopDevice().then(() => site.wake());
+    await site.stopDevice();
+    await run(SECOND);
+    const statuses = site.statuses.length;
+    site.send("door", "open", limit === "ttl" ? { "Nats-TTL": "1m" } : undefined);
+    await run(45 * SECOND);
+    await site.wake();
+    await run(SECOND);
+    site.line.isOn = false;
+    await run(20 * SECOND);
+    site.subscribe();
+    await run(MINUTE);
+    deepEqual([site.got, site.queue.discarded[limit], site.statuses.length - statuses], [[], 1, 1]);
+  });
+}
+
+test("the time that a machine has slept counts towards a command's age", async (t) => {
+  const site = await FleetSite.online(t);
+  site.send("door", "open", { "Nats-TTL": "30m" });
+  await run(SECOND);
+  site.device.fleet.devices?.clockSet(HOUR);
+  site.subscribe();
+  await run(SECOND);
+  deepEqual([site.got, site.queue.discarded["ttl"]], [[], 1]);
+});
+
+test("a command that is published on a device without permissions arrives once, now or later", async (t) => {
+  const site = await FleetSite.online(t, { isUnrestricted: true });
+  site.program.publish("commands.pump.valve", "early");
+  await run(SECOND);
+  site.subscribe();
+  await run(SECOND);
+  site.program.publish("commands.pump.valve", "local");
+  site.send("valve", "local");
+  deepEqual(await site.received(3), ["valve early", "valve local", "valve local"]);
+});
+
+test("a recreated consumer does not repeat the commands that an earlier card has taken", async (t) => {
+  const site = await FleetSite.online(t);
+  for (const subject of ["light", "valve"]) site.send(subject, "old");
+  await run(SECOND);
+  await site.stopDevice();
+  site.swapCard();
+  await site.wake();
+  site.subscribe();
+  site.send("valve", "1");
+  await run(SECOND);
+  await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
+  await site.createConsumer();
+  site.send("light", "2");
+  deepEqual(await site.received(2), ["valve 1", "light 2"]);
+});
+
+test("a recreated consumer repeats nothing on a device with many subjects", async (t) => {
+  const site = await FleetSite.online(t);
+  site.subscribe();
+  for (let n = 0; n < 40; n++) site.send(`s${n}`, "on");
+  await site.received(40);
+  await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
+  await site.createConsumer();
+  deepEqual([await site.received(0), await site.waiting()], [[], 0]);
+});
+
+test("a command that is synced after its link has ended does not acknowledge one of a new stream", async (t) => {
+  const site = await FleetSite.online(t);
+  const acks: string[] = [];
+  site.disk.syncDelay = 10 * MINUTE;
+  site.send("valve", "old");
+  await run(SECOND);
+  site.disk.syncDelay = 30;
+  equal(await site.waiting(), 1);
+  site.line.reset();
+  await site.api("STREAM.DELETE.FLEET_COMMANDS");
+  await site.init();
+  site.office.subscribe("$JS.ACK.>", (m) => acks.push(m.subject));
+  await run(11 * MINUTE);
+  deepEqual([site.queue.msgs, acks], [1, []]);
+});
+
+for (const [code, remote] of Object.entries({ readings_denied: "", readings_waiting: 'spool { subjects: ["telemetry.>"], store: memory }' })) {
+  test(`a reading that the login may not publish is reported as ${code}`, async (t) => {
+    const site = await FleetSite.online(t, { remote });
+    site.office.subscribe("telemetry.>", () => {});
+    await run(SECOND);
+    site.program.publish("telemetry.level", "4");
+    await run(20 * SECOND);
+    deepEqual(site.problems, [code]);
+    ok(String(site.statuses.at(-1)?.status["problem"]).includes("telemetry.level"));
+  });
+}
