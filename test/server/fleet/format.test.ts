@@ -6,11 +6,12 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { isRepeat, readDelivery, withDelivery } from "../../../src/fleet/device/delivery.ts";
 import { emptyState } from "../../../src/fleet/device/records.ts";
+import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import { Log } from "../../../src/storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { start } from "../peers.ts";
-import { queueHas } from "./hub.ts";
+import { start, until } from "../peers.ts";
+import { fleetHub, queueHas } from "./hub.ts";
 
 const FIXTURE = fileURLToPath(new URL("../../../../test/server/fleet/format-1", import.meta.url));
 const remotes = [{ url: "nats://pump:p@127.0.0.1:1", disabled: true, fleet: true }];
@@ -32,6 +33,19 @@ test("a queue of format 1 opens with its commands and counters", async (t) => {
     ["commands.pump.valve", "close", ["never"]],
     ["commands.pump.light", "on", ["never"]],
   ]);
+});
+
+test("a queue of format 1 opens with its requests, attempts and results", async (t) => {
+  const storeDir = directory();
+  cpSync(`${FIXTURE}-requests`, storeDir, { recursive: true });
+  const { hub, device } = await fleetHub(t);
+  await new FleetManager(await hub.connect(), { timeout: 60_000 }).init();
+  const results = new Map<string, unknown>();
+  hub.subscribe("fleet.result.pump.*", (m) => results.set(m.subject.split(".")[3] ?? "", [m.headers.get("Frond-State"), m.string()]));
+  const { server } = await device({ storeDir });
+  server.subscribe("commands.pump.>", (m) => void m.respond("now"));
+  await until("three results", () => results.size === 3);
+  deepEqual(Object.fromEntries(results), { answered: [["done"], "before"], begun: [["failed"], ""], waiting: [["done"], "now"] });
 });
 
 test("a queue of a newer format stops the start", async (t) => {

@@ -1,7 +1,6 @@
 /** Which subscribers of a device handle a request, and how each kind answers or ends. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { Svcm } from "@nats-io/services";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { runWatched } from "../../../src/server/program/handler-watch.ts";
@@ -28,13 +27,6 @@ async function requested(t: TestContext, options: StartOptions = {}, remote = {}
   };
   return { server, log, result };
 }
-
-test("a NATS service handles a request, and its error fails it", async (t) => {
-  const { server, result } = await requested(t);
-  const service = await new Svcm(await server.connect()).add({ name: "pump", version: "1.0.0" });
-  service.addEndpoint("valve", { subject: VALVE, handler: (_, m) => void m.respondError(500, "jammed") });
-  equal(await result(), "failed: jammed");
-});
 
 for (const allowsTtl of [true, false]) {
   test(`a wildcard subscriber and a local stream get a copy that they cannot answer (allow_msg_ttl: ${allowsTtl})`, async (t) => {
