@@ -175,7 +175,9 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   console.log(`nats-server ${NATS_SERVER_210_VERSION}: ${referenceServer210({ install: true })}`);
   console.log(`nats ${NATS_CLI_VERSION}: ${referenceCli({ install: true })}`);
   console.log(`nsc ${NSC_VERSION}: ${referenceNsc({ install: true })}`);
-  console.log(`nats.py ${NATS_PY_VERSION}: ${pipInstall("nats-py", `nats-py==${NATS_PY_VERSION}`, `nats_py-${NATS_PY_VERSION}.dist-info`)}`);
+  console.log(
+    `nats.py ${NATS_PY_VERSION}: ${pipInstall("nats-py", `nats-py==${NATS_PY_VERSION}`, `nats_py-${NATS_PY_VERSION}.dist-info`)}`,
+  );
   if (process.argv.includes("--newest"))
     console.log(
       `nats-server ${NATS_SERVER_NEWEST_VERSION}: ${referenceServerNewest({ install: true })}`,

@@ -103,31 +103,40 @@ export async function connectAgain(t: TestContext, options: object): Promise<Nat
 }
 
 /** Starts three members behind haproxy, with the streams and consumers of a fleet. */
-export async function startFleet(t: TestContext, dir: string): Promise<{ members: Victim[]; leaves: number; devicePorts: number[]; office: NatsConnection; fleet: (...args: string[]) => string }> {
-    const { members, clients, leaves, devicePorts } = await startCluster(t, dir);
-    const servers = `127.0.0.1:${clients}`;
-    const office = await connectAgain(t, {
-      servers,
-      authenticator: credsAuthenticator(readFileSync(join(dir, "office.creds"))),
-    });
-    const fleet = (...args: string[]) =>
-      frond(dir, "-s", servers, "--creds", "office.creds", "fleet", ...args);
-    await until(
-      "a leader of all three members",
-      () =>
-        runCli(
-          frondCli,
-          dir,
-          "-s",
-          servers,
-          "--creds",
-          "office.creds",
-          "fleet",
-          "init",
-          "--replicas",
-          "3",
-        ).code === 0,
-    );
-    fleet("add", ...DEVICES);
-return { members, leaves, devicePorts, office, fleet };
+export async function startFleet(
+  t: TestContext,
+  dir: string,
+): Promise<{
+  members: Victim[];
+  leaves: number;
+  devicePorts: number[];
+  office: NatsConnection;
+  fleet: (...args: string[]) => string;
+}> {
+  const { members, clients, leaves, devicePorts } = await startCluster(t, dir);
+  const servers = `127.0.0.1:${clients}`;
+  const office = await connectAgain(t, {
+    servers,
+    authenticator: credsAuthenticator(readFileSync(join(dir, "office.creds"))),
+  });
+  const fleet = (...args: string[]) =>
+    frond(dir, "-s", servers, "--creds", "office.creds", "fleet", ...args);
+  await until(
+    "a leader of all three members",
+    () =>
+      runCli(
+        frondCli,
+        dir,
+        "-s",
+        servers,
+        "--creds",
+        "office.creds",
+        "fleet",
+        "init",
+        "--replicas",
+        "3",
+      ).code === 0,
+  );
+  fleet("add", ...DEVICES);
+  return { members, leaves, devicePorts, office, fleet };
 }

@@ -34,7 +34,9 @@ class Supervised {
   }
 
   ids(event: "begin" | "done"): string[] {
-    return this.runs.flatMap(({ text }) => text.match(new RegExp(`(?<=^${event} )\\w+(?=\n)`, "gm")) ?? []);
+    return this.runs.flatMap(
+      ({ text }) => text.match(new RegExp(`(?<=^${event} )\\w+(?=\n)`, "gm")) ?? [],
+    );
   }
 }
 
@@ -48,24 +50,33 @@ test(
     const devices = await Promise.all(
       DEVICES.map(async (name, i) => {
         const [listen, command = []] = [`listen: "127.0.0.1:${devicePorts[i]}"`, PROGRAMS[i]];
-        const ports = command.includes("mqtt") ? `listen: "127.0.0.1:-1", jetstream { domain: site }, mqtt { ${listen} }` : listen;
+        const ports = command.includes("mqtt")
+          ? `listen: "127.0.0.1:-1", jetstream { domain: site }, mqtt { ${listen} }`
+          : listen;
         const config = `server_name: ${name}, store_dir: ${name}, ${ports}
           leafnodes { remotes: [{ url: "nats://127.0.0.1:${leaves}", credentials: "${name}.creds", fleet { requests_only: true } }] }`;
         const victim = new Victim(t, frondServer, dir, name, config);
         await victim.start();
-        return { victim, program: new Supervised().start(t, [...command, `${devicePorts[i]}`, name], dir) };
+        return {
+          victim,
+          program: new Supervised().start(t, [...command, `${devicePorts[i]}`, name], dir),
+        };
       }),
     );
 
     const ids: string[] = [];
     const sendRound = async () => {
-      for (const { program } of devices) program.fatal.add(`r${ids.length + Math.floor(REQUESTS_PER_ROUND * random.next())}`);
+      for (const { program } of devices)
+        program.fatal.add(`r${ids.length + Math.floor(REQUESTS_PER_ROUND * random.next())}`);
       for (let n = 0; n < REQUESTS_PER_ROUND; n++) {
         const id = `r${ids.length}`;
         ids.push(id);
         // A repeat with the same ID sends only what is missing. The count of repeats below checks that.
         await until(`the hub to store ${id}`, () =>
-          manager.request("pump-*", "valve", id, { id, attempts: 10 }).then(() => true, () => false),
+          manager.request("pump-*", "valve", id, { id, attempts: 10 }).then(
+            () => true,
+            () => false,
+          ),
         );
       }
     };
@@ -84,12 +95,18 @@ test(
 
     for (const id of ids) {
       const rows = await manager.results(id, { wait: true, signal: AbortSignal.timeout(120_000) });
-      deepEqual(rows.map(({ state, answer }) => [state, answer]), DEVICES.map(() => ["done", id]));
+      deepEqual(
+        rows.map(({ state, answer }) => [state, answer]),
+        DEVICES.map(() => ["done", id]),
+      );
     }
     for (const { victim, program } of devices) {
       deepEqual([...new Set(program.ids("done"))], ids);
       const [repeats, kills] = [program.ids("begin").length - ids.length, program.runs.length - 1];
-      ok(kills > 0 && repeats <= kills + victim.kills, `${repeats} repeats after ${kills} + ${victim.kills} kills`);
+      ok(
+        kills > 0 && repeats <= kills + victim.kills,
+        `${repeats} repeats after ${kills} + ${victim.kills} kills`,
+      );
     }
   },
 );

@@ -1,5 +1,5 @@
 /** A fleet below real hubs: other versions and shapes, and a cluster whose members and devices are killed. */
-import { deepEqual,  match, ok } from "node:assert/strict";
+import { deepEqual, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers } from "@nats-io/transport-node";
@@ -7,7 +7,15 @@ import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { start } from "../server/peers.ts";
-import { connectAgain, DEVICES, frond, haproxy, KILLS, startFleet, Victim } from "./fleet-cluster.ts";
+import {
+  connectAgain,
+  DEVICES,
+  frond,
+  haproxy,
+  KILLS,
+  startFleet,
+  Victim,
+} from "./fleet-cluster.ts";
 import {
   frondServer,
   natsServer,
@@ -69,7 +77,10 @@ for (const { what, kind, more, via } of HUBS) {
       await until("three commands", () => got.length >= 3);
       server.subscribe("commands.pump.level", (m) => void m.respond("4.2"));
       fleet("request", "pump", "level", "read", "--id", "level", "--no-wait");
-      await until("the answer", () => JSON.parse(fleet("result", "level", "--json"))[0].answer === "4.2");
+      await until(
+        "the answer",
+        () => JSON.parse(fleet("result", "level", "--json"))[0].answer === "4.2",
+      );
       // The device learns this limit from the receipt of its next status.
       match(fleet("init", "--max-age", "3s"), /Updated FLEET_COMMANDS.*\nUpdated FLEET_STATUS/);
       server.inner.remotes.all[0]?.redial();

@@ -11,7 +11,8 @@ test("an async handler confirms when its promise resolves, and holds up only its
     return new Promise<void>((resolve) => void clock.after(MINUTE, resolve));
   };
   site.program.subscribe("commands.pump.>", handler);
-  for (const [body, subject] of Object.entries({ a: "valve", b: "valve", c: "light" })) site.send(subject, body);
+  for (const [body, subject] of Object.entries({ a: "valve", b: "valve", c: "light" }))
+    site.send(subject, body);
   await run(30 * SECOND);
   deepEqual([site.got, site.queue.delivered], [["a", "c"], 0]);
   await run(MINUTE);
@@ -117,7 +118,10 @@ test("a command that is synced after its link has ended does not acknowledge one
   deepEqual([site.queue.msgs, acks], [1, []]);
 });
 
-for (const [code, remote] of Object.entries({ readings_denied: "", readings_waiting: 'spool { subjects: ["telemetry.>"], store: memory }' })) {
+for (const [code, remote] of Object.entries({
+  readings_denied: "",
+  readings_waiting: 'spool { subjects: ["telemetry.>"], store: memory }',
+})) {
   test(`a reading that the login may not publish is reported as ${code}`, async (t) => {
     const site = await FleetSite.online(t, { remote });
     site.office.subscribe("telemetry.>", () => {});

@@ -22,7 +22,8 @@ class Worker {
 
   /** Starts it again after each crash, for this time. */
   async supervise(site: FleetSite, time: number): Promise<this> {
-    for (const end = clock.now + time; clock.now < end; await run(3 * SECOND)) await this.start(site);
+    for (const end = clock.now + time; clock.now < end; await run(3 * SECOND))
+      await this.start(site);
     return this;
   }
 
@@ -59,7 +60,8 @@ for (const attempts of [1, 2, 3]) {
   test(`a request that crashes its program leaves the others their ${attempts} attempts`, async (t) => {
     const site = await FleetSite.online(t);
     await site.request("config", "fatal");
-    for (const [id, subject] of Object.entries({ a: "valve", b: "light", c: "config" })) await site.request(subject, id, { attempts });
+    for (const [id, subject] of Object.entries({ a: "valve", b: "light", c: "config" }))
+      await site.request(subject, id, { attempts });
     await run(5 * SECOND);
     const { begun } = await new Worker().supervise(site, MINUTE);
     deepEqual(await site.states("fatal", "a", "b", "c"), ["failed", "done", "done", "done"]);
@@ -93,7 +95,13 @@ test("an unanswered request holds up only its own subject, and is not repeated a
   await run(50 * SECOND);
   deepEqual(await site.states("mute", "same", "other"), ["queued", "queued", "done"]);
   await run(20 * SECOND);
-  deepEqual([await site.states("mute", "same"), worker.begun], [["timeout", "done"], ["mute", "other", "same"]]);
+  deepEqual(
+    [await site.states("mute", "same"), worker.begun],
+    [
+      ["timeout", "done"],
+      ["mute", "other", "same"],
+    ],
+  );
 });
 
 test("a request expires at the hub or on the device, but not once a program has had it", async (t) => {
@@ -108,7 +116,12 @@ test("a request expires at the hub or on the device, but not once a program has 
   await run(2 * MINUTE);
   await site.wake();
   await worker.supervise(site, MINUTE);
-  deepEqual(await site.states("fatal", "queued", "waiting", "later"), ["failed", "expired", "expired", "done"]);
+  deepEqual(await site.states("fatal", "queued", "waiting", "later"), [
+    "failed",
+    "expired",
+    "expired",
+    "done",
+  ]);
   deepEqual(worker.begun, ["fatal", "later"]);
 });
 
@@ -141,7 +154,10 @@ test("an error answer and invalid headers fail a request, and an invalid ID is c
   site.send("valve", "b", { "Frond-Request": "b", "Frond-Attempts": "many" });
   site.send("valve", "c", { "Frond-Request": "c.>" });
   await run(10 * SECOND);
-  deepEqual([await site.states("a", "b"), worker.begun, site.queue.discarded["invalid"]], [["failed", "failed"], ["a"], 1]);
+  deepEqual(
+    [await site.states("a", "b"), worker.begun, site.queue.discarded["invalid"]],
+    [["failed", "failed"], ["a"], 1],
+  );
   equal((await site.result("a")).error, "jammed");
   match(String((await site.result("b")).error), /Frond-Attempts/);
 });
@@ -156,7 +172,9 @@ test("requests_only discards and counts plain commands", async (t) => {
 
 for (const limit of ["max_payload", "max_msg_size"]) {
   test(`an answer above the hub's ${limit} is cut between two characters, and marked`, async (t) => {
-    const site = await FleetSite.online(t, { hub: limit === "max_payload" ? "max_payload: 8192" : "" });
+    const site = await FleetSite.online(t, {
+      hub: limit === "max_payload" ? "max_payload: 8192" : "",
+    });
     if (limit === "max_msg_size") await site.editStream("FLEET_RESULTS", { max_msg_size: 8192 });
     (await new Worker().start(site)).answer = (m) => m.respond("€".repeat(10_000));
     await site.request("log", "a");
@@ -171,7 +189,10 @@ test("results that may not be published are a problem, and give way to commands 
   const site = await FleetSite.online(t, { deniesResults: true, fleet: "max_bytes: 1000" });
   for (let n = 0; n < 30; n++) await site.request("valve", `r${n}`);
   const { done } = await new Worker().supervise(site, 3 * MINUTE);
-  const { results = 0, discarded: { result: evicted = 0 } } = site.queue;
+  const {
+    results = 0,
+    discarded: { result: evicted = 0 },
+  } = site.queue;
   deepEqual([done.length, evicted > 0, results + evicted], [30, true, 30]);
   ok(site.problems.includes("results_denied"));
   deepEqual(await site.states("r0", "r29"), ["unknown", "unknown"]);
@@ -204,7 +225,11 @@ test("no request is handed over while its attempt cannot be stored", async (t) =
 });
 
 test("a large answer crosses a thin line once, past a spool that takes its subject", async (t) => {
-  const site = await FleetSite.online(t, { up: 9.6, roundTrip: 2000, remote: 'spool { subjects: ["fleet.>"], store: memory }' });
+  const site = await FleetSite.online(t, {
+    up: 9.6,
+    roundTrip: 2000,
+    remote: 'spool { subjects: ["fleet.>"], store: memory }',
+  });
   (await new Worker().start(site)).answer = (m) => m.respond(site.random.bytes(100_000));
   const before = site.line.up.bytes;
   await site.request("photo", "a");
@@ -223,56 +248,60 @@ test("a stop just after an answer still brings the result to the hub", async (t)
 });
 
 for (let seed = 1; seed <= Number(process.env["FROND_FLEET_SEEDS"] ?? 4); seed++) {
-  slowTest(`after random faults, each request's state tells what the program has done (seed ${seed})`, async (t) => {
-    const site = await FleetSite.start(t, { up: 256, roundTrip: 300, loss: 0.02, seed });
-    const [{ random, line }, worker] = [site, new Worker()];
-    const below = (limit: number) => Math.floor(limit * random.next());
-    const sent: { id: string; attempts: number; mayVanish: boolean }[] = [];
-    const [calledUnrun, crashes] = [new Set<string>(), new Map<string, number>()];
-    const crash = () => {
-      // The last answer may not have been stored yet.
-      for (const id of worker.begun.slice(-2)) crashes.set(id, (crashes.get(id) ?? 0) + 1);
-      void worker.nc?.close();
-    };
-    const read = async (id: string) => {
-      const row = await site.result(id);
-      if (row.state === "expired" || row.state === "cancelled") calledUnrun.add(id);
-      return row;
-    };
-    await site.startDevice();
-    for (let step = 0; step < 60; step++) {
-      const request = { id: `r${step}`, attempts: 1 + below(3), mayVanish: below(4) === 0 };
-      sent.push(request);
-      const ttl = request.mayVanish ? (1 + below(20)) * SECOND : undefined;
-      await site.request(`s${below(3)}`, request.id, { attempts: request.attempts, ttl });
-      await run(10 ** (1 + 3.3 * random.next()));
-      await read(`r${Math.max(0, step - below(8))}`);
-      const fault = below(12);
-      if (fault === 0) line.reset(below(2) === 0);
-      else if (fault === 1) line.isOn = !line.isOn || below(2) === 0;
-      else if (fault === 2) crash();
-      else if (fault === 3) {
-        request.mayVanish = true;
-        await finished(site.manager.cancel(request.id));
-      } else if (fault < 6) {
-        crash();
-        await (fault === 4 ? site.cutPower() : site.stopDevice());
-        await site.startDevice();
-      } else await worker.start(site);
-    }
-    line.isOn = true;
-    await worker.start(site);
-    await run(HOUR + 10 * MINUTE);
-    for (const { id, attempts, mayVanish } of sent) {
-      const { state, answer, error } = await read(id);
-      const runs = worker.begun.filter((one) => one === id).length;
-      const facts = `${id} is ${state} (${error}) after ${runs} runs`;
-      ok(runs <= Math.min(attempts, 1 + (crashes.get(id) ?? 0)), facts);
-      ok(runs === 0 || !calledUnrun.has(id), facts);
-      if (state === "done") deepEqual([answer, worker.done.includes(id)], [`did ${id}`, true]);
-      else if (state !== "failed") ok(mayVanish && runs === 0 && /expired|cancelled|lost|unknown/.test(state), facts);
-    }
-    ok(worker.done.length > sent.length / 3);
-    deepEqual([site.queue.msgs, site.queue.results, await site.waiting()], [0, undefined, 0]);
-  });
+  slowTest(
+    `after random faults, each request's state tells what the program has done (seed ${seed})`,
+    async (t) => {
+      const site = await FleetSite.start(t, { up: 256, roundTrip: 300, loss: 0.02, seed });
+      const [{ random, line }, worker] = [site, new Worker()];
+      const below = (limit: number) => Math.floor(limit * random.next());
+      const sent: { id: string; attempts: number; mayVanish: boolean }[] = [];
+      const [calledUnrun, crashes] = [new Set<string>(), new Map<string, number>()];
+      const crash = () => {
+        // The last answer may not have been stored yet.
+        for (const id of worker.begun.slice(-2)) crashes.set(id, (crashes.get(id) ?? 0) + 1);
+        void worker.nc?.close();
+      };
+      const read = async (id: string) => {
+        const row = await site.result(id);
+        if (row.state === "expired" || row.state === "cancelled") calledUnrun.add(id);
+        return row;
+      };
+      await site.startDevice();
+      for (let step = 0; step < 60; step++) {
+        const request = { id: `r${step}`, attempts: 1 + below(3), mayVanish: below(4) === 0 };
+        sent.push(request);
+        const ttl = request.mayVanish ? (1 + below(20)) * SECOND : undefined;
+        await site.request(`s${below(3)}`, request.id, { attempts: request.attempts, ttl });
+        await run(10 ** (1 + 3.3 * random.next()));
+        await read(`r${Math.max(0, step - below(8))}`);
+        const fault = below(12);
+        if (fault === 0) line.reset(below(2) === 0);
+        else if (fault === 1) line.isOn = !line.isOn || below(2) === 0;
+        else if (fault === 2) crash();
+        else if (fault === 3) {
+          request.mayVanish = true;
+          await finished(site.manager.cancel(request.id));
+        } else if (fault < 6) {
+          crash();
+          await (fault === 4 ? site.cutPower() : site.stopDevice());
+          await site.startDevice();
+        } else await worker.start(site);
+      }
+      line.isOn = true;
+      await worker.start(site);
+      await run(HOUR + 10 * MINUTE);
+      for (const { id, attempts, mayVanish } of sent) {
+        const { state, answer, error } = await read(id);
+        const runs = worker.begun.filter((one) => one === id).length;
+        const facts = `${id} is ${state} (${error}) after ${runs} runs`;
+        ok(runs <= Math.min(attempts, 1 + (crashes.get(id) ?? 0)), facts);
+        ok(runs === 0 || !calledUnrun.has(id), facts);
+        if (state === "done") deepEqual([answer, worker.done.includes(id)], [`did ${id}`, true]);
+        else if (state !== "failed")
+          ok(mayVanish && runs === 0 && /expired|cancelled|lost|unknown/.test(state), facts);
+      }
+      ok(worker.done.length > sent.length / 3);
+      deepEqual([site.queue.msgs, site.queue.results, await site.waiting()], [0, undefined, 0]);
+    },
+  );
 }

@@ -99,7 +99,9 @@ export class FleetSite {
     const site = new FleetSite(options);
     t.after(() => site.#stop());
     const { publish, subscribe } = names.devicePermissions("pump");
-    const allow = publish.filter((one) => !options.deniesResults || !one.startsWith("fleet.result."));
+    const allow = publish.filter(
+      (one) => !options.deniesResults || !one.startsWith("fleet.result."),
+    );
     const permissions = options.isUnrestricted ? {} : { publish: allow, subscribe };
     site.hub = await site.#start(
       `server_name: hub, jetstream { max_mem: 1GB }, leafnodes { port: 7422, no_advertise: true }
@@ -111,7 +113,9 @@ export class FleetSite {
     site.office.subscribe("fleet.status.pump", (m) =>
       site.statuses.push({ at: clock.now, status: m.json() }),
     );
-    site.manager = new fleets.FleetManager(await finished(connectInProcess(site.hub, { user: "office", pass: "p" })));
+    site.manager = new fleets.FleetManager(
+      await finished(connectInProcess(site.hub, { user: "office", pass: "p" })),
+    );
     await site.init();
     return site;
   }

@@ -13,14 +13,25 @@ async function work(id: string): Promise<string> {
 
 if (library === "nats") {
   const { connect } = await import("@nats-io/transport-node");
-  const nc = await connect({ servers: `127.0.0.1:${port}`, maxReconnectAttempts: -1, reconnectTimeWait: 100, waitOnFirstConnect: true });
+  const nc = await connect({
+    servers: `127.0.0.1:${port}`,
+    maxReconnectAttempts: -1,
+    reconnectTimeWait: 100,
+    waitOnFirstConnect: true,
+  });
   for await (const m of nc.subscribe(`commands.${name}.>`)) m.respond(await work(m.string()));
 } else {
   const { default: mqtt } = await import("mqtt");
-  const client = mqtt.connect(`mqtt://127.0.0.1:${port}`, { protocolVersion: 5, reconnectPeriod: 100, resubscribe: false });
+  const client = mqtt.connect(`mqtt://127.0.0.1:${port}`, {
+    protocolVersion: 5,
+    reconnectPeriod: 100,
+    resubscribe: false,
+  });
   client.on("error", () => {});
   client.on("connect", () => client.subscribe(`commands/${name}/#`, { qos: 1 }));
   client.on("message", (_, id, { properties }) => {
-    void work(id.toString()).then((answer) => client.publish(properties?.responseTopic ?? "", answer));
+    void work(id.toString()).then((answer) =>
+      client.publish(properties?.responseTopic ?? "", answer),
+    );
   });
 }

@@ -41,11 +41,17 @@ test("a queue of format 1 opens with its requests, attempts and results", async 
   const { hub, device } = await fleetHub(t);
   await new FleetManager(await hub.connect(), { timeout: 60_000 }).init();
   const results = new Map<string, unknown>();
-  hub.subscribe("fleet.result.pump.*", (m) => results.set(m.subject.split(".")[3] ?? "", [m.headers.get("Frond-State"), m.string()]));
+  hub.subscribe("fleet.result.pump.*", (m) =>
+    results.set(m.subject.split(".")[3] ?? "", [m.headers.get("Frond-State"), m.string()]),
+  );
   const { server } = await device({ storeDir });
   server.subscribe("commands.pump.>", (m) => void m.respond("now"));
   await until("three results", () => results.size === 3);
-  deepEqual(Object.fromEntries(results), { answered: [["done"], "before"], begun: [["failed"], ""], waiting: [["done"], "now"] });
+  deepEqual(Object.fromEntries(results), {
+    answered: [["done"], "before"],
+    begun: [["failed"], ""],
+    waiting: [["done"], "now"],
+  });
 });
 
 test("a queue of a newer format stops the start", async (t) => {

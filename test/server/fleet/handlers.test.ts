@@ -19,7 +19,9 @@ async function requested(t: TestContext, options: StartOptions = {}, remote = {}
   const manager = new FleetManager(await hub.connect(), { timeout: 60_000 });
   await manager.init();
   const { server, log } = await device(options, remote);
-  hub.publish(VALVE, "close", { headers: { "Frond-Request": "a", "Nats-TTL": "1h", "Nats-Expected-Stream": "FLEET_COMMANDS" } });
+  hub.publish(VALVE, "close", {
+    headers: { "Frond-Request": "a", "Nats-TTL": "1h", "Nats-Expected-Stream": "FLEET_COMMANDS" },
+  });
   await queueHas(server, 1, 0);
   const result = async () => {
     const [row] = await manager.results("a", { wait: true });
@@ -32,7 +34,11 @@ for (const allowsTtl of [true, false]) {
   test(`a wildcard subscriber and a local stream get a copy that they cannot answer (allow_msg_ttl: ${allowsTtl})`, async (t) => {
     const { server, result } = await requested(t, { jetstream: { domain: "pump" } });
     const js = await JetStream.of(t, server);
-    await js.ok("STREAM.CREATE.AUDIT", { name: "AUDIT", subjects: ["commands.>"], allow_msg_ttl: allowsTtl });
+    await js.ok("STREAM.CREATE.AUDIT", {
+      name: "AUDIT",
+      subjects: ["commands.>"],
+      allow_msg_ttl: allowsTtl,
+    });
     const replies: string[] = [];
     server.subscribe("*.pump.valve", (m) => replies.push(m.reply));
     await server.flush();
@@ -54,14 +60,20 @@ test("an MQTT 5 client answers on the response topic", async (t) => {
 
 test("an MQTT 3 client answers with its acknowledgement, so at QoS 0 it only observes", async (t) => {
   const { server, result, log } = await requested(t, MQTT, { denyExports: ["$JS.API.>"] });
-  const [observer, client] = [await Mqtt.connect(server, { id: "a" }), await Mqtt.connect(server, { id: "b" })];
+  const [observer, client] = [
+    await Mqtt.connect(server, { id: "a" }),
+    await Mqtt.connect(server, { id: "b" }),
+  ];
   await observer.subscribe("commands/pump/#", 0);
   await client.subscribe("commands/pump/#", 1);
   const { id } = await client.message();
   deepEqual([await observer.payloads(), queueOf(server)?.msgs], [["close"], 1]);
   client.ack(PUBACK, id);
   equal(await result(), "done: ");
-  deepEqual(log.filter((line) => /^warn.*\$JS\.API/.test(line)), []);
+  deepEqual(
+    log.filter((line) => /^warn.*\$JS\.API/.test(line)),
+    [],
+  );
 });
 
 test("a program in an importing account answers a request", async (t) => {
@@ -80,7 +92,10 @@ test("a program behind a further server gets a request again after it has ended"
   const crashing = await below.connect();
   crashing.subscribe(VALVE, { callback: () => void crashing.close() });
   await crashing.closed();
-  await until("the end of its interest", () => server.inner.engine.accounts.get("$G")?.sublist.match(VALVE, []).length === 1);
+  await until(
+    "the end of its interest",
+    () => server.inner.engine.accounts.get("$G")?.sublist.match(VALVE as never, []).length === 1,
+  );
   below.subscribe(VALVE, (m) => void m.respond("closed"));
   equal(await result(), "done: closed");
 });
@@ -88,21 +103,28 @@ test("a program behind a further server gets a request again after it has ended"
 test("the answer of a program that has reconnected counts, and one on a guessed subject does not", async (t) => {
   const { server, result } = await requested(t);
   const nc = await server.connect();
-  const reply = await new Promise<string>((resolve) => void nc.subscribe(VALVE, { callback: (_, m) => resolve(m.reply ?? "") }));
+  const reply = await new Promise<string>(
+    (resolve) => void nc.subscribe(VALVE, { callback: (_, m) => resolve(m.reply ?? "") }),
+  );
   await nc.close();
   server.publish(`${reply}x`, "forged");
   server.publish(reply, "closed");
   equal(await result(), "done: closed");
 });
 
-for (const [what, pings, repeats] of [["drains", 2, 0], ["only flushes", 1, 1]] as const) {
+for (const [what, pings, repeats] of [
+  ["drains", 2, 0],
+  ["only flushes", 1, 1],
+] as const) {
   test(`a plain command that crosses the UNSUB of a client that ${what} is repeated ${repeats} times`, async (t) => {
     const { hub, device } = await fleetHub(t);
     hub.publish(VALVE, "close");
     const { server } = await device();
     const peer = dialPlain(t, Number(new URL(server.clientUrl).port));
     peer.send(`CONNECT {"verbose":false}\r\nSUB ${VALVE} 1\r\n`);
-    const pongs = "PONG\r\n".repeat((await peer.until(/close\r\nPING\r\n/)).split("PING").length - 1);
+    const pongs = "PONG\r\n".repeat(
+      (await peer.until(/close\r\nPING\r\n/)).split("PING").length - 1,
+    );
     peer.send(`UNSUB 1\r\nPING\r\n${pongs}${"PING\r\n".repeat(pings - 1)}END\r\n`);
     await peer.end();
     let got = 0;
@@ -127,6 +149,9 @@ test("two members of a site's cluster that are the same device warn of each othe
   const [port = 0] = await reservePorts(1);
   const cluster = { name: "site", host: "127.0.0.1" };
   const { log } = await device({ serverName: "a", cluster: { ...cluster, port } });
-  await device({ serverName: "b", cluster: { ...cluster, port: -1, routes: [`nats://127.0.0.1:${port}`] } });
+  await device({
+    serverName: "b",
+    cluster: { ...cluster, port: -1, routes: [`nats://127.0.0.1:${port}`] },
+  });
   ok((await logged(log, /each command twice.*member b/)).startsWith("warn"));
 });
