@@ -15,6 +15,7 @@ let random = new Random(1);
 
 class VirtualTimer {
   alarm: Alarm | null = null;
+  refresh = (): void => {};
 
   unref(): this {
     return this;
@@ -29,7 +30,11 @@ function schedule(work: Work, delay: number, args: unknown[], repeats: boolean):
     if (repeats) timer.alarm = clock.after(delay, fire);
     work(...args);
   };
-  timer.alarm = clock.after(delay, fire);
+  timer.refresh = () => {
+    clock.cancel(timer.alarm);
+    timer.alarm = clock.after(delay, fire);
+  };
+  timer.refresh();
   return timer;
 }
 
