@@ -13,6 +13,7 @@ import { reservePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 
 const PROGRAM = fileURLToPath(new URL("../../bin/frond-server.js", import.meta.url));
+const OPERATOR = new URL("../../../test/release/0.1.0/resolver/operator.jwt", import.meta.url);
 const LINUX = { skip: process.platform !== "linux" && "systemd is for Linux" };
 const SOUND = 'listen: "127.0.0.1:-1"\n';
 
@@ -72,12 +73,17 @@ test("a server waits for each temporary fault, and shows it in its status", LINU
   equal(read("disk/log").match(/Trapped/g)?.length, 1);
 });
 
-test("a waiting server stops cleanly", LINUX, async (t) => {
-  const { read, begin } = unit();
-  const child = begin(t, 'tls { cert_file: "later", key_file: "later" }');
-  await until("the status", () => read("notified").includes("Waiting"));
-  child.kill("SIGTERM");
-  equal((await once(child, "exit"))[0], 0);
+test("a server waits for a certificate or a resolver, and stops cleanly", LINUX, async (t) => {
+  for (const config of [
+    'tls { cert_file: "later", key_file: "later" }',
+    `operator: "${fileURLToPath(OPERATOR)}", resolver: "URL(http://127.0.0.1:1/)"`,
+  ]) {
+    const { read, begin } = unit();
+    const child = begin(t, config);
+    await until("the status", () => read("notified").includes("Waiting"));
+    child.kill("SIGTERM");
+    equal((await once(child, "exit"))[0], 0);
+  }
 });
 
 test("the child of another service does not wait", LINUX, () => {

@@ -17,6 +17,7 @@ import {
   stateDirectories,
 } from "../../storage/node/folder-fault.ts";
 import { trapSignals } from "./signals.ts";
+import { printError } from "./stderr.ts";
 
 export interface StartFailure {
   readonly cause: string;
@@ -76,6 +77,7 @@ export async function startPatiently(
     if (waits) trapWhileWaiting();
     const error = await notify(status(waits ? `Waiting to start: ${cause}` : cause));
     if (!waits || lacksCommand(error)) return kind === "lasting" && isMain ? LASTING_FAULT : 1;
+    printError(`The fault may be temporary; trying again in ${RETRY_INTERVAL / 1000} s`, "notice");
     await sleep(RETRY_INTERVAL);
   }
   return null;
