@@ -1,8 +1,10 @@
-/** Reads the tables of docs/api-reference.md from the declarations in api/frond.d.ts. */
+/** Reads the tables of docs/api-reference.md from the declarations in api/. */
 import { readFileSync } from "node:fs";
 import ts from "@typescript/typescript6";
 
-const text = readFileSync(new URL("../api/frond.d.ts", import.meta.url), "utf8");
+const text = ["frond", "fleet"]
+  .map((name) => readFileSync(new URL(`../api/${name}.d.ts`, import.meta.url), "utf8"))
+  .join("\n");
 const source = ts.createSourceFile("frond.d.ts", text, ts.ScriptTarget.Latest, true);
 
 /** @param {string} name */
@@ -15,7 +17,7 @@ function declaration(name) {
         ts.isTypeAliasDeclaration(node),
     )
     .find((node) => node.name?.text === name);
-  if (found === undefined) throw new Error(`api/frond.d.ts does not declare ${name}`);
+  if (found === undefined) throw new Error(`api/ does not declare ${name}`);
   return found;
 }
 

@@ -126,6 +126,7 @@ const LIBRARY_TYPES = [
   "SpoolState",
   "Fleet",
   "FleetFilter",
+  "FleetManager",
 ];
 
 const program = createProgram();

@@ -1,14 +1,17 @@
 /**
  * A row for a fleet in the streams of three nats-server members. Every device has its consumer and a
- * status, and one of them is a running Frond with the usual permissions. The others are offline.
+ * status, and one of them is a running Frond with the usual permissions. The others are offline,
+ * and the benchmark publishes their results.
  */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect } from "@nats-io/transport-node";
+import { connect, headers } from "@nats-io/transport-node";
 import { devicePermissions } from "../../dist/src/fleet/contract/names.js";
+import { inParallel } from "../../dist/src/fleet/manager/api.js";
+import { FleetManager } from "../../dist/src/fleet/manager/index.js";
 import { freePort, natsSide } from "../lib/servers.mjs";
 
 /** @typedef {import("./row.mjs").Context} Context */
@@ -16,12 +19,14 @@ import { freePort, natsSide } from "../lib/servers.mjs";
 const DEVICES = 10_000;
 const QUICK_DEVICES = 20;
 const COMMAND = JSON.stringify({ valve: "close", reason: "maintenance" }).padEnd(50);
+const ANSWER = JSON.stringify({ valve: "closed", pressure: 4.2 }).padEnd(50);
 const STATUS = JSON.stringify({
   version: 1,
-  frond: "0.3.0",
+  frond: "0.4.0",
   uptime: 86_400,
   backlog: { msgs: 0, bytes: 0, oldest_age: 0 },
   discards: {},
+  store: { id: "0123456789abcdef" },
 });
 const NAME = "fleet in streams, 10,000 devices";
 
@@ -65,6 +70,37 @@ async function wireBytes(port) {
   return Number(remotes[0].in?.wire_bytes) + Number(remotes[0].out.wire_bytes);
 }
 
+/**
+ * @param {Context} context
+ * @param {{ server: string, httpPort: number, names: string[] }} site
+ * @param {import("@nats-io/transport-node").NatsConnection} office
+ */
+async function measureRequests(context, { server, httpPort, names }, office) {
+  const manager = new FleetManager(office);
+  const count = context.quick ? 2 : 50;
+  const before = await wireBytes(httpPort);
+  for (let left = count; left > 0; left--)
+    await manager.results((await manager.request("d0", "motor", COMMAND)).id, { wait: true });
+  const requestBytes = ((await wireBytes(httpPort)) - before) / count;
+  const sentAt = performance.now();
+  await fleet(context, server, "request", "d*", "motor", COMMAND, "--id", "all", "--no-wait");
+  const requestMs = performance.now() - sentAt;
+  const readMs = async (/** @type {string} */ summary) => {
+    const readAt = performance.now();
+    const last = (await fleet(context, server, "result", "all")).split("\n").at(-2);
+    if (last?.replaceAll(",", "") !== summary) throw new Error(`frond fleet result said: ${last}`);
+    return performance.now() - readAt;
+  };
+  await manager.results("all", { devices: ["d0"], wait: true });
+  const waitingMs = await readMs(`1 done ${names.length - 1} waiting`);
+  const done = headers();
+  done.set("Frond-State", "done");
+  await inParallel(names.slice(1), 100, async (name) => {
+    await office.request(`fleet.result.${name}.all`, ANSWER, { headers: done, timeout: 10_000 });
+  });
+  return { requestBytes, requestMs, waitingMs, resultsMs: await readMs(`${names.length} done`) };
+}
+
 /** @param {Context} context @param {string} dir */
 async function measure(context, dir) {
   const names = Array.from({ length: context.quick ? QUICK_DEVICES : DEVICES }, (_, i) => `d${i}`);
@@ -76,14 +112,15 @@ async function measure(context, dir) {
   await fleet(context, server, "add", ...names);
   const addMs = performance.now() - addedAt;
   const office = await connect({ servers: server, user: "office", pass: "p" });
-  for (const name of names)
+  await inParallel(names, 100, async (name) => {
     await office.request(`fleet.status.${name}`, STATUS, { timeout: 10_000 });
+  });
   const httpPort = await freePort();
   const device =
     await context.start(`http: "127.0.0.1:${httpPort}", store_dir: ${JSON.stringify(join(dir, "d0"))}
     leafnodes { remotes: [{ url: "nats://d0:p@127.0.0.1:${leafPort}", fleet: true }] }`);
   const program = await connect({ servers: `127.0.0.1:${device.port}` });
-  const commands = program.subscribe("commands.d0.>")[Symbol.asyncIterator]();
+  const commands = program.subscribe("commands.d0.valve")[Symbol.asyncIterator]();
   const command = async () => {
     const sentAt = performance.now();
     office.publish("commands.d0.valve", COMMAND);
@@ -102,10 +139,12 @@ async function measure(context, dir) {
   const listedAt = performance.now();
   const [title] = (await fleet(context, server)).split("\n", 1);
   const listMs = performance.now() - listedAt;
+  program.subscribe("commands.d0.motor", { callback: (_, m) => void m.respond(ANSWER) });
+  const requests = await measureRequests(context, { server, httpPort, names }, office);
   await Promise.all([office.close(), program.close()]);
   if (!title?.startsWith("1 online")) throw new Error(`frond fleet said: ${title}`);
   const delayMs = delays.toSorted((a, b) => a - b)[delays.length >> 1] ?? Number.NaN;
-  return { listMs, addMs, delayMs, commandBytes, connectBytes };
+  return { listMs, addMs, delayMs, commandBytes, connectBytes, ...requests };
 }
 
 /** @type {(label: string, unit: string, more?: object) => import("./row.mjs").Metric} */
@@ -125,6 +164,10 @@ export const fleetStreamRows = [
     metrics: {
       listMs: cost("frond fleet", "ms", { below: 5000 }),
       addMs: cost("frond fleet add", "ms"),
+      requestMs: cost("a request to all", "ms", { below: 5000 }),
+      waitingMs: cost("reading all waiting states", "ms", { below: 5000 }),
+      resultsMs: cost("reading all results", "ms", { below: 5000 }),
+      requestBytes: cost("bytes for a request and an answer of 50 B", "B", { below: 700 }),
       delayMs: cost("a command's delay", "ms"),
       commandBytes: cost("bytes for a command of 50 B", "B"),
       connectBytes: cost("bytes for a login, a status and a command", "B"),

@@ -196,3 +196,67 @@ slowTest(
     match((await doctor("nobody")).out, /warning: the hub could not be asked/);
   },
 );
+
+slowTest(
+  "request prints the answer, and an interrupted one stays in place until it is cancelled",
+  async (t) => {
+    const { fleet, device, desk, login } = await office(t);
+    await fleet("init", "a", "b");
+    (await device("a")).subscribe("commands.a.valve", (m) =>
+      m.respond(`${m.string()}d\n\u001b[2J`),
+    );
+    const single = await fleet("request", "a", "valve", "close");
+    deepEqual([single.code, single.out], [0, "closed\n\\x1b[2J\n"]);
+    const waiting = desk.start([
+      ...login("office"),
+      "request",
+      "*",
+      "valve",
+      "close",
+      "--id",
+      "shut",
+    ]);
+    await waiting.says("1 done, 1 waiting");
+    waiting.signal("SIGINT");
+    const { code, err } = await waiting.ended;
+    equal(code, 130);
+    match(err, /frond fleet result shut/);
+    const read = await fleet("result", "shut", "--json");
+    deepEqual(
+      [
+        read.code,
+        ...JSON.parse(read.out).map(({ name, state, answer, error }: Record<string, unknown>) => [
+          name,
+          state,
+          answer,
+          error,
+        ]),
+      ],
+      [1, ["a", "done", "closed\n\u001b[2J", null], ["b", "waiting", null, null]],
+    );
+    match(
+      (await fleet("cancel", "shut")).out,
+      /\na +done +closed.*\\x1b\[2J\nb +cancelled .*\n1 done, 1 cancelled\n$/,
+    );
+    match((await fleet("prune")).out, /^Deleted 2 commands/);
+  },
+);
+
+slowTest("problems come with their remedies, and leave the exit code at 0", async (t) => {
+  const { fleet, js, device } = await office(t);
+  await fleet("init");
+  await device("a");
+  await js.nc.request("fleet.status.planted", '{"stream":"S","seq":1}', PATIENT);
+  await js.nc.request("commands.all.stop", "", PATIENT);
+  const [table, json] = await Promise.all([fleet(), fleet("--json")]);
+  match(table.out, /\na .*has not been added.*\n$/);
+  match(table.err, /frond fleet add NAME.*\n.*commands\.all\.stop.*frond fleet forget/);
+  deepEqual(
+    [
+      table.code,
+      json.code,
+      JSON.parse(json.out)[0].problems.map(({ code }: { code: string }) => code),
+    ],
+    [0, 0, ["not_added", "stray_commands"]],
+  );
+});

@@ -220,3 +220,19 @@ slowTest("access to the files deletes the spool of a device's former login", asy
   await until("the removal", () => hub.server.spools.length === 1);
   deepEqual(hub.waiting, { "user b": 0 });
 });
+
+test("the roster sorts by what the devices' spools have discarded", async (t) => {
+  const spools = ["a", "b"].map((user) => ({
+    user,
+    subjects: [`cmd.${user}`],
+    store: "memory" as const,
+    maxMsgs: 1,
+    discard: "old" as const,
+  }));
+  const authorization = { users: spools.map(({ user }) => ({ user, password: "p" })) };
+  const { server } = await startHub(t, { authorization, leafnodes: { ...LEAFNODES, spools } });
+  for (const { user } of spools) await visit(server, { name: user, user, pass: "p" });
+  for (const to of "aabbb") server.publish(`cmd.${to}`, "x");
+  await server.flush();
+  equal(names(select(await get(server, "/fleetz"), [], { sort: "discarded" })), "b,a");
+});

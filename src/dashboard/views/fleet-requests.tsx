@@ -103,7 +103,9 @@ const OUTCOME: readonly Column<RequestRow>[] = [
     title: "Answer",
     look: "wide",
     cell: ({ answer, truncated }) =>
-      answer && (
+      !answer ? (
+        NONE
+      ) : (
         <Pair below={truncated === undefined ? "" : `Cut from ${size(truncated)}`}>
           <code>{answer}</code>
         </Pair>

@@ -52,7 +52,8 @@ const DEVICE_REMEDIES: Readonly<Record<DeviceProblemCode | FoundProblemCode, str
   spool_failed: DISK,
   spool_full: SPOOL,
   readings_denied: "Publish below telemetry.NAME, or grant its login the subject",
-  readings_waiting: SPOOL,
+  readings_waiting:
+    "Check that its login may publish the subject, and that a stream at the hub takes it",
   discards: "Raise the limit that the cause names, or keep its link and programs running",
   spool_near_limit: SPOOL,
   credentials_expiring: RENEW,
@@ -68,7 +69,7 @@ const HUB_REMEDIES: Readonly<Record<HubProblemCode, string>> = {
   stream_full: PRUNE,
   account_full: PRUNE,
   stray_commands:
-    'Add the device, or delete them with "frond fleet forget NAME". To reach all devices, use "frond fleet request \'*\'"',
+    'Add the device, or delete its commands with "frond fleet forget NAME". To reach all devices, use "frond fleet request \'*\'"',
   stale_max_age: 'Run "frond fleet init" to tell the devices',
   ttl_refused: 'Run "frond fleet init"',
   super_cluster:

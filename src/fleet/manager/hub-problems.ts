@@ -59,7 +59,7 @@ async function strayCommands(
   const receivers = receiversIn(config, consumers);
   const stray = subjects.filter(([subject]) => receivers(subject).length === 0);
   const total = stray.reduce((sum, [, count]) => sum + count, 0);
-  const text = `No device gets ${counted(total, "command")} on ${someOf(stray.map(([subject]) => subject.slice(0, 200)))}`;
+  const text = `${counted(total, "command")} on ${someOf(stray.map(([subject]) => subject.slice(0, 200)))} will reach no device`;
   return total === 0 ? [] : [problemOf("stray_commands", text)];
 }
 

@@ -68,7 +68,7 @@ export async function addDevices(
   );
   const added = new Set<string>();
   const failure = await inParallel(missing, CONCURRENCY, async (name) => {
-    const seq = taken.get(name);
+    const seq = taken.last.get(name);
     const start =
       seq === undefined
         ? { deliver_policy: "all" }
@@ -86,6 +86,11 @@ export async function addDevices(
   if (isLarge && flags.replicas === undefined && added.size > 0)
     report.notes.push(
       `The fleet has more than ${counted(MAX_REPLICATED, "device")}, so the new consumers have one replica (see --replicas)`,
+    );
+  const unsure = [...taken.unsure].filter((name) => added.has(name));
+  if (unsure.length > 0)
+    report.notes.push(
+      `Stored commands go to ${someOf(unsure)}. A device with a new card repeats those that its old card took`,
     );
   if (failure !== undefined) {
     const left = someOf(missing.filter((name) => !added.has(name)));

@@ -12,20 +12,27 @@ function unlessOutage(error: unknown): null {
   return null;
 }
 
+interface Progress {
+  /** The highest sequence that each device is known to have taken. */
+  readonly last: Map<string, number>;
+  /** The devices that have connected before, and may have taken later commands too. */
+  readonly unsure: Set<string>;
+}
+
 /**
- * The highest sequence that each device is known to have taken. A device takes its commands in order,
- * so it has taken the earlier ones too. Timestamps tell a command from one in a recreated stream.
+ * A device takes its commands in order, so one that it has taken stands for all earlier ones.
+ * Timestamps tell a command from one in a recreated stream.
  */
 export async function lastTaken(
   api: JetStreamApi,
   stream: StreamInfo,
   names: readonly string[],
-): Promise<Map<string, number>> {
-  const last = new Map<string, number>();
-  if (stream.state.messages === 0 || names.length === 0) return last;
+): Promise<Progress> {
+  const [last, unsure] = [new Map<string, number>(), new Set<string>()];
+  if (stream.state.messages === 0 || names.length === 0) return { last, unsure };
   const reports = await readStatuses(api, names).catch(unlessOutage);
   const known = names.filter((name) => reports?.has(name));
-  if (known.length === 0) return last;
+  if (known.length === 0) return { last, unsure };
   const ledger = new Ledger(api, { names: known });
   await ledger.update().catch(unlessOutage);
   const commands = await readCommands(api, stream, { filter: filterFor(stream, known) }).catch(
@@ -40,9 +47,12 @@ export async function lastTaken(
       // A result belongs to the first request with its ID.
       const isAnswered = !seen.has(entry) && (entry?.result?.time ?? 0) >= time;
       const isReported = store?.seq === seq && Math.abs((store.seq_time ?? 0) - time) <= 1;
-      if (isAnswered || isReported) last.set(name, seq);
+      if (isAnswered || isReported || entry?.copies.get(seq)?.event === "taken") {
+        last.set(name, seq);
+        unsure.delete(name);
+      } else unsure.add(name);
       seen.add(entry);
     }
   }
-  return last;
+  return { last, unsure };
 }

@@ -42,6 +42,7 @@ export type DeviceEntry = {
         readonly msgs: number;
         readonly bytes: number;
         readonly full: boolean;
+        readonly discarded?: number | undefined;
       }
     | undefined;
   readonly jwt_expires?: string | undefined;

@@ -44,4 +44,6 @@ export interface DeviceSpool {
   readonly msgs: number;
   readonly bytes: number;
   readonly full: boolean;
+  /** The messages that its limits have discarded. Absent if there are none. */
+  readonly discarded?: number;
 }

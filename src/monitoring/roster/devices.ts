@@ -98,6 +98,10 @@ function deviceOf({ engine }: MonitorState, known: KnownDevice, spool?: SpoolVie
     outBytes += link.outBytes;
   }
   const waiting = spool?.state;
+  const discarded = Object.values<number>(waiting?.discarded ?? {}).reduce(
+    (sum, count) => sum + count,
+    0,
+  );
   return {
     name: known.name,
     account: known.account,
@@ -119,7 +123,13 @@ function deviceOf({ engine }: MonitorState, known: KnownDevice, spool?: SpoolVie
     outBytes,
     spool:
       spool && waiting
-        ? { peer: spool.peer, msgs: waiting.msgs, bytes: waiting.bytes, full: waiting.isFull }
+        ? {
+            peer: spool.peer,
+            msgs: waiting.msgs,
+            bytes: waiting.bytes,
+            full: waiting.isFull,
+            ...(discarded > 0 && { discarded }),
+          }
         : null,
     jwtExpires: known.jwtExpires,
     certExpires: known.certExpires,

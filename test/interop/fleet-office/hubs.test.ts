@@ -131,7 +131,7 @@ below("prune keeps waiting commands, also on shared subjects", async (o) => {
   equal((await o.fleet.prune()).deleted, 2);
   deepEqual(
     (await o.fleet.list()).problems.map(({ text }) => text),
-    ["No device gets 1 command on commands.typo.4"],
+    ["1 command on commands.typo.4 will reach no device"],
   );
 });
 
@@ -156,7 +156,7 @@ below("a recreated consumer starts after what its device has taken", async (o) =
   await o.status("b", { store: { id: "b", seq: 2, seq_time: time } });
   await o.status("c", { store: { id: "of an earlier stream", seq: 3, seq_time: time - 60_000 } });
   for (const name of "abc") await o.fleet.api.call(`CONSUMER.DELETE.FLEET_COMMANDS.${name}`);
-  await o.fleet.add(["a", "b", "c"]);
+  match((await o.fleet.add(["a", "b", "c"])).notes.join(), /new card repeats/);
   for (const subject of ["a.second", "b.second", "c.first"])
     equal((await o.take(subject.slice(0, 1))).subject, `commands.${subject}`);
 });

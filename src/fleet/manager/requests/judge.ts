@@ -63,7 +63,7 @@ export const removalOf = (request: Note, config: Facts["config"]): number =>
 
 export function judge(facts: Facts): Verdict {
   const { request, consumer, isStored, config, now } = facts;
-  if (request.event === "cancelled") return CANCELLED;
+  if (request.event === "cancelled" && !isStored) return CANCELLED;
   if (request.event === "expired") return EXPIRED;
   if (consumer === null)
     return unknown(

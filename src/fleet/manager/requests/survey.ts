@@ -7,11 +7,11 @@ import {
   TRUNCATED_HEADER,
 } from "../../contract/request.ts";
 import type { RequestRow, RequestState } from "../../contract/rows.ts";
-import { clockOf, type JetStreamApi, type StreamInfo } from "../api.ts";
+import { clockOf, inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { type Consumers, readConsumers, readSomeConsumers, receiversIn } from "../consumers.ts";
 import { dateOf } from "../device-row.ts";
 import { groupBy } from "../group-by.ts";
-import { type Range, scan, type Stored } from "../scan.ts";
+import { type Range, readMessage, scan, type Stored } from "../scan.ts";
 import { readStatuses, skewOf } from "../statuses.ts";
 import { commandSubjects, nameIn } from "../subjects.ts";
 import { type Facts, isTaken, isUnsent, judge, removalOf, unknown, type Verdict } from "./judge.ts";
@@ -28,6 +28,7 @@ const PRECEDENCE: readonly RequestState[] = [
   "cancelled",
 ];
 const REPORTED = ["done", "failed", "timeout", "expired"] as const;
+const PARALLEL_READS = 64;
 const REPEAT = "Repeat the request with the same ID";
 
 /** One copy of a request without a result. */
@@ -96,11 +97,23 @@ export async function survey(
   const stream = await api.existingStream(COMMANDS_STREAM);
   const [{ config }, now] = [stream, clockOf(stream)()];
   const { from, to } = rangeOf(ledger, stream, isRefresh);
-  const commands = await readCommands(api, stream, { from, to, filter: filterFor(stream, names) });
+  const filter = filterFor(stream, names);
+  const commands = await readCommands(api, stream, { from, to, filter });
   const requests = commands.filter(
     (command) => command.id !== "" && command.id === (id ?? command.id),
   );
   const stored = new Map(requests.map((command) => [command.seq, command]));
+  // A filter misses the subjects that the fleet had before, and `last_seq` can be old during an election.
+  const unseen = ledger.open
+    .flatMap(({ copies }) => [...copies.values()])
+    .filter(
+      ({ event, seq }) =>
+        event === "sent" && !stored.has(seq) && (filter !== undefined || seq > to),
+    );
+  await inParallel(unseen, PARALLEL_READS, async ({ seq }) => {
+    const message = await readMessage(api, COMMANDS_STREAM, { seq });
+    if (message !== null) stored.set(seq, commandOf(message));
+  });
   const consumers = await adoptRequests(api, ledger, stream, requests);
   const before = new Set(
     ledger.open.flatMap(({ name, copies }) => [...copies.keys()].map((seq) => `${seq} ${name}`)),
@@ -213,7 +226,8 @@ export function findings(ledger: Ledger, found: Survey): Note[] {
     if (note.event !== "sent") return [];
     if (state === "expired" || state === "cancelled") return { ...note, event: state };
     const isFresh = now < removalOf(request, config) - skewOf(found.stream);
-    if (note.ttl > 0 && isFresh && isTaken(one)) return { ...note, event: "taken" };
+    if ((note.ttl > 0 || state === "lost") && isFresh && isTaken(one))
+      return { ...note, event: "taken" };
     if (ledger.isRecorded(note)) return [];
     return consumer && isUnsent(one) ? { ...note, consumer: baselineOf(consumer) } : note;
   });

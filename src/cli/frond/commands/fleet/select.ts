@@ -23,7 +23,7 @@ export const ORDERS = {
   bytes: mostFirst<DeviceEntry>((device) => device.in.bytes + device.out.bytes),
   spool: bySpool,
   waiting: bySpool,
-  discarded: () => 0,
+  discarded: mostFirst<DeviceEntry>(({ spool }) => spool?.discarded),
 } satisfies Record<string, Order<DeviceEntry>>;
 
 export interface RosterSelection extends Selection {
@@ -95,6 +95,7 @@ function joined(latest: DeviceEntry, other: DeviceEntry): DeviceEntry {
     bytes: a.bytes + b.bytes,
   });
   const [own, theirs] = [latest.spool, other.spool];
+  const discarded = (own?.discarded ?? 0) + (theirs?.discarded ?? 0);
   return {
     ...latest,
     first_seen: ORDERS["first-seen"](latest, other) > 0 ? latest.first_seen : other.first_seen,
@@ -104,7 +105,12 @@ function joined(latest: DeviceEntry, other: DeviceEntry): DeviceEntry {
     out: sum(latest.out, other.out),
     spool:
       own && theirs
-        ? { ...own, ...sum(own, theirs), full: own.full || theirs.full }
+        ? {
+            ...own,
+            ...sum(own, theirs),
+            full: own.full || theirs.full,
+            ...(discarded > 0 && { discarded }),
+          }
         : (own ?? theirs),
   };
 }
