@@ -78,6 +78,8 @@ interface DeviceSpool {
     readonly msgs: number;
     readonly bytes: number;
     readonly full: boolean;
+    /** The messages that its limits have discarded. Absent if there are none. */
+    readonly discarded?: number;
 }
 
 /** The kind of credentials that a remote presents to its hub. */

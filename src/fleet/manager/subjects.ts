@@ -7,7 +7,7 @@ import { badArgument } from "./errors.ts";
 export const SUBJECTS_KEY = "frond.subjects";
 
 /** The subjects of one device's commands, with `{{name()}}` for its name. */
-export const subjectTemplates = ({ metadata }: StreamConfig): string[] =>
+const subjectTemplates = ({ metadata }: StreamConfig): string[] =>
   metadata?.[SUBJECTS_KEY]?.split(" ") ?? [...DEFAULT_COMMAND_SUBJECTS];
 
 export const commandSubjects = (config: StreamConfig, name: string): string[] =>

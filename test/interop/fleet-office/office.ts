@@ -84,10 +84,8 @@ export class Office {
   /** Gets one delivery, and leaves without acknowledging it. */
   async receive(name: string): Promise<Msg> {
     const before = (await this.consumer(name)).delivered.consumer_seq;
-    const { value } = await this.nc
-      .subscribe(`fleet.deliver.${name}`, { max: 1 })
-      [Symbol.asyncIterator]()
-      .next();
+    const deliveries = this.nc.subscribe(`fleet.deliver.${name}`, { max: 1 });
+    const { value } = await deliveries[Symbol.asyncIterator]().next();
     await until("the device's absence", async () => {
       const { push_bound, delivered } = await this.consumer(name);
       return push_bound !== true && delivered.consumer_seq > before;

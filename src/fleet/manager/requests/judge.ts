@@ -54,7 +54,7 @@ const PLAIN = unknown(
   "Frond 0.3.0 on the device treats a request as a plain command, and sends no result",
 );
 
-export const expiryOf = ({ time, ttl }: Note, { max_age }: Facts["config"]): number =>
+const expiryOf = ({ time, ttl }: Note, { max_age }: Facts["config"]): number =>
   ttl < 0 ? Infinity : time + Math.min(ttl || Infinity, max_age / NANOS || Infinity);
 
 /** When the hub deletes the request. nats-server 2.10 ignores its TTL. */
