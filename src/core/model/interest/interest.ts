@@ -437,13 +437,9 @@ export class InterestTable {
     yield* this.#entries.values();
   }
 
-  /** Whether a hub's interest in a loop detection subject may only be left from an ended link. */
+  /** Whether a loop detection subject came from `to`, and an ended link may have spread it. */
   #isEcho(entry: InterestEntry, to: Link): boolean {
-    if (entry.leaves === null || this.#newerLds?.has(entry) !== false) return false;
-    if (entry.leaves.of(to) > 0) return true;
-    // The subscriptions of an ended link are removed in steps, which its successor may overtake.
-    for (const [link] of entry.leaves) if (link.subs !== null) return false;
-    return true;
+    return this.#newerLds?.has(entry) === false && (entry.leaves?.of(to) ?? 0) > 0;
   }
 
   #downOfCluster(entry: InterestEntry, cluster: string): number {
