@@ -66,11 +66,27 @@ slowTest("mqtt-sensor.mjs: readings reach the hub after an outage", () => {
   });
 });
 
-slowTest("leaf-with-spool.ts: readings wait through an outage, and events report the link", () => {
-  // Node 20 does not run TypeScript.
-  const entryPoints = [`${ROOT}/examples/leaf-with-spool.ts`];
+/** Node 20 does not run TypeScript. */
+function runTypeScript(file: string): ReturnType<typeof run> {
+  const entryPoints = [`${ROOT}/${file}`];
   const [program] = buildSync({ entryPoints, format: "esm", write: false }).outputFiles;
-  const { code, lines } = run("--input-type=module", "--eval", program?.text ?? "");
+  return run("--input-type=module", "--eval", program?.text ?? "");
+}
+
+slowTest("fleet-requests.ts: a request waits for two devices, of which one fails", () => {
+  deepEqual(runTypeScript("examples/fleet-requests.ts"), {
+    code: 0,
+    lines: [
+      "pump-1: waiting (no answer yet)",
+      "pump-2: waiting (no answer yet)",
+      "pump-1: done (closed)",
+      "pump-2: failed (the valve is jammed)",
+    ],
+  });
+});
+
+slowTest("leaf-with-spool.ts: readings wait through an outage, and events report the link", () => {
+  const { code, lines } = runTypeScript("examples/leaf-with-spool.ts");
   equal(code, 0);
   deepEqual(lines.toSorted(), [
     "hub receives 21",
@@ -123,6 +139,7 @@ test("demo.mjs: answers 42 through the leaf, stays up with URLs that work, and e
   }
   ok(lines.includes("The answer that came through the leaf: 42"));
   ok(lines.includes("The link returned, and the hub received: 20.5, 21.0, 21.5"));
+  match(lines.join("\n"), /The request is waiting\.\n.*answered "closed"\. The request is done\./);
   const leaf = lines
     .map((line) => /^ {2}leaf +(\S+)/.exec(line)?.[1])
     .find((url) => url !== undefined);

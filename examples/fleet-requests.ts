@@ -1,0 +1,74 @@
+/**
+ * Both sides of a request to devices that are asleep: the office sends it and reads the results, and
+ * each device answers when it starts. `node examples/fleet-requests.ts` needs Node 22.18 or newer.
+ */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect, headers, type Subscription } from "@nats-io/transport-node";
+import { startServer } from "frond";
+import { FleetManager, type RequestRow } from "frond/fleet";
+
+// Any hub with JetStream will do.
+const folder = await mkdtemp(join(tmpdir(), "frond-fleet-"));
+const hub = await startServer({ jetstream: { storeDir: folder }, leafnodes: { port: -1 } });
+
+// The device's side.
+
+async function moveValve(name: string, position: string): Promise<string> {
+  await sleep(100);
+  if (name === "pump-2") throw new Error("the valve is jammed");
+  return position === "close" ? "closed" : "open";
+}
+
+/** Answers only after the work. If the program crashes before that, it gets the request again. */
+async function serve(name: string, requests: Subscription): Promise<void> {
+  for await (const request of requests) {
+    try {
+      request.respond(await moveValve(name, request.string()));
+    } catch (error) {
+      const failure = headers();
+      failure.set("Nats-Service-Error", error instanceof Error ? error.message : "unknown error");
+      request.respond("", { headers: failure });
+    }
+  }
+}
+
+/** Returns a function that stops the device. With credentials, `fleet` needs no name. */
+async function startDevice(name: string): Promise<() => Promise<void>> {
+  const server = await startServer({
+    serverName: name,
+    storeDir: join(folder, name),
+    leafnodes: { remotes: [{ url: hub.leafUrl, fleet: { name, requestsOnly: true } }] },
+  });
+  const program = await connect({ servers: server.clientUrl });
+  const serving = serve(name, program.subscribe(`commands.${name}.valve`));
+  return async () => {
+    await program.drain();
+    await serving;
+    await server.stop();
+  };
+}
+
+// The office's side.
+
+function print(rows: readonly RequestRow[]): void {
+  for (const { name, state, answer, error } of rows)
+    console.log(`${name}: ${state} (${error ?? answer ?? "no answer yet"})`);
+}
+
+const office = await connect({ servers: hub.clientUrl });
+const fleet = new FleetManager(office);
+await fleet.init();
+await fleet.add(["pump-1", "pump-2"]);
+
+const { id, devices } = await fleet.request("pump-*", "valve", "close");
+print(await fleet.results(id));
+
+const stops = await Promise.all(devices.map(startDevice));
+print(await fleet.results(id, { wait: true }));
+
+await Promise.all([office.close(), ...stops.map((stop) => stop())]);
+await hub.stop();
+await rm(folder, { recursive: true });
