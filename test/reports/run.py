@@ -20,6 +20,11 @@ def mostly_waits(path):
     return "from linekit import" in path.read_text()
 
 
+def number_of(path):
+    """Running in this order starts the longest scenarios (92, 93 and 101) early."""
+    return int(path.name.partition("-")[0])
+
+
 def run_script(path, sut, ref):
     process = subprocess.Popen(
         [sys.executable, path.name, sut, ref],
@@ -56,7 +61,7 @@ def main():
     args = parser.parse_args()
     cases = [
         Case(path.stem, partial(run_script, path, args.sut, args.ref), mostly_waits(path))
-        for path in args.files or sorted(Path(__file__).parent.glob("[0-9]*.py"))
+        for path in args.files or sorted(Path(__file__).parent.glob("[0-9]*.py"), key=number_of)
         if not args.k or any(word in path.name for word in args.k)
         if not args.only or mostly_waits(path) == (args.only == "lines")
     ]
