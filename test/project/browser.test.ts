@@ -8,7 +8,7 @@ import { slowTest } from "../support/slow.ts";
 
 /** The places that need Node: sockets, stream storage, the roster of a hub, a device's commands, the official Node client, and the composition root. */
 const FOR_NODE =
-  /^src\/(transports\/node|server\/(node|listen|roster|fleet|routes|gateways|jetstream|monitor\/monitor|server\.ts|index\.ts))/;
+  /^src\/(transports\/node|server\/(node|listen|roster|fleet|routes|gateways|jetstream|monitor\/monitor|lifecycle\.ts|server\.ts|index\.ts))/;
 
 const PORTABLE = filesBelow(
   ["src/core", "src/config", "src/auth", "src/monitoring", "src/transports", "src/server"],
