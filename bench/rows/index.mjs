@@ -18,6 +18,7 @@ import { readingRows } from "./readings.mjs";
 import { routeRows } from "./routes.mjs";
 import { serviceRows } from "./service.mjs";
 import { slowLinkRows } from "./slow-links.mjs";
+import { sourcingRows } from "./sourcing.mjs";
 import { spoolRows } from "./spool.mjs";
 
 /** @type {import("./row.mjs").Row[]} */
@@ -27,6 +28,7 @@ export const rows = [
   ...messageRows,
   ...leafRows,
   ...spoolRows,
+  ...sourcingRows,
   ...fleetRows,
   ...readingRows,
   ...fleetStreamRows,

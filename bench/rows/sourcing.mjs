@@ -1,0 +1,213 @@
+/**
+ * Rows that compare a spool with its alternative: a nats-server leaf with a local stream, which a
+ * stream at the hub sources. Both devices are below a nats-server hub, and neither sets `linger`.
+ */
+import { randomInt } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "@nats-io/transport-node";
+import { FaultProxy } from "../../dist/src/testing/index.js";
+import { exactCpuSeconds } from "../lib/processes.mjs";
+import { freePort, natsSide } from "../lib/servers.mjs";
+import { until } from "../lib/slow-line.mjs";
+import { cpuTime, tlsBlocks } from "./row.mjs";
+
+/**
+ * @typedef {import("./row.mjs").Row} Row
+ * @typedef {import("./row.mjs").Context} Context
+ * @typedef {import("@nats-io/transport-node").NatsConnection} Client
+ */
+
+const ROUND_TRIP_MS = 80;
+const PATIENCE_MS = 120_000;
+/** A nats-server drops plain messages that overflow its stream's queue. */
+const BURST = 5000;
+const STREAM = { name: "T", subjects: ["telemetry.>"] };
+const SOURCING = { name: "T", sources: [{ name: "T", external: { api: "$JS.edge.API" } }] };
+
+/** Returns the number of messages in the stream. @param {Client} client @param {string} verb @param {object} [body] */
+async function stream(client, verb, body = {}) {
+  const subject = `$JS.API.STREAM.${verb}.T`;
+  const answer = await client.request(subject, JSON.stringify(body), { timeout: PATIENCE_MS });
+  const { state } = JSON.parse(answer.string());
+  if (state === undefined) throw new Error(`${subject} failed: ${answer.string()}`);
+  return Number(state.messages);
+}
+
+class Device {
+  published = 0;
+
+  /** @param {number} pid @param {FaultProxy} proxy @param {Client} near @param {Client} far */
+  constructor(pid, proxy, near, far) {
+    this.pid = pid;
+    this.proxy = proxy;
+    this.near = near;
+    this.far = far;
+  }
+
+  /** Publishes about 80 bytes, with a time and two noisy values. */
+  publish() {
+    const values = `"temp":21.${randomInt(10, 100)},"pressure":101.${randomInt(10)}`;
+    const body = `{"device":"pump-0017","n":${++this.published},"ts":${Date.now()},${values}}`;
+    this.near.publish("telemetry.site7.pump17", body);
+  }
+
+  /** Each reading has its own write, also after a late timer. @param {number} perSecond @param {number} seconds */
+  async publishFor(perSecond, seconds) {
+    const began = performance.now();
+    for (let i = 1; i <= perSecond * seconds; i++) {
+      this.publish();
+      await sleep(Math.max(1, began + (1000 * i) / perSecond - performance.now()));
+    }
+  }
+
+  /** Waits until a stream, by default the hub's, has exactly the published readings. */
+  async stored(client = this.far) {
+    const deadline = performance.now() + PATIENCE_MS;
+    for (let count = 0; (count = await stream(client, "INFO")) !== this.published; await sleep(20))
+      if (count > this.published || performance.now() > deadline)
+        throw new Error(`the stream has ${count} of ${this.published} readings`);
+  }
+
+  /** The device's CPU time and the link's bytes for each reading of `work`. @param {() => Promise<void>} work */
+  async costOf(work) {
+    const read = async () => {
+      await this.stored();
+      // The last acknowledgements are still on the line.
+      await sleep(ROUND_TRIP_MS);
+      const { pid, proxy, published } = this;
+      return { cpu: exactCpuSeconds(pid), bytes: proxy.bytesUp + proxy.bytesDown, published };
+    };
+    const before = await read();
+    await work();
+    const after = await read();
+    const count = after.published - before.published;
+    return {
+      cpuMicros: (1e6 * (after.cpu - before.cpu)) / count,
+      bytes: (after.bytes - before.bytes) / count,
+    };
+  }
+}
+
+/**
+ * Runs `use` once a first reading has reached the hub's stream.
+ * @param {Context} context
+ * @param {(device: Device) => Promise<Record<string, number>>} use
+ */
+async function withDevice({ start, side }, use) {
+  const dir = mkdtempSync(join(tmpdir(), "frond-bench-sourcing-"));
+  /** @type {(() => unknown)[]} */
+  const cleanUps = [() => rmSync(dir, { recursive: true, force: true })];
+  const store = (/** @type {string} */ name) => `store_dir: ${JSON.stringify(join(dir, name))}`;
+  const [hubTls, leafTls] = tlsBlocks();
+  const isSourced = side.name === "nats-server";
+  try {
+    const port = await freePort();
+    const listener = `listen: "127.0.0.1:${port}", no_advertise: true, compression: s2_fast, ${hubTls}`;
+    const hubConfig = `jetstream { domain: hub, ${store("hub")} }\nleafnodes { ${listener} }`;
+    const hub = await start(`server_name: hub\n${hubConfig}`, natsSide());
+    const proxy = await FaultProxy.start({ port, delay: ROUND_TRIP_MS / 2, passGossip: true });
+    cleanUps.push(hub.stop, () => proxy.close());
+    const leaf = await start(`server_name: edge
+      ${isSourced ? `jetstream { domain: edge, ${store("edge")} }` : store("edge")}
+      leafnodes { remotes: [{ url: "tls://127.0.0.1:${proxy.port}", compression: s2_fast, ${leafTls}
+        ${isSourced ? "" : 'spool { subjects: "telemetry.>" }'} }] }`);
+    const [near, far] = [await connect({ port: leaf.port }), await connect({ port: hub.port })];
+    cleanUps.push(leaf.stop, () => Promise.all([near.close(), far.close()]));
+    if (isSourced) await stream(near, "CREATE", STREAM);
+    // A source whose first request finds no link pauses for seconds.
+    const link = near.subscribe("ready", { callback: () => {} });
+    await until(() => {
+      far.publish("ready");
+      return link.getReceived() > 0;
+    }, 50);
+    await stream(far, "CREATE", isSourced ? SOURCING : STREAM);
+    const device = new Device(leaf.pid, proxy, near, far);
+    device.publish();
+    await device.stored();
+    return await use(device);
+  } finally {
+    for (const cleanUp of cleanUps.toReversed()) await cleanUp();
+  }
+}
+
+/** @param {string} label @returns {import("./row.mjs").Metric} */
+const bytesOf = (label, target = {}) => ({
+  label: `${label}: bytes`,
+  unit: "B",
+  better: "lower",
+  ...target,
+});
+
+const NAME = "spool or sourcing";
+const BUSY = `${NAME}, 500 a second, default linger`;
+const STEADY = `${NAME}, 10 a second`;
+const SPARSE = `${NAME}, one in 5 s`;
+const BACKLOG = `${NAME}, backlog of 200,000`;
+
+/** @type {Row[]} */
+export const sourcingRows = [
+  {
+    name: `${NAME}, 500 and 10 a second, default linger`,
+    metrics: {
+      cpuMicros: cpuTime(BUSY, 1.3),
+      bytes: bytesOf(BUSY, { atLeast: 2 }),
+      steadyMicros: cpuTime(STEADY, 1.1),
+      steadyBytes: bytesOf(STEADY, { below: 320 }),
+    },
+    mostlyWaits: true,
+    run: (context) =>
+      withDevice(context, async (device) => {
+        const [warmUp, seconds] = context.quick ? [0, 0.2] : [15, 10];
+        await device.publishFor(500, warmUp);
+        const busy = await device.costOf(() => device.publishFor(500, seconds));
+        const steady = await device.costOf(() => device.publishFor(10, seconds));
+        return { ...busy, steadyMicros: steady.cpuMicros, steadyBytes: steady.bytes };
+      }),
+  },
+  {
+    name: SPARSE,
+    metrics: { cpuMicros: cpuTime(SPARSE, 1), bytes: bytesOf(SPARSE) },
+    idles: true,
+    timeoutMs: 900_000,
+    run: (context) =>
+      withDevice(context, (device) =>
+        context.whileIdle(async () => {
+          // V8 compacts its heap once after the start.
+          const [perSecond, settle, seconds] = context.quick ? [10, 0, 0.2] : [0.2, 50, 120];
+          await device.publishFor(perSecond, settle);
+          return device.costOf(() => device.publishFor(perSecond, seconds));
+        }),
+      ),
+  },
+  {
+    name: BACKLOG,
+    metrics: {
+      cpuMicros: cpuTime(BACKLOG, 2),
+      bytes: bytesOf(BACKLOG),
+      sendMs: { label: `${BACKLOG}: time to send`, unit: "ms", better: "lower", atLeast: 1 },
+    },
+    run: (context) =>
+      withDevice(context, async (device) => {
+        const { proxy, near } = device;
+        let sendMs = 0;
+        const cost = await device.costOf(async () => {
+          proxy.refuse(true);
+          proxy.cut();
+          for (let left = context.quick ? BURST : 200_000; left > 0; left -= BURST) {
+            for (let i = 0; i < BURST; i++) device.publish();
+            await (context.side.name === "nats-server" ? device.stored(near) : near.flush());
+          }
+          const { connections } = proxy;
+          proxy.refuse(false);
+          await until(() => proxy.connections > connections);
+          const began = performance.now();
+          await device.stored();
+          sendMs = performance.now() - began;
+        });
+        return { ...cost, sendMs };
+      }),
+  },
+];
