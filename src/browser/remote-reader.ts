@@ -101,6 +101,7 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
       maxLag: fields.get("maxLag", DURATION),
       urgent: fields.get("urgent", SUBJECTS) ?? [],
       linger: fields.get("linger", DURATION) ?? 0,
+      ...(input.linger !== undefined && { hasLinger: true }),
       maxBandwidth: fields.get("maxBandwidth", RATE) ?? 0,
       filter: fields.get("filter", callback<LinkFilter>()),
       spool: spool && readSpool(new Fields(spool, fields.pathOf("spool"))),

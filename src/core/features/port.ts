@@ -145,7 +145,7 @@ export class FeaturePort extends FeatureRunner {
 
   /** Makes sure that a PING follows a leaf link's messages. With `atOnce`, they stop lingering. */
   confirmMessages(link: Link, atOnce: boolean): void {
-    if (atOnce) link.paced?.shaper?.release();
+    if (atOnce) (link.paced?.shaper ?? link.paced?.defaultLinger)?.release();
     link.paced?.askToConfirm(link);
     if (!link.dirty) this.engine.output.markDirty(link);
     this.requestFlush();

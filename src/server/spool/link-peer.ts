@@ -100,9 +100,12 @@ export class LinkPeer implements Peer {
             .withReply(shared.port, this.#message, record.seq, reply === "retry");
     shared.sending = record;
     shared.sendsUrgent = this.#isUrgent;
+    const start = this.position;
     try {
       const isSent = shared.port.forward(this.link, m, this.#match as Match, this.#groups) > 0;
       if (isSent) shared.ownMessages++;
+      if (isSent && reply === "first" && record.replyEnd === 0 && !this.#isUrgent)
+        this.#output.defaultLinger.added(this.link, start, this.#engine.now);
       return isSent;
     } finally {
       shared.sending = null;

@@ -194,7 +194,7 @@ const minVersion: Kind<string> = {
   },
 };
 
-export const LEAFNODES = defineSchema<LeafNodesOptions>({
+export const LEAFNODES = defineSchema<LeafNodesOptions, "hasLinger">({
   name: "leafnodes",
   computed: {},
   directives: { listen: listenDirective() },

@@ -230,7 +230,7 @@ function readLogin(draft: Draft<LeafRemoteOptions>, node: ConfigNode, reading: R
 
 export const REMOTE = defineSchema<
   LeafRemoteOptions,
-  "secrets" | "hasInfoTimeout" | "hasReconnectMax"
+  "secrets" | "hasInfoTimeout" | "hasReconnectMax" | "hasLinger"
 >({
   name: "leafnodes.remotes",
   computed: {},

@@ -8,7 +8,7 @@ import type { Rows } from "../rows.ts";
 const HOT = { aliases: [], reload: "hot" } as const;
 
 /** `peer` names the other end in the descriptions. */
-export const shapingRows = (peer: string): Rows<Shaping> => ({
+export const shapingRows = (peer: string): Rows<Shaping, "hasLinger"> => ({
   urgent: {
     ...HOT,
     kind: subjectList,
@@ -19,7 +19,8 @@ export const shapingRows = (peer: string): Rows<Shaping> => ({
     ...HOT,
     kind: delay,
     fallback: NO_SHAPING.linger,
-    doc: `How long messages for ${peer} are collected, to be compressed together. Only Frond.`,
+    also: (draft) => void (draft.hasLinger = true),
+    doc: `How long messages for ${peer} are collected, to be compressed together. If it is not set, a busy spool's messages for a stream wait up to 20 ms. Only Frond.`,
   },
   max_bandwidth: {
     ...HOT,

@@ -119,6 +119,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   shape(link: Link, options: Shaping): void {
     const { paced } = link;
     if (paced === null || link.phase !== "registered") return;
+    paced.defaultLinger.isEnabled = options.linger === 0 && options.hasLinger !== true;
     if (paced.shaper === null) {
       if (!hasShaping(options)) return;
       // The outbox of a shaped link holds only messages.

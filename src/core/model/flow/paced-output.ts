@@ -5,6 +5,8 @@
 import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Millis, SendQueueReport, WireMeter } from "../../contract/contract.ts";
 import type { LineEstimate } from "../../contract/line-estimate.ts";
+import type { Timer } from "../../contract/timer-queue.ts";
+import { DefaultLinger } from "./default-linger.ts";
 import type { Overflow } from "./overflow.ts";
 import { SendWindow } from "./send-window.ts";
 import type { Link } from "../link/link.ts";
@@ -47,6 +49,9 @@ export class PacedOutput {
   overflows: readonly [Overflow, Overflow] | null = null;
   /** Set while the link has `urgent`, `linger` or `max_bandwidth`. It then writes all output. */
   shaper: Shaper | null = null;
+  readonly defaultLinger: DefaultLinger = new DefaultLinger(this);
+  /** Flushes output that waits for the clock. */
+  timer: Timer | null = null;
   /** The total bytes that have left the shaper's urgent queue. */
   urgentHandedOver = 0;
   /** Whether output is waiting for the send window or the transport. */

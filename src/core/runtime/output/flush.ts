@@ -27,6 +27,7 @@ import { failed } from "../failure.ts";
 import type { OutputHost } from "../host.ts";
 import { easePressure, waitingFor } from "./leaf-backpressure.ts";
 import { admitLive } from "./queue-share.ts";
+import { lingers } from "./shaping/batching.ts";
 import { watchMessages } from "../schedule/line-watch.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import { watchWrite, writeBegan, writeEnded } from "./write-deadline.ts";
@@ -176,6 +177,7 @@ export function discardOutput(engine: OutputHost, link: Link): void {
   link.out.clear();
   link.paced?.lane?.clear();
   link.paced?.shaper?.clear();
+  link.paced?.timer?.cancel();
   for (const { frames } of link.paced?.overflows ?? []) frames.clear();
   engine.output.stalls.releaseAll(link);
 }
@@ -232,6 +234,8 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   const isPaced = link.isRegistered && !link.stalled;
   const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
   if (output.overflows !== null) admitLive(engine, link, output, room === Number.POSITIVE_INFINITY);
+  if (link.queued === 0 && lingers(engine, link, output, room))
+    return watchWrite(engine, link, false);
   const waiting = output.sendable(link);
   if (link.queued > 0) link.out.settle();
   else if (waiting > 0) {

@@ -13,7 +13,6 @@
 import { latin1Bytes } from "../../../bytes/ascii.ts";
 import { Slab } from "../../../bytes/buffer-pool.ts";
 import type { Millis } from "../../../contract/contract.ts";
-import type { Timer } from "../../../contract/timer-queue.ts";
 import { ANYWHERE, FrameWalk } from "../../../model/flow/frame-walk.ts";
 import { Outbox } from "../../../model/flow/outbox.ts";
 import type { PacedOutput } from "../../../model/flow/paced-output.ts";
@@ -31,7 +30,8 @@ import { traceOperation } from "../../log/protocol-trace.ts";
 import { pendingLimit } from "../leaf-backpressure.ts";
 import { admitLive } from "../queue-share.ts";
 import { watchWrite } from "../write-deadline.ts";
-import { BATCH_BYTES, Queues } from "./queues.ts";
+import { BATCH_BYTES, flushAt, flushSoon } from "./batching.ts";
+import { Queues } from "./queues.ts";
 
 const PING = new Slab(latin1Bytes("PING\r\n"));
 const PONG = new Slab(latin1Bytes("PONG\r\n"));
@@ -57,7 +57,6 @@ export class LinkShaper implements Shaper {
   readonly #link: Link;
   readonly #output: PacedOutput;
   readonly #queues: Queues;
-  readonly #timer: Timer;
   /** The block being assembled. Between flushes it holds only the rest of a large message. */
   readonly #block: Outbox;
   /** When the bandwidth allows the next block, and the next urgent block ahead of its turn. */
@@ -78,7 +77,6 @@ export class LinkShaper implements Shaper {
     this.#output = output;
     this.#queues = new Queues(engine, link, output);
     this.#block = new Outbox(engine.output.pool);
-    this.#timer = engine.scheduler.timers.create("link shaper", () => this.#flushSoon());
   }
 
   get urgent(): UrgentSubjects {
@@ -122,7 +120,7 @@ export class LinkShaper implements Shaper {
       this.#output.window.keepShort(options.urgent.length > 0);
     }
     if (options.maxBandwidth !== before.maxBandwidth) this.#freeAt = this.#expressFreeAt = 0;
-    this.#flushSoon();
+    flushSoon(this.#engine, this.#link);
   }
 
   queueFor(m: Message, length: number): Outbox | null {
@@ -135,7 +133,7 @@ export class LinkShaper implements Shaper {
 
   release(): void {
     this.endLinger();
-    this.#flushSoon();
+    flushSoon(this.#engine, this.#link);
   }
 
   endLinger(): void {
@@ -204,7 +202,6 @@ export class LinkShaper implements Shaper {
   clear(): void {
     this.#block.clear();
     this.#queues.clear();
-    this.#timer.cancel();
   }
 
   get #bandwidth(): number {
@@ -240,11 +237,7 @@ export class LinkShaper implements Shaper {
       ahead(this.#output.isHeld ? this.#freeAt : 0),
       ahead(this.urgentBytes > 0 ? this.#expressFreeAt : 0),
     );
-    if (wakeAt !== this.#timer.at) this.#timer.set(wakeAt < Infinity ? wakeAt : 0);
-  }
-
-  #flushSoon(): void {
-    if (!this.#link.dirty) this.#engine.output.markDirty(this.#link);
+    flushAt(this.#engine, this.#link, wakeAt < Infinity ? wakeAt : 0);
   }
 
   /** Refills empty queues from the overflow, if the line has room that the relay has not used. */

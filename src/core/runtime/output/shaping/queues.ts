@@ -12,12 +12,8 @@ import type { Message } from "../../../model/message.ts";
 import type { OutputHost } from "../../host.ts";
 import { countDropped, hasRoomFor, pendingLimit } from "../leaf-backpressure.ts";
 import { AwaitedReplies } from "./awaited-replies.ts";
+import { batchBytes } from "./batching.ts";
 
-/**
- * A batch of this size is sent without waiting. A larger one would hardly compress better, and
- * JetStream would take it for a backlog and stop its deliveries.
- */
-export const BATCH_BYTES = 48 * 1024;
 /** While both queues wait, the ordinary one sends this much for each urgent byte. */
 const ORDINARY_SHARE = 1 / 4;
 /** The ordinary queue takes its turn once it has earned this much. */
@@ -69,7 +65,7 @@ export class Queues {
   }
 
   get batchBytes(): number {
-    return Math.min(BATCH_BYTES, pendingLimit(this.#engine, this.#link) / 2);
+    return batchBytes(this.#engine, this.#link);
   }
 
   setUrgent(subjects: readonly string[]): void {
@@ -117,7 +113,8 @@ export class Queues {
     this.#gotUrgent = this.#gotOrdinary = false;
     if (bytes === 0) this.dueAt = Infinity;
     else if (bytes >= this.batchBytes) this.dueAt = 0;
-    else this.dueAt = Math.min(this.dueAt, this.#engine.now + linger);
+    else if (linger > 0) this.dueAt = Math.min(this.dueAt, this.#engine.now + linger);
+    else this.dueAt = Math.min(this.dueAt, this.#output.defaultLinger.dueAt(this.#link));
   }
 
   /** The queue whose turn it is, or null if no message is due. */
