@@ -87,7 +87,7 @@ export const leafRows = [
   across("leaf to hub", "s2_fast", "120 B", 2),
   across("leaf to hub", "s2_better", "120 B", 1.6),
   across("leaf to hub", "s2_best", "120 B", 2),
-  across("leaf to hub", "s2_fast", "3.5 KB", 1),
+  across("leaf to hub", "s2_fast", "3.5 KB", 1.1),
   across("leaf to hub", "s2_better", "3.5 KB", 1.1),
   across("hub to leaf", "s2_fast", "120 B", 1.5),
   across("hub to leaf", "s2_fast", "3.5 KB", 1),

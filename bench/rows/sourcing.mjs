@@ -57,7 +57,7 @@ class Device {
   /** Each reading has its own write, also after a late timer. @param {number} perSecond @param {number} seconds */
   async publishFor(perSecond, seconds) {
     const began = performance.now();
-    for (let i = 1; i <= perSecond * seconds; i++) {
+    for (let i = 1; i <= perSecond * seconds && performance.now() < began + 1000 * seconds; i++) {
       this.publish();
       await sleep(Math.max(1, began + (1000 * i) / perSecond - performance.now()));
     }

@@ -17,7 +17,7 @@ import {
   MAX_RECORD_BYTES,
   type StorageHost,
 } from "../storage/index.ts";
-import { type Incoming, RecordWriter, SpoolRecord } from "./record.ts";
+import { type Incoming, newToken, RecordWriter, SpoolRecord } from "./record.ts";
 import type { SpooledMessage } from "./types.ts";
 
 /** In a spool of an earlier release, this note holds the date minus the times in the records. */
@@ -28,6 +28,9 @@ const DATE_SAVE_INTERVAL: Millis = 60_000;
 const CLOCK_CHECK_INTERVAL: Millis = 1;
 /** The spool syncs by its own setting, which a reload can change. This is only the log's backstop. */
 const LOG_SYNC_INTERVAL: Millis = 24 * 3_600_000;
+
+/** A confirmation waits for the next message only if messages come at most this far apart. */
+const MAX_STEADY_GAP: Millis = 250;
 
 const WAKE = (): void => {};
 
@@ -66,12 +69,15 @@ export class SpoolQueue {
   /** The date for new records, and when it was read. */
   #date = 0;
   #clockCheckedAt: Millis = -Infinity;
+  /** When the last message was stored, and how long after the one before. */
+  #appendedAt: Millis = -Infinity;
+  #gap: Millis = Infinity;
 
   /** Throws a `StorageError` if the files cannot be read. */
   constructor(host: SpoolHost, place: QueuePlace) {
     this.#host = host;
     this.#label = place.label;
-    this.#writer = new RecordWriter(() => host.random());
+    this.#writer = new RecordWriter(newToken(() => host.random()));
     this.log = new Log({
       ...place,
       host,
@@ -145,9 +151,14 @@ export class SpoolQueue {
     this.#host.log("warn", `The clock jumped ${change}; ages in ${this.#label} are not affected`);
   }
 
+  /** New IDs start with this token, which must be random. Stored messages keep their IDs. */
+  setIdToken(token: string): void {
+    this.#writer.setToken(token);
+  }
+
   /** What a message would add to `bytes`, or Infinity. Call it right before `append`. */
   measure(m: Incoming, served: string): number {
-    const length = this.#writer.measure(m, served);
+    const length = this.#writer.measure(m, served, this.log.lastSeq + 1);
     return length > MAX_RECORD_BYTES ? Infinity : FRAME_HEADER_BYTES + length;
   }
 
@@ -155,6 +166,8 @@ export class SpoolQueue {
   append(m: Incoming, served: string, size: number): void {
     const { log, newest } = this;
     const now = this.#host.now();
+    this.#gap = now - this.#appendedAt;
+    this.#appendedAt = now;
     if (now - this.#clockCheckedAt > CLOCK_CHECK_INTERVAL) {
       this.#clockCheckedAt = now;
       this.#date = this.#clock.saveDate(DATE_SAVE_INTERVAL);
@@ -234,6 +247,16 @@ export class SpoolQueue {
     for (let seq = index.next(from); seq !== 0 && seq <= to; seq = index.next(seq + 1)) {
       this.remove(seq);
     }
+  }
+
+  /** Like `removeRange`. If the next message is due soon, the removal shares its write. */
+  removeLazily(from: number, to: number): void {
+    const gap = this.#gap;
+    const isNextDue = gap <= MAX_STEADY_GAP && this.#host.now() - this.#appendedAt < 2 * gap;
+    if (isNextDue && this.log.index.next(0) === from) {
+      this.log.removeBelowLazily(to + 1);
+      this.#recount();
+    } else this.removeRange(from, to);
   }
 
   /** Removes all messages, or those on a subject that may have wildcards. Returns their number. */

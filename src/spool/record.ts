@@ -9,6 +9,7 @@ import {
   latin1Bytes,
   type Millis,
   putBytes,
+  putLineEnd,
   putNumber,
 } from "../core/index.ts";
 import { type ByteWriter, Copier, RecordView } from "../storage/index.ts";
@@ -22,14 +23,25 @@ const ID_LENGTH = 18;
 const HEAD_BYTES = 19;
 const MAX_FIELD_BYTES = 0xffff;
 
-const [LF, CR, BLANK, DOLLAR, ZERO, NINE, UNDERSCORE] = [10, 13, 32, 36, 48, 57, 95];
+const [LF, CR, BLANK, DOLLAR, UNDERSCORE] = [10, 13, 32, 36, 95];
 const STATUS_LINE = "NATS/1.0\r\n";
 const ID_NAME = "Nats-Msg-Id:";
 const ID_NAME_BYTES = latin1Bytes(ID_NAME);
 const ID_ALPHABET = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-const ID_PREFIX_LENGTH = 12;
-const ID_DIGITS = 10;
-const ID_LINE_BYTES = ID_NAME.length + 1 + ID_PREFIX_LENGTH + ID_DIGITS + 2;
+/** Other servers recognise a spool's inbox by a token of this length. */
+export const TOKEN_LENGTH = 10;
+
+/** The random part of a spool's inbox and of its message IDs. */
+export function newToken(random: () => number): string {
+  const letter = (): string => ID_ALPHABET.charAt(Math.floor(random() * ID_ALPHABET.length));
+  return Array.from({ length: TOKEN_LENGTH }, letter).join("");
+}
+
+/** Like `putNumber`, which takes only 31 bits. */
+export function putSequence(bytes: Uint8Array, at: number, seq: number): number {
+  if (seq < 1e9) return putNumber(bytes, at, seq);
+  return putNumber(bytes, putNumber(bytes, at, Math.floor(seq / 1e9)), seq % 1e9, 9);
+}
 
 /** A message as ranges of one buffer. The header block is the start of the payload. */
 export interface Incoming {
@@ -150,27 +162,35 @@ export class SpoolRecord extends RecordView implements Incoming {
   }
 }
 
-/** Writes records, and gives each message without a `Nats-Msg-Id` a new one. */
+/**
+ * Writes records, and gives each message without a `Nats-Msg-Id` the ID `<token><sequence>`. The
+ * token is new at each start, so an ID is never reused, whatever a crash has lost.
+ */
 export class RecordWriter {
-  readonly #random: () => number;
   readonly #copier = new Copier();
   readonly #idCopier = new Copier();
-  /** A whole header block with the last ID: a random prefix and a counter. */
-  #idBlock: Uint8Array;
-  /** The header bytes to add to the message that was measured last. */
+  /** A header block up to the sequence of its ID. */
+  #idStart: Uint8Array;
+  /** The sequence of the message that was measured last, and the header bytes to add to it. */
+  #seq = 0;
   #added = 0;
 
-  constructor(random: () => number) {
-    this.#random = random;
-    this.#idBlock = this.#newIdBlock();
+  constructor(token: string) {
+    this.#idStart = idStartOf(token);
+  }
+
+  setToken(token: string): void {
+    this.#idStart = idStartOf(token);
   }
 
   /** The length of the message's record, or Infinity if the format cannot hold it. */
-  measure(m: Incoming, served: string): number {
+  measure(m: Incoming, served: string, seq: number): number {
     const subject = m.subjectEnd - m.subjectStart;
     const reply = m.replyEnd - m.replyStart;
     if (Math.max(subject, reply, served.length) > MAX_FIELD_BYTES) return Infinity;
-    const added = m.headerLength === 0 ? this.#idBlock.length : needsId(m) ? ID_LINE_BYTES : 0;
+    const idEnd = this.#idStart.length + digitsOf(seq) + 2;
+    const added = m.headerLength === 0 ? idEnd + 2 : needsId(m) ? idEnd - STATUS_LINE.length : 0;
+    this.#seq = seq;
     this.#added = added;
     const size = m.size + added;
     const numbers = digitsOf(m.headerLength + added) + 1 + digitsOf(size);
@@ -203,39 +223,21 @@ export class RecordWriter {
     bytes[at++] = LF;
     let from = m.payloadStart;
     if (added > 0) {
-      const block = this.#nextId();
+      const id = this.#idStart;
       const hasHeaders = m.headerLength > 0;
       // The ID becomes the last header, in front of the empty line.
       if (hasHeaders) at = this.#copier.copy(m.bytes, from, (from += m.headerLength - 2), to, at);
-      const idStart = hasHeaders ? STATUS_LINE.length : 0;
-      at = this.#idCopier.copy(block, idStart, idStart + added, to, at);
+      at = this.#idCopier.copy(id, hasHeaders ? STATUS_LINE.length : 0, id.length, to, at);
+      at = putLineEnd(bytes, putSequence(bytes, at, this.#seq));
+      if (!hasHeaders) at = putLineEnd(bytes, at);
     }
     at = this.#copier.copy(m.bytes, from, m.payloadStart + m.size, to, at);
     bytes[at] = CR;
     bytes[at + 1] = LF;
   }
-
-  #nextId(): Uint8Array {
-    const block = this.#idBlock;
-    const last = block.length - "\r\n\r\n".length - 1;
-    for (let at = last; at > last - ID_DIGITS; at--) {
-      if (block[at] !== NINE) {
-        block[at] = (block[at] as number) + 1;
-        return block;
-      }
-      block[at] = ZERO;
-    }
-    return (this.#idBlock = this.#newIdBlock());
-  }
-
-  /** The prefix is new at each start, so an ID is never reused, whatever a crash has lost. */
-  #newIdBlock(): Uint8Array {
-    const letter = (): string =>
-      ID_ALPHABET.charAt(Math.floor(this.#random() * ID_ALPHABET.length));
-    const prefix = Array.from({ length: ID_PREFIX_LENGTH }, letter).join("");
-    return latin1Bytes(`${STATUS_LINE}${ID_NAME} ${prefix}${"0".repeat(ID_DIGITS)}\r\n\r\n`);
-  }
 }
+
+const idStartOf = (token: string): Uint8Array => latin1Bytes(`${STATUS_LINE}${ID_NAME} ${token}`);
 
 /** False if the header block has an ID, or is malformed and must stay as it is. */
 function needsId({ bytes, payloadStart, headerLength }: Incoming): boolean {

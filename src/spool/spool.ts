@@ -111,6 +111,8 @@ export class Spool implements SenderOwner, HubOwner {
 
   get state(): SpoolState {
     const { queue } = this;
+    // A message that was reported as confirmed must not return after a crash.
+    queue.log.writeLazyRemoval();
     return {
       oldestAge: queue.oldestAge,
       msgs: queue.count,

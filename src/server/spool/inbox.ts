@@ -1,6 +1,6 @@
 /**
  * HOT PATH. The reply subjects of a spool on one link. Only that link learns of them, and their
- * messages are not routed here. After the prefix `_INBOX.~<random>.` follows one of:
+ * messages are not routed here. After the prefix `_INBOX.~<token>.` follows one of:
  *
  *     <seq>            the answer to a spooled message
  *     <seq>.<reply>    the same for a request, whose publisher also gets the answer
@@ -14,12 +14,11 @@ import {
   latin1Bytes,
   type LeafState,
   type Message,
-  putNumber,
   Slab,
 } from "../../core/index.ts";
+import { newToken, putSequence, TOKEN_LENGTH } from "../../spool/index.ts";
 
 const [DOT, LOWER_R, TILDE] = [46, 114, 126];
-const RANDOM_LETTERS = 10;
 /** A letter, a sequence and a dot. */
 const SEQ_ROOM = 18;
 
@@ -27,7 +26,7 @@ const SEQ_ROOM = 18;
 export function hasSpoolReply({ bytes, replyStart, replyEnd }: Message): boolean {
   let last = replyEnd - 1;
   while (last > replyStart && bytes[last] !== DOT) last--;
-  const mark = last - RANDOM_LETTERS - 1;
+  const mark = last - TOKEN_LENGTH - 1;
   return mark > replyStart && bytes[mark] === TILDE && bytes[mark - 1] === DOT;
 }
 
@@ -42,10 +41,12 @@ export const inboxRuleFor = (name: string): string =>
 
 export class Inbox {
   readonly prefix: Latin1;
+  readonly token: string;
   readonly bytes: Uint8Array;
   readonly #source: Slab;
 
-  private constructor(prefix: Latin1) {
+  private constructor(prefix: Latin1, token: string) {
+    this.token = token;
     this.prefix = prefix;
     this.bytes = latin1Bytes(prefix);
     this.#source = new Slab(this.bytes);
@@ -56,15 +57,13 @@ export class Inbox {
     { receiveFilter }: Pick<LeafState, "receiveFilter">,
     random: () => number,
   ): Inbox | null {
-    const letters = Array.from({ length: RANDOM_LETTERS }, () =>
-      Math.floor(36 * random()).toString(36),
-    );
+    const token = newToken(random);
     const allowed = (receiveFilter?.rules.allow ?? []).filter((rule) =>
       /^_INBOX[\w.-]*\.>$/.test(rule),
     );
     for (const rule of ["_INBOX.>", ...allowed]) {
-      const prefix = `${rule.slice(0, -1)}~${letters.join("")}.` as Latin1;
-      if (receiveFilter?.allows(`${prefix}1` as Latin1) !== false) return new Inbox(prefix);
+      const prefix = `${rule.slice(0, -1)}~${token}.` as Latin1;
+      if (receiveFilter?.allows(`${prefix}1` as Latin1) !== false) return new Inbox(prefix, token);
     }
     return null;
   }
@@ -77,11 +76,7 @@ export class Inbox {
     let at = builder.endSubject(copyBytes(slab, 0, m, m.subjectStart, m.subjectEnd), m.hash);
     at = copyBytes(slab, at, this.#source, 0, this.bytes.length);
     if (isRetry) slab.bytes[at++] = LOWER_R;
-    // `putNumber` takes 31 bits.
-    at =
-      seq < 1e9
-        ? putNumber(slab.bytes, at, seq)
-        : putNumber(slab.bytes, putNumber(slab.bytes, at, Math.floor(seq / 1e9)), seq % 1e9, 9);
+    at = putSequence(slab.bytes, at, seq);
     if (m.replyEnd !== 0) {
       slab.bytes[at] = DOT;
       at = copyBytes(slab, at + 1, m, m.replyStart, m.replyEnd);

@@ -326,6 +326,8 @@ export class SpoolLink implements HubLink {
     this.#sendFilter = leaf.sendFilter;
     this.#receiveFilter = leaf.receiveFilter;
     if (this.#inboxState === "unused") this.#inbox = newInbox(leaf, this.#owner);
+    // A new message's ID then repeats parts of its reply subject, which compression removes.
+    if (this.#inbox !== null) this.#owner.spool.queue.setIdToken(this.#inbox.token);
     this.#warn();
   }
 

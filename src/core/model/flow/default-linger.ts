@@ -35,9 +35,14 @@ export class DefaultLinger {
     this.#end = output.position(link, false);
   }
 
+  /** Whether the last reading ends at this position of the outbox. */
+  hasReadingBefore(position: number): boolean {
+    return position === this.#end;
+  }
+
   /** When the outbox must be sent. */
   dueAt(link: Link): Millis {
-    return this.#output.position(link, false) === this.#end ? this.#dueAt : 0;
+    return this.hasReadingBefore(this.#output.position(link, false)) ? this.#dueAt : 0;
   }
 
   release(): void {

@@ -34,6 +34,8 @@ const NOISE: Millis = 25;
 const PARTS = 4;
 const PROBE_BYTES = 1024;
 const PROBE_TIME: Millis = 500;
+/** Messages that a stream acknowledges need no PONG, so only the window needs their PINGs. */
+const ACKED_PROBE_BYTES = 8 * 1024;
 /** A PING with at most this much in flight measures the round trip. */
 const SMALL_FLIGHT = 512;
 /** The base delay until the handshake or a PONG has measured it. */
@@ -204,7 +206,7 @@ export class SendWindow {
   }
 
   /** Whether a PING is due after `adding` more bytes. `held` means that more output is waiting. */
-  wantsProbe(now: Millis, held: boolean, adding = 0): boolean {
+  wantsProbe(now: Millis, held: boolean, adding = 0, isAcked = false): boolean {
     if (held) {
       this.#limited = true;
       this.#limitedAt = now;
@@ -213,7 +215,8 @@ export class SendWindow {
     if (this.#probes.length >= MAX_PROBES) return false;
     if (unprobed >= this.bytes / PARTS) return true;
     if (held && this.#probes.length === 0) return true;
-    return unprobed >= PROBE_BYTES && now - this.#probedAt >= PROBE_TIME;
+    const enough = isAcked ? ACKED_PROBE_BYTES : PROBE_BYTES;
+    return unprobed >= enough && now - this.#probedAt >= PROBE_TIME;
   }
 
   /** How much may be handed over before the next PING. */

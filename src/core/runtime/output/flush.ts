@@ -332,7 +332,8 @@ function ping(engine: OutputHost, link: Link, output: PacedOutput, held: boolean
 function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): boolean {
   const { window } = output;
   if (!link.isRegistered) return false;
-  if (!window.wantsProbe(engine.now, held) && !output.pingWanted) return false;
+  const isAcked = output.defaultLinger.hasReadingBefore(output.handedOver);
+  if (!window.wantsProbe(engine.now, held, 0, isAcked) && !output.pingWanted) return false;
   output.pinged(engine.now, link, PING.bytes.length);
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
   return true;

@@ -1,0 +1,71 @@
+/** When a spool writes its confirmations, and what a crash repeats. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { SpoolSettings } from "../../src/spool/index.ts";
+import { Harness, numbers } from "./harness.ts";
+import { idOf, SimulatedHub } from "./simulated-hub.ts";
+
+function site(settings: Partial<SpoolSettings> = {}): SimulatedHub {
+  const hub = new SimulatedHub(new Harness({ confirm: "stream", ...settings }, 1, 1 << 20));
+  hub.connect();
+  hub.run(100);
+  return hub;
+}
+
+/** Each reading is confirmed before the next one. */
+function publish(hub: SimulatedHub, count: number, gap: number): void {
+  for (const body of numbers(1, count)) {
+    hub.h.advance(gap);
+    hub.h.publish("t.a", body);
+    hub.h.advance();
+    hub.step();
+    equal(hub.h.spool.queue.count, 0);
+  }
+}
+
+test("a steady reading shares one file write with the previous confirmation", (t) => {
+  const hub = site();
+  const { mock } = t.mock.method(hub.h.disk, "write");
+  publish(hub, 100, 100);
+  ok(mock.callCount() < 120, `${mock.callCount()} writes`);
+});
+
+test("a crash amid steady readings repeats only the last one, with its ID", () => {
+  const hub = site();
+  publish(hub, 5, 100);
+  hub.h.restart("kill");
+  hub.connect();
+  hub.run(100);
+  deepEqual([hub.arrived.length, hub.stored], [6, numbers(1, 5)]);
+});
+
+const WRITTEN: Record<string, [number, Partial<SpoolSettings>, ((h: Harness) => void)?]> = {
+  "lone readings": [300, {}],
+  "a burst": [0, {}],
+  "confirmations by PONG": [100, { confirm: "hub" }],
+  "readings with sync: always": [100, { sync: "always" }],
+  "a quiet second": [100, {}, (h) => h.advance(1000)],
+  "a report of the state": [100, {}, (h) => equal(h.spool.state.msgs, 0)],
+  "a stop": [100, {}, (h) => h.restart("stop")],
+};
+for (const [name, [gap, settings, finish]] of Object.entries(WRITTEN)) {
+  test(`a crash after ${name} repeats nothing`, () => {
+    const hub = site(settings);
+    publish(hub, 5, gap);
+    finish?.(hub.h);
+    hub.h.advance();
+    hub.h.restart("kill");
+    equal(hub.h.spool.state.msgs, 0);
+  });
+}
+
+test("a sequence that a power failure has lost gets a new ID", () => {
+  const hub = site();
+  for (let i = 0; i < 5; i++) {
+    publish(hub, 12, 1);
+    hub.h.restart("powerOff");
+    hub.connect();
+    hub.run(100);
+  }
+  equal(new Set(hub.arrived.map(idOf)).size, 60);
+});
