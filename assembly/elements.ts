@@ -2,6 +2,8 @@
 
 /** No match starts in the last bytes of a block, so hashing never reads past its end. */
 export const TAIL_BYTES: usize = 8;
+/** Few matches are longer, so the CPU predicts that one comparison is enough. */
+export const SHORT_MATCH_BYTES: usize = 32;
 const GOLDEN_RATIO: u64 = (u64(0x9e3779b9) << 32) | 0x7f4a7c15;
 
 /** The size of a hash table for a block, in bits. A short block has less to clear. */
@@ -17,13 +19,19 @@ export function slotOf(word: u64, bytes: u32, bits: u32): usize {
 /** The number of equal bytes at `at` and at the earlier `source`, up to `end`. */
 export function matchLength(at: usize, source: usize, end: usize): usize {
   let length: usize = 0;
-  let equal: u32;
+  let equal: usize;
   do {
-    const same = i8x16.eq(v128.load(at + length), v128.load(source + length));
-    equal = ctz<u32>(~i8x16.bitmask(same));
+    equal = shortMatchLength(at + length, source + length);
     length += equal;
-  } while (equal === 16 && at + length < end);
+  } while (equal === SHORT_MATCH_BYTES && at + length < end);
   return min(length, end - at);
+}
+
+/** The same up to `SHORT_MATCH_BYTES`, whatever the end of the block is. */
+export function shortMatchLength(at: usize, source: usize): usize {
+  const low = i8x16.bitmask(i8x16.eq(v128.load(at), v128.load(source)));
+  const high = i8x16.bitmask(i8x16.eq(v128.load(at, 16), v128.load(source, 16)));
+  return ctz<u32>(~(low | (high << 16)));
 }
 
 /** The number of equal bytes before `at` and before `source`, up to `most` and to 8. */
@@ -51,10 +59,13 @@ function putLongLiteral(out: usize, from: usize, length: usize): usize {
 /** Writes a copy of at least 4 bytes in its shortest form. `lastOffset` is 0 before the first. */
 export function putCopy(out: usize, offset: usize, length: usize, lastOffset: usize): usize {
   if (offset === lastOffset) return putRepeat(out, offset, length);
-  if (length > 64 || offset > 0xffff) return putLongCopy(out, offset, length);
+  if (length > 64) return putLongCopy(out, offset, length);
   const isNear = isNearCopy(offset, length);
-  store<u32>(out, select<u32>(nearCopy(offset, length), wideCopy(offset, length, 2), isNear));
-  return out + 3 - isNear;
+  const isFar = u32(offset > 0xffff);
+  const wide = wideCopy(offset, length, 2 + isFar);
+  // A block is shorter than 16 MiB, so the fourth byte of a far offset is 0.
+  store<u64>(out, u64(select<u32>(nearCopy(offset, length), wide, isNear)));
+  return out + 3 + 2 * isFar - isNear;
 }
 
 /** The size of a copy of up to 64 bytes. */
@@ -81,12 +92,9 @@ function putLongCopy(out: usize, offset: usize, length: usize): usize {
     store<u32>(out, nearCopy(offset, 8));
     return putRepeat(out + 2, offset, length - 8);
   }
-  const first = length > 64 ? 60 : length;
   const isFar = offset > 0xffff;
-  // A block is shorter than 16 MiB, so the fourth byte of an offset is 0.
-  store<u64>(out, wideCopy(offset, first, isFar ? 3 : 2));
-  const next = out + (isFar ? 5 : 3);
-  return first === length ? next : putRepeat(next, offset, length - first);
+  store<u64>(out, wideCopy(offset, 60, isFar ? 3 : 2));
+  return putRepeat(out + (isFar ? 5 : 3), offset, length - 60);
 }
 
 /** Writes a copy that reuses the previous offset. */

@@ -1,12 +1,22 @@
 /** `s2_fast`: one candidate that shares 6 bytes, and growing steps through data without matches. */
-import { matchBefore, matchLength, putCopy, putLiteral, slotOf, TAIL_BYTES } from "./elements";
+import {
+  matchBefore,
+  matchLength,
+  putCopy,
+  putLiteral,
+  SHORT_MATCH_BYTES,
+  shortMatchLength,
+  slotOf,
+  TAIL_BYTES,
+} from "./elements";
 import { HASH_TABLES } from "./layout";
 
 const BITS: u32 = 14;
 
 export function encodeFast(start: usize, end: usize, output: usize): usize {
   memory.fill(HASH_TABLES, 0, 4 << BITS);
-  const stop = end - TAIL_BYTES;
+  // A short match then ends inside the block.
+  const stop = end - TAIL_BYTES - SHORT_MATCH_BYTES;
   let out = output;
   let literals = start;
   let lastOffset: usize = 0;
@@ -30,12 +40,12 @@ export function encodeFast(start: usize, end: usize, output: usize): usize {
       }
     }
     const before = matchBefore(at, source, min(at - literals, source - start));
-    const length = matchLength(at, source, end);
+    let length = shortMatchLength(at, source);
+    if (length === SHORT_MATCH_BYTES) length = matchLength(at, source, end);
     out = putLiteral(out, literals, at - before - literals);
     out = putCopy(out, at - source, before + length, lastOffset);
     lastOffset = at - source;
     literals = at += length;
-    if (at < stop) exchange(at - 2, load<u64>(at - 2), start);
   }
   return putLiteral(out, literals, end - literals);
 }
