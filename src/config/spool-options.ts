@@ -21,7 +21,9 @@ export interface SpoolOptions {
 }
 
 /** Null uses the value in `leafnodes`. */
-export type ShapingOverrides = { readonly [K in Exclude<keyof Shaping, "hasLinger">]: Shaping[K] | null };
+export type ShapingOverrides = {
+  readonly [K in Exclude<keyof Shaping, "hasLinger">]: Shaping[K] | null;
+};
 
 /** A hub's entry for a leaf node, with `user` or `name` or both. It has a spool if it has subjects. */
 export interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {

@@ -29,6 +29,15 @@ test("a PONG removes a stream's messages only with confirm: hub", () => {
   }
 });
 
+test("a replay reaches its full window in three round trips", () => {
+  const [, hub] = site(14_000, { confirm: "stream" });
+  hub.connect(Infinity);
+  while (hub.arrived.length === 0) hub.step();
+  hub.step();
+  hub.step();
+  equal(hub.arrived.length, 1024 + 4096 + 8192);
+});
+
 test("messages that a leader change drops are sent again, in order", () => {
   const [h, hub] = site(3000);
   hub.subscribe("t.>");

@@ -6,6 +6,8 @@ import type { Millis } from "../../core/index.ts";
 
 /** The window grows with each answer. */
 const FIRST_WINDOW = 1024;
+/** What an answer adds until a stream refuses. The window then quadruples with each round trip. */
+const FIRST_GROWTH = 3;
 const WINDOW_AFTER_REFUSAL = 32;
 /** Below the smallest default ingest queue of a nats-server stream, which is 10,000 messages. */
 const MAX_QUEUED = 8192;
@@ -19,6 +21,7 @@ export class AckWindow {
   unanswered = 0;
   acknowledged = 0;
   #base = FIRST_WINDOW;
+  #growth = FIRST_GROWTH;
   /** The most for a stream whose queue has overflowed. It grows by about one with each window. */
   #ceiling = Infinity;
   /** The weight that is on the line, and so not in the stream's queue. */
@@ -27,7 +30,8 @@ export class AckWindow {
   #sampled = 0;
 
   get isFull(): boolean {
-    const size = Math.min(this.#base + this.acknowledged, MAX_QUEUED + this.#inTransit);
+    const grown = this.#base + this.#growth * this.acknowledged;
+    const size = Math.min(grown, MAX_QUEUED + this.#inTransit);
     return this.unanswered >= Math.min(size, this.#ceiling);
   }
 
@@ -38,6 +42,7 @@ export class AckWindow {
 
   /** A stream that has refused messages may have little room. */
   restart(): void {
+    this.#growth = 1;
     this.#base = WINDOW_AFTER_REFUSAL - this.acknowledged;
   }
 

@@ -19,7 +19,10 @@ export function batchBytes(engine: OutputHost, link: Link): number {
 export function flushAt(engine: OutputHost, link: Link, at: Millis): void {
   const output = link.paced as PacedOutput;
   if (at === (output.timer?.at ?? 0)) return;
-  output.timer ??= engine.scheduler.timers.create("link output", flushSoon.bind(null, engine, link));
+  output.timer ??= engine.scheduler.timers.create(
+    "link output",
+    flushSoon.bind(null, engine, link),
+  );
   output.timer.set(at);
 }
 
@@ -28,7 +31,12 @@ export function flushSoon(engine: OutputHost, link: Link): void {
 }
 
 /** HOT PATH. Whether the output of a link without a shaper waits for more readings. */
-export function lingers(engine: OutputHost, link: Link, output: PacedOutput, room: number): boolean {
+export function lingers(
+  engine: OutputHost,
+  link: Link,
+  output: PacedOutput,
+  room: number,
+): boolean {
   const dueAt = output.defaultLinger.dueAt(link);
   if (dueAt <= engine.now || output.isHeld || output.pingWanted) return false;
   const { bytes } = link.out;
