@@ -12,12 +12,35 @@ const HEADLINE = { headline: true };
 
 /** By the name of the page's section. */
 export const TOPICS = {
+  sourcing: [
+    figure(
+      "CPU time for a reading, 500 a second, default `linger`",
+      "spool or sourcing, 500 a second, default linger: CPU",
+      HEADLINE,
+    ),
+    figure(
+      "Bytes for a reading, 500 a second, default `linger`",
+      "spool or sourcing, 500 a second, default linger: bytes",
+      HEADLINE,
+    ),
+    figure("CPU time, 10 a second", "spool or sourcing, 10 a second: CPU"),
+    figure("Bytes, 10 a second", "spool or sourcing, 10 a second: bytes"),
+    figure("CPU time, one in 5 s", "spool or sourcing, one in 5 s: CPU"),
+    figure("Bytes, one in 5 s", "spool or sourcing, one in 5 s: bytes"),
+    figure(
+      "CPU time for a reading of a backlog of 200,000",
+      "spool or sourcing, backlog of 200,000: CPU",
+      HEADLINE,
+    ),
+    figure("Bytes in that backlog", "spool or sourcing, backlog of 200,000: bytes"),
+    figure("Time to send that backlog", "spool or sourcing, backlog of 200,000: time to send"),
+  ],
   links: [
     figure("To the hub, TLS and `s2_fast`, 120 B", "leaf to hub, s2_fast, 120 B", HEADLINE),
     figure("To the hub, TLS and `s2_better`, 120 B", "leaf to hub, s2_better, 120 B"),
-    figure("To the hub, TLS and `s2_best`, 120 B", "leaf to hub, s2_best, 120 B", HEADLINE),
-    figure("To the hub, TLS and `s2_fast`, 3.5 KB", "leaf to hub, s2_fast, 3.5 KB", HEADLINE),
-    figure("From the hub, TLS and `s2_fast`, 120 B", "hub to leaf, s2_fast, 120 B", HEADLINE),
+    figure("To the hub, TLS and `s2_best`, 120 B", "leaf to hub, s2_best, 120 B"),
+    figure("To the hub, TLS and `s2_fast`, 3.5 KB", "leaf to hub, s2_fast, 3.5 KB"),
+    figure("From the hub, TLS and `s2_fast`, 120 B", "hub to leaf, s2_fast, 120 B"),
     figure("From the hub, TLS and `s2_fast`, 3.5 KB", "hub to leaf, s2_fast, 3.5 KB"),
     figure("Through a spool to a subscriber, 120 B", "spool, leaf to hub, 120 B"),
     figure(
@@ -26,7 +49,7 @@ export const TOPICS = {
     ),
   ],
   messages: [
-    figure("One server, one to one, 120 B", "1:1, 120 B", HEADLINE),
+    figure("One server, one to one, 120 B", "1:1, 120 B"),
     figure("One server, one to one, 3.5 KB", "1:1, 3.5 KB"),
     figure("To the official JavaScript client, 120 B", "burst to a JavaScript client, 120 B"),
     figure("Across a route, 120 B", "across a route, 120 B"),
@@ -35,19 +58,13 @@ export const TOPICS = {
     figure(
       "CPU time for a message to the hub, TLS and `s2_fast`",
       "50 publishers to the hub, s2_fast: CPU",
-      HEADLINE,
     ),
     figure("CPU time for a message on one server", "50 publishers on one server: CPU"),
     figure(
       "CPU time of a hub for a reading into a stream",
       "hub with 2,000 TLS links, a reading into a stream: CPU",
-      HEADLINE,
     ),
-    figure(
-      "CPU time of a hub for a leaf's login",
-      "hub with 2,000 TLS links, a login: CPU",
-      HEADLINE,
-    ),
+    figure("CPU time of a hub for a leaf's login", "hub with 2,000 TLS links, a login: CPU"),
     figure("Request on one server, median", "request-reply: p50"),
     figure("Request on one server, p99", "request-reply: p99"),
     figure(
@@ -55,11 +72,7 @@ export const TOPICS = {
       "request-reply across a leaf, TLS: p50",
       HEADLINE,
     ),
-    figure(
-      "Request across a TLS leaf link, p99",
-      "request-reply across a leaf, TLS: p99",
-      HEADLINE,
-    ),
+    figure("Request across a TLS leaf link, p99", "request-reply across a leaf, TLS: p99"),
   ],
   jetstream: [
     figure("Pipelined publish to a file stream, 120 B", "JetStream publish, 120 B, file", HEADLINE),
@@ -111,7 +124,7 @@ export const TOPICS = {
     ),
   ],
   card: [
-    figure("Disk writes for a reading a second", "card, a reading a second: defaults", HEADLINE),
+    figure("Disk writes for a reading a second", "card, a reading a second: defaults"),
     figure("The same with `sync: always`", "card, a reading a second: sync always"),
     figure("The same with `store: memory`", "card, a reading a second: in memory"),
   ],
@@ -142,11 +155,15 @@ function slow(title, row, peers) {
 
 /** The table of slow links in `docs/performance.md`. */
 export const SLOW_LINKS = [
-  slow("Bytes for a 90-byte JSON reading, 20 a second", "reading", "both"),
-  slow("The same with a spool (Mosquitto: QoS 1)", "spooled reading", "both"),
+  slow("Bytes for a 90-byte JSON reading, 20 a second, `linger: 5s`", "reading, linger 5s", "both"),
   slow(
-    "The same into a stream, with a round trip of 60 ms",
-    "spooled reading into a stream, 60 ms RTT",
+    "The same with a spool, `linger: 5s` (Mosquitto: QoS 1)",
+    "spooled reading, linger 5s",
+    "both",
+  ),
+  slow(
+    "The same into a stream, 60 ms round trip, `linger: 5s`",
+    "spooled reading into a stream, 60 ms RTT, linger 5s",
     "nats-server",
   ),
   slow("An alarm behind 200 KB, at 64 kbit/s", "alarm behind a burst", "both"),

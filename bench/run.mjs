@@ -39,7 +39,7 @@ import { FIGURES } from "./published.mjs";
 const MEASURE_TIMEOUT_MS = 300_000;
 /** The smoke test runs the other side only where that takes code of its own. */
 const SMOKE_FIGURES = FIGURES.filter(
-  ({ line, mosquitto }) => mosquitto ?? line.startsWith("executable"),
+  ({ line, mosquitto }) => mosquitto ?? /^executable|sourcing, 500/.test(line),
 );
 const STAGGER_MS = 700;
 const QUICK = { seconds: 0.15, warmupSeconds: 0.1 };
@@ -251,7 +251,9 @@ async function measureAll(sides, otherName) {
     const lane = async () => {
       for (const samples of busy) {
         await turns.take(async () => {
-          for (const side of order) await addRound(samples, side);
+          if (samples.row.sidesTogether)
+            await Promise.all(order.map((side) => addRound(samples, side)));
+          else for (const side of order) await addRound(samples, side);
         });
         show(samples);
       }

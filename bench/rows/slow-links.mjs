@@ -158,11 +158,11 @@ const NATS = { against: ["nats-server"] };
 
 /** @type {Row[]} */
 export const slowLinkRows = [
-  row("reading", bytesPerReading, { unit: "B", atLeast: 5 }),
-  row("spooled reading", bytesPerReading, { unit: "B", atLeast: 4 }, { hasSpool: true }),
+  row("reading, linger 5s", bytesPerReading, { unit: "B", atLeast: 5 }),
+  row("spooled reading, linger 5s", bytesPerReading, { unit: "B", atLeast: 4 }, { hasSpool: true }),
   // A nats-server compresses its acknowledgements only on a line with some latency.
   row(
-    "spooled reading into a stream, 60 ms RTT",
+    "spooled reading into a stream, 60 ms RTT, linger 5s",
     bytesPerReading,
     { unit: "B", atLeast: 4 },
     { ...NATS, hasSpool: true, hasStream: true, delay: 30 },

@@ -157,7 +157,7 @@ export const sourcingRows = [
       steadyMicros: cpuTime(STEADY, 1.1),
       steadyBytes: bytesOf(STEADY, { below: 320 }),
     },
-    mostlyWaits: true,
+    sidesTogether: true,
     run: (context) =>
       withDevice(context, async (device) => {
         const [warmUp, seconds] = context.quick ? [0, 0.2] : [15, 10];
