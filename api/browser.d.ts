@@ -291,8 +291,8 @@ interface RemoteOptionsInput {
     /** Subjects whose messages overtake all others that wait for the remote. Only Frond. */
     readonly urgent?: string | readonly string[] | undefined;
     /**
-     * How long messages for the remote are collected, to be compressed together. Only Frond. Default:
-     * `0s`.
+     * How long messages for the remote are collected, to be compressed together. If it is not set, a
+     * busy spool's messages for a stream wait up to 20 ms. Only Frond. Default: `0s`.
      */
     readonly linger?: number | string | undefined;
     /**

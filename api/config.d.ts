@@ -433,6 +433,8 @@ interface Shaping {
     readonly urgent: readonly string[];
     /** How long other messages are collected before they are sent. 0 sends them at once. */
     readonly linger: Millis;
+    /** Set if `linger` was given. Otherwise the readings of a busy spool linger briefly. */
+    readonly hasLinger?: boolean;
     /** Bytes per second after compression. 0 means no limit. */
     readonly maxBandwidth: number;
 }
@@ -632,7 +634,7 @@ interface SpoolOptions {
 }
 /** Null uses the value in `leafnodes`. */
 type ShapingOverrides = {
-    readonly [K in keyof Shaping]: Shaping[K] | null;
+    readonly [K in Exclude<keyof Shaping, "hasLinger">]: Shaping[K] | null;
 };
 /** A hub's entry for a leaf node, with `user` or `name` or both. It has a spool if it has subjects. */
 interface LeafSpoolOptions extends SpoolOptions, ShapingOverrides {

@@ -708,6 +708,8 @@ interface Shaping {
     readonly urgent: readonly string[];
     /** How long other messages are collected before they are sent. 0 sends them at once. */
     readonly linger: Millis;
+    /** Set if `linger` was given. Otherwise the readings of a busy spool linger briefly. */
+    readonly hasLinger?: boolean;
     /** Bytes per second after compression. 0 means no limit. */
     readonly maxBandwidth: number;
 }
