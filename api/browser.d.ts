@@ -292,7 +292,7 @@ interface RemoteOptionsInput {
     readonly urgent?: string | readonly string[] | undefined;
     /**
      * How long messages for the remote are collected, to be compressed together. If it is not set, a
-     * busy spool's messages for a stream wait up to 20 ms. Only Frond. Default: `0s`.
+     * busy spool's messages for a stream wait up to 20 ms. Only Frond.
      */
     readonly linger?: number | string | undefined;
     /**

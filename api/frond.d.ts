@@ -692,7 +692,7 @@ interface LeafNodesInput {
     readonly urgent?: string | readonly string[] | undefined;
     /**
      * How long messages for an incoming leaf node are collected, to be compressed together. If it is
-     * not set, a busy spool's messages for a stream wait up to 20 ms. Only Frond. Default: `0s`.
+     * not set, a busy spool's messages for a stream wait up to 20 ms. Only Frond.
      */
     readonly linger?: number | string | undefined;
     /**
@@ -1190,7 +1190,7 @@ interface RemoteOptionsInput {
     readonly urgent?: string | readonly string[] | undefined;
     /**
      * How long messages for the remote are collected, to be compressed together. If it is not set, a
-     * busy spool's messages for a stream wait up to 20 ms. Only Frond. Default: `0s`.
+     * busy spool's messages for a stream wait up to 20 ms. Only Frond.
      */
     readonly linger?: number | string | undefined;
     /**

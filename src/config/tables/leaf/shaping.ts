@@ -19,6 +19,7 @@ export const shapingRows = (peer: string): Rows<Shaping, "hasLinger"> => ({
     ...HOT,
     kind: delay,
     fallback: NO_SHAPING.linger,
+    hidesFallback: true,
     also: (draft) => void (draft.hasLinger = true),
     doc: `How long messages for ${peer} are collected, to be compressed together. If it is not set, a busy spool's messages for a stream wait up to 20 ms. Only Frond.`,
   },
