@@ -108,6 +108,7 @@ test("authenticate can refuse a leaf node, or give it an account and permissions
   hub.subscribe(">", ({ subject }) => heard.push(subject), { account: "EDGE" });
   hub.subscribe(">", ({ subject }) => heard.push(`$G ${subject}`));
   await hub.flush({ account: "EDGE" });
+  await leaf.ready({ interest: "end", timeout: 120_000 });
   for (const subject of ["secret", "plain", "end"]) leaf.publish(subject);
   await until("the last one", () => heard.includes("end"));
   deepEqual(heard, ["plain", "end"]);
