@@ -202,7 +202,7 @@ export {
   identityOf,
   type UserIdentity,
 } from "./model/link/identity.ts";
-export type { HandlerOutcome, LinkCodec, Receiver } from "./model/link/link.ts";
+export type { HandlerWatch, LinkCodec, Receiver } from "./model/link/link.ts";
 export type { Intake, Relay } from "./model/link/relay.ts";
 export { IMPORTED_NOT, Message, replyOf, subjectOf } from "./model/message.ts";
 export { type Match, MatchResult, type QueueGroup } from "./model/account/match.ts";

@@ -1,7 +1,7 @@
 /** Plain commands with programs that take time or crash, new cards, and a used-up budget for statuses. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { DAY, FleetSite, HOUR, MINUTE, SECOND } from "./fleet-site.ts";
+import { DAY, finished, FleetSite, HOUR, MINUTE, SECOND } from "./fleet-site.ts";
 import { clock, run } from "./virtual-time.ts";
 
 test("an async handler confirms when its promise resolves, and holds up only its subject", async (t) => {
@@ -92,6 +92,30 @@ test("a recreated consumer does not repeat the commands that an earlier card has
   deepEqual(await site.received(2), ["valve 1", "light 2"]);
 });
 
+for (const hasClone of [true, false]) {
+  test(`a missed delivery is blamed on another store only if there was one (${hasClone})`, async (t) => {
+    const site = await FleetSite.online(t);
+    const card = site.disk;
+    site.send("valve", "first");
+    await run(5 * SECOND);
+    await site.cutPower();
+    site.send("valve", "missed", { "Nats-TTL": "40s" });
+    site.swapCard();
+    if (hasClone) await site.wake();
+    await run(MINUTE);
+    await site.stopDevice();
+    site.disk = card;
+    await site.wake();
+    site.send("valve", "last");
+    await run(MINUTE);
+    const { devices } = await finished(site.manager.list());
+    deepEqual(
+      devices[0]?.problems?.map(({ code }) => code) ?? [],
+      hasClone ? ["store_changed"] : [],
+    );
+  });
+}
+
 test("a recreated consumer repeats nothing on a device with many subjects", async (t) => {
   const site = await FleetSite.online(t);
   site.subscribe();
@@ -127,8 +151,11 @@ for (const [code, remote] of Object.entries({
     site.office.subscribe("telemetry.>", () => {});
     await run(SECOND);
     site.program.publish("telemetry.level", "4");
-    await run(20 * SECOND);
-    deepEqual(site.problems, [code]);
+    await run(2 * MINUTE);
+    deepEqual(
+      [site.problems, site.statuses.filter(({ status }) => !status["problem"]).length],
+      [[code], 1],
+    );
     ok(String(site.statuses.at(-1)?.status["problem"]).includes("telemetry.level"));
   });
 }

@@ -89,9 +89,9 @@ test("an unanswered request holds up only its own subject, and is not repeated a
   const site = await FleetSite.online(t);
   const worker = await new Worker().start(site);
   worker.answer = (m) => m.string() !== "mute" && m.respond();
-  await site.request("valve", "mute", { answerTimeout: MINUTE });
+  await site.request("valve", "mute", { answerTimeout: MINUTE, attempts: 1 });
   await site.request("valve", "same");
-  await site.request("light", "other");
+  await site.request("light", "other", { attempts: 1 });
   await run(50 * SECOND);
   deepEqual(await site.states("mute", "same", "other"), ["queued", "queued", "done"]);
   await run(20 * SECOND);

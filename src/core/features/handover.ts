@@ -1,7 +1,7 @@
 /** Follows one link's copy of a message, until it is known whether the subscriber has read it. */
 import type { Millis } from "../contract/contract.ts";
 import { KIND_INTERNAL } from "../model/link/kinds.ts";
-import { isOpen, type Link, type Subscription } from "../model/link/link.ts";
+import { type HandlerOutcome, isOpen, type Link, type Subscription } from "../model/link/link.ts";
 import type { FeaturePort } from "./port.ts";
 
 /** A client that drains has this long for its PINGs. */
@@ -13,7 +13,7 @@ const DRAIN_TIME: Millis = 2000;
  * - `crossed`: the message has crossed the client's UNSUB, so the client drops it unless it drains.
  * - `draining`: a PING has followed that UNSUB.
  * - `read`, `unread`: the subscriber has got the message, or never will.
- * - `doubtful`: the client has either drained one subscription, or unsubscribed and flushed.
+ * - `unknown`: the client has either drained one subscription, or unsubscribed and flushed.
  * - `failed`: the link has closed, or the handler has thrown, before the confirmation.
  */
 export type HandoverState =
@@ -23,8 +23,11 @@ export type HandoverState =
   | "draining"
   | "read"
   | "unread"
-  | "doubtful"
+  | "unknown"
   | "failed";
+
+/** Calls a handler in this process. `confirm` counts its message as read before it has finished. */
+export type RunHandler = (handler: () => unknown, confirm: () => void) => unknown;
 
 /** A subscription of an importing account stands behind its shadow. */
 export function readerOf(sub: Subscription): Subscription {
@@ -76,7 +79,7 @@ export class Handover {
   }
 
   /** Returns false if the link has not got the message, as when a queue group chose another. */
-  published(): boolean {
+  published(runHandler: RunHandler): boolean {
     const { link } = this;
     if (link.codec !== null) link.codec.onRead = null;
     this.subs = this.subs.filter((sub, i) => countOf(sub) !== this.#counts[i]);
@@ -84,7 +87,7 @@ export class Handover {
     if (link.paced !== null) {
       this.#position = link.paced.position(link, false);
       this.#port.confirmMessages(link, true);
-    } else if (link.handlers !== null) this.#watchHandlers();
+    } else if (link.handlers !== null) this.#watchHandlers(runHandler);
     else if (link.codec === null) {
       this.#drain.subs = link.subs?.size ?? 0;
       (link.deadlines.pingWatchers ??= new Set()).add(this.#pinged);
@@ -113,18 +116,23 @@ export class Handover {
     drain.until = Math.min(drain.until, now + DRAIN_TIME);
     if (!isOpen(this.link)) return drain.pings > drain.subs ? "read" : "failed";
     if (drain.pings === 0) return now < drain.until ? "crossed" : "unread";
-    return now < drain.until ? "draining" : "doubtful";
+    return now < drain.until ? "draining" : "unknown";
   }
 
   /** Each handler of the program must finish, because a logger must not confirm for a worker. */
-  #watchHandlers(): void {
-    const outcomes: HandoverState[] = [];
-    for (const { sid, delivered } of this.subs) {
-      this.link.handlers?.watch(sid, delivered, (outcome) => {
-        if (outcomes.push(outcome) < this.subs.length) return;
-        this.state =
-          (["failed", "read"] as const).find((one) => outcomes.includes(one)) ?? "unread";
+  #watchHandlers(runHandler: RunHandler): void {
+    const outcomes = new Map<string, HandlerOutcome>();
+    for (const { sid, delivered: count } of this.subs) {
+      const done = (outcome: HandlerOutcome): void => {
+        if (outcomes.has(sid) || outcomes.set(sid, outcome).size < this.subs.length) return;
+        const all = new Set(outcomes.values());
+        this.state = (["failed", "read"] as const).find((one) => all.has(one)) ?? "unread";
         this.#port.requestFlush();
+      };
+      this.link.handlers?.watch(sid, {
+        count,
+        done,
+        run: (handler) => runHandler(handler, () => done("read")),
       });
     }
     this.#port.ping(this.link, () => this.#enter("running"));

@@ -9,12 +9,14 @@ import type { Link, Subscription } from "../model/link/link.ts";
 import type { Intake } from "../model/link/relay.ts";
 import type { FrameParts } from "../protocol/frame-builder.ts";
 import { writeIfPermitted } from "../routing/forward/to-leaf.ts";
-import { Handover, isReader, readerOf } from "./handover.ts";
+import { Handover, isReader, readerOf, type RunHandler } from "./handover.ts";
 import { FeaturePort } from "./port.ts";
 
 const MAX_CONTROL_LINE = 8192;
 
 export class IntakePort extends FeaturePort {
+  runHandler: RunHandler = (handler) => handler();
+
   /** Sets the intake of a leaf link, and announces or withdraws the interest that this changes. */
   setIntake(link: Link, intake: Intake | null): void {
     if (link.leaf === null || link.state !== "active") return;
@@ -57,6 +59,6 @@ export class IntakePort extends FeaturePort {
     }
     const handovers = [...readers].map(([link, own]) => new Handover(this, link, own));
     this.publishTo(account, subs, parts);
-    return handovers.filter((handover) => handover.published());
+    return handovers.filter((handover) => handover.published(this.runHandler));
   }
 }

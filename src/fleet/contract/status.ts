@@ -16,6 +16,7 @@ export type DeviceProblemCode =
   | "queue_full"
   | "excluded_subject"
   | "failing_command"
+  | "unanswerable_request"
   | "duplicate_device"
   | "results_denied"
   | "results_not_stored"

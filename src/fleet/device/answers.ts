@@ -1,6 +1,6 @@
 /**
  * The local inbox on which programs answer requests. A request keeps its reply subject across
- * attempts and restarts, so the answer of a program that has reconnected still counts.
+ * attempts and restarts, so a program that has reconnected can answer it while it is in the queue.
  */
 import {
   type Account,
@@ -20,7 +20,7 @@ import type { Command, CommandQueue } from "./queue.ts";
 
 const KEY_LENGTH = 12;
 const MAX_ACK_BYTES = 512;
-const STREAM_ACK =
+const STREAM_ACK_TEXT =
   /^\{("error":\{.*\},)?"stream":"[^"]+", ?("domain":"[^"]+", ?)?"seq": ?\d+(,"duplicate": ?true)?\}$/;
 
 export const answerInbox = ({ id }: CommandQueue): Latin1 => `_INBOX.${id}.*.*` as Latin1;
@@ -60,7 +60,7 @@ export class Answers {
     if (command === undefined || this.received.has(command) || subject !== this.subjectFor(command))
       return 1;
     const answer = contentOf(m);
-    if (source?.kind.isServer === true && isOfServer(answer)) return 1;
+    if (source?.kind.isServer === true && isAutomaticAnswer(answer)) return 1;
     this.received.set(command, resultOfAnswer(answer));
     this.#port.requestFlush();
     return 1;
@@ -68,7 +68,9 @@ export class Answers {
 }
 
 /** A server below the device may answer by itself: with a status, or with a stream's acknowledgement. */
-function isOfServer({ header, payload }: Content): boolean {
+function isAutomaticAnswer({ header, payload }: Content): boolean {
   if (header !== "") return header.startsWith("NATS/1.0 503");
-  return payload.length <= MAX_ACK_BYTES && STREAM_ACK.test(latin1(payload, 0, payload.length));
+  return (
+    payload.length <= MAX_ACK_BYTES && STREAM_ACK_TEXT.test(latin1(payload, 0, payload.length))
+  );
 }

@@ -19,8 +19,12 @@ import { isHandler } from "./subscribers.ts";
 
 /** After this many attempts, a plain command lets other subjects go first. */
 export const USUAL_ATTEMPTS = 3;
-/** A program behind another server that drains has this long to answer. */
-const WITHDRAWAL_TIME: Millis = 2000;
+/** A program behind another server has this long to answer after its subscription or link has gone. */
+const WITHDRAWAL_TIME: Millis = 5000;
+/** An attempt that has not crashed its program in this time lets most others share the connection. */
+const TRIAL_TIME: Millis = 5000;
+/** A handler that takes longer for a plain command is reported. */
+const OVERDUE_TIME: Millis = 600_000;
 
 /**
  * - `confirmed`: a program has read a plain command, or acknowledged a request over MQTT 3.
@@ -33,12 +37,12 @@ export class Attempt {
   readonly command: Command;
   /** 1 for a command's first attempt. */
   readonly number: number;
-  phase: "storing" | "unstored" | "stored" | "handedOver" = "storing";
+  phase: "storing" | "storeFailed" | "stored" | "handedOver" = "storing";
   /** The links that will get the command, and then those that have got it. */
   links: readonly Link[] = [];
   /** The number of `busyLinks` when the dispatcher last looked. */
   busyCount = 0;
-  readonly deadlines = { answer: Infinity, withdrawal: Infinity };
+  readonly deadlines = { answer: Infinity, withdrawal: Infinity, trial: Infinity };
   #handovers: readonly Handover[] = [];
 
   constructor(command: Command, number: number) {
@@ -52,16 +56,30 @@ export class Attempt {
     return this.#handovers.filter(({ state }) => state === "sent").map(({ link }) => link);
   }
 
-  /** A command that may end its program, or that has no attempt to spare, shares no connection. */
-  get runsAlone(): boolean {
-    if (this.command.request === null) return this.number > USUAL_ATTEMPTS;
-    return this.number > 1 || this.#isLast;
+  /**
+   * Whether it must stay off the connections of a running attempt, because one of the two may crash
+   * the program while the other has no attempt to spare.
+   */
+  avoids(other: Attempt, now: Millis): boolean {
+    if (this.command.request === null && this.number === 1) return false;
+    const pair = [this, other];
+    const areCarefulRequests = pair.every((one) => one.#isCareful && one.command.request !== null);
+    if (areCarefulRequests && pair.some(({ number }) => number > 1)) return true;
+    return pair.some((one) => one.#isCareful) && now < other.deadlines.trial;
   }
 
-  /** One program can have several connections, so a request's last repeat runs beside no other. */
+  /** One program can have several connections, so a request's last repeat runs beside no other repeat. */
   excludes(other: Attempt): boolean {
-    const areRepeats = [this, other].every(({ number, runsAlone }) => runsAlone && number > 1);
+    const areRepeats = [this, other].every(
+      ({ number, command }) => number > 1 && command.request !== null,
+    );
     return areRepeats && (this.#isLast || other.#isLast);
+  }
+
+  /** Call it at the handover. */
+  setDeadlines(now: Millis): void {
+    this.deadlines.answer = now + (this.command.request?.timeout ?? OVERDUE_TIME);
+    this.deadlines.trial = now + TRIAL_TIME;
   }
 
   /** Only handlers get `reply`, so that no stream or observer answers a request. */
@@ -94,6 +112,7 @@ export class Attempt {
       others.filter((sub) => !isStream(sub) && !isServed(readerOf(sub))),
       copy,
     );
+    if (this.number > USUAL_ATTEMPTS) return;
     // A local stream must not refuse the command for headers that were meant for the hub's.
     const unconditional = removeHeadersWithPrefix(header, "Nats-Expected-");
     for (const stream of others.filter(isStream)) {
@@ -116,6 +135,11 @@ export class Attempt {
     for (const handover of this.#handovers) handover.end();
   }
 
+  get #isCareful(): boolean {
+    if (this.command.request === null) return this.number > USUAL_ATTEMPTS;
+    return this.number > 1 || this.#isLast;
+  }
+
   get #isLast(): boolean {
     return this.number === this.command.request?.attempts;
   }
@@ -132,8 +156,12 @@ export class Attempt {
     const { deadlines } = this;
     const reached = this.#handovers.filter(({ state }) => state !== "unread");
     if (reached.length === 0) return "unread";
-    if (reached.some(isAcknowledged)) return "confirmed";
-    const alive = reached.filter(({ state, link }) => state !== "failed" && isOpen(link));
+    // The acknowledgement of an MQTT logger must not take the place of a program's answer.
+    if (reached.every(answersByAck) && reached.some(({ state }) => state === "read"))
+      return "confirmed";
+    const alive = reached.filter(
+      ({ state, link }) => link.kind.isServer || (state !== "failed" && isOpen(link)),
+    );
     if (alive.length === 0) return "ended";
     if (!alive.every(isWithdrawn)) return now < deadlines.answer ? null : "timeout";
     // The program may have unsubscribed and still be working, so only a successor ends the wait early.
@@ -144,9 +172,9 @@ export class Attempt {
   }
 }
 
-const isAcknowledged = ({ state, link, subs }: Handover): boolean =>
-  state === "read" && subs.some((sub) => (link.codec?.answersBy?.(sub) ?? "reply") !== "reply");
+const answersByAck = ({ link, subs }: Handover): boolean =>
+  subs.some((sub) => (link.codec?.answersBy?.(sub) ?? "reply") !== "reply");
 
 /** Another server shows the end of its client only by withdrawing the subscription. */
 const isWithdrawn = ({ link, subs }: Handover): boolean =>
-  link.kind.isServer && subs.every(({ closed }) => closed);
+  link.kind.isServer && (!isOpen(link) || subs.every(({ closed }) => closed));

@@ -15,8 +15,8 @@ const CHECK_INTERVAL: Millis = 2000;
 const INFO_INTERVAL: Millis = 60_000;
 /** A stop waits this long for subscribers to finish the commands that they have got. */
 const STOP_TIMEOUT: Millis = 1000;
-/** Each link may carry this many statuses beyond the budget, to learn the hub's time. */
-const MAX_TIME_REQUESTS = 3;
+/** A link may carry this many statuses in a row to learn the hub's time. Then the pauses double. */
+const PROMPT_TIME_REQUESTS = 3;
 
 export class Device implements HubLinkOwner {
   readonly host: DeviceHost;
@@ -110,7 +110,7 @@ export class Device implements HubLinkOwner {
     // Without this status, the manager could not tell which store has the request.
     if (lastSeq === 0 || completeAfter !== queue.state.complete_after)
       this.#reporter.sendNow(this.host.now());
-    if (command !== null && queue.judge(command) !== "removed") {
+    if (command !== null && queue.screen(command) !== "removed") {
       this.#dispatcher.wake();
       this.#deadlines.info = this.#deadlines.nextInfo;
       if (command.ttl > 0 || !this.#dispatcher.hasHandler(command)) this.#askForTime();
@@ -127,10 +127,6 @@ export class Device implements HubLinkOwner {
 
   statusStored(): void {
     this.#reporter.stored();
-  }
-
-  resultStored(): void {
-    this.#dispatcher.wake();
   }
 
   /** The date has jumped. The machine has measured `slept`, for which its monotonic clock stood still. */
@@ -203,8 +199,12 @@ export class Device implements HubLinkOwner {
   #askForTime(): void {
     const [{ clock, commands, state }, now] = [this.queue, this.host.now()];
     const { receipt } = this.#deadlines;
+    const pause = CHECK_INTERVAL * 2 ** this.#timeRequests;
     // A hub that has never sent a receipt may have no stream for that, and is asked only once.
-    const mayAsk = state.max_age === 0 ? receipt === 0 : this.#timeRequests < MAX_TIME_REQUESTS;
+    const mayAsk =
+      state.max_age === 0
+        ? receipt === 0
+        : this.#timeRequests < PROMPT_TIME_REQUESTS || now >= receipt + pause;
     if (clock.isKnown || this.hub?.hasInbox !== true || !mayAsk || now < receipt) return;
     const isNeeded = [...commands.values()].some(
       (one) =>
@@ -218,6 +218,7 @@ export class Device implements HubLinkOwner {
 
   #sendStatus(text: string, isRetry: boolean): boolean {
     const { queue, hub } = this;
+    queue.state.unconfirmed_statuses++;
     queue.save();
     // A stream that `frond fleet init` has made sends a receipt by itself.
     const wantsAck = isRetry || queue.state.max_age === 0;

@@ -18,7 +18,7 @@ import { Answers } from "./answers.ts";
 import { Attempt, type Outcome, USUAL_ATTEMPTS } from "./attempt.ts";
 import { resultOf } from "./headers.ts";
 import type { Command, CommandQueue } from "./queue.ts";
-import { isHandler, subscribersOf } from "./subscribers.ts";
+import { cannotAnswer, isHandler, subscribersOf } from "./subscribers.ts";
 
 /** With many waiting subjects, new subscriptions are looked at after this time for each subject. */
 const PAUSE_PER_SUBJECT: Millis = 0.2;
@@ -34,13 +34,6 @@ export interface DispatcherOwner {
   /** Undefined until the account is loaded. */
   account(): Account | undefined;
   mayDeliver(subject: Latin1): boolean;
-}
-
-/** What the running attempts leave for another. */
-interface Load {
-  readonly busy: ReadonlySet<Link>;
-  readonly working: ReadonlySet<Link>;
-  readonly alone: readonly Attempt[];
 }
 
 export class Dispatcher {
@@ -79,9 +72,20 @@ export class Dispatcher {
     return this.#running.size === 0;
   }
 
-  /** A plain command that has ended its program several times. */
+  /** A plain command that has failed several times, or whose handler does not finish. */
   get failing(): Command | undefined {
-    return [...this.#queue.attempts.keys()].find((command) => this.#isFailing(command));
+    const isOverdue = (command: Command): boolean =>
+      command.request === null &&
+      this.#owner.now() > (this.#running.get(command)?.deadlines.answer ?? Infinity);
+    return [...this.#queue.attempts.keys()].find((one) => this.#isFailing(one) || isOverdue(one));
+  }
+
+  /** A request that waits although a client has subscribed to it, because that client cannot answer. */
+  get unanswerable(): Command | undefined {
+    return [...this.#queue.commands.values()].find(
+      (one) =>
+        this.#subscribers.get(one.subject)?.some(cannotAnswer) === true && !this.hasHandler(one),
+    );
   }
 
   hasHandler(command: Command): boolean {
@@ -89,7 +93,7 @@ export class Dispatcher {
     return account !== undefined && this.#handlerOf(account, command) !== undefined;
   }
 
-  /** A command has arrived, the queue has room for results, or the hub has told its time. */
+  /** A command has arrived, or the hub has told its time. */
   wake(): void {
     this.#areReadersKnown = false;
     this.#isDue = true;
@@ -100,7 +104,7 @@ export class Dispatcher {
   retry(): void {
     this.#storeAnswers();
     for (const command of this.#queue.commands.values())
-      if (!this.#running.has(command)) this.#queue.judge(command);
+      if (!this.#running.has(command)) this.#queue.screen(command);
     this.#forgetSubscribers();
     const account = this.#owner.account();
     const mayBeAnswered = [...this.#queue.attempts.keys()].some(({ request }) => request !== null);
@@ -154,20 +158,20 @@ export class Dispatcher {
   #advance(account: Account, attempt: Attempt, now: Millis): void {
     const { command, phase } = attempt;
     if (phase === "storing") return;
-    if (phase === "unstored" || (phase === "stored" && !this.#handOver(account, attempt, now)))
+    if (phase === "storeFailed" || (phase === "stored" && !this.#handOver(account, attempt, now)))
       return this.#end(attempt, "unread");
     const outcome = attempt.check(now, () => this.hasHandler(command));
     if (outcome !== null) return this.#end(attempt, outcome);
     const busyCount = attempt.busyLinks.length;
     this.#isDue ||= busyCount < attempt.busyCount;
     attempt.busyCount = busyCount;
-    this.#wakeAt(attempt.deadlines.answer);
+    if (command.request !== null) this.#wakeAt(attempt.deadlines.answer);
   }
 
   /** The subscribers and the command's age may have changed while the attempt was being stored. */
   #handOver(account: Account, attempt: Attempt, now: Millis): boolean {
     const { command } = attempt;
-    const subs = this.#choose(account, attempt, this.#load(attempt));
+    const subs = this.#choose(account, attempt, this.#busyLinks(attempt), now);
     if (subs.length === 0 || this.isPaused || this.#queue.clock.judge(command) !== "valid")
       return false;
     const content = this.#queue.read(command);
@@ -176,8 +180,8 @@ export class Dispatcher {
     if (command.request !== null) {
       for (const sub of subs) this.#answers.listen(readerOf(sub).account);
       reply = this.#answers.subjectFor(command);
-      attempt.deadlines.answer = now + command.request.timeout;
     }
+    attempt.setDeadlines(now);
     attempt.handOver(this.#owner.port, account, subs, { ...content, reply });
     return true;
   }
@@ -192,7 +196,7 @@ export class Dispatcher {
       return queue.finish(command, resultOf("timeout", error));
     }
     if (outcome === "unread") queue.countAttempt(command, -1);
-    if (queue.judge(command) !== "removed") this.#missed.add(command.subject);
+    if (queue.screen(command) !== "removed") this.#missed.add(command.subject);
   }
 
   #release(command: Command): void {
@@ -204,17 +208,17 @@ export class Dispatcher {
 
   #dispatch(account: Account, now: Millis): void {
     const queue = this.#queue;
-    let load = this.#load();
+    let busy = this.#busyLinks();
     const isSaturated = (): boolean =>
       this.#running.size >= MAX_RUNNING ||
-      (this.#areReadersKnown && [...this.#readers].every((link) => load.busy.has(link)));
+      (this.#areReadersKnown && [...this.#readers].every((link) => busy.has(link)));
     if (isSaturated()) return;
     for (const command of this.#candidates(account, now)) {
       const attempt = new Attempt(command, (queue.attempts.get(command) ?? 0) + 1);
-      const subs = this.#choose(account, attempt, load);
-      if (subs.length === 0 || queue.judge(command) !== "valid") continue;
+      const subs = this.#choose(account, attempt, busy, now);
+      if (subs.length === 0 || queue.screen(command) !== "valid") continue;
       this.#begin(attempt, subs);
-      load = this.#load();
+      busy = this.#busyLinks();
       if (isSaturated()) return;
     }
     this.#areReadersKnown = true;
@@ -247,30 +251,37 @@ export class Dispatcher {
     this.#running.set(command, attempt);
     queue.countAttempt(command, 1);
     const stored = (isStored: boolean): void =>
-      this.#owner.port.defer(() => (attempt.phase = isStored ? "stored" : "unstored"));
+      this.#owner.port.defer(() => (attempt.phase = isStored ? "stored" : "storeFailed"));
     if (command.request === null) queue.write(() => stored(true));
     else queue.sync((error) => stored(error === null));
   }
 
-  #load(without?: Attempt): Load {
-    const all = [...this.#running.values()].filter((attempt) => attempt !== without);
-    return {
-      busy: new Set(
-        all.flatMap((attempt) => (attempt.runsAlone ? attempt.links : attempt.busyLinks)),
-      ),
-      working: new Set(all.flatMap(({ links }) => links)),
-      alone: all.filter(({ runsAlone }) => runsAlone),
-    };
+  #busyLinks(without?: Attempt): Set<Link> {
+    return new Set(
+      [...this.#running.values()].flatMap((one) => (one === without ? [] : one.busyLinks)),
+    );
   }
 
   /** The subscriptions that get the command, or none if no handler is free. */
-  #choose(account: Account, attempt: Attempt, load: Load): Subscription[] {
+  #choose(
+    account: Account,
+    attempt: Attempt,
+    busy: ReadonlySet<Link>,
+    now: Millis,
+  ): Subscription[] {
     const { command } = attempt;
-    const taken = attempt.runsAlone ? load.working : load.busy;
     const subs = this.#subscribersOf(account, command.subject);
-    const isFree = (sub: Subscription): boolean =>
-      isHandler(command, sub) && !taken.has(readerOf(sub).link);
-    if (!subs.some(isFree) || load.alone.some((other) => other.excludes(attempt))) return [];
+    const avoided = new Set<Link>();
+    const isFree = (sub: Subscription): boolean => {
+      const { link } = readerOf(sub);
+      return isHandler(command, sub) && !busy.has(link) && !avoided.has(link);
+    };
+    for (const other of this.#running.values()) {
+      if (other === attempt) continue;
+      if (!subs.some(isFree) || attempt.excludes(other)) return [];
+      if (attempt.avoids(other, now)) for (const link of other.links) avoided.add(link);
+    }
+    if (!subs.some(isFree)) return [];
     // A queue group chooses among its free members, if it has any.
     const freeGroups = new Set(subs.filter(isFree).map((sub) => sub.queue));
     return subs.filter((sub) => sub.queue === "" || isFree(sub) || !freeGroups.has(sub.queue));

@@ -3,6 +3,8 @@ import { appendHeader, getHeader, latin1, latin1Bytes, type Message } from "../.
 import {
   ERROR_CODE_HEADER,
   ERROR_HEADER,
+  readRequest,
+  type RequestTerms,
   type ResultState,
   STATE_HEADER,
   TRUNCATED_HEADER,
@@ -33,8 +35,12 @@ export const headerBytes = (header: string): Uint8Array | null =>
   header === "" ? null : latin1Bytes(header);
 
 /** People type these headers, so the name may have any letter case. */
-export const findHeader = (block: string, name: string): string | undefined =>
+const findHeader = (block: string, name: string): string | undefined =>
   new RegExp(`\\n${name}:[ \\t]*([^\\r\\n]*)`, "i").exec(block)?.[1];
+
+/** Null for a plain command. */
+export const termsOf = (header: string): RequestTerms | null =>
+  readRequest((name) => findHeader(header, name)?.trim());
 
 /** The result of a request that has no answer, or an empty one. */
 export function resultOf(state: ResultState, error?: string): Content {
@@ -65,7 +71,7 @@ export function cutResult(result: Content, limit: number): Content {
   const header = isMarked
     ? result.header
     : appendHeader(result.header, TRUNCATED_HEADER, `${payload.length}`);
-  let end = Math.max(0, limit - header.length);
+  let end = Math.max(0, Math.floor(limit) - header.length);
   // Text stays valid UTF-8, whose characters have up to three continuation bytes.
   for (let i = 0; i < 3 && end > 0 && ((payload[end] ?? 0) & 0xc0) === 0x80; i++) end--;
   return { header, payload: payload.subarray(0, end) };

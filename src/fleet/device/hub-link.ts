@@ -6,7 +6,6 @@ import {
   appendHeader,
   getHeader,
   type Intake,
-  isReader,
   isSubset,
   json,
   type Latin1,
@@ -25,12 +24,13 @@ import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "../contrac
 import { answerInbox } from "./answers.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
 import { DeliveryState } from "./delivery-state.ts";
-import { type Content, contentOf, DELIVERED_HEADER } from "./headers.ts";
+import { type Content, contentOf, DELIVERED_HEADER, termsOf } from "./headers.ts";
 import type { DeviceHost } from "./host.ts";
 import { missingPermissions } from "./link-checks.ts";
+import { noteReceipt } from "./other-stores.ts";
 import type { CommandQueue } from "./queue.ts";
 import { ResultSender, STREAM_ACK } from "./result-sender.ts";
-import { subscribersOf } from "./subscribers.ts";
+import { isHandler, subscribersOf } from "./subscribers.ts";
 
 /** The rest of `ACK_WAIT` is for the first packet, and for the way back to the hub. */
 const MAX_BLOCK_TIME: Millis = 0.4 * ACK_WAIT;
@@ -62,7 +62,6 @@ export interface HubLinkOwner {
   /** `maxAge` is 0 for no limit. */
   setHubTime(hubTime: number, maxAge: Millis | null): void;
   statusStored(): void;
-  resultStored(): void;
 }
 
 /** A delivery that the consumer must not repeat before `until`. */
@@ -163,11 +162,15 @@ export class HubLink implements Intake {
   }
 
   /** Marks a command that was published here and has a local subscriber, because the stream returns it. */
-  headerFor(m: Message): Uint8Array | null {
+  headerFor(source: Link, m: Message): Uint8Array | null {
     if (this.#indexOf(m, COMMANDS) < 0) return null;
     const [{ header, payload }, { id }] = [contentOf(m), this.#owner.queue];
     if (getHeader(header, DELIVERED_HEADER) !== undefined) return null;
-    if (!subscribersOf(this.link.account, subjectOf(m)).some(isReader)) return null;
+    const command = { request: termsOf(header) };
+    const isEchoed = source.echo && !source.kind.isServer && source.codec === null;
+    const subs = subscribersOf(this.link.account, subjectOf(m));
+    if (!subs.some((sub) => isHandler(command, sub) && (sub.link !== source || isEchoed)))
+      return null;
     const marked = appendHeader(header, DELIVERED_HEADER, id);
     const fits = marked.length + payload.length <= (this.#leaf.peerMaxPayload || Infinity);
     return fits ? latin1Bytes(marked) : null;
@@ -283,6 +286,7 @@ export class HubLink implements Intake {
     const stored = Date.parse(getHeader(header, "Nats-Time-Stamp") ?? "");
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       owner.statusStored();
+      noteReceipt(owner.queue.state, header, stored);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
       return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));
     }
@@ -293,7 +297,7 @@ export class HubLink implements Intake {
     if (!token.startsWith(this.#token)) return;
     if (token !== this.#token) {
       this.results.answered(token.slice(TOKEN_LENGTH), read.value, this.#host.now());
-      return owner.resultStored();
+      return this.#host.port.requestFlush();
     }
     if (config === undefined || !(Date.parse(ts) > 0)) return;
     this.#hasInfo = true;

@@ -1,8 +1,10 @@
 /**
  * Notices deliveries that went to another store of the same device, such as an earlier card or a
- * clone. The consumer numbers its deliveries, so those leave a gap.
+ * clone. The consumer numbers its deliveries, so those leave a gap. A command that went into a dead
+ * link and then expired leaves one too, so a gap is reported only with a second sign of another store.
  */
-import { isTextSubset, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { getHeader, isTextSubset, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { DEFAULT_MAX_AGE } from "../contract/names.ts";
 import { type Delivery, isSameStream } from "./delivery.ts";
 import type { State } from "./records.ts";
 
@@ -18,7 +20,23 @@ export function noteGap(state: State, delivery: Delivery, subjects: readonly Lat
   state.taken_seq = Math.max(state.taken_seq, seq - 1);
   state.taken_subjects = subjects.map(latin1ToUtf8);
   state.missed_at = time;
+  if (state.last_seq === 0) state.other_store_at = time;
 }
+
+/** A receipt names the sequence of the device's previous status, which another store may have sent. */
+export function noteReceipt(state: State, header: string, time: number): void {
+  const [seq = 0, previous = 0] = ["Nats-Sequence", "Nats-Last-Sequence"].map(
+    (name) => Number(getHeader(header, name)) || 0,
+  );
+  if (seq === 0) return;
+  const knowsOwnStatuses = state.status_seq > 0 && state.unconfirmed_statuses <= 1;
+  if (knowsOwnStatuses && previous > state.status_seq) state.other_store_at = time;
+  [state.status_seq, state.unconfirmed_statuses] = [seq, 0];
+}
+
+/** When the device last missed commands that another store has taken, by the hub's clock, or 0. */
+export const takenElsewhereAt = ({ missed_at, other_store_at }: State): number =>
+  Math.abs(missed_at - other_store_at) < DEFAULT_MAX_AGE ? missed_at : 0;
 
 /** Whether a recreated consumer repeats a command from before the last gap. */
 export function isTakenElsewhere(state: State, delivery: Delivery): boolean {

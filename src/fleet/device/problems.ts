@@ -45,6 +45,7 @@ export class Problems {
     const isolation = host.isIsolated() ? ", or request_isolation cuts it off from the hub" : "";
     const {
       failing,
+      unanswerable,
       refused: [refused],
     } = this.#dispatcher;
     const twin = host.twin();
@@ -69,7 +70,12 @@ export class Problems {
       [
         "failing_command",
         failing &&
-          `keeps a command on ${goQuote(failing.subject)} that ends its program at each attempt`,
+          `keeps a command on ${goQuote(failing.subject)} that its program does not finish`,
+      ],
+      [
+        "unanswerable_request",
+        unanswerable &&
+          `keeps a request on ${goQuote(unanswerable.subject)}, which an MQTT 3 client cannot answer at QoS 0`,
       ],
       [
         "duplicate_device",

@@ -1,5 +1,6 @@
 /** The members of a device's status that describe its queue. */
 import type { Status } from "../contract/status.ts";
+import { takenElsewhereAt } from "./other-stores.ts";
 import type { CommandQueue } from "./queue.ts";
 
 const MAX_LISTED_REQUESTS = 16;
@@ -36,7 +37,7 @@ export function queueStatus({
     seq_time: state.last_time,
     consumer_seq: state.consumer_seq,
     complete_after: state.complete_after,
-    missed_at: Math.floor(state.missed_at / 1000),
+    missed_at: Math.floor(takenElsewhereAt(state) / 1000),
     more_open: all.length - open.length,
   };
   return {

@@ -18,19 +18,13 @@ import {
   type StorageHost,
 } from "../../storage/index.ts";
 import { resultSubject } from "../contract/names.ts";
-import {
-  headerDuration,
-  isRequestId,
-  readRequest,
-  type RequestTerms,
-  TTL_HEADER,
-} from "../contract/request.ts";
+import { headerDuration, isRequestId, type RequestTerms, TTL_HEADER } from "../contract/request.ts";
 import { type Delivery, isRepeat, withDelivery } from "./delivery.ts";
 import {
   type Content,
   cutResult,
   DELIVERED_HEADER,
-  findHeader,
+  termsOf,
   resultOf,
   SEQUENCE_HEADER,
 } from "./headers.ts";
@@ -202,7 +196,7 @@ export class CommandQueue {
   }
 
   /** Whether a waiting command may be handed over now. One that never may is removed. */
-  judge(command: Command): "valid" | "doubtful" | "removed" {
+  screen(command: Command): "valid" | "doubtful" | "removed" {
     const { request } = command;
     const used = this.attempts.get(command) ?? 0;
     const age = this.clock.judge(command);
@@ -236,7 +230,7 @@ export class CommandQueue {
   finish(command: Command, result: Content, counter?: Counter): void {
     const { request, hubTime, downtime, streamSeq } = command;
     if (request === null) return this.remove(command, counter);
-    const { header, payload } = cutResult(result, this.#maxBytes - this.#resultBytes);
+    const { header, payload } = cutResult(result, (this.#maxBytes - this.#resultBytes) / 2);
     const subject = this.#resultSubject(request);
     const record = {
       isResult: true,
@@ -247,8 +241,10 @@ export class CommandQueue {
       payload,
     };
     this.#listResult(this.#log.append(encodeMessage(record)), record);
+    // This removal is not final, so the log keeps the request's file until the result is written.
     this.#log.remove(command.seq);
     this.remove(command, counter);
+    // The empty task causes a flush, before which the result is sent.
     this.#log.sync(() => this.#host.defer(() => {}));
   }
 
@@ -392,9 +388,6 @@ const unanswered = (attempts: number): string =>
 
 const withSequence = (header: string, seq: number): string =>
   appendHeader(removeHeader(header, SEQUENCE_HEADER), SEQUENCE_HEADER, `${seq}`);
-
-const termsOf = (header: string): RequestTerms | null =>
-  readRequest((name) => findHeader(header, name)?.trim());
 
 function entryOf(seq: number, { subject, header, payload }: MessageRecord): Entry {
   const streamSeq = Number(getHeader(header, SEQUENCE_HEADER)) || 0;

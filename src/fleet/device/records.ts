@@ -36,6 +36,11 @@ const STATE_JSON = json.record("state", {
   consumer_seq: int,
   complete_after: int,
   missed_at: int,
+  /** The stream sequence of the last status that got a receipt, and the number of statuses since. */
+  status_seq: int,
+  unconfirmed_statuses: int,
+  /** When another store of this device was last noticed. */
+  other_store_at: int,
   /** Another store has taken the commands of these subjects up to this sequence. */
   taken_seq: int,
   taken_subjects: json.listOf(json.string),

@@ -89,8 +89,8 @@ const hasNews = ({ discards = {}, problem, commands }: Status): boolean =>
   Object.keys(discards).length > 0 || (problem ?? commands) !== undefined;
 
 function differs(sent: Status, status: Status): boolean {
-  const facts = ({ discards, problems, jwt_expires, cert_expires }: Status): string =>
-    JSON.stringify([discards, problems, jwt_expires, cert_expires]);
+  const facts = ({ discards, problems, store, jwt_expires, cert_expires }: Status): string =>
+    JSON.stringify([discards, problems, store?.missed_at, jwt_expires, cert_expires]);
   const hasMoved = (part: "backlog" | "commands"): boolean => {
     const [had, { oldest_age: age = 0, msgs = 0 } = {}] = [sent[part]?.msgs ?? 0, status[part]];
     const hadAge = sent[part]?.oldest_age ?? 0;

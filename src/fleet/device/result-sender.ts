@@ -24,6 +24,8 @@ const PAUSE_PER_BYTE: Millis = 100;
 const UNANNOUNCED_PAUSE: Millis = 3_600_000;
 /** The election of a stream's leader causes fewer failures in a row. */
 const LASTING_FAILURES = 3;
+/** Results give way to commands only after a problem has lasted this long. */
+const EVICTION_DELAY: Millis = 10_000;
 /** JetStream's error for a message above the stream's `max_msg_size`. */
 const TOO_LARGE = 10_054;
 
@@ -56,6 +58,7 @@ export class ResultSender {
   #failed: { readonly count: number; readonly refusal: string; readonly retryAt: Millis } | null =
     null;
   #stream: "unannounced" | "announced" | "hidden" = "unannounced";
+  #problemSince: Millis = Infinity;
   #maxSize = Infinity;
 
   constructor(route: ResultRoute, queue: CommandQueue) {
@@ -93,7 +96,8 @@ export class ResultSender {
   run(now: Millis): void {
     const [queue, flights, failed] = [this.#queue, this.#flights, this.#failed];
     const { problem } = this;
-    if (problem !== null) queue.evictResults();
+    this.#problemSince = problem === null ? Infinity : Math.min(this.#problemSince, now);
+    if (now >= this.#problemSince + EVICTION_DELAY) queue.evictResults();
     if (problem?.code === "results_denied" || now < (failed?.retryAt ?? 0)) return;
     let bytes = 0;
     for (const result of queue.results.values()) {
@@ -132,7 +136,7 @@ export class ResultSender {
     if (this.#stream === "unannounced") this.#stream = "hidden";
     this.#flights.delete(seq);
     if (error === undefined) {
-      this.#failed = null;
+      [this.#failed, this.#problemSince] = [null, Infinity];
       if (result !== undefined) this.#queue.remove(result);
     } else if (error.err_code === TOO_LARGE && flight?.hasAnswer === true)
       this.#maxSize = Math.min(this.#maxSize, flight.size >> 1);

@@ -13,16 +13,24 @@ export function subscribersOf(account: Account, subject: Latin1): Subscription[]
   return account.sublist.match(subject, []).filter((sub) => {
     const { link, receiver, closed } = readerOf(sub);
     const isUpward = link.leaf !== null && (link.leaf.isSpoke || link.leaf.intake !== null);
-    return !closed && !isUpward && receiver?.isRelay !== true;
+    const isDenied =
+      sub.link === link && link.permissions?.subscribe.denies(subject, sub.queue) === true;
+    return !closed && !isDenied && !isUpward && receiver?.isRelay !== true;
   });
 }
 
 /** A subscription that begins with a wildcard only observes requests, as does one that cannot answer. */
-export function isHandler({ request }: Command, sub: Subscription): boolean {
+export function isHandler({ request }: Pick<Command, "request">, sub: Subscription): boolean {
   if (!isReader(sub)) return false;
   if (request === null) return true;
+  return !beginsWithWildcard(sub) && !cannotAnswer(sub);
+}
+
+const beginsWithWildcard = (sub: Subscription): boolean =>
+  /^[*>](\.|$)/.test(readerOf(sub).subject);
+
+/** It would handle requests, but MQTT 3 has no answer at QoS 0. */
+export function cannotAnswer(sub: Subscription): boolean {
   const reader = readerOf(sub);
-  return (
-    !/^[*>](\.|$)/.test(reader.subject) && reader.link.codec?.answersBy?.(reader) !== "nothing"
-  );
+  return !beginsWithWildcard(sub) && reader.link.codec?.answersBy?.(reader) === "nothing";
 }

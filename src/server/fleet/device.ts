@@ -21,6 +21,7 @@ import { commandLosses } from "../../fleet/device/queue-status.ts";
 import { type JsonObject, omit } from "../../monitoring/index.ts";
 import type { Disk } from "../../storage/index.ts";
 import type { Remote } from "../remotes/remote.ts";
+import { HandlerScope } from "./handler-scope.ts";
 import type { FleetServer } from "./slot.ts";
 import { deviceStatus, type Expiries } from "./summary.ts";
 
@@ -32,6 +33,7 @@ export class FleetDevice {
   readonly #server: FleetServer;
   readonly #path: string;
   readonly #device: Device;
+  readonly #handlers = new HandlerScope();
   #expiries: Expiries = { jwt: 0, cert: 0 };
   /** In a cluster, this subscription shows the device to the other members. */
   #marker: Subscription | null = null;
@@ -45,6 +47,7 @@ export class FleetDevice {
     disk: Disk,
   ) {
     this.port = new IntakePort(server.engine, "the fleet's commands");
+    this.port.runHandler = (handler, confirm) => this.#handlers.run(handler, confirm);
     this.#server = server;
     this.remote = remote;
     this.name = name;
@@ -112,6 +115,7 @@ export class FleetDevice {
   /** The link may stay up. Resolves with the error of the last write, if any. */
   async close(): Promise<Error | null> {
     const server = this.#server;
+    this.#handlers.confirmCaller();
     const error = await new Promise<Error | null>((resolve) =>
       server.drive(() => this.#device.close(resolve)),
     );

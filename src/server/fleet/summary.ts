@@ -22,7 +22,14 @@ export interface Expiries {
 const seconds = (time: Millis): number => Math.floor(time / 1000);
 const short = (text: string): string => printable(text).slice(0, MAX_TEXT);
 
-function spoolProblems({ state: { error, isFull, refusal } }: SpoolView): DeviceProblem[] {
+/** A spool reconnects to learn new permissions, and forgets its refusal until the new link has judged the backlog. */
+const lastRefusals = new WeakMap<Device, string>();
+
+function spoolProblems({ state }: SpoolView, device: Device, now: Millis): DeviceProblem[] {
+  const [{ error, isFull }, { hub }] = [state, device];
+  const isUnjudged = state.msgs > 0 && hub !== null && now < hub.link.opened + hub.answerTime;
+  const refusal = state.refusal || (isUnjudged && lastRefusals.get(device)) || "";
+  lastRefusals.set(device, refusal);
   const problems: DeviceProblem[] = [];
   if (error !== "")
     problems.push({ code: "spool_failed", text: `cannot write its spool: ${error}` });
@@ -62,7 +69,7 @@ export function deviceStatus(
   const problems = [
     ...device.problems,
     ...deniedReadings(device, remote, now),
-    ...spools.flatMap(spoolProblems),
+    ...spools.flatMap((one) => spoolProblems(one, device, now)),
   ]
     .slice(0, MAX_PROBLEMS)
     .map(({ code, text }) => ({ code, text: short(text) }));

@@ -15,6 +15,7 @@ import {
   latin1,
   latin1ToUtf8,
   type ClosedState,
+  type HandlerWatch,
   type Link,
   type TlsState,
 } from "../../core/index.ts";
@@ -22,7 +23,7 @@ import { queueMicrotask, setImmediate, nextTick } from "../../transports/timers.
 import { NO_HANDLER, type Wire, type WireHandler } from "../../transports/wire.ts";
 import { Encoder, sizeOf } from "./encoder.ts";
 import { MessageError } from "./errors.ts";
-import { type HandlerWatch, runWatched } from "./handler-watch.ts";
+import { runWatched } from "./handler-watch.ts";
 import { type Data, headerBlock, Message } from "./message.ts";
 import { type Frame, FrameReader } from "./reader.ts";
 import { Requests } from "./requests.ts";
@@ -107,10 +108,10 @@ export class ProgramClient implements Wire {
     this.link = host.open(this);
     this.link.readsAtOnce = true;
     this.link.handlers = {
-      watch: (sid, count, done) => {
+      watch: (sid, watch) => {
         const sub = this.#subs.get(Number(sid));
-        if (sub === undefined) done("unread");
-        else sub.watches.push({ count, done });
+        if (sub === undefined) watch.done("unread");
+        else sub.watches.push(watch);
       },
     };
   }

@@ -1,11 +1,5 @@
 /** Tells a feature when the program's handler has finished with a particular message. */
-import type { HandlerOutcome } from "../../core/index.ts";
-
-export interface HandlerWatch {
-  /** The message's number among those of its subscription, from 1. */
-  readonly count: number;
-  readonly done: (outcome: HandlerOutcome) => void;
-}
+import type { HandlerWatch } from "../../core/index.ts";
 
 const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === "function";
@@ -14,14 +8,14 @@ const isThenable = (value: unknown): value is PromiseLike<unknown> =>
 export function runWatched<T>(
   handler: (message: T) => unknown,
   message: T,
-  { done }: HandlerWatch,
+  { run, done }: HandlerWatch,
 ): void {
   const fail = (error: unknown): never => {
     done("failed");
     throw error;
   };
   try {
-    const result = handler(message);
+    const result = run(() => handler(message));
     if (isThenable(result)) void result.then(() => done("read"), fail);
     else done("read");
   } catch (error) {

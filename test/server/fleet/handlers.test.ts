@@ -4,6 +4,7 @@ import { test, type TestContext } from "node:test";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { runWatched } from "../../../src/server/program/handler-watch.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { Client as JetStream } from "../jetstream/client.ts";
 import { Client as Mqtt, PUBACK } from "../mqtt/client.ts";
@@ -65,6 +66,7 @@ test("an MQTT 3 client answers with its acknowledgement, so at QoS 0 it only obs
     await Mqtt.connect(server, { id: "b" }),
   ];
   await observer.subscribe("commands/pump/#", 0);
+  await logged(log, /cannot answer at QoS 0/);
   await client.subscribe("commands/pump/#", 1);
   const { id } = await client.message();
   deepEqual([await observer.payloads(), queueOf(server)?.msgs], [["close"], 1]);
@@ -137,11 +139,44 @@ for (const [what, pings, repeats] of [
 test("a handler that throws has failed, and its error stays unhandled", () => {
   const outcomes: unknown[] = [];
   try {
-    runWatched(JSON.parse, "{", { count: 1, done: (outcome) => outcomes.push(outcome) });
+    runWatched(JSON.parse, "{", {
+      count: 1,
+      run: (handler) => handler(),
+      done: (outcome) => outcomes.push(outcome),
+    });
   } catch (error) {
     outcomes.push(error instanceof SyntaxError);
   }
   deepEqual(outcomes, ["failed", true]);
+});
+
+test("a stop confirms the command whose handler has called it, but no other unfinished one", async (t) => {
+  const [{ hub, device }, storeDir] = [await fleetHub(t), directory()];
+  for (const subject of [VALVE, "commands.pump.restart"]) hub.publish(subject, "now");
+  const { server } = await device({ storeDir });
+  await new Promise((resolve) => {
+    const restart = () =>
+      server
+        .flush()
+        .then(() => server.stop())
+        .then(resolve);
+    server.subscribe("commands.pump.>", (m): unknown =>
+      m.subject === VALVE ? new Promise(() => {}) : restart(),
+    );
+  });
+  const queue = queueOf((await device({ storeDir })).server);
+  deepEqual([queue?.msgs, queue?.delivered], [1, 1]);
+});
+
+test("a client without echo gets its own command through the hub", async (t) => {
+  const { server } = await (await fleetHub(t)).device();
+  await server.ready({ links: true });
+  const nc = await server.connect({ noEcho: true });
+  const sub = nc.subscribe(VALVE);
+  await nc.flush();
+  nc.publish(VALVE, "close");
+  await queueHas(server, 0, 1);
+  equal(sub.getReceived(), 1);
 });
 
 test("two members of a site's cluster that are the same device warn of each other", async (t) => {

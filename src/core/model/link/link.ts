@@ -98,10 +98,13 @@ export interface LinkCodec {
 
 export type HandlerOutcome = "read" | "unread" | "failed";
 
-/** The message handlers of a program in this process. */
-interface Handlers {
-  /** Calls `done` when the handler has finished with the subscription's message of this number. */
-  watch(sid: Latin1, count: number, done: (outcome: HandlerOutcome) => void): void;
+/** Follows one message through the handler of a program in this process. */
+export interface HandlerWatch {
+  /** The message's number among those of its subscription, from 1. */
+  readonly count: number;
+  /** Calls the handler, and returns its result. */
+  readonly run: (handler: () => unknown) => unknown;
+  readonly done: (outcome: HandlerOutcome) => void;
 }
 
 export interface SubscriptionNames {
@@ -274,7 +277,7 @@ export class Link {
   /** Its new subscriptions get the messages that pass this server, but no other server learns of them. */
   isPassive = false;
   /** Set for the client behind `server.subscribe`. */
-  handlers: Handlers | null = null;
+  handlers: { watch(sid: Latin1, watch: HandlerWatch): void } | null = null;
 
   // Identity.
   /** The peer's address; a PROXY header may replace it. */

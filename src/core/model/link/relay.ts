@@ -2,6 +2,7 @@
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Message } from "../message.ts";
+import type { Link } from "./link.ts";
 
 export interface Relay {
   /** The message being sent is the relay's own. It paces those itself, so none is dropped. */
@@ -30,7 +31,7 @@ export interface Intake {
   /** Whether it takes all messages of a subject, whose local interest the peer then does not learn. */
   covers(subject: Latin1): boolean;
   /** HOT PATH. Sees each message to the peer that has other receivers too. May return new headers for it. */
-  headerFor?(m: Message): Uint8Array | null;
+  headerFor?(source: Link, m: Message): Uint8Array | null;
   /** The link's permissions have stopped a message to the peer. */
   denied?(subject: Latin1): void;
 }

@@ -149,7 +149,7 @@ export function canRepeatToLeaf(engine: RoutingHost, m: Message, link: Link): bo
 /** Applies the remote's filter, or renames the requester's account in a request to a hub. */
 function sendToLeaf(
   engine: RoutingHost,
-  _source: Link | null,
+  source: Link | null,
   m: Message,
   match: Match,
   link: Link,
@@ -157,8 +157,8 @@ function sendToLeaf(
 ): number {
   const leaf = link.leaf as LeafState;
   if (leaf.relay !== null && leaf.relay.claims(m)) return 0;
-  if (leaf.intake !== null && match.result.count > 1) {
-    const header = leaf.intake.headerFor?.(m) ?? null;
+  if (leaf.intake !== null && source !== null && match.result.count > 1) {
+    const header = leaf.intake.headerFor?.(source, m) ?? null;
     if (header !== null) return sendWithHeader(engine, m, header, match, link, groups);
   }
   if (leaf.filter !== null) return applyFilter(engine, m, match, link, groups);
