@@ -39,7 +39,8 @@ export class ProgramLog implements Logger {
     if (level === "trace" && !this.traceEnabled) return;
     try {
       const result: unknown = this.#sink(level, entryText(label, text));
-      if (result instanceof Promise) result.catch((error: unknown) => this.#failed(error));
+      if (result !== undefined)
+        Promise.resolve(result).catch((error: unknown) => this.#failed(error));
     } catch (error) {
       this.#failed(error);
     }
