@@ -4,6 +4,7 @@ import type { LeafRemoteOptions } from "../../config/index.ts";
 import type { Credentials } from "../../core/index.ts";
 import type { LeafPlatform } from "../platform.ts";
 import { credentialsInUrl } from "../remotes/credentials.ts";
+import { PLACEHOLDER } from "../remotes/token-login.ts";
 import { claimsOf } from "../remotes/login-dates.ts";
 
 const text = (claim: unknown): string => (typeof claim === "string" ? claim : "");
@@ -24,7 +25,11 @@ export function loginOf({
 }: Partial<Credentials>): DeviceLogin {
   const { name, sub, exp } = claimsOf(jwt) ?? {};
   return {
-    name: text(name) || (pass === undefined ? "" : user) || nkey || text(sub),
+    name:
+      text(name) ||
+      (pass === undefined ? "" : user) ||
+      (nkey === PLACEHOLDER ? "" : nkey) ||
+      text(sub),
     expires: Math.floor(Number(exp)) || 0,
   };
 }

@@ -221,6 +221,7 @@ export class Remote extends RemoteHistory {
   /** This remote's link has completed its handshake. */
   ready(link: Link): void {
     this.#dialling.ready(link);
+    this.tokenLogin.linkUp(link);
     this.#loginCheck.cancel();
     const secrets = this.#dialling.current?.secrets;
     if (this.options.secrets !== undefined && secrets !== undefined) this.#renewal.linkUp(secrets);
@@ -239,8 +240,7 @@ export class Remote extends RemoteHistory {
     if (attempt === undefined || this.#dialling.current !== null) return;
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     const isDue = this.#renewal.linkClosed(link.leaf?.lastError ?? "");
-    const now = this.#host.platform.clock.now();
-    const hasOtherForm = this.tokenLogin.linkClosed(link, now - (attempt.upSince ?? now));
+    const hasOtherForm = this.tokenLogin.linkClosed(link, this.#host.platform.clock.now());
     if (hasOtherForm || (isDue && this.options.secrets !== undefined))
       this.#dialling.dialAgain(attempt.address);
   }

@@ -1,25 +1,31 @@
 /**
  * How a remote presents its `token` option.
  *
- * nats-server logs the user name of a refused login, so the token goes only into `auth_token`. Some
- * hubs expect it in `user`, where a token in a URL also goes: they have a user without a password,
- * or a callout that reads that field. Refused attempts therefore alternate between the two forms.
+ * nats-server logs the user name of a refused login, so the token first goes only into `auth_token`.
+ * Some hubs expect it in `user`: they have a user without a password, or a callout that reads that
+ * field. Their refusal looks like that of a wrong token, so each refusal leads to the next form.
  */
 import type { LeafRemoteOptions } from "../../config/index.ts";
 import type { Credentials, Link, Millis } from "../../core/index.ts";
 import { atLeast } from "../../core/links/leaf/versions.ts";
 
+/** Older hubs have no callout, and can read a leaf node's token only as a user name. */
+const READS_TOKEN = "2.10.0";
 /** From this version on, nats-server logs the `nkey` of a refused login in place of its user name. */
 const LOGS_NKEY_FIRST = "2.15.0";
-const PLACEHOLDER = "[REDACTED]";
-/** An older hub refuses a login only after the link is up, so only a lasting link proves a form. */
-const PROOF_TIME: Millis = 10_000;
+export const PLACEHOLDER = "[REDACTED]";
+/** A hub with nkey users refuses the placeholder, so a fixed token omits it after this much refusal. */
+const UNMASK_TIME: Millis = 60_000;
+
+/** `masked` and `plain` also send the token as the user name. `masked` hides it where that is possible. */
+type Form = "alone" | "masked" | "plain";
 
 export class TokenLogin {
-  /** `proven`: the hub has accepted the token without a user name, so none is ever sent. */
-  #form: "untried" | "alone" | "asUser" | "proven" = "untried";
-  /** The links for which both forms are possible, and whether each has sent the user name. */
-  readonly #sentUser = new WeakMap<Link, boolean>();
+  #form: Form = "alone";
+  readonly #accepted = new Set<Form>();
+  readonly #sent = new WeakMap<Link, Form>();
+  #isFixed = false;
+  #refusedSince: Millis | null = null;
 
   /** The credentials for a link's CONNECT. `given` has a token in both fields. */
   present(
@@ -27,27 +33,37 @@ export class TokenLogin {
     remote: LeafRemoteOptions,
     link: Link | null,
   ): Partial<Credentials> {
-    const isFixed = remote.urls.some((url) => url.hasTokenOption === true);
-    if (!isFixed && remote.secrets?.token === undefined) return given;
+    this.#isFixed = remote.urls.some((url) => url.hasTokenOption === true);
+    if (!link?.leaf || (!this.#isFixed && remote.secrets?.token === undefined)) return given;
+    const { peerKind, peerVersion } = link.leaf;
     // Frond never shows a user name that equals the token.
-    if (link?.leaf?.peerKind === "frond") return given;
-    const canHide = atLeast(link?.leaf?.peerVersion ?? "", LOGS_NKEY_FIRST);
+    if (peerKind === "frond" || !atLeast(peerVersion, READS_TOKEN)) return given;
+    const canMask = atLeast(peerVersion, LOGS_NKEY_FIRST);
+    const form = !canMask && !this.#isFixed && this.#accepted.has("alone") ? "alone" : this.#form;
+    this.#sent.set(link, form);
     // An older hub binds a leaf without a user name to its global account, even if it has users.
-    const alone = { ...given, user: canHide ? "" : PLACEHOLDER };
-    // A fixed token may be a user's name, but the result of a function must stay out of every log.
-    if (link === null || (!canHide && !isFixed)) return alone;
-    this.#sentUser.set(link, this.#form === "asUser");
-    if (this.#form !== "asUser") return alone;
-    return canHide ? { nkey: PLACEHOLDER, ...given } : given;
+    if (form === "alone") return { ...given, user: canMask ? "" : PLACEHOLDER };
+    return form === "masked" && canMask ? { nkey: PLACEHOLDER, ...given } : given;
   }
 
-  /** Returns true if the other form should be tried at once, which happens at most once. */
-  linkClosed(link: Link, upTime: Millis): boolean {
-    const [sentUser, before] = [this.#sentUser.get(link), this.#form];
-    if (sentUser === undefined || before === "proven") return false;
-    if (upTime > PROOF_TIME) this.#form = sentUser ? "asUser" : "proven";
-    else if (/authorization violation/i.test(link.leaf?.lastError ?? ""))
-      this.#form = sentUser ? "alone" : "asUser";
-    return before === "untried" && this.#form === "asUser";
+  linkUp(link: Link): void {
+    const form = this.#sent.get(link);
+    if (form !== undefined) this.#accepted.add(form);
+    this.#sent.delete(link);
+    this.#refusedSince = null;
+  }
+
+  /** Returns true if the next form should be tried at once, which happens at most once. */
+  linkClosed(link: Link, now: Millis): boolean {
+    const form = this.#sent.get(link);
+    if (!form || !/authorization violation/i.test(link.leaf?.lastError ?? "")) return false;
+    const isFirst = this.#refusedSince === null && this.#accepted.size === 0;
+    this.#refusedSince ??= now;
+    const mayBeName = this.#isFixed && !this.#accepted.has("alone");
+    if (form === "alone") this.#form = "masked";
+    else if (form === "masked" && mayBeName && now - this.#refusedSince >= UNMASK_TIME)
+      this.#form = "plain";
+    else if (!this.#accepted.has(form)) this.#form = "alone";
+    return isFirst;
   }
 }

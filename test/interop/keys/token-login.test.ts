@@ -44,8 +44,10 @@ async function startHub(
     address,
     async admits(remote: object): Promise<void> {
       const leaf = await join(remote);
+      await leaf.ready({ links: true, timeout: 60_000 });
       await leaf.ready({ interest: "status", timeout: 60_000 });
       equal((await leaf.request("status", "", { timeout: 60_000 })).string(), "open");
+      equal(leaf.remotes.list()[0]?.flaps, 0, "a refused form never counts as a link");
     },
     async refusesWithoutLogging(token: unknown): Promise<void> {
       const refusals = (): number => hub.text.split("authentication error").length;
@@ -97,8 +99,9 @@ for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
     const accounts = "accounts { OWN { users: [{ user: right }] } }";
     const hub = await startHub(t, kind, "", { user: "right" }, accounts);
     await hub.admits({ token: "right" });
+    await hub.admits({ token: () => "right" });
     await hub.admits({ url: `nats://right@${hub.address}` });
-    await hub.refusesWithoutLogging(() => "wrong-token");
+    if (isCurrent) await hub.refusesWithoutLogging(() => "wrong-token");
   });
 
   for (const field of kind === oldNatsServer ? [] : ["auth_token", "user"]) {
@@ -108,9 +111,10 @@ for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
       async (t) => {
         const hub = await calloutHub(t, kind, field);
         await hub.admits({ token: "right" });
-        if (isCurrent || field === "auth_token") await hub.admits({ token: () => "right" });
+        await hub.admits({ token: () => "right" });
+        if (!isCurrent) return;
         await hub.refusesWithoutLogging(() => "wrong-token");
-        if (isCurrent) await hub.refusesWithoutLogging("wrong-token");
+        await hub.refusesWithoutLogging("wrong-token");
       },
     );
   }

@@ -1,0 +1,41 @@
+/** The order in which a remote tries the forms of its token, on virtual time. */
+import { deepEqual } from "node:assert/strict";
+import { test } from "node:test";
+import type { LeafRemoteOptions } from "../../../src/config/index.ts";
+import type { Link } from "../../../src/core/index.ts";
+import { loginOf } from "../../../src/server/fleet/login.ts";
+import { TokenLogin } from "../../../src/server/remotes/token-login.ts";
+
+const FIXED = { urls: [{ hasTokenOption: true }] };
+const FETCHED = { urls: [], secrets: { token: () => "t" } };
+
+/** One attempt every 20 s. In `verdicts`, "+" accepts an attempt and "-" refuses it. */
+function forms(remote: object, peerVersion: string, verdicts: string): string {
+  const login = new TokenLogin();
+  return Array.from(verdicts, (verdict, i) => {
+    const link = { leaf: { peerVersion, lastError: "Authorization Violation" } } as Link;
+    const sent = login.present({ user: "t", authToken: "t" }, remote as LeafRemoteOptions, link);
+    deepEqual(loginOf(sent).name, "", "no placeholder becomes the name of a fleet device");
+    if (verdict === "+") login.linkUp(link);
+    login.linkClosed(link, i * 20_000);
+    return sent.user !== "t" ? "alone" : sent.nkey === undefined ? "plain" : "masked";
+  }).join(" ");
+}
+
+test("a fixed token omits the placeholder nkey after a minute of refusals", () => {
+  deepEqual(forms(FIXED, "2.15.3", "----++"), "alone masked alone masked plain plain");
+});
+
+test("2.15 cannot log a function's result, or a token that it has accepted alone", () => {
+  deepEqual(forms(FETCHED, "2.15.3", "------"), "alone masked alone masked alone masked");
+  deepEqual(forms(FIXED, "2.15.3", "+-----"), "alone alone masked alone masked alone");
+});
+
+test("an expired token does not change the form that the hub has accepted", () => {
+  deepEqual(forms(FETCHED, "2.15.3", "-+-+"), "alone masked masked masked");
+  deepEqual(forms(FETCHED, "2.10.29", "+--+"), "alone alone alone alone");
+});
+
+test("a fixed token becomes the user name when an open hub starts to require one", () => {
+  deepEqual(forms(FIXED, "2.10.29", "+-+"), "alone alone plain");
+});
