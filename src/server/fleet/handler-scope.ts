@@ -3,6 +3,7 @@
  * finish before the queue closes, so its command would stop the device again at every start.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { isThenable } from "../program/handler-watch.ts";
 
 export class HandlerScope {
   readonly #storage = new AsyncLocalStorage<() => void>();
@@ -14,7 +15,7 @@ export class HandlerScope {
     try {
       return (result = this.#storage.run(confirm, handler));
     } finally {
-      if (result instanceof Promise) void result.then(this.#ended, this.#ended);
+      if (isThenable(result)) void result.then(this.#ended, this.#ended);
       else this.#ended();
     }
   }

@@ -1,7 +1,7 @@
 /** Tells a feature when the program's handler has finished with a particular message. */
 import type { HandlerWatch } from "../../core/index.ts";
 
-const isThenable = (value: unknown): value is PromiseLike<unknown> =>
+export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === "function";
 
 /** An exception or a rejection stays unhandled, as that of any other handler. */
