@@ -43,10 +43,6 @@ export const TOPICS = {
     figure("From the hub, TLS and `s2_fast`, 120 B", "hub to leaf, s2_fast, 120 B"),
     figure("From the hub, TLS and `s2_fast`, 3.5 KB", "hub to leaf, s2_fast, 3.5 KB"),
     figure("Through a spool to a subscriber, 120 B", "spool, leaf to hub, 120 B"),
-    figure(
-      "A spool's backlog to a stream, 120 B",
-      "spool, backlog to a stream with acknowledgements, 120 B",
-    ),
   ],
   messages: [
     figure("One server, one to one, 120 B", "1:1, 120 B"),
