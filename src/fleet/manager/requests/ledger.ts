@@ -106,7 +106,7 @@ export class Ledger {
     const entry = this.#entry(note.id, note.name);
     if (note.event === "planned" || note.event === "refused") {
       // An earlier sender may still be publishing, so the search begins where that one began.
-      entry.plan = { ...note, seq: Math.min(note.seq, entry.plan?.seq ?? Infinity) };
+      entry.plan = entry.plan ? { ...note, seq: Math.min(note.seq, entry.plan.seq) } : note;
       if (note.event === "refused") entry.refusals++;
     } else if ((entry.copies.get(note.seq)?.event ?? "sent") === "sent")
       entry.copies.set(note.seq, note);

@@ -64,7 +64,7 @@ export function readRecord(stored: Stored): Note[] | null {
       devices: object[];
     };
     const id = stored.subject.slice(recordSubject("").length);
-    return devices.map((own) => ({ ...shared, ...own, id })).filter(isNote);
+    return devices.map((own) => Object.assign({}, shared, own, { id })).filter(isNote);
   } catch {
     return [];
   }
@@ -94,14 +94,15 @@ function encode(notes: readonly Note[], limit: number): string[] {
       notes.every((note) => note[key as keyof Note] === value),
     ),
   );
-  const omitted = Object.fromEntries(Object.keys(shared).map((key) => [key, undefined]));
+  const ownOf = (note: Note): object =>
+    Object.fromEntries(Object.entries(note).filter(([key]) => !(key in shared)));
   const split = (devices: readonly object[]): string[] => {
     const text = JSON.stringify({ ...shared, id: undefined, devices });
-    const size = Math.floor((devices.length * limit) / Buffer.byteLength(text)) || 1;
-    if (size >= devices.length) return [text];
+    const size = Math.ceil((devices.length * limit) / (2 * Buffer.byteLength(text)));
+    if (devices.length === 1 || Buffer.byteLength(text) <= limit) return [text];
     return Array.from({ length: Math.ceil(devices.length / size) }, (_, i) =>
       split(devices.slice(i * size, (i + 1) * size)),
     ).flat();
   };
-  return split(notes.map((note) => ({ ...note, ...omitted })));
+  return split(notes.map(ownOf));
 }

@@ -22,7 +22,7 @@ import { someOf } from "../words.ts";
 import { removalOf } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { baselineOf, type Note, writeNotes } from "./records.ts";
-import { filterFor, readCommands } from "./survey.ts";
+import { filterFor, readCommands, SHARED_ID_WINDOW } from "./survey.ts";
 
 const [MAX_IN_FLIGHT, MAX_BYTES_IN_FLIGHT] = [512, 2 ** 21];
 
@@ -96,8 +96,8 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
   const plans = sent.map((name): Note => {
     const info = consumers.get(name);
     return {
-      ...shared,
       name,
+      ...shared,
       event: "planned",
       consumer: info ? baselineOf(info) : undefined,
       plain: isPlainOnly(reports.get(name)) || undefined,
@@ -217,8 +217,13 @@ async function findEarlier(
     (name) => !ledger.get(id, name)?.copies.size && !ledger.get(id, name)?.result,
   );
   if (request.id === undefined || unsure.length === 0) return [];
+  const isOurs = ledger.entries.every(({ plan }) => plan !== undefined);
+  const start = isOurs ? Math.max(0, stream.state.last_seq - SHARED_ID_WINDOW) : 0;
   const from =
-    unsure.reduce((seq, name) => Math.min(seq, ledger.get(id, name)?.plan?.seq ?? 0), Infinity) + 1;
+    unsure.reduce(
+      (seq, name) => Math.min(seq, ledger.get(id, name)?.plan?.seq ?? start),
+      Infinity,
+    ) + 1;
   const commands = await readCommands(api, stream, { from, filter: filterFor(stream, unsure) });
   const receivers = receiversIn(stream.config, consumers);
   for (const command of commands.filter((one) => one.id === id))

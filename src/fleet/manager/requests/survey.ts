@@ -28,6 +28,11 @@ const PRECEDENCE: readonly RequestState[] = [
   "cancelled",
 ];
 const REPORTED = ["done", "failed", "timeout", "expired"] as const;
+/**
+ * The commands before and after the manager's own request that it searches for another client's use of
+ * the same ID. The cost of a request thus does not grow with the stream.
+ */
+export const SHARED_ID_WINDOW = 1000;
 const PARALLEL_READS = 64;
 const REPEAT = "Repeat the request with the same ID";
 
@@ -65,26 +70,30 @@ export function filterFor(
 const lowest = (numbers: readonly number[]): number =>
   numbers.reduce((a, b) => Math.min(a, b), Infinity);
 
+const highest = (numbers: readonly number[]): number => numbers.reduce((a, b) => Math.max(a, b), 0);
+
+/** A request that is only planned can be anywhere after its plan. */
+const sequencesOf = (entries: readonly Entry[]): number[] =>
+  entries.flatMap(({ plan, copies }) =>
+    copies.size > 0 || plan === undefined ? [...copies.keys()] : [plan.seq + 1, Infinity],
+  );
+
 /** With `isRefresh`, it does not search the command stream for further requests. */
 function rangeOf(
-  ledger: Ledger,
+  { scope, entries, open }: Ledger,
   { state }: StreamInfo,
   isRefresh: boolean,
 ): { from: number; to: number } {
-  const entries = isRefresh ? ledger.open : ledger.entries;
-  const seqs = entries.flatMap(({ plan, copies }) =>
-    copies.size > 0 || plan === undefined ? [...copies.keys()] : [plan.seq + 1, Infinity],
-  );
-  if (isRefresh)
-    return {
-      from: lowest(seqs),
-      to: Math.min(
-        state.last_seq,
-        seqs.reduce((a, b) => Math.max(a, b), 0),
-      ),
-    };
-  const isOurs = ledger.scope.id !== undefined && entries.some(({ plan }) => plan !== undefined);
-  return { from: isOurs ? lowest(seqs) : 1, to: state.last_seq };
+  const seqs = sequencesOf(open);
+  if (!isRefresh) {
+    const isOurs =
+      scope.id !== undefined &&
+      entries.length > 0 &&
+      entries.every(({ plan }) => plan !== undefined);
+    const last = highest(sequencesOf(entries));
+    seqs.push(...(isOurs ? [last + 1, last + SHARED_ID_WINDOW] : [1, Infinity]));
+  }
+  return { from: lowest(seqs), to: Math.min(state.last_seq, highest(seqs)) };
 }
 
 export async function survey(
