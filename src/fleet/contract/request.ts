@@ -13,8 +13,8 @@ export const ERROR_CODE_HEADER = "Nats-Service-Error-Code";
 /** The full size in bytes of an answer that was cut. */
 export const TRUNCATED_HEADER = "Frond-Truncated";
 
-export const DEFAULT_ATTEMPTS = 3;
-export const DEFAULT_ANSWER_TIMEOUT: Millis = 600_000;
+const DEFAULT_ATTEMPTS = 3;
+const DEFAULT_ANSWER_TIMEOUT: Millis = 600_000;
 
 /** The states that a device publishes. The manager derives all others. */
 export type ResultState = "done" | "failed" | "timeout" | "expired";
