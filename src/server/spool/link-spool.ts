@@ -39,7 +39,7 @@ import {
 import type { WantedSpool } from "./wanted.ts";
 
 const UNTRUSTED_HUB =
-  "takes no messages of other leaf nodes: with isolate, only a server in remotes counts as the hub. Dial the hub from here, or remove isolate";
+  "only a server in remotes counts as the hub. Dial the hub from here, or turn isolation off";
 
 const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
@@ -76,6 +76,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** Stands for the link while it is down, in the rules for interest and echoes. */
   readonly #absentLink: Link;
   #peer: SpoolLink | null = null;
+  #hasWarnedOfHub = false;
   /** The inbox that a link has announced in its handshake. */
   #first: { readonly link: Link; readonly inbox: Inbox | null } | null = null;
   #receipts: Receipts | null = null;
@@ -215,7 +216,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
     absent.isolated = leaf.isolated;
-    if (leaf.isolated && leaf.isSpoke && !leaf.isUplink) shared.log("warn", UNTRUSTED_HUB);
+    if (leaf.isolated && leaf.isSpoke && !leaf.isUplink)
+      shared.log("warn", `takes no messages of other leaf nodes: with isolate, ${UNTRUSTED_HUB}`);
     const peerOf = (isUrgent: boolean): LinkPeer =>
       new LinkPeer(shared, this.spool, policy, isUrgent);
     this.spool.connect(shared, peerOf).configure(options.subjects.map(utf8ToLatin1));
@@ -280,7 +282,11 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   #take(source: Link | null, m: Message, index: number): number {
     // Of overlapping subjects, only the first stores the message.
     if (this.#selection.indexOf(m) !== index) return 0;
-    if (isLeafEcho(source, m, this.#peer?.link ?? this.#absentLink, true)) return 0;
+    const to = this.#peer?.link ?? this.#absentLink;
+    if (isLeafEcho(source, m, to, true)) {
+      if (source !== null && source !== to && to.leaf?.isolated === true) this.#warnOfHub(source);
+      return 0;
+    }
     if (source !== this.#writer) {
       if (this.#writer !== null) this.#written.set(this.#writer, this.spool.queue.log.lastSeq);
       this.#writer = source;
@@ -293,6 +299,14 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
       (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored(m);
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
+  }
+
+  /** Logs once that isolation stops the messages of a peer which only claims to be the hub. */
+  #warnOfHub(source: Link): void {
+    if (this.#hasWarnedOfHub || source.leaf?.isSpoke !== true || source.leaf.isUplink) return;
+    this.#hasWarnedOfHub = true;
+    const text = `Isolation keeps this link's messages out of ${labelOf(this.wanted)}: ${UNTRUSTED_HUB}`;
+    this.server.engine.log("warn", source, text);
   }
 
   readonly #sendReceipt = (subject: Latin1): void => {

@@ -135,3 +135,44 @@ test("a site with isolate warns about the spool of a hub that has dialled it", a
   await start(t, { serverName: "hub", leafnodes: { remotes } });
   await logged(site.log, /^warn .*takes no messages of other leaf nodes/);
 });
+
+test("a site warns when isolation stops the commands of a hub that has dialled it", async (t) => {
+  const spools = [{ name: "device", ...spoolOf(["a"]) }];
+  const site = await start(t, { leafnodes: { port: -1, spools } });
+  const join = async (serverName: string, hub: boolean) => {
+    const remotes = [{ url: site.server.leafUrl, hub, requestIsolation: !hub }];
+    const { server } = await start(t, { serverName, leafnodes: { remotes } });
+    await server.ready({ links: true, ...PATIENT });
+    return server;
+  };
+  const [device, hub] = [await join("device", false), await join("hub", true)];
+  await settleServers([site.server, device, hub]);
+  hub.publish("a", "command");
+  await logged(site.log, /^warn .*Isolation keeps this link's messages out of the spool for/);
+});
+
+for (const isolate of [true, false])
+  test(`an isolated device gets only its own answers (${isolate ? "isolate" : "request_isolation"})`, async (t) => {
+    const { server: hub } = await start(t, { leafnodes: { port: -1 } });
+    hub.subscribe("a", (m) => void m.respond(m.string()));
+    const remotes = [{ url: hub.leafUrl, spool: { ...spoolOf(["a"]), requests: true } }];
+    const leafnodes = { port: -1, isolateLeafnodeInterest: isolate, remotes };
+    const { server: site } = await start(t, { leafnodes });
+    const below = { leafnodes: { remotes: [{ url: site.leafUrl, requestIsolation: !isolate }] } };
+    const [{ server: one }, { server: two }] = [await start(t, below), await start(t, below)];
+    const servers = [hub, site, one, two];
+    const [heard, shown] = [new Set<string>(), new Set<string>()];
+    site.subscribe("_INBOX.display.*", (m) => void shown.add(m.string()));
+    site.subscribe(">", () => {});
+    // A device learns the subscriptions of the site's clients, so it can copy their inboxes.
+    for (const subject of [">", "_INBOX.>", "_INBOX.*.*", "_INBOX.display.>"])
+      two.subscribe(subject, (m) => void heard.add(m.string()));
+    for (const server of servers) await server.ready({ links: true, ...PATIENT });
+    await settleServers(servers);
+
+    equal((await one.request("a", "for one", PATIENT)).string(), "for one");
+    equal((await two.request("a", "for two", PATIENT)).string(), "for two");
+    hub.publish("_INBOX.display.1", "a stored reading of one");
+    await settleServers(servers);
+    deepEqual([[...shown], [...heard]], [["a stored reading of one"], ["for two"]]);
+  });

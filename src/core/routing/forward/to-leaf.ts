@@ -6,6 +6,7 @@
  *       > traceIfAsked > writeIfPermitted > writeLeafFrame
  */
 import { MIN_SLICE_SIZE } from "../../protocol/frame-builder.ts";
+import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { Match } from "../../model/account/match.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
@@ -37,6 +38,8 @@ import { frameLengthOf } from "../../model/link/subject-costs.ts";
 const UPPER_L = 76;
 /** The length of `LMSG `. */
 const VERB_LENGTH = 5;
+/** A pattern with at least two literal tokens, and no wildcard before its last token. */
+const ONE_INBOX = /^[^.*>]+\.[^*>]+[*>]?$/;
 
 export const TO_LEAF: Forwarder = {
   isEcho: isLeafEcho,
@@ -64,7 +67,7 @@ export function isLeafEcho(source: Link | null, m: Message, to: Link, isForSpool
   if (
     leaf.isolated &&
     isSubjectToIsolation(source, m) &&
-    !isSpoolTraffic(source, m, leaf, isForSpool)
+    !isSpoolTraffic(source, m, to, isForSpool)
   )
     return true;
   const { leaf: from, route } = source;
@@ -92,14 +95,28 @@ export function isSubjectToIsolation({ leaf, route }: Link, m: Message): boolean
  * A spool is an explicit permission too, but only between the hub above and a leaf node below. The
  * answers that return over a spool's link pass as well, because a sender may wait for them.
  */
-function isSpoolTraffic(
-  { leaf: from }: Link,
-  m: Message,
-  to: LeafState,
-  isForSpool: boolean,
-): boolean {
-  if (from === null || from.isUplink === to.isUplink) return false;
-  return isForSpool || (from.relay !== null && subjectOf(m).startsWith("_INBOX"));
+function isSpoolTraffic({ leaf: from }: Link, m: Message, to: Link, isForSpool: boolean): boolean {
+  if (from === null || from.isUplink === to.leaf?.isUplink) return false;
+  if (isForSpool) return true;
+  if (from.relay === null) return false;
+  const subject = subjectOf(m);
+  return subject.startsWith("_INBOX") && (!from.isUplink || ownsInbox(to, subject));
+}
+
+/**
+ * Whether a leaf link subscribes to this very inbox, and no client of this cluster does. The answers
+ * for others may hold other leaf nodes' data, and a leaf node learns the inboxes of those clients.
+ */
+function ownsInbox(link: Link, subject: Latin1): boolean {
+  let isOwn = false;
+  for (const { values } of link.account.sublist.buckets(subject)) {
+    for (const sub of values) {
+      if (!ONE_INBOX.test(sub.subject)) break;
+      if (sub.link.leaf === null && sub.origin === "") return false;
+      isOwn ||= sub.link === link;
+    }
+  }
+  return isOwn;
 }
 
 /**
