@@ -16,7 +16,7 @@ export {
   type OperatorTrust,
 } from "./operator/operator-accounts.ts";
 export * from "./callout/auth-callout.ts";
-export { decodeBase64Url, encodeBase64Url } from "../core/bytes/base64.ts";
+export { encodeBase64Url } from "../core/bytes/base64.ts";
 export { CALLOUT_SUBJECT, withDefaults, withCalloutDenied } from "./callout/callout-denials.ts";
 export { CurveKey, loadSealing } from "./keys/curve-key.ts";
 export * from "./operator/claims-service.ts";

@@ -2,8 +2,9 @@
  * Parses `.creds` and operator files, which hold a JWT or seed between dashed lines, and signs
  * nonces with a seed.
  */
-import { utf8Bytes } from "../../core/bytes/ascii.ts";
-import { encodeBase64Url } from "../../core/bytes/base64.ts";
+import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
+import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
+import { any, readStruct } from "../../core/bytes/json-struct.ts";
 import type { Crypto } from "../crypto.ts";
 import { decodeMlDsaNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import { mlDsaOf } from "./algorithms.ts";
@@ -70,4 +71,11 @@ export function signNonce(
   const key = decodeSeed(seed);
   if (key === null || key.kind === "curve") return null;
   return encodeBase64Url(crypto.sign(key.key, utf8Bytes(nonce)));
+}
+
+/** Checks no signature and no type, because a token need not be a NATS JWT. Null if it is no JWT. */
+export function unverifiedClaims(jwt: string): Readonly<Record<string, unknown>> | null {
+  const bytes = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
+  const read = readStruct(latin1ToUtf8(latin1(bytes, 0, bytes.length)), any);
+  return read.ok && typeof read.value === "object" ? (read.value as Record<string, unknown>) : null;
 }

@@ -1,12 +1,11 @@
 /** Builds the monitoring data of JWT accounts and their operators. */
 import {
-  decodeBase64Url,
   exporterSubject,
   type LoadedAccount,
   type OperatorAccounts,
+  unverifiedClaims,
 } from "../../auth/index.ts";
-import { any, readStruct } from "../../core/bytes/json-struct.ts";
-import { type AccountSpec, latin1, latin1ToUtf8, wallTime } from "../../core/index.ts";
+import { type AccountSpec, wallTime } from "../../core/index.ts";
 import type { AccountFacts, ImportFacts, Json } from "../../monitoring/index.ts";
 import { importAndMappingFacts } from "./account-details.ts";
 
@@ -31,7 +30,7 @@ export function accountFacts(
     jwt,
     issuerKey: view.issuer,
     tags: view.tags,
-    decodedJwt: claimsOf(jwt),
+    decodedJwt: unverifiedClaims(jwt) as Json,
     revokedUsers: new Map(revoked),
     mappings: taken.mappings,
     exports: view.exports.map(exportFacts),
@@ -67,12 +66,4 @@ function exportFacts(entry: Exports[number]): AccountFacts["exports"][number] {
     latency: entry.kind === "service" ? entry.latency : null,
     approvedAccounts: [],
   };
-}
-
-/** Decodes the claims of an already verified JWT. Returns null if there are none. */
-export function claimsOf(jwt: string): Json {
-  const payload = decodeBase64Url(jwt.split(".")[1] ?? "");
-  if (payload === null || payload.length === 0) return null;
-  const claims = readStruct(latin1ToUtf8(latin1(payload, 0, payload.length)), any);
-  return claims.ok ? (claims.value as Json) : null;
 }

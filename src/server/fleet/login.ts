@@ -1,11 +1,10 @@
 /** What a remote's login says about its device: the name, and when the JWT expires. */
-import { decoratedJwt, publicKeyOfSeed } from "../../auth/index.ts";
+import { decoratedJwt, publicKeyOfSeed, unverifiedClaims } from "../../auth/index.ts";
 import type { LeafRemoteOptions } from "../../config/index.ts";
 import type { Credentials } from "../../core/index.ts";
 import type { LeafPlatform } from "../platform.ts";
 import { credentialsInUrl } from "../remotes/credentials.ts";
 import { PLACEHOLDER } from "../remotes/token-login.ts";
-import { claimsOf } from "../remotes/login-dates.ts";
 
 const text = (claim: unknown): string => (typeof claim === "string" ? claim : "");
 
@@ -23,7 +22,7 @@ export function loginOf({
   pass,
   nkey = "",
 }: Partial<Credentials>): DeviceLogin {
-  const { name, sub, exp } = claimsOf(jwt) ?? {};
+  const { name, sub, exp } = unverifiedClaims(jwt) ?? {};
   return {
     name:
       text(name) ||

@@ -12,13 +12,14 @@ import type {
   ClusterFacts,
   ConfigFacts,
   GatewayFacts,
+  Json,
   LeafRemoteFacts,
   MqttFacts,
   WebSocketFacts,
 } from "../../monitoring/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
-import { claimsOf } from "../accounts/operator-facts.ts";
+import { unverifiedClaims } from "../../auth/index.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
 
 /** The values that are known only after the listeners have opened. */
@@ -74,7 +75,7 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
     trustedOperatorsJwt: options.operator,
     // A getter, because it decodes every operator JWT and few responses need it.
     get trustedOperatorsClaim() {
-      return options.operator.map(claimsOf);
+      return options.operator.map(unverifiedClaims) as Json[];
     },
     trustedProxies: options.proxies?.trusted ?? [],
   };
@@ -173,7 +174,10 @@ function withImpliedAlgorithms(algorithms: readonly string[]): readonly string[]
 /** The server's own key is always Ed25519, which sorts last. */
 function keyAlgorithms({ operator, trustedKeys }: Options): readonly string[] {
   const keys = operator.flatMap((jwt) => {
-    const { sub, nats } = claimsOf(jwt) as { sub?: string; nats?: { signing_keys?: string[] } };
+    const { sub, nats } = unverifiedClaims(jwt) as {
+      sub?: string;
+      nats?: { signing_keys?: string[] };
+    };
     return [sub ?? "", ...(nats?.signing_keys ?? [])];
   });
   const algorithms = new Set(["ed25519", ...[...keys, ...trustedKeys].map(algorithmOfNkey)]);

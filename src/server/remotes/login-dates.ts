@@ -1,6 +1,5 @@
-/** Reads a remote's JWT, and explains a refusal that its dates account for. */
-import { decodeBase64Url } from "../../core/bytes/base64.ts";
-import { latin1, latin1ToUtf8 } from "../../core/index.ts";
+/** Reads the dates of a remote's JWT, and explains a refusal that they account for. */
+import { unverifiedClaims } from "../../auth/keys/creds.ts";
 import { WIRE_ERRORS } from "../../core/protocol/errors.ts";
 
 /** Dates in milliseconds. `expires` is infinite if it is not known, and the others are NaN. */
@@ -10,21 +9,8 @@ export interface Validity {
   readonly expires: number;
 }
 
-type Claims = Readonly<Partial<Record<"name" | "sub" | "iat" | "nbf" | "exp" | "nats", unknown>>>;
-
-/** Checks no signature and no type, because a token need not be a NATS JWT. Null if it is no JWT. */
-export function claimsOf(jwt: string): Claims | null {
-  const bytes = decodeBase64Url(jwt.split(".")[1] ?? "") ?? new Uint8Array();
-  try {
-    const claims: unknown = JSON.parse(latin1ToUtf8(latin1(bytes, 0, bytes.length)));
-    return typeof claims === "object" ? claims : null;
-  } catch {
-    return null;
-  }
-}
-
 export function validityOf(jwt: string): Validity {
-  const { iat, nbf, exp } = claimsOf(jwt) ?? {};
+  const { iat, nbf, exp } = unverifiedClaims(jwt) ?? {};
   const expires = Number(exp) * 1000 || Infinity;
   return { issued: Number(iat) * 1000, starts: Number(nbf) * 1000, expires };
 }

@@ -1,11 +1,10 @@
 /** The doctor's checks of the credentials and certificate files that a configuration names. */
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { decoratedJwt, parseCredentials } from "../../../../auth/index.ts";
+import { decoratedJwt, parseCredentials, unverifiedClaims } from "../../../../auth/index.ts";
 import type { LeafRemoteOptions, PlaceStep, TlsOptions } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 import { errorText } from "../../errors.ts";
-import { claimsOf } from "../../../../server/remotes/login-dates.ts";
 
 const DAY = 86_400_000;
 
@@ -55,7 +54,7 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
 }
 
 function checkJwt(exam: Examination, at: readonly PlaceStep[], file: string, jwt: string): void {
-  const claims = claimsOf(jwt) as Claims | null;
+  const claims = unverifiedClaims(jwt) as Claims | null;
   if (claims === null || claims.nats?.type !== "user") {
     exam.add("error", at, [
       `the JWT of ${file} is not a user JWT`,

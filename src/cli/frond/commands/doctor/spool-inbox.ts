@@ -1,10 +1,9 @@
 /** Checks that a remote with a spool may subscribe to an inbox, where streams acknowledge its messages. */
 import { readFileSync } from "node:fs";
-import { decoratedJwt } from "../../../../auth/index.ts";
+import { decoratedJwt, unverifiedClaims } from "../../../../auth/index.ts";
 import { allUsers, type LeafRemoteOptions, type Options } from "../../../../config/index.ts";
 import { SubjectFilter, type SubjectRules, withName } from "../../../../core/index.ts";
 import { Inbox, inboxRuleFor } from "../../../../server/spool/inbox.ts";
-import { claimsOf } from "../../../../server/remotes/login-dates.ts";
 import type { Examination } from "./finding.ts";
 
 interface Rights {
@@ -78,7 +77,9 @@ function jwtSources({ credentials }: LeafRemoteOptions, hubs: readonly Options[]
   const name = String(user.name);
   const scopes = hubs
     .flatMap(({ resolverPreload }) => Object.values(resolverPreload ?? {}))
-    .flatMap((jwt) => (claimsOf(jwt) as Claims | null)?.nats?.signing_keys as (Scope | null)[])
+    .flatMap(
+      (jwt) => (unverifiedClaims(jwt) as Claims | null)?.nats?.signing_keys as (Scope | null)[],
+    )
     .filter((scope) => scope?.key === user.iss);
   return [
     {
@@ -96,7 +97,7 @@ function jwtSources({ credentials }: LeafRemoteOptions, hubs: readonly Options[]
 
 function claimsIn(file: string): Claims | null {
   try {
-    return claimsOf(decoratedJwt(readFileSync(file, "latin1"))) as Claims | null;
+    return unverifiedClaims(decoratedJwt(readFileSync(file, "latin1")));
   } catch {
     // `checkCredentials` reports that.
     return null;
