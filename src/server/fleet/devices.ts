@@ -3,7 +3,7 @@ import { deviceNameFault, type FleetOptions, remoteName } from "../../config/ind
 import { type ClosedState, type Link, messageOf, type Millis } from "../../core/index.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
 import { MemoryDisk } from "../../storage/index.ts";
-import { certificateExpiry } from "../node/fleet-files.ts";
+import { certificateExpiry } from "../node/fleet/files.ts";
 import type { Remote } from "../remotes/remote.ts";
 import type { OpenDisk } from "../spool/slot.ts";
 import { StartError } from "../start-error.ts";

@@ -17,7 +17,7 @@ import { makeFolders } from "../../../storage/node/ownership.ts";
 import { joinHostPort } from "../../../transports/address-format.ts";
 import { date, now } from "../../clock.ts";
 import { writeAtomicallySync } from "../files/atomic-write.ts";
-import { soleDeviceIn } from "../fleet-files.ts";
+import { soleDeviceIn } from "../fleet/files.ts";
 import { moveFolder } from "./move-folder.ts";
 import { absolutePath, Ownership } from "./ownership.ts";
 import { querySystem } from "../system-query.ts";

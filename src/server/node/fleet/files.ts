@@ -1,9 +1,9 @@
 /** What a device of a fleet reads from files, apart from its command queue. */
 import { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
-import type { TlsOptions } from "../../config/index.ts";
-import { isFolderName, nameOfFolder } from "../../storage/index.ts";
-import { querySystem } from "./system-query.ts";
+import type { TlsOptions } from "../../../config/index.ts";
+import { isFolderName, nameOfFolder } from "../../../storage/index.ts";
+import { querySystem } from "../system-query.ts";
 
 /** The name of the only device that has a queue in a directory, or null. */
 export function soleDeviceIn(directory: string): string | null {
