@@ -186,16 +186,33 @@ slowTest(
       );
       return desk.run(["doctor", "-q", "-c", "d.conf"]);
     };
-    equal((await doctor("a")).code, 0);
+    const healthy = await doctor("a");
+    equal(healthy.code, 0);
+    doesNotMatch(healthy.out, /fleet\.result/);
     deepEqual([running.remotes.list()[0]?.flaps, (await hub.fleet.list()).length], [0, 1]);
     match((await doctor("b")).out, /error: the hub shows no consumer b [^]*frond fleet add b/);
     match(
       (await doctor("mute")).out,
-      /error: .* permission to publish to \$JS\.ACK\.FLEET_COMMANDS\.mute\.>[^]*publish to fleet\.status\.mute/,
+      /error: .* permission to publish to \$JS\.ACK\.FLEET_COMMANDS\.mute\.>[^]*publish to fleet\.status\.mute[^]*publish to fleet\.result\.mute/,
     );
     match((await doctor("nobody")).out, /warning: the hub could not be asked/);
   },
 );
+
+slowTest("the doctor fails for a missing results stream only with requests_only", async (t) => {
+  const { hub, fleet, desk } = await office(t, { maxStreams: 2 });
+  await fleet("init", "a");
+  const url = hub.leafUrl.replace("//", "//a:p@");
+  for (const isStrict of [false, true]) {
+    writeFileSync(
+      join(desk.home, "d.conf"),
+      `leafnodes { remotes: [{ url: "${url}", fleet { requests_only: ${isStrict} } }] }`,
+    );
+    const { code, out } = await desk.run(["doctor", "-q", "-c", "d.conf"]);
+    match(out, /no stream that stores fleet\.result\.a\.>[^]*creates FLEET_RESULTS/);
+    equal(code, isStrict ? 1 : 0);
+  }
+});
 
 slowTest(
   "request prints the answer, and an interrupted one stays in place until it is cancelled",

@@ -20,6 +20,8 @@ import { configuredLogin } from "../../../../server/fleet/login.ts";
 import {
   COMMANDS_STREAM,
   inboxPrefix,
+  RESULTS_STREAM,
+  resultSubject,
   STATUS_STREAM,
   statusSubject,
 } from "../../../../fleet/contract/names.ts";
@@ -31,6 +33,7 @@ const POLL_INTERVAL = 50;
 /** The hub's interest is taken to be complete after this time, and four round trips. */
 const INTEREST_TIME = 1500;
 const LOGIN_TIMEOUT = 15_000;
+const ANY_ID = "id";
 
 /** The other checks report a file that cannot be loaded. */
 export async function examineFleets(file: string): Promise<Finding[]> {
@@ -65,9 +68,10 @@ async function checkDevice(
       "the server will not start",
       "add fleet { name: … }",
     ]);
-  const failure = await withHub(exam.loaded, options, name, (link) =>
-    judge(exam, at, link, name, options),
-  );
+  const failure = await withHub(exam.loaded, options, name, (link) => {
+    judge(exam, at, link, name, options);
+    judgeResults(exam, at, link, name, options);
+  });
   if (failure === null) return;
   exam.add("warning", at, [
     `the hub could not be asked about the device ${name}: ${printable(shortCause(failure))}`,
@@ -104,9 +108,10 @@ async function withHub(
     const { link } = remote;
     if (link === null) return remote.lastError;
     const end = performance.now() + INTEREST_TIME + 4 * (link.paced?.line.answerTime ?? 0);
+    const subjects = [statusSubject(name), resultSubject(name, ANY_ID)];
     while (
       performance.now() < end &&
-      !(hasConsumer(link, name) && hasInterest(link, statusSubject(name)))
+      !(hasConsumer(link, name) && subjects.every((subject) => hasInterest(link, subject)))
     )
       await sleep(POLL_INTERVAL);
     if (remote.link !== link) return remote.lastError;
@@ -115,6 +120,31 @@ async function withHub(
   } finally {
     await server.stop();
   }
+}
+
+/** A fleet that sends only plain commands needs no results, so this is an error only with `requests_only`. */
+function judgeResults(
+  exam: Examination,
+  at: readonly (string | number)[],
+  link: Link,
+  name: string,
+  { fleet }: LeafRemoteOptions,
+): void {
+  const severity = fleet?.requestsOnly === true ? "error" : "warning";
+  const [subject, all] = [resultSubject(name, ANY_ID), resultSubject(name, ">")];
+  const why = "the device cannot report the results of requests";
+  if (link.leaf?.sendFilter?.allows(utf8ToLatin1(subject)) === false)
+    exam.add(severity, at, [
+      `the device lacks the permission to publish to ${all}`,
+      why,
+      `allow it in the login's permissions, as "frond auth account edit ACCOUNT --fleet" does, and in the remote's own lists`,
+    ]);
+  else if (!hasInterest(link, subject))
+    exam.add(severity, at, [
+      `the hub shows no stream that stores ${all}`,
+      `${why}; the stream is also hidden if the permission ends in * in place of >`,
+      `run "frond fleet init", which creates ${RESULTS_STREAM}`,
+    ]);
 }
 
 function judge(
