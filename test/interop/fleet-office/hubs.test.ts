@@ -146,6 +146,17 @@ below("prune forgets only requests that have ended", async (o) => {
   equal((await o.take("a")).string(), "z");
 });
 
+below("an ID that prune has freed can be sent again within the duplicate window", async (o) => {
+  for (const body of ["first", "second", "third"]) {
+    await Promise.all([1, 2].map(() => o.fleet.request("a", "valve", body, ID)));
+    equal(await o.stored(), 1);
+    equal((await o.take("a")).string(), body);
+    await o.answer("a", "x", body);
+    equal((await o.has("x", { a: "done" }))[0]?.answer, body);
+    equal((await o.fleet.prune({ results: 0 })).forgotten, 1);
+  }
+});
+
 below("a recreated consumer starts after what its device has taken", async (o) => {
   await o.fleet.request("a", "first", "", ID);
   for (const subject of ["b.first", "c.first", "a.second", "b.second"])

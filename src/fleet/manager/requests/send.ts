@@ -16,6 +16,7 @@ import { clockOf, inParallel, type JetStreamApi, type StreamInfo } from "../api.
 import { type ConsumerInfo, type Consumers, readSomeConsumers, receiversIn } from "../consumers.ts";
 import { badArgument, cannot, codeOf, FleetError } from "../errors.ts";
 import { hasMessageTtl } from "../hub-checks.ts";
+import { readMessage } from "../scan.ts";
 import { hasProblem, isPlainOnly, readStatuses, type Report, skewOf } from "../statuses.ts";
 import { requestSubject } from "../subjects.ts";
 import { someOf } from "../words.ts";
@@ -250,23 +251,36 @@ function isMissing(
   return created !== undefined && created === plan.consumer?.[0] && deliveries === plan.consumer[1];
 }
 
-function headersFor({ id, request, ledger }: Sending, name: string): MsgHdrs {
+function headersFor({ id, request, ledger }: Sending, name: string, suffix = ""): MsgHdrs {
   const { ttl, attempts, answerTimeout } = request;
   const head = headers();
   head.set(REQUEST_HEADER, id);
   // This covers retries and simultaneous senders. A cluster remembers the ID of a refused message too.
-  head.set("Nats-Msg-Id", `${id}/${name}/${ledger.get(id, name)?.refusals ?? 0}`);
+  head.set("Nats-Msg-Id", `${id}/${name}/${ledger.get(id, name)?.refusals ?? 0}${suffix}`);
   if (ttl !== undefined) head.set(TTL_HEADER, `${ttlSeconds(request)}s`);
   if (attempts !== undefined) head.set(ATTEMPTS_HEADER, `${attempts}`);
   if (answerTimeout !== undefined) head.set(TIMEOUT_HEADER, `${Math.ceil(answerTimeout)}ms`);
   return head;
 }
 
+/**
+ * Resolves with the request's sequence. Within its duplicate window, a stream answers a reused ID with
+ * the sequence of the earlier request, even if `prune` has deleted that. The next message ID includes
+ * that sequence, so simultaneous senders still agree on it.
+ */
+async function publishTo(sending: Sending, name: string, suffix = ""): Promise<number> {
+  const { api, stream, request } = sending;
+  const subject = requestSubject(stream.config, name, request.subject);
+  const seq = await api.publish(subject, request.data, headersFor(sending, name, suffix));
+  const isDeleted =
+    seq <= stream.state.last_seq && (await readMessage(api, COMMANDS_STREAM, { seq })) === null;
+  return isDeleted ? publishTo(sending, name, `/${seq}`) : seq;
+}
+
 async function publishAll(sending: Sending, plans: readonly Note[]): Promise<void> {
   const {
     api,
     id,
-    stream,
     clock,
     request: { data },
   } = sending;
@@ -276,11 +290,7 @@ async function publishAll(sending: Sending, plans: readonly Note[]): Promise<voi
   const failure = await inParallel(plans, width, async (plan) => {
     const { name, subject, ttl } = plan;
     try {
-      const seq = await api.publish(
-        requestSubject(stream.config, name, subject),
-        data,
-        headersFor(sending, name),
-      );
+      const seq = await publishTo(sending, name);
       notes.push({ id, name, event: "sent", seq, time: clock(), ttl, subject });
       left.delete(plan);
     } catch (error) {
