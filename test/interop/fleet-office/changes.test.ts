@@ -27,7 +27,9 @@ test("records of version 1 are read, and those of a later version are refused", 
     await o.publish("fleet.result.frond/.request.x", line, { "Frond-Record": "1" });
   await o.has("x", { a: "queued", b: "expired", c: "cancelled", d: "unknown" });
   await o.fleet.add("d");
-  deepEqual((await o.fleet.request("*", "valve", "close", { id: "x" })).sent, ["d"]);
+  const { sent, warnings } = await o.fleet.request("*", "valve", "close", { id: "x" });
+  deepEqual(sent, ["d"]);
+  match(warnings.join(), /cancelled or has expired .* new ID .*: b(,| and) c$/);
   await o.publish("fleet.result.frond/.request.x", "?", { "Frond-Record": "2" });
   await rejects(o.fleet.results("x"), /later release/);
 });

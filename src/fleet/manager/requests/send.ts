@@ -111,6 +111,9 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
   const unsure = earlier.filter(
     ({ name, copies, result }) => !result && copies.size === 0 && !resent.has(name),
   );
+  const withdrawn = earlier.filter(({ copies }) =>
+    [...copies.values()].some(({ event }) => event === "cancelled" || event === "expired"),
+  );
   const warnings = Object.entries({
     "These devices run Frond 0.3.0, which treats a request as a plain command and sends no result":
       devices.filter((name) => isPlainOnly(reports.get(name))),
@@ -118,6 +121,8 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
       devices.filter((name) => hasProblem(reports.get(name), "results_denied")),
     "An interrupted sender may have reached these devices, so only a new ID sends to them again":
       unsure.map(({ name }) => name),
+    "The request was cancelled or has expired for these devices, so only a new ID sends it again":
+      withdrawn.map(({ name }) => name),
   }).flatMap(([text, names]) => (names.length === 0 ? [] : `${text}: ${someOf(names)}`));
   return { id, devices, sent, warnings };
 }
