@@ -1,7 +1,7 @@
 import { NatsConnection } from '@nats-io/transport-node';
 
 /** The lasting faults that a device finds itself. */
-type DeviceProblemCode = "missing_permission" | "oversized_command" | "not_added" | "store_failed" | "queue_full" | "excluded_subject" | "failing_command" | "duplicate_device" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "readings_denied" | "readings_waiting";
+type DeviceProblemCode = "missing_permission" | "oversized_command" | "not_added" | "store_failed" | "queue_full" | "excluded_subject" | "failing_command" | "unanswerable_request" | "duplicate_device" | "results_denied" | "results_not_stored" | "spool_failed" | "spool_full" | "readings_denied" | "readings_waiting";
 
 /** What the manager concludes about a device. `other` is a reported problem without a known code. */
 type FoundProblemCode = "discards" | "spool_near_limit" | "credentials_expiring" | "credentials_expired" | "away_too_long" | "store_changed" | "consumer_settings" | "unreadable_status" | "other";
