@@ -31,6 +31,8 @@ const LOG_SYNC_INTERVAL: Millis = 24 * 3_600_000;
 
 /** A confirmation waits for the next message only if messages come at most this far apart. */
 const MAX_STEADY_GAP: Millis = 250;
+/** They must have done so for this long, or the end of each short burst would stay unwritten. */
+const MIN_STEADY_TIME: Millis = 1000;
 
 const WAKE = (): void => {};
 
@@ -72,6 +74,7 @@ export class SpoolQueue {
   /** When the last message was stored, and how long after the one before. */
   #appendedAt: Millis = -Infinity;
   #gap: Millis = Infinity;
+  #steadySince: Millis = Infinity;
 
   /** Throws a `StorageError` if the files cannot be read. */
   constructor(host: SpoolHost, place: QueuePlace) {
@@ -168,6 +171,7 @@ export class SpoolQueue {
     const now = this.#host.now();
     this.#gap = now - this.#appendedAt;
     this.#appendedAt = now;
+    if (this.#gap > MAX_STEADY_GAP) this.#steadySince = now;
     if (now - this.#clockCheckedAt > CLOCK_CHECK_INTERVAL) {
       this.#clockCheckedAt = now;
       this.#date = this.#clock.saveDate(DATE_SAVE_INTERVAL);
@@ -251,8 +255,8 @@ export class SpoolQueue {
 
   /** Like `removeRange`. If the next message is due soon, the removal shares its write. */
   removeLazily(from: number, to: number): void {
-    const gap = this.#gap;
-    const isNextDue = gap <= MAX_STEADY_GAP && this.#host.now() - this.#appendedAt < 2 * gap;
+    const isSteady = this.#appendedAt - this.#steadySince >= MIN_STEADY_TIME;
+    const isNextDue = isSteady && this.#host.now() - this.#appendedAt < 2 * this.#gap;
     if (isNextDue && this.log.index.next(0) === from) {
       this.log.removeBelowLazily(to + 1);
       this.#recount();

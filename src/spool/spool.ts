@@ -531,6 +531,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.#wasFull = isFull || (this.#wasFull && this.queue.count > 0);
     if (!this.#hasBacklog || this.queue.count > 0) return;
     this.#hasBacklog = false;
+    this.queue.log.writeLazyRemoval();
     this.#host.log("notice", `The backlog of ${this.#place.label} is cleared`);
     this.#notify({ type: "spool.drained" });
   }

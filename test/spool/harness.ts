@@ -44,6 +44,7 @@ export class PlainLink implements HubLink {
   isNatsServer = false;
   hasJetStream = false;
   isClustered = false;
+  keepsHeaders = true;
   hasInbox = false;
   apiPrefix = "";
   readonly serverFilter = { server_name: "hub" };

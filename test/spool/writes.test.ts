@@ -5,6 +5,9 @@ import type { SpoolSettings } from "../../src/spool/index.ts";
 import { Harness, numbers } from "./harness.ts";
 import { idOf, SimulatedHub } from "./simulated-hub.ts";
 
+/** At 10 a second, this many readings count as steady. */
+const STEADY = 15;
+
 function site(settings: Partial<SpoolSettings> = {}): SimulatedHub {
   const hub = new SimulatedHub(new Harness({ confirm: "stream", ...settings }, 1, 1 << 20));
   hub.connect();
@@ -25,6 +28,7 @@ function publish(hub: SimulatedHub, count: number, gap: number): void {
 
 test("a steady reading shares one file write with the previous confirmation", (t) => {
   const hub = site();
+  publish(hub, STEADY, 100);
   const { mock } = t.mock.method(hub.h.disk, "write");
   publish(hub, 100, 100);
   ok(mock.callCount() < 120, `${mock.callCount()} writes`);
@@ -32,16 +36,17 @@ test("a steady reading shares one file write with the previous confirmation", (t
 
 test("a crash amid steady readings repeats only the last one, with its ID", () => {
   const hub = site();
-  publish(hub, 5, 100);
+  publish(hub, STEADY, 100);
   hub.h.restart("kill");
   hub.connect();
   hub.run(100);
-  deepEqual([hub.arrived.length, hub.stored], [6, numbers(1, 5)]);
+  deepEqual([hub.arrived.length, hub.stored], [STEADY + 1, numbers(1, STEADY)]);
 });
 
 const WRITTEN: Record<string, [number, Partial<SpoolSettings>, ((h: Harness) => void)?]> = {
   "lone readings": [300, {}],
   "a burst": [0, {}],
+  "a burst of under a second": [20, {}],
   "confirmations by PONG": [100, { confirm: "hub" }],
   "readings with sync: always": [100, { sync: "always" }],
   "a quiet second": [100, {}, (h) => h.advance(1000)],
@@ -51,9 +56,23 @@ const WRITTEN: Record<string, [number, Partial<SpoolSettings>, ((h: Harness) => 
 for (const [name, [gap, settings, finish]] of Object.entries(WRITTEN)) {
   test(`a crash after ${name} repeats nothing`, () => {
     const hub = site(settings);
-    publish(hub, 5, gap);
+    publish(hub, STEADY, gap);
     finish?.(hub.h);
     hub.h.advance();
+    hub.h.restart("kill");
+    equal(hub.h.spool.state.msgs, 0);
+  });
+}
+
+for (const [name, link] of Object.entries({
+  "max_payload has no room for the ID": { maxPayload: 10 },
+  "the link may drop headers": { keepsHeaders: false },
+})) {
+  test(`a crash amid steady readings repeats nothing if ${name}`, () => {
+    const hub = site();
+    ok(hub.line);
+    Object.assign(hub.line, link);
+    publish(hub, STEADY, 100);
     hub.h.restart("kill");
     equal(hub.h.spool.state.msgs, 0);
   });

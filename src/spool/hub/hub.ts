@@ -75,6 +75,8 @@ export class Hub implements HubContext {
   mayReconsider = false;
   /** A message was blocked for its size, so later ones on its subject may have passed it. */
   hasSkippedLarge = false;
+  /** The highest sequence sent whose repeat may take effect: a request, or one without a generated ID. */
+  lastUnrepeatable = 0;
   readonly #spool: HubOwner;
   readonly #trials: Trials;
   readonly #silent: SilentSubjects;
@@ -166,6 +168,8 @@ export class Hub implements HubContext {
     const asksForAck = method !== "pong" || trial !== null;
     if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return null;
     if (record.size > payload.largest) payload.largest = record.size;
+    if (record.addedBytes === 0 || record.replyEnd !== 0 || !this.link.keepsHeaders)
+      this.lastUnrepeatable = Math.max(this.lastUnrepeatable, record.seq);
     if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
     if (method === "ack") return BY_ACK;
     if (!this.#isAuto) return BY_PONG;

@@ -294,7 +294,8 @@ export class Sender implements FlightOwner, RetryOwner {
   delivered(from: number, to: number, isByStream = false): void {
     const { queue, settings } = this.#owner;
     // Only a stream recognises a message that a crash makes the spool repeat.
-    if (isByStream && settings.sync !== "always") queue.removeLazily(from, to);
+    const isRepeatable = isByStream && from > this.hub.lastUnrepeatable;
+    if (isRepeatable && settings.sync !== "always") queue.removeLazily(from, to);
     else queue.removeRange(from, to);
     this.#owner.delivered();
     if (this.#retried.size === 0) return;
