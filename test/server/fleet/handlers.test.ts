@@ -168,6 +168,18 @@ test("a stop confirms the command whose handler has called it, but no other unfi
   deepEqual([queue?.msgs, queue?.delivered], [1, 1]);
 });
 
+test("a lazy query that a handler returns runs once", async (t) => {
+  const { hub, device } = await fleetHub(t);
+  hub.publish(VALVE, "close");
+  const { server } = await device();
+  let runs = 0;
+  // oxlint-disable-next-line unicorn/no-thenable -- It stands for a query builder.
+  const query = { then: (resolve: (rows: number) => void) => resolve(++runs) };
+  server.subscribe(VALVE, (): unknown => query);
+  await queueHas(server, 0, 1);
+  equal(runs, 1);
+});
+
 test("a client without echo gets its own command through the hub", async (t) => {
   const { server } = await (await fleetHub(t)).device();
   await server.ready({ links: true });
