@@ -151,7 +151,7 @@ export function Results({ of }: { of: { id: string } | { name: string } }): VNod
         rowClass={({ state }) => REQUEST_LEVELS[state]}
         empty={
           "id" in of
-            ? "The hub has no request with this ID."
+            ? "The hub has no request with this ID. If another client published it, it may have expired at the hub."
             : "The hub has no requests for this device."
         }
       />

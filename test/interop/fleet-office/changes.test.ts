@@ -34,6 +34,16 @@ test("records of version 1 are read, and those of a later version are refused", 
   await rejects(o.fleet.results("x"), /later release/);
 });
 
+test("an expiry that no reader has recorded is named by a repeat, or by the error", async (t) => {
+  const o = await Office.open(t, await startHub(t, frondServer, 1, ["enabled"]));
+  const send = () => o.fleet.request("a", "valve", "", { id: "x", ttl: 1000 });
+  await send();
+  await o.publish("commands.b.valve", "", { "Frond-Request": "y", "Nats-TTL": "1s" });
+  await until("the expiry", async () => (await o.stored()) === 0);
+  match((await send()).warnings.join(), /has expired .*: a$/);
+  await rejects(o.fleet.results("y"), { code: "NO_REQUEST", message: /expired at the hub/ });
+});
+
 test("requests and results follow a change of the command stream", async (t) => {
   const o = await Office.open(t, await startHub(t, frondServer, 1, ["enabled"]));
   const { id } = await o.fleet.request("a", "valve");

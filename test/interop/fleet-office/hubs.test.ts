@@ -120,6 +120,35 @@ below(
   },
 );
 
+below("a reply that replaces a status makes only a delivered request unknown", async (o) => {
+  await o.fleet.request(["a", "b"], "valve", "", ID);
+  await o.take("a");
+  await o.status("a", { store: { id: "new" } });
+  await o.has("x", { a: "lost", b: "waiting" });
+  for (const name of "ab") o.nc.publish("fleet.status.c", "", { reply: `fleet.status.${name}` });
+  await until("the replies", async () =>
+    (await o.fleet.list()).devices.every(({ fault }) => fault),
+  );
+  match((await o.has("x", { a: "unknown", b: "waiting" }))[0]?.error ?? "", /unreadable/);
+  deepEqual(statesOf(await o.fleet.cancel("x")), { a: "unknown", b: "cancelled" });
+  equal((await o.fleet.prune({ results: 0 })).forgotten, 0);
+  await o.status("a", { store: { id: "new" } });
+  await o.has("x", { a: "lost", b: "cancelled" });
+});
+
+below("the header of a request may have any letter case", async (o) => {
+  await o.publish("commands.a.valve", "", { "frond-request": "x" });
+  await o.has("x", { a: "waiting" });
+  deepEqual(statesOf(await o.fleet.cancel("x")), { a: "cancelled" });
+});
+
+below("a repeat does not advise a new ID if another copy was delivered", async (o) => {
+  for (const name of "aa") await o.publish(`commands.${name}.valve`, "", FOREIGN);
+  await o.take("a");
+  await o.fleet.cancel("x");
+  deepEqual((await o.fleet.request("a", "valve", "", ID)).warnings, []);
+});
+
 below("prune keeps waiting commands, also on shared subjects", async (o) => {
   await o.fleet.init({ subjects: ["commands.{{name()}}.>", "all.>"] });
   await o.fleet.add(["a", "b", "c"]);

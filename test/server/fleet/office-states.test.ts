@@ -149,6 +149,13 @@ for (const [state, cases] of Object.entries(STATES))
     test(`a request is ${state} if ${condition}`, () =>
       equal(judge({ ...SENT, ...facts }).state, state));
 
+test("an unreadable status makes a delivered request unknown, and never expired or cancelled", () => {
+  const planted = { time: at(95), status: null };
+  for (const state of ["queued", "lost", "unknown"])
+    for (const [condition, facts] of Object.entries(STATES[state] ?? {}))
+      equal(judge({ ...SENT, ...facts, report: planted }).state, "unknown", condition);
+});
+
 const online = { ...after(1, 5), push_bound: true };
 const says = (status: Status) => ({ report: report(0, { store, ...status }) });
 const NOT_ADDED = { problems: [{ code: "not_added", text: "has no consumer" }] };

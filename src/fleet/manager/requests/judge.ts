@@ -32,7 +32,7 @@ export interface Facts {
 export interface Verdict {
   readonly state: RequestState;
   readonly error: string | null;
-  /** The state is `unknown` only until the hub has recovered. */
+  /** The state is `unknown` only until the hub has recovered, or the device reports again. */
   readonly isPassing?: boolean;
 }
 
@@ -53,8 +53,13 @@ const LOST: Verdict = {
 const PLAIN = unknown(
   "Frond 0.3.0 on the device treats a request as a plain command, and sends no result",
 );
+/** Any device can cause this, by naming the status's subject as its reply subject. */
+const STATUS_REPLACED = unknown(
+  "an unreadable message has replaced the device's status, and the device has not reported since",
+  true,
+);
 
-const expiryOf = ({ time, ttl }: Note, { max_age }: Facts["config"]): number =>
+export const expiryOf = ({ time, ttl }: Note, { max_age }: Facts["config"]): number =>
   ttl < 0 ? Infinity : time + Math.min(ttl || Infinity, max_age / NANOS || Infinity);
 
 /** When the hub deletes the request. nats-server 2.10 ignores its TTL. */
@@ -86,6 +91,7 @@ export function judge(facts: Facts): Verdict {
 function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
   const { request, report, config, now } = facts;
   if (report === null) return unknown("the hub cannot read the device's status", true);
+  if (report?.status === null) return STATUS_REPLACED;
   if (isPlainOnly(report)) return PLAIN;
   if (hasProblem(report, "results_denied"))
     return unknown(

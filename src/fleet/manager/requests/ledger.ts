@@ -35,7 +35,10 @@ export interface Scope {
 export type Command = Pick<Note, "id" | "seq" | "time" | "ttl" | "subject">;
 
 export function commandOf({ seq, time, subject, headers }: Stored): Command {
-  const [id = "", ttl = "0"] = [headers.get(REQUEST_HEADER), headers.get(TTL_HEADER)];
+  // A device accepts this header in any letter case.
+  const id =
+    [...headers].find(([name]) => name.toLowerCase() === REQUEST_HEADER.toLowerCase())?.[1] ?? "";
+  const ttl = headers.get(TTL_HEADER) ?? "0";
   return {
     id: isRequestId(id) ? id : "",
     seq,

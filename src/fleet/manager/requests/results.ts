@@ -28,8 +28,15 @@ export interface ResultsOptions {
   readonly onProgress?: ((rows: RequestRow[]) => void) | undefined;
 }
 
+/**
+ * An expired message leaves no ID at the hub. A delete marker has none of its headers, and a republish
+ * or a source selects only by subject, so it would also store every plain command.
+ */
 export const noRequest = (id: string): FleetError =>
-  new FleetError("NO_REQUEST", `the hub has no request with the ID ${id}`);
+  new FleetError(
+    "NO_REQUEST",
+    `the hub has no request with the ID ${id}. If another client published it, it may have expired at the hub before "frond fleet result" first saw it. A device that took it in time can still report a result`,
+  );
 
 /** Writes no record, so that a page can use it. */
 export async function readRows(api: JetStreamApi, scope: Scope): Promise<RequestRow[]> {

@@ -20,10 +20,10 @@ import { readMessage } from "../scan.ts";
 import { hasProblem, isPlainOnly, readStatuses, type Report, skewOf } from "../statuses.ts";
 import { requestSubject } from "../subjects.ts";
 import { someOf } from "../words.ts";
-import { removalOf } from "./judge.ts";
+import { expiryOf, removalOf } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { baselineOf, type Note, writeNotes } from "./records.ts";
-import { filterFor, readCommands, SHARED_ID_WINDOW } from "./survey.ts";
+import { filterFor, readCommands, SHARED_ID_WINDOW, survey, verdictOf } from "./survey.ts";
 
 const [MAX_IN_FLIGHT, MAX_BYTES_IN_FLIGHT] = [512, 2 ** 21];
 
@@ -111,9 +111,7 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
   const unsure = earlier.filter(
     ({ name, copies, result }) => !result && copies.size === 0 && !resent.has(name),
   );
-  const withdrawn = earlier.filter(({ copies }) =>
-    [...copies.values()].some(({ event }) => event === "cancelled" || event === "expired"),
-  );
+  const withdrawn = await findWithdrawn(sending, earlier);
   const warnings = Object.entries({
     "These devices run Frond 0.3.0, which treats a request as a plain command and sends no result":
       devices.filter((name) => isPlainOnly(reports.get(name))),
@@ -125,6 +123,22 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
       withdrawn.map(({ name }) => name),
   }).flatMap(([text, names]) => (names.length === 0 ? [] : `${text}: ${someOf(names)}`));
   return { id, devices, sent, warnings };
+}
+
+/** The entries that are `cancelled` or `expired`. They only cause a warning, so a failed survey is ignored. */
+async function findWithdrawn(
+  { api, ledger, stream, clock }: Sending,
+  entries: readonly Entry[],
+): Promise<Entry[]> {
+  const isWithdrawn = (state: string): boolean => state === "cancelled" || state === "expired";
+  const candidates = entries.filter(({ copies }) =>
+    [...copies.values()].some(
+      (note) => isWithdrawn(note.event) || clock() > expiryOf(note, stream.config) - skewOf(stream),
+    ),
+  );
+  if (candidates.length === 0) return [];
+  const found = await survey(api, ledger, true).catch(() => null);
+  return candidates.filter((entry) => found !== null && isWithdrawn(verdictOf(entry, found).state));
 }
 
 /** A hub counts a TTL in whole seconds. */
