@@ -92,6 +92,22 @@ export const TOPICS = {
       "`frond fleet add` creates all devices",
       "fleet in streams, 10,000 devices: frond fleet add",
     ),
+    figure(
+      "`frond fleet request` to all devices",
+      "fleet in streams, 10,000 devices: a request to all",
+    ),
+    figure(
+      "`frond fleet result`, all waiting",
+      "fleet in streams, 10,000 devices: reading all waiting states",
+    ),
+    figure(
+      "`frond fleet result`, all done",
+      "fleet in streams, 10,000 devices: reading all results",
+    ),
+    figure(
+      "Bytes for a request and an answer of 50 B",
+      "fleet in streams, 10,000 devices: bytes for a request and an answer of 50 B",
+    ),
     figure("A command's delay, median", "fleet in streams, 10,000 devices: a command's delay"),
     figure(
       "Bytes on the link for a command of 50 B",

@@ -149,7 +149,7 @@ function inFrames(block) {
 
 /**
  * Sends single messages until every subscriber gets them, and learns what the servers add to a
- * message: a mapping changes its subject, and a spool or a service import adds a header.
+ * message: a mapping changes its subject, a service import adds a header, and a subscriber may take none.
  * @param {RawClient | undefined} publisher
  * @param {RawClient[]} subscribers
  * @returns {Promise<(sample: Sample) => number>} the size of the frame that delivers a message
@@ -180,7 +180,8 @@ async function probe(publisher, subscribers) {
   const withHeaders = await addedTo("NATS/1.0\r\nProbe: 1\r\n\r\n", "last probe", false);
   return ({ subject, headers, payload }) => {
     const added = headers === "" ? plain : withHeaders;
-    const delivered = { subject, headers: "x".repeat(headers.length + added.header), payload };
+    const length = withHeaders.header < 0 ? 0 : headers.length + added.header;
+    const delivered = { subject, headers: "x".repeat(length), payload };
     return frameOf(delivered, "MSG", SID).length + added.subject;
   };
 }

@@ -49,6 +49,8 @@ export const spoolRows = [
         context.load("throughput", {
           publishPort: leaf.port,
           subscribePort: hub.port,
+          // The subscriber counts bytes, and the spool's IDs grow in length.
+          subscribeAs: { headers: false },
           pids: [leaf.pid],
         }),
       ),
