@@ -50,7 +50,7 @@ export const spoolRows = [
           publishPort: leaf.port,
           subscribePort: hub.port,
           // The subscriber counts bytes, and the spool's IDs grow in length.
-          subscribeAs: { headers: false },
+          subscribeAs: { headers: false, no_responders: false },
           pids: [leaf.pid],
         }),
       ),
