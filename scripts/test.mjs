@@ -30,7 +30,8 @@ const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|spool|storag
 const ALONE = /^interop\/slow-line/;
 
 const root = fileURLToPath(new URL("../dist/test/", import.meta.url));
-const together = `together-${process.pid}`;
+// Node starts the files in the order of their names, and these take the longest.
+const together = `0-together-${process.pid}`;
 process.on("exit", () => rmSync(root + together, { recursive: true, force: true }));
 const parts = process.argv.slice(2).filter((a) => !a.startsWith("--"));
 const onlySlow = process.argv.includes("--slow");
