@@ -143,6 +143,7 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
   #running: Batch | null = null;
   /** The transactions that did not fit since the last deletion. */
   #refusals = 0;
+  #hasBeenFull = false;
   #isClosed = false;
 
   constructor(database: IDBDatabase, unlock: () => void, keys: PageKey[], pages: Uint8Array[]) {
@@ -273,15 +274,19 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     const { changes, operations } = batch;
     const error = cause === null ? null : storageError(this.#database.name, cause);
     const { paths } = changes;
+    const [isFull, hasDeleted] = [
+      error?.code === "full",
+      error === null && changes.cleared.size > 0,
+    ];
     if (error !== null) changes.moveTo(this.#next);
-    else if (changes.cleared.size > 0) this.#refusals = 0;
+    if (hasDeleted) this.#refusals = 0;
+    this.#hasBeenFull ||= isFull;
     // Square numbers space the attempts out while the storage stays full.
-    if (error?.code === "full" && Number.isInteger(Math.sqrt(++this.#refusals)))
+    if (isFull ? Number.isInteger(Math.sqrt(++this.#refusals)) : hasDeleted && this.#hasBeenFull)
       reclaimSpace(this.#database).catch(() => {});
     // What the callbacks write is collected for one transaction.
     for (const operation of operations) {
-      const mayFitAlone =
-        error?.code === "full" && paths.some((path) => !operation.paths.includes(path));
+      const mayFitAlone = isFull && paths.some((path) => !operation.paths.includes(path));
       if (mayFitAlone) this.#separate.push(operation);
       else operation.done(error);
     }

@@ -126,7 +126,10 @@ const CASES: Record<string, (app: App, received: readonly string[]) => Promise<v
     const sent = await app.fill();
     await app.deliver();
     await app.recovers();
-    equal(await app.write("next"), "stored");
+    // Chromium frees the quota in the background, so this write may have to wait for that.
+    await app.write("next");
+    await app.recovers();
+    await app.page.evaluate(() => leaf.flush());
     deepEqual([await app.visit(), received], [["next"], sent]);
   },
 
