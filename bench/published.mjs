@@ -34,6 +34,8 @@ export const TOPICS = {
     ),
     figure("Bytes in that backlog", "spool or sourcing, backlog of 200,000: bytes"),
     figure("Time to send that backlog", "spool or sourcing, backlog of 200,000: time to send"),
+    figure("CPU time in a second backlog", "spool or sourcing, second backlog: CPU"),
+    figure("Time to send the second backlog", "spool or sourcing, second backlog: time to send"),
   ],
   links: [
     figure("To the hub, TLS and `s2_fast`, 120 B", "leaf to hub, s2_fast, 120 B", HEADLINE),

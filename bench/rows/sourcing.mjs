@@ -133,6 +133,35 @@ async function withDevice({ start, side }, use) {
   }
 }
 
+/** Stores readings during an outage, and sends them. @param {Context} context @param {Device} device */
+async function backlog({ quick, side }, device) {
+  const { proxy, near } = device;
+  let sendMs = 0;
+  const cost = await device.costOf(async () => {
+    proxy.refuse(true);
+    proxy.cut();
+    for (let left = quick ? BURST : 200_000; left > 0; left -= BURST) {
+      for (let i = 0; i < BURST; i++) device.publish();
+      await (side.name === "nats-server" ? device.stored(near) : near.flush());
+    }
+    const { connections } = proxy;
+    proxy.refuse(false);
+    await until(() => proxy.connections > connections);
+    const began = performance.now();
+    await device.stored();
+    sendMs = performance.now() - began;
+  });
+  return { ...cost, sendMs };
+}
+
+/** @param {string} label @returns {import("./row.mjs").Metric} */
+const sendTime = (label) => ({
+  label: `${label}: time to send`,
+  unit: "ms",
+  better: "lower",
+  atLeast: 1,
+});
+
 /** @param {string} label @returns {import("./row.mjs").Metric} */
 const bytesOf = (label, target = {}) => ({
   label: `${label}: bytes`,
@@ -146,6 +175,7 @@ const BUSY = `${NAME}, 500 a second, default linger`;
 const STEADY = `${NAME}, 10 a second`;
 const SPARSE = `${NAME}, one in 5 s`;
 const BACKLOG = `${NAME}, backlog of 200,000`;
+const SECOND_BACKLOG = `${NAME}, second backlog`;
 
 /** @type {Row[]} */
 export const sourcingRows = [
@@ -163,6 +193,8 @@ export const sourcingRows = [
         const [warmUp, seconds] = context.quick ? [0, 0.2] : [15, 10];
         await device.publishFor(500, warmUp);
         const busy = await device.costOf(() => device.publishFor(500, seconds));
+        // V8 compacts its heap once after the start, as soon as the load falls.
+        await device.publishFor(10, warmUp);
         const steady = await device.costOf(() => device.publishFor(10, seconds));
         return { ...busy, steadyMicros: steady.cpuMicros, steadyBytes: steady.bytes };
       }),
@@ -187,27 +219,16 @@ export const sourcingRows = [
     metrics: {
       cpuMicros: cpuTime(BACKLOG, 2),
       bytes: bytesOf(BACKLOG),
-      sendMs: { label: `${BACKLOG}: time to send`, unit: "ms", better: "lower", atLeast: 1 },
+      sendMs: sendTime(BACKLOG),
+      secondMicros: cpuTime(SECOND_BACKLOG, 2),
+      secondMs: sendTime(SECOND_BACKLOG),
     },
     run: (context) =>
       withDevice(context, async (device) => {
-        const { proxy, near } = device;
-        let sendMs = 0;
-        const cost = await device.costOf(async () => {
-          proxy.refuse(true);
-          proxy.cut();
-          for (let left = context.quick ? BURST : 200_000; left > 0; left -= BURST) {
-            for (let i = 0; i < BURST; i++) device.publish();
-            await (context.side.name === "nats-server" ? device.stored(near) : near.flush());
-          }
-          const { connections } = proxy;
-          proxy.refuse(false);
-          await until(() => proxy.connections > connections);
-          const began = performance.now();
-          await device.stored();
-          sendMs = performance.now() - began;
-        });
-        return { ...cost, sendMs };
+        // The first backlog includes the time in which V8 compiles the code that handles it.
+        const first = await backlog(context, device);
+        const second = await backlog(context, device);
+        return { ...first, secondMicros: second.cpuMicros, secondMs: second.sendMs };
       }),
   },
 ];
