@@ -142,10 +142,15 @@ export class Harness {
     this.spool = this.#open();
   }
 
-  publish(subject: string, body: string, header = ""): boolean {
-    const bytes = latin1Bytes(subject + header + body);
-    const end = subject.length;
-    const ranges = { subjectStart: 0, subjectEnd: end, replyStart: 0, replyEnd: 0 };
+  publish(subject: string, body: string, header = "", reply = ""): boolean {
+    const bytes = latin1Bytes(reply + subject + header + body);
+    const end = reply.length + subject.length;
+    const ranges = {
+      subjectStart: reply.length,
+      subjectEnd: end,
+      replyStart: 0,
+      replyEnd: reply.length,
+    };
     const payload = { payloadStart: end, headerLength: header.length, size: bytes.length - end };
     return this.spool.add({ bytes, ...ranges, ...payload }, "");
   }

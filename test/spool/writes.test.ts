@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { SpoolSettings } from "../../src/spool/index.ts";
 import { Harness, numbers } from "./harness.ts";
-import { idOf, SimulatedHub } from "./simulated-hub.ts";
+import { FULL, idOf, SimulatedHub } from "./simulated-hub.ts";
 
 /** At 10 a second, this many readings count as steady. */
 const STEADY = 15;
@@ -16,10 +16,10 @@ function site(settings: Partial<SpoolSettings> = {}): SimulatedHub {
 }
 
 /** Each reading is confirmed before the next one. */
-function publish(hub: SimulatedHub, count: number, gap: number): void {
+function publish(hub: SimulatedHub, count: number, gap: number, reply = ""): void {
   for (const body of numbers(1, count)) {
     hub.h.advance(gap);
-    hub.h.publish("t.a", body);
+    hub.h.publish("t.a", body, "", reply);
     hub.h.advance();
     hub.step();
     equal(hub.h.spool.queue.count, 0);
@@ -77,6 +77,43 @@ for (const [name, link] of Object.entries({
     equal(hub.h.spool.state.msgs, 0);
   });
 }
+
+test("a crash amid steady requests repeats nothing", () => {
+  const hub = site();
+  publish(hub, STEADY, 100, "reply");
+  hub.h.restart("kill");
+  equal(hub.h.spool.state.msgs, 0);
+});
+
+test("a crash after the report of a cleared backlog repeats nothing", () => {
+  const hub = site();
+  hub.cut();
+  for (const body of numbers(1, STEADY)) {
+    hub.h.advance(200);
+    hub.h.publish("t.a", body);
+  }
+  hub.connect();
+  hub.run(200);
+  deepEqual(hub.h.events, [{ type: "spool.drained" }]);
+  hub.h.restart("kill");
+  equal(hub.h.spool.state.msgs, 0);
+});
+
+test("a crash amid steady readings does not repeat one that was stored under a changed ID", () => {
+  const hub = site();
+  hub.remembersRefusedIds = true;
+  hub.refuse = () => (hub.arrived.length < 2 ? FULL : null);
+  for (let n = 1; n < 1000 && !hub.stored.includes("1"); n++) {
+    hub.h.advance(100);
+    hub.h.publish("t.a", String(n));
+    hub.h.advance();
+    hub.step();
+  }
+  ok(hub.arrived.some((message) => /-\d$/.test(idOf(message))));
+  hub.h.advance();
+  hub.h.restart("kill");
+  equal(hub.h.spool.queue.has(1), false);
+});
 
 test("a sequence that a power failure has lost gets a new ID", () => {
   const hub = site();

@@ -75,7 +75,7 @@ export class Hub implements HubContext {
   mayReconsider = false;
   /** A message was blocked for its size, so later ones on its subject may have passed it. */
   hasSkippedLarge = false;
-  /** The highest sequence sent whose repeat may take effect: a request, or one without a generated ID. */
+  /** The highest sequence sent whose repeat may take effect: a request, or one without its stored, generated ID. */
   lastUnrepeatable = 0;
   readonly #spool: HubOwner;
   readonly #trials: Trials;
@@ -85,6 +85,7 @@ export class Hub implements HubContext {
   readonly #startedAt: Millis;
   /** The message that was judged last, in the form in which it is sent. */
   #judged = this.#record;
+  #hasStoredId = false;
   #method: Method = "pong";
   #written: number;
   /** A subject of a known stream that has no interest, and when to ask whether the stream exists. */
@@ -144,6 +145,7 @@ export class Hub implements HubContext {
   judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
     const { ids, payload } = this.#spool;
     const record = ids.apply(stored, this.link, payload);
+    this.#hasStoredId = record === stored && stored.addedBytes > 0;
     const verdict = peer.judge((this.#judged = record));
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
     if (verdict === "unneeded") return verdict;
@@ -168,7 +170,7 @@ export class Hub implements HubContext {
     const asksForAck = method !== "pong" || trial !== null;
     if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return null;
     if (record.size > payload.largest) payload.largest = record.size;
-    if (record.addedBytes === 0 || record.replyEnd !== 0 || !this.link.keepsHeaders)
+    if (!this.#hasStoredId || record.replyEnd !== 0 || !this.link.keepsHeaders)
       this.lastUnrepeatable = Math.max(this.lastUnrepeatable, record.seq);
     if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
     if (method === "ack") return BY_ACK;
