@@ -63,7 +63,7 @@ if (!flags.some((flag) => flag.startsWith("--test-reporter")))
   flags.push(`--test-reporter=${parts.length === 0 ? summary : "spec"}`);
 const cores = availableParallelism();
 // More processes than cores, because many tests wait for sockets and timers.
-flags.push(`--test-concurrency=${2 * cores + 1}`);
+flags.unshift(`--test-concurrency=${2 * cores + 1}`);
 
 /**
  * Writes two files per core that import the given ones. Neighbours take similar time, so they are
@@ -104,10 +104,14 @@ const hasSuites = (/** @type {string} */ file) =>
 const alone = files.filter((file) => ALONE.test(file));
 const whole = files.filter((file) => onlySlow && (isSlowFile(file) || hasSuites(file)));
 const rest = files.filter((file) => !alone.includes(file) && !whole.includes(file));
-const sharing = joined(rest.filter((file) => SHARING.test(file)));
+// A test that measures the heap collects all garbage, which takes long in a shared process.
+const sharing = rest.filter(
+  (file) =>
+    SHARING.test(file) && !/\/heap\.js"|--expose-gc/.test(readFileSync(root + file, "utf8")),
+);
 const selection = onlyQuick ? "quick" : onlySlow ? "slow" : "all";
 const codes = await Promise.all([
-  run([...sharing, ...rest.filter((file) => !SHARING.test(file))], selection),
+  run([...joined(sharing), ...rest.filter((file) => !sharing.includes(file))], selection),
   run(whole, "all"),
 ]);
 codes.push(await run(alone, selection));

@@ -9,6 +9,7 @@ export class VirtualHost implements StorageHost {
   readonly #random: Random;
   #now = 0;
   #deferred: (() => void)[] = [];
+  #nextDeferred = 0;
   #timers: { at: number; task: () => void }[] = [];
 
   constructor(random = new Random(1)) {
@@ -45,13 +46,19 @@ export class VirtualHost implements StorageHost {
   run(duration = 0, limit = Infinity): void {
     const end = this.#now + duration;
     for (let left = limit; left > 0; left--) {
-      for (let task; (task = this.#deferred.shift());) task();
+      this.#runDeferred();
       const timer = this.#timers[0];
       if (timer === undefined || timer.at > end) return void (this.#now = end);
       this.#timers.shift();
       this.#now = timer.at;
       timer.task();
     }
+  }
+
+  /** An index replaces `shift`, which copies a long array each time. */
+  #runDeferred(): void {
+    while (this.#nextDeferred < this.#deferred.length) this.#deferred[this.#nextDeferred++]?.();
+    this.#deferred.length = this.#nextDeferred = 0;
   }
 
   /** Runs until the operation calls back, and returns what it passes. */

@@ -201,13 +201,13 @@ for (const [beside, subjects] of [
 }
 
 slowTest("reconnecting does not reset a slow reader's stall time", () => {
-  const rig = new Readers({ maxProducerStall: 5000 });
+  const rig = new Readers({ maxProducerStall: 5000, maxPending: 8 * MB });
   rig.reader(false);
   const source = rig.client();
   let slow = rig.reader(true);
   let [paused, came] = [0, 0];
   for (let time = 0; time < 50_000; time += 20) {
-    for (let i = 0; i < 100 && !rig.paused.has(source.id); i++) rig.send(source, chunkFor("foo"));
+    for (let i = 0; i < 12 && !rig.paused.has(source.id); i++) rig.send(source, chunkFor("foo"));
     if (rig.paused.has(source.id)) paused += 20;
     rig.pass(20);
     if (slow.shutdown.reason !== null) {
