@@ -22,7 +22,7 @@ jobs:
           - name: protocol
             checks: conformance interop overload sim
           - name: product
-            checks: package docs bench installation examples pages executables scenarios lines guides tutorial
+            checks: package docs bench installation examples pages executables standalone scenarios lines guides tutorial
     env:
       # The weekly run tries new seeds, and .ci/run prints the one to repeat it with.
       FROND_SEED: ${{ github.event_name == 'schedule' && github.run_number || 1 }}
