@@ -19,6 +19,10 @@ import { COMMANDS, launcher } from "./launchers.mjs";
 import { buildServicePage } from "./service-page.mjs";
 import { whenUsed } from "./when-used.mjs";
 
+// npm 10 runs `prepare` for `npm pack --ignore-scripts`, which would delete the bundles while tests use them.
+const { npm_command: npmCommand, npm_config_ignore_scripts: ignoreScripts } = process.env;
+if (npmCommand === "pack" && ignoreScripts === "true") process.exit();
+
 const LIBRARY = {
   frond: "server/index",
   config: "compat/config",

@@ -4,7 +4,7 @@
  */
 import { equal, match } from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -115,6 +115,13 @@ test("the program of docs/jetstream.md works with the newest packages", { timeou
   equal(copies.trim().split("\n").length, 1, copies);
   await compile(dir);
   await run(dir, process.execPath, "main.js");
+});
+
+test("npm 10 packs with --ignore-scripts without replacing the bundles", { timeout }, async () => {
+  const bundle = join(ROOT, MANIFEST.bin.frond);
+  const built = statSync(bundle).mtimeMs;
+  await run(directory(), "npx", "--yes", "npm@10", "pack", "--ignore-scripts", ROOT);
+  equal(statSync(bundle).mtimeMs, built);
 });
 
 test("the tarball works with the oldest client", { timeout }, async () => {
