@@ -33,7 +33,11 @@ export const TOPICS = {
       HEADLINE,
     ),
     figure("Bytes in that backlog", "spool or sourcing, backlog of 200,000: bytes"),
-    figure("Time to send that backlog", "spool or sourcing, backlog of 200,000: time to send"),
+    figure(
+      "Time to send that backlog",
+      "spool or sourcing, backlog of 200,000: time to send",
+      HEADLINE,
+    ),
     figure("CPU time in a second backlog", "spool or sourcing, second backlog: CPU"),
     figure("Time to send the second backlog", "spool or sourcing, second backlog: time to send"),
   ],
@@ -65,11 +69,7 @@ export const TOPICS = {
     figure("CPU time of a hub for a leaf's login", "hub with 2,000 TLS links, a login: CPU"),
     figure("Request on one server, median", "request-reply: p50"),
     figure("Request on one server, p99", "request-reply: p99"),
-    figure(
-      "Request across a TLS leaf link, median",
-      "request-reply across a leaf, TLS: p50",
-      HEADLINE,
-    ),
+    figure("Request across a TLS leaf link, median", "request-reply across a leaf, TLS: p50"),
     figure("Request across a TLS leaf link, p99", "request-reply across a leaf, TLS: p99"),
   ],
   jetstream: [
