@@ -75,7 +75,10 @@ export class Hub implements HubContext {
   mayReconsider = false;
   /** A message was blocked for its size, so later ones on its subject may have passed it. */
   hasSkippedLarge = false;
-  /** The highest sequence sent whose repeat may take effect: a request, or one without its stored, generated ID. */
+  /**
+   * The sequence of the newest sent message that is unsafe to repeat after a crash. That is a request,
+   * or a message that was not sent with the ID that the spool generated and stored for it.
+   */
   lastUnrepeatable = 0;
   readonly #spool: HubOwner;
   readonly #trials: Trials;
@@ -85,6 +88,7 @@ export class Hub implements HubContext {
   readonly #startedAt: Millis;
   /** The message that was judged last, in the form in which it is sent. */
   #judged = this.#record;
+  /** `#judged` has the ID that the spool generated when it stored the message. */
   #hasStoredId = false;
   #method: Method = "pong";
   #written: number;
