@@ -121,7 +121,7 @@ interface LoginLimit {
 
 interface PongKeeper {
   hold(client: Link, send: () => void): boolean;
-  answered(leaf: Link, sent: Millis): void;
+  answered(leaf: Link, count: number): void;
 }
 
 interface BackPressure {

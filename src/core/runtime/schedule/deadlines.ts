@@ -224,7 +224,7 @@ export function gotPong(engine: OutputHost, link: Link): void {
   const output = link.paced;
   if (output !== null) {
     const time = output.ponged(engine.now, link);
-    engine.output.heldPongs.answered(link, engine.now - time);
+    engine.output.heldPongs.answered(link, output.window.answered);
     // A busy link sends many PINGs, so update the reported RTT at most once a second.
     if (time >= 0 && engine.now - link.rttAt >= RTT_TIME) measured(engine, link, time);
     return;
