@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
+import { FleetManager } from "../../src/fleet/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Client } from "../server/jetstream/client.ts";
 import { start, until } from "../server/peers.ts";
@@ -276,4 +277,16 @@ slowTest("problems come with their remedies, and leave the exit code at 0", asyn
     ],
     [0, 0, ["not_added", "stray_commands"]],
   );
+});
+
+slowTest("the list prints a problem that a device reports, with its remedy", async (t) => {
+  const { fleet, js } = await office(t);
+  const manager = new FleetManager(js.nc, PATIENT);
+  await manager.init();
+  await manager.add("a");
+  const problems = [{ code: "readings_waiting", text: "keeps 5 messages on telemetry.level" }];
+  await js.nc.request("fleet.status.a", JSON.stringify({ version: 1, problems }), PATIENT);
+  const { out, err } = await fleet("--timeout", "60s");
+  match(out, /\na .*keeps 5 messages on telemetry\.level/);
+  match(err, /login may publish the subject/);
 });

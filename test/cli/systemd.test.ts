@@ -1,5 +1,5 @@
 /** What the server tells systemd, with a script in place of `systemd-notify`. */
-import { equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
@@ -14,8 +14,17 @@ import { until } from "../support/until.ts";
 
 const PROGRAM = fileURLToPath(new URL("../../bin/frond-server.js", import.meta.url));
 const OPERATOR = new URL("../../../test/release/0.1.0/resolver/operator.jwt", import.meta.url);
+const UNIT = new URL("../../../examples/deploy/frond.service", import.meta.url);
 const LINUX = { skip: process.platform !== "linux" && "systemd is for Linux" };
 const SOUND = 'listen: "127.0.0.1:-1"\n';
+
+/** The words of a setting in the shipped unit's `[Service]` section. */
+function setting(name: string): string[] {
+  const sections = readFileSync(UNIT, "utf8").split(/^(?=\[)/m);
+  const lines = sections.find((one) => one.startsWith("[Service]"))?.split(/\r?\n/) ?? [];
+  const line = lines.findLast((one) => one.startsWith(`${name}=`));
+  return line?.slice(name.length + 1).split(" ") ?? [];
+}
 
 function unit() {
   const cwd = directory();
@@ -37,6 +46,13 @@ function unit() {
   };
   return { cwd, env, read, configure, run, begin };
 }
+
+test("the shipped unit waits for readiness, and restarts after an early SIGHUP", () => {
+  deepEqual(setting("Type"), ["notify"]);
+  // The notification comes from `systemd-notify`, which is not the main process.
+  deepEqual(setting("NotifyAccess"), ["all"]);
+  ok(setting("RestartForceExitStatus").includes("SIGHUP"));
+});
 
 test("only a fault that needs an edit has the exit code that ends the restarts", LINUX, () => {
   const { run, read } = unit();
@@ -115,7 +131,13 @@ test("a server reports readiness, priorities and the result of each reload", LIN
   t.after(() => child.kill("SIGKILL"));
   await until("readiness", () => read("notified").includes("--ready"));
   match(read("journal"), /^<6>.*Server is ready$/m);
-  const reload = (config: string) => run(config, "-t", "--signal", `reload=${child.pid}`);
+  // The shipped unit's reload command is its start command with more flags.
+  const [start, command] = [setting("ExecStart"), setting("ExecReload")];
+  deepEqual(command.slice(0, start.length), start);
+  const flags = command
+    .slice(start.length)
+    .map((word) => word.replace(/\$\{MAINPID\}/, `${child.pid}`));
+  const reload = (config: string) => run(config, ...flags);
   equal(reload(`${SOUND}ping_interval: 20`).status, 0);
   match(read("journal"), /Reloaded server configuration/);
   equal(reload(`${SOUND}typo: 1`).status, 1);

@@ -104,6 +104,26 @@ test(
   },
 );
 
+for (const [field, config] of Object.entries({
+  server_name: "server_name: centre",
+  cluster: 'cluster { name: centre, listen: "127.0.0.1:-1" }',
+})) {
+  test(`a replay's CONNZ request selects only the hub, by ${field}`, { skip }, async (t) => {
+    const hub = await startHub(t, config, 'leafnodes { listen: "127.0.0.1:-1" }');
+    hub.nc.subscribe("t.a", { callback() {} });
+    const requests = await Inbox.open(hub.nc, "$SYS.REQ.ACCOUNT.PING.CONNZ");
+    const site = await Site.start(t, hub.leafPort);
+    await site.publish("t.a", Array<string>(80).fill("x".repeat(100_000)));
+    await site.up();
+    const [body = ""] = await requests.bodies(1);
+    // Without this filter, every leaf node of the account answers over its own link.
+    const filter = Object.entries(JSON.parse(body)).filter(([key]) =>
+      ["server_name", "cluster", "exact_match"].includes(key),
+    );
+    deepEqual(Object.fromEntries(filter), { [field]: "centre", exact_match: true });
+  });
+}
+
 for (const [name, hubSide, leafSide] of [
   ["a Frond hub replays to a nats-server leaf", "frond", "nats"],
   ["a Frond remote with hub: true replays to nats-server", "nats", "frond"],

@@ -35,6 +35,24 @@ test("a command that has ended its device three times lets other subjects go fir
   deepEqual(await site.received(2), ["valve close", "config fatal"]);
 });
 
+test("a command that has disconnected its client three times lets other subjects go first", async (t) => {
+  const site = await FleetSite.online(t);
+  site.send("restart", "now");
+  site.send("valve", "close");
+  await run(SECOND);
+  for (let start = 0; start < 4; start++) {
+    const nc = await site.connect();
+    nc.subscribe("commands.pump.>", {
+      callback(_, command) {
+        site.got.push(command.string());
+        void nc.close();
+      },
+    });
+    await run(5 * SECOND);
+  }
+  deepEqual(site.got, ["now", "now", "now", "close"]);
+});
+
 for (const limit of ["ttl", "max_age"]) {
   test(`a command expires by its ${limit} on a device without a clock whose budget for statuses is used up`, async (t) => {
     const site = await FleetSite.online(t, { maxAge: limit === "ttl" ? DAY : MINUTE });
@@ -157,5 +175,8 @@ for (const [code, remote] of Object.entries({
       [[code], 1],
     );
     ok(String(site.statuses.at(-1)?.status["problem"]).includes("telemetry.level"));
+    const { devices } = await finished(site.manager.list());
+    const listed = devices[0]?.problems.find((problem) => problem.code === code);
+    ok(listed?.text.includes("telemetry.level"), JSON.stringify(devices));
   });
 }

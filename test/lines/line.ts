@@ -80,6 +80,8 @@ export class Line {
   stuckMembers = 0;
   /** While it is true, the hub's host name does not resolve. */
   isNameUnknown = false;
+  /** While it is true, a web proxy answers each attempt with an HTTP error. */
+  isBadGateway = false;
   /** How often a socket's send queue was read. */
   reports = 0;
   /** The times at which the leaf dialled. */
@@ -142,6 +144,7 @@ export class Line {
     const isStuck = this.dials.push(clock.now) % (this.stuckMembers + 1) !== 0;
     if (this.isNameUnknown)
       return Promise.reject(withCause(new Error("lookup hub: EAI_AGAIN"), "lookup"));
+    if (this.isBadGateway) return Promise.reject(withCause(new Error("502 Bad Gateway"), "http"));
     return new Promise((resolve, reject) => {
       let isOver = false;
       const timer = clock.after(timeout, () => {

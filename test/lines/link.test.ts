@@ -399,6 +399,19 @@ test("a load balancer whose hub is down does not count as a refusal", async (t) 
   within(Math.max(...dials.map((at, i) => at - (dials[i - 1] ?? at))), 0, 12 * SECOND, "the pause");
 });
 
+test("a proxy's HTTP error does not count as a refusal", async (t) => {
+  const site = await Site.start(t, { up: 1000, roundTrip: 20 });
+  await site.connect();
+  site.line.isBadGateway = true;
+  site.line.reset();
+  await run(20 * MINUTE);
+  equal(site.remote.lastFailure?.cause, "http");
+  const { dials } = site.line;
+  within(Math.max(...dials.map((at, i) => at - (dials[i - 1] ?? at))), 0, 12 * SECOND, "the pause");
+  site.line.isBadGateway = false;
+  await site.connect(13 * SECOND);
+});
+
 test("a device that is refused at the leaf limit adds few PINGs to the link of another", async (t) => {
   const hub = `${users("limits { max_leafnodes: 1 }")}\nping_interval: "24h"`;
   const options = { up: 1000, roundTrip: 20, hub, login: "edge:p", isNamed: false };

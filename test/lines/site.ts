@@ -4,10 +4,12 @@
  */
 import { ok } from "node:assert/strict";
 import type { TestContext } from "node:test";
+import type { LinkFilter } from "../../src/config/index.ts";
 import type { ServerPlatform } from "../../src/server/node/platform.ts";
 import type { Connector, Outgoing } from "../../src/server/platform.ts";
 import type { FrondServer } from "../../src/server/server.ts";
 import type { SpoolState } from "../../src/server/index.ts";
+import type { OpenDisk } from "../../src/server/spool/slot.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import type { SocketWire } from "../../src/transports/node/index.ts";
 import type { Tally } from "./client.ts";
@@ -17,6 +19,7 @@ import { clock, run, runUntil, seedMathRandom, settled } from "./virtual-time.ts
 const { loadConfigText } = await import("../../src/config/index.ts");
 const { nodePlatform } = await import("../../src/server/node/platform.ts");
 const servers = await import("../../src/server/server.ts");
+const { SpoolSlot } = await import("../../src/server/spool/slot.ts");
 const { Client } = await import("./client.ts");
 const lines = await import("./line.ts");
 
@@ -28,7 +31,15 @@ const SUBJECTS = ["t.>", "alarm.>", "state.>"];
 export const users = (more = ""): string => `accounts { A { jetstream: enabled
   users: [{ user: app, password: p }, { user: edge, password: p }]\n${more}\n} }`;
 
-export interface SiteOptions extends LineOptions {
+/** The settings that configuration text cannot express. */
+interface Hooks {
+  /** The filter of each remote at the start. */
+  readonly filter?: LinkFilter | undefined;
+  /** Replaces the file system for spools with `store: file`. */
+  readonly openDisk?: OpenDisk | undefined;
+}
+
+export interface SiteOptions extends LineOptions, Hooks {
   readonly seed?: number;
   /** Further lines of the hub's file, and of its `leafnodes` block. */
   readonly hub?: string;
@@ -224,6 +235,8 @@ export class Site {
     return startSimulated(config, {
       log: this.log,
       files: this.files,
+      filter: this.#options.filter,
+      openDisk: this.#options.openDisk,
       listen: (name, _, accept) => this.#accepts.set(name, accept),
       connect: ({ host }, { timeoutMs }) => {
         if (host === "leaf") return connectOver(this.#lan, timeoutMs, this.#accepts.get(host));
@@ -237,7 +250,7 @@ export class Site {
 export type Accept = (wire: SocketWire) => void;
 
 /** What a simulated server has in place of sockets and files. */
-interface Surroundings extends Pick<Connector, "connect"> {
+interface Surroundings extends Pick<Connector, "connect">, Hooks {
   readonly log: string[];
   readonly files?: ReadonlyMap<string, string>;
   listen(serverName: string, port: number, accept: Accept): void;
@@ -263,7 +276,15 @@ export async function startSimulated(config: string, around: Surroundings): Prom
     traceEnabled: false,
   };
   const deps = { platform, logger, origin, takesClients: false, defaultStore: "memory" } as const;
-  const server = new servers.FrondServer(options, deps);
+  const { filter, openDisk } = around;
+  const remotes = options.leafnodes.remotes.map((one) => ({ ...one, filter: filter ?? null }));
+  const leafnodes = { ...options.leafnodes, remotes };
+  const server = new servers.FrondServer(filter ? { ...options, leafnodes } : options, deps);
+  if (openDisk) {
+    const spools = new SpoolSlot(server, openDisk, () => "");
+    const features = server.features.map((one) => (one === server.spools ? spools : one));
+    Object.assign(server, { spools, features });
+  }
   await settled(server.start());
   return server;
 }

@@ -2,14 +2,16 @@
  * The three rules of a spool, on simulated lines: a message that cannot be confirmed holds up only
  * its own subject, everything but first transmissions is cheap, and nothing is lost uncounted.
  */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, ifError, match, ok } from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { slowTest } from "../support/slow.ts";
-import { DAY, HOUR, MINUTE, RECIPE, SECOND, Site, users } from "./site.ts";
-import { run, settled } from "./virtual-time.ts";
+import { DAY, HOUR, MINUTE, RECIPE, SECOND, Site, stopAll, users } from "./site.ts";
+import { clock, run, settled } from "./virtual-time.ts";
+
+const { SimulatedDisk } = await import("../../src/storage/index.ts");
 
 const LINE = { up: 1000, roundTrip: 100 };
 const FULL = { max_msgs: 1, discard: "new" };
@@ -478,3 +480,53 @@ test("without the API, a full stream is found among 300 streams and several subs
   await site.drain(MINUTE);
   equal(await site.stored(), 100);
 });
+
+function after(delay: number, task: () => void): () => void {
+  const alarm = clock.after(delay, task);
+  return () => clock.cancel(alarm);
+}
+
+/** An empty disk, or one with the files that a crash would now leave on `source`. */
+function simulatedDisk(source?: InstanceType<typeof SimulatedDisk>) {
+  const disk = new SimulatedDisk({
+    after,
+    defer: (task) => after(0, task),
+    random: Math.random,
+    log() {},
+  });
+  for (const path of source?.paths() ?? []) {
+    const bytes = new Uint8Array(source?.size(path) ?? 0);
+    source?.read(path, 0, bytes);
+    disk.write(path, 0, bytes, ifError);
+  }
+  return Object.assign(disk, { close() {} });
+}
+
+// A filter may remove the ID by which a stream detects a repeat, so its spool writes confirmations at once.
+for (const [outcome, filter, repeats] of [
+  ["nothing if the remote has a filter", () => "keep" as const, 0],
+  ["the last one if the remote has no filter", undefined, 1],
+] as const) {
+  test(`a crash amid steady readings repeats ${outcome}`, async (t) => {
+    let disk = simulatedDisk();
+    const site = await Site.start(t, {
+      up: 1000,
+      roundTrip: 10,
+      spool: 'store: file, dir: "/simulated", confirm: stream',
+      filter,
+      openDisk: () => Promise.resolve(disk),
+    });
+    await site.warmUp();
+    // The readings count as steady after a second, and the crash falls between two periodic syncs.
+    for (let i = 0; i < 15; i++) {
+      site.publish();
+      await run(100);
+    }
+    // The stop writes its confirmations to the old disk, and the next start reads the copy.
+    disk = simulatedDisk(disk);
+    await stopAll([site.leaf], site.log);
+    await site.startLeaf();
+    await site.warmUp();
+    deepEqual([site.seen.repeats, await site.stored()], [repeats, site.published]);
+  });
+}

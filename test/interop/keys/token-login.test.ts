@@ -5,6 +5,7 @@ import { encodeAuthorizationResponse, encodeUser } from "@nats-io/jwt";
 import { createAccount } from "@nats-io/nkeys";
 import { connect, type Msg } from "@nats-io/transport-node";
 import { type Server, startServer } from "../../../src/server/index.ts";
+import { reservePorts } from "../../support/ports.ts";
 import {
   frondServer,
   natsServer,
@@ -118,4 +119,18 @@ for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
       },
     );
   }
+}
+
+for (const kind of [frondServer, natsServer]) {
+  const options = { skip: skipWithout(kind) };
+
+  test(`${kind.name} admits a token of 2,500 bytes over WebSocket`, options, async (t) => {
+    const token = "t".repeat(2500);
+    const [port] = await reservePorts(1);
+    const websocket = `websocket { listen: "127.0.0.1:${port}", no_tls: true }`;
+    const hub = await startHub(t, kind, `token: ${token}`, { token }, websocket);
+    const url = `ws://127.0.0.1:${port}`;
+    await hub.admits({ url, token });
+    await hub.admits({ url, token: () => token });
+  });
 }

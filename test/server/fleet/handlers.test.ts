@@ -50,6 +50,20 @@ for (const allowsTtl of [true, false]) {
   });
 }
 
+test("subscribers to > and to MQTT's # leave a request for its handler", async (t) => {
+  const { server, result } = await requested(t, MQTT, { denyExports: ["$JS.API.>"] });
+  const replies: string[] = [];
+  server.subscribe(">", (m) => m.subject === VALVE && replies.push(m.reply));
+  await server.flush();
+  const observer = await Mqtt.connect(server, { v5: true });
+  await observer.subscribe("#", 1);
+  server.subscribe(VALVE, (m) => void m.respond("closed"));
+  const { payload, properties } = await observer.acknowledged();
+  await until("the copy for >", () => replies.length > 0);
+  deepEqual([replies, payload, properties.includes("_INBOX")], [[""], "close", false]);
+  equal(await result(), "done: closed");
+});
+
 test("an MQTT 5 client answers on the response topic", async (t) => {
   const { server, result } = await requested(t, MQTT);
   const client = await Mqtt.connect(server, { v5: true });

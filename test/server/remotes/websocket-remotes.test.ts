@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { createServer } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { logged, makeCertificate, start, startProxy, until } from "../peers.ts";
@@ -119,6 +120,22 @@ test("a server that does not upgrade is named in the log and dialled again", asy
   );
   await until("a second dial", () => dials > 1);
   assert.match(leaf.remotes.get(1)?.lastError ?? "", /invalid websocket connection/);
+});
+
+test("a 502 response to the upgrade is an HTTP failure, not a refused login", async (t) => {
+  const proxy = createServer((socket) => {
+    socket.on("error", () => {});
+    socket.once("data", () => socket.end("HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n"));
+  });
+  t.after(() => proxy.close());
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const { port } = proxy.address() as AddressInfo;
+  const { server: leaf } = await startLeaf(t, { url: `ws://127.0.0.1:${port}` });
+  const failure = await until("a failed upgrade", () => {
+    const last = leaf.inner.remotes.all[0]?.lastFailure;
+    return last?.error.includes("invalid websocket connection") === true && last;
+  });
+  assert.equal(failure.cause, "http");
 });
 
 test("a server that does not answer the upgrade is given up after first_info_timeout", async (t) => {
