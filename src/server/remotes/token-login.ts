@@ -14,8 +14,10 @@ const READS_TOKEN = "2.10.0";
 /** From this version on, nats-server logs the `nkey` of a refused login in place of its user name. */
 const LOGS_NKEY_FIRST = "2.15.0";
 export const PLACEHOLDER = "[REDACTED]";
-/** A hub with nkey users refuses the placeholder, so a fixed token omits it after this much refusal. */
+/** A hub with nkey users refuses the placeholder, so a token that was refused for this long omits it. */
 const UNMASK_TIME: Millis = 60_000;
+/** A sign-in token in this format is no name from the hub's config file. */
+const JWT = /^eyJ[\w-]+\.[\w-]*\./;
 
 /** `masked` and `plain` also send the token as the user name. `masked` hides it where that is possible. */
 type Form = "alone" | "masked" | "plain";
@@ -24,7 +26,9 @@ export class TokenLogin {
   #form: Form = "alone";
   readonly #accepted = new Set<Form>();
   readonly #sent = new WeakMap<Link, Form>();
-  #isFixed = false;
+  #token = "";
+  #wasRefused = false;
+  /** Since when the current token has been refused. */
   #refusedSince: Millis | null = null;
 
   /** The credentials for a link's CONNECT. `given` has a token in both fields. */
@@ -33,13 +37,19 @@ export class TokenLogin {
     remote: LeafRemoteOptions,
     link: Link | null,
   ): Partial<Credentials> {
-    this.#isFixed = remote.urls.some((url) => url.hasTokenOption === true);
-    if (!link?.leaf || (!this.#isFixed && remote.secrets?.token === undefined)) return given;
+    const isFixed = remote.urls.some((url) => url.hasTokenOption === true);
+    if (!link?.leaf || (!isFixed && remote.secrets?.token === undefined)) return given;
     const { peerKind, peerVersion } = link.leaf;
     // Frond never shows a user name that equals the token.
     if (peerKind === "frond" || !atLeast(peerVersion, READS_TOKEN)) return given;
     const canMask = atLeast(peerVersion, LOGS_NKEY_FIRST);
-    const form = !canMask && !this.#isFixed && this.#accepted.has("alone") ? "alone" : this.#form;
+    const token = given.authToken ?? "";
+    if (token !== this.#token) {
+      this.#token = token;
+      this.#refusedSince = null;
+      if (this.#form === "plain" && !this.#accepted.has("plain")) this.#form = "masked";
+    }
+    const form = !canMask && !isFixed && this.#accepted.has("alone") ? "alone" : this.#form;
     this.#sent.set(link, form);
     // An older hub binds a leaf without a user name to its global account, even if it has users.
     if (form === "alone") return { ...given, user: canMask ? "" : PLACEHOLDER };
@@ -57,9 +67,10 @@ export class TokenLogin {
   linkClosed(link: Link, now: Millis): boolean {
     const form = this.#sent.get(link);
     if (!form || !/authorization violation/i.test(link.leaf?.lastError ?? "")) return false;
-    const isFirst = this.#refusedSince === null && this.#accepted.size === 0;
+    const isFirst = !this.#wasRefused && this.#accepted.size === 0;
+    this.#wasRefused = true;
     this.#refusedSince ??= now;
-    const mayBeName = this.#isFixed && !this.#accepted.has("alone");
+    const mayBeName = !this.#accepted.has("alone") && !JWT.test(this.#token);
     if (form === "alone") this.#form = "masked";
     else if (form === "masked" && mayBeName && now - this.#refusedSince >= UNMASK_TIME)
       this.#form = "plain";

@@ -10,25 +10,43 @@ const FIXED = { urls: [{ hasTokenOption: true }] };
 const FETCHED = { urls: [], secrets: { token: () => "t" } };
 
 /** One attempt every 20 s. In `verdicts`, "+" accepts an attempt and "-" refuses it. */
-function forms(remote: object, peerVersion: string, verdicts: string): string {
+function forms(
+  remote: object,
+  peerVersion: string,
+  verdicts: string,
+  tokenAt = (_i: number) => "t",
+): string {
   const login = new TokenLogin();
   return Array.from(verdicts, (verdict, i) => {
     const link = { leaf: { peerVersion, lastError: "Authorization Violation" } } as Link;
-    const sent = login.present({ user: "t", authToken: "t" }, remote as LeafRemoteOptions, link);
+    const token = tokenAt(i);
+    const sent = login.present(
+      { user: token, authToken: token },
+      remote as LeafRemoteOptions,
+      link,
+    );
     deepEqual(loginOf(sent).name, "", "no placeholder becomes the name of a fleet device");
     if (verdict === "+") login.linkUp(link);
     login.linkClosed(link, i * 20_000);
-    return sent.user !== "t" ? "alone" : sent.nkey === undefined ? "plain" : "masked";
+    return sent.user !== token ? "alone" : sent.nkey === undefined ? "plain" : "masked";
   }).join(" ");
 }
 
-test("a fixed token omits the placeholder nkey after a minute of refusals", () => {
-  deepEqual(forms(FIXED, "2.15.3", "----++"), "alone masked alone masked plain plain");
+test("an unchanged token omits the placeholder nkey after a minute of refusals", () => {
+  for (const remote of [FIXED, FETCHED])
+    deepEqual(forms(remote, "2.15.3", "----++"), "alone masked alone masked plain plain");
 });
 
-test("2.15 cannot log a function's result, or a token that it has accepted alone", () => {
-  deepEqual(forms(FETCHED, "2.15.3", "------"), "alone masked alone masked alone masked");
-  deepEqual(forms(FIXED, "2.15.3", "+-----"), "alone alone masked alone masked alone");
+test("2.15 cannot log a JWT, a renewed token, or a token that it has accepted alone", () => {
+  for (const tokenAt of [() => "eyJhbGciOiJub25lIn0.e30.c2ln", (i: number) => `t${i}`])
+    deepEqual(
+      forms(FETCHED, "2.15.3", "------", tokenAt),
+      "alone masked alone masked alone masked",
+    );
+  const renewedLate = (i: number) => (i < 4 ? "old" : "new");
+  deepEqual(forms(FETCHED, "2.15.3", "-----", renewedLate), "alone masked alone masked masked");
+  for (const remote of [FIXED, FETCHED])
+    deepEqual(forms(remote, "2.15.3", "+-----"), "alone alone masked alone masked alone");
 });
 
 test("an expired token does not change the form that the hub has accepted", () => {
