@@ -28,6 +28,9 @@ export class TokenLogin {
   readonly #sent = new WeakMap<Link, Form>();
   #token = "";
   #wasRefused = false;
+  #isFixed = false;
+  /** Set once a login has worked without a loggable name. Later refusals then have another cause. */
+  #staysHidden = false;
   /** Since when the current token has been refused. */
   #refusedSince: Millis | null = null;
 
@@ -37,8 +40,8 @@ export class TokenLogin {
     remote: LeafRemoteOptions,
     link: Link | null,
   ): Partial<Credentials> {
-    const isFixed = remote.urls.some((url) => url.hasTokenOption === true);
-    if (!link?.leaf || (!isFixed && remote.secrets?.token === undefined)) return given;
+    this.#isFixed = remote.urls.some((url) => url.hasTokenOption === true);
+    if (!link?.leaf || (!this.#isFixed && remote.secrets?.token === undefined)) return given;
     const { peerKind, peerVersion } = link.leaf;
     // Frond never shows a user name that equals the token.
     if (peerKind === "frond" || !atLeast(peerVersion, READS_TOKEN)) return given;
@@ -47,9 +50,10 @@ export class TokenLogin {
     if (token !== this.#token) {
       this.#token = token;
       this.#refusedSince = null;
-      if (this.#form === "plain" && !this.#accepted.has("plain")) this.#form = "masked";
+      this.#accepted.delete("plain");
+      if (this.#form === "plain") this.#form = "masked";
     }
-    const form = !canMask && !isFixed && this.#accepted.has("alone") ? "alone" : this.#form;
+    const form = !canMask && !this.#isFixed && this.#accepted.has("alone") ? "alone" : this.#form;
     this.#sent.set(link, form);
     // An older hub binds a leaf without a user name to its global account, even if it has users.
     if (form === "alone") return { ...given, user: canMask ? "" : PLACEHOLDER };
@@ -59,6 +63,9 @@ export class TokenLogin {
   linkUp(link: Link): void {
     const form = this.#sent.get(link);
     if (form !== undefined) this.#accepted.add(form);
+    const wasMasked = form === "masked" && atLeast(link.leaf?.peerVersion ?? "", LOGS_NKEY_FIRST);
+    // A fixed name must still log in if the hub gains nkey users later.
+    this.#staysHidden ||= form === "alone" || (wasMasked && !this.#isFixed);
     this.#sent.delete(link);
     this.#refusedSince = null;
   }
@@ -70,7 +77,7 @@ export class TokenLogin {
     const isFirst = !this.#wasRefused && this.#accepted.size === 0;
     this.#wasRefused = true;
     this.#refusedSince ??= now;
-    const mayBeName = !this.#accepted.has("alone") && !JWT.test(this.#token);
+    const mayBeName = !this.#staysHidden && !JWT.test(this.#token);
     if (form === "alone") this.#form = "masked";
     else if (form === "masked" && mayBeName && now - this.#refusedSince >= UNMASK_TIME)
       this.#form = "plain";

@@ -49,6 +49,19 @@ test("2.15 cannot log a JWT, a renewed token, or a token that it has accepted al
     deepEqual(forms(remote, "2.15.3", "+-----"), "alone alone masked alone masked alone");
 });
 
+test("a new token is masked again after the hub has accepted an unmasked one", () => {
+  const tokenAt = (i: number) => (i < 5 ? "name" : `t${i}`);
+  deepEqual(
+    forms(FETCHED, "2.15.3", "----+--", tokenAt),
+    "alone masked alone masked plain masked alone",
+  );
+});
+
+test("after a masked login has worked, only a fixed token is ever unmasked", () => {
+  deepEqual(forms(FETCHED, "2.15.3", "-+-----"), "alone masked masked masked masked masked masked");
+  deepEqual(forms(FIXED, "2.15.3", "-+-----"), "alone masked masked masked masked masked plain");
+});
+
 test("an expired token does not change the form that the hub has accepted", () => {
   deepEqual(forms(FETCHED, "2.15.3", "-+-+"), "alone masked masked masked");
   deepEqual(forms(FETCHED, "2.10.29", "+--+"), "alone alone alone alone");
