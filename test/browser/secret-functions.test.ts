@@ -29,7 +29,7 @@ function jwtFor(seconds: number): string {
 
 async function hubUrl(t: TestContext, options: StartOptions): Promise<string> {
   const hub = await startServer({
-    leafnodes: { port: -1 },
+    leafnodes: { port: -1, authorization: { timeout: 120_000 } },
     websocket: { port: -1, noTls: true },
     ...options,
   });
@@ -39,7 +39,11 @@ async function hubUrl(t: TestContext, options: StartOptions): Promise<string> {
 
 for (const [platform, startOne] of Object.entries(PLATFORMS)) {
   const start = async (t: TestContext, remote: LeafRemoteInput, reconnect?: string) => {
-    const leaf = await startOne(remote, reconnect);
+    // With a `reconnect` of an hour, one handshake that times out would fail the test.
+    const leaf = await startOne(
+      { dialTimeout: "2m", firstInfoTimeout: "2m", ...remote },
+      reconnect,
+    );
     t.after(() => leaf.stop());
     return leaf;
   };
