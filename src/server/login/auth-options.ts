@@ -86,3 +86,8 @@ function entries(
     })),
   ];
 }
+
+/** Whether the `leafnodes` block has its own logins. A timeout or an account alone is not one. */
+export function hasLeafUsers({ leafnodes: { authorization: own } }: Options): boolean {
+  return own !== null && (own.user !== "" || Boolean(own.nkey) || own.users.length > 0);
+}

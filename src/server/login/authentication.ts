@@ -18,7 +18,7 @@ import type {
   ConnectionType,
   Engine,
 } from "../../core/index.ts";
-import { authOptions } from "./auth-options.ts";
+import { authOptions, hasLeafUsers } from "./auth-options.ts";
 import { Callout, hasAccount } from "./callout.ts";
 import { onEngine } from "../background-errors.ts";
 import { OperatorMode, type OperatorHost } from "../accounts/operator.ts";
@@ -56,7 +56,10 @@ export class Authentication {
       crypto: host.crypto,
       log: (text, link) => host.log("error", link, text),
       timeout: () => host.engine.options.authTimeout,
-      hasLeafUsers: () => host.options.leafnodes.authorization !== null,
+      hasLeafUsers: () => hasLeafUsers(host.options),
+      leafAccount: () => host.options.leafnodes.authorization?.account ?? "",
+      isGenerated: ({ identity }) =>
+        this.#inventedUser !== "" && identity === `user:${this.#inventedUser}`,
       accountFault: (account) => this.#accountFault(account),
     });
   }

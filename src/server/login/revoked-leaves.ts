@@ -10,6 +10,7 @@ import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import { allowsKeys, type Crypto, grantOf } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine } from "../../core/index.ts";
+import { hasLeafUsers } from "./auth-options.ts";
 
 const GLOBAL = "$G";
 
@@ -22,8 +23,7 @@ interface Login {
 
 export function endRevokedLeaves(engine: Engine, before: Options, after: Options): void {
   // A reload cannot change the leaf listener's own users.
-  const own = after.leafnodes.authorization;
-  if (own !== null && (own.user !== "" || Boolean(own.nkey) || own.users.length > 0)) return;
+  if (hasLeafUsers(after)) return;
   const was = loginsOf(before);
   const is = loginsOf(after);
   for (const link of engine.links.values()) {

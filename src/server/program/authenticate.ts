@@ -66,8 +66,12 @@ export type Authenticate = (request: ConnectRequest) => Decision | Promise<Decis
 export interface AuthenticateHost {
   readonly crypto: Crypto;
   timeout(): Millis;
-  /** Whether the `leafnodes` block has its own authorization. */
+  /** Whether the `leafnodes` block has its own logins. */
   hasLeafUsers(): boolean;
+  /** The account that the `leafnodes` block gives to links without a login, or "". */
+  leafAccount(): string;
+  /** Whether this is the user that the server generated for anonymous connections. */
+  isGenerated(user: AcceptedUser): boolean;
   /** Why the account of an identity cannot be used; null if it can. */
   accountFault(account: string): Promise<string | null>;
   log(text: string, link: LinkId): void;
@@ -109,7 +113,8 @@ export class ProgramUsers {
     if (this.check !== null) this.#headers.set(link, headers);
   }
 
-  async ask(request: AuthRequest): Promise<AuthVerdict> {
+  /** `account` is the default for an identity that names none. */
+  async ask(request: AuthRequest, account?: string): Promise<AuthVerdict> {
     const refused: AuthVerdict = {
       ok: false,
       error: WIRE_ERRORS.authorization.text,
@@ -118,7 +123,7 @@ export class ProgramUsers {
     };
     try {
       const decision = await this.limited(request.link, () => this.#decide(request));
-      return decision ? await this.accept(decision === true ? {} : decision) : refused;
+      return decision ? await this.accept(decision === true ? {} : decision, account) : refused;
     } catch (error) {
       this.#host.log(`authenticate: ${messageOf(error)}`, request.link);
       return refused;
@@ -155,11 +160,11 @@ export class ProgramUsers {
   }
 
   /** Converts an identity into a user. Rejects if the identity is invalid. */
-  async accept(identity: Identity): Promise<AcceptedUser> {
+  async accept(identity: Identity, defaultAccount = "$G"): Promise<AcceptedUser> {
     if (typeof identity !== "object") {
       throw new TypeError(`expected an identity object, got a ${typeof identity}`);
     }
-    const { account = "$G", name = "", permissions, expires } = identity;
+    const { account = defaultAccount, name = "", permissions, expires } = identity;
     const fault = await this.#host.accountFault(account);
     if (fault !== null) throw new Error(fault);
     const rules: Permissions | null = permissions ? readPermissions(permissions) : null;
@@ -234,9 +239,11 @@ class ProgramAuthenticator implements Authenticator {
       }
       return this.#inner.authenticate(request, later);
     }
-    const ask = (): void => void this.#users.ask(request).then(later);
+    const ask = (account?: string): void => void this.#users.ask(request, account).then(later);
     const orAsk = (verdict: AuthVerdict): AuthVerdict | null => {
-      if (verdict.ok) return verdict;
+      // The generated user is not a configured one, so only the program's own clients may use it.
+      if (verdict.ok && (connectionType === "IN_PROCESS" || !this.#host.isGenerated(verdict)))
+        return verdict;
       ask();
       return null;
     };
@@ -246,7 +253,7 @@ class ProgramAuthenticator implements Authenticator {
         ? this.#inner.required(connectionType)
         : this.#host.hasLeafUsers() || this.#inner.required("STANDARD");
     if (!isClosed) {
-      ask();
+      ask((kind === "leaf" && this.#host.leafAccount()) || undefined);
       return null;
     }
     const verdict = this.#inner.authenticate(request, (late) => {

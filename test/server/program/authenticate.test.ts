@@ -171,3 +171,43 @@ test("a client that authenticate admitted survives a reload", async (t) => {
   match(await peer.until(/PONG|-ERR /), /PONG/);
   ok(!peer.closed);
 });
+
+const ONLY_SYSTEM = {
+  accounts: { SYS: { users: [{ user: "admin", password: "p" }] } },
+  systemAccount: "SYS",
+};
+
+for (const [name, options, authorization, account] of [
+  ["only a leaf timeout", {}, { timeout: 120_000 }, "$G"],
+  ["only a leaf account", { accounts: { A: {} } }, { account: "A" }, "A"],
+  ["only system users", ONLY_SYSTEM, null, "$G"],
+] as const) {
+  test(`authenticate decides on leaf nodes if the options have ${name}`, async (t) => {
+    const { server: hub } = await start(t, {
+      ...options,
+      leafnodes: { port: -1, authorization },
+      authenticate: ({ user }) => user === "known",
+    });
+    const { server: leaf } = await start(t, {
+      leafnodes: { reconnect: 20, remotes: [{ url: hub.leafUrl }] },
+    });
+    const outcome = await until("a decision", () => {
+      const { state, lastError = "" } = leaf.remotes.get(1) ?? {};
+      return state === "up" ? "admitted" : /Authorization Violation/.test(lastError) && "refused";
+    });
+    equal(outcome, "refused");
+    leaf.remotes.rotate(1, { user: "known", password: "p" });
+    await leaf.ready({ links: true, timeout: 120_000 });
+    leaf.subscribe("here", () => {});
+    await hub.ready({ interest: "here", account, timeout: 120_000 });
+  });
+}
+
+test("authenticate decides on anonymous clients if only system users are configured", async (t) => {
+  const { server } = await start(t, { ...ONLY_SYSTEM, authenticate: () => false });
+  const anonymous = dialPlain(t, Number(new URL(server.clientUrl).port));
+  anonymous.send('CONNECT {"verbose":false}\r\nPING\r\n');
+  match(await anonymous.until(/PONG|-ERR /), /-ERR /);
+  match(await login(t, server.clientUrl, "admin").until(/PONG|-ERR /), /PONG/);
+  await (await server.connect()).close();
+});
