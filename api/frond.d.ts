@@ -1847,7 +1847,7 @@ interface ConnectRequest {
 type HttpHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 /** The user that a connection logs in as, and its permissions. */
 interface Identity {
-    /** The user's account; `$G` by default. */
+    /** The user's account; `$G` by default, or a leaf node's `leafnodes.authorization.account` if no users are configured. */
     readonly account?: string | undefined;
     /** The user name for monitoring and logs. */
     readonly name?: string | undefined;

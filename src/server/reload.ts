@@ -131,6 +131,10 @@ function reauthorize(server: FrondServer, askAgain: boolean): void {
         if (isCalloutUser(server, link)) keepCalloutUser(server, link, askAgain);
         else engine.reauthorize(link);
         if (isOpen(link)) server.system.events.connected(link);
+      } else if (link.kind === KIND_CLIENT && link.phase === "anonymous") {
+        // This client has sent no CONNECT, because the server required no login.
+        if (link.user !== null || engine.authenticator.required(link.connectionType))
+          engine.reauthorize(link);
       } else if (link.leaf?.solicited === false) engine.refreshLimits(link);
       else if (link.leaf !== null) {
         link.maxPayload = engine.options.maxPayload;

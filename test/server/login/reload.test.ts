@@ -175,3 +175,28 @@ for (const kind of ["client", "leaf", "route"] as const)
       compare.mock.calls[0]?.arguments[3]?.(true);
       await peer.until(stays ? /PONG/ : /-ERR 'Authorization Violation'/);
     });
+
+for (const [outcome, changes, expected] of [
+  [
+    "is refused once a token is required",
+    { authorization: { token: "t" } },
+    /Authorization Violation/,
+  ],
+  ["is refused by a new hook", { authenticate: () => false }, /Authorization Violation/],
+  [
+    "gets the permissions from a new hook",
+    { authenticate: () => ({ permissions: { subscribe: { deny: "a" } } }) },
+    /Permissions Violation/,
+  ],
+  ["stays while no login is required", { maxPayload: 4096 }, /MSG a 1/],
+] satisfies [string, StartOptions, RegExp][]) {
+  test(`after a reload, a client that never sent CONNECT ${outcome}`, async (t) => {
+    const { server } = await start(t, { port: -1 });
+    const client = dialPlain(t, Number(new URL(server.clientUrl).port));
+    client.send("PING\r\n");
+    await client.until(/PONG/);
+    await server.update(changes);
+    client.send("SUB a 1\r\nPUB a 0\r\n\r\n");
+    assert.match(await client.until(/MSG a 1|-ERR '.*'/), expected);
+  });
+}

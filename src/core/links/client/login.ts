@@ -172,7 +172,7 @@ export class ClientLogin {
     const fields = readFields(engine, link, json, CLIENT_CONNECT);
     if (engine.options.trace) traceOperation(engine, link, "<<-", describeConnect(fields));
     if (typeof fields === "string") return fields;
-    if (link.hasConnect) {
+    if (link.hasConnect || link.user !== null) {
       dropSubscriptions(engine, link);
       bind(engine, link, engine.accounts.global);
       forgetRules(link);
