@@ -1847,7 +1847,10 @@ interface ConnectRequest {
 type HttpHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 /** The user that a connection logs in as, and its permissions. */
 interface Identity {
-    /** The user's account; `$G` by default, or a leaf node's `leafnodes.authorization.account` if no users are configured. */
+    /**
+     * The user's account; `$G` by default. If the server has no configured users, its `authenticate`
+     * option admits leaf nodes to `leafnodes.authorization.account` by default.
+     */
     readonly account?: string | undefined;
     /** The user name for monitoring and logs. */
     readonly name?: string | undefined;

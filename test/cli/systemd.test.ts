@@ -103,10 +103,11 @@ test("a server waits for a certificate or a resolver, and stops cleanly", LINUX,
 });
 
 test("the child of another service does not wait", LINUX, () => {
-  const { run, env } = unit();
+  const { run, env, read } = unit();
   Object.assign(env, { SYSTEMD_EXEC_PID: "1" });
   equal(run('include "later.conf"').status, 1);
   equal(run('listen: "192.0.2.1:4222"').status, 1);
+  equal(read("notified").includes("--ready"), false);
 });
 
 test("a log file that may not be written is a temporary fault only at a mount point", LINUX, () => {

@@ -172,6 +172,7 @@ export class ClientLogin {
     const fields = readFields(engine, link, json, CLIENT_CONNECT);
     if (engine.options.trace) traceOperation(engine, link, "<<-", describeConnect(fields));
     if (typeof fields === "string") return fields;
+    // A reload can give a user to a client that has sent no CONNECT.
     if (link.hasConnect || link.user !== null) {
       dropSubscriptions(engine, link);
       bind(engine, link, engine.accounts.global);
