@@ -67,3 +67,7 @@ export function pack(folder: string): void {
   writeFileSync(folder + PACKED, `${JSON.stringify(Object.fromEntries(files), null, 1)}\n`);
   rmSync(folder, { recursive: true });
 }
+
+/** The fields that a release recorded. A later build may add more. */
+export const fieldsOf = (row: object | undefined, like: object) =>
+  Object.fromEntries(Object.entries(row ?? {}).filter(([key]) => key in like));

@@ -21,10 +21,12 @@ const PERMISSIONS = {
   subscribe: ["fleet.deliver.pump", "_INBOX.pump.>"],
 };
 
-export function commandHub(storeDir: string): Promise<Server> {
+/** `alsoPublish` has the permissions that later releases have added. */
+export function commandHub(storeDir: string, ...alsoPublish: string[]): Promise<Server> {
+  const publish = [...PERMISSIONS.publish, ...alsoPublish];
   const users = [
     { user: "office", password: "p" },
-    { user: "pump", password: "p", permissions: PERMISSIONS },
+    { user: "pump", password: "p", permissions: { ...PERMISSIONS, publish } },
   ];
   return startServer({
     serverName: "hub",

@@ -10,6 +10,7 @@ import { type Server, startServer } from "../../src/server/index.ts";
 import { pack } from "./releases.ts";
 import { writeSampleCommands } from "./sample-commands.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
+import { writeSampleRequests } from "./sample-requests.ts";
 import { writeSampleResolver } from "./sample-resolver.ts";
 
 /** The folders with streams, and the JetStream options that open each. */
@@ -50,6 +51,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   for (const name of [...Object.keys(STREAM_FOLDERS), ...others]) pack(join(folder, name));
   await writeSampleFleet(folder);
   await writeSampleCommands(folder);
+  await writeSampleRequests(folder);
   await writeSampleResolver(folder);
 }
 

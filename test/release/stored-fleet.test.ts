@@ -6,13 +6,9 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import type { Device, Server } from "../../src/server/index.ts";
 import { PATIENT, until } from "../support/until.ts";
-import { copyOf, releasesWith } from "./releases.ts";
+import { copyOf, fieldsOf, releasesWith } from "./releases.ts";
 import { commandHub, COMMANDS, frondFleet, type ListRow, pump } from "./sample-commands.ts";
 import { deviceIn, fleetHub, sortedDevices } from "./sample-fleet.ts";
-
-/** The fields that a release recorded. A later build may add more. */
-const fieldsOf = (device: object | undefined, like: object) =>
-  Object.fromEntries(Object.entries(device ?? {}).filter(([key]) => key in like));
 
 for (const release of releasesWith("roster")) {
   const recorded: Device[] = JSON.parse(readFileSync(copyOf(release, "roster.json"), "utf8"));
