@@ -1982,6 +1982,26 @@ interface Fleet {
 }
 
 type LogSink = (level: LogLevel, text: string) => void;
+
+interface DrainOptions {
+    /** Ends the wait, which then rejects with the signal's reason. The messages stay in the spools. */
+    readonly signal?: AbortSignal | undefined;
+}
+/** A spool, with its state at the moment when it was listed. */
+interface ProgramSpool extends EventSpool, SpoolState {
+    /** The spool's folder, or "" in memory. */
+    readonly path: string;
+    /** Copies of the oldest messages, 10 by default. `subject` may have wildcards. */
+    peek(options?: {
+        readonly count?: number;
+        readonly subject?: string;
+    }): SpooledMessage[];
+    /** Removes all messages, or those on `subject`, and returns their number. */
+    purge(options?: {
+        readonly subject?: string;
+    }): number;
+}
+
 /**
  * The `mqtt` block, or a boolean. Booleans match through `valueOf`, and not as a union, so that
  * `options.mqtt?.port` and `{ ...options.mqtt }` compile.
@@ -2013,25 +2033,6 @@ type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown)
 } : T;
 /** What `server.update` takes. */
 type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
-
-interface DrainOptions {
-    /** Ends the wait, which then rejects with the signal's reason. The messages stay in the spools. */
-    readonly signal?: AbortSignal | undefined;
-}
-/** A spool, with its state at the moment when it was listed. */
-interface ProgramSpool extends EventSpool, SpoolState {
-    /** The spool's folder, or "" in memory. */
-    readonly path: string;
-    /** Copies of the oldest messages, 10 by default. `subject` may have wildcards. */
-    peek(options?: {
-        readonly count?: number;
-        readonly subject?: string;
-    }): SpooledMessage[];
-    /** Removes all messages, or those on `subject`, and returns their number. */
-    purge(options?: {
-        readonly subject?: string;
-    }): number;
-}
 
 /**
  * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.

@@ -41,7 +41,7 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const manifest = JSON.parse(readFileSync(`${root}/package.json`, "utf8"));
 const installed = Object.keys(manifest.dependencies);
 
-/** `server/version.ts` imports package.json, of which a bundle needs only the version. */
+/** `leaf/runtime/version.ts` imports package.json, of which a bundle needs only the version. */
 const onlyVersion = {
   name: "only-version",
   resolveId: (/** @type {string} */ id) =>
@@ -136,7 +136,7 @@ const chunks = await bundle({ ...LIBRARY, ...workers, ...commands, ...warm }, in
     groups: [
       {
         name: "base",
-        test: /dist.src.(auth|config|core|monitoring|server|transports)./,
+        test: /dist.src.(auth|config|core|leaf|monitoring|server|transports)./,
         minShareCount: 4,
       },
       { name: "server-cli", test: /dist.src.cli.server./ },

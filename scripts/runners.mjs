@@ -42,16 +42,16 @@ const JEST = ["npx", "jest", "--testMatch"];
 const SETUP = ["--globalSetup", "./jest-setup.mjs", "--globalTeardown", "./jest-teardown.mjs"];
 /** What a program does with the library; in them nothing replaces timers, which is Node's alone. */
 const LIBRARY_TESTS = [
-  "listen/attach",
-  "listen/attach-neighbours",
-  "login/bcrypt",
-  "program/authenticate",
-  "program/interest-ready",
-  "program/program",
-  "remotes/remotes",
-  "runtimes",
-  "test-servers",
-].map((name) => `./dist/test/server/${name}.test.js`);
+  "server/listen/attach",
+  "server/listen/attach-neighbours",
+  "server/login/bcrypt",
+  "server/program/authenticate",
+  "leaf/program/interest-ready",
+  "leaf/program/program",
+  "leaf/remotes/remotes",
+  "server/runtimes",
+  "server/test-servers",
+].map((name) => `./dist/test/${name}.test.js`);
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** Each block of commands, by its heading. */

@@ -25,7 +25,7 @@ const WITH_OTHERS = [
   "release/installed",
 ];
 /** These start no programs and keep no global state, so many files share one warmed-up process. */
-const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|spool|storage|wire)\//;
+const SHARING = /^(auth|config|core|jetstream|leaf|monitoring|server|sim|spool|storage|wire)\//;
 /** These depend on real time, so they run after all others. */
 const ALONE = /^interop\/slow-line/;
 

@@ -6,7 +6,7 @@
  * its own files. A failed write therefore never blocks the deletion that would make room for it.
  */
 import { messageOf } from "../core/index.ts";
-import type { LockedDisk } from "../server/spool/slot.ts";
+import type { LockedDisk } from "../leaf/spool/slot.ts";
 import { type Completion, MemoryDisk, StorageError } from "../storage/index.ts";
 
 /** The format's version, stored as the version of the database. */

@@ -7,37 +7,42 @@ import { type Explanation, explainSubject } from "../monitoring/index.ts";
 import { nodeHost } from "./node/host.ts";
 import { hasAccount } from "./login/callout.ts";
 import { mistakeWarnings } from "../config/index.ts";
-import { remoteReader } from "./remotes/remote-reader.ts";
-import { Remotes } from "./remotes/remotes.ts";
+import { remoteReader } from "../leaf/remotes/remote-reader.ts";
+import { Remotes } from "../leaf/remotes/remotes.ts";
 import { FrondServer } from "./server.ts";
 import { attach, type AttachOptions, type UpgradeSource } from "./listen/attach.ts";
-import type { MessageHandler, ProgramSubscription, PublishOptions } from "./program/client.ts";
-import { type InAccount, ProgramClients } from "./program/clients.ts";
-import { explainNow } from "./program/explain.ts";
+import type {
+  MessageHandler,
+  ProgramSubscription,
+  PublishOptions,
+} from "../leaf/program/client.ts";
+import { type InAccount, ProgramClients } from "../leaf/program/clients.ts";
+import { explainNow } from "../leaf/program/explain.ts";
 import type {
   DiscardEventOptions,
   EventOptions,
   LinkFailedEvent,
   ServerEvent,
   SpoolDiscardedEvent,
-} from "./program/events.ts";
+} from "../leaf/program/events.ts";
 import { type Fleet, programFleet } from "./program/fleet.ts";
 import { WarningLog } from "./program/warning-log.ts";
-import type { Data, Message } from "./program/message.ts";
-import type { RequestOptions } from "./program/requests.ts";
-import { clustersReady, interestReady, linksReady, membersReady } from "./program/ready.ts";
+import type { Data, Message } from "../leaf/program/message.ts";
+import type { RequestOptions } from "../leaf/program/requests.ts";
+import { clustersReady, membersReady } from "./program/cluster-ready.ts";
+import { interestReady, linksReady } from "../leaf/program/ready.ts";
 import {
   type DrainOptions,
   type ProgramSpool,
   programSpools,
   spoolsDrained,
-} from "./program/spools.ts";
-import { StartError } from "./start-error.ts";
+} from "../leaf/program/spools.ts";
+import { StartError } from "../leaf/runtime/start-error.ts";
 import { Reconfiguration } from "./program/reconfigure.ts";
 import { checkStart, type OptionChanges, type StartOptions } from "./program/start-options.ts";
 
-export { StartError, type StartErrorCode } from "./start-error.ts";
-export { FROND_VERSION, NATS_VERSION } from "./version.ts";
+export { StartError, type StartErrorCode } from "../leaf/runtime/start-error.ts";
+export { FROND_VERSION, NATS_VERSION } from "../leaf/runtime/version.ts";
 export type {
   AttachOptions,
   UpgradeDecision,
@@ -45,7 +50,7 @@ export type {
   UpgradeSource,
 } from "./listen/attach.ts";
 export type { Authenticate, ConnectRequest, Identity } from "./program/authenticate.ts";
-export { MessageError, type MessageErrorCode } from "./program/errors.ts";
+export { MessageError, type MessageErrorCode } from "../leaf/program/errors.ts";
 export type {
   DiscardEventOptions,
   EventConnection,
@@ -54,19 +59,24 @@ export type {
   LinkFailedEvent,
   ServerEvent,
   SpoolDiscardedEvent,
-} from "./program/events.ts";
+} from "../leaf/program/events.ts";
 export type { Fleet, FleetFilter } from "./program/fleet.ts";
 export type { Device, DeviceSpool } from "../monitoring/index.ts";
-export type { InAccount } from "./program/clients.ts";
-export type { DrainOptions, ProgramSpool } from "./program/spools.ts";
+export type { InAccount } from "../leaf/program/clients.ts";
+export type { DrainOptions, ProgramSpool } from "../leaf/program/spools.ts";
 export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
 export type * from "../config/link-filter.ts";
 export type { SecretFunction } from "../config/secret-function.ts";
 export type * from "../config/server-address.ts";
-export type { Data, Message } from "./program/message.ts";
-export type { MessageHandler, ProgramSubscription, PublishOptions } from "./program/client.ts";
-export type { RequestOptions } from "./program/requests.ts";
-export type { Changes, LogSink, OptionChanges, StartOptions } from "./program/start-options.ts";
+export type { Data, Message } from "../leaf/program/message.ts";
+export type {
+  MessageHandler,
+  ProgramSubscription,
+  PublishOptions,
+} from "../leaf/program/client.ts";
+export type { RequestOptions } from "../leaf/program/requests.ts";
+export type { LogSink } from "../leaf/program/log.ts";
+export type { Changes, OptionChanges, StartOptions } from "./program/start-options.ts";
 export type * from "../config/options-input.ts";
 export { ConfigError, type ConfigProblem } from "../config/index.ts";
 export type {
@@ -79,7 +89,12 @@ export type {
 } from "../monitoring/index.ts";
 export type { LinkError } from "../monitoring/link-errors.ts";
 export type { LinkHealth, SpoolHealth } from "../monitoring/link-health.ts";
-export type { RemoteCredentials, RemoteLink, Remotes, RemoteSnapshot } from "./remotes/remotes.ts";
+export type {
+  RemoteCredentials,
+  RemoteLink,
+  Remotes,
+  RemoteSnapshot,
+} from "../leaf/remotes/remotes.ts";
 
 export interface ReadyOptions {
   /** Wait until every leaf link that is not disabled is up. */

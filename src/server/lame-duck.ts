@@ -5,7 +5,7 @@
 import { KIND_CLIENT, KIND_LEAF, type Link } from "../core/index.ts";
 import { sendInfoToClients } from "./announce-info.ts";
 import type { FrondServer } from "./server.ts";
-import { Timer } from "./timer.ts";
+import { Timer } from "../leaf/runtime/timer.ts";
 
 const MAX_CLOSE_INTERVAL = 1000;
 

@@ -1,8 +1,8 @@
 /** The order in which a server's parts start, learn of a clock change, and stop. */
 import { exceedsTimeWindow } from "../auth/index.ts";
 import { prepareThreads } from "../transports/node/index.ts";
-import { date, now, watchClock } from "./clock.ts";
-import type { EngineTimer } from "./engine-timer.ts";
+import { date, now, watchClock } from "../leaf/runtime/clock.ts";
+import type { EngineTimer } from "../leaf/runtime/engine-timer.ts";
 import { finishInput } from "./finish-input.ts";
 import type { Monitoring } from "./monitor/monitoring.ts";
 import { machineUptime } from "./node/world.ts";

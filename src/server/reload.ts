@@ -15,15 +15,15 @@ import {
 } from "../config/index.ts";
 import { isOpen, KIND_CLIENT, type Link } from "../core/index.ts";
 import { serverSubscriptions } from "../core/registry/link-limits.ts";
-import { checkReloadedAdvertise } from "./listen/advertise.ts";
+import { checkReloadedAdvertise } from "../leaf/runtime/advertise.ts";
 import { hasAccount } from "./login/callout.ts";
 import { endDisallowedLogins, endRevokedLeaves } from "./login/revoked-leaves.ts";
-import { now } from "./clock.ts";
+import { now } from "../leaf/runtime/clock.ts";
 import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import type { FrondServer } from "./server.ts";
-import { StartError } from "./start-error.ts";
-import { reshapeLinks } from "./remotes/shaping.ts";
+import { StartError } from "../leaf/runtime/start-error.ts";
+import { reshapeLinks } from "../leaf/remotes/shaping.ts";
 import { operatorSettings } from "./accounts/operator-settings.ts";
 
 export async function applyReload(

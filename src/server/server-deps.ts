@@ -1,7 +1,7 @@
 /** What the code that creates a server gives it besides its options. */
 import type { OptionsOrigin } from "../config/index.ts";
 import type { DefaultStore } from "./jetstream/slot.ts";
-import type { Logger } from "./logger.ts";
+import type { Logger } from "../leaf/runtime/logger.ts";
 import type { ServerPlatform } from "./node/platform.ts";
 
 export interface ServerDeps {

@@ -2,7 +2,7 @@
  * The composition root of a server. It creates the engine, its timer, the listeners, the remotes
  * and the monitor from the options, and connects them. `lifecycle.ts` starts and stops them.
  */
-import type { FeatureSlot } from "./feature-slot.ts";
+import type { FeatureSlot } from "../leaf/runtime/feature-slot.ts";
 import { resolve } from "node:path";
 import { encodePublicKey, encodeSeed } from "../auth/index.ts";
 import { type Options, type OptionsOrigin } from "../config/index.ts";
@@ -31,42 +31,42 @@ import { authenticationHost } from "./node/authentication-host.ts";
 import { applyAccounts } from "./accounts/accounts.ts";
 import type { ProfileName } from "./system/profilez.ts";
 import { System } from "./system/system.ts";
-import { now } from "./clock.ts";
-import { Connection, ConnectionHub } from "./connection.ts";
-import { engineOptions } from "./engine-options.ts";
+import { now } from "../leaf/runtime/clock.ts";
+import { Connection, ConnectionHub } from "../leaf/runtime/connection.ts";
+import { engineOptions } from "../leaf/runtime/engine-options.ts";
 import { JetStreamSlot } from "./jetstream/slot.ts";
 import { LameDuck } from "./lame-duck.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import type { ListenersHost } from "./listen/listener-kinds.ts";
 import { Listeners } from "./listen/listeners.ts";
-import { PrintableLogger, type Logger } from "./logger.ts";
+import { PrintableLogger, type Logger } from "../leaf/runtime/logger.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
 import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
 import { DashboardSlot } from "./node/dashboard/slot.ts";
 import { gzipped } from "./node/gzip.ts";
 import { operatorSettings, withOperator } from "./accounts/operator-settings.ts";
-import { Events } from "./program/events.ts";
-import { LeafRemotes } from "./remotes/leaf-remotes.ts";
+import { Events } from "../leaf/program/events.ts";
+import { LeafRemotes } from "../leaf/remotes/leaf-remotes.ts";
 import type { StreamWatcher } from "../jetstream/index.ts";
 import { RosterSlot } from "./roster/slot.ts";
 import { MqttSlot } from "./mqtt/slot.ts";
-import { SpoolSlot } from "./spool/slot.ts";
+import { SpoolSlot } from "../leaf/spool/slot.ts";
 import { FleetSlot } from "./fleet/slot.ts";
 import type { ServerDeps } from "./server-deps.ts";
-import { StartError } from "./start-error.ts";
+import { StartError } from "../leaf/runtime/start-error.ts";
 import { publishTrace } from "./system/trace-events.ts";
 import { Unauthenticated, type UnauthenticatedHost } from "./listen/unauthenticated.ts";
 import type { MonitorState } from "../monitoring/index.ts";
-import { EngineTimer } from "./engine-timer.ts";
-import { closingLine } from "./close-log-line.ts";
+import { EngineTimer } from "../leaf/runtime/engine-timer.ts";
+import { closingLine } from "../leaf/runtime/close-log-line.ts";
 import { Monitoring } from "./monitor/monitoring.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import { Slices } from "./sliced-tasks.ts";
-import { logInternal } from "./background-errors.ts";
+import { logInternal } from "../leaf/runtime/background-errors.ts";
 import { Routes } from "./routes/routes.ts";
 import type { IncomingHttpHeaders } from "node:http";
 import { Gateways } from "./gateways/gateways.ts";
-import { shapeIncoming } from "./remotes/shaping.ts";
+import { shapeIncoming } from "../leaf/remotes/shaping.ts";
 
 export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly serverId: string;

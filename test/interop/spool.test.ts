@@ -8,8 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { FaultProxy } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../server/spool/against-hub.ts";
-import { STREAM_CASES } from "../server/spool/against-streams.ts";
+import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../leaf/spool/against-hub.ts";
+import { STREAM_CASES } from "../leaf/spool/against-streams.ts";
 import { drained, Inbox, numbers, Site, spoolOf } from "../server/spool/site.ts";
 import { Device } from "./mqtt/clients.ts";
 import {

@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { FleetManager, RequestOptions, RequestRow } from "../../src/fleet/manager/index.ts";
 import type { ServerPlatform } from "../../src/server/node/platform.ts";
-import type { ProgramClient } from "../../src/server/program/client.ts";
+import type { ProgramClient } from "../../src/leaf/program/client.ts";
 import type { FrondServer } from "../../src/server/server.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import type { Line, LineOptions } from "./line.ts";
@@ -16,7 +16,7 @@ import { clock, run, runUntil, seedMathRandom, settled } from "./virtual-time.ts
 const { loadConfigText } = await import("../../src/config/index.ts");
 const { SimulatedDisk, StorageError } = await import("../../src/storage/index.ts");
 const { nodePlatform } = await import("../../src/server/node/platform.ts");
-const { ProgramClients } = await import("../../src/server/program/clients.ts");
+const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
 const names = await import("../../src/fleet/contract/names.ts");
 const { consumerSettings } = await import("../../src/fleet/contract/settings.ts");
 const fleets = await import("../../src/fleet/manager/index.ts");

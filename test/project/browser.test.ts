@@ -11,7 +11,15 @@ const FOR_NODE =
   /^src\/(transports\/node|server\/(node|listen|roster|fleet|routes|gateways|jetstream|monitor\/monitor|lifecycle\.ts|server\.ts|index\.ts))/;
 
 const PORTABLE = filesBelow(
-  ["src/core", "src/config", "src/auth", "src/monitoring", "src/transports", "src/server"],
+  [
+    "src/core",
+    "src/config",
+    "src/auth",
+    "src/monitoring",
+    "src/transports",
+    "src/leaf",
+    "src/server",
+  ],
   [".ts"],
 ).filter((file) => !FOR_NODE.test(file));
 

@@ -18,7 +18,7 @@ interface Ban {
 
 const BANS: readonly Ban[] = [
   {
-    where: /^src\/(?!transports\/timers|server\/program\/events)/,
+    where: /^src\/(?!transports\/timers|leaf\/program\/events)/,
     what: /\bdateNow\b/,
     instead: "durations take performanceNow: the clock may be set",
   },
@@ -56,13 +56,13 @@ const BANS: readonly Ban[] = [
   {
     // A program's own messages; and where any reading of a name counts, not nats-server's alone.
     where:
-      /^src\/(?!cli\/|service(-page)?\/|dashboard\/messages\/payload|storage\/checkpoint|spool\/folder|mqtt\/store\/session-record|fleet\/manager\/requests\/records|jetstream\/base\/codec|core\/(bytes\/json|index|routing\/rewrite\/leaf-identity)|server\/program\/message)/,
+      /^src\/(?!cli\/|service(-page)?\/|dashboard\/messages\/payload|storage\/checkpoint|spool\/folder|mqtt\/store\/session-record|fleet\/manager\/requests\/records|jetstream\/base\/codec|core\/(bytes\/json|index|routing\/rewrite\/leaf-identity)|leaf\/program\/message)/,
     what: /\b(JSON\.parse|parseJson)\b/,
     instead:
       "core/bytes/json-struct.ts reads JSON of peers as nats-server does: declare its struct",
   },
   {
-    where: /^src\/(server|testing|transports)\/(?!timers|clock|simulator\/clock)/,
+    where: /^src\/(leaf|server|testing|transports)\/(?!timers|runtime\/clock|simulator\/clock)/,
     what: /\b(Date|performance)\.now\b|\bprocess\.nextTick\b|\bglobalThis\.set/,
     instead: "transports/timers.ts has the real ones, also while a test replaced them",
   },
@@ -124,7 +124,7 @@ test("no file makes a call that is banned where it stands", () => {
 test("servers take timers from transports/timers.ts, which no test's fake ones replace", () => {
   const timer = /(?<![\w.])(setTimeout|setInterval|setImmediate|queueMicrotask)\b/;
   const findings = SOURCES.filter((file) =>
-    /^src\/(server|testing|transports)\//.test(file),
+    /^src\/(leaf|server|testing|transports)\//.test(file),
   ).filter(
     (file) => timer.test(withoutComments(textOf(file))) && !/\/timers\.ts"/.test(textOf(file)),
   );

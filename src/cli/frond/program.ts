@@ -6,7 +6,7 @@ import { drainOutput } from "./text/output.ts";
 import { CliError, errorText } from "./errors.ts";
 import { addGlobalFlags } from "./globals.ts";
 import { VERBS } from "./verbs.ts";
-import { FROND_VERSION } from "../../server/version.ts";
+import { FROND_VERSION } from "../../leaf/runtime/version.ts";
 
 /** Builds the program. Each run needs a new one, because Commander keeps its parsed state. */
 export function createProgram(): Command {

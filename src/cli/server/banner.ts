@@ -2,7 +2,7 @@
 import { mistakeWarnings, type Options, type OptionsOrigin } from "../../config/index.ts";
 import { accountHash, type EngineOptions, type LogLevel } from "../../core/index.ts";
 import { decodeOperator } from "../../server/node/host.ts";
-import { FROND_VERSION, NATS_VERSION, RUNTIME_VERSION } from "../../server/version.ts";
+import { FROND_VERSION, NATS_VERSION, RUNTIME_VERSION } from "../../leaf/runtime/version.ts";
 
 /** A log line without a connection label. */
 export interface BannerLine {

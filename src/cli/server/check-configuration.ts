@@ -10,7 +10,7 @@ import {
   mistakeWarnings,
   validateOptions,
 } from "../../config/index.ts";
-import { checkAdvertised, checkReloadedAdvertise } from "../../server/listen/advertise.ts";
+import { checkAdvertised, checkReloadedAdvertise } from "../../leaf/runtime/advertise.ts";
 import { NodeCrypto } from "../../server/node/crypto.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { operatorSettings } from "../../server/accounts/operator-settings.ts";

@@ -13,7 +13,7 @@ import {
   validateOptions,
 } from "../../config/index.ts";
 import { FrondServer } from "../../server/server.ts";
-import { dateText } from "../../server/logger.ts";
+import { dateText } from "../../leaf/runtime/logger.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { poolThreads } from "../../transports/node/index.ts";
 import { adoptPackagedEnvironment } from "../packaged-name.ts";

@@ -11,7 +11,7 @@ import {
   type LineWriter,
   type Logger,
   StreamLogger,
-} from "../../server/logger.ts";
+} from "../../leaf/runtime/logger.ts";
 import { STDERR } from "../../server/node/standard-error.ts";
 import { isJournal, withPriority } from "./stderr.ts";
 

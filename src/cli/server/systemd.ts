@@ -7,7 +7,7 @@ import { dirname, resolve as absolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "node:stream/consumers";
 import { causeOf, errorOf, loggable, messageOf } from "../../core/index.ts";
-import { StartError } from "../../server/start-error.ts";
+import { StartError } from "../../leaf/runtime/start-error.ts";
 import { StorageError } from "../../storage/disk.ts";
 import {
   fileAdvice,

@@ -31,12 +31,12 @@ import type { SharedAccount } from "./accounts.ts";
 import { validImports, type ValidImports } from "./token-imports.ts";
 import { expireLinks, updateLinks } from "./apply-claims.ts";
 import { ClaimsResponder } from "./claims-service.ts";
-import { inBackground, onEngine } from "../background-errors.ts";
+import { inBackground, onEngine } from "../../leaf/runtime/background-errors.ts";
 import { accountFacts } from "./operator-facts.ts";
 import { operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 import type { Slices } from "../sliced-tasks.ts";
-import { StartError } from "../start-error.ts";
-import { Timer } from "../timer.ts";
+import { StartError } from "../../leaf/runtime/start-error.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 
 /** The directory in which a FULL or CACHE resolver stores its JWTs. */
 interface JwtFolder extends JwtFiles {

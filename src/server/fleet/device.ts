@@ -20,7 +20,7 @@ import type { DeviceHost } from "../../fleet/device/host.ts";
 import { commandLosses } from "../../fleet/device/queue-status.ts";
 import { type JsonObject, omit } from "../../monitoring/index.ts";
 import type { Disk } from "../../storage/index.ts";
-import type { Remote } from "../remotes/remote.ts";
+import type { Remote } from "../../leaf/remotes/remote.ts";
 import { HandlerScope } from "../node/fleet/handler-scope.ts";
 import type { FleetServer } from "./slot.ts";
 import { deviceStatus, type Expiries } from "./summary.ts";

@@ -4,9 +4,9 @@ import { type ClosedState, type Link, messageOf, type Millis } from "../../core/
 import type { JsonObject } from "../../monitoring/index.ts";
 import { MemoryDisk } from "../../storage/index.ts";
 import { certificateExpiry } from "../node/fleet/files.ts";
-import type { Remote } from "../remotes/remote.ts";
-import type { OpenDisk } from "../spool/slot.ts";
-import { StartError } from "../start-error.ts";
+import type { Remote } from "../../leaf/remotes/remote.ts";
+import type { OpenDisk } from "../../leaf/spool/slot.ts";
+import { StartError } from "../../leaf/runtime/start-error.ts";
 import { FleetDevice } from "./device.ts";
 import { configuredLogin, type DeviceLogin, loginOf } from "./login.ts";
 import { QueueFolders } from "../node/spool/queue-folders.ts";

@@ -2,9 +2,9 @@
 import { decoratedJwt, publicKeyOfSeed, unverifiedClaims } from "../../auth/index.ts";
 import type { LeafRemoteOptions } from "../../config/index.ts";
 import type { Credentials } from "../../core/index.ts";
-import type { LeafPlatform } from "../platform.ts";
-import { credentialsInUrl } from "../remotes/credentials.ts";
-import { PLACEHOLDER } from "../remotes/token-login.ts";
+import type { LeafPlatform } from "../../leaf/runtime/platform.ts";
+import { credentialsInUrl } from "../../leaf/remotes/credentials.ts";
+import { PLACEHOLDER } from "../../leaf/remotes/token-login.ts";
 
 const text = (claim: unknown): string => (typeof claim === "string" ? claim : "");
 

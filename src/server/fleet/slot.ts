@@ -8,10 +8,10 @@ import {
   messageOf,
   type Millis,
 } from "../../core/index.ts";
-import { type FeatureService, FeatureSlot } from "../feature-slot.ts";
-import type { Platform } from "../platform.ts";
-import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
-import type { OpenDisk, SpoolSlot } from "../spool/slot.ts";
+import { type FeatureService, FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
+import type { Platform } from "../../leaf/runtime/platform.ts";
+import type { LeafRemotes } from "../../leaf/remotes/leaf-remotes.ts";
+import type { OpenDisk, SpoolSlot } from "../../leaf/spool/slot.ts";
 import type { FleetDevices } from "./devices.ts";
 
 export interface FleetServer {

@@ -4,8 +4,8 @@ import { type DeviceProblem, type Status, STATUS_VERSION } from "../../fleet/con
 import type { Device } from "../../fleet/device/device.ts";
 import { commandLosses, queueStatus } from "../../fleet/device/queue-status.ts";
 import { remoteHealth, type SpoolView } from "../../monitoring/index.ts";
-import type { Remote } from "../remotes/remote.ts";
-import { FROND_VERSION } from "../version.ts";
+import type { Remote } from "../../leaf/remotes/remote.ts";
+import { FROND_VERSION } from "../../leaf/runtime/version.ts";
 import type { FleetServer } from "./slot.ts";
 
 const MAX_PROBLEMS = 4;

@@ -13,11 +13,11 @@ import {
   type ServerTls,
   type SocketWire,
 } from "../../transports/node/index.ts";
-import { logInternal } from "../background-errors.ts";
-import type { BoundPorts } from "../engine-options.ts";
+import { logInternal } from "../../leaf/runtime/background-errors.ts";
+import type { BoundPorts } from "../../leaf/runtime/engine-options.ts";
 import { listenErrorText } from "../node/os-error.ts";
-import { StartError } from "../start-error.ts";
-import { checkAdvertised } from "./advertise.ts";
+import { StartError } from "../../leaf/runtime/start-error.ts";
+import { checkAdvertised } from "../../leaf/runtime/advertise.ts";
 import {
   type Acceptor,
   type Endpoint,

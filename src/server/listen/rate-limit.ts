@@ -1,6 +1,6 @@
 /** Implements `connection_rate_limit`: the number of TLS handshakes that may start per second. */
 import type { Millis } from "../../core/index.ts";
-import { Timer } from "../timer.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 
 const WINDOW_MS = 1000;
 

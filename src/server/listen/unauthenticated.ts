@@ -4,8 +4,8 @@
  * oldest is evicted, because a new connection has had no time to authenticate.
  */
 import { IdMap } from "../../core/index.ts";
-import type { Connection } from "../connection.ts";
-import { Timer } from "../timer.ts";
+import type { Connection } from "../../leaf/runtime/connection.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 
 const REPORT_MS = 1000;
 

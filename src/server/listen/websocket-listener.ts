@@ -20,7 +20,7 @@ import {
   tlsTimeoutOf,
   type AcceptHost,
 } from "./accept.ts";
-import { Connection } from "../connection.ts";
+import { Connection } from "../../leaf/runtime/connection.ts";
 
 export interface WebSocketRules {
   readonly acceptor: WebSocketAcceptor;

@@ -20,7 +20,7 @@ import type {
 } from "../../core/index.ts";
 import { authOptions, hasLeafUsers } from "./auth-options.ts";
 import { Callout, hasAccount } from "./callout.ts";
-import { onEngine } from "../background-errors.ts";
+import { onEngine } from "../../leaf/runtime/background-errors.ts";
 import { OperatorMode, type OperatorHost } from "../accounts/operator.ts";
 import { ProgramUsers } from "../program/authenticate.ts";
 import type { OperatorSettings } from "../accounts/operator-settings.ts";

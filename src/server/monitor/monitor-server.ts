@@ -24,7 +24,7 @@ import {
 } from "../../transports/node/index.ts";
 import { listenErrorText } from "../node/os-error.ts";
 import { encoded, Latest, type Slices } from "../sliced-tasks.ts";
-import { StartError } from "../start-error.ts";
+import { StartError } from "../../leaf/runtime/start-error.ts";
 import { performanceNow, setImmediate } from "../../transports/timers.ts";
 import type { LimitName, AdvancedLimits } from "../../core/contract/limits.ts";
 import { ResponseDeadline } from "../../transports/node/http/response-deadline.ts";

@@ -4,7 +4,7 @@ import { remoteIdentity, placeText, type OptionsOrigin, type Place } from "../..
 import type { MonitorState } from "../../monitoring/index.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
 import { configuredFacts } from "../accounts/account-details.ts";
-import { now } from "../clock.ts";
+import { now } from "../../leaf/runtime/clock.ts";
 import type { Monitor } from "./monitor-server.ts";
 import { urlsOf } from "../listen/urls.ts";
 import { ProcessMeter } from "../node/process-meter.ts";
@@ -12,7 +12,7 @@ import { RuntimeMeter } from "../node/diagnostics/runtime-meter.ts";
 import type { FrondServer } from "../server.ts";
 import { ClosedRing } from "./closed-connections.ts";
 import { configFacts } from "./varz-config.ts";
-import type { Remote } from "../remotes/remote.ts";
+import type { Remote } from "../../leaf/remotes/remote.ts";
 
 export class Monitoring {
   readonly closed: ClosedRing;

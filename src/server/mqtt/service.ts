@@ -10,9 +10,9 @@ import {
   StoreInterest,
   type StoreLocation,
 } from "../../mqtt/index.ts";
-import { now } from "../clock.ts";
-import { Timer } from "../timer.ts";
-import { FROND_VERSION } from "../version.ts";
+import { now } from "../../leaf/runtime/clock.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
+import { FROND_VERSION } from "../../leaf/runtime/version.ts";
 import { listedUsers, watchLogin } from "./logins.ts";
 import type { MqttServer } from "./slot.ts";
 

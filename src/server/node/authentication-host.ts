@@ -3,7 +3,7 @@ import type { Options } from "../../config/index.ts";
 import type { Engine, LogLevel } from "../../core/index.ts";
 import { buildClientTls } from "../../transports/node/index.ts";
 import { applyAccount } from "../accounts/accounts.ts";
-import type { ConnectionHub } from "../connection.ts";
+import type { ConnectionHub } from "../../leaf/runtime/connection.ts";
 import type { OperatorHost } from "../accounts/operator.ts";
 import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { Slices } from "../sliced-tasks.ts";

@@ -17,7 +17,7 @@ import { createHmac, randomBytes } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import type { BcryptAnswer, BcryptJob } from "./bcrypt-worker.ts";
 import { compareHash } from "./bcrypt-compare.ts";
-import { now } from "../clock.ts";
+import { now } from "../../leaf/runtime/clock.ts";
 import { FairQueue, networkOf, messageOf } from "../../core/index.ts";
 import { queueMicrotask, setTimeout } from "../../transports/timers.ts";
 import { sweeper } from "../../auth/index.ts";

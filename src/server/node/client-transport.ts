@@ -22,7 +22,7 @@ import {
   type Transport,
 } from "@nats-io/transport-node";
 import { bool, int, readStruct, struct } from "../../core/bytes/json-struct.ts";
-import { FROND_VERSION } from "../version.ts";
+import { FROND_VERSION } from "../../leaf/runtime/version.ts";
 import { lookUp } from "../../transports/node/dns/lookup.ts";
 import { systemRoots } from "../../transports/node/tls/system-roots.ts";
 import { trustAnchors } from "../../transports/node/tls/tls-options.ts";

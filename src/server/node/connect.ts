@@ -11,7 +11,7 @@ import {
   ProtocolHandler,
   setTransportFactory,
 } from "@nats-io/transport-node";
-import { connectWith, type InProcessConnector } from "../program/in-process.ts";
+import { connectWith, type InProcessConnector } from "../../leaf/program/in-process.ts";
 
 export function connectInProcess(
   server: InProcessConnector,

@@ -12,7 +12,7 @@ import {
 import { poolThreads } from "../../transports/node/index.ts";
 import type { LoginOrigin, Crypto, MlDsa } from "../../auth/index.ts";
 import type { Millis, WallTime } from "../../core/index.ts";
-import { date, now } from "../clock.ts";
+import { date, now } from "../../leaf/runtime/clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import { nodeMlDsa } from "./signatures/ml-dsa.ts";

@@ -18,8 +18,14 @@ import {
   wireFromSocket,
 } from "../../transports/node/index.ts";
 import { NO_HANDLER } from "../../transports/wire.ts";
-import { date, systemClock } from "../clock.ts";
-import type { ConnectOptions, Connector, ConnectorSettings, Files, Platform } from "../platform.ts";
+import { date, systemClock } from "../../leaf/runtime/clock.ts";
+import type {
+  ConnectOptions,
+  Connector,
+  ConnectorSettings,
+  Files,
+  Platform,
+} from "../../leaf/runtime/platform.ts";
 import { NodeCrypto } from "./crypto.ts";
 import { nodeHost } from "./host.ts";
 import { fileErrorText } from "./os-error.ts";

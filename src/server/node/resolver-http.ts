@@ -7,7 +7,7 @@ import { redactedUrl } from "../../core/index.ts";
 import { clientSocket, type ClientTls, socketLookup } from "../../transports/node/index.ts";
 import { osErrorText } from "./os-error.ts";
 import { setImmediate } from "../../transports/timers.ts";
-import { Timer } from "../timer.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 
 /** The timeout of the whole request, including redirects. */
 const TIMEOUT_MS = 1900;

@@ -10,7 +10,7 @@ import type { StorageHost } from "../../storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../storage/node/index.ts";
 import { makeFolders } from "../../storage/node/ownership.ts";
 import { RosterStore } from "../roster/store.ts";
-import { Timer } from "../timer.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 import { writeAtomicallySync } from "./files/atomic-write.ts";
 import { querySystem } from "./system-query.ts";
 

@@ -1,6 +1,6 @@
 /** Writes log lines synchronously, so that none are lost when the process exits. */
 import { writeSync } from "node:fs";
-import type { LineWriter } from "../logger.ts";
+import type { LineWriter } from "../../leaf/runtime/logger.ts";
 import { isError } from "../../core/bytes/error-text.ts";
 
 /** Writes the whole text to a file descriptor, blocking while a pipe is full. */

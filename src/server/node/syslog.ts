@@ -9,11 +9,11 @@ import { hostname } from "node:os";
 import type { Writable } from "node:stream";
 import { type LogLevel, redactedUrl } from "../../core/index.ts";
 import { lookUp, socketLookup } from "../../transports/node/index.ts";
-import { SinkLogger, type LogLevels, type Logger, entryText } from "../logger.ts";
+import { SinkLogger, type LogLevels, type Logger, entryText } from "../../leaf/runtime/logger.ts";
 import { MAX_PENDING_BYTES, openLoggerCommand } from "./logger-command.ts";
 import { osErrorText } from "./os-error.ts";
 import { querySystem } from "./system-query.ts";
-import { Timer } from "../timer.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 
 /** An open connection to a system log. */
 export interface Syslog {

@@ -5,7 +5,7 @@
 import type { MessagePort } from "node:worker_threads";
 import { memoryPair, type MemoryWire } from "../../transports/memory/index.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
-import type { InProcessConnector } from "../program/in-process.ts";
+import type { InProcessConnector } from "../../leaf/program/in-process.ts";
 import { NO_HANDLER } from "../../transports/wire.ts";
 
 /** Accepts the client at the other end of the port. */

@@ -2,8 +2,8 @@
 import { randomBytes, randomFillSync } from "node:crypto";
 import { uptime } from "node:os";
 import type { LogLevel, Millis, World } from "../../core/index.ts";
-import { date, now } from "../clock.ts";
-import { turnLimiter } from "../turn-limiter.ts";
+import { date, now } from "../../leaf/runtime/clock.ts";
+import { turnLimiter } from "../../leaf/runtime/turn-limiter.ts";
 import { querySystem } from "./system-query.ts";
 
 /** Random bytes are read in bulk, to avoid one system call for each connection's nonce. */

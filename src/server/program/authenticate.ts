@@ -19,7 +19,7 @@ import {
   type WallTime,
   messageOf,
 } from "../../core/index.ts";
-import { Timer } from "../timer.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 
 /** A login attempt. Fields that the peer did not send are "". */
 export interface ConnectRequest {

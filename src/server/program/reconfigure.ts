@@ -1,7 +1,7 @@
 /** Implements `server.reload` and `server.update`. Calls take effect in the order they are made. */
 import { diffOptions, keepPorts, type LoadedOptions, mistakeWarnings } from "../../config/index.ts";
 import type { FrondServer } from "../server.ts";
-import { StartError } from "../start-error.ts";
+import { StartError } from "../../leaf/runtime/start-error.ts";
 import type { WarningLog } from "./warning-log.ts";
 import { omittedProtections } from "./reload-protections.ts";
 import {

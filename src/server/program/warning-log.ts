@@ -1,7 +1,6 @@
 /** An embedded server's log, which shows warnings about the options even without a `log` function. */
 import type { Options } from "../../config/index.ts";
-import { ProgramLog } from "./log.ts";
-import type { LogSink } from "./start-options.ts";
+import { type LogSink, ProgramLog } from "../../leaf/program/log.ts";
 
 export class WarningLog extends ProgramLog {
   #hasSink: boolean;

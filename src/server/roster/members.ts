@@ -11,9 +11,9 @@ import {
   type Millis,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import { now } from "../clock.ts";
+import { now } from "../../leaf/runtime/clock.ts";
 import type { SystemBus } from "../system/bus.ts";
-import { Timer } from "../timer.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 import type { Roster } from "./roster.ts";
 
 const { listOf, readStruct, string, struct } = json;

@@ -10,7 +10,7 @@ import {
   qualifiedName,
   type RosterView,
 } from "../../monitoring/index.ts";
-import { isPermissionCheck } from "../spool/leaf-entries.ts";
+import { isPermissionCheck } from "../../leaf/spool/leaf-entries.ts";
 import { deviceName, isSameLogin, loginOf, RosterEntry } from "./entry.ts";
 import { KnownMembers } from "./known-members.ts";
 

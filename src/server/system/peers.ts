@@ -11,9 +11,9 @@ import {
   type InternalMessage,
   type Millis,
 } from "../../core/index.ts";
-import { Timer } from "../timer.ts";
+import { Timer } from "../../leaf/runtime/timer.ts";
 import { closeYoungest } from "../accounts/apply-claims.ts";
-import { now } from "../clock.ts";
+import { now } from "../../leaf/runtime/clock.ts";
 import type { SystemBus } from "./bus.ts";
 
 /** A server that is silent for this long is considered gone. Servers report every ten seconds. */

@@ -34,7 +34,7 @@ import {
   type JsonObject,
   type MonitorState,
 } from "../../monitoring/index.ts";
-import { date } from "../clock.ts";
+import { date } from "../../leaf/runtime/clock.ts";
 import type { Answer, SystemBus } from "./bus.ts";
 import { type Profiler, profilez } from "./profilez.ts";
 import { type BadBody, isBad, isForThisServer, type Members, readBody } from "./request.ts";

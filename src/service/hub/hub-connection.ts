@@ -4,7 +4,7 @@ import type { Authenticator, NatsConnection } from "@nats-io/transport-node";
 import { type Crypto, sections, signNonce } from "../../auth/index.ts";
 import { connectOverTcp } from "../../server/node/client-transport.ts";
 import { connectInProcess } from "../../server/node/connect.ts";
-import type { InProcessConnector } from "../../server/program/in-process.ts";
+import type { InProcessConnector } from "../../leaf/program/in-process.ts";
 import { systemRoots, trustAnchors } from "../../transports/node/index.ts";
 import type { ServiceFolder } from "../setup/folder.ts";
 

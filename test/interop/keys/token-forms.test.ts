@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { LeafRemoteOptions } from "../../../src/config/index.ts";
 import type { Link } from "../../../src/core/index.ts";
 import { loginOf } from "../../../src/server/fleet/login.ts";
-import { TokenLogin } from "../../../src/server/remotes/token-login.ts";
+import { TokenLogin } from "../../../src/leaf/remotes/token-login.ts";
 
 const FIXED = { urls: [{ hasTokenOption: true }] };
 const FETCHED = { urls: [], secrets: { token: () => "t" } };

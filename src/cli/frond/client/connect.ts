@@ -26,7 +26,7 @@ import { log } from "../text/output.ts";
 import { reportRefusals } from "./connect-errors.ts";
 import { tlsRefusal } from "./tls-probe.ts";
 import { connectOverTcp, nodeTlsOptions } from "../../../server/node/client-transport.ts";
-import { FROND_VERSION } from "../../../server/version.ts";
+import { FROND_VERSION } from "../../../leaf/runtime/version.ts";
 
 const RECONNECT_DELAY_MS = 500;
 /** If connecting takes longer than this, probe the server for a TLS error. */

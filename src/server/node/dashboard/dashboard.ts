@@ -9,10 +9,10 @@ import type { BackgroundSamples } from "../../../monitoring/dashboard/background
 import { SAMPLE_INTERVAL } from "../../../monitoring/dashboard/link-history.ts";
 import type { Views } from "../../../monitoring/dashboard/views.ts";
 import { MonitorError } from "../../../monitoring/index.ts";
-import { date, now } from "../../clock.ts";
-import { remoteReader } from "../../remotes/remote-reader.ts";
-import { Remotes } from "../../remotes/remotes.ts";
-import { Timer } from "../../timer.ts";
+import { date, now } from "../../../leaf/runtime/clock.ts";
+import { remoteReader } from "../../../leaf/remotes/remote-reader.ts";
+import { Remotes } from "../../../leaf/remotes/remotes.ts";
+import { Timer } from "../../../leaf/runtime/timer.ts";
 import type { DashboardHost } from "./host.ts";
 import { authorize, isKnownHost, SECURITY_HEADERS } from "./http.ts";
 import { MessageSessions } from "./messages/sessions.ts";

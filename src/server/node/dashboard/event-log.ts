@@ -1,6 +1,6 @@
 /** The dashboard's list of recent events, in words. */
 import type { EventRow, Level } from "../../../monitoring/dashboard/views.ts";
-import type { EventConnection, ServerEvent } from "../../program/events.ts";
+import type { EventConnection, ServerEvent } from "../../../leaf/program/events.ts";
 
 /** Each topic has its own limit, so that busy clients do not evict the events of links. */
 const MAX_EVENTS_PER_TOPIC = 200;

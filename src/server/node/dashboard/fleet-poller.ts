@@ -9,7 +9,7 @@ import {
   utf8ToLatin1,
 } from "../../../core/index.ts";
 import { Fleet, FLEET_REQUESTS } from "../../../monitoring/dashboard/fleet.ts";
-import { now } from "../../clock.ts";
+import { now } from "../../../leaf/runtime/clock.ts";
 import type { DashboardHost } from "./host.ts";
 
 const MIN_INTERVAL: Millis = 10_000;

@@ -2,13 +2,13 @@
 import type { Options } from "../../../config/index.ts";
 import type { Engine, Link, LinkPlace, LogLevel } from "../../../core/index.ts";
 import type { MonitorState } from "../../../monitoring/index.ts";
-import type { Connection, ConnectionHub } from "../../connection.ts";
+import type { Connection, ConnectionHub } from "../../../leaf/runtime/connection.ts";
 import type { ServerPlatform } from "../platform.ts";
-import type { Events } from "../../program/events.ts";
-import type { LeafRemotes } from "../../remotes/leaf-remotes.ts";
+import type { Events } from "../../../leaf/program/events.ts";
+import type { LeafRemotes } from "../../../leaf/remotes/leaf-remotes.ts";
 import type { RosterSlot } from "../../roster/slot.ts";
 import type { Slices } from "../../sliced-tasks.ts";
-import type { SpoolSlot } from "../../spool/slot.ts";
+import type { SpoolSlot } from "../../../leaf/spool/slot.ts";
 
 export interface DashboardHost {
   readonly options: Options;

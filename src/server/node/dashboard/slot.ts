@@ -5,8 +5,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Millis } from "../../../core/index.ts";
 import type { BackgroundSamples } from "../../../monitoring/dashboard/background-samples.ts";
-import { inBackground } from "../../background-errors.ts";
-import { Timer } from "../../timer.ts";
+import { inBackground } from "../../../leaf/runtime/background-errors.ts";
+import { Timer } from "../../../leaf/runtime/timer.ts";
 import type { Dashboard } from "./dashboard.ts";
 import type { DashboardHost } from "./host.ts";
 

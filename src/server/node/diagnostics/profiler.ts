@@ -6,7 +6,7 @@ import { getHeapStatistics } from "node:v8";
 import { gzip } from "node:zlib";
 import type { Millis } from "../../../core/index.ts";
 import type { ProfileName } from "../../system/profilez.ts";
-import { Timer } from "../../timer.ts";
+import { Timer } from "../../../leaf/runtime/timer.ts";
 import { type CallNode, encodePprof } from "./pprof.ts";
 
 /** 100 samples per second, as in Go. */

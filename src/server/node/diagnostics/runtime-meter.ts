@@ -5,7 +5,7 @@
 import type { IntervalHistogram } from "node:perf_hooks";
 import type { RuntimeFacts } from "../../../monitoring/index.ts";
 import { performanceNow } from "../../../transports/timers.ts";
-import { Timer } from "../../timer.ts";
+import { Timer } from "../../../leaf/runtime/timer.ts";
 
 const SAMPLE_INTERVAL = 20;
 /** A report covers the current window and the previous one, so several scrapers see every stall. */

@@ -7,7 +7,7 @@ import { closeSync, constants, fstatSync, readdirSync, renameSync, unlinkSync } 
 import { basename, dirname, join } from "node:path";
 import type { LogLevel } from "../../../core/index.ts";
 import { openKeepingOwner } from "../../../storage/node/ownership.ts";
-import { formatLine, type LineFormat, type LineWriter } from "../../logger.ts";
+import { formatLine, type LineFormat, type LineWriter } from "../../../leaf/runtime/logger.ts";
 import { STDERR, writeFully } from "../standard-error.ts";
 import { fileErrorText, osErrorText } from "../os-error.ts";
 

@@ -3,7 +3,7 @@
  * finish before the queue closes, so its command would stop the device again at every start.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { isThenable } from "../../program/handler-watch.ts";
+import { isThenable } from "../../../leaf/program/handler-watch.ts";
 
 export class HandlerScope {
   readonly #storage = new AsyncLocalStorage<() => void>();

@@ -12,7 +12,7 @@ import {
   queueDirectory,
 } from "../../../config/index.ts";
 import { isSameName, type SpoolOwner } from "../../../spool/index.ts";
-import { type SpoolsOptions, wantedSpools } from "../../spool/wanted.ts";
+import { type SpoolsOptions, wantedSpools } from "../../../leaf/spool/wanted.ts";
 import { nodeHost } from "../host.ts";
 import { querySystem } from "../system-query.ts";
 import { type DirectoryUse, knownDirectories, rememberDirectory } from "./known-directories.ts";

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import type { Options } from "../../../config/index.ts";
 import { messageOf, quoteText } from "../../../core/index.ts";
 import { assign } from "../../../spool/index.ts";
-import { wantedSpools } from "../../spool/wanted.ts";
+import { wantedSpools } from "../../../leaf/spool/wanted.ts";
 import { absolutePath } from "./ownership.ts";
 import { type Change, snapshotOf, Survey } from "./survey.ts";
 

@@ -15,7 +15,7 @@ import { folderName, readOnly } from "../../../storage/index.ts";
 import { NodeDisk, nodeHost, openNodeDisk } from "../../../storage/node/index.ts";
 import { makeFolders } from "../../../storage/node/ownership.ts";
 import { joinHostPort } from "../../../transports/address-format.ts";
-import { date, now } from "../../clock.ts";
+import { date, now } from "../../../leaf/runtime/clock.ts";
 import { writeAtomicallySync } from "../files/atomic-write.ts";
 import { soleDeviceIn } from "../fleet/files.ts";
 import { moveFolder } from "./move-folder.ts";

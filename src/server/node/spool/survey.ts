@@ -14,11 +14,11 @@ import {
 } from "../../../spool/index.ts";
 import { StorageError } from "../../../storage/index.ts";
 import { NodeDisk } from "../../../storage/node/index.ts";
-import { date, now } from "../../clock.ts";
-import { foreignBacklog } from "../../spool/foreign-backlog.ts";
-import { withIdentity } from "../../spool/identity.ts";
-import { Templates } from "../../spool/templates.ts";
-import type { SpoolsOptions, WantedSpool } from "../../spool/wanted.ts";
+import { date, now } from "../../../leaf/runtime/clock.ts";
+import { foreignBacklog } from "../../../leaf/spool/foreign-backlog.ts";
+import { withIdentity } from "../../../leaf/spool/identity.ts";
+import { Templates } from "../../../leaf/spool/templates.ts";
+import type { SpoolsOptions, WantedSpool } from "../../../leaf/spool/wanted.ts";
 import type { DirectoryUse } from "./known-directories.ts";
 import { absolutePath, Ownership } from "./ownership.ts";
 

@@ -5,7 +5,7 @@ import type { LeafRemoteOptions, Options, ServerUrl } from "../../../../config/i
 import type { AuthRequest, Credentials } from "../../../../core/index.ts";
 import { authOptions } from "../../../../server/login/auth-options.ts";
 import { NodeCrypto } from "../../../../server/node/crypto.ts";
-import { credentialsInUrl } from "../../../../server/remotes/credentials.ts";
+import { credentialsInUrl } from "../../../../leaf/remotes/credentials.ts";
 import type { Examination } from "./finding.ts";
 import { LOCAL, urlPath } from "./remotes.ts";
 

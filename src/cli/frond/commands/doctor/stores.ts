@@ -5,7 +5,7 @@ import type { PlaceStep } from "../../../../config/index.ts";
 import { predictSpoolStart } from "../../../../server/node/spool/prediction.ts";
 import { jetStreamFolder, predictJetStreamStart } from "../../../../server/node/store-folder.ts";
 import { querySystem } from "../../../../server/node/system-query.ts";
-import { wantedSpools } from "../../../../server/spool/wanted.ts";
+import { wantedSpools } from "../../../../leaf/spool/wanted.ts";
 import {
   brokenLink,
   chownAdvice,

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { loadConfig } from "../../../../config/index.ts";
 import { nodeHost as configHost } from "../../../../server/node/host.ts";
-import { wantedSpools } from "../../../../server/spool/wanted.ts";
+import { wantedSpools } from "../../../../leaf/spool/wanted.ts";
 import {
   type FolderEntry,
   PURGE_FILE,

@@ -3,9 +3,9 @@ import { isValidSubject, utf8Bytes } from "../../../../core/index.ts";
 import type { MessageRow, MessageViews } from "../../../../monitoring/dashboard/message-views.ts";
 import { MonitorError } from "../../../../monitoring/index.ts";
 import { setImmediate } from "../../../../transports/timers.ts";
-import { date } from "../../../clock.ts";
-import { parseHeaders } from "../../../program/message.ts";
-import type { ProgramSpool } from "../../../program/spools.ts";
+import { date } from "../../../../leaf/runtime/clock.ts";
+import { parseHeaders } from "../../../../leaf/program/message.ts";
+import type { ProgramSpool } from "../../../../leaf/program/spools.ts";
 import { messageRow, PAGE_SIZE, type RawMessage } from "./message-row.ts";
 import type { Viewer } from "./viewer.ts";
 

@@ -16,12 +16,12 @@ import type {
   MessageViews,
 } from "../../../../monitoring/dashboard/message-views.ts";
 import { MonitorError } from "../../../../monitoring/index.ts";
-import { date } from "../../../clock.ts";
-import { Connection } from "../../../connection.ts";
-import { ProgramClient, type ProgramSubscription } from "../../../program/client.ts";
-import { clientHost } from "../../../program/clients.ts";
-import type { Message } from "../../../program/message.ts";
-import { Timer } from "../../../timer.ts";
+import { date } from "../../../../leaf/runtime/clock.ts";
+import { Connection } from "../../../../leaf/runtime/connection.ts";
+import { ProgramClient, type ProgramSubscription } from "../../../../leaf/program/client.ts";
+import { clientHost } from "../../../../leaf/program/clients.ts";
+import type { Message } from "../../../../leaf/program/message.ts";
+import { Timer } from "../../../../leaf/runtime/timer.ts";
 import type { DashboardHost } from "../host.ts";
 import { messageRow, PAGE_SIZE } from "./message-row.ts";
 

@@ -1,0 +1,31 @@
+/** What a leaf remote needs of its server. */
+import type { Options, OptionsOrigin } from "../../config/index.ts";
+import type { BaseEngine, ClosedState, Link } from "../../core/index.ts";
+import type { ConnectionHub } from "../runtime/connection.ts";
+import type { LeafPlatform } from "../runtime/platform.ts";
+import type { Events } from "../program/events.ts";
+import type { HandshakeHost } from "./handshake.ts";
+
+/** The server's options that apply to all its remotes. */
+export interface DialOptions extends Pick<
+  Options,
+  "serverName" | "bounds" | "connectErrorReports" | "reconnectErrorReports"
+> {
+  readonly leafnodes: Pick<Options["leafnodes"], "reconnect" | "dialTimeout" | "tls">;
+}
+
+export interface RemoteHost extends HandshakeHost {
+  readonly platform: LeafPlatform;
+  readonly options: DialOptions;
+  /** Tells which options were given. */
+  readonly origin?: OptionsOrigin | null;
+  readonly engine: BaseEngine;
+  readonly hub: ConnectionHub;
+  readonly mqtt?: { denyList(account: string, subjects: readonly string[]): readonly string[] };
+  /** Why no link can be bound to this account now, as a log line; null if one can. */
+  accountFault(account: string): Promise<string | null>;
+  closeLink(link: Link, reason: ClosedState): void;
+  /** Runs `work` as a call into the engine. */
+  drive(work: () => void): void;
+  readonly events: Pick<Events, "failed">;
+}

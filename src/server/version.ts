@@ -1,8 +1,0 @@
-/** The version constants: the nats-server version that peers and tools see, and Frond's own. */
-import manifest from "frond/package.json" with { type: "json" };
-
-export const NATS_VERSION = "2.15.3";
-export const FROND_VERSION: string = manifest.version;
-/** The runtime's name and version, reported in the `go` field of INFO and varz. */
-export const RUNTIME_VERSION =
-  globalThis.process === undefined ? "browser" : `node${globalThis.process.versions.node}`;
