@@ -2,21 +2,45 @@
  * Lame duck mode: closes the listeners and tells clients to move. After the grace period it closes
  * the connections one by one over the remaining duration, and then stops the server.
  */
-import { KIND_CLIENT, KIND_LEAF, type Link } from "../core/index.ts";
+import {
+  KIND_CLIENT,
+  KIND_LEAF,
+  type Link,
+  type ClosedState,
+  type Engine,
+  type LogLevel,
+} from "../core/index.ts";
 import { sendInfoToClients } from "./announce-info.ts";
-import type { FrondServer } from "./server.ts";
 import { Timer } from "../leaf/runtime/timer.ts";
+import type { Options } from "../config/index.ts";
+import type { LeafRemotes } from "../leaf/remotes/leaf-remotes.ts";
+import type { Routes } from "./routes/routes.ts";
+import type { System } from "./system/system.ts";
+
+/** What lame duck mode needs of its server. */
+interface LameDuckHost {
+  readonly options: Options;
+  readonly engine: Engine;
+  readonly remotes: LeafRemotes;
+  readonly routes: Routes;
+  readonly system: System;
+  log(level: LogLevel, label: string, text: string): void;
+  drive(work: () => void): void;
+  closeAcceptors(): Promise<void>;
+  closeLink(link: Link, reason: ClosedState): void;
+  stop(): Promise<void>;
+}
 
 const MAX_CLOSE_INTERVAL = 1000;
 
 export class LameDuck {
-  readonly #server: FrondServer;
+  readonly #server: LameDuckHost;
   #running: Promise<void> | null = null;
   readonly #timer = new Timer(() => this.#wake?.());
   #wake: (() => void) | null = null;
   #cancelled = false;
 
-  constructor(server: FrondServer) {
+  constructor(server: LameDuckHost) {
     this.#server = server;
   }
 

@@ -6,15 +6,64 @@ import type { EngineTimer } from "../leaf/runtime/engine-timer.ts";
 import { finishInput } from "./finish-input.ts";
 import type { Monitoring } from "./monitor/monitoring.ts";
 import { machineUptime } from "./node/world.ts";
-import type { FrondServer } from "./server.ts";
+import type { Options } from "../config/index.ts";
+import type { Engine, LogLevel } from "../core/index.ts";
+import type { Events } from "../leaf/program/events.ts";
+import type { LeafRemotes } from "../leaf/remotes/leaf-remotes.ts";
+import type { ConnectionHub } from "../leaf/runtime/connection.ts";
+import type { FeatureSlot } from "../leaf/runtime/feature-slot.ts";
+import type { SpoolSlot } from "../leaf/spool/slot.ts";
+import type { FleetSlot } from "./fleet/slot.ts";
+import type { Gateways } from "./gateways/gateways.ts";
+import type { JetStreamSlot } from "./jetstream/slot.ts";
+import type { Listeners } from "./listen/listeners.ts";
+import type { Unauthenticated } from "./listen/unauthenticated.ts";
+import type { Authentication } from "./login/authentication.ts";
+import type { MqttSlot } from "./mqtt/slot.ts";
+import type { NodeCrypto } from "./node/crypto.ts";
+import type { DashboardSlot } from "./node/dashboard/slot.ts";
+import type { RosterSlot } from "./roster/slot.ts";
+import type { Routes } from "./routes/routes.ts";
+import type { Slices } from "./sliced-tasks.ts";
+import type { System } from "./system/system.ts";
+
+/** The parts that start and stop. */
+interface LifecycleHost {
+  readonly options: Options;
+  readonly engine: Engine;
+  readonly crypto: NodeCrypto;
+  readonly hub: ConnectionHub;
+  readonly slices: Slices;
+  readonly authentication: Authentication;
+  readonly unauthenticated: Unauthenticated;
+  readonly listeners: Listeners;
+  readonly remotes: LeafRemotes;
+  readonly routes: Routes;
+  readonly gateways: Gateways;
+  readonly system: System;
+  readonly events: Events;
+  readonly dashboard: DashboardSlot;
+  readonly features: readonly FeatureSlot[];
+  readonly jetstream: JetStreamSlot;
+  readonly spools: SpoolSlot;
+  readonly mqtt: MqttSlot;
+  readonly roster: RosterSlot;
+  readonly fleet: FleetSlot;
+  log(level: LogLevel, label: string, text: string): void;
+  drive(work: () => void): void;
+  checkRunning(): void;
+  prepare(): Promise<void>;
+  applyOptions(): void;
+  cancelLameDuck(): void;
+}
 
 export class Lifecycle {
-  readonly #server: FrondServer;
+  readonly #server: LifecycleHost;
   readonly #monitoring: Monitoring;
   readonly #timer: EngineTimer;
   #unwatchClock = (): void => {};
 
-  constructor(server: FrondServer, monitoring: Monitoring, timer: EngineTimer) {
+  constructor(server: LifecycleHost, monitoring: Monitoring, timer: EngineTimer) {
     this.#server = server;
     this.#monitoring = monitoring;
     this.#timer = timer;

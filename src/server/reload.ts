@@ -13,7 +13,7 @@ import {
   type Options,
   type OptionsOrigin,
 } from "../config/index.ts";
-import { isOpen, KIND_CLIENT, type Link } from "../core/index.ts";
+import { isOpen, KIND_CLIENT, type Link, type Engine, type LogLevel } from "../core/index.ts";
 import { serverSubscriptions } from "../core/registry/link-limits.ts";
 import { checkReloadedAdvertise } from "../leaf/runtime/advertise.ts";
 import { hasAccount } from "./login/callout.ts";
@@ -21,13 +21,40 @@ import { endDisallowedLogins, endRevokedLeaves } from "./login/revoked-leaves.ts
 import { now } from "../leaf/runtime/clock.ts";
 import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
 import type { Authenticate } from "./program/authenticate.ts";
-import type { FrondServer } from "./server.ts";
 import { StartError } from "../leaf/runtime/start-error.ts";
 import { reshapeLinks } from "../leaf/remotes/shaping.ts";
 import { operatorSettings } from "./accounts/operator-settings.ts";
+import type { LeafRemotes } from "../leaf/remotes/leaf-remotes.ts";
+import type { FeatureSlot } from "../leaf/runtime/feature-slot.ts";
+import type { SpoolSlot } from "../leaf/spool/slot.ts";
+import type { Listeners } from "./listen/listeners.ts";
+import type { Authentication } from "./login/authentication.ts";
+import type { NodeCrypto } from "./node/crypto.ts";
+import type { Routes } from "./routes/routes.ts";
+import type { Slices } from "./sliced-tasks.ts";
+import type { System } from "./system/system.ts";
+
+/** What a reload needs of its server. */
+interface ReloadHost {
+  readonly options: Options;
+  readonly engine: Engine;
+  readonly crypto: NodeCrypto;
+  readonly slices: Slices;
+  readonly authentication: Authentication;
+  readonly listeners: Listeners;
+  readonly remotes: LeafRemotes;
+  readonly routes: Routes;
+  readonly system: System;
+  readonly features: readonly FeatureSlot[];
+  readonly spools: SpoolSlot;
+  log(level: LogLevel, label: string, text: string): void;
+  drive(work: () => void): void;
+  checkRunning(): void;
+  useOptions(options: Options, origin: OptionsOrigin | null, check: Authenticate | null): void;
+}
 
 export async function applyReload(
-  server: FrondServer,
+  server: ReloadHost,
   wanted: Options,
   origin: OptionsOrigin | null,
   check: Authenticate | null,
@@ -79,24 +106,24 @@ function selfDescription({ jetstream, serverTags, serverMetadata }: Options): st
  * must precede re-authentication, so that a revoked user gets the revocation error, not a login
  * failure.
  */
-async function waitForTokens(server: FrondServer): Promise<void> {
+async function waitForTokens(server: ReloadHost): Promise<void> {
   await server.slices.caughtUp();
   await server.slices.caughtUp();
   server.checkRunning();
 }
 
 /** An operator's accounts have other mappings and imports when JetStream is switched. */
-function redefineLoadedAccounts(server: FrondServer): void {
+function redefineLoadedAccounts(server: ReloadHost): void {
   server.drive(() => server.authentication.operator?.applyAll());
 }
 
 /** The fingerprints of the client listener's certificates. */
-function fingerprints({ listeners }: FrondServer): string {
+function fingerprints({ listeners }: ReloadHost): string {
   const identities = listeners.tls("clients")?.identities ?? [];
   return identities.map(({ certificate }) => certificate.fingerprint256).join();
 }
 
-function reloadRemotes(server: FrondServer, options: Options): void {
+function reloadRemotes(server: ReloadHost, options: Options): void {
   const wanted = new Map(
     options.leafnodes.remotes.map((remote) => [remoteIdentity(remote), remote]),
   );
@@ -123,7 +150,7 @@ function reloadRemotes(server: FrondServer, options: Options): void {
 /**
  * Authenticates every client again, closing the rejected ones and updating the others' permissions.
  */
-function reauthorize(server: FrondServer, askAgain: boolean): void {
+function reauthorize(server: ReloadHost, askAgain: boolean): void {
   const { engine } = server;
   engine.at(now(), () => {
     for (const link of engine.links.values()) {
@@ -145,13 +172,13 @@ function reauthorize(server: FrondServer, askAgain: boolean): void {
 }
 
 /** Whether an auth callout admitted this user, who is then not among the configured users. */
-function isCalloutUser(server: FrondServer, { user }: Link): boolean {
+function isCalloutUser(server: ReloadHost, { user }: Link): boolean {
   const isConfigured = server.authentication.operator === null;
   return isConfigured && user !== null && grantOf(user)?.byCallout === true;
 }
 
 /** Keeps a callout user's session, or closes it if the callout might now decide differently. */
-function keepCalloutUser({ engine, options }: FrondServer, link: Link, askAgain: boolean): void {
+function keepCalloutUser({ engine, options }: ReloadHost, link: Link, askAgain: boolean): void {
   const { user } = link;
   if (user === null) return;
   const exists = hasAccount(options, engine.options.systemAccount, user.account);
@@ -159,7 +186,7 @@ function keepCalloutUser({ engine, options }: FrondServer, link: Link, askAgain:
   else engine.updateUser(link, user);
 }
 
-function closeAboveLimit(server: FrondServer, limit: number): void {
+function closeAboveLimit(server: ReloadHost, limit: number): void {
   const { engine } = server;
   const clients = [...engine.links.values()].filter((link) => link.kind === KIND_CLIENT);
   const excess: Link[] = limit < 0 ? clients : clients.slice(limit);

@@ -170,6 +170,18 @@ test("files of config form no import cycle, type imports included", () => {
   deepEqual(inCycles(filesBelow(["src/config"], [".ts"])), []);
 });
 
+test("no file is in an import cycle with server.ts, type imports included", () => {
+  const root = "src/server/server.ts";
+  const files = filesBelow(["src/server"], [".ts"]);
+  const reached = new Set([root]);
+  for (const file of reached)
+    for (const target of importsOf(file)) if (files.includes(target)) reached.add(target);
+  deepEqual(
+    [...reached].filter((file) => importsOf(file).includes(root)),
+    [],
+  );
+});
+
 test("every project is built by the root project", () => {
   const root = JSON.parse(textOf("tsconfig.json")) as Pick<Project, "references">;
   const all = filesBelow(["src", "test"], ["tsconfig.json"]);

@@ -1,6 +1,12 @@
 /** Owns a server's monitoring listener and builds the state that all endpoints read. */
-import type { Link, Reason } from "../../core/index.ts";
-import { remoteIdentity, placeText, type OptionsOrigin, type Place } from "../../config/index.ts";
+import type { Link, Reason, Engine, LogLevel } from "../../core/index.ts";
+import {
+  remoteIdentity,
+  placeText,
+  type OptionsOrigin,
+  type Place,
+  type Options,
+} from "../../config/index.ts";
 import type { MonitorState } from "../../monitoring/index.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
 import { configuredFacts } from "../accounts/account-details.ts";
@@ -9,20 +15,54 @@ import type { Monitor } from "./monitor-server.ts";
 import { urlsOf } from "../listen/urls.ts";
 import { ProcessMeter } from "../node/process-meter.ts";
 import { RuntimeMeter } from "../node/diagnostics/runtime-meter.ts";
-import type { FrondServer } from "../server.ts";
 import { ClosedRing } from "./closed-connections.ts";
 import { configFacts } from "./varz-config.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
+import type { LeafRemotes } from "../../leaf/remotes/leaf-remotes.ts";
+import type { SpoolSlot } from "../../leaf/spool/slot.ts";
+import type { FleetSlot } from "../fleet/slot.ts";
+import type { Gateways } from "../gateways/gateways.ts";
+import type { JetStreamSlot } from "../jetstream/slot.ts";
+import type { Listeners } from "../listen/listeners.ts";
+import type { Authentication } from "../login/authentication.ts";
+import type { DashboardSlot } from "../node/dashboard/slot.ts";
+import type { RosterSlot } from "../roster/slot.ts";
+import type { Routes } from "../routes/routes.ts";
+import type { Slices } from "../sliced-tasks.ts";
+import type { System } from "../system/system.ts";
+
+/** The parts that the endpoints describe. */
+interface MonitoringHost {
+  readonly options: Options;
+  readonly origin: OptionsOrigin | null;
+  readonly engine: Engine;
+  readonly started: number;
+  readonly loaded: number;
+  readonly slices: Slices;
+  readonly authentication: Authentication;
+  readonly listeners: Listeners;
+  readonly remotes: LeafRemotes;
+  readonly routes: Routes;
+  readonly gateways: Gateways;
+  readonly system: System;
+  readonly dashboard: DashboardSlot;
+  readonly jetstream: JetStreamSlot;
+  readonly spools: SpoolSlot;
+  readonly roster: RosterSlot;
+  readonly fleet: FleetSlot;
+  log(level: LogLevel, label: string, text: string): void;
+  drive(work: () => void): void;
+}
 
 export class Monitoring {
   readonly closed: ClosedRing;
-  readonly #server: FrondServer;
+  readonly #server: MonitoringHost;
   readonly #meter: ProcessMeter;
   readonly #runtime = new RuntimeMeter();
   readonly #requests = new Map<string, number>();
   #monitor: Monitor | null = null;
 
-  constructor(server: FrondServer, commandLine: readonly string[]) {
+  constructor(server: MonitoringHost, commandLine: readonly string[]) {
     this.#server = server;
     this.#meter = new ProcessMeter(commandLine);
     this.closed = new ClosedRing(server.options.maxClosedClients, (work) =>
