@@ -11,7 +11,12 @@ const quoted = (/** @type {string} */ text) => `'${text.replaceAll("'", `'"'"'`)
 export function runBlackBox(folder, defaultJobs) {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { jobs: { type: "string" }, executable: { type: "string" }, only: { type: "string" } },
+    options: {
+      jobs: { type: "string" },
+      executable: { type: "string" },
+      only: { type: "string" },
+      sample: { type: "string" },
+    },
   });
   const built = fileURLToPath(new URL("../dist/bin/frond-server.js", import.meta.url));
   // An executable gets an empty PATH, which shows that it needs no Node.
@@ -27,6 +32,7 @@ export function runBlackBox(folder, defaultJobs) {
     `-j${values.jobs ?? defaultJobs}`,
     "--retry",
     ...(values.only ? [`--only=${values.only}`] : []),
+    ...(values.sample ? [`--sample=${values.sample}`] : []),
     ...positionals.flatMap((word) => ["-k", word]),
   ];
   const env = { ...process.env, PATH: path, PYTHONDONTWRITEBYTECODE: "1" };

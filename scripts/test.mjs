@@ -6,8 +6,10 @@
  *     node scripts/test.mjs --all     both
  *     node scripts/test.mjs WORD…     every test in the files whose path contains a word, listed
  *
+ * A word that starts with `^` matches the start of the path below `test`. With `--quick` or `--slow`, the words
+ * choose among the quick or the slow tests.
  * Tests that need other programs (nats-server, nsc, browsers, the executables) or the npm registry run only
- * when a word names them.
+ * when a word without these flags names them.
  * `--except=WORD` leaves out the files whose path contains the word. Other flags are passed on to `node --test`.
  */
 import { spawn } from "node:child_process";
@@ -35,19 +37,22 @@ const together = `0-together-${process.pid}`;
 process.on("exit", () => rmSync(root + together, { recursive: true, force: true }));
 const parts = process.argv.slice(2).filter((a) => !a.startsWith("--"));
 const onlySlow = process.argv.includes("--slow");
-const onlyQuick = parts.length === 0 && !onlySlow && !process.argv.includes("--all");
-const flags = process.argv.slice(2).filter((a) => /^--(?!slow$|all$|except=)/.test(a));
+const isPlain = parts.length === 0 && !onlySlow && !process.argv.includes("--all");
+const onlyQuick = isPlain || process.argv.includes("--quick");
+const mayNeedOthers = parts.length > 0 && !onlyQuick && !onlySlow;
+const flags = process.argv.slice(2).filter((a) => /^--(?!quick$|slow$|all$|except=)/.test(a));
 const excepted = process.argv.flatMap((a) => /^--except=(.+)/.exec(a)?.[1] ?? []);
 const isSlowFile = (/** @type {string} */ file) => file.endsWith(".slow.test.js");
 const hasSlowTests = (/** @type {string} */ file) =>
   isSlowFile(file) || readFileSync(root + file, "utf8").includes("support/slow.js");
 const holds = (/** @type {string[]} */ some) => (/** @type {string} */ file) =>
-  some.some((part) => file.includes(part));
+  some.some((part) => `^${file}`.includes(part));
 const files = readdirSync(root, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".test.js"))
   // The compiler does not delete the output of a renamed file.
   .filter((file) => existsSync(new URL(`../test/${file.replace(/js$/, "ts")}`, import.meta.url)))
-  .filter(parts.length === 0 ? (file) => !holds(WITH_OTHERS)(file) : holds(parts))
+  .filter((file) => parts.length === 0 || holds(parts)(file))
+  .filter((file) => mayNeedOthers || !holds(WITH_OTHERS)(file))
   .filter((file) => !holds(excepted)(file))
   .filter((file) => (onlySlow ? hasSlowTests(file) : !(onlyQuick && isSlowFile(file))))
   .sort();
@@ -55,8 +60,10 @@ if (files.length === 0) {
   console.error(`no test file under dist/test matches ${parts.join(", ")}`);
   process.exit(1);
 }
-if (onlyQuick) {
-  console.log("Running the quick tests. `bash .ci/run` also runs the slow and the interop tests.");
+if (isPlain) {
+  console.log(
+    "Running the quick tests. `bash .ci/run --full` also runs the slow and the interop tests.",
+  );
 }
 const summary = new URL("test-summary.mjs", import.meta.url).href;
 if (!flags.some((flag) => flag.startsWith("--test-reporter")))

@@ -12,22 +12,11 @@ permissions:
 
 jobs:
   ci:
-    name: ${{ matrix.name }}
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - name: tests
-            checks: lint quick fuzz slow nodes repeats
-          - name: protocol
-            checks: conformance interop overload sim
-          - name: product
-            checks: package docs bench installation examples pages executables standalone scenarios lines guides tutorial
     env:
       # The weekly run tries new seeds, and .ci/run prints the one to repeat it with.
-      FROND_SEED: ${{ github.event_name == 'schedule' && github.run_number || 1 }}
+      FROND_SEED: ${{ github.event_name == 'schedule' && format('{0}001', github.run_number) || 1 }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 150
     # .ci/run installs Debian 12 packages as root. The scenarios need namespaces and /dev/net/tun.
     container:
       image: node:20-bookworm
@@ -42,4 +31,4 @@ jobs:
           cache: false
       - run: apt-get update && apt-get install -y --no-install-recommends python3-pip
       - run: git config --global --add safe.directory "*"
-      - run: bash .ci/run tools ${{ matrix.checks }}
+      - run: bash .ci/run --full

@@ -6,6 +6,7 @@ import { claimsOf, type ClaimsKind } from "../../src/auth/claims/schemas.ts";
 import { readStruct } from "../../src/core/bytes/json-struct.ts";
 import { goProgram } from "../core/bytes/go-program.ts";
 import { seeded } from "../core/bytes/s2-samples.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 
 /** Each line is a kind and JSON, answered by what was read of it; without JSON by claims that say everything. */
 const GO_PROGRAM = `package main
@@ -162,7 +163,7 @@ test("every claim that the library writes has its place in our structs", { skip 
 
 /** Texts like a sample: with names in any case, members that are missing or come again, other values. */
 class Writer {
-  readonly #random = seeded(Number(process.env["FROND_CLAIMS_SEED"] ?? 11));
+  readonly #random = seeded(FIRST_SEED + 10);
   /** How many of a thousand values have another type. */
   wrong = 0;
 

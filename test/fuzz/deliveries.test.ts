@@ -1,6 +1,5 @@
 /**
- * Deliveries under slow transports, endings and errors. `FROND_DELIVERIES_SEED=n` runs that seed alone,
- * `FROND_DELIVERIES_COUNT=n` more of them than the few that every test run can afford.
+ * Deliveries under slow transports, endings and errors. `FROND_DELIVERIES_COUNT` sets the number of seeds.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -8,10 +7,9 @@ import { BufferPool } from "../../src/core/bytes/buffer-pool.ts";
 import { runDeliveries } from "./deliveries.ts";
 import { poisonPool } from "./poisoned-pool.ts";
 import { slowTest } from "../support/slow.ts";
+import { seedsOf } from "../support/seeds.ts";
 
-const SEED = process.env["FROND_DELIVERIES_SEED"];
-const COUNT = Number(process.env["FROND_DELIVERIES_COUNT"] ?? 8);
-const SEEDS = SEED === undefined ? Array.from({ length: COUNT }, (_, i) => i + 1) : [Number(SEED)];
+const SEEDS = seedsOf("FROND_DELIVERIES_COUNT", 8);
 
 slowTest(
   `${SEEDS.length} random systems deliver every message and leak no bytes between links`,
@@ -19,7 +17,7 @@ slowTest(
     let wereDue = 0;
     for (const seed of SEEDS) {
       const { faults, received, due } = runDeliveries({ seed });
-      const command = `FROND_DELIVERIES_SEED=${seed} node scripts/test.mjs fuzz/deliveries`;
+      const command = `FROND_SEED=${seed} node scripts/test.mjs fuzz/deliveries`;
       assert.deepEqual(faults, [], `replay with: ${command}`);
       assert.ok(received > 0, `a run that delivers nothing checks nothing: ${command}`);
       wereDue += due;

@@ -4,13 +4,14 @@ import test from "node:test";
 import { BATCH, runBatch } from "./fuzzer.ts";
 import { wrongOutput } from "./output.ts";
 import { slowTest } from "../support/slow.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 const BATCHES = 40;
 
 slowTest(
   `${BATCHES * BATCH} conversations of strangers get nothing but an -ERR, silence or a close`,
   () => {
-    for (let seed = 1; seed <= BATCHES; seed++) {
+    for (const seed of seedsOf("FROND_FUZZ_BATCHES", BATCHES)) {
       const failure = runBatch(seed);
       assert.equal(failure, null, `node scripts/fuzz.mjs --batch ${seed}`);
     }

@@ -1,6 +1,6 @@
 /**
  * While a receiver takes data, nobody loses a message because a publisher is fast: whatever the sizes, speeds, transports
- * and servers between them. `FROND_BURSTS=n` plays more systems, `FROND_BURSTS_FIRST=n` begins with that seed.
+ * and servers between them. `FROND_BURSTS=n` plays more systems, `FROND_SEED=n` begins with that seed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,16 +9,15 @@ import { Random } from "../../src/testing/index.js";
 import { makeCertificates } from "../transports/certificates.js";
 import { openReader, Publisher, type Reader, startSystem } from "./burst-system.ts";
 import { frondServer, until } from "./servers.ts";
+import { seedsOf } from "../support/seeds.ts";
 
-const COUNT = Number(process.env["FROND_BURSTS"] ?? 3);
-const FIRST = Number(process.env["FROND_BURSTS_FIRST"] ?? 1);
 const SIZES = [16, 128, 1000, 10_000, 100_000, 1024 * 1024];
 /** KB/s. */
 const RATES = [0, 0, 3000, 6000, 12_000, 25_000, 50_000];
 const SECONDS = 12;
 const SILENCE_MS = 60_000;
 
-for (let seed = FIRST; seed < FIRST + COUNT; seed++) {
+for (const seed of seedsOf("FROND_BURSTS", 3)) {
   test(`bursts through random systems lose nothing, seed ${seed}`, async (t) => {
     const random = new Random(seed);
     const nodes = await startSystem(t, random, makeCertificates());

@@ -8,6 +8,7 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { DEVICES, haproxy, KILLS, startFleet, Victim } from "./fleet-cluster.ts";
 import { frondServer, natsPython, natsServer, Running, skipWithout, until } from "./servers.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const PROGRAMS = [
@@ -44,7 +45,7 @@ test(
   "nats.js, nats.py and MQTT programs do every request, although they, their devices and the hub's members are killed",
   { skip: skipWithout(natsServer, haproxy, natsPython) },
   async (t) => {
-    const [dir, random] = [directory(), new Random(Number(process.env["FROND_SEED"] ?? 1))];
+    const [dir, random] = [directory(), new Random(FIRST_SEED)];
     const { members, leaves, devicePorts, office } = await startFleet(t, dir);
     const manager = new FleetManager(office);
     const devices = await Promise.all(

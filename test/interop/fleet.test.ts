@@ -25,6 +25,7 @@ import {
   until,
 } from "./servers.ts";
 import { PATIENT } from "../support/until.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 
 const HUBS = [
   { what: "nats-server 2.10", kind: natsServer210, more: "jetstream { store_dir: js }", via: null },
@@ -98,7 +99,7 @@ test(
   "random kills of members and devices behind haproxy lose no command",
   { skip: skipWithout(natsServer, haproxy) },
   async (t) => {
-    const [dir, seed] = [directory(), Number(process.env["FROND_SEED"] ?? 1)];
+    const [dir, seed] = [directory(), FIRST_SEED];
     const random = new Random(seed);
     const { members, leaves, devicePorts, office, fleet } = await startFleet(t, dir);
     const devices = await Promise.all(

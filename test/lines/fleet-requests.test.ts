@@ -5,6 +5,7 @@ import { headers, type Msg, type NatsConnection } from "@nats-io/transport-node"
 import { slowTest } from "../support/slow.ts";
 import { finished, FleetSite, HOUR, MINUTE, MOBILE, SECOND } from "./fleet-site.ts";
 import { clock, run } from "./virtual-time.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 const pause = (time: number) => new Promise<void>((resolve) => void clock.after(time, resolve));
 
@@ -247,7 +248,7 @@ test("a stop just after an answer still brings the result to the hub", async (t)
   deepEqual(await site.states("a"), ["done"]);
 });
 
-for (let seed = 1; seed <= Number(process.env["FROND_FLEET_SEEDS"] ?? 4); seed++) {
+for (const seed of seedsOf("FROND_FLEET_SEEDS", 4)) {
   slowTest(
     `after random faults, each request's state tells what the program has done (seed ${seed})`,
     async (t) => {

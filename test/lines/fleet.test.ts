@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { slowTest } from "../support/slow.ts";
 import { DAY, FleetSite, HOUR, MINUTE, MOBILE, SECOND } from "./fleet-site.ts";
 import { clock, run } from "./virtual-time.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 test("a short contact takes all commands, which outlive a power failure and wait for the program", async (t) => {
   const site = await FleetSite.start(t, MOBILE);
@@ -246,9 +247,7 @@ slowTest(
   },
 );
 
-const SEEDS = Number(process.env["FROND_FLEET_SEEDS"] ?? 6);
-
-for (let seed = 1; seed <= SEEDS; seed++) {
+for (const seed of seedsOf("FROND_FLEET_SEEDS", 6)) {
   slowTest(
     `random faults lose no command, and only power failures repeat one (seed ${seed})`,
     async (t) => {

@@ -10,9 +10,9 @@ import type { Line } from "./line.ts";
 import { type Fault, reference } from "./reference.ts";
 import { MINUTE, SECOND, Site, type SiteOptions, users } from "./site.ts";
 import { clock, run } from "./virtual-time.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 
 const MARGIN = 15 * SECOND;
-const SEED = Number(process.env["FROND_SEED"] ?? 1);
 const LAN = { up: 100_000, roundTrip: 1, spool: null, stream: null };
 const MOBILE = { ...LAN, up: 256, roundTrip: 300 };
 
@@ -54,7 +54,7 @@ for (const [name, [connection, set]] of Object.entries(FAULTS)) {
       const live = site.atHub.subscribe("live");
       await run(SECOND);
       const { roundTrip, deadAddresses = 0 } = options;
-      const random = new Random(SEED);
+      const random = new Random(FIRST_SEED);
       const drawn = [random.between(5, 120), random.between(120, 240)];
       for (const duration of [3, 14, 30, 70, 310, ...drawn].map((seconds) => seconds * SECOND)) {
         const model = reference({ connection, duration, roundTrip, deadAddresses });

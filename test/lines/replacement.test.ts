@@ -10,11 +10,10 @@ import { Cluster, type ClusterOptions } from "./cluster.ts";
 import type { Line } from "./line.ts";
 import { MINUTE, SECOND } from "./site.ts";
 import { clock, run } from "./virtual-time.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 const { Client } = await import("./client.ts");
 
-const FIRST_SEED = Number(process.env["FROND_SEED"] ?? 1);
-const SEEDS = Number(process.env["FROND_LINK_SEEDS"] ?? 3);
 const HUBS = ["cluster", "balancer", "super-cluster"] as const;
 /** A message that takes longer than this has waited for the link. */
 const PROMPT = 5 * SECOND;
@@ -145,7 +144,7 @@ async function check(it: Cluster, options: ClusterOptions, row: Row, time: numbe
 }
 
 for (const [index, [name, row]] of Object.entries(ROWS).entries()) {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+  for (const seed of seedsOf("FROND_LINK_SEEDS", 3)) {
     const random = new Random(100 * seed + index);
     const options = draw(seed, random);
     test(`${name}: ${JSON.stringify(options)}`, async (t) => {

@@ -1,6 +1,6 @@
 /**
  * Random lines, options, messages and faults. FROND_LINE_SEEDS sets the number of runs, and
- * FROND_LINE_SEED the first seed.
+ * FROND_SEED the first seed.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
@@ -8,9 +8,8 @@ import { Random } from "../../src/testing/simulator/random.ts";
 import { accounted } from "../support/spool-books.ts";
 import { HOUR, MINUTE, SECOND, Site, type SiteOptions } from "./site.ts";
 import { run } from "./virtual-time.ts";
+import { seedsOf } from "../support/seeds.ts";
 
-const FIRST_SEED = Number(process.env["FROND_LINE_SEED"] ?? 1);
-const SEEDS = Number(process.env["FROND_LINE_SEEDS"] ?? 40);
 const ROUNDS = 8;
 
 function optionsOf(seed: number): SiteOptions & { readonly limit: number } {
@@ -74,7 +73,7 @@ async function breakLine(site: Site, isKnownSlow: boolean): Promise<void> {
   }
 }
 
-for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+for (const seed of seedsOf("FROND_LINE_SEEDS", 40)) {
   const options = optionsOf(seed);
   const breaks = seed % 2 === 0;
   test(`seed ${seed}${breaks ? ", with breaks" : ""}: ${JSON.stringify(options)}`, async (t) => {

@@ -3,17 +3,32 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { textOf } from "./tree.ts";
 
-function namesIn(file: string, lines: RegExp): string[] {
-  return [...textOf(file).matchAll(lines)].flatMap(([, names = ""]) => names.match(/\w+/g) ?? []);
+function namesIn(text: string, lines: RegExp): string[] {
+  return [...text.matchAll(lines)].flatMap(([, names = ""]) => names.match(/\w+/g) ?? []).sort();
 }
 
-const checks = namesIn(".ci/run", /^check_(\w+)\(\)/gm).sort();
+const script = textOf(".ci/run");
+const checks = namesIn(script, /^check_(\w+)\(\)/gm);
+const isPart = (name: string) => name.startsWith("some_");
 
-test(".ci/run schedules each of its checks once", () => {
-  deepEqual(namesIn(".ci/run", /^ +stage (.*)/gm).sort(), checks);
+function scheduled(schedule: string): string[] {
+  const body = script.split(`${schedule}() {`)[1]?.split("\n}")[0] ?? "";
+  return namesIn(body, /^ +stage (.*)/gm);
+}
+
+test("the full run schedules each whole check once", () => {
+  deepEqual(
+    scheduled("full_schedule"),
+    checks.filter((name) => !isPart(name)),
+  );
 });
 
-test("each check belongs to one job of the hosted workflow", () => {
-  const hosted = namesIn(".github/workflows/ci.yml", /checks: (.*)/g);
-  deepEqual([...hosted, "build", "tools"].sort(), checks);
+test("the plain run schedules the build, lint, the quick tests and each partial check", () => {
+  deepEqual(scheduled("submission_schedule"), [
+    "build",
+    "lint",
+    "quick",
+    ...checks.filter(isPart),
+    "tools",
+  ]);
 });

@@ -1,5 +1,5 @@
 /**
- * Fast publishers and slower receivers. `FROND_FLOW_SEED=n` runs that seed alone; `FROND_FLOW_COUNT=n` runs more of them.
+ * Fast publishers and slower receivers. `FROND_FLOW_COUNT` sets the number of seeds.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -7,14 +7,10 @@ import { runFlow } from "../../src/testing/checks/flow-control.ts";
 import { linkPair } from "../../src/testing/simulator/link-pair.ts";
 import { SimulationError } from "../../src/testing/simulator/simulation.ts";
 import { slowTest } from "../support/slow.ts";
-
-const SEED = process.env["FROND_FLOW_SEED"];
-const COUNT = Number(process.env["FROND_FLOW_COUNT"] ?? 20);
-const FIRST = Number(process.env["FROND_FLOW_FIRST"] ?? 1);
+import { seedsOf } from "../support/seeds.ts";
 
 slowTest("bursts lose no message while links and readers make progress", () => {
-  const seeds =
-    SEED === undefined ? Array.from({ length: COUNT }, (_, i) => FIRST + i) : [Number(SEED)];
+  const seeds = seedsOf("FROND_FLOW_COUNT", 20);
   const failed: string[] = [];
   let stalls = 0;
   for (const seed of seeds) {
@@ -24,7 +20,7 @@ slowTest("bursts lose no message while links and readers make progress", () => {
       failed.push(`${seed}: ${String(error).slice(0, 600)}`);
     }
   }
-  assert.deepEqual(failed, [], `replay with FROND_FLOW_SEED=n; ${failed.length} failed`);
+  assert.deepEqual(failed, [], `replay with FROND_SEED=n; ${failed.length} failed`);
   assert.ok(stalls > 0, "runs without pressure check nothing");
 });
 

@@ -6,6 +6,7 @@ import { Simulation } from "../../src/testing/simulator/simulation.ts";
 import { runSuperCluster } from "../../src/testing/swarm/super-cluster.ts";
 import type { SimServer } from "../../src/testing/simulator/sim-server.ts";
 import { slowTest } from "../support/slow.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 function start(sizes: Record<string, number>, prepare?: (sim: Simulation) => void) {
   const sim = new Simulation();
@@ -17,7 +18,7 @@ function start(sizes: Record<string, number>, prepare?: (sim: Simulation) => voi
 }
 
 slowTest("random histories with crashes and partitions lose and repeat nothing", () => {
-  for (let seed = 1; seed <= 10; seed++) ok(runSuperCluster(seed) > 0);
+  for (const seed of seedsOf("FROND_GATEWAY_SEEDS", 10)) ok(runSuperCluster(seed) > 0);
 });
 
 test("a queue group is served by the nearest other cluster, and by the next when that is lost", () => {

@@ -4,6 +4,7 @@ import { SimulationError } from "../../src/testing/simulator/simulation.ts";
 import { playSwarm, runSwarm, type SwarmInput } from "../../src/testing/swarm/swarm.ts";
 import type { Shape } from "../../src/testing/swarm/system.ts";
 import { slowTest } from "../support/slow.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 function run(input: SwarmInput): void {
   const report = runSwarm(input);
@@ -21,7 +22,7 @@ const SHAPES: Readonly<Record<Shape, string>> = {
 };
 
 for (const [shape, title] of Object.entries(SHAPES)) {
-  for (const seed of [1, 2, 3]) {
+  for (const seed of seedsOf("FROND_SWARM_SEEDS", 3)) {
     slowTest(`${title} keeps every rule under faults (seed ${seed})`, () =>
       run({ seed, shape: shape as Shape }),
     );

@@ -1,13 +1,13 @@
 /**
  * Random histories of publishes, cuts, crashes, reloads, and faults of the hub, the disk and the
- * clock. FROND_SPOOL_HISTORIES sets their number, and FROND_STORAGE_SEED the first seed.
+ * clock. FROND_SPOOL_HISTORIES sets their number, and FROND_SEED the first seed.
  */
 import { equal, ok } from "node:assert/strict";
-import { seedsOf } from "../storage/virtual-host.ts";
 import { slowTest } from "../support/slow.ts";
 import { accounted } from "../support/spool-books.ts";
 import { Harness } from "./harness.ts";
 import { type Arrival, FULL, idOf, SimulatedHub } from "./simulated-hub.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 const SUBJECTS = ["t.s.a", "t.s.b", "t.c"];
 const STEPS = 150;

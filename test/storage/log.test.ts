@@ -5,7 +5,8 @@ import { ByteWriter, S2Workspace } from "../../src/core/index.ts";
 import { xxh32 } from "../../src/storage/checksum.ts";
 import { Log, readFile, RecordView, viewOf } from "../../src/storage/index.ts";
 import { numbered, setUp } from "./log-fixture.ts";
-import { Random, seedsOf, VirtualHost } from "./virtual-host.ts";
+import { Random, VirtualHost } from "./virtual-host.ts";
+import { seedsOf } from "../support/seeds.ts";
 
 test("the checksum is XXH32", () => {
   const hash = (text: string) => xxh32(viewOf(Buffer.from(text)), 0, text.length, 0) >>> 0;
@@ -121,7 +122,7 @@ test("a torn tail is cut off and logged, and its sequence is not used again", ()
 
 for (const cut of ["recovery", "interrupted recovery", "rewind"]) {
   test(`a power failure does not bring back a removal that was cut off by ${cut}`, (t) => {
-    for (let seed = 1; seed <= 50; seed++) {
+    for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 50)) {
       const it = setUp();
       it.append("kept");
       it.log.flush();

@@ -83,9 +83,3 @@ export class VirtualHost implements StorageHost {
     return results[0] as T;
   }
 }
-
-/** How many seeded runs a test makes, and the first seed. */
-export function seedsOf(variable: string, count: number): number[] {
-  const first = Number(process.env["FROND_STORAGE_SEED"] ?? 1);
-  return Array.from({ length: Number(process.env[variable] ?? count) }, (_, i) => first + i);
-}

@@ -1,6 +1,5 @@
 /**
- * The same random conversations with nats-server and with Frond. `FROND_CONVERSATIONS_SEED=n` plays that one alone,
- * `FROND_CONVERSATIONS_COUNT=n` more of them.
+ * The same random conversations with nats-server and with Frond. `FROND_CONVERSATIONS_COUNT` sets their number.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -11,10 +10,9 @@ import { LISTENERS } from "./config.ts";
 import { CONFIG, conversation, play } from "./conversations.ts";
 import { findReference, startReference } from "./reference.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { seedsOf } from "../support/seeds.ts";
 
-const SEED = process.env["FROND_CONVERSATIONS_SEED"];
-const COUNT = Number(process.env["FROND_CONVERSATIONS_COUNT"] ?? 40);
-const seeds = SEED === undefined ? Array.from({ length: COUNT }, (_, i) => i) : [Number(SEED)];
+const seeds = seedsOf("FROND_CONVERSATIONS_COUNT", 40);
 const reference = await findReference();
 const skip = "missing" in reference ? reference.missing : false;
 
@@ -37,7 +35,7 @@ test(
       const [mine, their] = [await play(steps, ours), await play(steps, theirs)];
       const at = mine.findIndex((heard, i) => heard.join("\0") !== their[i]?.join("\0"));
       const said = JSON.stringify(steps.slice(0, at + 1));
-      assert.deepEqual(mine[at], their[at], `FROND_CONVERSATIONS_SEED=${seed}, after ${said}`);
+      assert.deepEqual(mine[at], their[at], `FROND_SEED=${seed}, after ${said}`);
     }
   },
 );

@@ -1,14 +1,15 @@
 /**
  * Seeded bursts of large and odd requests. Each API request is answered, no call does much counted
  * work without yielding, the counted memory stays near its budget, and all of it is released.
- * `FROND_JETSTREAM_REQUESTS` sets the number of seeds, and `FROND_STORAGE_SEED` the first.
+ * `FROND_JETSTREAM_REQUESTS` sets the number of seeds, and `FROND_SEED` the first.
  */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Random, seedsOf } from "../../storage/virtual-host.ts";
+import { Random } from "../../storage/virtual-host.ts";
 import { Harness, type Headers, SECOND } from "../harness.ts";
 import { backupWith, restore } from "../migration/transfers.ts";
 import { assertReleased, assertSliced, MIB, times } from "./sizes.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const ODD_SUBJECTS = ["", ".", ">", "a..b", ">.a", "a b", "é.😀", "$JS.API.>", "x".repeat(70_000)];
 const ODD_NUMBERS = [-1, 0, 1, 3, 1000, 2 ** 31, 2 ** 53];

@@ -10,10 +10,11 @@ import {
 } from "../../../src/jetstream/consumer/index.ts";
 import { decodeMeta, decodeState } from "../../../src/jetstream/consumer/state/format.ts";
 import type { Stream } from "../../../src/jetstream/index.ts";
-import { Random, seedsOf } from "../../storage/virtual-host.ts";
+import { Random } from "../../storage/virtual-host.ts";
 import { type Received, SECOND } from "../harness.ts";
 import { Fixture, seen, tokensOf } from "./fixture.ts";
 import { slowTest } from "../../support/slow.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const streamOf = (f: Fixture): Stream => f.js.accounts.get("A")?.streams.get("S") as Stream;
 

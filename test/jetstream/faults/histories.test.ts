@@ -1,13 +1,14 @@
 /**
  * Random histories of a work queue and its consumer, with disk faults, crashes and wrong dates.
- * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_STORAGE_SEED=n` the first seed.
+ * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_SEED=n` the first seed.
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { messageOf } from "../../../src/core/index.ts";
-import { Random, seedsOf } from "../../storage/virtual-host.ts";
+import { Random } from "../../storage/virtual-host.ts";
 import { SECOND, START } from "../harness.ts";
 import { addConsumer, fetch, filled } from "./steps.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const DAY = 86_400_000;
 

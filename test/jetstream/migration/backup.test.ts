@@ -1,10 +1,11 @@
 /** `STREAM.SNAPSHOT` and `STREAM.RESTORE`. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Random, seedsOf } from "../../storage/virtual-host.ts";
+import { Random } from "../../storage/virtual-host.ts";
 import { Harness } from "../harness.ts";
 import { checkStream } from "./recorded.ts";
 import { BACKUP, CONFIG, joined, pack, receive, restore, sendChunk, unpack } from "./transfers.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 test("a backup of nats-server is restored with its holes, times, consumers and message ids", () => {
   const h = new Harness();

@@ -4,9 +4,10 @@ import { test } from "node:test";
 import { openStorage } from "../../../src/jetstream/index.ts";
 import { readFile, StorageError } from "../../../src/storage/index.ts";
 import type { StreamStorage } from "../../../src/jetstream/store/index.ts";
-import { Random, seedsOf } from "../../storage/virtual-host.ts";
+import { Random } from "../../storage/virtual-host.ts";
 import { Harness } from "../harness.ts";
 import { checkStream, RECORDED } from "./recorded.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const NAMES = Object.keys(RECORDED.streams);
 const STREAMS = "$G/streams";

@@ -4,8 +4,7 @@ import { Random } from "../../../src/testing/simulator/random.ts";
 import { slowTest } from "../../support/slow.ts";
 import { Harness } from "../harness.ts";
 import type { Routed } from "../memory-bus.ts";
-
-const HISTORIES = Number(process.env["FROND_SOURCING_HISTORIES"] ?? 10);
+import { seedsOf } from "../../support/seeds.ts";
 
 /** Carries what a leaf link would. Returns the function that cuts it. */
 function connect(origin: Harness, target: Harness, isLost: () => boolean): () => void {
@@ -36,7 +35,7 @@ const CASES = ["limits", "workqueue"].flatMap((retention) =>
 
 for (const [retention, kind] of CASES) {
   slowTest(`a ${kind} copies every message of a ${retention} stream once and in order`, () => {
-    for (let seed = 1; seed <= HISTORIES; seed++) {
+    for (const seed of seedsOf("FROND_SOURCING_HISTORIES", 10)) {
       const random = new Random(seed);
       const [origin, target] = [new Harness({ syncInterval: "always" }), new Harness()];
       origin.addStream({ retention });

@@ -1,7 +1,7 @@
 /**
  * Random histories of a stream on a disk that is slow, runs out of space or inodes, turns read-only,
  * gets unreadable sectors and loses power.
- * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_STORAGE_SEED=n` the first seed.
+ * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_SEED=n` the first seed.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { finish, messageOf, type Latin1 } from "../../../src/core/index.ts";
@@ -9,9 +9,10 @@ import { StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { ConsumerStore, MessageStore } from "../../../src/jetstream/store/index.ts";
 import { SimulatedDisk, type Cipher } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
-import { Random, seedsOf, VirtualHost } from "../../storage/virtual-host.ts";
+import { Random, VirtualHost } from "../../storage/virtual-host.ts";
 import { contents, put, type Plain } from "./messages.ts";
 import { slowTest } from "../../support/slow.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const encryption = nodeEncryption({ key: "secret" });
 const CIPHER = encryption.openKey(encryption.createKey())?.cipher ?? null;

@@ -12,8 +12,9 @@ import {
 import type { MessageStore, StreamStorage } from "../../../src/jetstream/store/index.ts";
 import { readFile, SimulatedDisk, StorageError } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
-import { Random, seedsOf, VirtualHost } from "../../storage/virtual-host.ts";
+import { Random, VirtualHost } from "../../storage/virtual-host.ts";
 import { contents, get, put, type Plain } from "./messages.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const SUBJECTS = ["a", "a.b", "a.c", "a.b.c", "b.b", "b.*x", "c.1", "c.2", "c.3", "c.4", "c.5"];
 const FILTERS = [[], ["a.b"], ["a.>"], ["*.b"], ["a", "c.2"], ["c.*", "a.c"], ["none"], ["*"]];

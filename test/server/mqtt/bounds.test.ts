@@ -8,6 +8,7 @@ import { effort, type Engine } from "../../../src/core/index.ts";
 import { Random } from "../../../src/testing/index.ts";
 import { start, until } from "../peers.ts";
 import { bytes, Client, field, overlapping, packet, sized, u16, userProperty } from "./client.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const KIB = 1024;
 const [MAX_PAYLOAD, BUDGET] = [256 * KIB, 6144 * KIB];
@@ -101,7 +102,7 @@ function requestsOf(random: Random): (() => string)[] {
   ];
 }
 
-for (const seed of process.env["SEED"] === undefined ? [1, 2] : [Number(process.env["SEED"])]) {
+for (const seed of seedsOf("FROND_MQTT_SEEDS", 2)) {
   test(`large and odd requests stay within the bounds on work and memory, seed ${seed}`, async (t) => {
     const random = new Random(seed);
     const account = (user: string) => ({ jetstream: true, users: [{ user, password: "pw" }] });

@@ -10,6 +10,7 @@ import { Random } from "../../../src/testing/simulator/random.ts";
 import { PATIENT } from "../../support/until.ts";
 import { logged, start, until } from "../peers.ts";
 import { settleServers } from "./system.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const SUBJECTS = ["a", "b", "c", "d"];
 const spoolOf = (subjects: string[]) => ({ subjects, store: "memory", confirm: "hub" }) as const;
@@ -109,8 +110,7 @@ async function check(t: TestContext, scenario: Site): Promise<void> {
   );
 }
 
-const { FROND_RULE_SEED: only, FROND_RULE_SEEDS: count = "8" } = process.env;
-for (const seed of only ? [Number(only)] : Array.from({ length: Number(count) }, (_, i) => i))
+for (const seed of seedsOf("FROND_RULE_SEEDS", 8))
   test(`a site's spools follow the rules (seed ${seed})`, (t) => check(t, siteOf(seed)));
 
 test("a stream's acknowledgement reaches the spool of an isolated device", async (t) => {

@@ -1,7 +1,7 @@
 /**
  * A property test whose oracle is the rule itself: no subscription gets a subject that its rules
  * exclude, and each permitted one gets a message once. `FROND_RULE_SEEDS=500` runs more seeds, and
- * `FROND_RULE_SEED=7` replays one.
+ * `FROND_SEED=7` replays one.
  */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -9,6 +9,7 @@ import type { Peer } from "../peers.ts";
 import { faultsOf, type Subscription } from "./oracle.ts";
 import { type Client, type Scenario, scenarioOf, subjectsOf } from "./scenario.ts";
 import { System } from "./system.ts";
+import { seedsOf } from "../../support/seeds.ts";
 
 const SUBJECTS = subjectsOf(["a", "b"], 3);
 
@@ -73,8 +74,7 @@ async function check(t: TestContext, scenario: Scenario): Promise<void> {
 
 // After a change to the scenarios, check that these seeds still find a wildcard wider than its
 // permission, a message that passes `isolate`, and lost interest with the memory resolver.
-const { FROND_RULE_SEED: only, FROND_RULE_SEEDS: count = "15" } = process.env;
-const seeds = only ? [Number(only)] : Array.from({ length: Number(count) }, (_, i) => i);
+const seeds = seedsOf("FROND_RULE_SEEDS", 15);
 
 for (const seed of seeds) {
   const scenario = scenarioOf(seed);

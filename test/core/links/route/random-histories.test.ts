@@ -15,6 +15,7 @@ import { interestKnownOf, announcedToMembers } from "../../../../src/testing/che
 import { Random } from "../../../../src/testing/simulator/random.ts";
 import { type Member, Mesh } from "./mesh.ts";
 import { slowTest } from "../../../support/slow.ts";
+import { seedsOf } from "../../../support/seeds.ts";
 
 const FEW = 25;
 const PATIENCE = 2500;
@@ -250,9 +251,7 @@ function matches(pattern: string, subject: string): boolean {
   return pattern === ">" || pattern === subject || (pattern === "bar.*" && subject === "bar.baz");
 }
 
-const count = Number(process.env["HISTORIES"] ?? FEW);
-const first = Number(process.env["FIRST"] ?? 1);
-for (let seed = first; seed < first + count; seed++)
+for (const seed of seedsOf("HISTORIES", FEW))
   slowTest(`after a random history a cluster has the same state as a new one (seed ${seed})`, () =>
     new History(seed).play(120),
   );
