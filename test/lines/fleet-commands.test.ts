@@ -4,35 +4,98 @@ import { test } from "node:test";
 import { DAY, finished, FleetSite, HOUR, MINUTE, SECOND } from "./fleet-site.ts";
 import { clock, run } from "./virtual-time.ts";
 
-test("an async handler confirms when its promise resolves, and holds up only its subject", async (t) => {
-  const site = await FleetSite.online(t);
-  const handler = (m: { string(): string }): unknown => {
+/** Subscribes a handler that takes the given time for each body, and no time for any other. */
+function handle(site: FleetSite, times: Record<string, number>): void {
+  site.program.subscribe("commands.pump.>", (m): unknown => {
     site.got.push(m.string());
-    return new Promise<void>((resolve) => void clock.after(MINUTE, resolve));
-  };
-  site.program.subscribe("commands.pump.>", handler);
-  for (const [body, subject] of Object.entries({ a: "valve", b: "valve", c: "light" }))
+    return new Promise<void>((resolve) => {
+      const time = times[m.string()] ?? 0;
+      if (time < Infinity) clock.after(time, resolve);
+    });
+  });
+}
+
+async function crash(site: FleetSite): Promise<void> {
+  await site.cutPower();
+  await site.wake();
+}
+
+test("an async handler confirms when its promise resolves, and holds up its subject for 5 s", async (t) => {
+  const site = await FleetSite.online(t);
+  handle(site, { start: MINUTE, on: MINUTE });
+  for (const [body, subject] of Object.entries({ start: "motor", stop: "motor", on: "light" }))
     site.send(subject, body);
-  await run(30 * SECOND);
-  deepEqual([site.got, site.queue.delivered], [["a", "c"], 0]);
+  await run(4.9 * SECOND);
+  deepEqual([site.got, site.queue.delivered], [["start", "on"], 0]);
+  await run(0.4 * SECOND);
+  deepEqual([site.got, site.queue.delivered], [["start", "on", "stop"], 1]);
   await run(MINUTE);
-  deepEqual([site.got, site.queue.delivered], [["a", "c", "b"], 2]);
+  deepEqual([site.got.length, site.queue.delivered], [3, 3]);
 });
 
-test("a command that has ended its device three times lets other subjects go first, and is reported", async (t) => {
+for (const [what, stop, repeats, discarded] of [
+  ["repeats two unfinished commands of a subject in order", Infinity, ["start", "stop"], undefined],
+  ["does not repeat a command after a later one has finished", 0, [], 1],
+] as const) {
+  test(`a crash ${what}`, async (t) => {
+    const site = await FleetSite.online(t);
+    handle(site, { start: Infinity, stop });
+    for (const body of ["start", "stop"]) site.send("motor", body);
+    deepEqual(await site.received(2), ["start", "stop"]);
+    await crash(site);
+    handle(site, {});
+    deepEqual([await site.received(0), site.queue.discarded["unfinished"]], [repeats, discarded]);
+  });
+}
+
+test("a request waits for the running plain command of its subject", async (t) => {
   const site = await FleetSite.online(t);
+  handle(site, { start: 2 * MINUTE });
+  site.send("motor", "start");
+  await site.request("motor", "check");
+  deepEqual(await site.received(1), ["start"]);
+  deepEqual(await site.received(1, 2 * MINUTE), ["check"]);
+});
+
+test("handlers of one subject that never finish leave room for other subjects", async (t) => {
+  const site = await FleetSite.online(t);
+  handle(site, { start: Infinity });
+  for (let n = 0; n < 130; n++) site.send("motor", "start");
+  equal((await site.received(128, HOUR)).length, 128);
+  site.send("light", "on");
+  deepEqual([await site.received(1), site.problems], [["on"], ["failing_command"]]);
+});
+
+for (const end of ["cutPower", "stopDevice"] as const) {
+  test(`a command whose handler has not finished in three runs is discarded and reported (${end})`, async (t) => {
+    const site = await FleetSite.online(t);
+    site.send("config", "fatal");
+    for (let start = 0; start < 4; start++) {
+      handle(site, { fatal: Infinity });
+      await run(3 * SECOND);
+      await site[end]();
+      await site.wake();
+    }
+    site.send("config", "good");
+    handle(site, {});
+    deepEqual(await site.received(4), ["fatal", "fatal", "fatal", "good"]);
+    const { devices } = await finished(site.manager.list());
+    deepEqual(devices[0]?.discards, { command_unfinished: 1 });
+    ok(site.log.some((line) => line.includes('discarded a command on "commands.pump.config"')));
+  });
+}
+
+test("a command that ends the program does not use up the last attempt of another", async (t) => {
+  const site = await FleetSite.online(t);
+  site.send("valve", "close");
   site.send("config", "fatal");
   for (let start = 0; start < 3; start++) {
-    site.program.subscribe("commands.pump.>", (): unknown => new Promise(() => {}));
-    await run(5 * SECOND);
-    await site.cutPower();
-    await site.wake();
+    handle(site, { close: 4 * SECOND, fatal: Infinity });
+    await site.until("the fatal command", () => site.got.splice(0).includes("fatal"), MINUTE);
+    await run(2 * SECOND);
+    await crash(site);
   }
-  site.send("valve", "close");
-  await run(MINUTE);
-  deepEqual(site.problems, ["failing_command"]);
-  site.subscribe();
-  deepEqual(await site.received(2), ["valve close", "config fatal"]);
+  deepEqual([site.queue.delivered, site.queue.discarded["unfinished"]], [1, 1]);
 });
 
 test("a command that has disconnected its client three times lets other subjects go first", async (t) => {
@@ -51,6 +114,10 @@ test("a command that has disconnected its client three times lets other subjects
     await run(5 * SECOND);
   }
   deepEqual(site.got, ["now", "now", "now", "close"]);
+  await run(MINUTE);
+  deepEqual(site.problems, ["failing_command"]);
+  handle(site, {});
+  deepEqual((await site.received(6)).slice(4), ["close", "now"]);
 });
 
 for (const limit of ["ttl", "max_age"]) {

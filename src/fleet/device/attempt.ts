@@ -14,7 +14,7 @@ import {
 } from "../../core/index.ts";
 import { TTL_HEADER } from "../contract/request.ts";
 import { type Content, DELIVERED_HEADER, headerBytes } from "./headers.ts";
-import type { Command } from "./queue.ts";
+import { type Command, type CommandQueue, MAX_IN_PROCESS_ATTEMPTS } from "./queue.ts";
 import { isHandler } from "./subscribers.ts";
 
 /** After this many attempts, a plain command lets other subjects go first. */
@@ -42,12 +42,22 @@ export class Attempt {
   links: readonly Link[] = [];
   /** The number of `busyLinks` when the dispatcher last looked. */
   busyCount = 0;
+  /** It was counted as an attempt at a handler in this process. */
+  isInProcess = false;
   readonly deadlines = { answer: Infinity, withdrawal: Infinity, trial: Infinity };
+  readonly #isLastInProcess: boolean;
   #handovers: readonly Handover[] = [];
 
-  constructor(command: Command, number: number) {
+  constructor(command: Command, { attempts, inProcessAttempts }: CommandQueue) {
     this.command = command;
-    this.number = number;
+    this.number = (attempts.get(command) ?? 0) + 1;
+    this.#isLastInProcess = inProcessAttempts.get(command) === MAX_IN_PROCESS_ATTEMPTS - 1;
+  }
+
+  /** When the subject's next plain command may follow. The running handler may be waiting for it. */
+  get successorAt(): Millis {
+    const isRunning = this.#handovers.some(({ state }) => state === "running");
+    return isRunning && this.command.request === null ? this.deadlines.trial : Infinity;
   }
 
   /** The links that have yet to read the command. They get no other until then. */
@@ -136,7 +146,7 @@ export class Attempt {
   }
 
   get #isCareful(): boolean {
-    if (this.command.request === null) return this.number > USUAL_ATTEMPTS;
+    if (this.command.request === null) return this.number > USUAL_ATTEMPTS || this.#isLastInProcess;
     return this.number > 1 || this.#isLast;
   }
 

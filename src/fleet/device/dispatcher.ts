@@ -1,6 +1,7 @@
 /**
- * Decides which waiting command is handed over next. Each subject has one attempt at a time. A
- * connection gets no command before it has read the last, so a program that leaves takes no second.
+ * Decides which waiting command is handed over next. Each subject has one attempt at a time, unless
+ * the handler of a plain command runs for long. A connection gets no command before it has read the
+ * last, so a program that leaves takes no second.
  */
 import {
   type Account,
@@ -25,6 +26,8 @@ const PAUSE_PER_SUBJECT: Millis = 0.2;
 const FEW_SUBJECTS = 100;
 /** Each attempt is checked before every flush. */
 const MAX_RUNNING = 256;
+/** With this many attempts running, no command overtakes another, so that other subjects keep room. */
+const MAX_RUNNING_TO_OVERTAKE = MAX_RUNNING / 2;
 /** A command that keeps ending its program leaves it this long for others. Each attempt doubles it. */
 const [MIN_HEAD_START, MAX_HEAD_START]: readonly [Millis, Millis] = [1000, 60_000];
 
@@ -166,6 +169,7 @@ export class Dispatcher {
     this.#isDue ||= busyCount < attempt.busyCount;
     attempt.busyCount = busyCount;
     if (command.request !== null) this.#wakeAt(attempt.deadlines.answer);
+    else if (now < attempt.successorAt) this.#wakeAt(attempt.successorAt);
   }
 
   /** The subscribers and the command's age may have changed while the attempt was being stored. */
@@ -186,16 +190,16 @@ export class Dispatcher {
     return true;
   }
 
-  #end({ command }: Attempt, outcome: Outcome): void {
+  #end({ command, isInProcess }: Attempt, outcome: Outcome): void {
     const queue = this.#queue;
     this.#release(command);
     if (!queue.commands.has(command.seq)) return;
-    if (outcome === "confirmed") return queue.finish(command, resultOf("done"), "delivered");
+    if (outcome === "confirmed") return queue.confirm(command);
     if (outcome === "timeout") {
       const error = `no answer within ${formatDuration(Math.ceil(command.request?.timeout ?? 0))}`;
       return queue.finish(command, resultOf("timeout", error));
     }
-    if (outcome === "unread") queue.countAttempt(command, -1);
+    if (outcome === "unread") queue.countAttempt(command, -1, isInProcess);
     if (queue.screen(command) !== "removed") this.#missed.add(command.subject);
   }
 
@@ -214,7 +218,7 @@ export class Dispatcher {
       (this.#areReadersKnown && [...this.#readers].every((link) => busy.has(link)));
     if (isSaturated()) return;
     for (const command of this.#candidates(account, now)) {
-      const attempt = new Attempt(command, (queue.attempts.get(command) ?? 0) + 1);
+      const attempt = new Attempt(command, queue);
       const subs = this.#choose(account, attempt, busy, now);
       if (subs.length === 0 || queue.screen(command) !== "valid") continue;
       this.#begin(attempt, subs);
@@ -224,16 +228,19 @@ export class Dispatcher {
     this.#areReadersKnown = true;
   }
 
-  /** The first command of each subject, oldest first. The failing ones come last, and take turns. */
+  /** The next command of each subject, oldest first. The failing ones come last, and take turns. */
   *#candidates(account: Account, now: Millis): Generator<Command> {
     const { commands, attempts, error, isFullOfResults } = this.#queue;
     const blocked = new Set(this.#missed);
     const failing: Command[] = [];
+    const newest = new Map([...this.#running.values()].map((one) => [one.command.subject, one]));
     for (const command of commands.values()) {
       const { subject, request, seq } = command;
-      if (blocked.has(subject)) continue;
+      const running = newest.get(subject);
+      if (blocked.has(subject) || seq <= (running?.command.seq ?? 0)) continue;
+      const isNext = running === undefined || this.#mayOvertake(command, running, now);
       const lacksRoom = request !== null && (error !== "" || isFullOfResults);
-      if (this.hasHandler(command) && !this.#running.has(command) && !lacksRoom) {
+      if (this.hasHandler(command) && isNext && !lacksRoom) {
         if (this.#isFailing(command)) failing.push(command);
         else yield command;
       }
@@ -243,13 +250,20 @@ export class Dispatcher {
     yield* failing.filter((command) => this.#isHeadStartOver(account, command, now));
   }
 
+  #mayOvertake({ request }: Command, running: Attempt, now: Millis): boolean {
+    return (
+      request === null && now >= running.successorAt && this.#running.size < MAX_RUNNING_TO_OVERTAKE
+    );
+  }
+
   /** A plain command needs its count only against a crash of this process, and goes out even if the disk fails. */
   #begin(attempt: Attempt, subs: readonly Subscription[]): void {
     const [queue, { command }] = [this.#queue, attempt];
     attempt.links = subs.filter((sub) => isHandler(command, sub)).map((sub) => readerOf(sub).link);
     attempt.busyCount = attempt.links.length;
     this.#running.set(command, attempt);
-    queue.countAttempt(command, 1);
+    attempt.isInProcess = attempt.links.some(({ handlers }) => handlers !== null);
+    queue.countAttempt(command, 1, attempt.isInProcess);
     const stored = (isStored: boolean): void =>
       this.#owner.port.defer(() => (attempt.phase = isStored ? "stored" : "storeFailed"));
     if (command.request === null) queue.write(() => stored(true));

@@ -14,7 +14,7 @@ export function commandLosses({ state, damaged }: CommandQueue): Record<string, 
     max_age: state.discarded_max_age,
     ttl: state.discarded_ttl,
     damaged,
-    ...withoutZeros({ plain, invalid, result }),
+    ...withoutZeros({ plain, invalid, result, unfinished: state.discarded_unfinished }),
   };
 }
 

@@ -5,6 +5,7 @@
 import {
   appendHeader,
   getHeader,
+  goQuote,
   type Latin1,
   type Millis,
   removeHeader,
@@ -44,6 +45,8 @@ const LOG_FOLDER = "commands";
 const SYNC_INTERVAL: Millis = 1000;
 const SEGMENT_BYTES = 2 ** 20;
 const MAX_ENTRIES = 10_000;
+/** A plain command that ends this process would otherwise do so at every start. */
+export const MAX_IN_PROCESS_ATTEMPTS = 3;
 const [ID_LENGTH, SECRET_LENGTH] = [10, 22];
 
 export interface QueueHost extends StorageHost, DeviceClocks {
@@ -80,6 +83,8 @@ export class CommandQueue {
   readonly results = new Map<number, Entry>();
   /** How many attempts a command has had, if any. */
   readonly attempts = new Map<Command, number>();
+  /** How many of a plain command's attempts went to a handler in this process. */
+  readonly inProcessAttempts = new Map<Command, number>();
   readonly state = emptyState();
   readonly clock: HubClock;
   /** Tells this store from the device's earlier ones. */
@@ -206,6 +211,8 @@ export class CommandQueue {
     else if (request?.fault) this.finish(command, resultOf("failed", request.fault));
     else if (request !== null && used >= request.attempts)
       this.finish(command, resultOf("failed", unanswered(used)));
+    else if ((this.inProcessAttempts.get(command) ?? 0) >= MAX_IN_PROCESS_ATTEMPTS)
+      this.#discardUnfinished(command);
     else if (age === "valid" || age === "doubtful") return age;
     else {
       // A request that may have run must not be called expired.
@@ -219,11 +226,21 @@ export class CommandQueue {
   }
 
   /** Counts an attempt, or takes one back that has reached no program. */
-  countAttempt(command: Command, change: 1 | -1): void {
-    const used = (this.attempts.get(command) ?? 0) + change;
-    if (used > 0) this.attempts.set(command, used);
-    else this.attempts.delete(command);
+  countAttempt(command: Command, change: 1 | -1, isInProcess: boolean): void {
+    addTo(this.attempts, command, change);
+    if (isInProcess && command.request === null) addTo(this.inProcessAttempts, command, change);
     this.save();
+  }
+
+  /**
+   * Finishes a command that a program has confirmed. The commands that it has overtaken lose their
+   * remaining attempts, so that a "start" is never repeated after its "stop".
+   */
+  confirm(command: Command): void {
+    for (const other of this.attempts.keys())
+      if (other.request === null && other.subject === command.subject && other.seq < command.seq)
+        this.inProcessAttempts.set(other, MAX_IN_PROCESS_ATTEMPTS);
+    this.finish(command, resultOf("done"), "delivered");
   }
 
   /** Removes a command, and stores the result in the place of a request. */
@@ -275,7 +292,8 @@ export class CommandQueue {
     const { state } = this;
     this.clock.save();
     state.status_debt = this.statusDebt();
-    state.attempts = [...this.attempts].flatMap(([{ seq }, count]) => [seq, count]);
+    state.attempts = pairsOf(this.attempts);
+    state.in_process_attempts = pairsOf(this.inProcessAttempts);
     const before = this.#stateSeq;
     this.#stateSeq = this.#log.append(encodeState(state));
     this.#log.remove(before);
@@ -298,6 +316,14 @@ export class CommandQueue {
 
   get #maxBytes(): number {
     return this.settings.maxBytes || Infinity;
+  }
+
+  #discardUnfinished(command: Command): void {
+    this.remove(command, "discarded_unfinished");
+    this.#host.log(
+      "warn",
+      `The device ${this.#name} has discarded a command on ${goQuote(command.subject)} that its handler did not finish`,
+    );
   }
 
   #resultSubject({ id }: RequestTerms): Latin1 {
@@ -332,12 +358,17 @@ export class CommandQueue {
       if (request !== null && finished.has(`${streamSeq} ${this.#resultSubject(request)}`))
         this.remove(command);
     }
-    for (let at = 0; at < state.attempts.length; at += 2) {
-      const command = this.commands.get(state.attempts[at] ?? 0);
-      if (command !== undefined) this.attempts.set(command, state.attempts[at + 1] ?? 1);
-    }
+    this.#restoreCounts(this.attempts, state.attempts);
+    this.#restoreCounts(this.inProcessAttempts, state.in_process_attempts);
     // Version 0.3.0 writes no `consumer_seq`, and delivers requests without a result.
     if (state.consumer_seq === 0 || this.damaged > 0) state.complete_after = state.last_seq;
+  }
+
+  #restoreCounts(counts: Map<Command, number>, pairs: readonly number[]): void {
+    for (let at = 0; at < pairs.length; at += 2) {
+      const command = this.commands.get(pairs[at] ?? 0);
+      if (command !== undefined) counts.set(command, pairs[at + 1] ?? 1);
+    }
   }
 
   #read(seq: number): ReturnType<typeof decode> {
@@ -377,11 +408,23 @@ export class CommandQueue {
 
   #unlist({ seq, size }: Entry): void {
     const command = this.commands.get(seq);
-    if (command !== undefined) this.attempts.delete(command);
+    if (command !== undefined) {
+      this.attempts.delete(command);
+      this.inProcessAttempts.delete(command);
+    }
     if (this.commands.delete(seq)) this.bytes -= size;
     if (this.results.delete(seq)) this.#resultBytes -= size;
   }
 }
+
+function addTo(counts: Map<Command, number>, command: Command, change: number): void {
+  const count = (counts.get(command) ?? 0) + change;
+  if (count > 0) counts.set(command, count);
+  else counts.delete(command);
+}
+
+const pairsOf = (counts: ReadonlyMap<Command, number>): number[] =>
+  [...counts].flatMap(([{ seq }, count]) => [seq, count]);
 
 const unanswered = (attempts: number): string =>
   `its handler ended without an answer in ${attempts} attempt${attempts === 1 ? "" : "s"}`;

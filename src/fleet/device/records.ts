@@ -46,6 +46,8 @@ const STATE_JSON = json.record("state", {
   taken_subjects: json.listOf(json.string),
   /** Pairs of a command's sequence in the log and the number of its attempts. */
   attempts: json.listOf(int),
+  /** The same for the attempts of plain commands at a handler in this process. */
+  in_process_attempts: json.listOf(int),
   /** The device's date at the save. */
   date: int,
   /** The earliest that the hub's time can have been then, or 0. */
@@ -65,6 +67,7 @@ const STATE_JSON = json.record("state", {
   discarded_plain: int,
   discarded_invalid: int,
   discarded_result: int,
+  discarded_unfinished: int,
   /** The bytes of the status budget that are used up. */
   status_debt: int,
 });
