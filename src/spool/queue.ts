@@ -29,11 +29,6 @@ const CLOCK_CHECK_INTERVAL: Millis = 1;
 /** The spool syncs by its own setting, which a reload can change. This is only the log's backstop. */
 const LOG_SYNC_INTERVAL: Millis = 24 * 3_600_000;
 
-/** A confirmation waits for the next message only if messages come at most this far apart. */
-const MAX_STEADY_GAP: Millis = 250;
-/** They must have done so for this long, or the end of each short burst would stay unwritten. */
-const MIN_STEADY_TIME: Millis = 1000;
-
 const WAKE = (): void => {};
 
 /** The host must call `Spool.run` after each of its tasks and timers. */
@@ -71,10 +66,6 @@ export class SpoolQueue {
   /** The date for new records, and when it was read. */
   #date = 0;
   #clockCheckedAt: Millis = -Infinity;
-  /** When the last message was stored, and how long after the one before. */
-  #appendedAt: Millis = -Infinity;
-  #gap: Millis = Infinity;
-  #steadySince: Millis = Infinity;
 
   /** Throws a `StorageError` if the files cannot be read. */
   constructor(host: SpoolHost, place: QueuePlace) {
@@ -169,9 +160,6 @@ export class SpoolQueue {
   append(m: Incoming, served: string, size: number): void {
     const { log, newest } = this;
     const now = this.#host.now();
-    this.#gap = now - this.#appendedAt;
-    this.#appendedAt = now;
-    if (this.#gap > MAX_STEADY_GAP) this.#steadySince = now;
     if (now - this.#clockCheckedAt > CLOCK_CHECK_INTERVAL) {
       this.#clockCheckedAt = now;
       this.#date = this.#clock.saveDate(DATE_SAVE_INTERVAL);
@@ -251,16 +239,6 @@ export class SpoolQueue {
     for (let seq = index.next(from); seq !== 0 && seq <= to; seq = index.next(seq + 1)) {
       this.remove(seq);
     }
-  }
-
-  /** Like `removeRange`. If the next message is due soon, the removal shares its write. */
-  removeLazily(from: number, to: number): void {
-    const isSteady = this.#appendedAt - this.#steadySince >= MIN_STEADY_TIME;
-    const isNextDue = isSteady && this.#host.now() - this.#appendedAt < 2 * this.#gap;
-    if (isNextDue && this.log.index.next(0) === from) {
-      this.log.removeBelowLazily(to + 1);
-      this.#recount();
-    } else this.removeRange(from, to);
   }
 
   /** Removes all messages, or those on a subject that may have wildcards. Returns their number. */

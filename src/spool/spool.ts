@@ -111,8 +111,6 @@ export class Spool implements SenderOwner, HubOwner {
 
   get state(): SpoolState {
     const { queue } = this;
-    // A message that was reported as confirmed must not return after a crash.
-    queue.log.writeLazyRemoval();
     return {
       oldestAge: queue.oldestAge,
       msgs: queue.count,
@@ -531,7 +529,6 @@ export class Spool implements SenderOwner, HubOwner {
     this.#wasFull = isFull || (this.#wasFull && this.queue.count > 0);
     if (!this.#hasBacklog || this.queue.count > 0) return;
     this.#hasBacklog = false;
-    this.queue.log.writeLazyRemoval();
     this.#host.log("notice", `The backlog of ${this.#place.label} is cleared`);
     this.#notify({ type: "spool.drained" });
   }

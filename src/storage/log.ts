@@ -58,8 +58,6 @@ export class Log {
   #maxLiveBytes: number;
   #isFlushDue = false;
   #isHeld = false;
-  /** The only removal of the batch is from `removeBelowLazily`. */
-  #isRemovalLazy = false;
   #isClosed = false;
   #wasUsed = false;
   #cancelUpkeep: (() => void) | null = null;
@@ -217,23 +215,6 @@ export class Log {
   /** Removes all records below a sequence. */
   removeBelow(seq: number): void {
     this.#removeRange(1, Math.min(seq - 1, this.lastSeq));
-  }
-
-  /**
-   * Like `removeBelow`, but starts no write. The removal is written with the next change, which
-   * may be a second such call, and at the latest after `UPKEEP_DELAY`.
-   */
-  removeBelowLazily(seq: number): void {
-    if (this.#isRemovalLazy || this.#isFlushDue || this.#isHeld) return this.removeBelow(seq);
-    this.holdWrites();
-    this.removeBelow(seq);
-    this.#isHeld = false;
-    this.#isRemovalLazy = true;
-  }
-
-  /** Writes the removal of `removeBelowLazily`, if it still waits. */
-  writeLazyRemoval(): void {
-    if (this.#isRemovalLazy) this.#endBatch();
   }
 
   /** Removes a record and overwrites it on the disk: in place, or soon by a rewrite of its file. */
@@ -425,7 +406,6 @@ export class Log {
 
   #recordRemoval(from: number, to: number): void {
     if (!this.#state.disk.isVolatile) (this.#removals ??= new Removals()).add(from, to);
-    this.#isRemovalLazy = false;
     this.#changed();
   }
 
@@ -450,11 +430,10 @@ export class Log {
     let removals: Uint8Array | null = null;
     if (this.#removals !== null && this.#removals.lowest < Infinity) {
       segment.lowestRemoved = Math.min(segment.lowestRemoved, this.#removals.lowest);
-      // The records that share the write of a lazy removal replace nothing.
-      removals = this.#removals.take(this.#isRemovalLazy ? 0 : lastSeq - this.#batchAfter);
+      removals = this.#removals.take(lastSeq - this.#batchAfter);
       this.#control(frame.REMOVE, removals);
     } else if (this.#isSkipUnwritten) this.#control(frame.LAST, NO_BYTES);
-    this.#isSkipUnwritten = this.#isRemovalLazy = false;
+    this.#isSkipUnwritten = false;
     this.#batchAfter = lastSeq;
     if (this.#changedNotes !== null) {
       for (const key of this.#changedNotes) {
@@ -552,7 +531,6 @@ export class Log {
 
   readonly #upkeep = (): void => {
     this.#cancelUpkeep = null;
-    this.writeLazyRemoval();
     const { isStale, hasBadSector, garbageBytes, liveBytes, live, count } = this.#encoder.segment;
     const isWasteful = garbageBytes > Math.max(2 * liveBytes, this.#state.segmentBytes / 16);
     // Only a closed segment is compacted. While writes fail, it can be deleted but not rewritten.

@@ -44,7 +44,6 @@ export class PlainLink implements HubLink {
   isNatsServer = false;
   hasJetStream = false;
   isClustered = false;
-  keepsHeaders = true;
   hasInbox = false;
   apiPrefix = "";
   readonly serverFilter = { server_name: "hub" };

@@ -119,10 +119,6 @@ export class SpoolLink implements HubLink {
     return this.leaf.solicited && this.leaf.remoteCluster !== "";
   }
 
-  get keepsHeaders(): boolean {
-    return this.link.headers && this.leaf.filter === null;
-  }
-
   /** A server without a cluster may announce its own name as its cluster's. */
   get serverFilter(): object {
     const { remoteName, remoteCluster } = this.leaf;

@@ -75,11 +75,6 @@ export class Hub implements HubContext {
   mayReconsider = false;
   /** A message was blocked for its size, so later ones on its subject may have passed it. */
   hasSkippedLarge = false;
-  /**
-   * The sequence of the newest sent message that is unsafe to repeat after a crash. That is a request,
-   * or a message that was not sent with the ID that the spool generated and stored for it.
-   */
-  lastUnrepeatable = 0;
   readonly #spool: HubOwner;
   readonly #trials: Trials;
   readonly #silent: SilentSubjects;
@@ -88,8 +83,6 @@ export class Hub implements HubContext {
   readonly #startedAt: Millis;
   /** The message that was judged last, in the form in which it is sent. */
   #judged = this.#record;
-  /** `#judged` has the ID that the spool generated when it stored the message. */
-  #hasStoredId = false;
   #method: Method = "pong";
   #written: number;
   /** A subject of a known stream that has no interest, and when to ask whether the stream exists. */
@@ -149,7 +142,6 @@ export class Hub implements HubContext {
   judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
     const { ids, payload } = this.#spool;
     const record = ids.apply(stored, this.link, payload);
-    this.#hasStoredId = record === stored && stored.addedBytes > 0;
     const verdict = peer.judge((this.#judged = record));
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
     if (verdict === "unneeded") return verdict;
@@ -174,8 +166,6 @@ export class Hub implements HubContext {
     const asksForAck = method !== "pong" || trial !== null;
     if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return null;
     if (record.size > payload.largest) payload.largest = record.size;
-    if (!this.#hasStoredId || record.replyEnd !== 0 || !this.link.keepsHeaders)
-      this.lastUnrepeatable = Math.max(this.lastUnrepeatable, record.seq);
     if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
     if (method === "ack") return BY_ACK;
     if (!this.#isAuto) return BY_PONG;

@@ -26,7 +26,7 @@ export interface FlightOwner {
   readonly hub: Hub;
   readonly counters: Counters;
   decide(seq: number): Confirmation;
-  delivered(from: number, to: number, isByStream?: boolean): void;
+  delivered(from: number, to: number): void;
   /** A stream has refused the message, or with null has not answered in time. */
   failed(seq: number, refusal: Refusal | null): void;
   /** This message was acknowledged, although an earlier one has just timed out. */
@@ -199,7 +199,7 @@ export class Flights {
       to = seq;
     }
     if (to < 0) return;
-    owner.delivered(from, to, byHub === 0);
+    owner.delivered(from, to);
     owner.counters.countConfirmed(byStream, byHub);
   }
 

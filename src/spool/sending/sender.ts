@@ -291,12 +291,8 @@ export class Sender implements FlightOwner, RetryOwner {
     return this.#owner.queue.read(seq, record) ? this.hub.decide(record) : BY_ACK;
   }
 
-  delivered(from: number, to: number, isByStream = false): void {
-    const { queue, settings } = this.#owner;
-    // Only a stream recognises a message that a crash makes the spool repeat.
-    const isRepeatable = isByStream && from > this.hub.lastUnrepeatable;
-    if (isRepeatable && settings.sync !== "always") queue.removeLazily(from, to);
-    else queue.removeRange(from, to);
+  delivered(from: number, to: number): void {
+    this.#owner.queue.removeRange(from, to);
     this.#owner.delivered();
     if (this.#retried.size === 0) return;
     for (const [seq, hold] of this.#retried) {
