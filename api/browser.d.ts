@@ -372,6 +372,11 @@ interface LeafnodesSpoolInput {
     /** Also spool messages that have a reply subject. Default: `false`. */
     readonly requests?: boolean | undefined;
     /**
+     * Answer a local client's JetStream publish once the spool has stored the message, whether the
+     * link is up or down. Default: `false`.
+     */
+    readonly acknowledge?: boolean | undefined;
+    /**
      * What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the
      * acknowledgement where a stream is known to store the subject. Default: `auto`.
      */

@@ -179,6 +179,7 @@ function readSpool(fields: Fields): SpoolOptions {
     sync: typeof sync === "number" ? sync : 120_000,
     rate: fields.get("rate", COUNT) ?? 0,
     noInterest: fields.get("noInterest", either(word("keep", "drop"), INTERVAL)) ?? "keep",
+    acknowledge: fields.get("acknowledge", FLAG) ?? false,
     requests: fields.get("requests", FLAG) ?? false,
     confirm: fields.get("confirm", word("auto", "stream", "hub")) ?? "auto",
     latest: fields.get("latest", SUBJECTS) ?? [],

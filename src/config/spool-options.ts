@@ -16,6 +16,7 @@ export interface SpoolOptions {
   readonly rate: number;
   readonly noInterest: Millis | "keep" | "drop";
   readonly requests: boolean;
+  readonly acknowledge?: boolean | undefined;
   readonly confirm: "auto" | "stream" | "hub";
   readonly latest: readonly string[];
 }

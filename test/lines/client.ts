@@ -60,6 +60,12 @@ export class Client {
     this.#send(`PUB ${subject} ${reply} ${body.length}\r\n${body}\r\n`);
   }
 
+  /** `header` is one line, such as `Name: value`. */
+  publishWithHeader(subject: string, header: string, reply: string): void {
+    const block = `NATS/1.0\r\n${header}\r\n\r\n`;
+    this.#send(`HPUB ${subject} ${reply} ${block.length} ${block.length}\r\n${block}\r\n`);
+  }
+
   /** Calls the JetStream API. */
   async api(subject: string, body?: object): Promise<{ state: { messages: number } }> {
     const inbox = `_INBOX.test.${this.#tallies.length}`;

@@ -92,6 +92,11 @@ const ROWS: Rows<SpoolOptions> = {
     "How long a message waits for a subscriber at the other end while the link is up.",
   ),
   requests: row(flag, false, "Also spool messages that have a reply subject."),
+  acknowledge: row<boolean | undefined>(
+    flag,
+    false,
+    "Answer a local client's JetStream publish once the spool has stored the message, whether the link is up or down.",
+  ),
   confirm: row(
     choice("auto", "stream", "hub"),
     "auto",

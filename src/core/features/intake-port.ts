@@ -4,7 +4,6 @@
  */
 import { type Latin1, latin1 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
-import { buildResult, partOf } from "../model/account/match.ts";
 import type { Link, Subscription } from "../model/link/link.ts";
 import type { Intake } from "../model/link/relay.ts";
 import type { FrameParts } from "../protocol/frame-builder.ts";
@@ -41,13 +40,6 @@ export class IntakePort extends FeaturePort {
     writeIfPermitted(this.engine, m, link.account.resolveForFilters(m), link, null);
     m.release();
     this.requestFlush();
-  }
-
-  /** Publishes a message to these subscriptions only. */
-  publishTo(account: Account, subs: readonly Subscription[], parts: FrameParts): void {
-    if (subs.length === 0) return;
-    const { shared } = buildResult([partOf(subs)], this.engine.output.pool);
-    this.publishPermitted(this.own(account), this.frame(parts), shared);
   }
 
   /** Like `publishTo`. Returns a handover for each link that has got the message and can confirm it. */

@@ -5,7 +5,7 @@
  */
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
-import type { Match, QueueGroup } from "../model/account/match.ts";
+import { buildResult, type Match, partOf, type QueueGroup } from "../model/account/match.ts";
 import type { FeatureIdentity, Identity } from "../model/link/identity.ts";
 import { permitsInterest } from "../model/link/leaf-state.ts";
 import { Link, type Receiver, type Subscription } from "../model/link/link.ts";
@@ -101,6 +101,13 @@ export class FeaturePort extends FeatureRunner {
     }
     m.release();
     return delivered;
+  }
+
+  /** Publishes a message to these subscriptions only. */
+  publishTo(account: Account, subs: readonly Subscription[], parts: FrameParts): void {
+    if (subs.length === 0) return;
+    const { shared } = buildResult([partOf(subs)], this.engine.output.pool);
+    this.publishPermitted(this.own(account), this.frame(parts), shared);
   }
 
   /** Checks a publish permission. For a link, this uses up an allowed response or logs the violation. */

@@ -22,6 +22,7 @@ import {
 } from "../../core/index.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
 import { RECEIPT, type Spool, type SpoolSettings, type SpoolState } from "../../spool/index.ts";
+import { Acknowledgements } from "./acknowledgements.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
 import type { Inbox } from "./inbox.ts";
@@ -80,6 +81,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** The inbox that a link has announced in its handshake. */
   #first: { readonly link: Link; readonly inbox: Inbox | null } | null = null;
   #receipts: Receipts | null = null;
+  #acknowledgements: Acknowledgements | null = null;
   /** The last sequence that each link has stored. `#writer` has stored the newest. */
   readonly #written = new WeakMap<Link, number>();
   #writer: Link | null = null;
@@ -239,6 +241,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   detach(): void {
     this.isActive = false;
     this.#receipts?.stop();
+    this.#acknowledgements?.commit();
     this.disconnect();
     this.#unsubscribe();
   }
@@ -249,6 +252,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   run(): void {
+    this.#acknowledgements?.commit();
     (this.#peer ?? this.spool).run();
   }
 
@@ -257,8 +261,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     return link === this.#writer ? this.spool.queue.log.lastSeq : (this.#written.get(link) ?? 0);
   }
 
-  claims(m: Message): boolean {
-    return !this.isSending && this.#selection.indexOf(m) >= 0;
+  claims(source: Link | null, m: Message): boolean {
+    return !this.isSending && this.#selection.indexOf(source, m) >= 0;
   }
 
   incoming(m: Message): Message | null {
@@ -281,7 +285,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
 
   #take(source: Link | null, m: Message, index: number): number {
     // Of overlapping subjects, only the first stores the message.
-    if (this.#selection.indexOf(m) !== index) return 0;
+    if (this.#selection.indexOf(source, m) !== index) return 0;
     const to = this.#peer?.link ?? this.#absentLink;
     if (isLeafEcho(source, m, to, true)) {
       if (source !== null && source !== to && to.leaf?.isolated === true) this.#warnOfHub(source);
@@ -292,13 +296,25 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
       this.#writer = source;
     }
     const { queues } = this.#account.resolve(m).result;
-    const isStored = this.spool.add(m, queues.length === 0 ? "" : servedGroups(source, m, queues));
+    const served = queues.length === 0 ? "" : servedGroups(source, m, queues);
+    if (source !== null && this.#selection.acknowledges(source, m))
+      return this.#takeAndAnswer(source, m, served);
+    const isStored = this.spool.add(m, served);
     this.wake();
     // A spool in memory must not take the place of the other one's files.
     if (isStored && m.replyEnd !== 0 && this.path !== "" && this.wanted.remote)
       (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored(m);
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
+  }
+
+  /** A refused message counts as delivered too, or its publisher would also get "no responders". */
+  #takeAndAnswer(source: Link, m: Message, served: string): number {
+    this.#acknowledgements ??= new Acknowledgements(this.spool, this.host, () => this.peer);
+    this.#acknowledgements.add(source, m, served);
+    this.wake();
+    if (this.spool.isDiskBehind || this.#acknowledgements.isBehind) this.#pausePublisher();
+    return 1;
   }
 
   /** Logs once that isolation stops the messages of a peer which only claims to be the hub. */
@@ -354,7 +370,7 @@ function servedGroups(source: Link | null, m: Message, queues: readonly QueueGro
       isServed =
         link.leaf === null
           ? link !== source || link.echo
-          : link.leaf.relay?.claims(m) !== true && !isLeafEcho(source, m, link);
+          : link.leaf.relay?.claims(source, m) !== true && !isLeafEcho(source, m, link);
     }
     if (isServed) served = served === "" ? name : `${served} ${name}`;
   }

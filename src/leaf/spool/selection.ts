@@ -1,5 +1,6 @@
 /** HOT PATH (bench rows with a spool). Decides which messages a spool takes. */
-import { matchesBytes, type Message, utf8Bytes } from "../../core/index.ts";
+import { type Link, matchesBytes, type Message, utf8Bytes } from "../../core/index.ts";
+import { mayAcknowledge } from "./acknowledgements.ts";
 import { hasSpoolReply } from "./inbox.ts";
 import type { WantedSpool } from "./wanted.ts";
 
@@ -10,6 +11,7 @@ export class Selection {
   readonly #denied: readonly Uint8Array[];
   readonly #allowed: readonly Uint8Array[] | null;
   readonly #takesRequests: boolean;
+  readonly #acknowledges: boolean;
 
   constructor({ options, remote, policy }: WantedSpool) {
     const patterns = (list: readonly string[]): Uint8Array[] => list.map((one) => utf8Bytes(one));
@@ -18,14 +20,26 @@ export class Selection {
     this.#denied = patterns(policy.withCopies(denyExports));
     this.#allowed = allowExports && patterns(allowExports);
     this.#takesRequests = options.requests;
+    this.#acknowledges = options.acknowledge === true;
   }
 
   /** The index of the first of the spool's subjects that takes the message, or -1. */
-  indexOf(m: Message): number {
+  indexOf(source: Link | null, m: Message): number {
     // A message from another spool is no request. It keeps its reply, so that a stream can answer.
-    if (m.replyEnd !== 0 && !this.#takesRequests && !hasSpoolReply(m)) return -1;
+    if (
+      m.replyEnd !== 0 &&
+      !this.#takesRequests &&
+      !hasSpoolReply(m) &&
+      !this.acknowledges(source, m)
+    )
+      return -1;
     if (m.isOfService || m.trace?.request.only === true) return -1;
     return this.indexOfSubject(m.bytes, m.subjectStart, m.subjectEnd);
+  }
+
+  /** Whether the spool answers this message, if it takes it. */
+  acknowledges(source: Link | null, m: Message): boolean {
+    return this.#acknowledges && m.replyEnd !== 0 && !hasSpoolReply(m) && mayAcknowledge(source, m);
   }
 
   indexOfSubject(bytes: Uint8Array, start: number, end: number): number {

@@ -14,7 +14,7 @@ export interface Relay {
   /** The relay keeps messages that the link's permissions deny. */
   readonly keepsDenied?: boolean;
   /** HOT PATH. Whether the relay sends this message later, so that routing must not send it now. */
-  claims(m: Message): boolean;
+  claims(source: Link | null, m: Message): boolean;
   /** HOT PATH. Sees each message from the peer first. Returns what is left to route, if anything. */
   incoming(m: Message): Message | null;
   /** The peer has sent a PONG or new permissions, so the relay may have work. */

@@ -43,8 +43,8 @@ const ONE_INBOX = /^[^.*>]+\.[^*>]+[*>]?$/;
 
 export const TO_LEAF: Forwarder = {
   isEcho: isLeafEcho,
-  permitsMember: (engine, _, m, sub) =>
-    sub.link.leaf?.relay?.claims(m) !== true &&
+  permitsMember: (engine, source, m, sub) =>
+    sub.link.leaf?.relay?.claims(source, m) !== true &&
     (!(sub.link.checksDelivery || mayBeReserved(m)) || permitsQueue(engine, sub.link, m, sub)),
   prefixLength: () => 0,
   send: sendToLeaf,
@@ -173,7 +173,7 @@ function sendToLeaf(
   groups: ChosenGroups,
 ): number {
   const leaf = link.leaf as LeafState;
-  if (leaf.relay !== null && leaf.relay.claims(m)) return 0;
+  if (leaf.relay !== null && leaf.relay.claims(source, m)) return 0;
   if (leaf.intake !== null && source !== null && match.result.count > 1) {
     const header = leaf.intake.headerFor?.(source, m) ?? null;
     if (header !== null) return sendWithHeader(engine, m, header, match, link, groups);
