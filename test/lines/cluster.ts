@@ -28,6 +28,8 @@ export interface ClusterOptions extends LineOptions {
   readonly hasSpool: boolean;
   /** Further addresses of the remote, which drop every packet. */
   readonly deadAddresses: number;
+  /** Further lines of the leaf's remote. */
+  readonly remote?: string;
 }
 
 /** Numbered messages from a client of one server to a subscriber at another. */
@@ -161,6 +163,7 @@ export class Cluster {
       leafnodes { port: ${PORTS.site}, no_advertise: true, remotes: [{
         urls: [${urls.join()}], no_randomize: true, ignore_discovered_servers: ${hub === "balancer"}
         ${hasSpool ? "spool { subjects: [readings], store: memory }" : ""}
+        ${this.#options.remote ?? ""}
       }] }`;
   }
 

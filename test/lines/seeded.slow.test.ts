@@ -52,6 +52,28 @@ function publishMix(site: Site, bytesPerSecond: number, live: { count: number })
   }
 }
 
+const isIdle = ({ remote: { link, state } }: Site): boolean =>
+  state === "up" && link?.paced?.waiting(link) === 0 && link.paced.liveInFlight === 0;
+
+/** The carrier forgets the connection in each gap. A link that holds only spooled messages must not wait. */
+async function shortContacts(site: Site, options: SiteOptions): Promise<void> {
+  const { line, random, remote } = site;
+  // Three handshakes fit, with the pause between attempts. Lost packets can delay each without limit.
+  const handshake = 8 * options.roundTrip + (8 * 6000) / options.up;
+  const contact = options.loss ? HOUR : 20 * SECOND + remote.options.linger + 3 * handshake;
+  for (let left = 3; left > 0; left--) {
+    await site.warmUp();
+    line.isOn = false;
+    for (let n = random.between(18, 40); n > 0; n--) {
+      site.publish();
+      await run(5 * SECOND);
+    }
+    line.forget();
+    line.isOn = true;
+    await site.timeUntil("the backlog", () => site.seen.arrivals.has(site.published), contact);
+  }
+}
+
 async function breakLine(site: Site, isKnownSlow: boolean): Promise<void> {
   const { line, random } = site;
   const fault = random.pick(["reset", "lostReset", "forget", "outage"]);
@@ -89,6 +111,12 @@ for (const seed of seedsOf("FROND_LINE_SEEDS", 40)) {
       if (breaks && site.random.chance(0.5)) await breakLine(site, options.up < 9);
     }
     await site.drain(4 * HOUR);
+    if (breaks) {
+      // The live messages must be confirmed first.
+      await site.timeUntil("an idle link", () => isIdle(site), 4 * HOUR);
+      await shortContacts(site, options);
+      await site.drain(HOUR);
+    }
     const { seen, spool, published } = site;
     const missing = Array.from({ length: published }, (_, i) => i + 1).filter(
       (n) => !seen.arrivals.has(n),

@@ -4,6 +4,11 @@
  */
 import { type Latin1, latin1 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
+<<<<<<< Updated upstream
+=======
+import { buildResult, partOf } from "../model/account/match.ts";
+import type { PacedOutput } from "../model/flow/paced-output.ts";
+>>>>>>> Stashed changes
 import type { Link, Subscription } from "../model/link/link.ts";
 import type { Intake } from "../model/link/relay.ts";
 import type { FrameParts } from "../protocol/frame-builder.ts";
@@ -34,10 +39,19 @@ export class IntakePort extends FeaturePort {
     return { subject, reply: second === "+" ? third : second };
   }
 
-  /** Queues a message on a leaf link, under its permissions. Its spool and `filter` do not see it. */
+  /**
+   * Queues a message on a leaf link, under its permissions. Its spool and `filter` do not see it. The
+   * caller limits these messages, and repeats the unacknowledged ones on the next link.
+   */
   sendToPeer(link: Link, parts: FrameParts): void {
     const m = this.frame(parts);
-    writeIfPermitted(this.engine, m, link.account.resolveForFilters(m), link, null);
+    const output = link.paced as PacedOutput;
+    output.isIntakeSending = true;
+    try {
+      writeIfPermitted(this.engine, m, link.account.resolveForFilters(m), link, null);
+    } finally {
+      output.isIntakeSending = false;
+    }
     m.release();
     this.requestFlush();
   }

@@ -160,11 +160,17 @@ export class FeaturePort extends FeatureRunner {
 
   /**
    * Sends a small request to a service of the server behind a leaf link. It overtakes waiting
-   * messages and ignores the JetStream domain border. The caller checks the link's permissions.
+   * messages and ignores the JetStream domain border. The caller checks the link's permissions, and
+   * asks again on the next link if it still needs to.
    */
   askPeer(link: Link, subject: string, reply: string, body: string): void {
     const payload = utf8ToLatin1(body);
     const names = utf8ToLatin1(reply === "" ? subject : `${subject} ${reply}`);
+    const paced = link.leaf?.solicited === true ? link.paced : null;
+    if (paced?.controlBox(link, this.engine.output.pool) === link.out) {
+      paced.relays(link, false);
+      paced.controlMsgs++;
+    }
     send(this.engine, link, `LMSG ${names} ${payload.length}\r\n${payload}\r\n`);
     this.requestFlush();
   }

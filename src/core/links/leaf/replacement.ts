@@ -8,11 +8,15 @@
  *
  * Only the member that has the old link closes it. After a login at another member, the old link
  * keeps its share of each queue group, so an answer of the same member is preferred.
+ *
+ * Neither matters if a spool or the fleet repeats all that the old link can hold. Waiting could then
+ * use up a short contact, so that link gets only the time to show that it works after all.
  */
 import type { Millis } from "../../contract/contract.ts";
 import { isLoopback } from "../../bytes/network.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import type { Link } from "../../model/link/link.ts";
+import { receivesLiveMessages } from "../../runtime/output/undelivered.ts";
 
 /** A hub answers the old link within this time of the new connection, or after a pause the second. */
 const MIN_WAIT: Millis = 1000;
@@ -45,33 +49,39 @@ interface Answer {
 export class Replacement {
   /** When the old link may be replaced; 0 until a hub has answered. */
   at: Millis = 0;
+  /** When a working old link has answered, and when TCP has recovered one after an outage. */
+  #answersBy: Millis = 0;
+  #recoversBy: Millis = 0;
   /** The answers of servers other than the old link's. */
   #misses = 0;
 
   admits(old: Link, answer: Answer, now: Millis): boolean {
     const { leaf, paced } = old;
     if (this.at === 0 || now > this.at + ANSWER_VALID_TIME) {
-      this.at = now + timeToRecover(paced as PacedOutput, answer, now);
-      if (!answer.sawPause) this.at = Math.max(this.at, hubRetransmitsBy(old, now));
+      // The rest of the handshake takes a round trip too.
+      this.#answersBy =
+        now + Math.max(0, (answer.sawPause ? WAIT_AFTER_PAUSE : MIN_WAIT) - answer.roundTrip);
+      this.#recoversBy = Math.max(
+        this.#answersBy,
+        now + timeToRecover(paced as PacedOutput, answer, now),
+        answer.sawPause ? 0 : hubRetransmitsBy(old, now),
+      );
       this.#misses = 0;
     }
-    if (answer.serverId === leaf?.remoteId || leaf?.remoteCluster === "") return now >= this.at;
+    const losesNothing = paced?.liveInFlight === 0 && !receivesLiveMessages(old);
+    this.at = losesNothing ? this.#answersBy : this.#recoversBy;
+    if (losesNothing || answer.serverId === leaf?.remoteId || leaf?.remoteCluster === "")
+      return now >= this.at;
     const limit = answer.isAtOldAddress && !answer.sawPause ? SEARCH_DIALS : 1;
     return now >= this.at + (++this.#misses > limit ? 0 : SEARCH_TIME);
   }
 }
 
 /** How long the old link has to recover, now that a hub has answered. */
-function timeToRecover(old: PacedOutput, answer: Answer, now: Millis): Millis {
-  const { roundTrip, sawOutage, sawPause } = answer;
+function timeToRecover(old: PacedOutput, { sawOutage }: Answer, now: Millis): Millis {
   const silence = now - old.progressAt;
   const isPatient = (sawOutage || now - old.suspectAt > LATE_ANSWER) && silence < STALE_SILENCE;
-  const wait = Math.min(
-    silence + MIN_WAIT,
-    isPatient ? MAX_WAIT + MIN_WAIT : SHORT_SILENCE - silence,
-  );
-  // The rest of the handshake takes a round trip too.
-  return Math.max(wait, (sawPause ? WAIT_AFTER_PAUSE : MIN_WAIT) - roundTrip, 0);
+  return Math.min(silence + MIN_WAIT, isPatient ? MAX_WAIT + MIN_WAIT : SHORT_SILENCE - silence);
 }
 
 /**

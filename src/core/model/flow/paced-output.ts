@@ -35,7 +35,11 @@ export class PacedOutput {
   progressAt: Millis = 0;
   /** The messages that were passed to the transport, including a relay's. */
   sentMsgs = 0;
-  /** Where a relay's unconfirmed frames start in the ordinary and the urgent queue. */
+  /** The messages that joined the ordinary queue as control lines, which `link.outMsgs` omits. */
+  controlMsgs = 0;
+  /** The message being sent belongs to the link's intake, which repeats it as a relay does. */
+  isIntakeSending = false;
+  /** Where the unconfirmed frames of the relay and the intake start in the ordinary and the urgent queue. */
   relayed: readonly [number[], number[]] | null = null;
   /** `liveInFlight` when the link closed. */
   unconfirmedMsgs = 0;
@@ -126,7 +130,7 @@ export class PacedOutput {
     return this.suspectAt > this.progressAt && received <= KEEPALIVE_BYTES;
   }
 
-  /** The sent messages that the peer has not confirmed, except a relay's. */
+  /** The sent messages that the peer has not confirmed, except those of the relay and the intake. */
   get liveInFlight(): number {
     const [ordinary, urgent] = this.relayed ?? [[], []];
     const relayed =
@@ -153,9 +157,8 @@ export class PacedOutput {
     const { window } = this;
     if (window.unanswered > 0 || this.sentMsgs === window.confirmedMsgs) return false;
     // A relay asks for its own confirmations.
-    return (
-      link.leaf?.solicited === true && link.leaf.relay === null && now - link.lastByte > PING_DELAY
-    );
+    const mayAsk = link.leaf?.solicited === true && link.leaf.relay === null;
+    return mayAsk && now - link.lastByte > PING_DELAY && this.liveInFlight > 0;
   }
 
   /** Records that a relay's frame is about to be added to a queue. */

@@ -272,7 +272,8 @@ export function writeIfPermitted(
 /** The queue that takes the message, or null if the link is full and the message is dropped. */
 function outboxFor(engine: RoutingHost, m: Message, link: Link): Outbox | null {
   const queue = queueFor(engine, m, link);
-  const isShared = link.leaf?.relay !== null || link.paced?.overflows !== null;
+  const isShared =
+    link.leaf?.relay !== null || link.paced?.overflows !== null || link.paced.isIntakeSending;
   return isShared && queue !== null ? sharedQueue(engine, link, queue, frameLengthOf(m)) : queue;
 }
 

@@ -262,7 +262,7 @@ function handOverAll(engine: OutputHost, link: Link, output: PacedOutput, mayPin
   if (bytes === 0) return;
   window.sent(bytes);
   output.handedOver += bytes;
-  if (output.overflowBytes === 0) output.sentMsgs = link.outMsgs;
+  if (output.overflowBytes === 0) output.sentMsgs = link.outMsgs + output.controlMsgs;
   else output.sentMsgs += messagesIn(link.out.peek(bytes));
   if (mayPing && output.wantsAnswer(link, engine.now)) output.pingWanted = true;
   if (mayPing && beginPing(engine, link, output, false))

@@ -26,9 +26,9 @@ export function sharedQueue(engine: OutputHost, link: Link, queue: Outbox, lengt
   const output = link.paced as PacedOutput;
   const isUrgent = queue !== link.out;
   const overflow = output.overflow(isUrgent);
-  if (link.leaf?.relay?.isSending === true) {
+  if (link.leaf?.relay?.isSending === true || output.isIntakeSending) {
     overflow?.relayed(length);
-    if (link.leaf.solicited) output.relays(link, isUrgent);
+    if (link.leaf?.solicited === true) output.relays(link, isUrgent);
     return queue;
   }
   if (overflow !== null && overflow.frames.bytes > 0) return overflow.frames;

@@ -1,7 +1,7 @@
 /**
  * Accounts for the output of a solicited leaf link that ends. Unsent messages pass to the link that
  * replaces it, or count as dropped. Sent ones that no PONG has confirmed are counted and never sent
- * again, because they may have arrived. A relay's messages are left out, as it still has them.
+ * again, because they may have arrived. The relay and the intake repeat theirs, so those are left out.
  */
 import { quoteText } from "../../bytes/ascii.ts";
 import { FrameWalk } from "../../model/flow/frame-walk.ts";
@@ -10,6 +10,24 @@ import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import type { Inheritance, LeafState, UnsentFrame } from "../../model/link/leaf-state.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
+
+/** Requests to a server's own services end in a timeout for their sender. */
+const OWN_SERVICE = /^\$(SYS\.REQ|JS\.([^.]+\.)?API)\./;
+/** The spool of a leaf node below this one repeats a message whose acknowledgement is lost. */
+const SPOOL_INBOX = /^_INBOX[^~]*\.~\w{10}\.>$/;
+
+/**
+ * Whether the hub may send messages on this link that nobody would repeat. The subjects of the link's
+ * own relay and intake are not among its interest.
+ */
+export function receivesLiveMessages(link: Link): boolean {
+  const { interest } = link.account;
+  for (const entry of interest.entries()) {
+    if (entry.isLds || interest.wanted(link, entry) === 0) continue;
+    if (!OWN_SERVICE.test(entry.subject) && !SPOOL_INBOX.test(entry.subject)) return true;
+  }
+  return false;
+}
 
 /** Passes the unsent messages and the hub's interest to the link's successor, if it has one. */
 export function passToSuccessor(link: Link): void {
@@ -48,10 +66,12 @@ export function countUndelivered(engine: OutputHost, link: Link): void {
 function warnOfHubLosses(engine: OutputHost, link: Link, leaf: LeafState): void {
   const silence = Math.round((engine.now - (link.paced as PacedOutput).progressAt) / 1000);
   const end = leaf.successor === null ? "ends" : "is replaced";
+  const text = `Leafnode link ${end} after ${silence}s without an answer`;
+  if (!receivesLiveMessages(link)) return engine.log("warn", link, text);
   engine.log(
     "warn",
     link,
-    `Leafnode link ${end} after ${silence}s without an answer. Any messages that the hub has sent on it since it fell silent are lost`,
+    `${text}. Any messages that the hub has sent on it since it fell silent are lost`,
   );
   const next = leaf.successor?.leaf;
   if (!next || next.remoteName === leaf.remoteName || leaf.remoteCluster === "") return;

@@ -95,8 +95,9 @@ export class Queues {
       return this.urgent;
     }
     this.#gotOrdinary = true;
-    if (isRelayed) {
+    if (isRelayed || this.#output.isIntakeSending)
       this.#lastRelayed = this.#output.position(link, false);
+    if (isRelayed) {
       if (this.dueAt > 0 && linger > 0)
         this.dueAt = Math.min(this.dueAt, this.#engine.now + linger - (relay.sendingAge ?? 0));
     } else if (this.dueAt > 0 && (m.replyEnd !== 0 || this.replies.has(m))) {
