@@ -632,6 +632,7 @@ interface SpoolOptions {
     readonly acknowledge?: boolean | undefined;
     readonly confirm: "auto" | "stream" | "hub";
     readonly latest: readonly string[];
+    readonly timestamp?: "off" | "header" | "json" | undefined;
 }
 /** Null uses the value in `leafnodes`. */
 type ShapingOverrides = {

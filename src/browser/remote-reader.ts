@@ -182,6 +182,7 @@ function readSpool(fields: Fields): SpoolOptions {
     acknowledge: fields.get("acknowledge", FLAG) ?? false,
     requests: fields.get("requests", FLAG) ?? false,
     confirm: fields.get("confirm", word("auto", "stream", "hub")) ?? "auto",
+    timestamp: fields.get("timestamp", word("header", "json", "off")) ?? "off",
     latest: fields.get("latest", SUBJECTS) ?? [],
   };
   fields.end();

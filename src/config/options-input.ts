@@ -1049,6 +1049,11 @@ export interface LeafnodesSpoolsInput {
    * acknowledgement where a stream is known to store the subject. Default: `auto`.
    */
   readonly confirm?: "auto" | "stream" | "hub" | undefined;
+  /**
+   * Sends each message with the time of its publish: in the header `Frond-Time`, or in a JSON
+   * payload. Default: `off`.
+   */
+  readonly timestamp?: "header" | "json" | "off" | undefined;
   /** Spooled subjects of which only the newest message waits. */
   readonly latest?: string | readonly string[] | undefined;
   /**
@@ -1227,6 +1232,11 @@ export interface LeafnodesSpoolInput {
    * acknowledgement where a stream is known to store the subject. Default: `auto`.
    */
   readonly confirm?: "auto" | "stream" | "hub" | undefined;
+  /**
+   * Sends each message with the time of its publish: in the header `Frond-Time`, or in a JSON
+   * payload. Default: `off`.
+   */
+  readonly timestamp?: "header" | "json" | "off" | undefined;
   /** Spooled subjects of which only the newest message waits. */
   readonly latest?: string | readonly string[] | undefined;
 }

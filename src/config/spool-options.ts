@@ -19,6 +19,7 @@ export interface SpoolOptions {
   readonly acknowledge?: boolean | undefined;
   readonly confirm: "auto" | "stream" | "hub";
   readonly latest: readonly string[];
+  readonly timestamp?: "off" | "header" | "json" | undefined;
 }
 
 /** Null uses the value in `leafnodes`. */

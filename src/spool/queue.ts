@@ -18,6 +18,9 @@ import {
   type StorageHost,
 } from "../storage/index.ts";
 import { type Incoming, newToken, RecordWriter, SpoolRecord } from "./record.ts";
+import { endTimes, TIMES_NOTE } from "./time/note.ts";
+import { PublishClock } from "./time/publish-clock.ts";
+import type { Span } from "./time/spans.ts";
 import type { SpooledMessage } from "./types.ts";
 
 /** In a spool of an earlier release, this note holds the date minus the times in the records. */
@@ -37,6 +40,8 @@ export interface SpoolHost extends StorageHost {
   now(): Millis;
   /** The date in milliseconds since the epoch, which may jump. */
   date(): number;
+  /** The time since the machine booted, including suspends, or 0 if it is unknown. */
+  uptime?(): Millis;
 }
 
 export interface QueuePlace {
@@ -63,6 +68,9 @@ export class SpoolQueue {
   /** The log's number of lost records when `#bytes` was counted. */
   #lost = 0;
   readonly #clock: LogClock;
+  /** The last date of the previous run if this one began before it, or 0. */
+  readonly #lastDate: number;
+  #times: PublishClock | null = null;
   /** The date for new records, and when it was read. */
   #date = 0;
   #clockCheckedAt: Millis = -Infinity;
@@ -77,7 +85,7 @@ export class SpoolQueue {
       host,
       syncInterval: LOG_SYNC_INTERVAL,
       isQueue: true,
-      vitalNotes: [DATES_NOTE],
+      vitalNotes: [DATES_NOTE, TIMES_NOTE],
     });
     this.#recount();
     this.#emptyAt = this.count === 0 ? this.log.lastSeq : -1;
@@ -90,7 +98,9 @@ export class SpoolQueue {
       shift: Number(this.log.getNote(LEGACY_CLOCK_NOTE)) || 0,
       changed: (jump) => this.#clockJumped(jump),
     });
-    if (this.#clock.jumpAtStart !== 0) this.#clockJumped(this.#clock.jumpAtStart);
+    const { jumpAtStart } = this.#clock;
+    if (jumpAtStart !== 0) this.#clockJumped(jumpAtStart);
+    this.#lastDate = jumpAtStart < 0 ? host.date() - jumpAtStart : 0;
     // The clock's note must precede the records that depend on it.
     this.log.flush();
   }
@@ -100,8 +110,29 @@ export class SpoolQueue {
     return this.log.lastSeq === this.#emptyAt;
   }
 
+  /** New records get their dates from the returned clock. */
+  startTimes(): PublishClock {
+    const host = this.#host;
+    const clocks = {
+      now: () => host.now(),
+      // The clock of the ages must see a jump before a record has the new date.
+      date: () => this.#clock.date(),
+      uptime: () => host.uptime?.() ?? 0,
+      random: () => host.random(),
+      warn: (text: string) => host.log("warn", `${this.#label.replace(/^t/, "T")} ${text}`),
+    };
+    return (this.#times = new PublishClock(this.log, clocks, this.#lastDate));
+  }
+
+  stopTimes(): void {
+    this.#times = null;
+    endTimes(this.log);
+  }
+
   close(done: Completion): void {
     const { log } = this;
+    // The next run may be of a release that does not know the note.
+    if (this.#times !== null) this.stopTimes();
     // Thousands of idle spools would otherwise make a shutdown wait for the disk.
     if (this.isUnused) log.whenCommitted((error) => log.abandon(() => done(error)));
     else log.close(done);
@@ -137,6 +168,7 @@ export class SpoolQueue {
   /** Records a jump of the date, so that the next run does not mistake it for downtime. */
   checkClock(): void {
     this.#clock.date();
+    this.#times?.check();
   }
 
   #clockJumped(jump: Millis): void {
@@ -163,9 +195,11 @@ export class SpoolQueue {
     if (now - this.#clockCheckedAt > CLOCK_CHECK_INTERVAL) {
       this.#clockCheckedAt = now;
       this.#date = this.#clock.saveDate(DATE_SAVE_INTERVAL);
+      this.#times?.check();
     }
     const at = log.begin(size - FRAME_HEADER_BYTES);
-    this.#writer.write(m, served, this.#date, log.buffer, at);
+    const date = this.#times === null ? this.#date : this.#times.next();
+    this.#writer.write(m, served, date, log.buffer, at);
     newest.bytes = log.buffer.bytes;
     newest.view = log.buffer.view;
     newest.start = at;
@@ -174,10 +208,11 @@ export class SpoolQueue {
     this.#bytes += size;
   }
 
-  /** Stores a record of another queue, and returns its new sequence. */
-  appendCopy(record: SpoolRecord, age: Millis): number {
+  /** Stores a record of another queue, in which it has this `span`. Returns its new sequence. */
+  appendCopy(record: SpoolRecord, age: Millis, span: Span): number {
     const { log } = this;
-    const time = this.#clock.saveDate(DATE_SAVE_INTERVAL) - age;
+    const date = this.#clock.saveDate(DATE_SAVE_INTERVAL) - age;
+    const time = this.#times?.adopt(record, span, date) ?? date;
     const length = record.end - record.start;
     const at = log.begin(length);
     record.copyTo(log.buffer, at, time);

@@ -4,6 +4,7 @@
  * docs/formats.md describes the format.
  */
 import {
+  copyBytes,
   type Latin1,
   latin1,
   latin1Bytes,
@@ -24,7 +25,7 @@ const HEAD_BYTES = 19;
 const MAX_FIELD_BYTES = 0xffff;
 
 const [LF, CR, BLANK, DOLLAR, UNDERSCORE] = [10, 13, 32, 36, 95];
-const STATUS_LINE = "NATS/1.0\r\n";
+export const STATUS_LINE = "NATS/1.0\r\n";
 const ID_NAME = "Nats-Msg-Id:";
 const ID_NAME_BYTES = latin1Bytes(ID_NAME);
 const ID_ALPHABET = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -113,6 +114,22 @@ export class SpoolRecord extends RecordView implements Incoming {
   copyTo(to: ByteWriter, at: number, time: Millis): void {
     to.bytes.set(this.bytes.subarray(this.start, this.end), at);
     to.view.setFloat64(at + TIME, time, true);
+  }
+
+  /** Becomes a record like `source`, at the start of `bytes`. The caller writes all from `payloadStart` on. */
+  resizedFrom(source: SpoolRecord, headerLength: number, size: number, idBytes: number): void {
+    const { bytes } = this;
+    let at = copyBytes(this, 0, source, source.start, source.headerStart || source.sizeStart);
+    this.view.setUint32(HEADER_LENGTH, headerLength, true);
+    bytes[ID_LENGTH] = idBytes;
+    if (headerLength > 0) {
+      at = putNumber(bytes, at, headerLength);
+      bytes[at++] = BLANK;
+    }
+    this.start = 0;
+    this.end = putLineEnd(bytes, putNumber(bytes, at, size)) + size + 2;
+    this.seq = source.seq;
+    this.parse();
   }
 
   /** Whether a member of this queue group got the message when it was published. */
@@ -239,11 +256,17 @@ export class RecordWriter {
 
 const idStartOf = (token: string): Uint8Array => latin1Bytes(`${STATUS_LINE}${ID_NAME} ${token}`);
 
-/** False if the header block has an ID, or is malformed and must stay as it is. */
-function needsId({ bytes, payloadStart, headerLength }: Incoming): boolean {
+/** A malformed header block must stay as it is. */
+export function hasValidHeader({ bytes, payloadStart, headerLength }: Incoming): boolean {
   const end = payloadStart + headerLength;
   if (headerLength < STATUS_LINE.length + 2) return false;
-  if (bytes[end - 3] !== LF || bytes[end - 2] !== CR || bytes[end - 1] !== LF) return false;
+  return bytes[end - 3] === LF && bytes[end - 2] === CR && bytes[end - 1] === LF;
+}
+
+function needsId(m: Incoming): boolean {
+  if (!hasValidHeader(m)) return false;
+  const { bytes, payloadStart } = m;
+  const end = payloadStart + m.headerLength;
   for (let at = payloadStart; at < end - ID_NAME.length; at++) {
     if (bytes[at] !== LF) continue;
     let same = 0;

@@ -26,6 +26,7 @@ import { Lane } from "./sending/lane.ts";
 import { Sender, type SenderOwner } from "./sending/sender.ts";
 import type { SharedLimit } from "./shared-limit.ts";
 import { SubjectIndex } from "./subject-index.ts";
+import { Timestamps } from "./time/timestamps.ts";
 import type { DiscardReason, Removal, SpoolEvent, SpoolSettings, SpoolState } from "./types.ts";
 
 /** While the disk cannot be written, messages are kept in memory up to this size. */
@@ -52,6 +53,8 @@ export class Spool implements SenderOwner, HubOwner {
   readonly discards = new DiscardReports();
   /** Set while the link is up. */
   hub: Hub | null = null;
+  /** Set with `timestamp`. */
+  times: Timestamps | null = null;
   settings: SpoolSettings;
   index: SubjectIndex;
   readonly #host: SpoolHost;
@@ -103,6 +106,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.stored = new StoredSubjects(this.queue.log);
     this.budget = new Budget(host.now());
     this.index = this.#newIndex();
+    this.#switchTimes();
     this.#lastSize = this.queue.recoveredSize;
     this.#isPurgeStale = place.disk.size(`${place.folder}/${PURGE_FILE}`) >= 0;
     if (this.#isPurgeStale) this.#removePurgeRequest();
@@ -167,6 +171,7 @@ export class Spool implements SenderOwner, HubOwner {
     if (settings.sync !== before.sync) this.#syncAt = Infinity;
     if (settings.confirm === "hub") this.stored.clear();
     this.payload.reset();
+    this.#switchTimes();
     this.review("decided");
     const hasChanged = (name: keyof SpoolSettings): boolean =>
       JSON.stringify(settings[name]) !== JSON.stringify(before[name]);
@@ -202,9 +207,9 @@ export class Spool implements SenderOwner, HubOwner {
       return false;
     }
     queue.append(m, served, size);
-    if (this.hub !== null && this.#maySend) {
-      if (!this.index.urgent.isEmpty) this.#senders[URGENT]?.sendNewest();
-      this.#senders[ORDINARY]?.sendNewest();
+    if (this.hub !== null) {
+      if (!this.index.urgent.isEmpty && this.#maySend(true)) this.#senders[URGENT]?.sendNewest();
+      if (this.#maySend(false)) this.#senders[ORDINARY]?.sendNewest();
     }
     if (this.index.isUsed) this.index.appended(m, log.lastSeq);
     return true;
@@ -233,6 +238,7 @@ export class Spool implements SenderOwner, HubOwner {
     const hub = (this.hub = new Hub(this, link));
     this.#senders = this.#lanes.map((lane) => new Sender(this, lane, hub, peerOf(lane.isUrgent)));
     this.#hasBacklog = this.queue.count > 0;
+    this.times?.linkUp(this.now);
     return hub;
   }
 
@@ -240,6 +246,7 @@ export class Spool implements SenderOwner, HubOwner {
     for (const sender of this.#senders) sender.end();
     this.#senders = [];
     this.hub = null;
+    this.times?.wait.giveUp(this.now);
     this.#outlook.restart();
   }
 
@@ -336,14 +343,20 @@ export class Spool implements SenderOwner, HubOwner {
     return new SubjectIndex(this.queue, this.settings, (seq) => this.#remove(seq, "replaced"));
   }
 
-  get #maySend(): boolean {
-    return this.index.isComplete && !this.#isChangingLanes;
+  #switchTimes(): void {
+    const isOn = (this.settings.timestamp ?? "off") !== "off";
+    if (!isOn) this.queue.stopTimes();
+    this.times = isOn ? (this.times ?? new Timestamps(this, this.queue.startTimes())) : null;
+  }
+
+  #maySend(isUrgent: boolean): boolean {
+    return this.index.isComplete && !this.#isChangingLanes && this.times?.holds(isUrgent) !== true;
   }
 
   /** Runs the senders. Returns when to run them again. */
   #send(now: Millis): Millis {
     const senders = this.#senders;
-    let next = Infinity;
+    let next = this.times?.update(now, this.hub?.link) ?? Infinity;
     for (const sender of senders) next = Math.min(next, sender.settle(now));
     if (this.#isChangingLanes && senders.every((sender) => sender.isIdle)) {
       this.#isChangingLanes = false;
@@ -353,7 +366,7 @@ export class Spool implements SenderOwner, HubOwner {
     const expiry = this.#expire();
     if (expiry !== "done") return expiry === "more" ? now : next;
     for (const sender of senders) {
-      if (this.#maySend) next = Math.min(next, sender.run(now));
+      if (this.#maySend(sender === senders[URGENT])) next = Math.min(next, sender.run(now));
       sender.askToConfirm();
     }
     return next;

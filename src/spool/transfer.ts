@@ -3,6 +3,7 @@ import { StoredSubjects } from "./hub/stored-subjects.ts";
 import type { SpoolQueue } from "./queue.ts";
 import { SpoolRecord } from "./record.ts";
 import type { Spool } from "./spool.ts";
+import { readTimes } from "./time/note.ts";
 
 const BATCH_BYTES = 1024 * 1024;
 
@@ -15,6 +16,7 @@ export function copyOldest(source: SpoolQueue, target: Spool): number {
   inheritStreams(source, target);
   while (index.scan());
   const [record, rival] = [new SpoolRecord(), new SpoolRecord()];
+  const { spans } = readTimes(source.log);
   let last = 0;
   for (let bytes = 0; bytes < BATCH_BYTES && source.next(last + 1, record); last = record.seq) {
     const size = source.sizeOf(record.seq);
@@ -28,8 +30,9 @@ export function copyOldest(source: SpoolQueue, target: Spool): number {
     if (settings.maxAge > 0 && age >= settings.maxAge) target.countRemoval("maxAge");
     else if (queue.has(waiting) && queue.read(waiting, rival) && queue.ageOf(rival) < age)
       target.countRemoval("replaced");
-    else index.appended(record, queue.appendCopy(record, age));
+    else index.appended(record, queue.appendCopy(record, age, spans.of(record.seq)));
   }
+  if (last > 0) target.times?.clock.resume();
   return last;
 }
 

@@ -16,6 +16,9 @@ export interface SpoolSettings {
   readonly urgent: readonly string[];
   /** Subjects of which only the newest message waits. */
   readonly latest: readonly string[];
+  readonly timestamp?: "off" | "header" | "json" | undefined;
+  /** The link belongs to a fleet's device, which learns the hub's time. */
+  readonly hasFleet?: boolean;
 }
 
 export type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";

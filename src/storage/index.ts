@@ -10,7 +10,7 @@ export {
 } from "./disk.ts";
 export { HEADER_BYTES as FRAME_HEADER_BYTES, MAX_RECORD_BYTES } from "./frame.ts";
 export { Log } from "./log.ts";
-export { DATES_NOTE, LogClock, type DatedRecords } from "./log-clock.ts";
+export { DATES_NOTE, EARLIEST_DATE, LogClock, type DatedRecords } from "./log-clock.ts";
 export type { LogIndex } from "./log-index.ts";
 export type { LogOptions, LogOwner } from "./log-state.ts";
 export { MemoryDisk } from "./memory/memory-disk.ts";

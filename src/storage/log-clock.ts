@@ -18,7 +18,7 @@ const VERSION = 1;
 /** A smaller difference between the two clocks is drift. */
 const MIN_JUMP: Millis = 2000;
 /** 2025-01-01. A clock that shows an earlier date has not been set. */
-const EARLIEST_DATE = 1_735_689_600_000;
+export const EARLIEST_DATE = 1_735_689_600_000;
 /** While the date is wrong it is saved this often, because the next start cannot infer the uptime. */
 const WRONG_DATE_SAVE_INTERVAL: Millis = 600_000;
 const MAX_EPOCHS = 256;

@@ -131,8 +131,16 @@ export class Harness {
   readonly #segmentBytes: number;
   /** The date at the host's time 0. */
   epoch = 1_800_000_000_000;
+  /** The machine's uptime at the host's time 0, or null as in a page. */
+  uptime: number | null = 10_000;
 
-  constructor(settings: Partial<SpoolSettings> = {}, seed = 1, segmentBytes = 2048) {
+  constructor(
+    settings: Partial<SpoolSettings> = {},
+    seed = 1,
+    segmentBytes = 2048,
+    clockError = 0,
+  ) {
+    this.epoch += clockError;
     this.#segmentBytes = segmentBytes;
     this.random = new Random(seed);
     this.settings = { ...DEFAULTS, ...settings };
@@ -189,6 +197,8 @@ export class Harness {
   restart(how: "stop" | "kill" | "powerOff", downFor = 0, meanwhile = (): void => {}): void {
     if (how === "stop") this.host.wait((done) => this.spool.close(done));
     this.epoch += this.host.now + downFor;
+    if (this.uptime !== null)
+      this.uptime = how === "powerOff" ? 10_000 : this.uptime + this.host.now + downFor;
     this.host = new VirtualHost(this.random);
     if (how === "powerOff") this.disk.powerOff(this.host);
     else this.disk.kill(this.host);
@@ -211,6 +221,7 @@ export class Harness {
         log: (level, text) => host.log(level, text),
         now: () => host.now,
         date: () => this.epoch + host.now,
+        uptime: () => (this.uptime === null ? 0 : this.uptime + host.now),
       },
       { disk, folder: "s", label: "the spool", segmentBytes: this.#segmentBytes },
       this.settings,

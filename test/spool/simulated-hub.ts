@@ -39,6 +39,7 @@ export class SimulatedHub {
   isClustered = true;
   domain: string | undefined;
   noAck = false;
+  maxMessageSize = -1;
   /** The length of the stream's queue. */
   queueLimit = Infinity;
   /** The subject of another stream, which exists but does not answer. */
@@ -140,7 +141,10 @@ export class SimulatedHub {
     const own = this.api === "lists" ? this.streamSubject : "";
     if (!subject.endsWith("NAMES")) {
       if (own === "") return { type, error: { err_code: 10059 } };
-      return { type, config: { subjects: [own], no_ack: this.noAck } };
+      return {
+        type,
+        config: { subjects: [own], no_ack: this.noAck, max_msg_size: this.maxMessageSize },
+      };
     }
     const asked = (JSON.parse(body) as { subject: Latin1 }).subject;
     const streams = Object.entries({ T: own, OFFLINE: this.offlineSubject })

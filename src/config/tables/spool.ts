@@ -41,6 +41,16 @@ const choice = <T extends string>(...words: readonly T[]): Kind<T> => ({
     reading.error(node, `spool ${key} must be ${words.join(" or ")}, got ${asWritten(node)}`),
 });
 
+const timestampWord = choice("header", "json", "off");
+/** The parser reads a bare `off` as false. */
+const timestamp: typeof timestampWord = {
+  label: timestampWord.label,
+  read: (node, reading, key) =>
+    node.value.kind === "boolean" && !node.value.value
+      ? "off"
+      : timestampWord.read(node, reading, key),
+};
+
 /** A duration, or one of `words`. Without words, 0 is allowed and means no limit. */
 const timeOr = <T extends string>(...words: readonly T[]): Kind<Millis | T> => ({
   label: ["duration", ...words.map((word) => `\`${word}\``)].join(" or "),
@@ -101,6 +111,11 @@ const ROWS: Rows<SpoolOptions> = {
     choice("auto", "stream", "hub"),
     "auto",
     "What removes a message: a stream's acknowledgement, the hub's `PONG`, or with `auto` the acknowledgement where a stream is known to store the subject.",
+  ),
+  timestamp: row<SpoolOptions["timestamp"]>(
+    timestamp,
+    "off",
+    "Sends each message with the time of its publish: in the header `Frond-Time`, or in a JSON payload.",
   ),
   latest: row(subjectList, [], "Spooled subjects of which only the newest message waits."),
 };

@@ -195,7 +195,7 @@ export class Device implements HubLinkOwner {
     hub.askForInfo(queue.state.stream);
   }
 
-  /** Only the receipt of a status brings the hub's time, and expiry must not wait for the budget. */
+  /** Only the receipt of a status brings the hub's time, and expiry and `timestamp` must not wait for the budget. */
   #askForTime(): void {
     const [{ clock, commands, state }, now] = [this.queue, this.host.now()];
     const { receipt } = this.#deadlines;
@@ -205,13 +205,15 @@ export class Device implements HubLinkOwner {
       state.max_age === 0
         ? receipt === 0
         : this.#timeRequests < PROMPT_TIME_REQUESTS || now >= receipt + pause;
-    if (clock.isKnown || this.hub?.hasInbox !== true || !mayAsk || now < receipt) return;
-    const isNeeded = [...commands.values()].some(
-      (one) =>
-        one.ttl < Infinity &&
-        (one.ttl > 0 || state.untimed_seq > 0 || clock.judge(one) === "doubtful"),
-    );
-    if (!isNeeded) return;
+    if (this.hub?.hasInbox !== true || !mayAsk || now < receipt) return;
+    const isNeeded =
+      !clock.isKnown &&
+      [...commands.values()].some(
+        (one) =>
+          one.ttl < Infinity &&
+          (one.ttl > 0 || state.untimed_seq > 0 || clock.judge(one) === "doubtful"),
+      );
+    if (!isNeeded && !this.host.needsHubTime()) return;
     this.#timeRequests++;
     this.#reporter.sendNow(now);
   }

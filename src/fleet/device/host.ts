@@ -2,6 +2,7 @@
 import type { Status } from "../contract/status.ts";
 import type { DispatcherOwner } from "./dispatcher.ts";
 import type { QueueHost } from "./queue.ts";
+import type { HubTime } from "./receipt-timer.ts";
 
 export interface DeviceHost extends QueueHost, DispatcherOwner {
   readonly name: string;
@@ -11,4 +12,7 @@ export interface DeviceHost extends QueueHost, DispatcherOwner {
   /** The name of another cluster member that is the same device, or "". */
   twin(): string;
   status(): Status;
+  /** Whether the remote's spool has `timestamp`, and has not had its clock checked. */
+  needsHubTime(): boolean;
+  hubTimeMeasured(hubTime: HubTime): void;
 }

@@ -6,6 +6,7 @@
  * expire waits for the hub's time.
  */
 import type { Millis } from "../../core/index.ts";
+import { EARLIEST_DATE } from "../../storage/index.ts";
 import { DEFAULT_MAX_AGE } from "../contract/names.ts";
 import type { State } from "./records.ts";
 
@@ -13,8 +14,6 @@ import type { State } from "./records.ts";
 const HUB_CLOCK_RATE = 0.9995;
 /** After this time without word from the hub, the device believes its own dates. */
 const DOUBT_TIME: Millis = 3_600_000;
-/** 2025-01-01. A clock that shows an earlier date has not been set. */
-const EARLIEST_DATE = 1_735_689_600_000;
 
 export interface DeviceClocks {
   now(): Millis;

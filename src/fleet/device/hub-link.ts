@@ -29,6 +29,7 @@ import type { DeviceHost } from "./host.ts";
 import { missingPermissions } from "./link-checks.ts";
 import { noteReceipt } from "./other-stores.ts";
 import type { CommandQueue } from "./queue.ts";
+import { ReceiptTimer } from "./receipt-timer.ts";
 import { ResultSender, STREAM_ACK } from "./result-sender.ts";
 import { isHandler, subscribersOf } from "./subscribers.ts";
 
@@ -80,6 +81,7 @@ export class HubLink implements Intake {
   readonly #current = new DeliveryState();
   readonly #owner: HubLinkOwner;
   readonly #leaf: LeafState;
+  readonly #receipts: ReceiptTimer;
   readonly #deliverSubject: Latin1;
   readonly #inbox: Latin1;
   /** All that `takes` matches, and that as bytes. */
@@ -100,6 +102,7 @@ export class HubLink implements Intake {
     const { port, name } = (this.#host = owner.host);
     this.#owner = owner;
     this.link = link;
+    this.#receipts = new ReceiptTimer(owner.host);
     this.#leaf = link.leaf as LeafState;
     this.#deliverSubject = utf8ToLatin1(deliverSubject(name));
     this.#inbox = utf8ToLatin1(inboxPrefix(name));
@@ -224,6 +227,7 @@ export class HubLink implements Intake {
   sendStatus(text: string, wantsAck: boolean): boolean {
     const { name } = this.#host;
     const reply = wantsAck && this.#hasInbox ? inboxPrefix(name) + STORED : "";
+    this.#receipts.sent();
     return this.#send(statusSubject(name), reply, text);
   }
 
@@ -287,6 +291,8 @@ export class HubLink implements Intake {
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       owner.statusStored();
       noteReceipt(owner.queue.state, header, stored);
+      const measured = this.#receipts.received(stored);
+      if (measured !== null) this.#host.hubTimeMeasured(measured);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
       return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));
     }

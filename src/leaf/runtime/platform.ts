@@ -18,6 +18,8 @@ export interface Runtime {
 
 /** What remotes and spools need. `browser/platform.ts` implements it for browsers. */
 export interface LeafPlatform extends Runtime {
+  /** The time since the machine booted, including suspends, or 0. A page does not know it. */
+  readonly uptime?: () => Millis;
   readonly crypto: Pick<Crypto, "sign" | "publicKey" | "mlDsa">;
   readonly files: Omit<Files, "config"> & { readonly config: Pick<ConfigHost, "join"> };
   /** The surroundings of an engine: memory, randomness, dates and the given log. */

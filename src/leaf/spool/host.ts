@@ -27,6 +27,10 @@ export class ServerSpoolHost implements SpoolHost {
     return this.#server.engine.world.date(this.now());
   }
 
+  uptime(): Millis {
+    return this.#server.platform.uptime?.() ?? 0;
+  }
+
   random(): number {
     return this.#server.platform.random();
   }

@@ -46,11 +46,12 @@ const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
 export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
 
-export function settingsOf({ options, urgent, policy }: WantedSpool): SpoolSettings {
+export function settingsOf({ options, urgent, policy, remote }: WantedSpool): SpoolSettings {
   return {
     ...options,
     urgent: policy.withCopies(urgent),
     latest: policy.withCopies(options.latest),
+    hasFleet: Boolean(remote?.options.fleet),
   };
 }
 

@@ -109,6 +109,17 @@ export class SpoolService {
     return this.active;
   }
 
+  ofRemote(identity: string): LinkSpool | undefined {
+    return this.#ofRemotes.get(identity);
+  }
+
+  /** An empty spool has no upkeep, and would take a clock that was set back for wrong at its next start. */
+  clockSet(): void {
+    this.#host.defer(() => {
+      for (const { spool } of this.active) if (spool.times !== null) spool.queue.checkClock();
+    });
+  }
+
   /** What the spools have discarded since they were opened. */
   discards(): NamedDiscard[] {
     return this.views().flatMap((linked) =>

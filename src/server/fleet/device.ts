@@ -129,6 +129,7 @@ export class FleetDevice {
   #host(): DeviceHost {
     const [{ port, name, remote }, server] = [this, this.#server];
     const { engine, platform } = server;
+    const linked = () => server.spools.service?.ofRemote(remote.identity);
     return {
       port,
       name,
@@ -149,6 +150,11 @@ export class FleetDevice {
       maxPayload: () => engine.options.maxPayload,
       isIsolated: () => remote.options.requestIsolation,
       twin: () => this.#twin(),
+      needsHubTime: () => linked()?.spool.times?.needsHubTime === true,
+      hubTimeMeasured({ time, roundTrip }) {
+        linked()?.spool.times?.clock.told(time, roundTrip);
+        linked()?.wake();
+      },
       status: () => deviceStatus(server, remote, this.#device, this.#expiries),
     };
   }

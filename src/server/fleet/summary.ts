@@ -49,6 +49,11 @@ function deniedReadings({ hub }: Device, { options }: Remote, now: Millis): Devi
   ];
 }
 
+function wrongClock(server: FleetServer, { identity }: Remote): { code: string; text: string }[] {
+  const fault = server.spools.service?.ofRemote(identity)?.spool.times?.clock.fault;
+  return fault ? [{ code: "wrong_clock", text: `has a clock that is ${fault}: it needs NTP` }] : [];
+}
+
 export function deviceStatus(
   server: FleetServer,
   remote: Remote,
@@ -70,6 +75,7 @@ export function deviceStatus(
     ...device.problems,
     ...deniedReadings(device, remote, now),
     ...spools.flatMap((one) => spoolProblems(one, device, now)),
+    ...wrongClock(server, remote),
   ]
     .slice(0, MAX_PROBLEMS)
     .map(({ code, text }) => ({ code, text: short(text) }));

@@ -30,7 +30,7 @@ import { NodeCrypto } from "./crypto.ts";
 import { nodeHost } from "./host.ts";
 import { fileErrorText } from "./os-error.ts";
 import { querySystem } from "./system-query.ts";
-import { nodeWorld } from "./world.ts";
+import { machineUptime, nodeWorld } from "./world.ts";
 
 /** What a full server needs beyond a leaf node: ports, and a pool that checks passwords. */
 export interface ServerPlatform extends Platform {
@@ -47,6 +47,7 @@ export function nodePlatform(): ServerPlatform {
     crypto: new NodeCrypto(),
     files: FILES,
     world: nodeWorld,
+    uptime: machineUptime,
     connector,
     listen: (options, accept) =>
       listenTcp(options, (socket) => accept(wireFromSocket(socket, NO_HANDLER))),

@@ -16,6 +16,7 @@ import {
   type Verdict,
 } from "../sending/peer.ts";
 import type { Answer, Refusal } from "../sending/policy.ts";
+import type { Timestamps } from "../time/timestamps.ts";
 import type { SpoolSettings } from "../types.ts";
 import type { Budget } from "./budget.ts";
 import type { HubContext, HubLink } from "./hub-link.ts";
@@ -50,6 +51,7 @@ export interface HubOwner {
   readonly payload: PayloadLimit;
   readonly ids: MessageIds;
   readonly bypassed: Bypassed;
+  readonly times: Timestamps | null;
   /** Whether every message that can be sent now has been. */
   readonly isCaughtUp: boolean;
   readonly now: Millis;
@@ -109,6 +111,10 @@ export class Hub implements HubContext {
     return this.#spool.now;
   }
 
+  get judged(): SpoolRecord {
+    return this.#judged;
+  }
+
   /** Why messages that were sent are not confirmed, or "". */
   get refusal(): string {
     return this.#isUnavailable && this.#spool.queue.count > 0 ? UNAVAILABLE : "";
@@ -140,8 +146,8 @@ export class Hub implements HubContext {
 
   /** Whether a message can be sent now. */
   judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
-    const { ids, payload } = this.#spool;
-    const record = ids.apply(stored, this.link, payload);
+    const { ids, payload, times } = this.#spool;
+    const record = ids.apply(times?.apply(stored, this.link) ?? stored, this.link, payload);
     const verdict = peer.judge((this.#judged = record));
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
     if (verdict === "unneeded") return verdict;
@@ -165,6 +171,7 @@ export class Hub implements HubContext {
     const trial = method === "ack" || !this.#isAuto ? null : this.#trials.kindFor(record);
     const asksForAck = method !== "pong" || trial !== null;
     if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return null;
+    this.#spool.times?.sent(record, this.link);
     if (record.size > payload.largest) payload.largest = record.size;
     if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
     if (method === "ack") return BY_ACK;

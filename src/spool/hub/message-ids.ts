@@ -50,6 +50,13 @@ export class MessageIds {
     return isOver === true || isAboveHub || mayFit ? stored.withoutId() : record;
   }
 
+  /** Whether the message is known to exceed its stream's `max_msg_size`. */
+  exceedsStream(record: SpoolRecord): boolean {
+    if (this.#tooLarge === null && record.size <= this.#smallestLimit) return false;
+    const limit = this.#limitOf(record.subject);
+    return limit === undefined ? this.#tooLarge?.has(record.seq) === true : record.size > limit;
+  }
+
   refused(seq: number, { kind, code }: Refusal): void {
     const attempts = (this.#attempts ??= new Map());
     const before = attempts.get(seq) ?? 0;

@@ -47,6 +47,12 @@ export class PayloadLimit {
     return size <= SMALL_BYTES || isRound(1000) || isRound(1024);
   }
 
+  /** Whether a message must be sent in a `smaller` form, because this size is likely to close the link. */
+  rulesOut(size: number, smaller: number): boolean {
+    if (size <= this.allowed) return false;
+    return size >= this.#refused || this.mayFitWithout(size, size - smaller);
+  }
+
   kept(size: number): void {
     this.#smallestKept = Math.min(this.#smallestKept, size);
   }

@@ -377,7 +377,7 @@ export class Sender implements FlightOwner, RetryOwner {
   /** Returns false, and holds the subject, if the message's stream is full again. */
   #takeRoom(record: SpoolRecord): boolean {
     for (const { room, cause } of this.#rooms.values()) {
-      if (room.take(record)) continue;
+      if (room.take(this.hub.judged)) continue;
       this.#lane.holds.addUnsent(record, cause, this.hub.now);
       this.#rememberSent(record);
       return false;

@@ -1,0 +1,204 @@
+/** HOT PATH. Copies a record, and adds a time to its headers or its payload. */
+import { copyBytes, latin1, latin1Bytes, putLineEnd, putNumber } from "../../core/index.ts";
+import { ByteWriter } from "../../storage/index.ts";
+import { hasAt } from "../hub/publish-ack.ts";
+import { hasValidHeader, SpoolRecord, STATUS_LINE } from "../record.ts";
+import { isSpace, kindOf, skipSpace } from "./payload-kind.ts";
+import type { Micros } from "./spans.ts";
+
+const [LF, QUOTE, DOLLAR, COMMA, BACKSLASH, LOWER_F, CLOSE_OBJECT] = [10, 34, 36, 44, 92, 102, 125];
+const LOWER_CASE_BIT = 32;
+const MQTT_STATE = latin1Bytes("$MQTT.");
+const TIME_MEMBER = latin1Bytes('{"time":"');
+const VALUE_MEMBER = new ByteWriter().text(',"value":');
+/** For each byte of a text, the letter that follows the backslash in a JSON string, or 0. */
+const ESCAPES = Uint8Array.from({ length: 256 }, (_, byte) =>
+  '"\\nrt'.charCodeAt('"\\\n\r\t'.indexOf(String.fromCharCode(byte))),
+);
+const TIME_HEADER = /\nFrond-Time:([^\r]*)/i;
+const UNCERTAIN_HEADER = /\nFrond-Time-Uncertain: *true/i;
+const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/;
+/** The start of a payload to which a spool has added the time, and its greatest length. */
+const STAMPED = /^\{"time":"([\dT:-]{19}\.\d{6}Z)"(,"time_uncertain":true)?/;
+const STAMPED_BYTES = 59;
+/** A link may keep a reference to a larger record, so that gets a buffer of its own. */
+const MAX_REUSED_BYTES = 16 * 1024;
+/** The two lengths in a record's control line grow by less than this. */
+const LENGTHS_ROOM = 16;
+
+type Format = (time: string, isUncertain: boolean) => string;
+
+const asHeader: Format = (time, isUncertain) =>
+  `Frond-Time: ${time}\r\n${isUncertain ? "Frond-Time-Uncertain: true\r\n" : ""}`;
+const asMember: Format = (time, isUncertain) =>
+  `{"time":"${time}"${isUncertain ? ',"time_uncertain":true' : ""}`;
+
+/** The bytes of a time in one format. Within an hour, only the last digits are written anew. */
+class TimeText {
+  readonly #format: Format;
+  readonly #text = new ByteWriter();
+  #hour: Micros = NaN;
+  #isUncertain = false;
+  #minutesAt = 0;
+
+  constructor(format: Format) {
+    this.#format = format;
+  }
+
+  of(time: Micros, isUncertain: boolean): ByteWriter {
+    const isSameHour = time >= this.#hour && time < this.#hour + 3.6e9;
+    if (!isSameHour || isUncertain !== this.#isUncertain) {
+      this.#hour = Math.floor(time / 3.6e9) * 3.6e9;
+      this.#isUncertain = isUncertain;
+      const date = new Date(this.#hour / 1000).toISOString().replace("Z", "000Z");
+      const text = this.#format(date, isUncertain);
+      this.#minutesAt = text.indexOf("00:00.");
+      this.#text.reset().text(text);
+    }
+    const { bytes } = this.#text;
+    const seconds = ((time - this.#hour) / 1e6) | 0;
+    let at = putNumber(bytes, this.#minutesAt, (seconds / 60) | 0, 2);
+    at = putNumber(bytes, at + 1, seconds % 60, 2);
+    putNumber(bytes, at + 1, (time - this.#hour - seconds * 1e6) | 0, 6);
+    return this.#text;
+  }
+
+  /** For a time that an earlier spool has written. */
+  given(time: string, isUncertain: boolean): ByteWriter {
+    this.#hour = NaN;
+    return this.#text.reset().text(this.#format(time, isUncertain));
+  }
+}
+
+export class TimeWriter {
+  readonly #copy = new SpoolRecord();
+  readonly #buffer = new ByteWriter();
+  readonly #header = new TimeText(asHeader);
+  readonly #member = new TimeText(asMember);
+
+  /** Returns the record itself if it must not change, or a copy that is valid until the next call. */
+  write(
+    record: SpoolRecord,
+    mode: "header" | "json",
+    time: Micros,
+    isUncertain: boolean,
+  ): SpoolRecord {
+    const { bytes, subjectStart, payloadStart } = record;
+    // Servers read the payloads on subjects such as `$JS.API.>`, `$KV.>` and `$O.>`.
+    const isOfServer = bytes[subjectStart] === DOLLAR;
+    if (isOfServer && hasAt(bytes, subjectStart, record.subjectEnd, MQTT_STATE)) return record;
+    const start = payloadStart + record.headerLength;
+    const end = payloadStart + record.size;
+    const kind = mode === "json" && !isOfServer ? kindOf(bytes, start, end) : "binary";
+    if (kind === "timed") return record;
+    const header = mayHaveTime(record) ? latin1(bytes, payloadStart, start) : "";
+    const first = header === "" ? undefined : TIME_HEADER.exec(header)?.[1]?.trim();
+    if (kind === "binary") {
+      if (first !== undefined || !hasValidHeader(record)) return record;
+      const lines = this.#headerFromPayload(record, start, end);
+      return this.#withHeader(record, lines ?? this.#header.of(time, isUncertain));
+    }
+    const member =
+      first !== undefined && RFC_3339.test(first)
+        ? this.#member.given(first, UNCERTAIN_HEADER.test(header))
+        : this.#member.of(time, isUncertain);
+    if (kind === "text") return this.#withText(record, member, start, end);
+    const from = skipSpace(bytes, start, end);
+    return kind === "object"
+      ? this.#withMembers(record, member, from + 1, end)
+      : this.#withValue(record, member, from, end);
+  }
+
+  /** The time from an earlier spool with `json`. That spool has also given the message its ID. */
+  #headerFromPayload(
+    { bytes, addedBytes }: SpoolRecord,
+    start: number,
+    end: number,
+  ): ByteWriter | null {
+    if (addedBytes > 0 || !hasAt(bytes, start, end, TIME_MEMBER)) return null;
+    const [, time, mark] =
+      STAMPED.exec(latin1(bytes, start, Math.min(end, start + STAMPED_BYTES))) ?? [];
+    return time === undefined ? null : this.#header.given(time, mark !== undefined);
+  }
+
+  /** The generated ID stays the last header, where `MessageIds` expects it. */
+  #withHeader(record: SpoolRecord, lines: ByteWriter): SpoolRecord {
+    const { payloadStart, headerLength, size } = record;
+    const copy = this.#copy;
+    const idBytes = Math.min(record.addedBytes, headerLength - STATUS_LINE.length - 2);
+    const split = payloadStart + headerLength - 2 - idBytes;
+    let at = this.#begin(record, headerLength + lines.length, size + lines.length, idBytes);
+    at = copyBytes(copy, at, record, payloadStart, split);
+    at = copyBytes(copy, at, lines, 0, lines.length);
+    copyBytes(copy, at, record, split, payloadStart + size);
+    return copy;
+  }
+
+  /** `from` follows the object's opening bracket. */
+  #withMembers(record: SpoolRecord, member: ByteWriter, from: number, end: number): SpoolRecord {
+    const copy = this.#copy;
+    const commas = record.bytes[skipSpace(record.bytes, from, end)] === CLOSE_OBJECT ? 0 : 1;
+    const at = this.#beginJson(record, member, commas + end - from);
+    copy.bytes[at] = COMMA;
+    copyBytes(copy, at + commas, record, from, end);
+    return copy;
+  }
+
+  #withValue(record: SpoolRecord, member: ByteWriter, from: number, end: number): SpoolRecord {
+    let to = end;
+    while (isSpace(record.bytes[to - 1] as number)) to--;
+    copyBytes(this.#copy, this.#beginValue(record, member, to - from), record, from, to);
+    return this.#copy;
+  }
+
+  #withText(record: SpoolRecord, member: ByteWriter, start: number, end: number): SpoolRecord {
+    const text = record.bytes;
+    let length = end - start + 2;
+    for (let i = start; i < end; i++) if (ESCAPES[text[i] as number] !== 0) length++;
+    let at = this.#beginValue(record, member, length);
+    const { bytes } = this.#copy;
+    bytes[at++] = QUOTE;
+    for (let i = start; i < end; i++) {
+      const escape = ESCAPES[text[i] as number] as number;
+      if (escape !== 0) bytes[at++] = BACKSLASH;
+      bytes[at++] = escape || (text[i] as number);
+    }
+    bytes[at] = QUOTE;
+    return this.#copy;
+  }
+
+  /** Writes everything around a `value` of this length, and returns where that goes. */
+  #beginValue(record: SpoolRecord, member: ByteWriter, length: number): number {
+    let at = this.#beginJson(record, member, VALUE_MEMBER.length + length + 1);
+    at = copyBytes(this.#copy, at, VALUE_MEMBER, 0, VALUE_MEMBER.length);
+    this.#copy.bytes[at + length] = CLOSE_OBJECT;
+    return at;
+  }
+
+  /** Writes everything up to the time, and returns where the `rest` of the payload goes. */
+  #beginJson(record: SpoolRecord, member: ByteWriter, rest: number): number {
+    const { payloadStart, headerLength, addedBytes } = record;
+    let at = this.#begin(record, headerLength, headerLength + member.length + rest, addedBytes);
+    at = copyBytes(this.#copy, at, record, payloadStart, payloadStart + headerLength);
+    return copyBytes(this.#copy, at, member, 0, member.length);
+  }
+
+  /** Writes everything but headers and payload, and returns where those go. */
+  #begin(record: SpoolRecord, headerLength: number, size: number, idBytes: number): number {
+    const copy = this.#copy;
+    const room = record.payloadStart - record.start + LENGTHS_ROOM + size + 2;
+    const buffer = room > MAX_REUSED_BYTES ? new ByteWriter() : this.#buffer;
+    copy.bytes = buffer.reserve(room);
+    copy.view = buffer.view;
+    copy.resizedFrom(record, headerLength, size, idBytes);
+    putLineEnd(copy.bytes, copy.end - 2);
+    return copy.payloadStart;
+  }
+}
+
+/** Whether one of the publisher's headers begins with an F. */
+function mayHaveTime({ bytes, payloadStart, headerLength, addedBytes }: SpoolRecord): boolean {
+  for (let at = payloadStart + headerLength - addedBytes - 2; at > payloadStart; at--)
+    if (bytes[at - 1] === LF && ((bytes[at] as number) | LOWER_CASE_BIT) === LOWER_F) return true;
+  return false;
+}

@@ -1,0 +1,72 @@
+/** HOT PATH. What `timestamp` adds to the sending of a spool. A spool without the option has none of it. */
+import { goQuote, type Millis } from "../../core/index.ts";
+import type { HubLink } from "../hub/hub-link.ts";
+import type { MessageIds } from "../hub/message-ids.ts";
+import type { PayloadLimit } from "../hub/payload-limit.ts";
+import type { SpoolRecord } from "../record.ts";
+import type { SpoolSettings } from "../types.ts";
+import { HubTimeWait } from "./hub-time-wait.ts";
+import type { PublishClock } from "./publish-clock.ts";
+import { TimeWriter } from "./time-writer.ts";
+
+interface Owner {
+  readonly settings: SpoolSettings;
+  readonly ids: MessageIds;
+  readonly payload: PayloadLimit;
+}
+
+export class Timestamps {
+  readonly clock: PublishClock;
+  readonly wait = new HubTimeWait();
+  readonly #spool: Owner;
+  readonly #writer = new TimeWriter();
+  /** The last message that had no room for its time. */
+  #untimedSeq = 0;
+  #hasWarned = false;
+
+  constructor(spool: Owner, clock: PublishClock) {
+    this.#spool = spool;
+    this.clock = clock;
+  }
+
+  get needsHubTime(): boolean {
+    return this.#spool.settings.hasFleet === true && !this.clock.isChecked;
+  }
+
+  linkUp(now: Millis): void {
+    this.clock.check();
+    if (this.needsHubTime) this.wait.begin(now);
+  }
+
+  /** Call it before the senders run. Returns when to call it again. */
+  update(now: Millis, link: HubLink | undefined): Millis {
+    this.clock.check();
+    return this.wait.update(now, link?.answerTime ?? 0, this.needsHubTime);
+  }
+
+  holds(isUrgent: boolean): boolean {
+    return this.clock.isSaving || (!isUrgent && this.wait.isWaiting);
+  }
+
+  /** The record to send: the stored one, or a copy that is valid until the next call. */
+  apply(stored: SpoolRecord, link: HubLink): SpoolRecord {
+    const { settings, ids, payload } = this.#spool;
+    const mode = settings.timestamp === "json" ? "json" : "header";
+    const time = this.clock.timeOf(stored);
+    const record = this.#writer.write(stored, mode, time, this.clock.isUncertain(stored.seq, time));
+    const { size } = record;
+    const isTooLarge =
+      size > link.maxPayload || ids.exceedsStream(record) || payload.rulesOut(size, stored.size);
+    this.#untimedSeq = isTooLarge && record !== stored ? stored.seq : 0;
+    return isTooLarge ? stored : record;
+  }
+
+  /** The message's time is final from now on. */
+  sent(record: SpoolRecord, link: HubLink): void {
+    this.clock.sent.add(record.seq);
+    if (record.seq !== this.#untimedSeq || this.#hasWarned) return;
+    this.#hasWarned = true;
+    const why = "to fit max_payload or the stream's max_msg_size";
+    link.log("warn", `sends a message on ${goQuote(record.subject)} without its time, ${why}`);
+  }
+}
