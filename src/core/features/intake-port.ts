@@ -4,11 +4,7 @@
  */
 import { type Latin1, latin1 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
-<<<<<<< Updated upstream
-=======
-import { buildResult, partOf } from "../model/account/match.ts";
 import type { PacedOutput } from "../model/flow/paced-output.ts";
->>>>>>> Stashed changes
 import type { Link, Subscription } from "../model/link/link.ts";
 import type { Intake } from "../model/link/relay.ts";
 import type { FrameParts } from "../protocol/frame-builder.ts";
