@@ -38,6 +38,8 @@ async function stream(client, verb, body = {}) {
 
 class Device {
   published = 0;
+  /** Whether a reading is a bare number, as from a simple sensor. */
+  isBare = false;
 
   /** @param {number} pid @param {FaultProxy} proxy @param {Client} near @param {Client} far */
   constructor(pid, proxy, near, far) {
@@ -51,7 +53,7 @@ class Device {
   publish() {
     const values = `"temp":21.${randomInt(10, 100)},"pressure":101.${randomInt(10)}`;
     const body = `{"device":"pump-0017","n":${++this.published},"ts":${Date.now()},${values}}`;
-    this.near.publish("telemetry.site7.pump17", body);
+    this.near.publish("telemetry.site7.pump17", this.isBare ? `21.${randomInt(10, 100)}` : body);
   }
 
   /** Each reading has its own write, also after a late timer. @param {number} perSecond @param {number} seconds */
@@ -96,7 +98,7 @@ class Device {
  * @param {Context} context
  * @param {(device: Device) => Promise<Record<string, number>>} use
  */
-async function withDevice({ start, side }, use) {
+async function withDevice({ start, side }, use, spoolOptions = "") {
   const dir = mkdtempSync(join(tmpdir(), "frond-bench-sourcing-"));
   /** @type {(() => unknown)[]} */
   const cleanUps = [() => rmSync(dir, { recursive: true, force: true })];
@@ -113,7 +115,7 @@ async function withDevice({ start, side }, use) {
     const leaf = await start(`server_name: edge
       ${isSourced ? `jetstream { domain: edge, ${store("edge")} }` : store("edge")}
       leafnodes { remotes: [{ url: "tls://127.0.0.1:${proxy.port}", compression: s2_fast, ${leafTls}
-        ${isSourced ? "" : 'spool { subjects: "telemetry.>" }'} }] }`);
+        ${isSourced ? "" : `spool { subjects: "telemetry.>"\n${spoolOptions} }`} }] }`);
     const [near, far] = [await connect({ port: leaf.port }), await connect({ port: hub.port })];
     cleanUps.push(leaf.stop, () => Promise.all([near.close(), far.close()]));
     if (isSourced) await stream(near, "CREATE", STREAM);
@@ -177,8 +179,57 @@ const SPARSE = `${NAME}, one in 5 s`;
 const BACKLOG = `${NAME}, backlog of 200,000`;
 const SECOND_BACKLOG = `${NAME}, second backlog`;
 
+/**
+ * What `timestamp: json` adds to the cost of two backlogs, and to the bytes of live readings.
+ * @param {"numbers" | "objects"} kind
+ * @returns {Row}
+ */
+function timestampRow(kind) {
+  const name = `spool with timestamp, ${kind}`;
+  /** @param {Context} context @param {string} mode */
+  const measure = (context, mode) =>
+    withDevice(
+      context,
+      async (device) => {
+        device.isBare = kind === "numbers";
+        const [first, second] = [await backlog(context, device), await backlog(context, device)];
+        const live = await device.costOf(() => device.publishFor(500, context.quick ? 0.2 : 2));
+        return {
+          cpu: (first.cpuMicros + second.cpuMicros) / 2,
+          bytes: second.bytes,
+          live: live.bytes,
+        };
+      },
+      `timestamp: ${mode}`,
+    );
+  return {
+    name,
+    frondOnly: true,
+    metrics: {
+      cpuMicros: cpuTime(`${name}, backlog`),
+      cpuPercent: {
+        label: `${name}, backlog: CPU against off`,
+        unit: "%",
+        better: "lower",
+        below: 120,
+      },
+      bytes: bytesOf(`${name}, added to a backlog`, { below: 15 }),
+      liveBytes: bytesOf(`${name}, added at 500 a second`, { below: 15 }),
+    },
+    async run(context) {
+      const [off, on] = [await measure(context, "off"), await measure(context, "json")];
+      const added = (/** @type {string} */ key) => Number(on[key]) - Number(off[key]);
+      const cpuMicros = Number(on["cpu"]);
+      const cpuPercent = (100 * cpuMicros) / Number(off["cpu"]);
+      return { cpuMicros, cpuPercent, bytes: added("bytes"), liveBytes: added("live") };
+    },
+  };
+}
+
 /** @type {Row[]} */
 export const sourcingRows = [
+  timestampRow("numbers"),
+  timestampRow("objects"),
   {
     name: `${NAME}, 500 and 10 a second, default linger`,
     metrics: {

@@ -1,5 +1,6 @@
 /** Which times a spool corrects, keeps and marks. */
 import { deepEqual, equal, ok } from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { copyOldest } from "../../../src/spool/index.ts";
 import { StorageError } from "../../../src/storage/index.ts";
@@ -191,4 +192,21 @@ test("the saved clock does not grow with reboots, nor with corrections of delive
     if (boot >= 30) plant.deliver();
     ok(size() < 100, `${size()} bytes`);
   }
+});
+
+test("a spool with publish times of format version 1 sends the times that it was saved with", () => {
+  const fixture = new URL("../../../../test/spool/time/format-1.json", import.meta.url);
+  const { files, sent } = JSON.parse(readFileSync(fixture, "utf8")) as {
+    files: Record<string, string>;
+    sent: string[];
+  };
+  const plant = new Plant();
+  const { h } = plant;
+  h.restart("stop", DAY, () => {
+    h.host.wait((done) => h.disk.remove("s", done));
+    for (const [path, data] of Object.entries(files))
+      h.host.wait((done) => h.disk.write(path, 0, Buffer.from(data, "base64"), done));
+  });
+  plant.deliver();
+  deepEqual(plant.hub.stored, sent);
 });
