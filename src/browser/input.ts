@@ -26,6 +26,7 @@ export interface LeafOptions {
 export interface LeafRemoteInput extends Pick<
   RemoteOptionsInput,
   | "nkey"
+  | "tokenAsUser"
   | "denyImports"
   | "denyExports"
   | "allowImports"

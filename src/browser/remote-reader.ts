@@ -82,6 +82,7 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
     const remote: LeafRemoteOptions = {
       urls: urls.map((url) => ((login.token ?? login.user) === null ? url : withLogin(url, login))),
       secrets: secretFunctions(login),
+      tokenAsUser: fields.get("tokenAsUser", FLAG),
       ...this.#keys(fields),
       denyImports: fields.get("denyImports", RULES) ?? [],
       denyExports: fields.get("denyExports", RULES) ?? [],

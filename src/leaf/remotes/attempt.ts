@@ -25,7 +25,7 @@ import type { RemoteHost } from "./host.ts";
 import { type Ending, endingOfHandshake, endingOfLink } from "./link-ending.ts";
 import { datedRefusal } from "./login-dates.ts";
 import type { Renewed } from "./renewal.ts";
-import type { TokenLogin } from "./token-login.ts";
+import { type TokenLogin, withTokenForm } from "./token-login.ts";
 
 /** An attempt that receives nothing holds back the next one for its line's time, within these limits. */
 const HEAD_START: Millis = 1000;
@@ -331,6 +331,8 @@ export class Attempt {
       credentials: (nonce) => {
         const sent = remoteCredentials(this.options, url, nonce, this.#host.platform, this.secrets);
         this.#sentJwt = sent.jwt ?? sent.authToken ?? sent.pass ?? "";
+        const { tokenAsUser = null } = this.options;
+        if (tokenAsUser !== null) return withTokenForm(sent, tokenAsUser, this.link);
         return this.#remote.tokenLogin.present(sent, this.options, this.link);
       },
     };

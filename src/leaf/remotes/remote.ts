@@ -25,7 +25,7 @@ import { RemoteHistory } from "./history.ts";
 import type { RemoteHost } from "./host.ts";
 import type { Ending } from "./link-ending.ts";
 import { Renewal } from "./renewal.ts";
-import { TokenLogin } from "./token-login.ts";
+import { TOKEN_ADVICE, TokenLogin } from "./token-login.ts";
 
 /** How often a refused remote looks whether its credentials file has changed. */
 const LOGIN_CHECK_INTERVAL: Millis = 2000;
@@ -241,6 +241,7 @@ export class Remote extends RemoteHistory {
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     const isDue = this.#renewal.linkClosed(link.leaf?.lastError ?? "");
     const hasOtherForm = this.tokenLogin.linkClosed(link, this.#host.platform.clock.now());
+    if (this.tokenLogin.wasRefused) this.#advise(attempt.address.text, TOKEN_ADVICE);
     if (hasOtherForm || (isDue && this.options.secrets !== undefined))
       this.#dialling.dialAgain(attempt.address);
   }
@@ -270,13 +271,16 @@ export class Remote extends RemoteHistory {
     }
     // An address at which a hub has answered is the right one.
     const advice = address.hasAnswered ? null : wrongPortAdvice(failure, isWebSocketUrl(url));
-    if (advice !== null && !this.#advised.has(advice)) {
-      this.#advised.add(advice);
-      this.#host.log("warn", "", `No leaf link to ${address.text}: ${advice}`);
-    }
+    if (advice !== null) this.#advise(address.text, advice);
     const said = linkError(failure, advice);
     this.lastErrorText = said.text;
     this.#host.events.failed(this, address.text, said, upSince !== null);
+  }
+
+  #advise(address: string, advice: string): void {
+    if (this.#advised.has(advice)) return;
+    this.#advised.add(advice);
+    this.#host.log("warn", "", `No leaf link to ${address}: ${advice}`);
   }
 
   #checkLogin(): void {

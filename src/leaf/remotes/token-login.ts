@@ -1,5 +1,5 @@
 /**
- * How a remote presents its `token` option.
+ * How a remote presents its token. `token_as_user` fixes the form, and `TokenLogin` guesses it otherwise.
  *
  * nats-server logs the user name of a refused login, so the token first goes only into `auth_token`.
  * Some hubs expect it in `user`: they have a user without a password, or a callout that reads that
@@ -22,12 +22,28 @@ const JWT = /^eyJ[\w-]+\.[\w-]*\./;
 /** `masked` and `plain` also send the token as the user name. `masked` hides it where that is possible. */
 type Form = "alone" | "masked" | "plain";
 
+export const TOKEN_ADVICE =
+  "the hub refused the token, so it may also be tried as the user name. Set the remote's tokenAsUser to true if the hub reads it there, or else to false";
+
+/** The credentials in the form that `token_as_user` names. `given` has a token in both fields. */
+export function withTokenForm(
+  given: Partial<Credentials>,
+  asUser: boolean,
+  link: Link | null,
+): Partial<Credentials> {
+  if (asUser || given.authToken === undefined) return given;
+  // An older hub binds a leaf without a user name to its global account, even if it has users.
+  const isCurrent = atLeast(link?.leaf?.peerVersion ?? "", LOGS_NKEY_FIRST);
+  return { ...given, user: isCurrent ? "" : PLACEHOLDER };
+}
+
 export class TokenLogin {
+  /** A hub has refused one of the guessed forms. */
+  wasRefused = false;
   #form: Form = "alone";
   readonly #accepted = new Set<Form>();
   readonly #sent = new WeakMap<Link, Form>();
   #token = "";
-  #wasRefused = false;
   #isFixed = false;
   /** Set once a login has worked without a loggable name. Later refusals then have another cause. */
   #staysHidden = false;
@@ -55,8 +71,7 @@ export class TokenLogin {
     }
     const form = !canMask && !this.#isFixed && this.#accepted.has("alone") ? "alone" : this.#form;
     this.#sent.set(link, form);
-    // An older hub binds a leaf without a user name to its global account, even if it has users.
-    if (form === "alone") return { ...given, user: canMask ? "" : PLACEHOLDER };
+    if (form === "alone") return withTokenForm(given, false, link);
     return form === "masked" && canMask ? { nkey: PLACEHOLDER, ...given } : given;
   }
 
@@ -74,8 +89,8 @@ export class TokenLogin {
   linkClosed(link: Link, now: Millis): boolean {
     const form = this.#sent.get(link);
     if (!form || !/authorization violation/i.test(link.leaf?.lastError ?? "")) return false;
-    const isFirst = !this.#wasRefused && this.#accepted.size === 0;
-    this.#wasRefused = true;
+    const isFirst = !this.wasRefused && this.#accepted.size === 0;
+    this.wasRefused = true;
     this.#refusedSince ??= now;
     const mayBeName = !this.#staysHidden && !JWT.test(this.#token);
     if (form === "alone") this.#form = "masked";

@@ -2,7 +2,7 @@
 import { doesNotMatch, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { encodeAuthorizationResponse, encodeUser } from "@nats-io/jwt";
-import { createAccount } from "@nats-io/nkeys";
+import { createAccount, createUser } from "@nats-io/nkeys";
 import { connect, type Msg } from "@nats-io/transport-node";
 import { type Server, startServer } from "../../../src/server/index.ts";
 import { reservePorts } from "../../support/ports.ts";
@@ -34,15 +34,20 @@ async function startHub(
   t.after(() => office.close());
   office.subscribe("status", { callback: (_, message) => void message.respond("open") });
   const address = `127.0.0.1:${await hub.leafPort()}`;
+  const leafLog: string[] = [];
+  const refusals = (): number => hub.text.split("authentication error").length - 1;
   const join = async (remote: object): Promise<Server> => {
     const remotes = [{ url: `nats://${address}`, ...remote }];
-    const leaf = await startServer({ leafnodes: { reconnect: 20, remotes } });
+    const log = (_: string, text: string) => void leafLog.push(text);
+    const leaf = await startServer({ log, leafnodes: { reconnect: 20, remotes } });
     t.after(() => leaf.stop());
     return leaf;
   };
   return {
     office,
     address,
+    refusals,
+    advice: () => leafLog.filter((line) => line.includes("tokenAsUser")),
     async admits(remote: object): Promise<void> {
       const leaf = await join(remote);
       await leaf.ready({ links: true, timeout: 60_000 });
@@ -50,10 +55,9 @@ async function startHub(
       equal((await leaf.request("status", "", { timeout: 60_000 })).string(), "open");
       equal(leaf.remotes.list()[0]?.flaps, 0, "a refused form never counts as a link");
     },
-    async refusesWithoutLogging(token: unknown): Promise<void> {
-      const refusals = (): number => hub.text.split("authentication error").length;
+    async refusesWithoutLogging(token: unknown, remote = {}): Promise<void> {
       const before = refusals();
-      const leaf = await join({ token });
+      const leaf = await join({ token, ...remote });
       await until("two refusals", () => refusals() >= before + 2);
       await leaf.stop();
       doesNotMatch(hub.text, /wrong-token/);
@@ -105,6 +109,27 @@ for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
     if (isCurrent) await hub.refusesWithoutLogging(() => "wrong-token");
   });
 
+  test(`${kind.name} with nkey users never refuses tokenAsUser: true`, options, async (t) => {
+    const users = `{ user: right }, { user: "eyJa.b.c" }, { nkey: ${createUser().getPublicKey()} }`;
+    const accounts = `accounts { OWN { users: [${users}] } }`;
+    const hub = await startHub(t, kind, "", { user: "right" }, accounts);
+    for (const token of ["right", () => "right", "eyJa.b.c"])
+      await hub.admits({ token, tokenAsUser: true });
+    equal(hub.refusals(), 0);
+  });
+
+  if (kind !== oldNatsServer) {
+    test(`${kind.name} logs no token with tokenAsUser: false`, options, async (t) => {
+      const [hub, form] = [await calloutHub(t, kind, "auth_token"), { tokenAsUser: false }];
+      await hub.admits({ token: "right", ...form });
+      await hub.admits({ url: `nats://right@${hub.address}`, ...form });
+      await hub.refusesWithoutLogging("wrong-token", form);
+      const url = `nats://wrong-token@${hub.address}`;
+      await hub.refusesWithoutLogging(undefined, { url, ...form });
+      equal(hub.advice().length, 0);
+    });
+  }
+
   for (const field of kind === oldNatsServer ? [] : ["auth_token", "user"]) {
     test(
       `${kind.name} admits a token through a callout that reads ${field}`,
@@ -112,6 +137,7 @@ for (const kind of [frondServer, natsServer, natsServer210, oldNatsServer]) {
       async (t) => {
         const hub = await calloutHub(t, kind, field);
         await hub.admits({ token: "right" });
+        equal(hub.advice().length, field === "user" && kind !== frondServer ? 1 : 0);
         await hub.admits({ token: () => "right" });
         if (!isCurrent) return;
         await hub.refusesWithoutLogging(() => "wrong-token");

@@ -391,6 +391,13 @@ export const REMOTE = defineSchema<
       reload: "hot",
       doc: "An HTTP proxy for connecting to a WebSocket remote.",
     },
+    token_as_user: {
+      aliases: [],
+      kind: flag,
+      fallback: null,
+      reload: "hot",
+      doc: "`false` sends a token only as `auth_token`. `true` also sends it as the user name, which a hub may log. If it is not set, a URL's token is sent as both, and `token` tries each form. Only Frond.",
+    },
     ignore_discovered_servers: {
       aliases: [],
       kind: flag,
