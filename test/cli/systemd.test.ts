@@ -26,8 +26,11 @@ function setting(name: string): string[] {
   return line?.slice(name.length + 1).split(" ") ?? [];
 }
 
-function unit() {
+/** `state` and `stoppedAt` are what `systemctl` says about the machine and the unit's last stop. */
+function unit({ state = "starting", stoppedAt = 0 } = {}) {
   const cwd = directory();
+  const systemctl = `#!/bin/sh\n[ $1 = show ] && echo ${stoppedAt} || echo ${state}\n`;
+  writeFileSync(join(cwd, "systemctl"), systemctl, { mode: 0o755 });
   writeFileSync(join(cwd, "systemd-notify"), '#!/bin/sh\necho "$@" >>notified\n', { mode: 0o755 });
   writeFileSync(join(cwd, "notified"), "");
   const env = { PATH: cwd, NOTIFY_SOCKET: "unused", RUNTIME_DIRECTORY: cwd };
@@ -101,6 +104,25 @@ test("a server waits for a certificate or a resolver, and stops cleanly", LINUX,
     equal((await once(child, "exit"))[0], 0);
   }
 });
+
+for (const [when, machine, waits] of [
+  ["during the boot", { state: "starting", uptime: 9000 }, true],
+  ["after the boot", { state: "degraded", uptime: 60 }, false],
+  ["in a restart during the boot", { state: "starting", stoppedAt: 5, uptime: 60 }, false],
+  ["without D-Bus, soon after power-on", { state: "", uptime: 60 }, true],
+  ["without D-Bus, later", { state: "", uptime: 9000 }, false],
+] as const) {
+  test(`after 50 s, a start ${waits ? "still waits" : "fails"} ${when}`, LINUX, async (t) => {
+    const { cwd, env, read, run, begin } = unit(machine);
+    const clocks = `process.uptime = () => 50; require("os").uptime = () => ${machine.uptime};`;
+    writeFileSync(join(cwd, "clocks.cjs"), clocks);
+    Object.assign(env, { NODE_OPTIONS: "--require ./clocks.cjs" });
+    if (waits) begin(t, 'include "misspelt.conf"');
+    else equal(run('include "misspelt.conf"').status, 1);
+    await until("the cause", () => read("notified").includes("misspelt.conf"));
+    equal(read("notified").includes("Waiting to start"), waits);
+  });
+}
 
 test("the child of another service does not wait", LINUX, () => {
   const { run, env, read } = unit();

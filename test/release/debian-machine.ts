@@ -42,7 +42,8 @@ export class DebianMachine {
     await exec("cp", ["--archive", IMAGE, this.root]);
   }
 
-  async boot(): Promise<void> {
+  /** Resolves when systemd has one of these states. */
+  async boot(states = /running|degraded/): Promise<void> {
     const args = ["--boot", "--directory", this.root, "--private-network", "--register=no"];
     if (!existsSync("/run/systemd/system")) args.push("--keep-unit");
     const child = spawn("systemd-nspawn", [...args, "--console=passive"], {
@@ -59,13 +60,13 @@ export class DebianMachine {
       // At first, the child is a helper that still has the host's files.
       const root = statSync(`/proc/${this.#init}/root`, { throwIfNoEntry: false });
       if (root?.ino !== statSync(this.root).ino) return false;
-      return /running|degraded/.test((await this.run("systemctl is-system-running")).out);
+      return states.test((await this.run("systemctl is-system-running")).out);
     });
   }
 
-  async reboot(): Promise<void> {
+  async reboot(states?: RegExp): Promise<void> {
     await this.#stop();
-    await this.boot();
+    await this.boot(states);
   }
 
   async remove(): Promise<void> {

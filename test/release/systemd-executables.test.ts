@@ -177,6 +177,23 @@ describe("the package under systemd", { skip: cannotBoot(), timeout: 1_200_000 }
     await eventually("SubState", "running");
   });
 
+  test("a restart with a port used twice fails, and the unit starts after the edit", async () => {
+    configure(SOUND.replace("8222", "4222"));
+    match(await fails("systemctl restart frond"), /Job for frond.service failed/);
+    configure(SOUND);
+    await eventually("SubState", "running");
+  });
+
+  test("the boot waits for a file without a limit, and a restart meanwhile fails", async () => {
+    configure(`${SOUND}include "misspelt.conf"\n`);
+    await machine.reboot(/starting/);
+    await succeeds("sleep 65");
+    match(await property("StatusText"), /Waiting to start: .*misspelt/);
+    equal(await property("NRestarts"), "0");
+    match(await fails("systemctl restart frond"), /Job for frond.service failed/);
+    await restartWith(SOUND);
+  });
+
   test("a SIGHUP before the server has loaded does not leave the service dead", async () => {
     configure(SOUND);
     await succeeds(`systemctl stop frond; systemctl start --no-block frond

@@ -1,13 +1,15 @@
 /** Reports readiness, start failures and reload results to systemd, in a unit of `Type=notify`. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
+import { uptime } from "node:os";
 import { dirname, resolve as absolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "node:stream/consumers";
 import { causeOf, errorOf, loggable, messageOf } from "../../core/index.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
+import { querySystem } from "../../server/node/system-query.ts";
 import { StorageError } from "../../storage/disk.ts";
 import {
   fileAdvice,
@@ -31,16 +33,44 @@ export interface StartFailure {
 /** `EX_CONFIG`. The unit does not restart after this exit code. */
 const LASTING_FAULT = 78;
 const RETRY_INTERVAL = 2000;
+/** After the boot, a start waits this long. With the stop before it, a restart fails within a minute. */
+const WAIT_SECONDS = 45;
+/** If systemd cannot be asked, a process that began this early belongs to the boot. */
+const BOOT_SECONDS = 300;
+const QUERY_TIMEOUT = 4000;
 const MAX_STATUS = 1000;
 const RELOADED = "reloaded";
 
-/** Node has no datagram sockets of the Unix domain, so systemd's own command sends the message. */
-function notify(...args: string[]): Promise<Error | null> {
+function run(command: string, args: string[], timeout = 0) {
   // A unit may have a PATH that is only meant for Node.
   const env = { ...process.env, PATH: `${process.env["PATH"] ?? "/usr/bin"}:/usr/bin:/bin` };
-  return new Promise<Error | null>(
-    (resolve) => void execFile("systemd-notify", args, { env }, resolve),
-  ).catch(errorOf);
+  return new Promise<{ error: Error | null; out: string }>((resolve) => {
+    execFile(command, args, { env, timeout }, (error, out) => resolve({ error, out: out.trim() }));
+  }).catch((error: unknown) => ({ error: errorOf(error), out: "" }));
+}
+
+/** Node has no datagram sockets of the Unix domain, so systemd's own command sends the message. */
+const notify = async (...args: string[]): Promise<Error | null> =>
+  (await run("systemd-notify", args)).error;
+
+/** Whether the machine's boot has started this process, and not a command that waits for it. */
+async function isStartedByBoot(): Promise<boolean> {
+  const ask = async (...args: string[]) => (await run("systemctl", args, QUERY_TIMEOUT)).out;
+  const state = await ask("is-system-running");
+  if (["running", "degraded", "maintenance", "stopping"].includes(state)) return false;
+  // Without D-Bus, only root gets an answer.
+  if (state !== "initializing" && state !== "starting")
+    return uptime() - process.uptime() < BOOT_SECONDS;
+  // The boot lasts as long as this unit waits, so only an earlier stop of the unit reveals a restart.
+  const cgroup = querySystem(() => readFileSync("/proc/self/cgroup", "utf8"), "");
+  const unit = /[^/\n]+\.service$/m.exec(cgroup)?.[0] ?? "frond.service";
+  const stoppedAt = await ask(
+    "show",
+    "--value",
+    "--property=InactiveEnterTimestampMonotonic",
+    unit,
+  );
+  return !(Number(stoppedAt) > 0);
 }
 
 /** A container may have the socket, but not the command. */
@@ -63,18 +93,26 @@ export async function reportReady(failed: (error: Error) => void): Promise<void>
 
 /**
  * Repeats `start` while its fault is temporary. An exit would fail the start job, and systemd would
- * then never start the units that require this one. Resolves with an exit code, or null on success.
+ * then never start the units that require this one. After the boot, the wait has a limit, because a
+ * misspelt file looks like a late one. Resolves with an exit code, or null on success.
  */
 export async function startPatiently(
   start: () => Promise<StartFailure | null>,
 ): Promise<number | null> {
   // A child of another service only inherits the socket, and keeps the exit code of nats-server.
   const isMain = Number(process.env["SYSTEMD_EXEC_PID"] ?? process.pid) === process.pid;
+  let deadline = WAIT_SECONDS;
+  const hasTime = async (): Promise<boolean> => {
+    if (process.uptime() < deadline) return true;
+    deadline = process.uptime() + WAIT_SECONDS;
+    return isStartedByBoot();
+  };
   for (let failure = await start(); failure !== null; failure = await start()) {
     const { cause, kind } = failure;
     // A later remount does not reach the unit's mount namespace, so only a new process can write.
-    const waits = kind === "temporary" && isMain && !stateDirectories().some(isMountedReadOnly);
-    if (waits) trapWhileWaiting();
+    const mayWait = kind === "temporary" && isMain && !stateDirectories().some(isMountedReadOnly);
+    if (mayWait) trapWhileWaiting();
+    const waits = mayWait && (await hasTime());
     const error = await notify(status(waits ? `Waiting to start: ${cause}` : cause));
     if (!waits || lacksCommand(error)) return kind === "lasting" && isMain ? LASTING_FAULT : 1;
     printError(`The fault may be temporary; trying again in ${RETRY_INTERVAL / 1000} s`, "notice");
