@@ -4,6 +4,9 @@
  *
  * A transaction stores all changes so far. If they do not fit, each operation is repeated with only
  * its own files. A failed write therefore never blocks the deletion that would make room for it.
+ *
+ * A browser may close the connection and keep the data, as iOS does in the background, and may fire no
+ * event for that. A transaction that fails for another reason than space is repeated once on a new connection.
  */
 import { messageOf } from "../core/index.ts";
 import type { LockedDisk } from "../leaf/spool/slot.ts";
@@ -31,6 +34,7 @@ interface Operation {
 interface Batch {
   readonly changes: Changes;
   readonly operations: readonly Operation[];
+  readonly isRepeat: boolean;
 }
 
 /** The differences between the files in memory and those in the database. */
@@ -88,6 +92,18 @@ export async function openIndexedDisk(name: string, unlock: () => void): Promise
   }
 }
 
+/** Rejects if the user has cleared the site's data, which a new database must not bring back. */
+function reopen(name: string): Promise<IDBDatabase> {
+  return new Promise((resolve, reject) => {
+    const opening = indexedDB.open(name, VERSION);
+    opening.addEventListener("upgradeneeded", () => {
+      reject(new Error("the browser has deleted the database"));
+      opening.transaction?.abort();
+    });
+    resultOf(opening).then(resolve, reject);
+  });
+}
+
 /**
  * The browser closes a database when the user clears the site's data. Chromium then fires no event
  * for a request or a transaction that has just begun, so their callers also listen here.
@@ -132,7 +148,7 @@ export function storageError(name: string, error: unknown): StorageError {
 
 class IndexedDisk extends MemoryDisk implements LockedDisk {
   override readonly isVolatile = false;
-  readonly #database: IDBDatabase;
+  #database: IDBDatabase;
   readonly #unlock: () => void;
   readonly #next = new Changes();
   /** The files that were renamed or truncated since the last sync. */
@@ -144,18 +160,16 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
   /** The transactions that did not fit since the last deletion. */
   #refusals = 0;
   #hasBeenFull = false;
+  #isReopening = false;
   #isClosed = false;
 
   constructor(database: IDBDatabase, unlock: () => void, keys: PageKey[], pages: Uint8Array[]) {
     super();
-    this.#database = database;
+    this.#database = this.#watched(database);
     this.#unlock = unlock;
     for (const [i, [path, page]] of keys.entries()) {
       this.created(path).write(page * PAGE_BYTES, pages[i] as Uint8Array);
     }
-    onForcedClose(database, (cause) => {
-      if (this.#running !== null) this.#ended(this.#running, cause);
-    });
   }
 
   override describe(path: string): string {
@@ -205,6 +219,14 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     this.#commit(this.#next.paths, () => {});
   }
 
+  #watched(database: IDBDatabase): IDBDatabase {
+    onForcedClose(database, (cause) => {
+      if (this.#running !== null && database === this.#database && !this.#isReopening)
+        this.#ended(this.#running, cause);
+    });
+    return database;
+  }
+
   #replace(path: string): void {
     this.#next.cleared.add(path);
     this.#unsynced.push(path);
@@ -219,7 +241,26 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     const single = this.#separate.shift();
     const changes = this.#next.moveTo(new Changes(), single?.paths);
     const operations = single === undefined ? this.#waiting.splice(0) : [single];
-    const batch = (this.#running = { changes, operations });
+    this.#run({ changes, operations, isRepeat: false });
+  }
+
+  async #repeat(failed: Batch): Promise<void> {
+    const batch = (this.#running = { ...failed, isRepeat: true });
+    this.#isReopening = true;
+    this.#database.close();
+    try {
+      const opening = reopen(this.#database.name).finally(() => (this.#isReopening = false));
+      this.#database = this.#watched(await opening);
+    } catch (error) {
+      return this.#ended(batch, error);
+    }
+    // The files in memory may have changed meanwhile, and a rename must be stored as a whole.
+    this.#next.moveTo(batch.changes);
+    this.#run(batch);
+  }
+
+  #run(batch: Batch): void {
+    const { changes } = (this.#running = batch);
     let transaction: IDBTransaction | undefined;
     try {
       const begun = this.#transactionFor(changes);
@@ -273,6 +314,7 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     if (batch !== this.#running) return;
     const { changes, operations } = batch;
     const error = cause === null ? null : storageError(this.#database.name, cause);
+    if (error !== null && error.code !== "full" && !batch.isRepeat) return void this.#repeat(batch);
     const { paths } = changes;
     const [isFull, hasDeleted] = [
       error?.code === "full",

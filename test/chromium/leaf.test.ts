@@ -448,6 +448,55 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
     },
   );
 
+  await all.test("notes outlast each way in which a browser drops its connection", async () => {
+    const page = await open();
+    const remotes = [{ url: "ws://hub.invalid", disabled: true, spool: { subjects: "notes.>" } }];
+    const faults = ["closed", "closed without an event", "aborted", "closed and unavailable"];
+    const failed = await page.evaluate(
+      async (given) => {
+        const openDatabase = indexedDB.open.bind(indexedDB);
+        let [last, isAvailable] = [{} as IDBOpenDBRequest, true];
+        indexedDB.open = (...args) => {
+          if (!isAvailable) throw new DOMException("Connection lost", "UnknownError");
+          return (last = openDatabase(...args));
+        };
+        const node = await frond.startLeaf({ remotes: given.remotes });
+        const write = (text: string) => (node.publish("notes.new", text), node.flush());
+        const rejected: string[] = [];
+        await write("before");
+        for (const fault of given.faults) {
+          const database = last.result;
+          const begin = database.transaction.bind(database);
+          database.transaction = (...args) => {
+            const transaction = begin(...args);
+            return Object.assign(transaction, { commit: () => transaction.abort() });
+          };
+          if (fault !== "aborted") database.close();
+          if (fault === "closed") database.dispatchEvent(new Event("close"));
+          isAvailable = fault !== "closed and unavailable";
+          await write(fault).catch(() => rejected.push(fault));
+        }
+        isAvailable = true;
+        while (await node.flush().catch(() => true))
+          await new Promise((resolve) => setTimeout(resolve, 50));
+        await write("after");
+        return rejected;
+      },
+      { remotes, faults },
+    );
+    deepEqual(failed, ["closed and unavailable"]);
+    await page.reload();
+    const kept = await page.evaluate(
+      async (options) => {
+        const [spool] = (await frond.startLeaf(options)).spools;
+        return spool?.peek().map((message) => message.string());
+      },
+      { remotes },
+    );
+    deepEqual(kept, ["before", ...faults, "after"]);
+    await page.close();
+  });
+
   await all.test("a denied storage is reported", async () => {
     const page = await open();
     await page.evaluate(() => {
