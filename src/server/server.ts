@@ -42,6 +42,7 @@ import { Listeners } from "./listen/listeners.ts";
 import { PrintableLogger, type Logger } from "../leaf/runtime/logger.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
 import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
+import { AdvertisedAddresses } from "./node/files/advertised-addresses.ts";
 import { DashboardSlot } from "./node/dashboard/slot.ts";
 import { gzipped } from "./node/gzip.ts";
 import { operatorSettings, withOperator } from "./accounts/operator-settings.ts";
@@ -84,6 +85,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly platform: ServerPlatform;
   readonly crypto: NodeCrypto;
   readonly engine: Engine;
+  readonly advertised: AdvertisedAddresses = new AdvertisedAddresses(this);
   readonly remotes = new LeafRemotes(this);
   readonly started: number = now();
   /** The time of the start, or of the last successful reload. */
@@ -428,6 +430,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.crypto.allowedAlgorithms = this.options.allowedAlgorithms ?? [];
     this.crypto.passwords.options.waitingMax = this.options.maxWaitingLogins;
     this.remotes.defaultClusterName();
+    this.advertised.applyOptions();
     this.dashboard.applyOptions();
     if (!this.logger.traceEnabled) this.engine.options.trace = false;
   }

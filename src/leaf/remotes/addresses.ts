@@ -7,11 +7,13 @@ import {
   type DialCause,
   type DialUrl,
   DialUrls,
+  isAddress,
   jitterRange,
   LineEstimate,
   type Millis,
 } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
+import type { KeptAddress } from "./host.ts";
 
 /**
  * The longest time between the starts of two attempts at an address, unless `reconnect_max` is set.
@@ -46,6 +48,9 @@ const REFUSAL_JITTER = 0.1;
 
 export const isRefusal = (cause: DialCause | null): boolean =>
   cause === "authentication" || cause === "limit";
+
+export const isSameAddress = (a: DialUrl, b: DialUrl): boolean =>
+  a.host === b.host && a.port === b.port;
 
 export class Address {
   url: ServerUrl;
@@ -90,6 +95,7 @@ export class Addresses {
   all: readonly Address[] = [];
   readonly urls: DialUrls<ServerUrl>;
   readonly #host: AddressesHost;
+  #kept: { readonly url: ServerUrl; readonly tlsName: string } | null = null;
   #turns = 0;
   #refusals = 0;
   /** How long the hub has refused, without the outages in between, and when it last did. */
@@ -113,6 +119,30 @@ export class Addresses {
   discovered(addresses: readonly string[], like: ServerUrl): void {
     this.urls.discovered(addresses, like);
     this.#follow();
+  }
+
+  /** Sets the address that comes after all others. It requires TLS if its last link had TLS. */
+  keep(address: KeptAddress | null, like: ServerUrl): void {
+    const secure = like.scheme.startsWith("ws") ? "wss" : "tls";
+    this.#kept = address && {
+      url: discoveredUrl(address, address.tlsName === "" ? like : { ...like, scheme: secure }),
+      tlsName: address.tlsName,
+    };
+    this.#follow();
+  }
+
+  /** The name that the certificate at a URL must have. Only the hub may have told it, before a restart. */
+  serverName(url: ServerUrl): string {
+    const [name, kept] = [this.urls.serverName(url), this.#kept];
+    return kept?.tlsName && isAddress(name) && isSameAddress(kept.url, url) ? kept.tlsName : name;
+  }
+
+  /** The certificate at a URL has another name, so an IP address is next checked as itself. */
+  wrongName(url: ServerUrl): void {
+    const kept = this.#kept;
+    if (kept?.tlsName === this.serverName(url) && isSameAddress(kept.url, url))
+      this.#kept = { ...kept, tlsName: "" };
+    this.urls.wrongName(url);
   }
 
   /**
@@ -167,7 +197,9 @@ export class Addresses {
     const keyOf = ({ scheme, host, port, path }: ServerUrl): string =>
       [scheme, host, port, path].join(" ");
     const known = new Map(this.all.map((address) => [keyOf(address.url), address]));
-    this.all = this.urls.all.map((url) => {
+    const [{ all }, kept] = [this.urls, this.#kept?.url];
+    const isExtra = kept !== undefined && !all.some((url) => isSameAddress(url, kept));
+    this.all = (isExtra ? [...all, kept] : all).map((url) => {
       const address = known.get(keyOf(url)) ?? new Address(url, this.#host.random());
       known.delete(keyOf(url));
       address.url = url;

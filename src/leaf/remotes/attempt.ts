@@ -103,6 +103,11 @@ export class Attempt {
     return this.#remote.serverName(this.url);
   }
 
+  /** The name that the TLS handshake used. The hub's INFO can change `serverName` afterwards. */
+  get checkedName(): string {
+    return this.#handshake?.checkedName ?? this.url.host;
+  }
+
   get hasAnswered(): boolean {
     return this.stage === "answered" || this.stage === "login";
   }

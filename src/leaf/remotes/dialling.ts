@@ -247,7 +247,7 @@ export class Dialling {
       const bytes = traffic.in.wire + traffic.out.wire;
       this.addresses.failed(address, { cause, duration: now - attempt.began, bytes }, now);
     }
-    if (cause === "certificate_name") this.addresses.urls.wrongName(attempt.url);
+    if (cause === "certificate_name") this.addresses.wrongName(attempt.url);
     // A stalled attempt that ends beside newer ones must not delay them.
     if (this.pending.length === 0 || isRefusal(cause))
       this.#notBefore = now + this.#reconnect + (link?.leaf?.connectDelay ?? 0);

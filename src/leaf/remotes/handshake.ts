@@ -59,6 +59,8 @@ export class Handshake {
   /** Why the handshake failed; "" if it has not. */
   error = "";
   cause: DialCause | null = null;
+  /** The name for which the hub's certificate was checked. */
+  checkedName: string | null = null;
   readonly #host: HandshakeHost;
   readonly #attempt: HandshakeAttempt;
   readonly #connection: Connection;
@@ -152,6 +154,7 @@ export class Handshake {
     const { options, line, serverName } = this.#attempt;
     const timeoutMs = options.tls?.timeout ?? line.stepTime(TLS_TIMEOUT, TLS_BYTES);
     const state = await this.#upgrade.tls({ serverName, timeoutMs });
+    this.checkedName = serverName;
     this.#ownNotAfter = state.ownNotAfter;
     this.#host.tlsEstablished(link, state);
   }

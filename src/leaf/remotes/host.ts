@@ -1,5 +1,5 @@
 /** What a leaf remote needs of its server. */
-import type { Options, OptionsOrigin } from "../../config/index.ts";
+import type { LeafRemoteOptions, Options, OptionsOrigin } from "../../config/index.ts";
 import type { BaseEngine, ClosedState, Link } from "../../core/index.ts";
 import type { ConnectionHub } from "../runtime/connection.ts";
 import type { LeafPlatform } from "../runtime/platform.ts";
@@ -14,6 +14,20 @@ export interface DialOptions extends Pick<
   readonly leafnodes: Pick<Options["leafnodes"], "reconnect" | "dialTimeout" | "tls">;
 }
 
+/** An address that a hub has advertised, and at which a link came up. */
+export interface KeptAddress {
+  readonly host: string;
+  readonly port: number;
+  /** The name for which the hub's certificate was checked, or "" for a link without TLS. */
+  readonly tlsName: string;
+}
+
+/** Keeps one such address for each remote across restarts. */
+export interface AddressStore {
+  recall(remote: LeafRemoteOptions): KeptAddress | null;
+  keep(remote: LeafRemoteOptions, address: KeptAddress, isOfProgram: boolean): void;
+}
+
 export interface RemoteHost extends HandshakeHost {
   readonly platform: LeafPlatform;
   readonly options: DialOptions;
@@ -21,6 +35,7 @@ export interface RemoteHost extends HandshakeHost {
   readonly origin?: OptionsOrigin | null;
   readonly engine: BaseEngine;
   readonly hub: ConnectionHub;
+  readonly advertised?: AddressStore;
   readonly mqtt?: { denyList(account: string, subjects: readonly string[]): readonly string[] };
   /** Why no link can be bound to this account now, as a log line; null if one can. */
   accountFault(account: string): Promise<string | null>;

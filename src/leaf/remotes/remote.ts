@@ -16,7 +16,7 @@ import { addWireTraffic } from "../../monitoring/link-bytes.ts";
 import { linkError, wrongPortAdvice } from "../../monitoring/link-errors.ts";
 import type { Connector } from "../runtime/platform.ts";
 import { Timer } from "../runtime/timer.ts";
-import { isRefusal } from "./addresses.ts";
+import { isRefusal, isSameAddress } from "./addresses.ts";
 import type { Attempt } from "./attempt.ts";
 import { fetchSecrets } from "./credentials.ts";
 import { Dialling } from "./dialling.ts";
@@ -72,6 +72,7 @@ export class Remote extends RemoteHistory {
       failed: (attempt, ending) => this.#failed(attempt, ending),
     });
     this.#dialling.addresses.configure(options.urls, !options.noRandomize);
+    this.#recallAddress();
     this.#renewal = new Renewal(
       {
         fetchSecrets: (signal) => fetchSecrets(this.options.secrets ?? {}, host.platform, signal),
@@ -153,7 +154,7 @@ export class Remote extends RemoteHistory {
 
   /** The name that the certificate at a URL must have. */
   serverName(url: ServerUrl): string {
-    return this.#dialling.addresses.urls.serverName(url);
+    return this.#dialling.addresses.serverName(url);
   }
 
   /** Makes monitoring show the remote as waiting while the server opens its stores. */
@@ -193,6 +194,7 @@ export class Remote extends RemoteHistory {
     const texts = (of: LeafRemoteOptions): string => of.urls.map((url) => url.text).join(" ");
     if (texts(before) !== texts(this.options))
       this.#dialling.addresses.configure(this.options.urls, !this.options.noRandomize);
+    this.#recallAddress();
   }
 
   /** Changes the credentials from the next connection on. The change survives reloads. */
@@ -226,6 +228,7 @@ export class Remote extends RemoteHistory {
     const secrets = this.#dialling.current?.secrets;
     if (this.options.secrets !== undefined && secrets !== undefined) this.#renewal.linkUp(secrets);
     this.shapeLink();
+    this.#keepAddress(link);
     this.#host.log("notice", link.label, `Connected leafnode to "${this.currentUrl.host}"`);
   }
 
@@ -275,6 +278,23 @@ export class Remote extends RemoteHistory {
     const said = linkError(failure, advice);
     this.lastErrorText = said.text;
     this.#host.events.failed(this, address.text, said, upSince !== null);
+  }
+
+  #recallAddress(): void {
+    const { urls, ignoreDiscoveredServers } = this.options;
+    if (urls[0] === undefined) return;
+    const kept = ignoreDiscoveredServers ? null : this.#host.advertised?.recall(this.options);
+    this.#dialling.addresses.keep(kept ?? null, urls[0]);
+  }
+
+  #keepAddress({ tls }: Link): void {
+    const attempt = this.#dialling.current;
+    if (attempt === null || this.options.urls.some((url) => isSameAddress(url, attempt.url)))
+      return;
+    const { host, port } = attempt.url;
+    const tlsName = tls === null ? "" : attempt.checkedName;
+    this.#host.advertised?.keep(this.options, { host, port, tlsName }, this.addedByProgram);
+    this.#recallAddress();
   }
 
   #advise(address: string, advice: string): void {

@@ -1,0 +1,115 @@
+/**
+ * Keeps the last advertised address at which each remote had a link, so that a device finds a moved
+ * hub after a restart. docs/formats.md describes the file.
+ */
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import {
+  type LeafRemoteOptions,
+  type Options,
+  queueDirectory,
+  spoolDirectory,
+} from "../../../config/index.ts";
+import { json, type LogLevel, messageOf } from "../../../core/index.ts";
+import type { AddressStore, KeptAddress } from "../../../leaf/remotes/host.ts";
+import { makeFolders } from "../../../storage/node/ownership.ts";
+import { joinHostPort } from "../../../transports/address-format.ts";
+import { querySystem } from "../system-query.ts";
+import { writeAtomicallySync } from "./atomic-write.ts";
+
+const FILE_NAME = "advertised.json";
+const VERSION = 1;
+/** No configuration says which remotes a program will add again, so only their number is limited. */
+const MAX_ENTRIES = 256;
+const ENTRY = json.record("remote", {
+  account: json.string,
+  urls: json.string,
+  by_program: json.bool,
+  host: json.string,
+  port: json.int,
+  tls_name: json.string,
+});
+const HEADER = json.record("file", { version: json.int });
+const FILE = json.record("file", { remotes: json.listOf(ENTRY) });
+type Entry = json.ValueOf<typeof ENTRY>;
+
+interface AddressesServer {
+  readonly options: Options;
+  log(level: LogLevel, label: string, text: string): void;
+}
+
+export class AdvertisedAddresses implements AddressStore {
+  readonly #server: AddressesServer;
+
+  constructor(server: AddressesServer) {
+    this.#server = server;
+  }
+
+  recall(remote: LeafRemoteOptions): KeptAddress | null {
+    const entry = read(this.#pathFor(remote))?.find((one) => isOf(one, remote));
+    return entry ? { host: entry.host, port: entry.port, tlsName: entry.tls_name } : null;
+  }
+
+  keep(
+    remote: LeafRemoteOptions,
+    { host, port, tlsName }: KeptAddress,
+    isOfProgram: boolean,
+  ): void {
+    const owner = { account: remote.account, urls: urlsOf(remote), by_program: isOfProgram };
+    const entry = { ...owner, host, port, tls_name: tlsName };
+    this.#change(this.#pathFor(remote), (entries) => {
+      const at = entries.findIndex((one) => isOf(one, remote));
+      return at < 0 ? [...entries, entry].slice(-MAX_ENTRIES) : entries.with(at, entry);
+    });
+  }
+
+  /** Forgets the addresses of URLs that are no longer configured. */
+  applyOptions(): void {
+    const { remotes } = this.#server.options.leafnodes;
+    const isWanted = (entry: Entry): boolean =>
+      entry.by_program || remotes.some((remote) => isOf(entry, remote));
+    for (const path of new Set(remotes.map((remote) => this.#pathFor(remote))))
+      this.#change(path, (entries) => entries.filter(isWanted));
+  }
+
+  /** "" if the server stores nothing for this remote. */
+  #pathFor({ fleet, spool }: LeafRemoteOptions): string {
+    const ofSpool = spool?.store === "file" ? spoolDirectory(spool, null) : "";
+    const directory = this.#server.options.storeDir ?? (ofSpool || queueDirectory(fleet, null));
+    return directory && join(directory, FILE_NAME);
+  }
+
+  #change(path: string, change: (entries: readonly Entry[]) => readonly Entry[]): void {
+    const before = read(path);
+    const remotes = before && change(before);
+    if (JSON.stringify(remotes) === JSON.stringify(before)) return;
+    try {
+      makeFolders(dirname(path));
+      const text = `${JSON.stringify({ version: VERSION, remotes })}\n`;
+      writeAtomicallySync(path, text, { flush: true, keepsOwner: true });
+    } catch (error) {
+      const text = `Cannot store the hub's advertised address in ${path}: ${messageOf(error)}`;
+      this.#server.log("warn", "", text);
+    }
+  }
+}
+
+/** Logins and the order are left out, because changing those must not strand a device. */
+const urlsOf = ({ urls }: LeafRemoteOptions): string =>
+  urls
+    .map(({ scheme, host, port }) => `${scheme}://${joinHostPort(host, port)}`)
+    .toSorted()
+    .join(" ");
+
+const isOf = (entry: Entry, remote: LeafRemoteOptions): boolean =>
+  entry.account === remote.account && entry.urls === urlsOf(remote);
+
+/** A missing or damaged file has no entries. Null without a path, and for a later release's file. */
+function read(path: string): readonly Entry[] | null {
+  if (path === "") return null;
+  const text = querySystem(() => readFileSync(path, "utf8"), "");
+  const [header, file] = [json.readStruct(text, HEADER), json.readStruct(text, FILE)];
+  if (header.ok && header.value.version > VERSION) return null;
+  const entries = file.ok ? file.value.remotes : [];
+  return entries.filter(({ host, port }) => host !== "" && port > 0 && port < 65_536);
+}
