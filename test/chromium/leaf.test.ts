@@ -489,7 +489,7 @@ async function testLeaf(all: TestContext, browser: Browser, hasDevtools: boolean
     const kept = await page.evaluate(
       async (options) => {
         const [spool] = (await frond.startLeaf(options)).spools;
-        return spool?.peek().map((message) => message.string());
+        return spool?.peek().map(({ payload }) => new TextDecoder().decode(payload));
       },
       { remotes },
     );

@@ -27,7 +27,7 @@ function setting(name: string): string[] {
 }
 
 /** `state` and `stoppedAt` are what `systemctl` says about the machine and the unit's last stop. */
-function unit({ state = "starting", stoppedAt = 0 } = {}) {
+function unit({ state = "starting", stoppedAt = 0 }: Record<string, string | number> = {}) {
   const cwd = directory();
   const systemctl = `#!/bin/sh\n[ $1 = show ] && echo ${stoppedAt} || echo ${state}\n`;
   writeFileSync(join(cwd, "systemctl"), systemctl, { mode: 0o755 });

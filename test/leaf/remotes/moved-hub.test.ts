@@ -1,0 +1,142 @@
+/** A device finds a moved hub after a restart, at the last advertised address that worked. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import type { Server, StartOptions } from "../../../src/server/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { logged, start, until } from "../../server/peers.ts";
+import { reservePorts } from "../../support/ports.ts";
+import { PATIENT } from "../../support/until.ts";
+import { issue, saved } from "../../transports/x509.ts";
+
+const VERSION_1 =
+  '{"version":1,"remotes":[{"account":"$G","urls":"nats://127.0.0.1:1 nats://127.0.0.1:2","by_program":false,"host":"127.0.0.1","port":3,"tls_name":""}]}\n';
+const URLS = ["nats://127.0.0.1:1", "nats://127.0.0.1:2"];
+
+const linked = (device: Server) => device.ready({ links: true, ...PATIENT });
+const portsOf = (device: Server) =>
+  device.remotes.list()[0]?.urls.map((url) => Number(url.split(":")[1]));
+
+/** Moves a hub while a device runs, and then stops the device. */
+async function moveHub(t: TestContext, wake: (oldPort: number) => Promise<Server>, more = {}) {
+  const [oldPort = 0, newPort = 0] = await reservePorts(2);
+  const hubAt = async (port: number, rest: object) =>
+    (await start(t, { leafnodes: { port, advertise: `127.0.0.1:${newPort}`, ...rest } })).server;
+  const [old, hub] = [await hubAt(oldPort, more), await hubAt(newPort, more)];
+  const device = await wake(oldPort);
+  await linked(device);
+  await old.stop();
+  await until("the move", () => {
+    const [remote] = device.remotes.list();
+    return remote?.state === "up" && remote.url.endsWith(`:${newPort}`);
+  });
+  await device.stop();
+  return { hub, hubAt, oldPort, newPort };
+}
+
+const STORES: Record<string, (dir: string) => [StartOptions, object]> = {
+  "a store_dir": (storeDir) => [{ storeDir }, {}],
+  "a JetStream store": (storeDir) => [{ jetstream: { storeDir } }, {}],
+  "only a spool": (dir) => [{}, { spool: { subjects: "t", dir } }],
+  "only a command queue": (dir) => [{}, { fleet: { name: "pump", dir } }],
+};
+
+for (const [name, optionsFor] of Object.entries(STORES)) {
+  test(`a device with ${name} finds a moved hub, and prefers the configured one`, async (t) => {
+    const [top, remote] = optionsFor(directory());
+    const wake = async (port: number) => {
+      const remotes = [{ url: `nats://127.0.0.1:${port}`, ...remote }];
+      const { server, log } = await start(t, { ...top, leafnodes: { reconnect: 20, remotes } });
+      match(await logged(log, /Trying to connect/), new RegExp(`:${port}"`));
+      return server;
+    };
+    const { oldPort, newPort } = await moveHub(t, wake);
+    for (let restarts = 0; restarts < 2; restarts++) {
+      const device = await wake(oldPort);
+      await linked(device);
+      equal(device.remotes.list()[0]?.url, `nats://127.0.0.1:${newPort}`);
+      await device.stop();
+    }
+  });
+}
+
+test("the kept address of a program's remote needs a certificate for the configured name", async (t) => {
+  const [storeDir, issuer] = [directory(), issue({ subject: "/CN=ca" })];
+  const tlsFor = (name: string) => ({
+    tls: {
+      ...saved(issue({ subject: `/CN=${name}`, altNames: [`DNS:${name}`], issuer })),
+      ...PATIENT,
+    },
+  });
+  const wake = async (port: number) => {
+    const { server } = await start(t, { storeDir, leafnodes: { reconnect: 20 } });
+    server.remotes.add({
+      url: `nats://localhost:${port}`,
+      tls: { caFile: saved(issuer).certFile },
+    });
+    return server;
+  };
+  const { hub, hubAt, oldPort, newPort } = await moveHub(t, wake, tlsFor("localhost"));
+  const restarted = await wake(oldPort);
+  await linked(restarted);
+  await Promise.all([restarted.stop(), hub.stop()]);
+  await hubAt(newPort, tlsFor("stranger"));
+  for await (const event of (await wake(oldPort)).events({ failures: true })) {
+    ok(event.type !== "link.up");
+    if (event.type === "link.failed" && event.error.code === "certificate_name") break;
+  }
+});
+
+function storeWith(text: string): string {
+  const storeDir = directory();
+  writeFileSync(join(storeDir, "advertised.json"), text);
+  return storeDir;
+}
+
+const offline = (storeDir: string, remote: object): StartOptions => ({
+  storeDir,
+  leafnodes: { remotes: [{ urls: URLS, noRandomize: true, disabled: true, ...remote }] },
+});
+
+test("a kept address that had TLS gets no login without it", async (t) => {
+  const { server: hub } = await start(t, { leafnodes: { port: -1 } });
+  const { port } = new URL(hub.leafUrl);
+  const storeDir = storeWith(VERSION_1.replace('3,"tls_name":""', `${port},"tls_name":"hub"`));
+  const { server, log } = await start(t, offline(storeDir, { disabled: false }));
+  await logged(log, /TLS leafnode handshake error/);
+  deepEqual([server.remotes.list()[0]?.flaps, await hub.fleet.list()], [0, []]);
+});
+
+for (const how of ["restart", "reload"]) {
+  test(`a ${how} keeps the address for a new login, and forgets it for new URLs`, async (t) => {
+    const storeDir = storeWith(VERSION_1);
+    let { server } = await start(t, offline(storeDir, {}));
+    for (const [remote, ports] of [
+      [{ user: "pump", password: "new" }, [1, 2, 3]],
+      [{ user: "pump", password: "new", ignoreDiscoveredServers: true }, [1, 2]],
+      [{ urls: URLS.toReversed() }, [2, 1, 3]],
+      [{ urls: URLS.slice(1) }, [2]],
+      [{}, [1, 2]],
+    ] as const) {
+      if (how === "reload") await server.reload(offline(storeDir, remote));
+      else ({ server } = await server.stop().then(() => start(t, offline(storeDir, remote))));
+      deepEqual(portsOf(server), ports, JSON.stringify(remote));
+    }
+  });
+}
+
+test("a damaged file is replaced, and a later version or a failed write costs no link", async (t) => {
+  const later = '{"version":2,"remotes":{}}';
+  const [damaged, newer, unwritable] = [storeWith('{"vers'), storeWith(later), directory()];
+  mkdirSync(join(unwritable, "advertised.json.part"));
+  for (const storeDir of [damaged, newer, unwritable]) {
+    await moveHub(t, async (port) => {
+      const remotes = [{ url: `nats://pump:s3cret@127.0.0.1:${port}` }];
+      return (await start(t, { storeDir, leafnodes: { reconnect: 20, remotes } })).server;
+    });
+  }
+  const textIn = (dir: string) => readFileSync(join(dir, "advertised.json"), "utf8");
+  equal(JSON.parse(textIn(damaged)).remotes.length, 1);
+  deepEqual([textIn(damaged).includes("s3cret"), textIn(newer)], [false, later]);
+});
