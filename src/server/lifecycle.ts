@@ -22,13 +22,14 @@ import type { Authentication } from "./login/authentication.ts";
 import type { MqttSlot } from "./mqtt/slot.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
 import type { DashboardSlot } from "./node/dashboard/slot.ts";
+import type { MovesHost } from "./node/spool/folder-moves.ts";
 import type { RosterSlot } from "./roster/slot.ts";
 import type { Routes } from "./routes/routes.ts";
 import type { Slices } from "./sliced-tasks.ts";
 import type { System } from "./system/system.ts";
 
 /** The parts that start and stop. */
-interface LifecycleHost {
+interface LifecycleHost extends MovesHost {
   readonly options: Options;
   readonly engine: Engine;
   readonly crypto: NodeCrypto;
@@ -97,7 +98,8 @@ export class Lifecycle {
       await server.listeners.open();
     } catch (error) {
       await server.jetstream.stop();
-      await Promise.all([server.spools.abandon(), server.roster.stop(), server.fleet.stop()]);
+      await Promise.all([server.spools.stop(), server.roster.stop(), server.fleet.stop()]);
+      for (const undo of server.folderMoves.splice(0)) await undo();
       await server.listeners.close();
       await this.#monitoring.close();
       throw error;

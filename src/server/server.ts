@@ -98,11 +98,12 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly gateways = new Gateways(this);
   readonly system: System;
   readonly jetstream: JetStreamSlot;
-  readonly spools = new SpoolSlot(
+  readonly folderMoves: (() => Promise<void>)[] = [];
+  readonly spools: SpoolSlot = new SpoolSlot(
     this,
     async (directory) => (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
     () => (this.origin?.file ? resolve(this.origin.file) : ""),
-    () => import("./node/spool/extras.ts"),
+    async () => (await import("./node/spool/extras.ts")).spoolExtras(this),
   );
   readonly mqtt: MqttSlot = new MqttSlot(this);
   readonly roster: RosterSlot = new RosterSlot(this);

@@ -12,7 +12,7 @@ import {
 } from "../storage/index.ts";
 
 const VERSION = 1;
-const OWNER_FILE = "spool.json";
+export const OWNER_FILE = "spool.json";
 /**
  * In a spool's folder, it asks the running server to purge the subject that it contains. In the
  * directory, it asks the server to look into all folders now.

@@ -7,6 +7,7 @@ export {
   type FolderEntry,
   loginChecksum,
   newFolderName,
+  OWNER_FILE,
   PURGE_FILE,
   readFolders,
   type SpoolOwner,

@@ -39,7 +39,6 @@ export interface SpoolExtras {
   readonly LeafSpools: typeof LeafSpools;
   /** Resolves with a function that undoes it. */
   adoptMovedSpools(
-    server: SpoolServer,
     options: SpoolsOptions,
     wanted: readonly WantedSpool[],
     configFile: string,
@@ -55,8 +54,8 @@ export class SpoolSlot extends FeatureSlot {
   readonly #openDisk: OpenDisk;
   readonly #configFile: () => string;
   readonly #loadExtras: (() => Promise<SpoolExtras>) | undefined;
-  /** Restores the folders that were moved for the first spools. Null until those are open. */
-  #undoMoves: (() => Promise<void>) | null = null;
+  /** Only the first spools follow a new directory. */
+  #hasOpened = false;
 
   /** `configFile` returns an absolute path, or "" if the options come from no file. */
   constructor(
@@ -78,12 +77,6 @@ export class SpoolSlot extends FeatureSlot {
       () => [options, options.leafnodes.remotes],
       () => (this.hasStarted = true),
     );
-  }
-
-  /** Stops after the server's start has failed, and restores the folders that the start has moved. */
-  async abandon(): Promise<void> {
-    await this.stop();
-    await this.#undoMoves?.();
   }
 
   /**
@@ -142,8 +135,8 @@ export class SpoolSlot extends FeatureSlot {
     const { SpoolService, wantedSpools } = await import("./service.ts");
     const wanted = wantedSpools(options, remotes, this.#server.mqtt?.spoolPolicy);
     const extras = await this.#loadExtras?.();
-    const undoMoves = await (this.#undoMoves === null ? extras : undefined)
-      ?.adoptMovedSpools(this.#server, options, wanted, this.#configFile())
+    const undoMoves = await (this.#hasOpened ? undefined : extras)
+      ?.adoptMovedSpools(options, wanted, this.#configFile())
       .catch(cannotOpen);
     const service = (this.service ??= new SpoolService(this.#server, this.#openDisk, extras));
     let isCommitted = false;
@@ -158,7 +151,7 @@ export class SpoolSlot extends FeatureSlot {
       apply();
       service.commit(configured, plan);
       isCommitted = true;
-      this.#undoMoves ??= undoMoves ?? null;
+      this.#hasOpened = true;
       extras?.rememberSpools(options, wanted, this.#configFile());
     } finally {
       await service.closeUnused(isCommitted);

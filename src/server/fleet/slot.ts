@@ -12,9 +12,10 @@ import { type FeatureService, FeatureSlot } from "../../leaf/runtime/feature-slo
 import type { Platform } from "../../leaf/runtime/platform.ts";
 import type { LeafRemotes } from "../../leaf/remotes/leaf-remotes.ts";
 import type { OpenDisk, SpoolSlot } from "../../leaf/spool/slot.ts";
+import type { MovesHost } from "../node/spool/folder-moves.ts";
 import type { FleetDevices } from "./devices.ts";
 
-export interface FleetServer {
+export interface FleetServer extends MovesHost {
   readonly engine: BaseEngine;
   readonly options: Options;
   readonly origin: OptionsOrigin | null;

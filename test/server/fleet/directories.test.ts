@@ -1,5 +1,5 @@
 /** Command queues whose directory changes between two starts. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import fs, { cpSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { resolve } from "node:path";
@@ -25,12 +25,19 @@ function enterHome(t: TestContext): void {
   cpSync(FIXTURE, ".", { recursive: true });
 }
 
-function configure({ top = "", fleet = "", hub = 1, configFile = "leaf.conf" }): StartOptions {
+function configure({
+  top = "",
+  fleet = "",
+  remote = "",
+  hub = 1,
+  port = "-1",
+  configFile = "leaf.conf",
+}): StartOptions {
   process.env["HUB_URL"] = `"nats://pump:p@127.0.0.1:${hub}"`;
-  const remote = `url: $HUB_URL, disabled: true, fleet { ${fleet} }`;
+  const all = `url: $HUB_URL, disabled: true, fleet { ${fleet} }\n${remote}`;
   writeFileSync(
     configFile,
-    `listen: "127.0.0.1:-1", leafnodes { remotes: [{ ${remote} }] }\n${top}`,
+    `listen: "127.0.0.1:${port}", leafnodes { remotes: [{ ${all} }] }\n${top}`,
   );
   return { configFile };
 }
@@ -64,6 +71,25 @@ test("commands follow the storeDir of a program to another file system", async (
   mock.restore();
   syncBuiltinESMExports();
   deepEqual([found, renames], [MOVED, 2]);
+});
+
+test("a failed start returns the queue with its owner, and the spool", async (t) => {
+  enterHome(t);
+  const { server: other } = await start(t);
+  const remote = "spool { subjects: t }";
+  const [top, { port }] = ["store_dir: data, server_name: new", new URL(other.clientUrl)];
+  const owners = () =>
+    ["fleet", "spool"].flatMap((parent) =>
+      fs
+        .readdirSync(parent, { recursive: true, encoding: "utf8" })
+        .filter((path) => path.endsWith(".json"))
+        .map((path) => fs.readFileSync(resolve(parent, path), "utf8")),
+    );
+  await run(t, configure({ remote }));
+  const before = owners();
+  await rejects(start(t, configure({ top, remote, port })), { code: "LISTEN_FAILED" });
+  deepEqual([before.length, owners(), fs.readdirSync("data/fleet")], [2, before, []]);
+  deepEqual(await run(t, configure({ remote })), MOVED);
 });
 
 test("commands follow a reload", async (t) => {

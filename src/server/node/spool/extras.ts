@@ -1,3 +1,11 @@
 /** The parts of the spool that only a Node server loads. */
-export { LeafSpools } from "../../../leaf/spool/leaf-spools.ts";
-export { adoptMovedSpools, rememberSpools } from "./moved-spools.ts";
+import { LeafSpools } from "../../../leaf/spool/leaf-spools.ts";
+import type { SpoolExtras, SpoolServer } from "../../../leaf/spool/slot.ts";
+import type { MovesHost } from "./folder-moves.ts";
+import { adoptMovedSpools, rememberSpools } from "./moved-spools.ts";
+
+export const spoolExtras = (server: SpoolServer & MovesHost): SpoolExtras => ({
+  LeafSpools,
+  adoptMovedSpools: (...rest) => adoptMovedSpools(server, ...rest),
+  rememberSpools,
+});

@@ -12,13 +12,12 @@ import {
 import { json, messageOf } from "../../../core/index.ts";
 import { CommandQueue } from "../../../fleet/device/queue.ts";
 import { folderName, readOnly } from "../../../storage/index.ts";
-import { NodeDisk, nodeHost, openNodeDisk } from "../../../storage/node/index.ts";
-import { makeFolders } from "../../../storage/node/ownership.ts";
+import { NodeDisk, nodeHost } from "../../../storage/node/index.ts";
 import { joinHostPort } from "../../../transports/address-format.ts";
 import { date, now } from "../../../leaf/runtime/clock.ts";
 import { writeAtomicallySync } from "../files/atomic-write.ts";
 import { soleDeviceIn } from "../fleet/files.ts";
-import { moveFolder } from "./move-folder.ts";
+import { type FolderMove, moveFolders, type Remark } from "./folder-moves.ts";
 import { absolutePath, Ownership } from "./ownership.ts";
 import { querySystem } from "../system-query.ts";
 import type { FleetServer } from "../../fleet/slot.ts";
@@ -72,9 +71,14 @@ export class QueueFolders {
       const isOwn =
         owner.peers.some((peer) => own.peers.includes(peer)) &&
         (isOfProgram || ownership.mayMove(owner, directory, target, known.get(directory) ?? null));
-      if (target === "") this.#leave(from, "the device now has store: memory");
-      else if (isOwn) await this.#move(from, join(target, folderName(name)));
-      else this.#leave(from, "another server, or a device of another hub, may have written it");
+      const to = join(target, folderName(name));
+      const obstacle = [
+        target === "" && "the device now has store: memory",
+        !isOwn && "another server, or a device of another hub, may have written it",
+        existsSync(to) && `the device already has ${to}`,
+      ].find((text) => text !== false);
+      if (obstacle === undefined) await moveFolders(this.#server, [moveFor(from, to)]);
+      else await moveFolders(this.#server, [], leftBehind(from, obstacle));
     }
   }
 
@@ -94,26 +98,6 @@ export class QueueFolders {
     );
   }
 
-  async #move(from: string, to: string): Promise<void> {
-    if (existsSync(to)) return this.#leave(from, `the device already has ${to}`);
-    try {
-      // This fails if a running server has the queue.
-      (await openNodeDisk(from)).close();
-      makeFolders(dirname(to));
-      await moveFolder(from, to);
-      this.#server.log("notice", "", `Moved the command queue from ${from} to ${to}`);
-    } catch (error) {
-      this.#leave(from, messageOf(error));
-    }
-  }
-
-  #leave(path: string, obstacle: string): void {
-    const content = contentOf(path);
-    if (content === null) return;
-    const advice = `Set fleet { dir } to ${dirname(path)} to deliver them, or delete the folder`;
-    this.#server.log("warn", "", `The command queue in ${path} ${content}: ${obstacle}. ${advice}`);
-  }
-
   #directory(options: LeafRemoteOptions["fleet"]): string {
     return queueDirectory(options, this.#server.options.storeDir);
   }
@@ -128,6 +112,22 @@ export class QueueFolders {
   #ownership({ config }: QueueOwner): Ownership {
     return new Ownership(this.#server.options, config, process.env["FROND_DEFAULT_NAME"]);
   }
+}
+
+const moveFor = (from: string, to: string): FolderMove => ({
+  kind: "command queue",
+  from,
+  to,
+  ownerFile: OWNER_FILE,
+  notice: `Moved the command queue from ${from} to ${to}`,
+  leftBehind: (obstacle) => leftBehind(from, obstacle),
+});
+
+function leftBehind(path: string, obstacle: string): Remark[] {
+  const content = contentOf(path);
+  const advice = `Set fleet { dir } to ${dirname(path)} to deliver them, or delete the folder`;
+  const text = `The command queue in ${path} ${content}: ${obstacle}. ${advice}`;
+  return content === null ? [] : [{ level: "warn", text }];
 }
 
 function readOwner(path: string): QueueOwner | null {

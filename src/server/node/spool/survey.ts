@@ -3,7 +3,7 @@
  * removed `store_dir` or `dir`, another working directory, or `store: memory`. It only reads.
  */
 import { join } from "node:path";
-import { friendlyBytes, type LogLevel, quoteText } from "../../../core/index.ts";
+import { friendlyBytes, quoteText } from "../../../core/index.ts";
 import {
   type FolderEntry,
   isSameLink,
@@ -20,6 +20,7 @@ import { withIdentity } from "../../../leaf/spool/identity.ts";
 import { Templates } from "../../../leaf/spool/templates.ts";
 import type { SpoolsOptions, WantedSpool } from "../../../leaf/spool/wanted.ts";
 import type { DirectoryUse } from "./known-directories.ts";
+import type { Remark } from "./folder-moves.ts";
 import { absolutePath, Ownership } from "./ownership.ts";
 
 const CLOCKS = { now, date: () => date() };
@@ -44,11 +45,6 @@ export interface Found {
 export interface Change extends Found {
   readonly target: string;
   readonly server: string;
-}
-
-export interface Remark {
-  readonly level: LogLevel;
-  readonly text: string;
 }
 
 export class Survey {
