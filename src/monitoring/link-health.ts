@@ -77,6 +77,23 @@ function millis(duration: string | undefined): number | null {
   return typeof value === "number" ? value : null;
 }
 
+/** A spool's lasting faults. `ofSpool` continues "The spool", and `text` continues a device's name. */
+export function spoolProblems({
+  error,
+  full,
+  refusal,
+}: Pick<SpoolEntry, "error" | "full" | "refusal">) {
+  const rows = [
+    [error, "spool_failed", `cannot be written (${error})`, `cannot write its spool: ${error}`],
+    [full, "spool_full", "is full", "has a full spool"],
+    [refusal, "readings_waiting", `keeps ${refusal}`, `keeps ${refusal}`],
+  ] as const;
+  // Readings that wait are safe, so they raise no alarm and change no exit code.
+  return rows.flatMap(([applies, code, ofSpool, text]) =>
+    applies ? { code, ofSpool, text, isAlarm: code !== "readings_waiting" } : [],
+  );
+}
+
 /** `outage` is how long the link has been down, or 0. */
 export function spoolHealth(spool: SpoolEntry, outage: number): SpoolHealth {
   const losses = Object.entries({
@@ -89,8 +106,7 @@ export function spoolHealth(spool: SpoolEntry, outage: number): SpoolHealth {
   const lost = losses.reduce((sum, { count }) => sum + count, 0);
   const isLosing = (millis(spool.last_loss_age) ?? Infinity) <= Math.max(MINUTE, outage);
   const states = [
-    ...(spool.error === undefined ? [] : [`cannot be written (${spool.error})`]),
-    ...(spool.full ? ["is full"] : []),
+    ...spoolProblems(spool).flatMap(({ isAlarm, ofSpool }) => (isAlarm ? ofSpool : [])),
     ...(isLosing ? [`has ${lossText({ lost, losses })}`] : []),
   ];
   return {
@@ -206,7 +222,8 @@ function problemWhileUp(entry: RemoteEntry | AcceptedEntry, now: string): string
   if (suspectSince !== undefined)
     return `suspect for ${roughDuration(Date.parse(now) - Date.parse(suspectSince))}: the hub does not answer`;
   if (duplicate_name !== undefined) return DUPLICATE_NAME;
-  if (spool?.refusal !== undefined) return `the spool keeps ${spool.refusal}`;
+  const problem = spool && spoolProblems(spool).find(({ isAlarm }) => !isAlarm);
+  if (problem !== undefined) return `the spool ${problem.ofSpool}`;
   if (spool?.warning !== undefined) return spool.warning.replace(/^T/, "t").replace(/\.$/, "");
   return fleet?.problem === undefined ? null : `the device ${fleet.problem}`;
 }

@@ -4,6 +4,7 @@ import { type DeviceProblem, type Status, STATUS_VERSION } from "../../fleet/con
 import type { Device } from "../../fleet/device/device.ts";
 import { commandLosses, queueStatus } from "../../fleet/device/queue-status.ts";
 import { remoteHealth, type SpoolView } from "../../monitoring/index.ts";
+import { spoolProblems } from "../../monitoring/link-health.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import { FROND_VERSION } from "../../leaf/runtime/version.ts";
 import type { FleetServer } from "./slot.ts";
@@ -25,17 +26,12 @@ const short = (text: string): string => printable(text).slice(0, MAX_TEXT);
 /** A spool reconnects to learn new permissions, and forgets its refusal until the new link has judged the backlog. */
 const lastRefusals = new WeakMap<Device, string>();
 
-function spoolProblems({ state }: SpoolView, device: Device, now: Millis): DeviceProblem[] {
+function problemsOf({ state }: SpoolView, device: Device, now: Millis): DeviceProblem[] {
   const [{ error, isFull }, { hub }] = [state, device];
   const isUnjudged = state.msgs > 0 && hub !== null && now < hub.link.opened + hub.answerTime;
   const refusal = state.refusal || (isUnjudged && lastRefusals.get(device)) || "";
   lastRefusals.set(device, refusal);
-  const problems: DeviceProblem[] = [];
-  if (error !== "")
-    problems.push({ code: "spool_failed", text: `cannot write its spool: ${error}` });
-  if (isFull) problems.push({ code: "spool_full", text: "has a full spool" });
-  if (refusal !== "") problems.push({ code: "readings_waiting", text: `keeps ${refusal}` });
-  return problems;
+  return spoolProblems({ error, full: isFull, refusal });
 }
 
 /** The remote's own export lists stop readings on purpose. */
@@ -74,7 +70,7 @@ export function deviceStatus(
   const problems = [
     ...device.problems,
     ...deniedReadings(device, remote, now),
-    ...spools.flatMap((one) => spoolProblems(one, device, now)),
+    ...spools.flatMap((one) => problemsOf(one, device, now)),
     ...wrongClock(server, remote),
   ]
     .slice(0, MAX_PROBLEMS)
