@@ -277,6 +277,12 @@ interface RemoteOptionsInput {
     /** An HTTP proxy for connecting to a WebSocket remote. */
     readonly proxy?: ProxyInput | null | undefined;
     /**
+     * `false` sends a token only as `auth_token`. `true` also sends it as the user name, which a hub
+     * may log. If it is not set, a URL's token is sent as both, and `token` tries each form. Only
+     * Frond.
+     */
+    readonly tokenAsUser?: boolean | null | undefined;
+    /**
      * Use only the configured URLs, and ignore those that the remote advertises. Default: `false`.
      */
     readonly ignoreDiscoveredServers?: boolean | undefined;
@@ -844,7 +850,7 @@ interface LeafOptions {
     /** Also log debug lines. */
     readonly debug?: boolean | undefined;
 }
-interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "denyImports" | "denyExports" | "allowImports" | "allowExports" | "noRandomize" | "requestIsolation" | "ignoreDiscoveredServers" | "firstInfoTimeout" | "dialTimeout" | "reconnectMax" | "disabled" | "maxPending" | "pendingPolicy" | "maxLag" | "urgent" | "linger" | "maxBandwidth" | "filter" | "spool"> {
+interface LeafRemoteInput extends Pick<RemoteOptionsInput, "nkey" | "tokenAsUser" | "denyImports" | "denyExports" | "allowImports" | "allowExports" | "noRandomize" | "requestIsolation" | "ignoreDiscoveredServers" | "firstInfoTimeout" | "dialTimeout" | "reconnectMax" | "disabled" | "maxPending" | "pendingPolicy" | "maxLag" | "urgent" | "linger" | "maxBandwidth" | "filter" | "spool"> {
     /** The `ws://` or `wss://` URL of a hub's WebSocket listener, or several of one cluster. */
     readonly url?: string | readonly string[] | undefined;
     /** The same as `url`. */

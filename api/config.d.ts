@@ -905,6 +905,8 @@ interface LeafRemoteOptions extends Shaping {
     readonly credentials: string | null;
     /** The functions that a program gave for `token`, `password` and `credentials`. */
     readonly secrets?: SecretFunctions;
+    /** Whether a token is also sent as the user name. If it is null, the hub's refusals decide. */
+    readonly tokenAsUser?: boolean | null;
     /** A user seed, `SU…`. */
     readonly nkey: string | null;
     readonly tls: TlsOptions | null;

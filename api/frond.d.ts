@@ -1175,6 +1175,12 @@ interface RemoteOptionsInput {
     /** An HTTP proxy for connecting to a WebSocket remote. */
     readonly proxy?: ProxyInput | null | undefined;
     /**
+     * `false` sends a token only as `auth_token`. `true` also sends it as the user name, which a hub
+     * may log. If it is not set, a URL's token is sent as both, and `token` tries each form. Only
+     * Frond.
+     */
+    readonly tokenAsUser?: boolean | null | undefined;
+    /**
      * Use only the configured URLs, and ignore those that the remote advertises. Default: `false`.
      */
     readonly ignoreDiscoveredServers?: boolean | undefined;

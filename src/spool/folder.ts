@@ -78,16 +78,16 @@ function readOwner(disk: Disk, path: string): SpoolOwner | null {
   };
 }
 
-const bytesOf = (owner: SpoolOwner): Uint8Array =>
+export const ownerBytes = (owner: SpoolOwner): Uint8Array =>
   utf8Bytes(`${JSON.stringify({ version: VERSION, ...owner })}\n`);
 
 export function writeOwner(disk: Disk, folder: string, owner: SpoolOwner): Steps {
-  return replaceFile(disk, `${folder}/${OWNER_FILE}`, bytesOf(owner));
+  return replaceFile(disk, `${folder}/${OWNER_FILE}`, ownerBytes(owner));
 }
 
 /** For a folder without a valid owner. The first step writes the file, so a crash rarely precedes it. */
 export function* createOwner(disk: Disk, folder: string, owner: SpoolOwner, syncs: boolean): Steps {
-  const [path, bytes] = [`${folder}/${OWNER_FILE}`, bytesOf(owner)];
+  const [path, bytes] = [`${folder}/${OWNER_FILE}`, ownerBytes(owner)];
   yield (done) => disk.write(path, 0, bytes, done);
   if (disk.size(path) > bytes.length) disk.truncate(path, bytes.length);
   if (!syncs) return;

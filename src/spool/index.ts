@@ -8,6 +8,7 @@ export {
   loginChecksum,
   newFolderName,
   OWNER_FILE,
+  ownerBytes,
   PURGE_FILE,
   readFolders,
   type SpoolOwner,

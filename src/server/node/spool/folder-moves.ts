@@ -20,9 +20,9 @@ export interface FolderMove {
   /** The two are equal if only the owner's name changes. */
   readonly from: string;
   readonly to: string;
-  /** The folder's JSON file that names its `server`, and the new name, if any. */
+  /** The file that names the folder's server, and its text after a change of that name. */
   readonly ownerFile: string;
-  readonly newName?: string | undefined;
+  readonly newOwner?: string | undefined;
   /** What is logged after the move, or if the folder must stay. */
   readonly notice: string;
   leftBehind(obstacle: string): Remark[];
@@ -43,10 +43,9 @@ export async function moveFolders(
   const returns: Transfer[] = [];
   const transfers = moves.map((move): Transfer => {
     const owner = ownerIn(move.from, move);
-    const renamed = () => JSON.stringify({ ...JSON.parse(owner ?? ""), server: move.newName });
     return {
       ...move,
-      owner: move.newName === undefined ? owner : renamed(),
+      owner: move.newOwner ?? owner,
       done: () => returns.push(reverseOf(move, owner)),
     };
   });

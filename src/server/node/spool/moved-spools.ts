@@ -1,7 +1,8 @@
 /** Moves and renames the spools that a survey has found. */
 import { join } from "node:path";
 import { quoteText } from "../../../core/index.ts";
-import { OWNER_FILE } from "../../../spool/index.ts";
+import { OWNER_FILE, ownerBytes } from "../../../spool/index.ts";
+import { textOf } from "../../../storage/index.ts";
 import type { SpoolServer } from "../../../leaf/spool/slot.ts";
 import type { SpoolsOptions, WantedSpool } from "../../../leaf/spool/wanted.ts";
 import { querySystem } from "../system-query.ts";
@@ -45,7 +46,7 @@ function moveFor(change: Change): FolderMove {
     from,
     to,
     ownerFile: OWNER_FILE,
-    newName: server === owner.server ? undefined : server,
+    newOwner: server === owner.server ? undefined : textOf(ownerBytes({ ...owner, server })),
     notice:
       from === to
         ? `The server has been renamed from ${quoteText(owner.server)}, and keeps the spool in ${to}`
