@@ -87,7 +87,7 @@ test("a failed start returns the queue with its owner, and the spool", async (t)
     );
   await run(t, configure({ remote }));
   const before = owners();
-  await rejects(start(t, configure({ top, remote, port })), { code: "LISTEN_FAILED" });
+  await rejects(start(t, configure({ top, remote, port })), { code: "PORT_IN_USE" });
   deepEqual([before.length, owners(), fs.readdirSync("data/fleet")], [2, before, []]);
   deepEqual(await run(t, configure({ remote })), MOVED);
 });
