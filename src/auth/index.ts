@@ -1,6 +1,7 @@
 /** The exports of the authentication layer. */
 
 export type { LoginOrigin, AuthLog, Crypto, MlDsa } from "./crypto.ts";
+export * from "./admission.ts";
 export { ConfigAuthenticator } from "./users/config-authenticator.ts";
 export {
   OperatorAuthenticator,

@@ -68,6 +68,7 @@ export function accept(
   const { credentials, publicKey } = attempt;
   return {
     ok: true,
+    source: identity === "" ? "anonymous" : "configured",
     account,
     identity,
     label: userLabel(credentials, publicKey),

@@ -357,9 +357,9 @@ export async function startServer(options: StartOptions = {}): Promise<Server> {
     logger: log,
     origin: loaded.origin,
     takesClients,
+    authenticate,
     defaultStore: "memory",
   });
-  inner.authentication.program.check = authenticate;
   await inner.start();
   if (log.failure !== null) {
     await inner.stop();

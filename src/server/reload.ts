@@ -3,7 +3,6 @@
  * decides what may change and provides the log lines. This file updates the open links and the
  * remotes.
  */
-import { grantOf } from "../auth/index.ts";
 import {
   calloutInputsChanged,
   diffOptions,
@@ -174,7 +173,7 @@ function reauthorize(server: ReloadHost, askAgain: boolean): void {
 /** Whether an auth callout admitted this user, who is then not among the configured users. */
 function isCalloutUser(server: ReloadHost, { user }: Link): boolean {
   const isConfigured = server.authentication.operator === null;
-  return isConfigured && user !== null && grantOf(user)?.byCallout === true;
+  return isConfigured && user?.source === "callout";
 }
 
 /** Keeps a callout user's session, or closes it if the callout might now decide differently. */

@@ -3,8 +3,11 @@ import type { OptionsOrigin } from "../config/index.ts";
 import type { DefaultStore } from "./jetstream/slot.ts";
 import type { Logger } from "../leaf/runtime/logger.ts";
 import type { ServerPlatform } from "./node/platform.ts";
+import type { Authenticate } from "./program/authenticate.ts";
 
 export interface ServerDeps {
+  /** The program's hook for logins. */
+  readonly authenticate?: Authenticate | null;
   /** The Node platform by default. */
   readonly platform?: ServerPlatform;
   readonly logger: Logger;

@@ -209,6 +209,7 @@ export function acceptedUser(name: string, user: TestUser): AcceptedUser {
   const identity = name === "" ? "" : `user:${name}`;
   return {
     ok: true,
+    source: name === "" ? "anonymous" : "configured",
     account: user.account,
     identity,
     label: identity,

@@ -52,6 +52,7 @@ const authenticator: Authenticator = {
 function accepted(user: string, account: string): AcceptedUser {
   return {
     ok: true,
+    source: user === "" ? "anonymous" : "configured",
     account,
     identity: user === "" ? "" : `user:${user}`,
     label: user === "" ? "" : `user:${user}`,

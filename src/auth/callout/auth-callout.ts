@@ -23,6 +23,7 @@ import {
   type CalloutQuery,
 } from "./callout-messages.ts";
 import { CALLOUT_SUBJECT, withCalloutDenied } from "./callout-denials.ts";
+import { calloutExemption } from "./callout-scope.ts";
 import type { AccountClaims } from "../claims/account.ts";
 import { isWithin } from "../claims/cidr.ts";
 import { scopedRights } from "../claims/permission-template.ts";
@@ -188,19 +189,12 @@ export class CalloutAuthenticator implements Authenticator {
     if (this.#base.mode !== "config" || !delegable || isUntrusted(verdict)) return verdict;
     const { options } = this.#base;
     const account = options.account === "" ? GLOBAL_ACCOUNT : options.account;
-    // A rejected client counts as being in `$G`, whichever user it named.
-    const bound = verdict.ok ? verdict.account : GLOBAL_ACCOUNT;
-    const { allowedAccounts, authUsers } = options;
-    if (attempt.request.kind === "client" && bound !== GLOBAL_ACCOUNT) {
-      if (allowedAccounts.length > 0 && !allowedAccounts.includes(bound)) return verdict;
-    }
-    if (attempt.userId !== "" && authUsers.includes(attempt.userId)) {
-      return isIn(verdict, account) ? withCalloutDenied(verdict, "service") : verdict;
-    }
-    // System users bypass the callout, so administrators can log in while the service is down.
-    // nats-server sends a request for them too.
-    if (verdict.ok && allowedAccounts.length === 0 && bound === this.#world.systemAccount) {
-      return isIn(verdict, account) ? withCalloutDenied(verdict, "user") : verdict;
+    const { userId, request } = attempt;
+    const login = { kind: request.kind, userId, account: verdict.ok ? verdict.account : null };
+    const exemption = calloutExemption(options, login, this.#world.systemAccount);
+    if (exemption !== null) {
+      if (exemption === "account" || !isIn(verdict, account)) return verdict;
+      return withCalloutDenied(verdict, exemption === "service" ? "service" : "user");
     }
     if (!this.#world.hasAccount(account)) {
       const text = `No valid account "${account}" for auth callout request: account missing`;
@@ -439,7 +433,7 @@ export class CalloutAuthenticator implements Authenticator {
     // Identify the user by name: its key is new for each request, and only the service knows which
     // credentials it checked.
     const identity = user.name === "" ? "" : `user:${user.name}`;
-    const placed = { ...granted, identity, grant: { ...granted.grant, byCallout: true } };
+    const placed = { ...granted, identity, source: "callout" } as const;
     later(this.#hasService(pending, account.subject) ? withCalloutDenied(placed, "user") : placed);
   }
 

@@ -27,6 +27,7 @@ import {
   type UserRights,
 } from "../claims/user.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
+import { hasLeafLogins } from "../admission.ts";
 import { LeafAuthorization } from "../users/leaf-authorization.ts";
 import { checkSignature } from "../keys/nkeys.ts";
 import type { AccountLookup, LoadedAccount, OperatorAccounts } from "./operator-accounts.ts";
@@ -96,7 +97,8 @@ export class OperatorAuthenticator implements Authenticator {
   /** Like `authenticate`, but also returns the context that auth callout needs. */
   decide(request: AuthRequest, later: Later): OperatorDecision | null {
     const attempt = newAttempt(request, request.credentials);
-    if (request.kind === "leaf" && this.#leaf.applies) return this.#decideLeaf(attempt, later);
+    if (request.kind === "leaf" && hasLeafLogins(this.#options.leafnodes))
+      return this.#decideLeaf(attempt, later);
     const untrusted = this.#proxies.identify(attempt);
     if (untrusted !== null) return concluded(attempt, untrusted);
     const user = this.#user(attempt);
@@ -274,7 +276,9 @@ export class OperatorAuthenticator implements Authenticator {
     attempt.nameTag = user.name;
     attempt.tags = user.tags;
     this.#log("debug", link, describeLogin(attempt, user, account));
-    return concluded(attempt, grantUser(attempt, user, rights, account, window.ends), account);
+    const granted = grantUser(attempt, user, rights, account, window.ends);
+    const isSentinel = attempt.credentials.jwt === this.#options.defaultSentinel;
+    return concluded(attempt, isSentinel ? { ...granted, source: "anonymous" } : granted, account);
   }
 
   #refuse(

@@ -35,8 +35,6 @@ export interface UserGrant {
   readonly times: Pick<UserRights, "windows" | "zone">;
   /** The permissions are the account's default ones and change with them. */
   readonly defaulted: boolean;
-  /** An auth callout decided about this user. */
-  readonly byCallout: boolean;
   /**
    * The role whose callout deny rules apply to this user, or null if its account has no callout.
    */
@@ -71,6 +69,7 @@ export function grantUser(
   const signingKey = user.issuerAccount === "" ? "" : user.issuer;
   return {
     ...accept(attempt, `jwt:${user.subject}`, account.subject, {
+      source: "jwt",
       permissions: own ?? permissionsOf(account.defaultPermissions),
       limits: { maxPayload: rights.maxPayload, maxSubscriptions: rights.maxSubscriptions },
       expires: expiries.length === 0 ? null : wallTime(Math.min(...expiries)),
@@ -87,7 +86,6 @@ export function grantUser(
       bearer: rights.bearer,
       times: { windows: rights.windows, zone: rights.zone },
       defaulted: own === null,
-      byCallout: false,
       withheld: null,
     },
   };

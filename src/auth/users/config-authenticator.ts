@@ -1,7 +1,8 @@
 /**
  * Authenticates against the configuration: nkeys, passwords, certificates, a single user or token,
  * WebSocket overrides, `no_auth_user` and trusted proxies. `leaf-authorization.ts` handles the
- * leafnodes block. The checks must run in nats-server's order.
+ * leafnodes block, and the admission table says which of them apply.
+ * The checks must run in nats-server's order.
  */
 import { quoteText } from "../../core/bytes/ascii.ts";
 import type { AuthRequest, AuthVerdict, Authenticator, ConnectionType } from "../../core/index.ts";
@@ -15,26 +16,13 @@ import {
   type Decide,
   type Decision,
 } from "../login-attempt.ts";
+import { type Admission, AdmissionTable, isLeafType, type LoginRules } from "../admission.ts";
 import { certificateUser } from "./certificate-user.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
 import { LeafAuthorization } from "./leaf-authorization.ts";
 import { signatureFault } from "../keys/nkeys.ts";
 import { checkPassword, isBcrypt } from "./passwords.ts";
-import {
-  GLOBAL_ACCOUNT,
-  admits,
-  collectUsers,
-  type BoundUser,
-  type ConfigAuthOptions,
-  type SingleCredentials,
-  type UserTable,
-} from "./users.ts";
-
-/** The authentication settings for one type of connection. */
-interface Rules extends SingleCredentials {
-  readonly noAuthUser: string;
-  readonly tlsMap: boolean;
-}
+import { GLOBAL_ACCOUNT, admits, type BoundUser, type ConfigAuthOptions } from "./users.ts";
 
 const LETTERS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
@@ -43,6 +31,7 @@ export class ConfigAuthenticator implements Authenticator {
   /** The generated user for anonymous clients if only a system account is defined, or "". */
   readonly inventedUser: string;
   readonly #options: ConfigAuthOptions;
+  readonly #table: AdmissionTable;
   readonly #crypto: Crypto;
   readonly #log: AuthLog;
   readonly #users: ReadonlyMap<string, BoundUser>;
@@ -51,12 +40,18 @@ export class ConfigAuthenticator implements Authenticator {
   readonly #proxies: ProxyCheck;
   readonly #leaf: LeafAuthorization;
 
-  constructor(options: ConfigAuthOptions, crypto: Crypto, log: AuthLog) {
-    const { users, nkeys } = collectUsers(options);
+  constructor(
+    options: ConfigAuthOptions,
+    crypto: Crypto,
+    log: AuthLog,
+    table = new AdmissionTable(options),
+  ) {
+    const { users, nkeys } = table.users;
+    this.#table = table;
     this.#options = options;
     this.#crypto = crypto;
     this.#log = log;
-    this.inventedUser = generateAnonymousUser(options, crypto);
+    this.inventedUser = table.generatesUser ? options.inventedUser || generateName(crypto) : "";
     this.#noAuthUser = this.inventedUser === "" ? options.noAuthUser : this.inventedUser;
     this.#users =
       this.inventedUser === "" ? users : new Map([...users, invented(this.inventedUser)]);
@@ -66,19 +61,18 @@ export class ConfigAuthenticator implements Authenticator {
   }
 
   required(type: ConnectionType): boolean {
-    if (isLeaf(type)) return true;
-    return this.#closed || this.#overrides(type) !== null;
+    return isLeafType(type) || this.#table.of(type).checks !== "nothing";
   }
 
   advertised(type: ConnectionType): boolean {
     // As in nats-server, `no_auth_user` hides `auth_required` on the client port only. The
     // generated user does not hide it.
-    if (isLeaf(type) || isWebsocket(type)) return this.required(type);
+    if (isLeafType(type) || isWebsocket(type)) return this.required(type);
     return this.required(type) && this.#options.noAuthUser === "";
   }
 
   admitsWithoutConnect(type: ConnectionType): boolean {
-    if (isLeaf(type)) return false;
+    if (isLeafType(type)) return false;
     const own = isWebsocket(type) ? this.#options.websocket.noAuthUser : "";
     const user = this.#users.get(own === "" ? this.#noAuthUser : own);
     return user !== undefined && !user.proxyRequired && admits(user.connectionTypes, type);
@@ -100,11 +94,6 @@ export class ConfigAuthenticator implements Authenticator {
     );
   }
 
-  /** The users that this authenticator knows, by name and by nkey. */
-  table(): UserTable {
-    return { users: this.#users, nkeys: this.#nkeys };
-  }
-
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     return this.decide(request, (decision) => later(decision.verdict))?.verdict ?? null;
   }
@@ -113,69 +102,40 @@ export class ConfigAuthenticator implements Authenticator {
   decide(request: AuthRequest, later: Decide): Decision | null {
     // Outside operator mode, ignore any JWT so that it cannot identify a user.
     const attempt = newAttempt(request, { ...request.credentials, jwt: "" });
-    if (request.kind === "leaf" && this.#leaf.applies) {
+    const admission = this.#table.of(request.connectionType, request.isAttached);
+    if (admission.checks === "leaf users") {
       const conclude = (verdict: AuthVerdict): Decision => ({ verdict, attempt, delegable: false });
       const verdict = this.#leaf.decide(attempt, (late) => later(conclude(late)));
       return verdict === null ? null : conclude(verdict);
     }
     const conclude = (verdict: AuthVerdict): Decision => ({ verdict, attempt, delegable: true });
-    const verdict = this.#decide(attempt, (late) => later(conclude(late)));
+    const verdict = this.#decide(attempt, admission, (late) => later(conclude(late)));
     return verdict === null ? null : conclude(verdict);
   }
 
-  get #closed(): boolean {
-    const { user, token } = this.#options.authorization;
-    return this.#users.size + this.#nkeys.size > 0 || user !== "" || token !== "";
-  }
-
-  /** The settings of the `websocket` or `mqtt` block, for its own clients. */
-  #listener(type: ConnectionType): Rules | undefined {
-    if (isWebsocket(type)) return this.#options.websocket;
-    return type === "MQTT" || type === "MQTT_WS" ? this.#options.mqtt : undefined;
-  }
-
-  /** Those settings, if they replace the top-level login. */
-  #overrides(type: ConnectionType): Rules | null {
-    const own = this.#listener(type);
-    return own !== undefined && own.user + own.token + own.noAuthUser !== "" ? own : null;
-  }
-
-  #rules(request: AuthRequest): Rules {
-    const { authorization, websocket, leafnodes, tlsMap } = this.#options;
-    const { user, pass, token } = authorization;
-    const plain = { user, pass, token, noAuthUser: this.#noAuthUser };
-    if (request.kind === "leaf") {
-      const own = request.connectionType === "LEAFNODE_WS" ? websocket.noAuthUser : "";
-      return {
-        ...plain,
-        noAuthUser: own === "" ? plain.noAuthUser : own,
-        tlsMap: leafnodes.tlsMap,
-      };
-    }
-    const type = request.connectionType;
-    return this.#overrides(type) ?? { ...plain, tlsMap: this.#listener(type)?.tlsMap ?? tlsMap };
-  }
-
-  #decide(attempt: LoginAttempt, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
-    const { request } = attempt;
+  #decide(
+    attempt: LoginAttempt,
+    admission: Admission,
+    later: (verdict: AuthVerdict) => void,
+  ): AuthVerdict | null {
     const untrusted = this.#proxies.identify(attempt);
     if (untrusted !== null) return untrusted;
-    const overridden = this.#overrides(request.connectionType) !== null;
-    if (!this.#closed && !overridden) {
-      const bound = request.kind === "leaf" ? this.#options.leafnodes.account : "";
-      return accept(attempt, "", bound === "" ? GLOBAL_ACCOUNT : bound);
-    }
-    const rules = this.#rules(request);
+    if (admission.checks === "nothing") return accept(attempt, "", admission.account);
+    const rules = admission.assumesGeneratedUser
+      ? { ...admission.rules, noAuthUser: this.inventedUser }
+      : admission.rules;
     const nkey = this.#findNkey(attempt, rules);
     if (nkey === "refused") return refuse(attempt);
     if (nkey !== null) return this.#admitNkey(attempt, nkey, rules);
     const user = this.#findUser(attempt, rules);
     if (user === "refused") return refuse(attempt);
+    // The generated user's password is no secret, so naming that user gains nothing.
+    if (user?.user === this.inventedUser && !admission.assumesGeneratedUser) return refuse(attempt);
     if (user !== null) return this.#admitUser(attempt, user, rules, later);
-    return this.#admitSingle(attempt, rules, later);
+    return this.#admitSingle(attempt, admission, later);
   }
 
-  #findNkey(attempt: LoginAttempt, rules: Rules): BoundUser | "refused" | null {
+  #findNkey(attempt: LoginAttempt, rules: LoginRules): BoundUser | "refused" | null {
     if (this.#nkeys.size === 0) return null;
     const { credentials } = attempt;
     if (credentials.nkey === "" && sendsNoPassword(attempt) && this.#nkeys.has(rules.noAuthUser)) {
@@ -191,7 +151,7 @@ export class ConfigAuthenticator implements Authenticator {
     return user !== undefined && admits(user.connectionTypes, attempt.request.connectionType);
   }
 
-  #admitNkey(attempt: LoginAttempt, user: BoundUser, rules: Rules): AuthVerdict {
+  #admitNkey(attempt: LoginAttempt, user: BoundUser, rules: LoginRules): AuthVerdict {
     attempt.userId = user.nkey;
     const unproxied = this.#proxies.demand(attempt, user.proxyRequired);
     if (unproxied !== null) return unproxied;
@@ -203,10 +163,12 @@ export class ConfigAuthenticator implements Authenticator {
         return refuse(attempt);
       }
     }
-    return accept(attempt, `nkey:${user.nkey}`, user.account, { permissions: user.permissions });
+    const source = user.nkey === rules.noAuthUser ? "anonymous" : "configured";
+    const { account, permissions } = user;
+    return accept(attempt, `nkey:${user.nkey}`, account, { source, permissions });
   }
 
-  #findUser(attempt: LoginAttempt, rules: Rules): BoundUser | "refused" | null {
+  #findUser(attempt: LoginAttempt, rules: LoginRules): BoundUser | "refused" | null {
     if (this.#users.size === 0) return null;
     if (rules.tlsMap) return this.#certificateUser(attempt) ?? "refused";
     const assumed = sendsNoPassword(attempt) ? this.#users.get(rules.noAuthUser) : undefined;
@@ -238,7 +200,7 @@ export class ConfigAuthenticator implements Authenticator {
   #admitUser(
     attempt: LoginAttempt,
     user: BoundUser,
-    rules: Rules,
+    rules: LoginRules,
     later: (verdict: AuthVerdict) => void,
   ): AuthVerdict | null {
     attempt.userId = user.user;
@@ -251,10 +213,11 @@ export class ConfigAuthenticator implements Authenticator {
       this.#log("debug", attempt.request.link, text);
       return refuse(attempt);
     }
+    const hasNoSecret = attempt.request.credentials.pass === "" || user.user === this.inventedUser;
+    const source = anonymous && hasNoSecret && !rules.tlsMap ? "anonymous" : "configured";
+    const { account, permissions } = user;
     const conclude = (ok: boolean): AuthVerdict =>
-      ok
-        ? accept(attempt, `user:${user.user}`, user.account, { permissions: user.permissions })
-        : refuse(attempt);
+      ok ? accept(attempt, `user:${user.user}`, account, { source, permissions }) : refuse(attempt);
     // The `no_auth_user` needs no password check, even if its password is a hash.
     if (anonymous && pass === user.pass) return conclude(true);
     return this.#withPassword(attempt, user.pass, pass, conclude, later);
@@ -262,7 +225,7 @@ export class ConfigAuthenticator implements Authenticator {
 
   #admitSingle(
     attempt: LoginAttempt,
-    rules: Rules,
+    { rules, account }: Admission,
     later: (verdict: AuthVerdict) => void,
   ): AuthVerdict | null {
     const { authorization } = this.#options;
@@ -272,7 +235,7 @@ export class ConfigAuthenticator implements Authenticator {
     if (unproxied !== null) return unproxied;
     const identity = rules.token === "" ? `user:${rules.user}` : "token";
     const conclude = (ok: boolean): AuthVerdict =>
-      ok ? accept(attempt, identity, GLOBAL_ACCOUNT) : refuse(attempt);
+      ok ? accept(attempt, identity, account) : refuse(attempt);
     if (rules.token !== "")
       return this.#withPassword(attempt, rules.token, authToken, conclude, later);
     if (rules.user === "" || rules.user !== user) return refuse(attempt);
@@ -302,7 +265,12 @@ export class ConfigAuthenticator implements Authenticator {
     if (websocket.tlsMap && websocket.listening && allowed("WEBSOCKET")) return true;
     const mqttOverWebsocket = websocket.asksCertificates && allowed("MQTT_WS");
     if (this.#options.mqtt?.tlsMap === true && (allowed("MQTT") || mqttOverWebsocket)) return true;
-    if (!leafnodes.tlsMap || !leafnodes.listening || this.#leaf.applies) return false;
+    if (
+      !leafnodes.tlsMap ||
+      !leafnodes.listening ||
+      this.#table.of("LEAFNODE").checks === "leaf users"
+    )
+      return false;
     const overWebsocket = websocket.listening && websocket.asksCertificates;
     return allowed("LEAFNODE") || (overWebsocket && allowed("LEAFNODE_WS"));
   }
@@ -313,25 +281,11 @@ function sendsNoPassword(attempt: LoginAttempt): boolean {
   return user === "" && pass === "" && authToken === "";
 }
 
-function isLeaf(type: ConnectionType): boolean {
-  return type === "LEAFNODE" || type === "LEAFNODE_WS";
-}
-
 function isWebsocket(type: ConnectionType): boolean {
   return type === "WEBSOCKET";
 }
 
-/**
- * Generates a user name for anonymous clients, or returns "". It is needed if the system account is
- * the only configured account and there is no `authorization` block or `no_auth_user`. The system
- * users would otherwise lock out clients without credentials.
- */
-function generateAnonymousUser(options: ConfigAuthOptions, crypto: Crypto): string {
-  const { authorization, accounts, systemAccount, noAuthUser, inventedUser } = options;
-  const others = accounts.filter((account) => account.name !== GLOBAL_ACCOUNT);
-  const lone = systemAccount !== "" && others.length === 1 && others[0]?.name === systemAccount;
-  if (!lone || authorization.defined || noAuthUser !== "") return "";
-  if (inventedUser !== "") return inventedUser;
+function generateName(crypto: Crypto): string {
   let name = "nats-";
   for (const byte of crypto.randomBytes(8)) name += LETTERS.charAt(byte % LETTERS.length);
   return name;

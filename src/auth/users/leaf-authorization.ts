@@ -32,12 +32,6 @@ export class LeafAuthorization {
     this.#log = log;
   }
 
-  /** Whether the block names credentials, so that leaf links are decided here. */
-  get applies(): boolean {
-    const { user, nkey, users } = this.#options;
-    return user !== "" || nkey !== "" || users.length > 0;
-  }
-
   decide(attempt: LoginAttempt, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const { user, pass, nkey, account, proxyRequired } = this.#options;
     if (user !== "") {

@@ -194,6 +194,8 @@ export interface AuthRequest {
   readonly isWaiting?: () => boolean;
   /** The peer is already connected and is being checked again. It must not be refused for load. */
   readonly isAgain?: boolean;
+  /** The leaf node came through a program's own HTTP server. */
+  readonly isAttached?: boolean;
   readonly tls: TlsState | null;
   readonly now: WallTime;
 }
@@ -222,6 +224,8 @@ export interface UserLimits {
 
 export interface AcceptedUser {
   readonly ok: true;
+  /** What admitted the user. `anonymous` includes the users that stand in for missing credentials. */
+  readonly source: "anonymous" | "configured" | "callout" | "hook" | "jwt";
   readonly account: string;
   /** The proven identity: `user:alice`, `nkey:U…`, `jwt:U…`, `token`, or "" if anonymous. */
   readonly identity: string;

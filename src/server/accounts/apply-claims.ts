@@ -99,7 +99,7 @@ function keepFromCallout(engine: Engine, link: Link, authUsers: readonly string[
   const { user } = link;
   const grant = user === null ? null : grantOf(user);
   if (user === null || grant === null || authUsers.length === 0 || !isOpen(link)) return;
-  const isService = !grant.byCallout && authUsers.includes(grant.publicKey);
+  const isService = user.source !== "callout" && authUsers.includes(grant.publicKey);
   if (isService !== (grant.withheld === "user")) return;
   // A new service must reconnect to get access. A leaf link's permissions cannot be updated.
   if (isService) engine.close(link, "Client Closed");

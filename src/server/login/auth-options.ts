@@ -1,6 +1,11 @@
 /** Collects the users and credentials of all configuration blocks for the authenticator. */
-import type { ConfigAuthOptions, UserEntry } from "../../auth/index.ts";
-import type { NkeyUserOptions, Options, UserOptions } from "../../config/index.ts";
+import {
+  AdmissionTable,
+  type ConfigAuthOptions,
+  type ListenerTls,
+  type UserEntry,
+} from "../../auth/index.ts";
+import type { NkeyUserOptions, Options, TlsOptions, UserOptions } from "../../config/index.ts";
 
 export function authOptions(options: Options, inventedUser: string): ConfigAuthOptions {
   const { authorization, websocket, leafnodes, mqtt } = options;
@@ -87,7 +92,24 @@ function entries(
   ];
 }
 
-/** Whether the `leafnodes` block has its own logins. A timeout or an account alone is not one. */
-export function hasLeafUsers({ leafnodes: { authorization: own } }: Options): boolean {
-  return own !== null && (own.user !== "" || Boolean(own.nkey) || own.users.length > 0);
+/** `hasHook`: the program has set `authenticate`. */
+export function admissionTable(options: Options, hasHook: boolean): AdmissionTable {
+  const hasOperator = options.operator.length + options.trustedKeys.length > 0;
+  return new AdmissionTable(authOptions(options, ""), {
+    hasHook,
+    operator: hasOperator ? { hasSentinel: Boolean(options.defaultSentinel) } : null,
+    callout: options.authorization?.authCallout ?? null,
+    tls: {
+      clients: listenerTls(options.tls, options.allowNonTls),
+      leafnodes: listenerTls(options.leafnodes.tls),
+      websocket: listenerTls(options.websocket?.tls),
+      mqtt: listenerTls(options.mqtt?.tls),
+    },
+  });
+}
+
+function listenerTls(tls: TlsOptions | null | undefined, isOptional = false): ListenerTls | null {
+  if (!tls) return null;
+  const verifies = tls.verify === true || tls.verifyAndMap;
+  return { verifies, hasPins: tls.pinnedCerts.length > 0, isOptional };
 }

@@ -3,6 +3,7 @@
  * optional auth callout on top.
  */
 import {
+  type AdmissionTable,
   ConfigAuthenticator,
   CurveKey,
   loadSealing,
@@ -18,7 +19,7 @@ import type {
   ConnectionType,
   Engine,
 } from "../../core/index.ts";
-import { authOptions, hasLeafUsers } from "./auth-options.ts";
+import { admissionTable, authOptions } from "./auth-options.ts";
 import { Callout, hasAccount } from "./callout.ts";
 import { onEngine } from "../../leaf/runtime/background-errors.ts";
 import { OperatorMode, type OperatorHost } from "../accounts/operator.ts";
@@ -43,6 +44,7 @@ export class Authentication {
   readonly program: ProgramUsers;
   readonly #host: OperatorHost;
   readonly #seed: string;
+  #admissions: AdmissionTable | null = null;
   #inventedUser = "";
   #callout: Callout | null = null;
 
@@ -56,10 +58,6 @@ export class Authentication {
       crypto: host.crypto,
       log: (text, link) => host.log("error", link, text),
       timeout: () => host.engine.options.authTimeout,
-      hasLeafUsers: () => hasLeafUsers(host.options),
-      leafAccount: () => host.options.leafnodes.authorization?.account ?? "",
-      isGenerated: ({ identity }) =>
-        this.#inventedUser !== "" && identity === `user:${this.#inventedUser}`,
       accountFault: (account) => this.#accountFault(account),
     });
   }
@@ -72,9 +70,15 @@ export class Authentication {
     await this.operator?.prepare();
   }
 
+  /** The admission table of the current authenticator. */
+  get admissions(): AdmissionTable {
+    return (this.#admissions ??= admissionTable(this.#host.options, this.program.check !== null));
+  }
+
   /** Creates an authenticator for the current options. */
   make(): Authenticator {
-    return new EngineAuthenticator(this.program.around(this.#inner()), this.#host);
+    this.#admissions = null;
+    return new EngineAuthenticator(this.program.around(this.#inner(), this.admissions), this.#host);
   }
 
   #inner(): Authenticator {
@@ -122,6 +126,7 @@ export class Authentication {
       authOptions(options, this.#inventedUser),
       crypto,
       log,
+      this.admissions,
     );
     this.#inventedUser = configured.inventedUser;
     return configured;

@@ -10,7 +10,7 @@ import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import { allowsKeys, type Crypto, grantOf } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine } from "../../core/index.ts";
-import { hasLeafUsers } from "./auth-options.ts";
+import { admissionTable } from "./auth-options.ts";
 
 const GLOBAL = "$G";
 
@@ -23,7 +23,7 @@ interface Login {
 
 export function endRevokedLeaves(engine: Engine, before: Options, after: Options): void {
   // A reload cannot change the leaf listener's own users.
-  if (hasLeafUsers(after)) return;
+  if (admissionTable(after, false).of("LEAFNODE").checks === "leaf users") return;
   const was = loginsOf(before);
   const is = loginsOf(after);
   for (const link of engine.links.values()) {

@@ -27,7 +27,8 @@ export function watchLogin(server: MqttServer, { user, connectionType }: Link): 
   if (user === null) return () => null;
   if (authentication.operator !== null) return watchClaims(authentication.operator.accounts, user);
   const name = user.identity.replace(/^user:/, "");
-  const isListed = grantOf(user) === null && listedUsers(server.options).has(name);
+  const isListed =
+    user.source !== "hook" && user.source !== "callout" && listedUsers(server.options).has(name);
   const single = singleLogin(server.options);
   const wasOpen = !engine.authenticator.required(connectionType);
   return () => {

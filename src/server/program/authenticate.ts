@@ -3,7 +3,13 @@
  * configured user. Signatures are verified before the hook runs, and the number of concurrent calls
  * is limited.
  */
-import { checkSignature, decodeAs, readUser, type Crypto } from "../../auth/index.ts";
+import {
+  type AdmissionTable,
+  checkSignature,
+  decodeAs,
+  readUser,
+  type Crypto,
+} from "../../auth/index.ts";
 import { readPermissions, type PermissionsInput } from "../../config/index.ts";
 import {
   anonymousUser,
@@ -69,12 +75,6 @@ export type Authenticate = (request: ConnectRequest) => Decision | Promise<Decis
 export interface AuthenticateHost {
   readonly crypto: Crypto;
   timeout(): Millis;
-  /** Whether the `leafnodes` block has its own logins. */
-  hasLeafUsers(): boolean;
-  /** The account that the `leafnodes` block gives to links without a login, or "". */
-  leafAccount(): string;
-  /** Whether this is the user that the server generated for anonymous connections. */
-  isGenerated(user: AcceptedUser): boolean;
   /** Why the account of an identity cannot be used; null if it can. */
   accountFault(account: string): Promise<string | null>;
   log(text: string, link: LinkId): void;
@@ -101,8 +101,8 @@ export class ProgramUsers {
   }
 
   /** Adds the hook to `inner`, which checks the configured users. */
-  around(inner: Authenticator): Authenticator {
-    return new ProgramAuthenticator(this, inner, this.#host);
+  around(inner: Authenticator, table: AdmissionTable): Authenticator {
+    return new ProgramAuthenticator(this, inner, table);
   }
 
   forget(link: LinkId): void {
@@ -117,7 +117,7 @@ export class ProgramUsers {
   }
 
   /** `account` is the default for an identity that names none. */
-  async ask(request: AuthRequest, account?: string): Promise<AuthVerdict> {
+  async ask(request: AuthRequest, account: string): Promise<AuthVerdict> {
     const refused: AuthVerdict = {
       ok: false,
       error: WIRE_ERRORS.authorization.text,
@@ -175,7 +175,7 @@ export class ProgramUsers {
     if (until !== null && !Number.isFinite(until)) throw new Error("expires: expected a date");
     const label = name === "" ? "" : `user:${name}`;
     const user = { ...anonymousUser(null), account, identity: label, label, authorizedUser: name };
-    return { ...user, permissions: rules, expires: until as WallTime | null };
+    return { ...user, source: "hook", permissions: rules, expires: until as WallTime | null };
   }
 
   async #decide(request: AuthRequest): Promise<Decision> {
@@ -207,12 +207,12 @@ export class ProgramUsers {
 class ProgramAuthenticator implements Authenticator {
   readonly #users: ProgramUsers;
   readonly #inner: Authenticator;
-  readonly #host: AuthenticateHost;
+  readonly #table: AdmissionTable;
 
-  constructor(users: ProgramUsers, inner: Authenticator, host: AuthenticateHost) {
+  constructor(users: ProgramUsers, inner: Authenticator, table: AdmissionTable) {
     this.#users = users;
     this.#inner = inner;
-    this.#host = host;
+    this.#table = table;
   }
 
   required(type: ConnectionType): boolean {
@@ -220,45 +220,32 @@ class ProgramAuthenticator implements Authenticator {
   }
 
   advertised(type: ConnectionType): boolean {
-    return this.#users.check !== null || this.#inner.advertised(type);
+    return this.#table.hasHook || this.#inner.advertised(type);
   }
 
   admitsWithoutConnect(type: ConnectionType): boolean {
-    if (this.#users.check !== null) return false;
+    if (this.#table.hasHook) return false;
     return !this.#inner.required(type) || this.#inner.admitsWithoutConnect(type);
   }
 
   needsNonce(): boolean {
-    return this.#users.check !== null || this.#inner.needsNonce();
+    return this.#table.hasHook || this.#inner.needsNonce();
   }
 
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const known = this.#users.identities.get(request.link);
     if (known !== undefined) return known;
-    const { kind, connectionType } = request;
-    if (this.#users.check === null) {
-      if (kind === "client" && !this.#inner.required(connectionType)) {
-        return anonymousUser(request.credentials);
-      }
-      return this.#inner.authenticate(request, later);
+    const { checks, account } = this.#table.of(request.connectionType, request.isAttached);
+    if (!this.#table.hasHook) {
+      const isOpen = checks === "nothing" && request.kind === "client";
+      return isOpen ? anonymousUser(request.credentials) : this.#inner.authenticate(request, later);
     }
-    const ask = (account?: string): void => void this.#users.ask(request, account).then(later);
-    const orAsk = (verdict: AuthVerdict): AuthVerdict | null => {
-      // The generated user is not a configured one, so only the program's own clients may use it.
-      if (verdict.ok && (connectionType === "IN_PROCESS" || !this.#host.isGenerated(verdict)))
-        return verdict;
-      ask();
+    const ask = (): null => {
+      void this.#users.ask(request, account).then(later);
       return null;
     };
-    // With no configured users, `inner` would accept everybody, so only the hook decides.
-    const isClosed =
-      kind === "client"
-        ? this.#inner.required(connectionType)
-        : this.#host.hasLeafUsers() || this.#inner.required("STANDARD");
-    if (!isClosed) {
-      ask((kind === "leaf" && this.#host.leafAccount()) || undefined);
-      return null;
-    }
+    if (checks === "nothing") return ask();
+    const orAsk = (verdict: AuthVerdict): AuthVerdict | null => (verdict.ok ? verdict : ask());
     const verdict = this.#inner.authenticate(request, (late) => {
       const answer = orAsk(late);
       if (answer !== null) later(answer);
@@ -272,7 +259,7 @@ class ProgramAuthenticator implements Authenticator {
    */
   #decides(type: ConnectionType): boolean {
     return (
-      this.#users.check !== null ||
+      this.#table.hasHook ||
       type === "IN_PROCESS" ||
       (type === "WEBSOCKET" && this.#users.knowsUpgrades)
     );

@@ -1,13 +1,16 @@
 /** Finds the protections that a `reload` would remove only because its options leave them out. */
+import type { Admission, AdmissionTable } from "../../auth/index.ts";
 import type { LoadedOptions, Options } from "../../config/index.ts";
+import type { ConnectionType } from "../../core/index.ts";
+import { admissionTable } from "../login/auth-options.ts";
 import type { StartOptions } from "./start-options.ts";
 
 type Path = readonly string[];
 
 interface Protection {
   readonly name: string;
-  /** Whether a server with these options has it. `hasCheck`: `authenticate` is set. */
-  holds(options: Options, hasCheck: boolean): boolean;
+  /** Whether a server with these options has it. */
+  holds(options: Options, table: AdmissionTable): boolean;
   /** The options that can provide it. */
   readonly paths: readonly Path[];
 }
@@ -24,34 +27,17 @@ function hasCredentials(block: object | null | undefined): boolean {
   );
 }
 
-function verifies(tls: Options["tls"] | undefined): boolean {
-  return tls?.verify === true || tls?.verifyAndMap === true;
-}
-
-/** Leaf nodes and WebSocket clients fall back on these users too. */
-function hasUsers(options: Options, hasCheck: boolean): boolean {
-  const accounts = options.accounts ?? [];
-  // With no account but the system account, anonymous clients are admitted to $G.
-  const isOpen =
-    options.authorization === null &&
-    accounts.every(({ name }) => name === (options.systemAccount ?? "$SYS"));
-  return (
-    hasCheck ||
-    options.operator.length + options.trustedKeys.length > 0 ||
-    hasCredentials(options.authorization) ||
-    (!isOpen && accounts.some(hasCredentials))
-  );
-}
+const authenticates = ({ hasLogin, tls }: Admission): boolean => hasLogin || tls?.verifies === true;
 
 const USER_PATHS: readonly Path[] = [["authorization"], ["accounts"], ["operator"]];
 
-const listener = (block: "leafnodes" | "websocket" | "mqtt", who: string): Protection => ({
+const listener = (
+  block: "leafnodes" | "websocket" | "mqtt",
+  type: ConnectionType,
+  who: string,
+): Protection => ({
   name: `authentication of ${who}`,
-  holds: (options, hasCheck) =>
-    (options[block]?.port ?? 0) === 0 ||
-    hasCredentials(options[block]?.authorization) ||
-    verifies(options[block]?.tls) ||
-    hasUsers(options, hasCheck),
+  holds: (options, table) => (options[block]?.port ?? 0) === 0 || authenticates(table.of(type)),
   paths: [[block, "authorization"], [block, "tls", "verify"], ...USER_PATHS],
 });
 
@@ -67,12 +53,12 @@ const encryption = (
 const PROTECTIONS: readonly Protection[] = [
   {
     name: "authentication of clients",
-    holds: (options, hasCheck) => hasUsers(options, hasCheck) || verifies(options.tls),
+    holds: (_, table) => authenticates(table.of("STANDARD")),
     paths: [...USER_PATHS, ["tls", "verify"]],
   },
-  listener("leafnodes", "leaf nodes"),
-  listener("websocket", "WebSocket clients"),
-  listener("mqtt", "MQTT clients"),
+  listener("leafnodes", "LEAFNODE", "leaf nodes"),
+  listener("websocket", "WEBSOCKET", "WebSocket clients"),
+  listener("mqtt", "MQTT", "MQTT clients"),
   {
     name: "authentication of routes",
     holds: ({ cluster }) =>
@@ -102,8 +88,9 @@ export function omittedProtections(
     const isReplaced = block !== "cluster" && Reflect.get(input, block) !== undefined;
     return source.path !== null || input.configFile === undefined || isReplaced;
   };
+  const [was, is] = [admissionTable(before.options, hasCheck), admissionTable(after, hasCheck)];
   const lost = PROTECTIONS.filter(
-    (one) => one.holds(before.options, hasCheck) && !one.holds(after, hasCheck),
+    (one) => one.holds(before.options, was) && !one.holds(after, is),
   ).map(({ name, paths }) => {
     const provided = paths.filter((path) => provides(before.options, path));
     return { name, omitted: provided.filter(isOmitted) };

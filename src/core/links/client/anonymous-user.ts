@@ -9,6 +9,7 @@ export function anonymousUser(claimed: Credentials | null): AcceptedUser {
   const { label, name } = claimedUser(claimed);
   return {
     ok: true,
+    source: "anonymous",
     account: "$G",
     identity: "",
     label,

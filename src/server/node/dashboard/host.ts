@@ -1,4 +1,5 @@
 /** What the dashboard needs of its server. */
+import type { AdmissionTable } from "../../../auth/index.ts";
 import type { Options } from "../../../config/index.ts";
 import type { Engine, Link, LinkPlace, LogLevel } from "../../../core/index.ts";
 import type { MonitorState } from "../../../monitoring/index.ts";
@@ -12,6 +13,7 @@ import type { SpoolSlot } from "../../../leaf/spool/slot.ts";
 
 export interface DashboardHost {
   readonly options: Options;
+  readonly authentication: { readonly admissions: AdmissionTable };
   readonly engine: Engine;
   readonly platform: ServerPlatform;
   readonly slices: Slices;

@@ -4,6 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import { checksCertificates } from "../../../../auth/index.ts";
 import { type Millis, printable } from "../../../../core/index.ts";
 import type { MessageViews } from "../../../../monitoring/dashboard/message-views.ts";
 import { MonitorError } from "../../../../monitoring/index.ts";
@@ -47,8 +48,7 @@ export class MessageSessions {
         403,
         "the dashboard shows no messages, because ui { messages } is off",
       );
-    const { tls } = this.#host.options;
-    if (tls !== null && (tls.verify === true || tls.pinnedCerts.length > 0))
+    if (checksCertificates(this.#host.authentication.admissions.of("STANDARD").tls))
       throw new MonitorError(
         403,
         "this server requires a client certificate, which a dashboard login cannot present",

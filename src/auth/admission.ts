@@ -1,0 +1,218 @@
+/**
+ * The admission table. For each listener and connection type, it says which login applies and what
+ * a stranger gets: a peer without credentials or a certificate. The authenticators, the reload
+ * guard, the dashboard and the doctor all read it.
+ */
+import type { ConnectionType, Permissions } from "../core/index.ts";
+import { calloutExemption, type CalloutScope } from "./callout/callout-scope.ts";
+import {
+  admits,
+  collectUsers,
+  type ConfigAuthOptions,
+  GLOBAL_ACCOUNT,
+  type LeafAuthOptions,
+  type SingleCredentials,
+  type UserTable,
+} from "./users/users.ts";
+
+export type PortName = "clients" | "leafnodes" | "websocket" | "mqtt";
+export type ListenerName = PortName | "attach" | "process";
+
+export interface ListenerTls {
+  readonly verifies: boolean;
+  readonly hasPins: boolean;
+  /** `allow_non_tls`: a peer may skip TLS, and with it the check of its certificate. */
+  readonly isOptional: boolean;
+}
+
+/** What decides on logins besides the configured users. */
+export interface AdmissionContext {
+  readonly hasHook?: boolean;
+  readonly operator?: { readonly hasSentinel: boolean } | null;
+  readonly callout?: CalloutScope | null;
+  readonly tls?: Readonly<Partial<Record<ListenerName, ListenerTls | null>>>;
+}
+
+/** The settings against which a connection's credentials are checked, besides the listed users. */
+export interface LoginRules extends SingleCredentials {
+  readonly noAuthUser: string;
+  readonly tlsMap: boolean;
+}
+
+export type Stranger =
+  | { readonly gets: "nothing"; readonly lacks: "login" | "certificate" }
+  | { readonly gets: "decision"; readonly by: "hook" | "callout" | "sentinel" }
+  | {
+      readonly gets: "account";
+      readonly account: string;
+      /** The `no_auth_user`, or "". */
+      readonly user: string;
+      readonly permissions: Permissions | null;
+    };
+
+interface Login {
+  /** What the configuration checks. A hook is asked if that is nothing, or if the check fails. */
+  readonly checks: "nothing" | "users" | "leaf users" | "jwt";
+  readonly rules: LoginRules;
+  /** The account of a login that names none. */
+  readonly account: string;
+  /** Whether a connection without credentials becomes the generated user. */
+  readonly assumesGeneratedUser: boolean;
+}
+
+export interface Admission extends Login {
+  readonly listener: ListenerName;
+  readonly type: ConnectionType;
+  readonly tls: ListenerTls | null;
+  /** Whether a login is set up, other than for the system account. It may have a `no_auth_user`. */
+  readonly hasLogin: boolean;
+  readonly stranger: Stranger;
+}
+
+const LISTENER_OF: Readonly<Record<ConnectionType, ListenerName>> = {
+  STANDARD: "clients",
+  LEAFNODE: "leafnodes",
+  WEBSOCKET: "websocket",
+  LEAFNODE_WS: "websocket",
+  MQTT_WS: "websocket",
+  MQTT: "mqtt",
+  IN_PROCESS: "process",
+};
+
+export const isLeafType = (type: ConnectionType): boolean =>
+  type === "LEAFNODE" || type === "LEAFNODE_WS";
+
+const hasSingleLogin = ({ user, token }: SingleCredentials): boolean => user + token !== "";
+
+/** Whether the `leafnodes` block has its own logins. A timeout or an account alone is not one. */
+export const hasLeafLogins = ({ user, nkey, users }: LeafAuthOptions): boolean =>
+  user + nkey !== "" || users.length > 0;
+
+export class AdmissionTable {
+  readonly users: UserTable;
+  readonly hasHook: boolean;
+  /**
+   * Whether the server generates a user for anonymous connections. It does so if the system account
+   * is the only account, whose users would otherwise lock out everybody else.
+   */
+  readonly generatesUser: boolean;
+  readonly #options: ConfigAuthOptions;
+  readonly #context: AdmissionContext;
+  readonly #hasOnlySystemAccount: boolean;
+  readonly #rows = new Map<ConnectionType, Admission>();
+  readonly #attachedRows = new Map<ConnectionType, Admission>();
+
+  constructor(options: ConfigAuthOptions, context: AdmissionContext = {}) {
+    this.#options = options;
+    this.#context = context;
+    this.users = collectUsers(options);
+    this.hasHook = context.hasHook === true;
+    const { accounts, authorization, systemAccount, noAuthUser } = options;
+    const named = accounts.filter(({ name }) => name !== GLOBAL_ACCOUNT);
+    this.#hasOnlySystemAccount =
+      !authorization.defined && named.length === 1 && named[0]?.name === systemAccount;
+    this.generatesUser = this.#hasOnlySystemAccount && noAuthUser === "";
+  }
+
+  /** The row of a connection type on its own listener, or on a program's HTTP server. */
+  of(type: ConnectionType, isAttached = false): Admission {
+    const rows = isAttached ? this.#attachedRows : this.#rows;
+    let row = rows.get(type);
+    if (row === undefined)
+      rows.set(type, (row = this.#row(isAttached ? "attach" : LISTENER_OF[type], type)));
+    return row;
+  }
+
+  /** The rows of the connection types that a port serves if it is open. */
+  atPort(port: PortName): Admission[] {
+    const types: ConnectionType[] = ["STANDARD", "LEAFNODE", "MQTT", "WEBSOCKET"];
+    if (this.#options.leafnodes.listening) types.push("LEAFNODE_WS");
+    if (this.#options.mqtt !== undefined) types.push("MQTT_WS");
+    return types.filter((type) => LISTENER_OF[type] === port).map((type) => this.of(type));
+  }
+
+  #row(listener: ListenerName, type: ConnectionType): Admission {
+    const login = this.#login(type);
+    const tls = this.#context.tls?.[listener] ?? null;
+    const isForSystemOnly =
+      login.checks === "users" && this.#hasOnlySystemAccount && !hasSingleLogin(login.rules);
+    const hasLogin = this.hasHook || (login.checks !== "nothing" && !isForSystemOnly);
+    const stranger: Stranger =
+      checksCertificates(tls) && tls?.isOptional === false
+        ? { gets: "nothing", lacks: "certificate" }
+        : this.#stranger(type, login);
+    return { ...login, listener, type, tls, hasLogin, stranger };
+  }
+
+  #login(type: ConnectionType): Login {
+    const { authorization, leafnodes, websocket, mqtt, noAuthUser, tlsMap } = this.#options;
+    const isLeaf = isLeafType(type);
+    const block = type === "WEBSOCKET" ? websocket : type.startsWith("MQTT") ? mqtt : undefined;
+    // A login in the `websocket` or `mqtt` block replaces the top-level one for its clients.
+    const own = block && (hasSingleLogin(block) || block.noAuthUser !== "") ? block : null;
+    const rules: LoginRules = own ?? {
+      user: authorization.user,
+      pass: authorization.pass,
+      token: authorization.token,
+      noAuthUser: (type === "LEAFNODE_WS" && websocket.noAuthUser) || noAuthUser,
+      tlsMap: isLeaf ? leafnodes.tlsMap : (block?.tlsMap ?? tlsMap),
+    };
+    const login = { rules, account: GLOBAL_ACCOUNT, assumesGeneratedUser: false };
+    if (isLeaf && hasLeafLogins(leafnodes)) return { ...login, checks: "leaf users" };
+    if (this.#context.operator) return { ...login, checks: "jwt" };
+    const hasUsers = this.generatesUser || this.users.users.size + this.users.nkeys.size > 0;
+    if (!hasUsers && own === null && !hasSingleLogin(rules)) {
+      const account = (isLeaf && leafnodes.account) || GLOBAL_ACCOUNT;
+      return { ...login, checks: "nothing", account };
+    }
+    // With a hook, only the program's own clients may use the generated user.
+    const isAllowed = this.generatesUser && (!this.hasHook || type === "IN_PROCESS");
+    const assumesGeneratedUser = isAllowed && own === null && rules.noAuthUser === "";
+    return { ...login, checks: "users", assumesGeneratedUser };
+  }
+
+  #stranger(type: ConnectionType, login: Login): Stranger {
+    const { callout, operator } = this.#context;
+    const unknown: Stranger = this.hasHook
+      ? { gets: "decision", by: "hook" }
+      : { gets: "nothing", lacks: "login" };
+    if (login.checks === "leaf users") return this.#namelessLeafUser() ?? unknown;
+    if (operator) return operator.hasSentinel ? { gets: "decision", by: "sentinel" } : unknown;
+    if (login.checks === "nothing" && this.hasHook) return unknown;
+    const assumed = this.#assumedUser(type, login);
+    const kind = isLeafType(type) ? "leaf" : "client";
+    // The engine authenticates every leaf node, but a client only if a login is required.
+    if (!callout || (login.checks === "nothing" && kind === "client")) return assumed ?? unknown;
+    const peer = { kind, userId: assumed?.user ?? "", account: assumed?.account ?? null } as const;
+    const isExempt = calloutExemption(callout, peer, this.#options.systemAccount) !== null;
+    return isExempt ? (assumed ?? unknown) : { gets: "decision", by: "callout" };
+  }
+
+  /** An entry without a name and password matches a leaf node that sends neither. */
+  #namelessLeafUser(): Stranger | null {
+    const { users, tlsMap, proxyRequired } = this.#options.leafnodes;
+    const entry = users.find(({ user }) => user === "");
+    if (entry?.pass !== "" || entry.proxyRequired || proxyRequired || tlsMap) return null;
+    return {
+      gets: "account",
+      account: entry.account || GLOBAL_ACCOUNT,
+      user: "",
+      permissions: null,
+    };
+  }
+
+  #assumedUser(type: ConnectionType, login: Login): (Stranger & { gets: "account" }) | null {
+    const { noAuthUser: name, tlsMap } = login.rules;
+    if (login.checks === "nothing" || (login.assumesGeneratedUser && !tlsMap))
+      return { gets: "account", account: login.account, user: "", permissions: null };
+    const user = this.users.nkeys.get(name) ?? (tlsMap ? undefined : this.users.users.get(name));
+    if (user === undefined || user.proxyRequired || !admits(user.connectionTypes, type))
+      return null;
+    return { gets: "account", account: user.account, user: name, permissions: user.permissions };
+  }
+}
+
+/** Whether a peer that uses TLS must present a certificate. */
+export function checksCertificates(tls: ListenerTls | null): boolean {
+  return tls !== null && (tls.verifies || tls.hasPins);
+}
