@@ -132,7 +132,8 @@ export class AdmissionTable {
   }
 
   #row(listener: ListenerName, type: ConnectionType): Admission {
-    const login = this.#login(type);
+    const login =
+      listener === "attach" && isLeafType(type) ? this.#attachedLeafLogin() : this.#login(type);
     const tls = this.#context.tls?.[listener] ?? null;
     const isForSystemOnly =
       login.checks === "users" && this.#hasOnlySystemAccount && !hasSingleLogin(login.rules);
@@ -169,6 +170,19 @@ export class AdmissionTable {
     const isAllowed = this.generatesUser && (!this.hasHook || type === "IN_PROCESS");
     const assumesGeneratedUser = isAllowed && own === null && rules.noAuthUser === "";
     return { ...login, checks: "users", assumesGeneratedUser };
+  }
+
+  /**
+   * `attach` accepts leaf nodes without any `leafnodes` option. So the login of the `websocket` block
+   * applies to them too, unless something else checks them.
+   */
+  #attachedLeafLogin(): Login {
+    const { websocket } = this.#options;
+    const usual = this.#login("LEAFNODE_WS");
+    const isOpen =
+      usual.checks !== "leaf users" && this.#stranger("LEAFNODE_WS", usual).gets === "account";
+    if (!isOpen || !hasSingleLogin(websocket)) return usual;
+    return { ...usual, checks: "users", rules: websocket, assumesGeneratedUser: false };
   }
 
   #stranger(type: ConnectionType, login: Login): Stranger {

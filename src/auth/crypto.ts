@@ -10,6 +10,8 @@ export interface LoginOrigin {
   readonly host: string;
   readonly isWaiting?: () => boolean;
   readonly isAgain?: boolean;
+  /** The same object for every check of one login. */
+  readonly credentials?: object;
 }
 
 /** ML-DSA (FIPS 204) on raw keys and seeds. A signature is valid only in its `context`. */

@@ -298,9 +298,9 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     if (link.shutdown.transport === "halfClosed") this.ended(link.id, this.now);
   }
 
-  /** Asks the authenticator again about a live client, after a reload. */
+  /** Asks the authenticator again about a client or an accepted leaf node, after a reload. */
   reauthorize(link: Link): void {
-    this.protocols.client.reauthorize(link);
+    (link.leaf === null ? this.protocols.client : this.protocols.leaf).reauthorize(link);
   }
 
   /** New rules for the user of a live link; subscriptions that they forbid are taken away. */

@@ -12,12 +12,10 @@ import {
   type Options,
   type OptionsOrigin,
 } from "../config/index.ts";
-import { isOpen, KIND_CLIENT, type Link, type Engine, type LogLevel } from "../core/index.ts";
+import { KIND_CLIENT, type Link, type Engine, type LogLevel, type Task } from "../core/index.ts";
 import { serverSubscriptions } from "../core/registry/link-limits.ts";
 import { checkReloadedAdvertise } from "../leaf/runtime/advertise.ts";
-import { hasAccount } from "./login/callout.ts";
-import { endDisallowedLogins, endRevokedLeaves } from "./login/revoked-leaves.ts";
-import { now } from "../leaf/runtime/clock.ts";
+import { recheckLogins } from "./login/recheck.ts";
 import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import { StartError } from "../leaf/runtime/start-error.ts";
@@ -57,6 +55,7 @@ export async function applyReload(
   wanted: Options,
   origin: OptionsOrigin | null,
   check: Authenticate | null,
+  asksHook: boolean,
 ): Promise<void> {
   const before = server.options;
   const options = keepPorts(wanted, before);
@@ -71,6 +70,7 @@ export async function applyReload(
   await server.spools.reload(options, () => {
     server.checkRunning();
     server.useOptions(options, origin, check);
+    if (asksHook) server.authentication.program.round++;
     if (before.jetstream.enabled !== options.jetstream.enabled) redefineLoadedAccounts(server);
     const lines = diff.changes.flatMap((change) => change.log);
     const renewed = "Reloaded: tls = enabled";
@@ -86,10 +86,12 @@ export async function applyReload(
   });
   server.routes.reloaded(before.cluster);
   if (server.authentication.operator !== null) await waitForTokens(server);
-  reauthorize(server, calloutInputsChanged(before, options));
-  if (server.authentication.operator === null)
-    server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
-  server.engine.at(now(), () => endDisallowedLogins(server.engine, server.crypto));
+  const logins = recheckLogins(server, {
+    hook: asksHook,
+    callout: calloutInputsChanged(before, options),
+  });
+  server.drive(() => refreshLeafLimits(server.engine));
+  await finish(server, logins);
   closeAboveLimit(server, options.maxConnections);
   for (const feature of server.features) await feature.reloaded?.();
   if (selfDescription(before) !== selfDescription(options)) server.system.events.serverChanged();
@@ -146,43 +148,26 @@ function reloadRemotes(server: ReloadHost, options: Options): void {
   for (const remote of wanted.values()) server.remotes.add(remote);
 }
 
-/**
- * Authenticates every client again, closing the rejected ones and updating the others' permissions.
- */
-function reauthorize(server: ReloadHost, askAgain: boolean): void {
-  const { engine } = server;
-  engine.at(now(), () => {
-    for (const link of engine.links.values()) {
-      if (link.kind === KIND_CLIENT && link.hasConnect && link.state === "active") {
-        if (isCalloutUser(server, link)) keepCalloutUser(server, link, askAgain);
-        else engine.reauthorize(link);
-        if (isOpen(link)) server.system.events.connected(link);
-      } else if (link.kind === KIND_CLIENT && link.phase === "anonymous") {
-        // This client has sent no CONNECT, because the server required no login.
-        if (link.user !== null || engine.authenticator.required(link.connectionType))
-          engine.reauthorize(link);
-      } else if (link.leaf?.solicited === false) engine.refreshLimits(link);
-      else if (link.leaf !== null) {
-        link.maxPayload = engine.options.maxPayload;
-        link.maxSubscriptions = serverSubscriptions(engine.options.maxSubscriptions);
-      }
-    }
+/** Runs the first step at once, and any others in slices. */
+async function finish(server: ReloadHost, task: Task): Promise<void> {
+  let isDone = false;
+  server.drive(() => {
+    isDone = task.next().done === true;
   });
+  if (isDone) return;
+  server.slices.add(task);
+  await server.slices.caughtUp();
+  server.checkRunning();
 }
 
-/** Whether an auth callout admitted this user, who is then not among the configured users. */
-function isCalloutUser(server: ReloadHost, { user }: Link): boolean {
-  const isConfigured = server.authentication.operator === null;
-  return isConfigured && user?.source === "callout";
-}
-
-/** Keeps a callout user's session, or closes it if the callout might now decide differently. */
-function keepCalloutUser({ engine, options }: ReloadHost, link: Link, askAgain: boolean): void {
-  const { user } = link;
-  if (user === null) return;
-  const exists = hasAccount(options, engine.options.systemAccount, user.account);
-  if (askAgain || !exists) engine.close(link, "Client Closed");
-  else engine.updateUser(link, user);
+function refreshLeafLimits(engine: Engine): void {
+  for (const link of engine.links.values()) {
+    if (link.leaf?.solicited === false) engine.refreshLimits(link);
+    else if (link.leaf !== null) {
+      link.maxPayload = engine.options.maxPayload;
+      link.maxSubscriptions = serverSubscriptions(engine.options.maxSubscriptions);
+    }
+  }
 }
 
 function closeAboveLimit(server: ReloadHost, limit: number): void {

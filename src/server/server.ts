@@ -227,14 +227,16 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   /**
    * Applies a new configuration after the start and all earlier reloads have finished. If an option
-   * cannot change at run time, it rejects and applies nothing.
+   * cannot change at run time, it rejects and applies nothing. Without `asksHook`, the users of
+   * the program's hook stay as they are.
    */
   reload(
     options: Options,
     origin: OptionsOrigin | null,
     check: Authenticate | null = null,
+    asksHook = true,
   ): Promise<void> {
-    const reloaded = this.#reloading.then(() => this.#reload(options, origin, check));
+    const reloaded = this.#reloading.then(() => this.#reload(options, origin, check, asksHook));
     this.#reloading = reloaded.catch(() => {});
     return reloaded;
   }
@@ -243,12 +245,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     options: Options,
     origin: OptionsOrigin | null,
     check: Authenticate | null,
+    asksHook: boolean,
   ): Promise<void> {
     await this.#starting;
     this.checkRunning();
     const { applyReload } = await import("./reload.ts");
     const settings = this.authentication.operator?.settings ?? null;
-    await applyReload(this, withOperator(options, settings), origin, check);
+    await applyReload(this, withOperator(options, settings), origin, check, asksHook);
     this.events.reloaded();
   }
 

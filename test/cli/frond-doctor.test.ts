@@ -119,6 +119,35 @@ test("the doctor reports leaf listeners that are open or advertise a wrong addre
   assert.equal(one(named, /users are defined only inside accounts/)?.[0], "note");
 });
 
+test("the doctor prints a row for each port, and an open port does not fail it", async (t) => {
+  const desk = new Desk(t);
+  writeFileSync(
+    join(desk.home, "a.conf"),
+    `listen: "127.0.0.1:4222", http: "[::1]:8222"
+leafnodes { port: 7422, authorization { user: a, password: b } }
+websocket { port: 8080, no_tls: true }
+cluster { name: c, port: 6222 }`,
+  );
+  const { code, out } = await desk.run(["doctor", "-c", "a.conf"]);
+  const rows = out.split("\n").filter((line) => /^ {2}[a-z]/.test(line));
+  assert.deepEqual(
+    rows.map((row) => row.trim().split(/ {2,}/)),
+    [
+      ["clients", "127.0.0.1:4222", "off", "all rights in $G"],
+      ["leafnodes", "0.0.0.0:7422", "off", "nothing (needs a login)"],
+      [
+        "websocket",
+        "0.0.0.0:8080",
+        "off",
+        "as a client: all rights in $G; as a leaf: nothing (needs a login)",
+      ],
+      ["cluster", "0.0.0.0:6222", "off", "all rights in every account"],
+      ["monitoring", "[::1]:8222", "off", "the monitoring pages"],
+    ],
+  );
+  assert.equal(code, 0);
+});
+
 test("credentials files: missing, open to all, malformed, expired", () => {
   const file = join(directory(), "x.creds");
   const text = remote(`url: "tls://h:7422", credentials: "${file}"`);

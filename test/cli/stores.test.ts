@@ -39,7 +39,7 @@ class Site {
   }
 
   async doctor(severity = "error"): Promise<string> {
-    const findings = await examineWithStores([this.file]);
+    const { findings } = await examineWithStores([this.file]);
     return findings
       .flatMap((one) => (one.severity === severity ? `${one.problem}; ${one.fix}` : []))
       .join("\n");

@@ -84,8 +84,13 @@ export function dialPlain(t: TestContext, port: number): Peer {
   return peer;
 }
 
-export function dialWebSocket(t: TestContext, url: string, options: ClientOptions = {}): Peer {
-  const socket = new WebSocket(url, { perMessageDeflate: false, ...options });
+export function dialWebSocket(
+  t: TestContext,
+  url: string,
+  options: ClientOptions = {},
+  protocols: string[] = [],
+): Peer {
+  const socket = new WebSocket(url, protocols, { perMessageDeflate: false, ...options });
   t.after(() => socket.terminate());
   const open = new Promise<void>((resolve) => {
     socket.once("open", resolve);

@@ -4,6 +4,9 @@ import type { LoginOrigin, Crypto } from "../crypto.ts";
 
 const BCRYPT = /^\$2[abxy]\$\d{2}\$.*/;
 
+/** What each open login has proven, so that a reload need not hash thousands of passwords again. */
+const proven = new WeakMap<object, { readonly configured: string; readonly given: string }>();
+
 /** Whether a configured password or token is a bcrypt hash. */
 export function isBcrypt(configured: string): boolean {
   return BCRYPT.test(configured);
@@ -20,6 +23,12 @@ export function checkPassword(
   if (!isBcrypt(configured)) {
     return crypto.timingSafeEqual(utf8Bytes(configured), utf8Bytes(given));
   }
-  crypto.bcryptCompare(given, configured, from, later);
+  const { credentials, isAgain } = from;
+  const known = isAgain === true && credentials ? proven.get(credentials) : undefined;
+  if (known?.configured === configured && known.given === given) return true;
+  crypto.bcryptCompare(given, configured, from, (ok) => {
+    if (ok && credentials) proven.set(credentials, { configured, given });
+    later(ok);
+  });
   return null;
 }

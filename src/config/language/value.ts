@@ -31,6 +31,8 @@ export interface ConfigNode {
   usedVariable: boolean;
   /** The earlier values of the same key, which this one replaced. */
   replaces?: ConfigNode[];
+  /** The members of a program's block that were `undefined`. */
+  readonly unset?: readonly string[];
 }
 
 const TYPE_NAMES: Readonly<Record<ConfigValue["kind"], string>> = {
@@ -119,7 +121,10 @@ const MAX_DEPTH = 16;
 /** Converts a JavaScript value to a tree. Members that are `undefined` are omitted. */
 export function nodeFromPlain(input: unknown, path: string, depth = 0): ConfigNode {
   const value = plainValue(input, path, depth);
-  return { value, file: "", line: 0, column: 0, path, usedVariable: false };
+  const node = { value, file: "", line: 0, column: 0, path, usedVariable: false };
+  if (value.kind !== "map") return node;
+  const unset = Object.keys(input as object).filter((key) => !value.entries.has(key));
+  return unset.length === 0 ? node : { ...node, unset };
 }
 
 function plainValue(input: unknown, path: string, depth: number): ConfigValue {

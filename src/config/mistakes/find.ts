@@ -9,6 +9,7 @@ import type { ConfigPlaces } from "../source-positions.ts";
 import { type AnySchema, snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
 import { fleetMistakes } from "./fleets.ts";
+import { emptyAllowLists, loginMistakes } from "./logins.ts";
 import { type Advice, type Mistake, mistakeLines, type Setting } from "./mistake.ts";
 import { numberAdvice } from "./numbers.ts";
 import { loneSpoolAdvice, placementAdvice } from "./placement.ts";
@@ -55,7 +56,8 @@ export function findMistakes(places: ConfigPlaces): Mistake[] {
     found.set(identityOf(mistake), mistake);
   };
   if (root !== null) visit(root, top, report);
-  for (const mistake of fleetMistakes(places)) report(mistake.place, mistake);
+  for (const mistake of [...fleetMistakes(places), ...loginMistakes(places)])
+    report(mistake.place, mistake);
   return [...found.values()].sort(({ place: a }, { place: b }) =>
     a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1,
   );
@@ -86,6 +88,8 @@ function visit(node: ConfigNode, option: Option, report: Report): void {
   } else {
     const nameOf = (key: string): string => memberOf(option, key, node)?.name ?? key;
     for (const mistake of repeatedKeys(value.entries, nameOf)) report(mistake.place, mistake);
+    if (option.name.endsWith("permissions"))
+      for (const mistake of emptyAllowLists(node)) report(mistake.place, mistake);
     if (option.name === "remotes")
       for (const mistake of schemeMistakes(value.entries, nameOf)) report(mistake.place, mistake);
     for (const [key, child] of value.entries) {

@@ -22,6 +22,8 @@ export interface LinkPlace {
   readonly addressPending?: boolean;
   /** The client address that an HTTP proxy reported, for the label; "" if none. */
   readonly forwardedFor?: string;
+  /** The connection came through a program's own HTTP server. */
+  readonly isAttached?: boolean;
   readonly cookies?: Cookies;
   /** The size of the upgrade request's headers, if they are kept for authentication. */
   readonly headerBytes?: number;

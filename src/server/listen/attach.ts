@@ -221,7 +221,7 @@ async function upgrade(
   try {
     const settings = websocket ?? SETTINGS;
     const accepted = acceptUpgrade(wire, { message: request, head }, settings, maxPayload);
-    const rules = { cookies: websocket ?? NO_COOKIES, acceptsLeaves: true, tlsOptional: true };
+    const rules = { cookies: websocket ?? NO_COOKIES, acceptsLeaves: true, isAttached: true };
     const link = openWebSocket(server, connection, accepted, rules);
     if (link === null || link.state === "closed") return undefined;
     opened = link;

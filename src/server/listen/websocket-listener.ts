@@ -78,7 +78,7 @@ export function openWebSocket(
   connection: Connection,
   accepted: AcceptedWebSocket,
   rules: Pick<WebSocketRules, "cookies" | "acceptsLeaves" | "mqttCodec"> & {
-    readonly tlsOptional?: boolean;
+    readonly isAttached?: boolean;
   },
 ): Link | null {
   const { wire, request } = accepted;
@@ -100,7 +100,8 @@ export function openWebSocket(
     cookies: cookiesOf(request, rules),
     headerBytes: host.keepsHeaders ? request.headerBytes : 0,
     deflate: request.compression,
-    tlsOptional: rules.tlsOptional === true,
+    tlsOptional: rules.isAttached === true,
+    isAttached: rules.isAttached === true,
   });
   if (link.state === "closed") return link;
   host.upgraded(link, request.headers);

@@ -113,3 +113,18 @@ function listenerTls(tls: TlsOptions | null | undefined, isOptional = false): Li
   const verifies = tls.verify === true || tls.verifyAndMap;
   return { verifies, hasPins: tls.pinnedCerts.length > 0, isOptional };
 }
+
+/** Whether the configured users, the list of accounts or the allowed algorithms differ. */
+export function loginsDiffer(before: Options, after: Options): boolean {
+  return loginsText(before) !== loginsText(after);
+}
+
+function loginsText(options: Options): string {
+  const { authorization, accounts, noAuthUser } = authOptions(options, "");
+  return JSON.stringify([
+    { ...authorization, defined: true },
+    accounts,
+    noAuthUser,
+    options.allowedAlgorithms,
+  ]);
+}

@@ -56,7 +56,7 @@ export class Authentication {
     this.operator = settings === null ? null : new OperatorMode(settings, host);
     this.program = new ProgramUsers({
       crypto: host.crypto,
-      log: (text, link) => host.log("error", link, text),
+      log: host.log,
       timeout: () => host.engine.options.authTimeout,
       accountFault: (account) => this.#accountFault(account),
     });
@@ -78,7 +78,11 @@ export class Authentication {
   /** Creates an authenticator for the current options. */
   make(): Authenticator {
     this.#admissions = null;
-    return new EngineAuthenticator(this.program.around(this.#inner(), this.admissions), this.#host);
+    return new EngineAuthenticator(
+      this.program.around(this.#inner(), this.admissions),
+      this.program,
+      this.#host,
+    );
   }
 
   #inner(): Authenticator {
@@ -138,9 +142,11 @@ export class Authentication {
  */
 class EngineAuthenticator implements Authenticator {
   readonly #inner: Authenticator;
+  readonly #program: ProgramUsers;
   readonly #host: AuthenticationHost;
 
-  constructor(inner: Authenticator, host: AuthenticationHost) {
+  constructor(inner: Authenticator, program: ProgramUsers, host: AuthenticationHost) {
+    this.#program = program;
     this.#inner = inner;
     this.#host = host;
   }
@@ -162,10 +168,13 @@ class EngineAuthenticator implements Authenticator {
   }
 
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
+    const { round } = this.#program;
     const onVerdict = (verdict: AuthVerdict): void => {
       const { authenticator } = this.#host.engine;
       // If a reload happened meanwhile, check the accepted login against the new options.
-      const isStale = authenticator !== this && verdict.ok;
+      const isStale =
+        verdict.ok &&
+        (verdict.source === "hook" ? round !== this.#program.round : authenticator !== this);
       const fresh = isStale ? authenticator.authenticate(request, later) : verdict;
       if (fresh !== null) later(fresh);
     };

@@ -5,12 +5,13 @@
  */
 import {
   type AdmissionTable,
+  type AuthLog,
   checkSignature,
   decodeAs,
   readUser,
   type Crypto,
 } from "../../auth/index.ts";
-import { readPermissions, type PermissionsInput } from "../../config/index.ts";
+import { permissionWarnings, readPermissions, type PermissionsInput } from "../../config/index.ts";
 import {
   anonymousUser,
   WIRE_ERRORS,
@@ -25,6 +26,7 @@ import {
   type WallTime,
   messageOf,
 } from "../../core/index.ts";
+import { hookResultFault } from "../login/hook-result.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 
 /** A login attempt. Fields that the peer did not send are "". */
@@ -77,7 +79,7 @@ export interface AuthenticateHost {
   timeout(): Millis;
   /** Why the account of an identity cannot be used; null if it can. */
   accountFault(account: string): Promise<string | null>;
-  log(text: string, link: LinkId): void;
+  readonly log: AuthLog;
 }
 
 /** The limit on concurrent calls of the hook. Further logins are queued. */
@@ -86,6 +88,8 @@ const MAX_CONCURRENT_CALLS = 64;
 /** Runs the program's `authenticate` hook. Its state survives reloads. */
 export class ProgramUsers {
   check: Authenticate | null = null;
+  /** Counts the reloads that make the hook's earlier answers invalid. */
+  round = 0;
   /** Links whose user was already identified at the WebSocket upgrade. */
   readonly identities = new Map<LinkId, AcceptedUser>();
   readonly #headers = new Map<LinkId, HttpHeaders>();
@@ -94,6 +98,7 @@ export class ProgramUsers {
   readonly #host: AuthenticateHost;
   /** Queued calls, keyed by link or socket so that a closed connection's call can be removed. */
   readonly #waiting = new Map<LinkId | object, () => void>();
+  readonly #warned = new Set<string>();
   #activeCalls = 0;
 
   constructor(host: AuthenticateHost) {
@@ -128,7 +133,7 @@ export class ProgramUsers {
       const decision = await this.limited(request.link, () => this.#decide(request));
       return decision ? await this.accept(decision === true ? {} : decision, account) : refused;
     } catch (error) {
-      this.#host.log(`authenticate: ${messageOf(error)}`, request.link);
+      this.#host.log("error", request.link, `authenticate: ${messageOf(error)}`);
       return refused;
     }
   }
@@ -164,18 +169,25 @@ export class ProgramUsers {
 
   /** Converts an identity into a user. Rejects if the identity is invalid. */
   async accept(identity: Identity, defaultAccount = "$G"): Promise<AcceptedUser> {
-    if (typeof identity !== "object") {
-      throw new TypeError(`expected an identity object, got a ${typeof identity}`);
-    }
+    const refusal = hookResultFault(identity);
+    if (refusal !== null) throw new TypeError(refusal);
     const { account = defaultAccount, name = "", permissions, expires } = identity;
     const fault = await this.#host.accountFault(account);
     if (fault !== null) throw new Error(fault);
     const rules: Permissions | null = permissions ? readPermissions(permissions) : null;
+    if (permissions) this.#warnOnce(permissionWarnings(permissions));
     const until = expires?.valueOf() ?? null;
     if (until !== null && !Number.isFinite(until)) throw new Error("expires: expected a date");
     const label = name === "" ? "" : `user:${name}`;
     const user = { ...anonymousUser(null), account, identity: label, label, authorizedUser: name };
     return { ...user, source: "hook", permissions: rules, expires: until as WallTime | null };
+  }
+
+  #warnOnce(warnings: readonly string[]): void {
+    for (const text of warnings) {
+      if (!this.#warned.has(text)) this.#host.log("warn", null, `authenticate: ${text}`);
+      this.#warned.add(text);
+    }
   }
 
   async #decide(request: AuthRequest): Promise<Decision> {
@@ -199,7 +211,7 @@ export class ProgramUsers {
       const now = checkSignature(crypto, key, sig, request, resolve);
       if (now !== null) resolve(now.fault);
     });
-    if (fault !== null) this.#host.log(`authenticate: ${fault}`, link);
+    if (fault !== null) this.#host.log("error", link, `authenticate: ${fault}`);
     return fault === null && (nkey === "" || nkey === key);
   }
 }

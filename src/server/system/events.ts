@@ -183,18 +183,20 @@ export class SystemEvents {
 function clientJson(state: MonitorState, link: Link, stop: Millis | null): JsonObject {
   const { user, account, peer } = link;
   const isLeaf = link.kind === KIND_LEAF;
+  // A leaf node may send its token as the user name.
+  const claimed = isLeaf ? null : link.login.credentials;
   return {
     start: dated(state, link.opened),
     host: link.host,
     id: link.id,
     acc: account.name,
-    user: omit(user?.authorizedUser || link.login.credentials?.user || ""),
+    user: omit(user?.authorizedUser || claimed?.user || ""),
     name: omit(peer?.name),
     lang: omit(peer?.lang),
     ver: omit(peer?.version),
     rtt: stop === null || isLeaf ? undefined : omit(Math.round(link.rtt * 1e6)),
     stop: stop === null ? undefined : dated(state, stop),
-    jwt: omit(user?.jwt || link.login.credentials?.jwt || ""),
+    jwt: omit(user?.jwt || claimed?.jwt || ""),
     issuer_key: omit(user?.issuerKey),
     name_tag: account.nameTag,
     tags: omit(user?.tags),

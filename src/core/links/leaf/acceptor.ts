@@ -7,7 +7,12 @@
 import { detectDuplicateName } from "./duplicate-names.ts";
 import { setDomainBorder } from "./domain-border.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
-import type { AuthVerdict, CompressionMode } from "../../contract/contract.ts";
+import type {
+  AcceptedUser,
+  AuthRequest,
+  AuthVerdict,
+  CompressionMode,
+} from "../../contract/contract.ts";
 import type { LinksHost } from "../host.ts";
 import { type Fields, LEAF_CONNECT } from "../../protocol/connect.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
@@ -49,6 +54,7 @@ import { dropSubscriptionsTask } from "../../registry/drop-subscriptions.ts";
 import { cutOff, keepsLastInput } from "../../registry/close.ts";
 import { forgetRules } from "../../registry/release-memory.ts";
 import { awaitVerdict } from "../base-protocol.ts";
+import { losesRight } from "./lost-rights.ts";
 import { atLeast } from "./versions.ts";
 
 export class LeafAcceptor {
@@ -128,26 +134,67 @@ export class LeafAcceptor {
       return;
     }
     link.peer = { name: fields.string("name"), lang: "", version: fields.string("version") };
-    const websocket = link.connectionType === "LEAFNODE_WS";
-    const verdict = engine.authenticator.authenticate(
-      {
-        link: link.id,
-        kind: "leaf",
-        connectionType: websocket ? "LEAFNODE_WS" : "LEAFNODE",
-        credentials: credentialsOf(fields),
-        name: link.peer.name,
-        lang: "",
-        version: link.peer.version,
-        nonce: link.login.nonce,
-        host: link.host,
-        isWaiting: () => isOpen(link),
-        tls: link.tls,
-        now: engine.world.date(engine.now),
-      },
-      (later) => engine.authenticated(link, later),
+    link.login.credentials = credentialsOf(fields);
+    const verdict = engine.authenticator.authenticate(this.#request(link), (later) =>
+      engine.authenticated(link, later),
     );
     if (verdict === null) awaitVerdict(engine, link);
     else this.decided(link, verdict);
+  }
+
+  #request(link: Link): AuthRequest {
+    return {
+      link: link.id,
+      kind: "leaf",
+      connectionType: link.connectionType === "LEAFNODE_WS" ? "LEAFNODE_WS" : "LEAFNODE",
+      isAttached: link.leaf?.isAttached === true,
+      credentials: link.login.credentials ?? credentialsOf(null),
+      name: link.peer?.name ?? "",
+      lang: "",
+      version: link.peer?.version ?? "",
+      nonce: link.login.nonce,
+      host: link.host,
+      isWaiting: () => isOpen(link),
+      tls: link.tls,
+      now: this.#engine.world.date(this.#engine.now),
+    };
+  }
+
+  /** Authenticates the leaf node again after a reload. */
+  reauthorize(link: Link): void {
+    const engine = this.#engine;
+    const request = { ...this.#request(link), isAgain: true };
+    const apply = (verdict: AuthVerdict): void => {
+      // A later CONNECT gets its own verdict.
+      if (link.state !== "active" || link.login.credentials !== request.credentials) return;
+      if (verdict.ok && verdict.account === link.user?.account) this.userChanged(link, verdict);
+      else refuse(engine, link, "authorization");
+    };
+    const verdict = engine.authenticator.authenticate(request, (late) => {
+      apply(late);
+      engine.flush();
+    });
+    if (verdict !== null) apply(verdict);
+  }
+
+  /**
+   * The peer learns its permissions only in the handshake, so a link that loses a right must
+   * reconnect. New rights wait for the next link, unless a spool keeps messages that were denied.
+   */
+  userChanged(link: Link, user: AcceptedUser): void {
+    if (link.user === null) return;
+    const { permissions, identity } = link.user;
+    // The identity selects the hub's spool for this link.
+    const isOther = identity !== "" && user.identity !== "" && user.identity !== identity;
+    const mayRelease =
+      link.leaf?.relay?.keepsDenied === true && losesRight(user.permissions, permissions);
+    if (isOther || mayRelease || losesRight(permissions, user.permissions)) {
+      this.#engine.log("notice", link, "Closing the leafnode connection to apply its new rights");
+      this.#engine.close(link, "Client Closed");
+      return;
+    }
+    link.user = { ...user, permissions, identity: identity || user.identity };
+    expireWithUser(this.#engine, link);
   }
 
   decided(link: Link, verdict: AuthVerdict): void {

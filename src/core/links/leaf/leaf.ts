@@ -94,6 +94,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   opened(link: Link, place: LinkPlace, remote: RemoteSpec | null): void {
     link.leaf = new LeafState(remote !== null, remote, remote?.hub === false);
+    link.leaf.isAttached = place.isAttached === true;
     const output = link.paced as PacedOutput;
     output.meter = this.#engine.outlet.meter?.(link.id) ?? null;
     if (place.line !== undefined) output.window.line = place.line;
@@ -106,7 +107,11 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   userChanged(link: Link, user: AcceptedUser): void {
-    link.user = user;
+    this.#acceptor?.userChanged(link, user);
+  }
+
+  reauthorize(link: Link): void {
+    this.#acceptor?.reauthorize(link);
   }
 
   /** Sends this cluster's current URLs to all accepted leaf links. */

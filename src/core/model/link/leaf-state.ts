@@ -82,6 +82,8 @@ export class LeafState extends PeerState {
   /** When a stream last received a message from this link. */
   capturedAt = -Infinity;
   #lastError = "";
+  /** The peer came through a program's own HTTP server. */
+  isAttached = false;
   /** The INFO or CONNECT kept while the handshake waits for TLS or authentication. */
   pendingInfo: Fields | null = null;
   /** The keys not yet announced to the peer. They are all sent before the first message is. */

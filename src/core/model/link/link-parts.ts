@@ -27,7 +27,7 @@ export class Login {
   /** The text that the peer must sign. */
   nonce = "";
   cookies: Cookies | null;
-  /** Kept from CONNECT, to authenticate the client again after a reload. */
+  /** Kept from CONNECT, to authenticate the peer again after a reload. */
   credentials: Credentials | null = null;
   /** The protocol level in a client's CONNECT. */
   protocol = 0;

@@ -6,7 +6,8 @@
  */
 import type { Command } from "commander";
 import { placeText } from "../../../../config/config-error.ts";
-import type { Finding, Severity } from "./finding.ts";
+import type { Examination, Finding, Severity } from "./finding.ts";
+import { aligned } from "../../text/peer-text.ts";
 import { colour, outLine, toJson } from "../../text/output.ts";
 
 interface Flags {
@@ -28,7 +29,7 @@ export function addDoctor(program: Command): void {
       "--nats-server [file...]",
       "Files that nats-server will run; without a value, those of -c",
     )
-    .option("-q, --quiet", "Leave out notes")
+    .option("-q, --quiet", "Leave out notes and the list of ports")
     .option("-j, --json", "Print the result as JSON");
   command.action(async (options: Flags) => {
     const { config = [], natsServer = [] } = options;
@@ -40,13 +41,13 @@ export function addDoctor(program: Command): void {
     // Imported lazily, so that other commands do not load the server's code.
     const { examineWithStores } = await import("./run-checks.ts");
     const { examineFleets } = await import("./fleet.ts");
-    const ofFiles = await examineWithStores(files, ofNats);
+    const { findings: ofFiles, servers } = await examineWithStores(files, ofNats);
     const ofHubs = await Promise.all(ofFrond.map(examineFleets));
     const findings = [...ofFiles, ...ofHubs.flat()].filter(
       ({ severity }) => options.quiet !== true || severity !== "note",
     );
     if (options.json === true) printJson(findings);
-    else printText(findings, files);
+    else printText(findings, options.quiet === true ? [] : servers, files);
     if (findings.some(({ severity }) => severity === "error")) process.exitCode = 1;
   });
 }
@@ -67,7 +68,11 @@ function printJson(findings: readonly Finding[]): void {
 
 const COLOURS = { error: "red", warning: "yellow", note: "cyan" } as const;
 
-function printText(findings: readonly Finding[], files: readonly string[]): void {
+function printText(
+  findings: readonly Finding[],
+  servers: readonly Examination[],
+  files: readonly string[],
+): void {
   for (const { severity, place, problem, why, fix } of findings) {
     const where = placeText(place);
     outLine(
@@ -77,6 +82,7 @@ function printText(findings: readonly Finding[], files: readonly string[]): void
     if (fix !== "") outLine(`    do:  ${fix}`);
     outLine();
   }
+  for (const server of servers) printPorts(server);
   const count = (severity: Severity): number =>
     findings.filter((finding) => finding.severity === severity).length;
   const [errors, warnings, notes] = [count("error"), count("warning"), count("note")];
@@ -85,6 +91,17 @@ function printText(findings: readonly Finding[], files: readonly string[]): void
       ? colour("green", "nothing found")
       : `${plural(errors, "error")}, ${plural(warnings, "warning")}, ${plural(notes, "note")}`;
   outLine(`${files.join(", ")}: ${summary}`);
+}
+
+function printPorts({ file, ports }: Examination): void {
+  const rows = ports.map(({ name, address, tls, stranger }) => ({
+    cells: [name, address, tls],
+    state: stranger,
+  }));
+  outLine(`Ports of ${file}`);
+  for (const line of aligned(["PORT", "ADDRESS", "TLS", "A STRANGER GETS"], rows))
+    outLine(`  ${line}`);
+  outLine();
 }
 
 const plural = (n: number, word: string): string => `${n} ${word}${n === 1 ? "" : "s"}`;

@@ -13,11 +13,20 @@ export interface Finding {
   readonly fix: string;
 }
 
+/** A port, and what a peer without credentials gets there. */
+interface PortRow {
+  readonly name: string;
+  readonly address: string;
+  readonly tls: "on" | "off" | "optional";
+  readonly stranger: string;
+}
+
 /** One configuration and the findings in it so far. */
 export class Examination {
   readonly file: string;
   readonly loaded: LoadedOptions;
   readonly findings: Finding[] = [];
+  readonly ports: PortRow[] = [];
   /** The name that the Debian package gives to a server without `server_name`. */
   readonly defaultName: string | undefined;
 

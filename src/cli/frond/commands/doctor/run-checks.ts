@@ -45,11 +45,11 @@ export function examine(files: readonly string[], ofNats: readonly string[] = []
 export async function examineWithStores(
   files: readonly string[],
   ofNats: readonly string[] = [],
-): Promise<Finding[]> {
+): Promise<{ findings: Finding[]; servers: Examination[] }> {
   const findings: Finding[] = [];
   const sound = checkFiles(files, ofNats, findings);
   for (const exam of sound) if (!ofNats.includes(exam.file)) await checkStores(exam);
-  return ranked(findings, sound);
+  return { findings: ranked(findings, sound), servers: sound };
 }
 
 /** Returns the files that load. `findings` gets the errors of the others. */

@@ -1,13 +1,11 @@
 /** The doctor's checks of a server's listeners, name and passwords, and of two linked servers. */
-import { isBcryptHash, type Options, type TlsOptions } from "../../../../config/index.ts";
+import { isBcryptHash } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
-
-const LOOPBACK = /^(localhost|127\.|\[?::1)/;
+import { checkPorts, isLocal } from "./ports.ts";
 
 export function checkServer(exam: Examination): void {
+  checkPorts(exam);
   checkLeafListener(exam);
-  checkPeerListener(exam, "cluster", "route");
-  checkPeerListener(exam, "gateway", "gateway");
   checkNames(exam);
   checkPasswords(exam);
 }
@@ -17,25 +15,6 @@ function checkLeafListener(exam: Examination): void {
   const { leafnodes } = options;
   if (leafnodes.port === 0) return;
   const at = ["leafnodes", exam.has("leafnodes", "port") ? "port" : "listen"];
-  const open = !LOOPBACK.test(leafnodes.host);
-  if (open && !hasUsers(options)) {
-    exam.add("warning", at, [
-      `anyone may join as a leaf at ${leafnodes.host}:${leafnodes.port}`,
-      "without leafnodes authorization or users, any leaf that connects sees every message of $G",
-      'add leafnodes { authorization { … } }, or listen: "127.0.0.1:7422"',
-    ]);
-  }
-  const named = (options.accounts ?? []).some(
-    ({ users, nkeys }) => users.length + nkeys.length > 0,
-  );
-  const single = leafnodes.authorization !== null || options.authorization !== null;
-  if (open && named && !single && options.operator.length === 0) {
-    exam.add("note", at, [
-      "users are defined only inside accounts",
-      "nats-server 2.9 with such a file lets leaves without credentials into $G; this server does not",
-      "add leafnodes { authorization { … } } if an old server may read it",
-    ]);
-  }
   if (leafnodes.noAdvertise) {
     exam.add(
       "warning",
@@ -46,7 +25,7 @@ function checkLeafListener(exam: Examination): void {
         "set advertise to the public address instead, or upgrade the leaves",
       ],
     );
-  } else if (open && leafnodes.advertise === null) {
+  } else if (!isLocal(leafnodes.host) && leafnodes.advertise === null) {
     exam.add("note", at, [
       "this machine's own address is advertised to leaves",
       "behind NAT, in a container or a pod they then try an address that they cannot reach",
@@ -54,62 +33,6 @@ function checkLeafListener(exam: Examination): void {
     ]);
   }
 }
-
-/** Routes and gateways have logins of their own, and carry the messages of all accounts. */
-function checkPeerListener(exam: Examination, block: "cluster" | "gateway", kind: string): void {
-  const { options } = exam.loaded;
-  const listener = options[block];
-  if (listener === null || listener.port === 0 || LOOPBACK.test(listener.host)) return;
-  const { host, port, authorization, tls } = listener;
-  if (!authenticatesClients(options) || authorization?.user || restrictsPeers(tls)) return;
-  const stranger = tls === null ? "any server" : "any server with a publicly trusted certificate";
-  exam.add(
-    "warning",
-    [block, exam.has(block, "port") ? "port" : "listen"],
-    [
-      `the ${kind} port ${host || "0.0.0.0"}:${port} is open: it has no login, although clients need one`,
-      `${stranger} can join, and then read and publish in every account`,
-      `add ${block} { authorization { user, password } }, or ${block} { tls } with the ca_file of your own authority`,
-    ],
-  );
-}
-
-/** These ports always ask for a certificate, but by default accept those of all public authorities. */
-function restrictsPeers(tls: TlsOptions | null): boolean {
-  if (tls === null) return false;
-  return tls.caFile !== null || tls.pinnedCerts.length > 0 || tls.verifyCertAndCheckKnownUrls;
-}
-
-function authenticatesClients(options: Options): boolean {
-  const { websocket, mqtt, leafnodes } = options;
-  return (
-    hasUsers(options) ||
-    [websocket, mqtt].some((one) => one?.authorization?.user || one?.authorization?.token) ||
-    [options, websocket, mqtt, leafnodes].some((one) => one?.tls?.verify === true)
-  );
-}
-
-function hasUsers(options: Options): boolean {
-  const { authorization, accounts, leafnodes, operator, trustedKeys } = options;
-  if (leafnodes.authorization !== null && named(leafnodes.authorization)) return true;
-  if (operator.length + trustedKeys.length > 0) return true;
-  if (authorization !== null && (named(authorization) || authorization.token !== "")) return true;
-  if (authorization?.authCallout) return true;
-  return (accounts ?? []).some(({ users, nkeys }) => users.length + nkeys.length > 0);
-}
-
-interface Named {
-  readonly user: string;
-  readonly users: readonly unknown[];
-  readonly nkey?: string | null;
-  readonly nkeys?: readonly unknown[];
-}
-
-const named = (block: Named): boolean =>
-  block.user !== "" ||
-  block.users.length > 0 ||
-  (block.nkeys ?? []).length > 0 ||
-  (block.nkey ?? null) !== null;
 
 function checkNames(exam: Examination): void {
   const { options } = exam.loaded;

@@ -2,7 +2,6 @@
  * The NATS connection of a person who looks at messages. It is an ordinary client link from that
  * person's address, so every kind of authentication, the permissions, expiry and reloads apply.
  */
-import { decodeAs, VERIFIED_LATER, readUser } from "../../../../auth/index.ts";
 import {
   isValidSubject,
   type Link,
@@ -30,7 +29,6 @@ const REQUEST_TIMEOUT = 5000;
 const WATCH_TIMEOUT = 10_000;
 
 export class Viewer {
-  readonly #host: DashboardHost;
   readonly #client: ProgramClient;
   readonly #watchTimer = new Timer(() => this.unwatch(), { unref: true });
   #login: Login | null = null;
@@ -39,7 +37,6 @@ export class Viewer {
   #count = 0;
 
   constructor(host: DashboardHost, address: { readonly host: string; readonly port: number }) {
-    this.#host = host;
     const place = { ...address, connectionType: "STANDARD", tlsOptional: true } as const;
     this.#client = new ProgramClient(
       clientHost(
@@ -63,19 +60,17 @@ export class Viewer {
   get isLoggedIn(): boolean {
     const { user, state } = this.link;
     if (this.#login === null || user === null || state !== "active") return false;
-    const { pass, auth_token: token, nkey, jwt } = this.#login;
-    const { identity } = user;
-    if (identity.startsWith("jwt:")) return jwt !== "";
-    if (identity.startsWith("nkey:"))
-      return identity === `nkey:${nkey}` && nkey !== this.#host.options.noAuthUser;
-    return identity !== "" && pass + token !== "";
+    const { pass, auth_token: token } = this.#login;
+    const { source, identity } = user;
+    if (source === "anonymous" || identity === "") return false;
+    if (!identity.startsWith("user:")) return true;
+    // A name alone proves nothing, and nobody checks a token beside a configured user's name.
+    return pass !== "" || (token !== "" && source !== "configured");
   }
 
   async logIn(login: Login): Promise<void> {
     if (this.#login !== null) throw new MonitorError(409, "a session can log in only once");
-    // An invalid JWT counts as none, because `default_sentinel` replaces both.
-    const hasJwt = decodeAs(this.#host.platform.crypto, login.jwt, readUser, VERIFIED_LATER).ok;
-    this.#login = hasJwt ? login : { ...login, jwt: "" };
+    this.#login = login;
     if (!this.#client.isClosed) {
       this.#client.connect({ ...login, name: "dashboard" });
       await this.#client.flush();

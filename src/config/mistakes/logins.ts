@@ -1,0 +1,99 @@
+/** Finds logins and permissions that restrict nothing, because a value is unset or empty. */
+import { type ConfigNode, nodeFromPlain, quote } from "../language/value.ts";
+import type { ConfigPlaces } from "../source-positions.ts";
+import { type Mistake, mistakeLines } from "./mistake.ts";
+
+const USER = /^user(?:name)?$/i;
+const PASSWORD = /^pass(?:word)?$/i;
+const LOGIN = /^(?:user(?:name|s)?|token|nkey|auth_?(?:callout|hook))$/i;
+const LISTENERS = [[], ["websocket"], ["mqtt"], ["leafnodes"], ["cluster"], ["gateway"]] as const;
+
+const entriesOf = (node: ConfigNode | null): [string, ConfigNode][] =>
+  node?.value.kind === "map" ? [...node.value.entries] : [];
+const memberOf = (node: ConfigNode | null, key: RegExp): ConfigNode | null =>
+  entriesOf(node).findLast(([name]) => key.test(name))?.[1] ?? null;
+const itemsOf = (node: ConfigNode | null): readonly ConfigNode[] =>
+  node === null ? [] : node.value.kind === "array" ? node.value.items : [node];
+const textOf = (node: ConfigNode | null): string | null =>
+  node?.value.kind === "string" ? node.value.text : null;
+const isOn = (node: ConfigNode | null): boolean =>
+  node !== null && (!("value" in node.value) || Boolean(node.value.value));
+
+const mistake = (place: ConfigNode, problem: string, fix: string): Mistake[] => [
+  { place, problem, fix, isOmittedBesideErrors: true },
+];
+
+export function loginMistakes(places: ConfigPlaces): Mistake[] {
+  const blocks = LISTENERS.flatMap((path) => places.node(...path, "authorization") ?? []);
+  // `--cluster` clears the user of the file with an empty name.
+  const cleared = places.node("cluster", "authorization");
+  const open = blocks
+    .filter((one) => one !== cleared || one.path === null || one.unset !== undefined)
+    .flatMap(missingLogin);
+  // A user that a certificate identifies, or that stands for anonymous clients, needs no password.
+  if (LISTENERS.some((path) => isOn(places.node(...path, "tls", "verifyAndMap")))) return open;
+  const anonymous = LISTENERS.map((path) => textOf(places.node(...path, "noAuthUser")));
+  const accounts = entriesOf(places.node("accounts")).map(([, account]) => account);
+  const listed = [...blocks, ...accounts].flatMap((one) => itemsOf(memberOf(one, /^users$/i)));
+  const nameless = itemsOf(places.node("leafnodes", "authorization", "users")).flatMap(
+    missingLogin,
+  );
+  return [
+    ...open,
+    ...nameless,
+    ...[...blocks, ...listed].flatMap((one) => missingPassword(one, anonymous)),
+  ];
+}
+
+/** The key that is `undefined` or "", if no other key of this kind has a value. */
+function unsetKey(block: ConfigNode, kind: RegExp): string | undefined {
+  const given = entriesOf(block).filter(([key]) => kind.test(key));
+  if (given.some(([, node]) => isOn(node) && itemsOf(node).length > 0 && textOf(node) !== ""))
+    return undefined;
+  return (
+    given.find(([, node]) => textOf(node) === "")?.[0] ?? block.unset?.find((key) => kind.test(key))
+  );
+}
+
+function missingLogin(block: ConfigNode): Mistake[] {
+  const key = unsetKey(block, LOGIN);
+  if (key === undefined) return [];
+  return mistake(
+    block,
+    `${key} is unset or empty, so this block requires no login`,
+    "give it a value, or leave it out",
+  );
+}
+
+function missingPassword(block: ConfigNode, anonymous: readonly (string | null)[]): Mistake[] {
+  const name = textOf(memberOf(block, USER));
+  if (!name || anonymous.includes(name) || unsetKey(block, PASSWORD) === undefined) return [];
+  return mistake(
+    block,
+    `the password is unset or empty, so anyone can log in as ${quote(name)}`,
+    "give it a value",
+  );
+}
+
+/** The empty allow lists in a `permissions` block. */
+export function emptyAllowLists(permissions: ConfigNode): Mistake[] {
+  // With `allow_responses`, an empty publish list permits only responses.
+  const directions = isOn(memberOf(permissions, /responses$/i))
+    ? /^(?:sub|subscribe|export)$/i
+    : /^(?:sub|subscribe|export|pub|publish|import)$/i;
+  return entriesOf(permissions).flatMap(([key, rules]) => {
+    const list = memberOf(rules, /^allow$/i) ?? rules;
+    if (!directions.test(key) || itemsOf(list).length > 0) return [];
+    if (itemsOf(memberOf(rules, /^deny$/i)).some((one) => textOf(one) === ">")) return [];
+    return mistake(
+      list,
+      `an empty ${key} list allows every subject`,
+      `to allow none, write ${key}: { deny: ">" }`,
+    );
+  });
+}
+
+/** The same warnings for the permissions that a program's hook returns. */
+export function permissionWarnings(input: object): string[] {
+  return mistakeLines(emptyAllowLists(nodeFromPlain(input, "permissions")));
+}

@@ -1,0 +1,80 @@
+/** Checks the logins of all clients and leaf nodes again after a reload, by the source of each user. */
+import { allowsKeys, type Crypto, grantOf } from "../../auth/index.ts";
+import type { Options } from "../../config/index.ts";
+import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
+import {
+  type AcceptedUser,
+  type Engine,
+  isOpen,
+  KIND_CLIENT,
+  type Link,
+  type Task,
+} from "../../core/index.ts";
+import type { Authentication } from "./authentication.ts";
+import { hasAccount } from "./callout.ts";
+
+interface RecheckHost {
+  readonly options: Options;
+  readonly engine: Engine;
+  readonly crypto: Crypto;
+  readonly authentication: Authentication;
+  readonly system: { readonly events: { connected(link: Link): void } };
+}
+
+/** Which outside deciders might now answer differently. */
+interface Outdated {
+  readonly hook: boolean;
+  readonly callout: boolean;
+}
+
+/** The first step checks all clients. Each leaf node takes a step, as a hub may have thousands. */
+export function* recheckLogins(server: RecheckHost, outdated: Outdated): Task {
+  const links = [...server.engine.links.values()];
+  const clients = links.filter((link) => link.kind === KIND_CLIENT);
+  for (const link of [...clients, ...links.filter(({ leaf }) => leaf?.solicited === false)]) {
+    if (link.state !== "active") continue;
+    recheck(server, link, outdated);
+    if (link.kind !== KIND_CLIENT) yield;
+    else if (link.hasConnect && isOpen(link)) server.system.events.connected(link);
+  }
+}
+
+function recheck(server: RecheckHost, link: Link, outdated: Outdated): void {
+  const { engine } = server;
+  const { user } = link;
+  if (user === null) {
+    // This client has sent no CONNECT, because the server required no login.
+    if (engine.authenticator.required(link.connectionType)) engine.reauthorize(link);
+  } else if (hasDisallowedKey(server.crypto, user)) engine.refuse(link, "authorization");
+  else if (user.source === "callout") recheckCalloutUser(server, link, user, outdated.callout);
+  else if (user.source === "hook" && !outdated.hook) engine.updateUser(link, user);
+  else engine.reauthorize(link);
+}
+
+/** A leaf node keeps the callout's decision for as long as its account exists. */
+function recheckCalloutUser(
+  { engine, options, authentication }: RecheckHost,
+  link: Link,
+  user: AcceptedUser,
+  isOutdated: boolean,
+): void {
+  const isClient = link.kind === KIND_CLIENT;
+  if (authentication.operator !== null) {
+    if (isClient) engine.reauthorize(link);
+    return;
+  }
+  const exists = hasAccount(options, engine.options.systemAccount, user.account);
+  if (!exists || (isClient && isOutdated)) engine.close(link, "Client Closed");
+  else engine.updateUser(link, user);
+}
+
+/** Whether `allowed_algorithms` excludes the user's key or signer. */
+function hasDisallowedKey(crypto: Crypto, user: AcceptedUser): boolean {
+  if (!crypto.allowedAlgorithms?.length) return false;
+  const grant = grantOf(user);
+  // The key of a bearer or of a callout's user has signed nothing.
+  const own = grant?.bearer === true ? undefined : /^(?:nkey|jwt):(.*)/.exec(user.identity)?.[1];
+  return [own, grant?.issuer].some(
+    (key) => key !== undefined && !allowsKeys(crypto, algorithmOfNkey(key)),
+  );
+}
