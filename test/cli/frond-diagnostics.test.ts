@@ -22,10 +22,10 @@ function fileWith(text: string, name = "a.conf"): string {
   return file;
 }
 
-/** The errors and warnings of the doctor for these files. */
+/** The errors and warnings of the doctor for these files, except for their open client ports. */
 const complaints = (...texts: string[]): string[] =>
   examine(texts.map((text) => fileWith(text)))
-    .filter(({ severity }) => severity !== "note")
+    .filter(({ severity, problem }) => severity !== "note" && !problem.includes("join as a client"))
     .map(({ problem }) => problem.replace(/^\S+ /, ""));
 
 const leafOf = (...urls: string[]): string =>

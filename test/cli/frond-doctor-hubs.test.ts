@@ -15,11 +15,11 @@ function saved(text: string): string {
   return file;
 }
 
-/** The errors and warnings, one per line. */
+/** The errors and warnings, one per line, except for the open client port. */
 function report(text: string, isForNatsServer = false): string {
   const file = saved(text);
   return examine([file], isForNatsServer ? [file] : [])
-    .filter(({ severity }) => severity !== "note")
+    .filter(({ severity, problem }) => severity !== "note" && !problem.includes("join as a client"))
     .map(({ severity, problem, why, fix }) => `${severity}: ${problem}; ${why}; ${fix}`)
     .join("\n");
 }

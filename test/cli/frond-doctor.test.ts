@@ -107,9 +107,12 @@ test("the doctor reports permission lists that block more than they name", () =>
 test("the doctor reports leaf listeners that are open or advertise a wrong address", () => {
   const open = 'leafnodes { listen: "0.0.0.0:7422" }';
   assert.equal(one(open, /anyone may join as a leaf/)?.[0], "warning");
-  assert.equal(one('leafnodes { listen: "127.0.0.1:7422" }', /anyone may join/), undefined);
+  assert.equal(
+    one('leafnodes { listen: "127.0.0.1:7422" }', /anyone may join as a leaf/),
+    undefined,
+  );
   const guarded = 'leafnodes { listen: "0.0.0.0:7422", authorization { user: a, password: b } }';
-  assert.equal(one(guarded, /anyone may join/), undefined);
+  assert.equal(one(guarded, /anyone may join as a leaf/), undefined);
   assert.equal(one(open, /this machine's own address/)?.[0], "note");
   assert.equal(
     one("leafnodes { port: 7422, no_advertise: true }", /nats-server 2\.9/)?.[0],
@@ -177,9 +180,9 @@ test("the doctor compares the configurations of a hub and its leaf", () => {
   const [hub, leaf] = [join(path, "hub.conf"), join(path, "leaf.conf")];
   writeFileSync(
     hub,
-    'server_name: same\nmax_payload: 100\ncluster { name: c }\nleafnodes { listen: "127.0.0.1:1" }',
+    'host: localhost\nserver_name: same\nmax_payload: 100\ncluster { name: c }\nleafnodes { listen: "127.0.0.1:1" }',
   );
-  writeFileSync(leaf, "server_name: same\ncluster { name: c }\n");
+  writeFileSync(leaf, "host: localhost\nserver_name: same\ncluster { name: c }\n");
   const problems = examine([hub, leaf]).map(({ severity, problem }) => `${severity} ${problem}`);
   assert.deepEqual(
     problems.map((text) => text.replaceAll(path, "")),
@@ -196,7 +199,10 @@ test("the doctor compares the files of all cluster members", () => {
   const file = (n: number, members: string, more = ""): string => {
     const name = join(path, `${n}.conf`);
     const listen = `name: c, host: n${n}, port: ${6000 + n}`;
-    writeFileSync(name, `server_name: n${n}\n${more}\ncluster { ${listen}, ${members} }\n`);
+    writeFileSync(
+      name,
+      `host: localhost, server_name: n${n}\n${more}\ncluster { ${listen}, ${members} }\n`,
+    );
     return name;
   };
   const auth = "authorization { user: u, password: p }";
