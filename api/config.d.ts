@@ -1166,6 +1166,8 @@ interface ConfigNode {
     usedVariable: boolean;
     /** The earlier values of the same key, which this one replaced. */
     replaces?: ConfigNode[];
+    /** The members of a program's block that were `undefined`. */
+    readonly unset?: readonly string[];
 }
 
 /** Whether a changed option takes effect in a running server. */

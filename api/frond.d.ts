@@ -2150,6 +2150,9 @@ declare class Server {
      * `remotes`) and permissions are replaced whole. `null` restores a default or removes an entry,
      * as in `accounts: { OLD: null }`. The listeners' certificate files are read again; a
      * `configFile` is not. Rejects, and changes nothing, if an option cannot change at run time.
+     *
+     * `authenticate` is asked again about its connections only if the update is empty, passes
+     * `authenticate`, or changes the configured users, the list of accounts or `allowedAlgorithms`.
      */
     update(changes: OptionChanges | StartOptions): Promise<void>;
     /**
