@@ -16,7 +16,7 @@ import type { Millis } from "../../contract/contract.ts";
 import { isLoopback } from "../../bytes/network.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import type { Link } from "../../model/link/link.ts";
-import { receivesLiveMessages } from "../../runtime/output/undelivered.ts";
+import { receivesLiveMessages } from "../../model/interest/live-interest.ts";
 
 /** A hub answers the old link within this time of the new connection, or after a pause the second. */
 const MIN_WAIT: Millis = 1000;

@@ -7,27 +7,10 @@ import { quoteText } from "../../bytes/ascii.ts";
 import { FrameWalk } from "../../model/flow/frame-walk.ts";
 import type { Outbox } from "../../model/flow/outbox.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
+import { receivesLiveMessages } from "../../model/interest/live-interest.ts";
 import type { Inheritance, LeafState, UnsentFrame } from "../../model/link/leaf-state.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
-
-/** Requests to a server's own services end in a timeout for their sender. */
-const OWN_SERVICE = /^\$(SYS\.REQ|JS\.([^.]+\.)?API)\./;
-/** The spool of a leaf node below this one repeats a message whose acknowledgement is lost. */
-const SPOOL_INBOX = /^_INBOX[^~]*\.~\w{10}\.>$/;
-
-/**
- * Whether the hub may send messages on this link that nobody would repeat. The subjects of the link's
- * own relay and intake are not among its interest.
- */
-export function receivesLiveMessages(link: Link): boolean {
-  const { interest } = link.account;
-  for (const entry of interest.entries()) {
-    if (entry.isLds || interest.wanted(link, entry) === 0) continue;
-    if (!OWN_SERVICE.test(entry.subject) && !SPOOL_INBOX.test(entry.subject)) return true;
-  }
-  return false;
-}
 
 /** Passes the unsent messages and the hub's interest to the link's successor, if it has one. */
 export function passToSuccessor(link: Link): void {
