@@ -4,6 +4,7 @@ import { type Problem, problemOf } from "../contract/problems.ts";
 import { NANOS, receiptSettings } from "../contract/settings.ts";
 import type { JetStreamApi, StreamInfo } from "./api.ts";
 import { type Consumers, receiversIn } from "./consumers.ts";
+import { windowProblems } from "./duplicate-windows.ts";
 import { hasMessageTtl, SUPER_CLUSTER, SUPER_CLUSTER_KEY } from "./hub-checks.ts";
 import { scan } from "./scan.ts";
 import { nameIn } from "./subjects.ts";
@@ -34,14 +35,16 @@ export async function hubProblems(
 ): Promise<Problem[]> {
   const { config } = commands;
   const told = status?.config.republish?.dest;
-  const [full, stray, refusesTtl] = await Promise.all([
+  const [full, stray, windows, refusesTtl] = await Promise.all([
     storageProblems(api, commands, status),
     strayCommands(api, commands, consumers).catch(() => []),
+    windowProblems(api).catch(() => []),
     config.allow_msg_ttl !== true && hasMessageTtl(api),
   ]);
   return [
     ...full,
     ...stray,
+    ...windows,
     told !== undefined &&
       told !== receiptSettings(config.max_age / NANOS).republish.dest &&
       problemOf("stale_max_age", `The max_age of ${COMMANDS_STREAM} has changed`),

@@ -1,0 +1,58 @@
+/** Finds the streams whose duplicate window is on course to need too much of the hub's memory. */
+import { formatDuration, type Millis, printable } from "../../core/index.ts";
+import type { Problem } from "../contract/problems.ts";
+import { NANOS } from "../contract/settings.ts";
+import { clockOf, CODES, hasCode, type JetStreamApi, type StreamInfo } from "./api.ts";
+
+/** The heap that nats-server needs for one ID of a spool. */
+const BYTES_PER_ID = 115;
+const GIGABYTE = 1e9;
+/** The first few messages of a new stream are spread over at least this time. */
+const MIN_SPAN: Millis = 10_000;
+/** The stream of the fleet guide, which a login may be able to read without listing all streams. */
+const READINGS_STREAM = "READINGS";
+const REMEDY =
+  'Shorten it with "nats stream edit STREAM --dupe-window 2m", and let readers drop repeats (see docs/spool-reference.md#repeats)';
+
+type DatedStream = StreamInfo & {
+  readonly created: string;
+  readonly config: { readonly retention: string; readonly first_seq?: number };
+  readonly state: { readonly first_seq: number; readonly first_ts: string };
+};
+
+export async function windowProblems(api: JetStreamApi): Promise<Problem[]> {
+  return (await visibleStreams(api)).flatMap((stream): Problem[] => {
+    const window = (stream.config.duplicate_window ?? 0) / NANOS;
+    const gigabytes = (BYTES_PER_ID * window * messagesPerMilli(stream)) / GIGABYTE;
+    const text = `The duplicate window of ${printable(stream.config.name)} (${formatDuration(window)}) is on course to need ${gigabytes.toFixed(1)} GB of memory on each replica`;
+    // Programs switch over all of `ProblemCode`, so this problem has no code of its own.
+    return gigabytes > 1 ? [{ code: "other", scope: "hub", text, remedy: REMEDY }] : [];
+  });
+}
+
+/** The average since the oldest message. A stream that removes consumed messages is measured since its creation. */
+function messagesPerMilli(stream: DatedStream): number {
+  const { config, state, created } = stream;
+  const [firstSeq, since] =
+    config.retention === "limits"
+      ? [state.first_seq, state.first_ts]
+      : [config.first_seq ?? 1, created];
+  const span = Math.max(MIN_SPAN, clockOf(stream)() - Date.parse(since));
+  return (state.last_seq - firstSeq) / span;
+}
+
+async function visibleStreams(api: JetStreamApi): Promise<DatedStream[]> {
+  const streams: DatedStream[] = [];
+  try {
+    for (;;) {
+      const page = await api.call<{ total: number; streams: DatedStream[] | null }>("STREAM.LIST", {
+        offset: streams.length,
+      });
+      streams.push(...(page.streams ?? []));
+      if (streams.length >= page.total || !page.streams?.length) return streams;
+    }
+  } catch (error) {
+    if (!hasCode(error, CODES.denied, CODES.noResponders)) throw error;
+    return [await api.call<DatedStream>(`STREAM.INFO.${READINGS_STREAM}`)];
+  }
+}
