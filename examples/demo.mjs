@@ -6,6 +6,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { StartError, startServer } from "frond";
 import { FleetManager } from "frond/fleet";
@@ -52,7 +53,7 @@ const leaf = await start({
       {
         required: true,
         url,
-        spool: { subjects: ["telemetry.>"], store: "memory" },
+        spool: { subjects: ["telemetry.>"], store: "memory", timestamp: "header" },
       },
     ],
   },
@@ -72,14 +73,22 @@ const readings = service.subscribe("telemetry.>", { max: 3 });
 await service.flush();
 const id = leaf.remotes.list()[0]?.id ?? 0;
 leaf.remotes.disable(id);
-for (const degrees of ["20.5", "21.0", "21.5"]) client.publish("telemetry.temperature", degrees);
+for (const degrees of ["20.5", "21.0", "21.5"]) {
+  client.publish("telemetry.temperature", degrees);
+  await sleep(500);
+}
 await client.flush();
 const waiting = leaf.spools[0]?.msgs;
 console.log(`The link was cut, and 3 readings were published. The leaf's spool kept ${waiting}.`);
 leaf.remotes.enable(id);
-const arrived = [];
-for await (const message of readings) arrived.push(message.string());
-console.log(`The link returned, and the hub received: ${arrived.join(", ")}\n`);
+const timeOfDay = (/** @type {string} */ date = "") => date.slice(11, 23);
+console.log("The link returned, and the hub received:");
+for await (const message of readings) {
+  const published = timeOfDay(message.headers?.get("Frond-Time"));
+  const arrived = timeOfDay(new Date().toISOString());
+  console.log(`  ${message.string()}  published ${published}, arrived ${arrived} UTC`);
+}
+console.log();
 
 const fleet = new FleetManager(service);
 await fleet.init();

@@ -42,7 +42,7 @@ export const installed = (name: string): Program =>
   program(name, spawnSync(name, ["--version"]).status === 0 ? name : null, "install it");
 
 /** A binary that `scripts/reference.mjs` installs. */
-const reference = (name: ReferenceName): Program => program(name, referencePath(name));
+export const reference = (name: ReferenceName): Program => program(name, referencePath(name));
 
 export const frondServer: Program = {
   name: "frond",

@@ -91,6 +91,13 @@ for (const [sync, delay] of [
   });
 }
 
+test("an acknowledged message gets its timestamp", async (t) => {
+  const { site, acks } = await start(t, "timestamp: json");
+  site.atLeaf.publish("t.a", "4.20", REPLY);
+  deepEqual(streamsOf(await acks()), [SPOOL]);
+  match(site.seen.messages[0]?.body ?? "", /^\{"time":"[^"]+",.*"value":4\.20/);
+});
+
 test("a message above a limit gets a JetStream error", async (t) => {
   const { site, publish, acks, cut } = await start(t, "max_msgs: 1, max_bytes: 64KB, discard: new");
   await cut();

@@ -138,7 +138,13 @@ test("demo.mjs: answers 42 through the leaf, stays up with URLs that work, and e
     if (line.startsWith("Ctrl-C")) break;
   }
   ok(lines.includes("The answer that came through the leaf: 42"));
-  ok(lines.includes("The link returned, and the hub received: 20.5, 21.0, 21.5"));
+  const readings = [
+    ...lines.join("\n").matchAll(/(\S+) +published [\d:.]{12}, arrived [\d:.]{12}/g),
+  ];
+  deepEqual(
+    readings.map(([, value]) => value),
+    ["20.5", "21.0", "21.5"],
+  );
   match(lines.join("\n"), /The request is waiting\.\n.*answered "closed"\. The request is done\./);
   const leaf = lines
     .map((line) => /^ {2}leaf +(\S+)/.exec(line)?.[1])

@@ -7,6 +7,8 @@ interface ReferenceScript {
   readonly referenceServerNewest: Find;
   readonly referenceCli: Find;
   readonly referenceNsc: Find;
+  readonly referenceTelegraf: Find;
+  readonly debianInfluxd: Find;
   readonly debianServer: () => string | null;
 }
 
@@ -20,6 +22,8 @@ const FINDERS = {
   "nats-server 2.9.10": script.debianServer,
   nats: script.referenceCli,
   nsc: script.referenceNsc,
+  telegraf: script.referenceTelegraf,
+  influxd: script.debianInfluxd,
 };
 
 export type ReferenceName = keyof typeof FINDERS;
