@@ -149,6 +149,13 @@ cluster { name: c, port: 6222 }`,
     ],
   );
   assert.equal(code, 0);
+  const json = async (...flags: string[]): Promise<unknown> =>
+    JSON.parse((await desk.run(["doctor", "--json", ...flags, "-c", "a.conf"])).out);
+  const ports = rows.map((row) => {
+    const [name, address, tls, stranger] = row.trim().split(/ {2,}/);
+    return { file: "a.conf", name, address, tls, stranger };
+  });
+  assert.deepEqual(await json("--ports"), { findings: await json(), ports });
 });
 
 test("credentials files: missing, open to all, malformed, expired", () => {

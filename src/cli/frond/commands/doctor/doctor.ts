@@ -11,6 +11,7 @@ import { aligned } from "../../text/peer-text.ts";
 import { colour, outLine, toJson } from "../../text/output.ts";
 
 interface Flags {
+  readonly ports?: boolean;
   readonly config?: readonly string[];
   readonly natsServer?: readonly string[] | true;
   readonly quiet?: boolean;
@@ -30,6 +31,7 @@ export function addDoctor(program: Command): void {
       "Files that nats-server will run; without a value, those of -c",
     )
     .option("-q, --quiet", "Leave out notes and the list of ports")
+    .option("--ports", "List the ports with --quiet or --json too")
     .option("-j, --json", "Print the result as JSON");
   command.action(async (options: Flags) => {
     const { config = [], natsServer = [] } = options;
@@ -46,24 +48,23 @@ export function addDoctor(program: Command): void {
     const findings = [...ofFiles, ...ofHubs.flat()].filter(
       ({ severity }) => options.quiet !== true || severity !== "note",
     );
-    if (options.json === true) printJson(findings);
-    else printText(findings, options.quiet === true ? [] : servers, files);
+    const hasPorts = options.ports === true;
+    if (options.json === true) printJson(findings, hasPorts ? servers : null);
+    else printText(findings, options.quiet === true && !hasPorts ? [] : servers, files);
     if (findings.some(({ severity }) => severity === "error")) process.exitCode = 1;
   });
 }
 
-function printJson(findings: readonly Finding[]): void {
-  outLine(
-    toJson(
-      findings.map(({ severity, place, problem, why, fix }) => ({
-        severity,
-        ...(place !== null && { file: place.file, line: place.line, column: place.column }),
-        problem,
-        why,
-        fix,
-      })),
-    ),
-  );
+function printJson(findings: readonly Finding[], servers: readonly Examination[] | null): void {
+  const rows = findings.map(({ severity, place, problem, why, fix }) => ({
+    severity,
+    ...(place !== null && { file: place.file, line: place.line, column: place.column }),
+    problem,
+    why,
+    fix,
+  }));
+  const ports = servers?.flatMap((one) => one.ports.map((port) => ({ file: one.file, ...port })));
+  outLine(toJson(ports === undefined ? rows : { findings: rows, ports }));
 }
 
 const COLOURS = { error: "red", warning: "yellow", note: "cyan" } as const;
