@@ -298,9 +298,10 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     if (link.shutdown.transport === "halfClosed") this.ended(link.id, this.now);
   }
 
-  /** Asks the authenticator again about a client or an accepted leaf node, after a reload. */
-  reauthorize(link: Link): void {
-    (link.leaf === null ? this.protocols.client : this.protocols.leaf).reauthorize(link);
+  /** Authenticates a peer again after a reload. With `onKept`, a refused leaf node stays. */
+  reauthorize(link: Link, onKept?: () => void): void {
+    if (link.leaf === null) this.protocols.client.reauthorize(link);
+    else this.protocols.leaf.reauthorize(link, onKept);
   }
 
   /** New rules for the user of a live link; subscriptions that they forbid are taken away. */

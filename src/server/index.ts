@@ -262,6 +262,7 @@ export class Server {
    *
    * `authenticate` is asked again about its connections only if the update is empty, passes
    * `authenticate`, or changes the configured users, the list of accounts or `allowedAlgorithms`.
+   * A leaf node that it refuses is disconnected only by an empty update or a different hook.
    */
   async update(changes: OptionChanges | StartOptions): Promise<void> {
     this.inner.checkRunning();

@@ -15,7 +15,7 @@ import {
 import { KIND_CLIENT, type Link, type Engine, type LogLevel, type Task } from "../core/index.ts";
 import { serverSubscriptions } from "../core/registry/link-limits.ts";
 import { checkReloadedAdvertise } from "../leaf/runtime/advertise.ts";
-import { recheckLogins } from "./login/recheck.ts";
+import { type HookRecheck, recheckLogins } from "./login/recheck.ts";
 import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import { StartError } from "../leaf/runtime/start-error.ts";
@@ -55,7 +55,7 @@ export async function applyReload(
   wanted: Options,
   origin: OptionsOrigin | null,
   check: Authenticate | null,
-  asksHook: boolean,
+  hook: HookRecheck,
 ): Promise<void> {
   const before = server.options;
   const options = keepPorts(wanted, before);
@@ -70,7 +70,7 @@ export async function applyReload(
   await server.spools.reload(options, () => {
     server.checkRunning();
     server.useOptions(options, origin, check);
-    if (asksHook) server.authentication.program.round++;
+    if (hook !== "keep") server.authentication.program.round++;
     if (before.jetstream.enabled !== options.jetstream.enabled) redefineLoadedAccounts(server);
     const lines = diff.changes.flatMap((change) => change.log);
     const renewed = "Reloaded: tls = enabled";
@@ -87,7 +87,7 @@ export async function applyReload(
   server.routes.reloaded(before.cluster);
   if (server.authentication.operator !== null) await waitForTokens(server);
   const logins = recheckLogins(server, {
-    hook: asksHook,
+    hook,
     callout: calloutInputsChanged(before, options),
   });
   server.drive(() => refreshLeafLimits(server.engine));

@@ -27,6 +27,7 @@ import { WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { warmUpSoon } from "./listen/warm-up.ts";
 import { Authentication } from "./login/authentication.ts";
+import type { HookRecheck } from "./login/recheck.ts";
 import { authenticationHost } from "./node/authentication-host.ts";
 import { applyAccounts } from "./accounts/accounts.ts";
 import type { ProfileName } from "./system/profilez.ts";
@@ -227,16 +228,15 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   /**
    * Applies a new configuration after the start and all earlier reloads have finished. If an option
-   * cannot change at run time, it rejects and applies nothing. Without `asksHook`, the users of
-   * the program's hook stay as they are.
+   * cannot change at run time, it rejects and applies nothing.
    */
   reload(
     options: Options,
     origin: OptionsOrigin | null,
     check: Authenticate | null = null,
-    asksHook = true,
+    hook: HookRecheck = "ask",
   ): Promise<void> {
-    const reloaded = this.#reloading.then(() => this.#reload(options, origin, check, asksHook));
+    const reloaded = this.#reloading.then(() => this.#reload(options, origin, check, hook));
     this.#reloading = reloaded.catch(() => {});
     return reloaded;
   }
@@ -245,13 +245,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     options: Options,
     origin: OptionsOrigin | null,
     check: Authenticate | null,
-    asksHook: boolean,
+    hook: HookRecheck,
   ): Promise<void> {
     await this.#starting;
     this.checkRunning();
     const { applyReload } = await import("./reload.ts");
     const settings = this.authentication.operator?.settings ?? null;
-    await applyReload(this, withOperator(options, settings), origin, check, asksHook);
+    await applyReload(this, withOperator(options, settings), origin, check, hook);
     this.events.reloaded();
   }
 

@@ -1,4 +1,5 @@
 /** Finds logins and permissions that restrict nothing, because a value is unset or empty. */
+import type { Permissions } from "../../core/index.ts";
 import { type ConfigNode, nodeFromPlain, quote } from "../language/value.ts";
 import type { ConfigPlaces } from "../source-positions.ts";
 import { type Mistake, mistakeLines } from "./mistake.ts";
@@ -16,6 +17,7 @@ const itemsOf = (node: ConfigNode | null): readonly ConfigNode[] =>
   node === null ? [] : node.value.kind === "array" ? node.value.items : [node];
 const textOf = (node: ConfigNode | null): string | null =>
   node?.value.kind === "string" ? node.value.text : null;
+const isEmpty = (node: ConfigNode): boolean => textOf(node) === "" || itemsOf(node).length === 0;
 const isOn = (node: ConfigNode | null): boolean =>
   node !== null && (!("value" in node.value) || Boolean(node.value.value));
 
@@ -45,14 +47,11 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
   ];
 }
 
-/** The key that is `undefined` or "", if no other key of this kind has a value. */
+/** The key that is `undefined`, "" or `[]`, if no other key of this kind has a value. */
 function unsetKey(block: ConfigNode, kind: RegExp): string | undefined {
   const given = entriesOf(block).filter(([key]) => kind.test(key));
-  if (given.some(([, node]) => isOn(node) && itemsOf(node).length > 0 && textOf(node) !== ""))
-    return undefined;
-  return (
-    given.find(([, node]) => textOf(node) === "")?.[0] ?? block.unset?.find((key) => kind.test(key))
-  );
+  if (given.some(([, node]) => isOn(node) && !isEmpty(node))) return undefined;
+  return given.find(([, node]) => isEmpty(node))?.[0] ?? block.unset?.find((key) => kind.test(key));
 }
 
 function missingLogin(block: ConfigNode): Mistake[] {
@@ -93,7 +92,15 @@ export function emptyAllowLists(permissions: ConfigNode): Mistake[] {
   });
 }
 
-/** The same warnings for the permissions that a program's hook returns. */
-export function permissionWarnings(input: object): string[] {
-  return mistakeLines(emptyAllowLists(nodeFromPlain(input, "permissions")));
+/** The warnings for the permissions that a program's hook returns, as given and as read. */
+export function permissionWarnings(input: object, { publish, responses }: Permissions): string[] {
+  const node = nodeFromPlain(input, "permissions");
+  // Unlike a configured user, a hook's user is not limited to responses. Programs may rely on that.
+  const isOpen = responses !== null && !publish.allow?.length && !publish.deny.includes(">");
+  const open = mistake(
+    node,
+    "allowResponses without a publish allow list does not restrict publishing",
+    'to allow only responses, add publish: { deny: ">" }',
+  );
+  return mistakeLines([...emptyAllowLists(node), ...(isOpen ? open : [])]);
 }

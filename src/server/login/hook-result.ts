@@ -49,7 +49,8 @@ function failureIn(result: Members): string | null {
 function failureInList(list: readonly unknown[]): string | null {
   // Some database drivers return `[rows, fields]`.
   const first: unknown = Array.isArray(list[0]) ? list[0][0] : list[0];
-  if (first === undefined) return "an empty list";
+  if (first === undefined || list.every((one) => one === null || one === false))
+    return "an empty list";
   const isIgnored = isObject(first) && RESTRICTIONS.some((key) => Boolean(first[key]));
   return isIgnored ? "a list; return its entry" : null;
 }

@@ -21,25 +21,41 @@ interface RecheckHost {
   readonly system: { readonly events: { connected(link: Link): void } };
 }
 
+/**
+ * What a reload does with the hook's users. `ask` and `revoke` both call the hook again, but only
+ * `revoke` closes a leaf node that it refuses: the hook also refuses a token that is merely used or
+ * old, and a routine reload must not disconnect a fleet.
+ */
+export type HookRecheck = "keep" | "ask" | "revoke";
+
+const KEPT_LEAF =
+  "authenticate no longer accepts the login of a connected leaf node, which stays connected; " +
+  "call update({}) to disconnect such leaf nodes";
+
 /** Which outside deciders might now answer differently. */
 interface Outdated {
-  readonly hook: boolean;
+  readonly hook: HookRecheck;
   readonly callout: boolean;
 }
 
 /** The first step checks all clients. Each leaf node takes a step, as a hub may have thousands. */
 export function* recheckLogins(server: RecheckHost, outdated: Outdated): Task {
+  let hasWarned = false;
+  const onKept = (): void => {
+    if (!hasWarned) server.engine.log("warn", null, KEPT_LEAF);
+    hasWarned = true;
+  };
   const links = [...server.engine.links.values()];
   const clients = links.filter((link) => link.kind === KIND_CLIENT);
   for (const link of [...clients, ...links.filter(({ leaf }) => leaf?.solicited === false)]) {
     if (link.state !== "active") continue;
-    recheck(server, link, outdated);
+    recheck(server, link, outdated, onKept);
     if (link.kind !== KIND_CLIENT) yield;
     else if (link.hasConnect && isOpen(link)) server.system.events.connected(link);
   }
 }
 
-function recheck(server: RecheckHost, link: Link, outdated: Outdated): void {
+function recheck(server: RecheckHost, link: Link, outdated: Outdated, onKept: () => void): void {
   const { engine } = server;
   const { user } = link;
   if (user === null) {
@@ -47,24 +63,36 @@ function recheck(server: RecheckHost, link: Link, outdated: Outdated): void {
     if (engine.authenticator.required(link.connectionType)) engine.reauthorize(link);
   } else if (hasDisallowedKey(server.crypto, user)) engine.refuse(link, "authorization");
   else if (user.source === "callout") recheckCalloutUser(server, link, user, outdated.callout);
-  else if (user.source === "hook" && !outdated.hook) engine.updateUser(link, user);
-  else engine.reauthorize(link);
+  else if (user.source !== "hook" || outdated.hook === "revoke") engine.reauthorize(link);
+  else if (outdated.hook === "keep") engine.updateUser(link, user);
+  else engine.reauthorize(link, hasLostAccount(server, user) ? undefined : onKept);
+}
+
+/** An operator's accounts are not in the options, and close their own connections when they end. */
+function hasLostAccount(
+  { engine, options, authentication }: RecheckHost,
+  user: AcceptedUser,
+): boolean {
+  return (
+    authentication.operator === null &&
+    !hasAccount(options, engine.options.systemAccount, user.account)
+  );
 }
 
 /** A leaf node keeps the callout's decision for as long as its account exists. */
 function recheckCalloutUser(
-  { engine, options, authentication }: RecheckHost,
+  server: RecheckHost,
   link: Link,
   user: AcceptedUser,
   isOutdated: boolean,
 ): void {
+  const { engine, authentication } = server;
   const isClient = link.kind === KIND_CLIENT;
   if (authentication.operator !== null) {
     if (isClient) engine.reauthorize(link);
     return;
   }
-  const exists = hasAccount(options, engine.options.systemAccount, user.account);
-  if (!exists || (isClient && isOutdated)) engine.close(link, "Client Closed");
+  if (hasLostAccount(server, user) || (isClient && isOutdated)) engine.close(link, "Client Closed");
   else engine.updateUser(link, user);
 }
 

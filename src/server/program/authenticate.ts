@@ -175,7 +175,7 @@ export class ProgramUsers {
     const fault = await this.#host.accountFault(account);
     if (fault !== null) throw new Error(fault);
     const rules: Permissions | null = permissions ? readPermissions(permissions) : null;
-    if (permissions) this.#warnOnce(permissionWarnings(permissions));
+    if (permissions && rules) this.#warnOnce(permissionWarnings(permissions, rules));
     const until = expires?.valueOf() ?? null;
     if (until !== null && !Number.isFinite(until)) throw new Error("expires: expected a date");
     const label = name === "" ? "" : `user:${name}`;

@@ -4,6 +4,7 @@ import type { FrondServer } from "../server.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
 import type { WarningLog } from "./warning-log.ts";
 import { loginsDiffer } from "../login/auth-options.ts";
+import type { HookRecheck } from "../login/recheck.ts";
 import { omittedProtections } from "./reload-protections.ts";
 import {
   type CheckedStart,
@@ -16,8 +17,7 @@ import {
 type Call = "reload" | "update";
 
 interface Change extends CheckedStart {
-  /** Whether the hook is asked again about the connections that it admitted. */
-  readonly asksHook: boolean;
+  readonly hook: HookRecheck;
 }
 
 export class Reconfiguration {
@@ -34,9 +34,10 @@ export class Reconfiguration {
     const checked = checkStart(input, this.#server.platform.files.config);
     return this.#enqueue("reload", (current) => {
       const { options } = checked.loaded;
-      const hasCheck = (checked.authenticate ?? this.#server.authentication.program.check) !== null;
-      const text = omittedProtections(current, options, input, hasCheck);
-      if (text === null) return { ...checked, asksHook: true };
+      const { check } = this.#server.authentication.program;
+      const next = checked.authenticate ?? check;
+      const text = omittedProtections(current, options, input, next !== null);
+      if (text === null) return { ...checked, hook: next === check ? "ask" : "revoke" };
       const [refusal] = diffOptions(current.options, keepPorts(options, current.options)).refusals;
       throw refusal === undefined
         ? new StartError("BAD_OPTIONS", text)
@@ -49,11 +50,11 @@ export class Reconfiguration {
       const checked = checkUpdate(current, changes, this.#server.platform.files.config);
       // Programs revoke users with an empty update.
       const isEmpty = Object.values(changes).every((value) => value === undefined);
-      const asksHook =
-        isEmpty ||
-        checked.authenticate !== null ||
-        loginsDiffer(current.options, checked.loaded.options);
-      return { ...checked, asksHook };
+      const { authenticate, loaded } = checked;
+      const { check } = this.#server.authentication.program;
+      if (isEmpty || (authenticate ?? check) !== check) return { ...checked, hook: "revoke" };
+      const asks = authenticate !== null || loginsDiffer(current.options, loaded.options);
+      return { ...checked, hook: asks ? "ask" : "keep" };
     });
   }
 
@@ -68,8 +69,8 @@ export class Reconfiguration {
     server.checkRunning();
     const { options, origin } = server;
     if (origin === null) throw new StartError("BAD_OPTIONS", "the server's options have no source");
-    const { loaded, log, authenticate, asksHook } = check({ options, origin, warnings: [] });
-    await server.reload(loaded.options, loaded.origin, authenticate, asksHook);
+    const { loaded, log, authenticate, hook } = check({ options, origin, warnings: [] });
+    await server.reload(loaded.options, loaded.origin, authenticate, hook);
     this.#log?.use(loaded.options, log);
     // An update does not repeat the warnings about the options that it leaves alone.
     const before = call === "update" ? origin.places : undefined;

@@ -213,6 +213,7 @@ class Author {
 const REFUSALS = [
   [],
   [[], []],
+  [null],
   [{ name: "ann", permissions: { publish: "a" } }],
   { rows: [] },
   new Map(),
@@ -371,8 +372,58 @@ for (const [call, changes, asks] of [
     const client = await site.logIn("client", { auth_token: "client" });
     const leaf = await site.logIn("leaf", { auth_token: "leaf" });
     await site.server[call](changes);
-    deepEqual([await isConnected(client.peer), await isConnected(leaf.peer)], [!asks, !asks]);
+    deepEqual(
+      [await isConnected(client.peer), await isConnected(leaf.peer)],
+      [!asks, Object.keys(changes).length > 0],
+    );
   });
+
+test("a reload with the same hook closes only the leaf nodes that lose a right", async (t) => {
+  const users: Record<string, Identity | Error | null> = {
+    used: {},
+    failing: {},
+    narrowed: {},
+    moved: {},
+    removed: { account: "B" },
+  };
+  const authenticate = ({ token }: { token: string }) => {
+    const user = users[token];
+    if (user instanceof Error) throw user;
+    return user;
+  };
+  const site = await startSite(t, { authenticate, accounts: { A: {}, B: {} } });
+  const peers = [];
+  for (const token of Object.keys(users))
+    peers.push((await site.logIn("leaf", { auth_token: token })).peer);
+  Object.assign(users, {
+    used: null,
+    failing: new Error("the database is down"),
+    narrowed: { permissions: { publish: "a" } },
+    moved: { account: "A" },
+  });
+  await site.server.reload(withListeners({ authenticate, accounts: { A: {} } }));
+  deepEqual(await Promise.all(peers.map(isConnected)), [true, true, false, false, false]);
+  equal(site.log.filter((line) => /^warn.*stays connected/.test(line)).length, 1);
+  await site.server.reload(withListeners({ authenticate: () => false }));
+  equal((await Promise.all(peers.map(isConnected))).includes(true), false);
+});
+
+test("a reload does not cancel a revocation that waits for the hook", async (t) => {
+  let answer = Promise.resolve(true);
+  const options = { authorization: { timeout: 120_000 }, authenticate: () => answer };
+  const site = await startSite(t, options);
+  // The hook has at most 64 calls at a time, so the last ones are queued.
+  const logins = await Promise.all(Array.from({ length: 66 }, () => site.logIn("leaf")));
+  await Promise.all(logins.map(({ peer }) => isConnected(peer)));
+  const resolvers: ((isIn: boolean) => void)[] = [];
+  answer = new Promise((resolve) => {
+    resolvers.push(resolve);
+  });
+  await site.server.update({});
+  await site.server.reload(withListeners(options));
+  resolvers[0]?.(false);
+  for (const { peer } of logins) await peer.until(/Authorization Violation/);
+});
 
 test("an update of other options does not repeat a pending call of the hook", async (t) => {
   const answers: ((isIn: boolean) => void)[] = [];
@@ -405,6 +456,7 @@ for (const [name, options, warning] of [
     { leafnodes: { authorization: { user: undefined, password: "pw" } } },
     /user.* requires no login/,
   ],
+  ["an empty list of users", { authorization: { users: [] } }, /users.* requires no login/],
   ["an unset password", { authorization: { user: "ann", password: undefined } }, /password.*"ann"/],
   ["a listed user's empty password", inA({ user: "ann", password: "" }), /password.*"ann"/],
   ["an empty list", permitted({ subscribe: [] }), /subscribe.*allows every subject/],
@@ -427,4 +479,21 @@ test("an empty list from the hook causes one warning", async (t) => {
   const site = await startSite(t, { authenticate: () => ({ permissions: { subscribe: [] } }) });
   for (const way of ["client", "leaf"] as const) equal((await site.logIn(way)).account, "$G");
   equal(site.log.filter((line) => /^warn.*allows every subject/.test(line)).length, 1);
+});
+
+test("a hook's allowResponses causes a warning unless publishing is restricted", async (t) => {
+  let permissions: PermissionsInput = { allowResponses: true, publish: { deny: ">" } };
+  const site = await startSite(t, { authenticate: () => ({ permissions }) });
+  const warnings = () => site.log.filter((line) => /^warn.*allowResponses/.test(line)).length;
+  const { peer: service } = await site.logIn("client");
+  service.send("SUB ask 1\r\nPUB other 0\r\n\r\n");
+  await service.until(/Permissions Violation/);
+  equal(warnings(), 0);
+  permissions = { allowResponses: true };
+  const { peer: asker } = await site.logIn("client");
+  asker.send("SUB answer 1\r\nPUB ask answer 0\r\n\r\n");
+  await service.until(/MSG ask/);
+  service.send("PUB answer 0\r\n\r\n");
+  await asker.until(/MSG answer/);
+  equal(warnings(), 1);
 });

@@ -58,6 +58,8 @@ import { losesRight } from "./lost-rights.ts";
 import { atLeast } from "./versions.ts";
 
 export class LeafAcceptor {
+  /** The links that a refusal closes. A later check may replace a queued one, and inherits this. */
+  readonly #mustPass = new WeakSet<Link>();
   readonly #engine: LinksHost;
 
   constructor(engine: LinksHost) {
@@ -160,15 +162,18 @@ export class LeafAcceptor {
     };
   }
 
-  /** Authenticates the leaf node again after a reload. */
-  reauthorize(link: Link): void {
+  /** Authenticates the leaf node again after a reload. With `onKept`, a refusal only calls that. */
+  reauthorize(link: Link, onKept?: () => void): void {
+    if (onKept === undefined) this.#mustPass.add(link);
     const engine = this.#engine;
     const request = { ...this.#request(link), isAgain: true };
     const apply = (verdict: AuthVerdict): void => {
       // A later CONNECT gets its own verdict.
       if (link.state !== "active" || link.login.credentials !== request.credentials) return;
+      const mustPass = this.#mustPass.delete(link) || onKept === undefined;
       if (verdict.ok && verdict.account === link.user?.account) this.userChanged(link, verdict);
-      else refuse(engine, link, "authorization");
+      else if (verdict.ok || mustPass) refuse(engine, link, "authorization");
+      else onKept();
     };
     const verdict = engine.authenticator.authenticate(request, (late) => {
       apply(late);

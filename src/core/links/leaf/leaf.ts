@@ -110,8 +110,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     this.#acceptor?.userChanged(link, user);
   }
 
-  reauthorize(link: Link): void {
-    this.#acceptor?.reauthorize(link);
+  reauthorize(link: Link, onKept?: () => void): void {
+    this.#acceptor?.reauthorize(link, onKept);
   }
 
   /** Sends this cluster's current URLs to all accepted leaf links. */
