@@ -24,6 +24,8 @@ const MIN_JUMP: Millis = 100;
 const MIN_SLEEP: Millis = 1000;
 /** The distance between the times of a burst. So many phases in a row cannot share a time. */
 const BURST_STEP: Micros = 4;
+/** A burst whose times run this far ahead of the clock continues in steps of 1 µs. */
+const MAX_LEAD: Micros = 250_000;
 /** This step visits all 1,000 phases, and keeps the recent ones far apart. */
 const PHASE_STEP: Micros = 619;
 
@@ -113,7 +115,7 @@ export class PublishClock {
   /** The date to store in the next record. */
   next(): Millis {
     const time = (Math.floor(this.#date) + this.#error) * 1000 + this.#phase;
-    this.#last = Math.max(time, this.#last + BURST_STEP);
+    this.#last = Math.max(time, this.#last + (this.#last - time < MAX_LEAD ? BURST_STEP : 1));
     return (this.#last - this.#error * 1000) / 1000;
   }
 

@@ -137,6 +137,20 @@ test("bursts at the same date after each reboot share no time", () => {
   equal(new Set(timesOf(plant)).size, 2400);
 });
 
+test("a million readings a second get rising times that stay close to the clock", () => {
+  const plant = new Plant();
+  const clock = plant.h.spool.times?.clock;
+  ok(clock);
+  let last = 0;
+  for (let n = 0; n < 2e6; n++) {
+    if (n % 100_000 === 0) plant.h.advance(100);
+    const time = Math.round(clock.next() * 1000);
+    ok(time > last);
+    last = time;
+  }
+  ok(last / 1000 - plant.now < 500);
+});
+
 test("a fleet's backlog waits for the hub's time, but not for ever, and an alarm does not wait", () => {
   const plant = measured(0, { hasFleet: true });
   plant.measure(1, "t.alarm");

@@ -15,6 +15,8 @@ interface Expected {
   error: number;
   readonly uncorrected: number;
   mayBeUncorrected?: true;
+  /** A power failure may have kept its record, and lost the unsynced note in front of it. */
+  mayLackNote?: true;
   /** Null if the spool cannot know whether the time is wrong. */
   isMarked: boolean | null;
   time?: string;
@@ -28,6 +30,8 @@ class History {
   readonly #valueAt = new Map<string, number>();
   readonly #hasFaults: boolean;
   #runFrom = 0;
+  /** The readings that were stored while the note is being synced. */
+  #behindNote: Expected[] = [];
   #knows: "nothing" | "ntp" | "hub" = "nothing";
 
   constructor(seed: number) {
@@ -54,6 +58,7 @@ class History {
         this.#correct(h.settings.hasFleet === true ? this.#pick(["ntp", "hub"] as const) : "ntp"),
     ])();
     h.advance(2);
+    if (h.spool.times?.clock.isSaving !== true) this.#behindNote = [];
   }
 
   finish(): void {
@@ -79,6 +84,7 @@ class History {
     const [burst, isMarked] = [this.expected.length, isSure ? false : error === UNSET || null];
     for (let i = 0; i < count; i++)
       this.#due.add(this.expected.push({ burst, error, uncorrected: error, isMarked }) - 1);
+    this.#behindNote.push(...this.expected.slice(burst));
     this.plant.measure(count, this.#pick(SUBJECTS));
   }
 
@@ -88,6 +94,8 @@ class History {
     if (plant.h.spool.times?.clock.isSaving === true)
       for (const one of this.expected.slice(this.#runFrom))
         [one.mayBeUncorrected, one.isMarked] = [true, null];
+    if (how === "powerOff")
+      for (const one of this.#behindNote) [one.mayLackNote, one.isMarked] = [true, null];
     if (how !== "stop") this.#due.clear();
     const downFor = this.#pick([0, HOUR]) + (how === "powerOff" ? 30 * SECOND : SECOND);
     // A board without a battery starts with the date of its last shutdown.
@@ -121,7 +129,7 @@ class History {
     const error = this.plant.errorOf(reading);
     const allowed = [expected.error, ...(expected.mayBeUncorrected ? [expected.uncorrected] : [])];
     ok(
-      allowed.some((one) => Math.abs(error - one) <= 2),
+      expected.mayLackNote ?? allowed.some((one) => Math.abs(error - one) <= 2),
       `wrong by ${error} ms: ${context}`,
     );
     equal(this.#valueAt.get(time) ?? value, value, `a time is unique: ${context}`);
