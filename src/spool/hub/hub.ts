@@ -147,7 +147,8 @@ export class Hub implements HubContext {
   /** Whether a message can be sent now. */
   judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
     const { ids, payload, times } = this.#spool;
-    const record = ids.apply(times?.apply(stored, this.link) ?? stored, this.link, payload);
+    const timed = times?.apply(stored, this.link) ?? stored;
+    const record = ids.apply(timed, this.link, payload, times?.untimedSeq === stored.seq);
     const verdict = peer.judge((this.#judged = record));
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
     if (verdict === "unneeded") return verdict;

@@ -24,14 +24,20 @@ const STALE_STEP = 0.5;
 export class MessageIds {
   /** By sequence. The whole part is the suffix for a hub that remembers refused IDs. */
   #attempts: Map<number, number> | null = null;
-  #tooLarge: Set<number> | null = null;
+  /** How often each message was refused for its size. */
+  #tooLarge: Map<number, number> | null = null;
   #remembersRefused = false;
   /** The `max_msg_size` of streams, by subject. */
   #limits: Map<Latin1, number> | null = null;
   #smallestLimit = Infinity;
 
-  /** The record to send: the stored one, or a copy. */
-  apply(stored: SpoolRecord, link: HubLink, payload: PayloadLimit): SpoolRecord {
+  /** The record to send: the stored one, or a copy. With `lacksTime`, the first refusal may have been for the time. */
+  apply(
+    stored: SpoolRecord,
+    link: HubLink,
+    payload: PayloadLimit,
+    lacksTime: boolean,
+  ): SpoolRecord {
     const limit = Math.min(this.#smallestLimit, payload.allowed, link.maxPayload);
     if ((this.#attempts === null && stored.size <= limit) || stored.addedBytes === 0) return stored;
     const suffix = this.#remembersRefused ? Math.floor(this.#attempts?.get(stored.seq) ?? 0) : 0;
@@ -39,7 +45,7 @@ export class MessageIds {
     const ofStream = this.#limitOf(stored.subject);
     const isOver =
       ofStream === undefined
-        ? this.#tooLarge?.has(stored.seq)
+        ? (this.#tooLarge?.get(stored.seq) ?? 0) > Number(lacksTime)
         : stored.size > ofStream && rest <= ofStream;
     const record = suffix === 0 ? stored : stored.withIdSuffix(`-${suffix}`);
     const isAboveHub = record.size > link.maxPayload && rest <= link.maxPayload;
@@ -47,7 +53,7 @@ export class MessageIds {
       link.log("warn", `sends a message on ${goQuote(stored.subject)} ${WITHOUT_ID}`);
     const mayFit =
       record.size > payload.allowed && payload.mayFitWithout(record.size, record.size - rest);
-    return isOver === true || isAboveHub || mayFit ? stored.withoutId() : record;
+    return isOver || isAboveHub || mayFit ? stored.withoutId() : record;
   }
 
   /** Whether the message is known to exceed its stream's `max_msg_size`. */
@@ -65,7 +71,9 @@ export class MessageIds {
     if (attempts.size >= MAX_MESSAGES && before === 0) this.#forgetOldest(attempts);
     if (kind === "staleId") attempts.set(seq, before + STALE_STEP);
     else attempts.set(seq, hadSuffix ? Math.floor(before) + 1 : 1);
-    if (code === TOO_LARGE) (this.#tooLarge ??= new Set()).add(seq);
+    if (code !== TOO_LARGE) return;
+    this.#tooLarge ??= new Map();
+    this.#tooLarge.set(seq, (this.#tooLarge.get(seq) ?? 0) + 1);
   }
 
   learn({ subjects, maxMessageSize }: StreamFacts): void {

@@ -21,7 +21,7 @@ export class Timestamps {
   readonly #spool: Owner;
   readonly #writer = new TimeWriter();
   /** The last message that had no room for its time. */
-  #untimedSeq = 0;
+  untimedSeq = 0;
   #hasWarned = false;
 
   constructor(spool: Owner, clock: PublishClock) {
@@ -57,14 +57,14 @@ export class Timestamps {
     const { size } = record;
     const isTooLarge =
       size > link.maxPayload || ids.exceedsStream(record) || payload.rulesOut(size, stored.size);
-    this.#untimedSeq = isTooLarge && record !== stored ? stored.seq : 0;
+    this.untimedSeq = isTooLarge && record !== stored ? stored.seq : 0;
     return isTooLarge ? stored : record;
   }
 
   /** The message's time is final from now on. */
   sent(record: SpoolRecord, link: HubLink): void {
     this.clock.sent.add(record.seq);
-    if (record.seq !== this.#untimedSeq || this.#hasWarned) return;
+    if (record.seq !== this.untimedSeq || this.#hasWarned) return;
     this.#hasWarned = true;
     const why = "to fit max_payload or the stream's max_msg_size";
     link.log("warn", `sends a message on ${goQuote(record.subject)} without its time, ${why}`);

@@ -108,6 +108,7 @@ for (const [name, limit] of Object.entries(LIMITS))
       const taken = plant.hub.arrived.filter((one) => !isTooLarge(one));
       const untimed = taken.filter(({ header, body }) => !TIME.test(header + body));
       deepEqual([taken.length, untimed.map(({ body }) => body).toSorted()], [3, large]);
+      match(untimed.find(({ body }) => body === large[0])?.header ?? "", /Nats-Msg-Id/);
       equal(plant.h.host.lines.filter((line) => line.includes("without its time")).length, 1);
     });
 
