@@ -323,7 +323,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
       const { now } = engine;
       // The server is not reading from a paused link, so its silence means nothing.
       const isPaused = link.stalled || engine.scheduler.deferredInput.has(link);
-      const due = (isPaused ? now : link.lastByte) + limit;
+      const due = (isPaused || link.deadlines.heldRequests > 0 ? now : link.lastByte) + limit;
       if (due > now) return timer.set(due);
       engine.output.counters.staleConnections.clients++;
       engine.close(link, "Stale Connection");

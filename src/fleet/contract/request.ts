@@ -5,6 +5,10 @@ export const REQUEST_HEADER = "Frond-Request";
 export const ATTEMPTS_HEADER = "Frond-Attempts";
 export const TIMEOUT_HEADER = "Frond-Timeout";
 export const TTL_HEADER = "Nats-TTL";
+/** Repeats the TTL, because a stream with `subject_delete_marker_ttl` raises a short `Nats-TTL`. */
+export const OWN_TTL_HEADER = "Frond-TTL";
+/** The device adds it for the program: the latest start of the request, in RFC 3339 by the device's clock. */
+export const DEADLINE_HEADER = "Frond-Deadline";
 
 export const STATE_HEADER = "Frond-State";
 /** Why a request is not done: the program's own text, or the device's. */
@@ -12,6 +16,10 @@ export const ERROR_HEADER = "Nats-Service-Error";
 export const ERROR_CODE_HEADER = "Nats-Service-Error-Code";
 /** The full size in bytes of an answer that was cut. */
 export const TRUNCATED_HEADER = "Frond-Truncated";
+/** Marks a further result: an answer that came after the request had ended without one. */
+export const LATE_HEADER = "Frond-Late";
+/** Marks a result that only the acknowledgement of an MQTT 3 client confirms. */
+export const ACK_ONLY_HEADER = "Frond-Ack-Only";
 
 const DEFAULT_ATTEMPTS = 3;
 const DEFAULT_ANSWER_TIMEOUT: Millis = 600_000;
@@ -33,6 +41,13 @@ export const isRequestId = (id: string): boolean => /^[\w-]{1,64}$/.test(id);
 export function headerDuration(text: string): Millis {
   const time = /^\d+$/.test(text) ? 1000 * Number(text) : parseDuration(text);
   return typeof time === "number" && time > 0 ? time : 0;
+}
+
+/** 0 for none, and Infinity for `never`. */
+export function readTtl(header: (name: string) => string | undefined): Millis {
+  const text = header(OWN_TTL_HEADER) ?? header(TTL_HEADER);
+  if (text === undefined) return 0;
+  return text.toLowerCase() === "never" ? Infinity : headerDuration(text);
 }
 
 /** Null for a plain command. `header` returns the value of a header, if the command has it. */

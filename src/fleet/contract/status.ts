@@ -43,6 +43,8 @@ const STORE = struct("store", {
   complete_after: int,
   /** The hub's date when it last noticed that deliveries had gone elsewhere. */
   missed_at: int,
+  /** The `seq_time` that it had when the consumer last went back, as after a restore from a backup. */
+  rewound_at: int,
   /** The oldest requests whose result the hub has not acknowledged, and the number of further ones. */
   open: json.listOf(int),
   more_open: int,

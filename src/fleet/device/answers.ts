@@ -1,6 +1,6 @@
 /**
  * The local inbox on which programs answer requests. A request keeps its reply subject across
- * attempts and restarts, so a program that has reconnected can answer it while it is in the queue.
+ * attempts and restarts, so a program that has reconnected can answer it.
  */
 import {
   type Account,
@@ -16,7 +16,7 @@ import {
   utf8Bytes,
 } from "../../core/index.ts";
 import { type Content, contentOf, resultOfAnswer } from "./headers.ts";
-import type { Command, CommandQueue } from "./queue.ts";
+import type { CommandQueue } from "./queue.ts";
 
 const KEY_LENGTH = 12;
 const MAX_ACK_BYTES = 512;
@@ -26,8 +26,8 @@ const STREAM_ACK_TEXT =
 export const answerInbox = ({ id }: CommandQueue): Latin1 => `_INBOX.${id}.*.*` as Latin1;
 
 export class Answers {
-  /** The results of the answered requests. The dispatcher takes them out. */
-  readonly received = new Map<Command, Content>();
+  /** The results of the answered requests, by sequence. The dispatcher takes them out. */
+  readonly received = new Map<number, Content>();
   readonly #port: FeaturePort;
   readonly #queue: CommandQueue;
   readonly #subs = new Map<Account, Subscription>();
@@ -45,7 +45,7 @@ export class Answers {
   }
 
   /** A program cannot guess the subject of another program's request. */
-  subjectFor({ seq }: Command): string {
+  subjectFor(seq: number): string {
     const { id, secret } = this.#queue;
     return `_INBOX.${id}.${seq}.${nuidOf(sha256(utf8Bytes(`${secret} ${seq}`))).slice(0, KEY_LENGTH)}`;
   }
@@ -56,12 +56,16 @@ export class Answers {
 
   #receive(source: Link | null, m: Message): number {
     const subject = subjectOf(m);
-    const command = this.#queue.commands.get(Number(subject.split(".")[2]));
-    if (command === undefined || this.received.has(command) || subject !== this.subjectFor(command))
+    const [seq, queue] = [Number(subject.split(".")[2]), this.#queue];
+    const command = queue.commands.get(seq);
+    const attempts = command
+      ? (queue.attempts.get(command) ?? 0)
+      : queue.unanswered.get(seq)?.attempts;
+    if (attempts === undefined || this.received.has(seq) || subject !== this.subjectFor(seq))
       return 1;
     const answer = contentOf(m);
     if (source?.kind.isServer === true && isAutomaticAnswer(answer)) return 1;
-    this.received.set(command, resultOfAnswer(answer));
+    this.received.set(seq, resultOfAnswer(answer, attempts));
     this.#port.requestFlush();
     return 1;
   }

@@ -47,6 +47,7 @@ export class Attempt {
   readonly deadlines = { answer: Infinity, withdrawal: Infinity, trial: Infinity };
   readonly #isLastInProcess: boolean;
   #handovers: readonly Handover[] = [];
+  #held: readonly Link[] = [];
 
   constructor(command: Command, { attempts, inProcessAttempts }: CommandQueue) {
     this.command = command;
@@ -141,7 +142,23 @@ export class Attempt {
       : this.#checkRequest(now, hasHandler);
   }
 
+  /** Keeps these links from being closed as stale until the attempt ends. */
+  hold(links: readonly Link[]): void {
+    this.#held = links;
+    for (const { deadlines } of links) deadlines.heldRequests++;
+  }
+
+  /** Why it has the outcome `ended` or `unread`. */
+  get cause(): string {
+    const [handover] = this.#handovers;
+    if (handover === undefined) return "no subscriber took it";
+    if (!isOpen(handover.link)) return "its handler's connection closed";
+    return handover.state === "failed" ? "its handler threw an error" : "its handler unsubscribed";
+  }
+
   end(): void {
+    for (const { deadlines } of this.#held) deadlines.heldRequests--;
+    this.#held = [];
     for (const handover of this.#handovers) handover.end();
   }
 

@@ -5,11 +5,13 @@ import type { DeviceProblem } from "../contract/status.ts";
 import type { Delivery } from "./delivery.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type { Content } from "./headers.ts";
+import { HeldDelivery } from "./held-delivery.ts";
 import type { DeviceHost } from "./host.ts";
 import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
 import { Problems } from "./problems.ts";
 import { CommandQueue, type QueueSettings } from "./queue.ts";
 import { Reporter } from "./reporter.ts";
+import { SizeLimit } from "./size-limit.ts";
 
 const CHECK_INTERVAL: Millis = 2000;
 const INFO_INTERVAL: Millis = 60_000;
@@ -21,7 +23,9 @@ const PROMPT_TIME_REQUESTS = 3;
 export class Device implements HubLinkOwner {
   readonly host: DeviceHost;
   readonly queue: CommandQueue;
+  readonly sizes: SizeLimit;
   hub: HubLink | null = null;
+  readonly #held: HeldDelivery;
   readonly #dispatcher: Dispatcher;
   readonly #reporter: Reporter;
   readonly #problems: Problems;
@@ -44,6 +48,8 @@ export class Device implements HubLinkOwner {
   constructor(host: DeviceHost, disk: Disk) {
     this.host = host;
     const queue = (this.queue = new CommandQueue(host, disk, host.name));
+    this.sizes = new SizeLimit(host);
+    this.#held = new HeldDelivery(queue, host.now());
     this.#dispatcher = new Dispatcher(host, queue);
     this.#problems = new Problems(host, queue, this.#dispatcher);
     const reports = {
@@ -74,11 +80,12 @@ export class Device implements HubLinkOwner {
   configure(settings: QueueSettings): void {
     this.queue.settings = settings;
     if (this.#timer.at === 0) this.#timer.set(this.host.now() + CHECK_INTERVAL);
-    this.#dispatcher.retry();
+    this.#dispatcher.review();
   }
 
   connect(link: Link): void {
     this.disconnect();
+    this.sizes.linkUp();
     const [hub, now] = [(this.hub = new HubLink(this, link)), this.host.now()];
     this.#problems.consumerMissingAt = now + hub.answerTime;
     this.#deadlines.info = this.#deadlines.receipt = this.#timeRequests = 0;
@@ -87,9 +94,8 @@ export class Device implements HubLinkOwner {
     this.#reporter.check(now);
     this.#askForTime();
     hub.check();
-    const ack = this.queue.state.held_ack;
-    const postponed = this.#postponed ?? (ack === "" ? null : { acks: [ack], until: Infinity });
-    if (postponed !== null) hub.resume(postponed);
+    if (this.#postponed !== null) hub.resume(this.#postponed);
+    this.#held.linkUp(hub, now, this.#postponed !== null);
     this.#timer.set(now + CHECK_INTERVAL);
     this.#problems.check(hub);
   }
@@ -97,6 +103,7 @@ export class Device implements HubLinkOwner {
   disconnect(reason?: ClosedState): void {
     if (this.hub === null) return;
     this.#problems.hasSeenOversize ||= reason === "Maximum Message Payload Exceeded";
+    this.sizes.linkClosed(this.hub.link.leaf?.lastError ?? "");
     this.hub.close();
     this.#postponed = this.hub.postponed;
     this.hub = null;
@@ -104,14 +111,18 @@ export class Device implements HubLinkOwner {
 
   received(delivery: Delivery, content: Content, done: (isSafe: boolean) => void): void {
     const { queue } = this;
-    const { last_seq: lastSeq, complete_after: completeAfter } = queue.state;
+    const { last_seq: lastSeq, complete_after: completeAfter, rewound_at: rewoundAt } = queue.state;
     this.#problems.hasSeenOversize = false;
     const command = queue.add(delivery, content);
     // Without this status, the manager could not tell which store has the request.
-    if (lastSeq === 0 || completeAfter !== queue.state.complete_after)
+    if (
+      lastSeq === 0 ||
+      completeAfter !== queue.state.complete_after ||
+      rewoundAt !== queue.state.rewound_at
+    )
       this.#reporter.sendNow(this.host.now());
     if (command !== null && queue.screen(command) !== "removed") {
-      this.#dispatcher.wake();
+      this.#dispatcher.add(command);
       this.#deadlines.info = this.#deadlines.nextInfo;
       if (command.ttl > 0 || !this.#dispatcher.hasHandler(command)) this.#askForTime();
     }
@@ -160,35 +171,23 @@ export class Device implements HubLinkOwner {
     if (stop === "closed") return;
     this.#dispatcher.run();
     if (queue.results.size > 0) hub?.results.run(this.host.now());
-    if (hub !== null) this.#answerDelivery(hub);
+    if (hub?.unacknowledged) this.#held.answer(hub, this.host.now());
     if (stop === null || !this.#dispatcher.isIdle) return;
     // A command on its way must be returned, or the next contact would wait for its `ack_wait`.
     stop.timer.set(Math.min(stop.deadline, Math.max(this.host.now(), hub?.settledAt ?? 0)));
   }
 
-  #answerDelivery(hub: HubLink): void {
-    const delivery = hub.unacknowledged;
-    if (delivery === null) return;
-    const { state, isFull } = this.queue;
-    const ack = isFull ? (delivery.acks.at(-1) ?? "") : "";
-    if (ack !== state.held_ack) {
-      state.held_ack = ack;
-      this.queue.save();
-    }
-    if (isFull) hub.postpone();
-    else hub.acknowledge();
-  }
-
   #check(): void {
     const [{ hub, queue }, deadlines, now] = [this, this.#deadlines, this.host.now()];
     this.#askForTime();
-    this.#dispatcher.retry();
+    this.#dispatcher.check(now);
     hub?.results.check(now);
     this.#run();
     if (hub !== null || queue.commands.size > 0) this.#timer.set(now + CHECK_INTERVAL);
     this.#problems.check(hub);
     if (hub === null) return;
     hub.check();
+    this.#held.check(hub, now);
     this.#reporter.check(now);
     if (queue.commands.size === 0 || now < deadlines.info) return;
     [deadlines.info, deadlines.nextInfo] = [Infinity, now + INFO_INTERVAL];

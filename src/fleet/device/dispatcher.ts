@@ -5,25 +5,35 @@
  */
 import {
   type Account,
+  appendHeader,
   formatDuration,
+  goQuote,
   type IntakePort,
-  isReader,
+  isOpen,
   type Latin1,
   type Link,
   type Millis,
   readerOf,
+  removeHeader,
   type Subscription,
   type Timer,
 } from "../../core/index.ts";
+import { DEADLINE_HEADER } from "../contract/request.ts";
 import { Answers } from "./answers.ts";
 import { Attempt, type Outcome, USUAL_ATTEMPTS } from "./attempt.ts";
-import { resultOf } from "./headers.ts";
-import type { Command, CommandQueue } from "./queue.ts";
-import { cannotAnswer, isHandler, subscribersOf } from "./subscribers.ts";
+import { type Content, resultOf } from "./headers.ts";
+import type { Command, CommandQueue, QueueHost } from "./queue.ts";
+import { isHandler } from "./subscribers.ts";
+import { WaitingCommands, type WaitingOwner } from "./waiting.ts";
 
 /** With many waiting subjects, new subscriptions are looked at after this time for each subject. */
 const PAUSE_PER_SUBJECT: Millis = 0.2;
 const FEW_SUBJECTS = 100;
+/** With many waiting commands, all are reviewed after this time for each command. */
+const REVIEW_PER_COMMAND: Millis = 6;
+/** A request without a TTL gets a deadline only if it is this close to the stream's `max_age`. */
+const DEADLINE_TIME: Millis = 86_400_000;
+const MAX_DATE = 253_402_300_799_000;
 /** Each attempt is checked before every flush. */
 const MAX_RUNNING = 256;
 /** With this many attempts running, no command overtakes another, so that other subjects keep room. */
@@ -31,42 +41,42 @@ const MAX_RUNNING_TO_OVERTAKE = MAX_RUNNING / 2;
 /** A command that keeps ending its program leaves it this long for others. Each attempt doubles it. */
 const [MIN_HEAD_START, MAX_HEAD_START]: readonly [Millis, Millis] = [1000, 60_000];
 
-export interface DispatcherOwner {
+export interface DispatcherOwner extends WaitingOwner, Pick<QueueHost, "date" | "log"> {
   readonly port: IntakePort;
-  now(): Millis;
+  readonly name: string;
   /** Undefined until the account is loaded. */
   account(): Account | undefined;
-  mayDeliver(subject: Latin1): boolean;
+  maxPayload(): number;
+  /** Whether a link comes from this machine. */
+  isLocal(link: Link): boolean;
 }
 
 export class Dispatcher {
   /** While this is set, attempts are completed but none is begun. */
   isPaused = false;
-  /** The waiting subjects that the owner does not allow. */
-  readonly refused = new Set<Latin1>();
+  readonly waiting: WaitingCommands;
   readonly #owner: DispatcherOwner;
   readonly #queue: CommandQueue;
   readonly #answers: Answers;
   readonly #timer: Timer;
   readonly #running = new Map<Command, Attempt>();
-  /** The subscribers of the waiting subjects, until the account gets a new subscription. */
-  readonly #subscribers = new Map<Latin1, readonly Subscription[]>();
-  /** The subjects whose last attempt has failed. `retry` clears it. */
+  /** Why the last attempt of a command has ended. */
+  readonly #causes = new WeakMap<Command, string>();
+  /** The subjects whose last attempt has failed. `check` clears it. */
   readonly #missed = new Set<Latin1>();
   /** When a failing command may next go to this subscription. */
   readonly #headStarts = new WeakMap<
     Command,
     { readonly sub: Subscription; readonly until: Millis }
   >();
-  /** The links of all subscribers. It is complete after a pass over the whole queue. */
-  readonly #readers = new Set<Link>();
-  #areReadersKnown = false;
+  #reviewedAt: Millis = -Infinity;
   #matched = { inserts: -1, at: -Infinity };
   #isDue = true;
 
   constructor(owner: DispatcherOwner, queue: CommandQueue) {
     this.#owner = owner;
     this.#queue = queue;
+    this.waiting = new WaitingCommands(owner);
     this.#answers = new Answers(owner.port, queue);
     this.#timer = owner.port.timer(() => this.wake());
   }
@@ -83,49 +93,60 @@ export class Dispatcher {
     return [...this.#queue.attempts.keys()].find((one) => this.#isFailing(one) || isOverdue(one));
   }
 
-  /** A request that waits although a client has subscribed to it, because that client cannot answer. */
-  get unanswerable(): Command | undefined {
-    return [...this.#queue.commands.values()].find(
-      (one) =>
-        this.#subscribers.get(one.subject)?.some(cannotAnswer) === true && !this.hasHandler(one),
-    );
-  }
-
   hasHandler(command: Command): boolean {
     const account = this.#owner.account();
     return account !== undefined && this.#handlerOf(account, command) !== undefined;
   }
 
-  /** A command has arrived, or the hub has told its time. */
+  add(command: Command): void {
+    const account = this.#owner.account();
+    if (account !== undefined) this.waiting.add(account, command);
+    this.wake();
+  }
+
+  /** A command may have become ready, as when the hub has told its time. */
   wake(): void {
-    this.#areReadersKnown = false;
     this.#isDue = true;
     this.#owner.port.requestFlush();
   }
 
+  /** Call it every few seconds. */
+  check(now: Millis): void {
+    if (now >= this.#reviewedAt + this.#queue.commands.size * REVIEW_PER_COMMAND)
+      return this.review();
+    this.#missed.clear();
+    this.wake();
+  }
+
   /** Discards the expired commands, and tries all others again. */
-  retry(): void {
+  review(): void {
+    const [queue, account] = [this.#queue, this.#owner.account()];
+    this.#reviewedAt = this.#owner.now();
     this.#storeAnswers();
-    for (const command of this.#queue.commands.values())
-      if (!this.#running.has(command)) this.#queue.screen(command);
-    this.#forgetSubscribers();
-    const account = this.#owner.account();
-    const mayBeAnswered = [...this.#queue.attempts.keys()].some(({ request }) => request !== null);
-    if (account !== undefined && mayBeAnswered) this.#answers.listen(account);
+    for (const command of queue.commands.values())
+      if (!this.#running.has(command)) queue.screen(command);
+    if (account === undefined) return;
+    this.#findSubscribers(account);
+    if (
+      queue.unanswered.size > 0 ||
+      [...queue.attempts.keys()].some(({ request }) => request !== null)
+    )
+      this.#answers.listen(account);
   }
 
   /** Runs before each flush. */
   run(): void {
+    if (this.#answers.received.size > 0) this.#storeAnswers();
     if (this.#queue.commands.size === 0) return;
     const [account, now] = [this.#owner.account(), this.#owner.now()];
     if (account === undefined) return;
-    this.#storeAnswers();
-    const subjects = this.#subscribers.size;
+    if (now < this.#queue.patientUntil) this.#wakeAt(this.#queue.patientUntil);
+    const subjects = this.waiting.subjectCount;
     const pause = subjects > FEW_SUBJECTS ? subjects * PAUSE_PER_SUBJECT : 0;
     const { inserts } = account.sublist;
     if (inserts !== this.#matched.inserts && now >= this.#matched.at + pause) {
       this.#matched = { inserts, at: now };
-      this.#forgetSubscribers();
+      this.#findSubscribers(account);
     }
     for (const attempt of this.#running.values()) this.#advance(account, attempt, now);
     if (!this.#isDue || this.isPaused) return;
@@ -142,19 +163,24 @@ export class Dispatcher {
     this.#timer.cancel();
   }
 
-  #forgetSubscribers(): void {
-    this.#subscribers.clear();
+  #findSubscribers(account: Account): void {
+    const { commands, attempts } = this.#queue;
+    this.waiting.rebuild(account, commands.values());
+    // A program that has reconnected may answer in an account that imports the commands.
+    for (const command of attempts.keys())
+      if (command.request !== null)
+        for (const sub of this.waiting.handlersOf(account, command))
+          this.#answers.listen(readerOf(sub).account);
     this.#missed.clear();
-    this.refused.clear();
-    this.#readers.clear();
     this.wake();
   }
 
   #storeAnswers(): void {
-    for (const [command, result] of this.#answers.received) {
-      this.#answers.received.delete(command);
-      this.#release(command);
-      if (this.#queue.commands.has(command.seq)) this.#queue.finish(command, result, "delivered");
+    for (const [seq, result] of this.#answers.received) {
+      const command = this.#queue.commands.get(seq);
+      this.#answers.received.delete(seq);
+      if (command !== undefined) this.#release(command);
+      this.#queue.answer(seq, result);
     }
   }
 
@@ -183,14 +209,48 @@ export class Dispatcher {
     let reply = "";
     if (command.request !== null) {
       for (const sub of subs) this.#answers.listen(readerOf(sub).account);
-      reply = this.#answers.subjectFor(command);
+      reply = this.#answers.subjectFor(command.seq);
     }
     attempt.setDeadlines(now);
-    attempt.handOver(this.#owner.port, account, subs, { ...content, reply });
+    const header = this.#withDeadline(command, content);
+    attempt.handOver(this.#owner.port, account, subs, { ...content, header, reply });
+    if (attempt.links.length === 0) this.waiting.notTaken(command, subs);
+    else if (attempt.number > 1) this.#logRepeat(attempt);
+    if (command.request !== null)
+      attempt.hold(
+        attempt.links.filter((link) => !link.kind.isServer && this.#owner.isLocal(link)),
+      );
     return true;
   }
 
-  #end({ command, isInProcess }: Attempt, outcome: Outcome): void {
+  /** A program that is busy with another subject may begin a request long after its handover. */
+  #withDeadline(command: Command, { header, payload }: Content): string {
+    const left = this.#queue.clock.timeLeft(command);
+    const date = this.#owner.date() + left;
+    if (command.request === null || date > MAX_DATE || (command.ttl === 0 && left > DEADLINE_TIME))
+      return header;
+    const longer = appendHeader(
+      removeHeader(header, DEADLINE_HEADER),
+      DEADLINE_HEADER,
+      new Date(date).toISOString(),
+    );
+    return longer.length + payload.length <= (this.#owner.maxPayload() || Infinity)
+      ? longer
+      : header;
+  }
+
+  #logRepeat({ command, number }: Attempt): void {
+    const { request, subject } = command;
+    const what = `${request ? `the request ${request.id}` : "a command"} on ${goQuote(subject)}`;
+    const cause = this.#causes.get(command) ?? "the server stopped before it was finished";
+    const count = `attempt ${number}${request ? ` of ${request.attempts}` : ""}`;
+    this.#owner.log(
+      "warn",
+      `The device ${this.#owner.name} repeats ${what} (${count}), because ${cause}`,
+    );
+  }
+
+  #end({ command, isInProcess, cause }: Attempt, outcome: Outcome): void {
     const queue = this.#queue;
     this.#release(command);
     if (!queue.commands.has(command.seq)) return;
@@ -200,6 +260,7 @@ export class Dispatcher {
       return queue.finish(command, resultOf("timeout", error));
     }
     if (outcome === "unread") queue.countAttempt(command, -1, isInProcess);
+    else this.#causes.set(command, cause);
     if (queue.screen(command) !== "removed") this.#missed.add(command.subject);
   }
 
@@ -211,40 +272,40 @@ export class Dispatcher {
   }
 
   #dispatch(account: Account, now: Millis): void {
-    const queue = this.#queue;
-    let busy = this.#busyLinks();
-    const isSaturated = (): boolean =>
-      this.#running.size >= MAX_RUNNING ||
-      (this.#areReadersKnown && [...this.#readers].every((link) => busy.has(link)));
-    if (isSaturated()) return;
-    for (const command of this.#candidates(account, now)) {
+    if (this.#running.size >= MAX_RUNNING) return;
+    const [queue, busy] = [this.#queue, this.#busyLinks()];
+    for (const command of this.#candidates(account, busy, now)) {
       const attempt = new Attempt(command, queue);
       const subs = this.#choose(account, attempt, busy, now);
       if (subs.length === 0 || queue.screen(command) !== "valid") continue;
       this.#begin(attempt, subs);
-      busy = this.#busyLinks();
-      if (isSaturated()) return;
+      for (const link of attempt.links) busy.add(link);
+      if (this.#running.size >= MAX_RUNNING) return;
     }
-    this.#areReadersKnown = true;
   }
 
-  /** The next command of each subject, oldest first. The failing ones come last, and take turns. */
-  *#candidates(account: Account, now: Millis): Generator<Command> {
+  /** The next command of each subject with a free handler, oldest first. The failing ones come last, and take turns. */
+  *#candidates(account: Account, busy: ReadonlySet<Link>, now: Millis): Generator<Command> {
     const { commands, attempts, error, isFullOfResults } = this.#queue;
-    const blocked = new Set(this.#missed);
     const failing: Command[] = [];
     const newest = new Map([...this.#running.values()].map((one) => [one.command.subject, one]));
-    for (const command of commands.values()) {
-      const { subject, request, seq } = command;
-      const running = newest.get(subject);
-      if (blocked.has(subject) || seq <= (running?.command.seq ?? 0)) continue;
-      const isNext = running === undefined || this.#mayOvertake(command, running, now);
-      const lacksRoom = request !== null && (error !== "" || isFullOfResults);
-      if (this.hasHandler(command) && isNext && !lacksRoom) {
-        if (this.#isFailing(command)) failing.push(command);
-        else yield command;
+    for (const group of this.waiting.groups) {
+      const [links, blocked] = [[...group.links].filter(isOpen), new Set<Latin1>()];
+      for (const command of group.commands) {
+        if (blocked.size === group.subjects.size || links.every((link) => busy.has(link))) break;
+        const { subject, request, seq } = command;
+        const running = newest.get(subject);
+        if (!commands.has(seq)) this.waiting.delete(group, command);
+        if (!commands.has(seq) || blocked.has(subject) || seq <= (running?.command.seq ?? 0))
+          continue;
+        const isNext = running === undefined || this.#mayOvertake(command, running, now);
+        const lacksRoom = request !== null && (error !== "" || isFullOfResults);
+        const isReady =
+          isNext && !lacksRoom && !this.#missed.has(subject) && this.hasHandler(command);
+        if (isReady && this.#isFailing(command)) failing.push(command);
+        else if (isReady) yield command;
+        if (commands.has(seq)) blocked.add(subject);
       }
-      if (commands.has(seq)) blocked.add(subject);
     }
     failing.sort((a, b) => (attempts.get(a) ?? 0) - (attempts.get(b) ?? 0));
     yield* failing.filter((command) => this.#isHeadStartOver(account, command, now));
@@ -284,7 +345,7 @@ export class Dispatcher {
     now: Millis,
   ): Subscription[] {
     const { command } = attempt;
-    const subs = this.#subscribersOf(account, command.subject);
+    const subs = this.waiting.subscribersOf(account, command.subject);
     const avoided = new Set<Link>();
     const isFree = (sub: Subscription): boolean => {
       const { link } = readerOf(sub);
@@ -324,16 +385,6 @@ export class Dispatcher {
   }
 
   #handlerOf(account: Account, command: Command): Subscription | undefined {
-    return this.#subscribersOf(account, command.subject).find((sub) => isHandler(command, sub));
-  }
-
-  #subscribersOf(account: Account, subject: Latin1): readonly Subscription[] {
-    let subs = this.#subscribers.get(subject);
-    if (subs !== undefined) return subs;
-    if (!this.#owner.mayDeliver(subject)) this.refused.add(subject);
-    subs = this.refused.has(subject) ? [] : subscribersOf(account, subject);
-    for (const sub of subs.filter(isReader)) this.#readers.add(readerOf(sub).link);
-    this.#subscribers.set(subject, subs);
-    return subs;
+    return this.waiting.handlersOf(account, command)[0];
   }
 }

@@ -52,15 +52,25 @@ export function resultOf(state: ResultState, error?: string): Content {
   };
 }
 
+export const marked = ({ header, payload }: Content, mark: string): Content => ({
+  header: appendHeader(header, mark, "true"),
+  payload,
+});
+
 /** No other header of the answer is kept, because the hub's stream would act on some. */
-export function resultOfAnswer(answer: Content): Content {
+export function resultOfAnswer(answer: Content, attempts: number): Content {
+  // A request that may have run in an earlier attempt must not be called expired.
+  if (findHeader(answer.header, STATE_HEADER) === "expired")
+    return attempts > 1
+      ? resultOf("failed", "its handler ended without an answer, and then the request expired")
+      : resultOf("expired", "it expired while its program was busy");
   const error = findHeader(answer.header, ERROR_HEADER);
   const code = findHeader(answer.header, ERROR_CODE_HEADER)?.slice(0, MAX_ERROR_CODE);
-  const { header } = resultOf(error === undefined ? "done" : "failed", error);
-  return {
-    header: code === undefined ? header : appendHeader(header, ERROR_CODE_HEADER, code),
-    payload: new Uint8Array(answer.payload),
-  };
+  const fullSize = findHeader(answer.header, TRUNCATED_HEADER) ?? "";
+  let { header } = resultOf(error === undefined ? "done" : "failed", error);
+  if (code !== undefined) header = appendHeader(header, ERROR_CODE_HEADER, code);
+  if (/^\d{1,15}$/.test(fullSize)) header = appendHeader(header, TRUNCATED_HEADER, fullSize);
+  return { header, payload: new Uint8Array(answer.payload) };
 }
 
 /** Cuts and marks the answer of a result that is larger than `limit`. */

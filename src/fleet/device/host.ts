@@ -3,10 +3,9 @@ import type { Status } from "../contract/status.ts";
 import type { DispatcherOwner } from "./dispatcher.ts";
 import type { QueueHost } from "./queue.ts";
 import type { HubTime } from "./receipt-timer.ts";
+import type { SizeLimitHost } from "./size-limit.ts";
 
-export interface DeviceHost extends QueueHost, DispatcherOwner {
-  readonly name: string;
-  maxPayload(): number;
+export interface DeviceHost extends QueueHost, DispatcherOwner, SizeLimitHost {
   /** Whether the remote has `request_isolation`. */
   isIsolated(): boolean;
   /** The name of another cluster member that is the same device, or "". */

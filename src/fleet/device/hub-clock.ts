@@ -86,13 +86,18 @@ export class HubClock {
     return Math.max(0, this.#time - hubTime);
   }
 
+  /** The time until a command expires. */
+  timeLeft(command: Expiring): Millis {
+    const { ttl } = command;
+    return ttl === Infinity ? ttl : Math.min(ttl || Infinity, this.#maxAge) - this.ageOf(command);
+  }
+
   /** Returns the limit that a command has reached. One in doubt is neither removed nor delivered. */
   judge(command: Expiring): "valid" | "doubtful" | "ttl" | "max_age" {
     const { ttl, downtime } = command;
     const [state, now] = [this.#state, this.#clocks.now()];
-    const maxAge = state.max_age < 0 ? Infinity : state.max_age || DEFAULT_MAX_AGE;
-    const byTtl = ttl === Infinity || (ttl > 0 && ttl < maxAge);
-    const left = (byTtl ? ttl : maxAge) - this.ageOf(command);
+    const byTtl = ttl === Infinity || (ttl > 0 && ttl < this.#maxAge);
+    const left = this.timeLeft(command);
     const unmeasured = state.downtime - Math.max(downtime, state.checked_downtime);
     if (left > unmeasured) {
       // The manager may have called such a request expired, so it waits for a hub that sends receipts.
@@ -103,6 +108,10 @@ export class HubClock {
     }
     if (left > 0 && now < this.#startedAt + DOUBT_TIME) return "doubtful";
     return byTtl ? "ttl" : "max_age";
+  }
+
+  get #maxAge(): Millis {
+    return this.#state.max_age < 0 ? Infinity : this.#state.max_age || DEFAULT_MAX_AGE;
   }
 
   /** The earliest that the hub's time can be, or 0. */

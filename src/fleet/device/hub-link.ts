@@ -31,6 +31,7 @@ import { noteReceipt } from "./other-stores.ts";
 import type { CommandQueue } from "./queue.ts";
 import { ReceiptTimer } from "./receipt-timer.ts";
 import { ResultSender, STREAM_ACK } from "./result-sender.ts";
+import type { SizeLimit } from "./size-limit.ts";
 import { isHandler, subscribersOf } from "./subscribers.ts";
 
 /** The rest of `ACK_WAIT` is for the first packet, and for the way back to the hub. */
@@ -40,7 +41,7 @@ const MIN_BLOCK_BYTES = 1000;
 const ARRIVAL_DELAY: Millis = 2 * ACK_WAIT;
 const HUB_DELAY: Millis = 50;
 /** While the queue is full, the hub is asked to keep the next command back for this time. */
-const FULL_DELAY: Millis = 600_000;
+export const FULL_DELAY: Millis = 600_000;
 const MIN_ANSWER_TIME: Millis = 5000;
 const TOKEN_LENGTH = 6;
 /** The positions in the list of taken subjects. The subjects of commands come last. */
@@ -58,6 +59,7 @@ const ANSWER = json.struct("answer", {
 export interface HubLinkOwner {
   readonly host: DeviceHost;
   readonly queue: CommandQueue;
+  readonly sizes: SizeLimit;
   /** The payload is valid only during the call. `done` learns whether the command may be acknowledged. */
   received(delivery: Delivery, content: Content, done: (isSafe: boolean) => void): void;
   /** `maxAge` is 0 for no limit. */
@@ -92,6 +94,8 @@ export class HubLink implements Intake {
   #isListening = false;
   #hasInbox = false;
   #hasInfo = false;
+  /** Of the smallest status since the last receipt, or 0. */
+  #statusSize = 0;
   #isStopping = false;
   /** The link's counters at the last check, and since when its input has not been readable. */
   #input = { wire: 0, decodedAt: 0, checkedAt: 0 };
@@ -116,7 +120,7 @@ export class HubLink implements Intake {
     this.#token = owner.host.newToken(TOKEN_LENGTH);
     const inbox = (): Latin1 | null =>
       this.#hasInbox ? ((this.#inbox + this.#token) as Latin1) : null;
-    this.results = new ResultSender({ port, name, link, inbox }, owner.queue);
+    this.results = new ResultSender({ port, name, link, inbox, sizes: owner.sizes }, owner.queue);
     this.#input.checkedAt = owner.host.now();
     port.setIntake(link, this);
     this.#openInbox();
@@ -140,6 +144,12 @@ export class HubLink implements Intake {
 
   get hasDelivered(): boolean {
     return this.#current.delivery !== null;
+  }
+
+  /** The device listens, and no delivery is arriving or unacknowledged. */
+  get awaitsDelivery(): boolean {
+    const { state } = this.#current;
+    return this.#isListening && (state === "none" || state === "acknowledged");
   }
 
   get unacknowledged(): Delivery | null {
@@ -217,7 +227,7 @@ export class HubLink implements Intake {
     if (this.unacknowledged !== null) this.#delay("postpone", this.unacknowledged, FULL_DELAY);
   }
 
-  /** Asks for a delivery that an earlier link has postponed. */
+  /** Asks for a delivery that was postponed. */
   resume(postponed: Postponed): void {
     // If the consumer is about to repeat it anyway, a request could cause a second copy.
     if (postponed.until - this.#host.now() > MAX_BLOCK_TIME) this.#answer(postponed, "-NAK");
@@ -228,7 +238,11 @@ export class HubLink implements Intake {
     const { name } = this.#host;
     const reply = wantsAck && this.#hasInbox ? inboxPrefix(name) + STORED : "";
     this.#receipts.sent();
-    return this.#send(statusSubject(name), reply, text);
+    const fitted = this.#owner.sizes.forStatus(text);
+    const size = utf8ToLatin1(fitted).length;
+    this.#statusSize = Math.min(this.#statusSize || size, size);
+    this.#owner.sizes.sent(size);
+    return this.#send(statusSubject(name), reply, fitted);
   }
 
   /** Asks for a stream's `max_age`, if the login may. */
@@ -290,6 +304,8 @@ export class HubLink implements Intake {
     const stored = Date.parse(getHeader(header, "Nats-Time-Stamp") ?? "");
     if (/^\d{1,15}$/.test(token) && stored > 0) {
       owner.statusStored();
+      owner.sizes.passed(this.#statusSize);
+      this.#statusSize = 0;
       noteReceipt(owner.queue.state, header, stored);
       const measured = this.#receipts.received(stored);
       if (measured !== null) this.#host.hubTimeMeasured(measured);

@@ -23,6 +23,15 @@ export function noteGap(state: State, delivery: Delivery, subjects: readonly Lat
   if (state.last_seq === 0) state.other_store_at = time;
 }
 
+/**
+ * Call it for each delivery, before the state records it. A hub that is restored from a backup counts
+ * deliveries again, and has lost results. A new leader of the consumer repeats only the last command.
+ */
+export function noteRewind(state: State, { consumerSeq, seq, time }: Delivery): void {
+  const isLast = seq === state.last_seq && time === state.last_time;
+  if (consumerSeq <= state.consumer_seq && !isLast) state.rewound_at = state.last_time;
+}
+
 /** A receipt names the sequence of the device's previous status, which another store may have sent. */
 export function noteReceipt(state: State, header: string, time: number): void {
   const [seq = 0, previous = 0] = ["Nats-Sequence", "Nats-Last-Sequence"].map(

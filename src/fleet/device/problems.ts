@@ -43,11 +43,8 @@ export class Problems {
     const lacksConsumer =
       hub !== null && missing.length === 0 && host.now() > this.consumerMissingAt && !isProven;
     const isolation = host.isIsolated() ? ", or request_isolation cuts it off from the hub" : "";
-    const {
-      failing,
-      unanswerable,
-      refused: [refused],
-    } = this.#dispatcher;
+    const { failing, waiting } = this.#dispatcher;
+    const [[refused], { unanswerable }] = [waiting.refused, waiting];
     const twin = host.twin();
     const found: (readonly [DeviceProblemCode, string | false | undefined])[] = [
       ["missing_permission", missing.length > 0 && `may not ${missing.join(", or ")}`],

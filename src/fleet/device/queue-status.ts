@@ -18,18 +18,25 @@ export function commandLosses({ state, damaged }: CommandQueue): Record<string, 
   };
 }
 
-export function queueStatus({
-  id,
-  state,
-  clock,
-  commands,
-  results,
-}: CommandQueue): Pick<Status, "commands" | "store"> {
-  const [oldest] = commands.values();
+/** An idle device builds its status every few seconds, which must not cost a pass over its queue. */
+const lastOpen = new WeakMap<CommandQueue, { changes: number; seqs: number[] }>();
+
+/** The stream sequences of the requests whose result the hub lacks, in order. */
+function openRequests(queue: CommandQueue): number[] {
+  const [last, { changes, commands, results }] = [lastOpen.get(queue), queue];
+  if (last?.changes === changes) return last.seqs;
   const requests = [...commands.values()].filter(({ request }) => request !== null);
-  const all = [...requests, ...results.values()]
+  const seqs = [...requests, ...results.values()]
     .map(({ streamSeq }) => streamSeq)
     .sort((a, b) => a - b);
+  lastOpen.set(queue, { changes, seqs });
+  return seqs;
+}
+
+export function queueStatus(queue: CommandQueue): Pick<Status, "commands" | "store"> {
+  const { id, state, clock, commands } = queue;
+  const [oldest] = commands.values();
+  const all = openRequests(queue);
   // A request of unknown sequence could be any, so none is listed then.
   const open = all[0] === 0 ? [] : all.slice(0, MAX_LISTED_REQUESTS);
   const numbers = {
@@ -38,6 +45,7 @@ export function queueStatus({
     consumer_seq: state.consumer_seq,
     complete_after: state.complete_after,
     missed_at: Math.floor(takenElsewhereAt(state) / 1000),
+    rewound_at: state.rewound_at,
     more_open: all.length - open.length,
   };
   return {

@@ -19,18 +19,25 @@ import {
   type StorageHost,
 } from "../../storage/index.ts";
 import { resultSubject } from "../contract/names.ts";
-import { headerDuration, isRequestId, type RequestTerms, TTL_HEADER } from "../contract/request.ts";
+import {
+  ACK_ONLY_HEADER,
+  isRequestId,
+  LATE_HEADER,
+  readTtl,
+  type RequestTerms,
+} from "../contract/request.ts";
 import { type Delivery, isRepeat, withDelivery } from "./delivery.ts";
 import {
   type Content,
   cutResult,
   DELIVERED_HEADER,
+  marked,
   termsOf,
   resultOf,
   SEQUENCE_HEADER,
 } from "./headers.ts";
 import { type DeviceClocks, type Expiring, HubClock } from "./hub-clock.ts";
-import { isTakenElsewhere, noteGap } from "./other-stores.ts";
+import { isTakenElsewhere, noteGap, noteRewind } from "./other-stores.ts";
 import {
   decode,
   emptyState,
@@ -39,6 +46,7 @@ import {
   type MessageRecord,
   type State,
 } from "./records.ts";
+import { Unanswered } from "./unanswered.ts";
 
 const LOG_FOLDER = "commands";
 /** Applies to removals. A new command is synced before it is acknowledged. */
@@ -47,6 +55,10 @@ const SEGMENT_BYTES = 2 ** 20;
 const MAX_ENTRIES = 10_000;
 /** A plain command that ends this process would otherwise do so at every start. */
 export const MAX_IN_PROCESS_ATTEMPTS = 3;
+/** After a start, a program has this long to reconnect and answer a request that it had begun. */
+const RECONNECT_TIME: Millis = 7000;
+/** A device that never runs for that long must still repeat the request. */
+const MAX_PATIENT_STARTS = 3;
 const [ID_LENGTH, SECRET_LENGTH] = [10, 22];
 
 export interface QueueHost extends StorageHost, DeviceClocks {
@@ -87,6 +99,11 @@ export class CommandQueue {
   readonly inProcessAttempts = new Map<Command, number>();
   readonly state = emptyState();
   readonly clock: HubClock;
+  readonly unanswered: Unanswered;
+  /** Until then, no request from before the start is repeated or given up. */
+  readonly patientUntil: Millis;
+  /** Rises when an entry is added or removed. */
+  changes = 0;
   /** Tells this store from the device's earlier ones. */
   readonly id: string;
   /** The reply subjects of requests derive from it. */
@@ -99,6 +116,7 @@ export class CommandQueue {
   readonly #host: QueueHost;
   readonly #name: string;
   readonly #log: Log;
+  readonly #begun: ReadonlySet<Command>;
   #resultBytes = 0;
   #stateSeq = 0;
   #malformed = 0;
@@ -122,6 +140,10 @@ export class CommandQueue {
       throw error;
     }
     this.clock = new HubClock(host, this.state);
+    this.unanswered = new Unanswered(this.#log);
+    this.#begun = new Set([...this.attempts.keys()].filter(({ request }) => request !== null));
+    const isPatient = this.#begun.size > 0 && ++this.state.starts <= MAX_PATIENT_STARTS;
+    this.patientUntil = isPatient ? host.now() + RECONNECT_TIME : 0;
     this.id = this.#token("id", ID_LENGTH);
     this.secret = this.#token("secret", SECRET_LENGTH);
   }
@@ -152,6 +174,7 @@ export class CommandQueue {
   add(delivery: Delivery, { header, payload }: Content): Command | null {
     const { state } = this;
     const isNew = !isRepeat(state, delivery) && !isTakenElsewhere(state, delivery);
+    noteRewind(state, delivery);
     if (isNew) {
       this.clock.stamped(delivery.time, delivery.seq);
       noteGap(state, delivery, this.settings.subjects);
@@ -180,6 +203,8 @@ export class CommandQueue {
       this.save();
     });
     const command = this.#listCommand(seq, record);
+    // The ID has been freed and used again, so a late answer would pass for that of the new request.
+    if (command.request !== null) this.unanswered.delete(command.request.id);
     if (!isEcho) return command;
     this.finish(
       command,
@@ -203,6 +228,7 @@ export class CommandQueue {
   /** Whether a waiting command may be handed over now. One that never may is removed. */
   screen(command: Command): "valid" | "doubtful" | "removed" {
     const { request } = command;
+    if (this.#begun.has(command) && this.#host.now() < this.patientUntil) return "doubtful";
     const used = this.attempts.get(command) ?? 0;
     const age = this.clock.judge(command);
     if (request === null && this.settings.requestsOnly) this.remove(command, "discarded_plain");
@@ -228,6 +254,7 @@ export class CommandQueue {
   /** Counts an attempt, or takes one back that has reached no program. */
   countAttempt(command: Command, change: 1 | -1, isInProcess: boolean): void {
     addTo(this.attempts, command, change);
+    if (command.request !== null && this.#host.now() >= this.patientUntil) this.state.starts = 0;
     if (isInProcess && command.request === null) addTo(this.inProcessAttempts, command, change);
     this.save();
   }
@@ -240,29 +267,35 @@ export class CommandQueue {
     for (const other of this.attempts.keys())
       if (other.request === null && other.subject === command.subject && other.seq < command.seq)
         this.inProcessAttempts.set(other, MAX_IN_PROCESS_ATTEMPTS);
-    this.finish(command, resultOf("done"), "delivered");
+    this.finish(command, marked(resultOf("done"), ACK_ONLY_HEADER), "delivered");
+  }
+
+  /** Stores a program's answer to the request with this sequence, also if that has ended without one. */
+  answer(seq: number, result: Content): void {
+    const [command, late] = [this.commands.get(seq), this.unanswered.get(seq)];
+    if (command !== undefined) return this.finish(command, result, "delivered");
+    if (late === undefined) return;
+    this.#appendResult(
+      late,
+      { streamSeq: late.stream_seq, hubTime: this.state.last_time, downtime: this.state.downtime },
+      marked(result, LATE_HEADER),
+    );
+    this.unanswered.delete(late.id);
+    this.#syncResult();
   }
 
   /** Removes a command, and stores the result in the place of a request. */
   finish(command: Command, result: Content, counter?: Counter): void {
-    const { request, hubTime, downtime, streamSeq } = command;
+    const { request, seq, streamSeq } = command;
     if (request === null) return this.remove(command, counter);
-    const { header, payload } = cutResult(result, (this.#maxBytes - this.#resultBytes) / 2);
-    const subject = this.#resultSubject(request);
-    const record = {
-      isResult: true,
-      downtime,
-      hubTime,
-      subject,
-      header: withSequence(header, streamSeq),
-      payload,
-    };
-    this.#listResult(this.#log.append(encodeMessage(record)), record);
+    const attempts = this.attempts.get(command) ?? 0;
+    if (attempts > 0 && counter !== "delivered")
+      this.unanswered.add({ seq, stream_seq: streamSeq, id: request.id, attempts });
+    this.#appendResult(request, command, result);
     // This removal is not final, so the log keeps the request's file until the result is written.
-    this.#log.remove(command.seq);
+    this.#log.remove(seq);
     this.remove(command, counter);
-    // The empty task causes a flush, before which the result is sent.
-    this.#log.sync(() => this.#host.defer(() => {}));
+    this.#syncResult();
   }
 
   /** Whether a crash can no longer undo an entry. If the disk fails, waiting would not help. */
@@ -326,7 +359,30 @@ export class CommandQueue {
     );
   }
 
-  #resultSubject({ id }: RequestTerms): Latin1 {
+  #appendResult(
+    request: { id: string },
+    { streamSeq, hubTime, downtime }: Omit<Expiring, "ttl">,
+    result: Content,
+  ): void {
+    const { header, payload } = cutResult(result, (this.#maxBytes - this.#resultBytes) / 2);
+    const subject = this.#resultSubject(request);
+    const record = {
+      isResult: true,
+      downtime,
+      hubTime,
+      subject,
+      header: withSequence(header, streamSeq),
+      payload,
+    };
+    this.#listResult(this.#log.append(encodeMessage(record)), record);
+  }
+
+  /** The empty task causes a flush, before which the result is sent. */
+  #syncResult(): void {
+    this.#log.sync(() => this.#host.defer(() => {}));
+  }
+
+  #resultSubject({ id }: { id: string }): Latin1 {
     return utf8ToLatin1(resultSubject(this.#name, id));
   }
 
@@ -385,10 +441,11 @@ export class CommandQueue {
       ...entryOf(seq, record),
       downtime,
       hubTime,
-      ttl: ttlOf(header),
+      ttl: readTtl((name) => getHeader(header, name)),
       request: termsOf(header),
     };
     this.commands.set(seq, command);
+    this.changes++;
     this.bytes += command.size;
     return command;
   }
@@ -396,6 +453,7 @@ export class CommandQueue {
   #listResult(seq: number, record: MessageRecord): Entry {
     const result = entryOf(seq, record);
     this.results.set(seq, result);
+    this.changes++;
     this.#resultBytes += result.size;
     return result;
   }
@@ -412,6 +470,7 @@ export class CommandQueue {
       this.attempts.delete(command);
       this.inProcessAttempts.delete(command);
     }
+    this.changes++;
     if (this.commands.delete(seq)) this.bytes -= size;
     if (this.results.delete(seq)) this.#resultBytes -= size;
   }
@@ -435,9 +494,4 @@ const withSequence = (header: string, seq: number): string =>
 function entryOf(seq: number, { subject, header, payload }: MessageRecord): Entry {
   const streamSeq = Number(getHeader(header, SEQUENCE_HEADER)) || 0;
   return { seq, streamSeq, subject, size: subject.length + header.length + payload.length };
-}
-
-function ttlOf(header: string): Millis {
-  const text = getHeader(header, TTL_HEADER) ?? "";
-  return text.toLowerCase() === "never" ? Infinity : headerDuration(text);
 }

@@ -36,6 +36,7 @@ const STATE_JSON = json.record("state", {
   consumer_seq: int,
   complete_after: int,
   missed_at: int,
+  rewound_at: int,
   /** The stream sequence of the last status that got a receipt, and the number of statuses since. */
   status_seq: int,
   unconfirmed_statuses: int,
@@ -48,6 +49,8 @@ const STATE_JSON = json.record("state", {
   attempts: json.listOf(int),
   /** The same for the attempts of plain commands at a handler in this process. */
   in_process_attempts: json.listOf(int),
+  /** The starts since the last attempt at a request. */
+  starts: int,
   /** The device's date at the save. */
   date: int,
   /** The earliest that the hub's time can have been then, or 0. */

@@ -12,6 +12,7 @@ import type { DeviceProblem } from "../contract/status.ts";
 import { cutResult, headerBytes } from "./headers.ts";
 import { hasInterest } from "./link-checks.ts";
 import type { CommandQueue, Entry } from "./queue.ts";
+import type { SizeLimit } from "./size-limit.ts";
 
 const [WINDOW_RESULTS, WINDOW_BYTES] = [32, 16 * 1024];
 /** The stream has this long to answer, besides the line's own time. */
@@ -28,6 +29,10 @@ const LASTING_FAILURES = 3;
 const EVICTION_DELAY: Millis = 10_000;
 /** JetStream's error for a message above the stream's `max_msg_size`. */
 const TOO_LARGE = 10_054;
+/** A stream that refuses a larger result may have room for smaller ones, which then pass this many. */
+const [LARGE_BYTES, MAX_PASSED] = [1024, 256];
+/** The hub adds headers when the office reads a result, which may be through a leaf link too. */
+const READER_BYTES = 1024;
 
 export const STREAM_ACK = json.struct("ack", {
   seq: json.int,
@@ -38,6 +43,7 @@ export interface ResultRoute {
   readonly port: IntakePort;
   readonly name: string;
   readonly link: Link;
+  readonly sizes: SizeLimit;
   /** The start of the reply subjects, or null if the login has no inbox. */
   inbox(): Latin1 | null;
 }
@@ -50,13 +56,20 @@ interface Flight {
   deadline: Millis;
 }
 
+/** The failures since the last acknowledgement of a result with at least `minSize` bytes. */
+interface Failure {
+  readonly count: number;
+  /** "" if the hub did not answer. */
+  readonly refusal: string;
+  readonly retryAt: Millis;
+  readonly minSize: number;
+}
+
 export class ResultSender {
   readonly #route: ResultRoute;
   readonly #queue: CommandQueue;
   readonly #flights = new Map<number, Flight>();
-  /** The failures since the last acknowledgement. `refusal` is "" if the hub did not answer. */
-  #failed: { readonly count: number; readonly refusal: string; readonly retryAt: Millis } | null =
-    null;
+  #failed: Failure | null = null;
   #stream: "unannounced" | "announced" | "hidden" = "unannounced";
   #problemSince: Millis = Infinity;
   #maxSize = Infinity;
@@ -98,9 +111,14 @@ export class ResultSender {
     const { problem } = this;
     this.#problemSince = problem === null ? Infinity : Math.min(this.#problemSince, now);
     if (now >= this.#problemSince + EVICTION_DELAY) queue.evictResults();
-    if (problem?.code === "results_denied" || now < (failed?.retryAt ?? 0)) return;
-    let bytes = 0;
+    const pausedFrom = failed !== null && now < failed.retryAt ? failed.minSize : Infinity;
+    if (problem?.code === "results_denied" || pausedFrom === 0) return;
+    let [bytes, passed] = [0, 0];
     for (const result of queue.results.values()) {
+      if (result.size >= pausedFrom) {
+        if (++passed > MAX_PASSED) return;
+        continue;
+      }
       const isFull =
         flights.size >= (failed === null ? WINDOW_RESULTS : 1) || bytes >= WINDOW_BYTES;
       if (isFull || !queue.isSettled(result)) return;
@@ -135,9 +153,11 @@ export class ResultSender {
     this.#lookForStream();
     if (this.#stream === "unannounced") this.#stream = "hidden";
     this.#flights.delete(seq);
+    if (flight !== undefined) this.#route.sizes.passed(flight.size);
     if (error === undefined) {
-      [this.#failed, this.#problemSince] = [null, Infinity];
       if (result !== undefined) this.#queue.remove(result);
+      if ((result?.size ?? 0) >= (this.#failed?.minSize ?? 0) || this.#queue.results.size === 0)
+        [this.#failed, this.#problemSince] = [null, Infinity];
     } else if (error.err_code === TOO_LARGE && flight?.hasAnswer === true)
       this.#maxSize = Math.min(this.#maxSize, flight.size >> 1);
     else if (flight !== undefined) this.#fail(flight, error.description ?? "", now);
@@ -153,11 +173,19 @@ export class ResultSender {
   }
 
   #send(result: Entry, now: Millis): void {
-    const { port, link } = this.#route;
+    const { port, link, sizes } = this.#route;
     const stored = link.state === "active" ? this.#queue.read(result) : null;
     if (stored === null || link.paced === null) return;
-    const limit = Math.min(this.#maxSize, link.leaf?.peerMaxPayload || Infinity);
-    const { header, payload } = cutResult(stored, limit);
+    const [whole, announced] = [
+      stored.header.length + stored.payload.length,
+      link.leaf?.peerMaxPayload || Infinity,
+    ];
+    const fitting = whole <= announced ? whole : Math.max(announced / 2, announced - READER_BYTES);
+    const { header, payload } = cutResult(
+      stored,
+      sizes.forResult(Math.min(this.#maxSize, fitting)),
+    );
+    sizes.sent(header.length + payload.length);
     const reply = `${this.#route.inbox()}${result.seq.toString(36)}`;
     port.sendToPeer(link, { subject: result.subject, reply, header: headerBytes(header), payload });
     this.#flights.set(result.seq, {
@@ -168,7 +196,7 @@ export class ResultSender {
     });
   }
 
-  #fail({ size }: Flight, refusal: string, now: Millis): void {
+  #fail({ size, hasAnswer }: Flight, refusal: string, now: Millis): void {
     const count = (this.#failed?.count ?? 0) + 1;
     const longest = Math.max(MAX_PAUSE, size * PAUSE_PER_BYTE);
     const pause =
@@ -176,6 +204,9 @@ export class ResultSender {
         ? Math.max(longest, UNANNOUNCED_PAUSE)
         : Math.min(longest, MIN_PAUSE * 2 ** (count - 1));
     this.#flights.clear();
-    this.#failed = { count, refusal, retryAt: now + pause };
+    // The stream refuses even a result without its answer, so the next try needs a raised limit anyway.
+    if (!hasAnswer) this.#maxSize = Infinity;
+    const minSize = refusal !== "" && size > LARGE_BYTES ? size / 2 : 0;
+    this.#failed = { count, refusal, retryAt: now + pause, minSize };
   }
 }

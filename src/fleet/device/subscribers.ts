@@ -14,7 +14,9 @@ export function subscribersOf(account: Account, subject: Latin1): Subscription[]
     const { link, receiver, closed } = readerOf(sub);
     const isUpward = link.leaf !== null && (link.leaf.isSpoke || link.leaf.intake !== null);
     const isDenied =
-      sub.link === link && link.permissions?.subscribe.denies(subject, sub.queue) === true;
+      sub.link === link &&
+      (link.permissions?.subscribe.denies(subject, sub.queue) === true ||
+        (sub.queue === "" && link.leaf?.sendFilter?.allows(subject) === false));
     return !closed && !isDenied && !isUpward && receiver?.isRelay !== true;
   });
 }

@@ -19,8 +19,10 @@ import { Device } from "../../fleet/device/device.ts";
 import type { DeviceHost } from "../../fleet/device/host.ts";
 import { commandLosses } from "../../fleet/device/queue-status.ts";
 import { type JsonObject, omit } from "../../monitoring/index.ts";
+import { PayloadLimit } from "../../spool/hub/payload-limit.ts";
 import type { Disk } from "../../storage/index.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
+import { isOwnAddress } from "../node/fleet/files.ts";
 import { HandlerScope } from "../node/fleet/handler-scope.ts";
 import type { FleetServer } from "./slot.ts";
 import { deviceStatus, type Expiries } from "./summary.ts";
@@ -34,6 +36,8 @@ export class FleetDevice {
   readonly #path: string;
   readonly #device: Device;
   readonly #handlers = new HandlerScope();
+  /** For a remote without a spool. */
+  readonly #payloadLimit = new PayloadLimit();
   #expiries: Expiries = { jwt: 0, cert: 0 };
   /** In a cluster, this subscription shows the device to the other members. */
   #marker: Subscription | null = null;
@@ -146,6 +150,8 @@ export class FleetDevice {
         return () => timer.cancel();
       },
       account: () => engine.accounts.get(remote.account),
+      isLocal: ({ host }) => isOwnAddress(host),
+      payloadLimit: () => linked()?.spool.payload ?? this.#payloadLimit,
       mayDeliver: (subject) => this.#mayDeliver(subject),
       maxPayload: () => engine.options.maxPayload,
       isIsolated: () => remote.options.requestIsolation,

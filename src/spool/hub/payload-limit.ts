@@ -20,12 +20,18 @@ export class PayloadLimit {
   fits = 0;
   /** The largest size that was sent on this link. */
   largest = 0;
+  /** The largest result or status of the remote's fleet that the hub has not confirmed on this link. */
+  unconfirmed = 0;
   /** The smallest size that is known to close a link. */
   #refused = Infinity;
   /** The smallest message that waits for a higher limit. */
   #smallestKept = Infinity;
   #retestAt: Millis = Infinity;
   #retestDelay: Millis = 0;
+
+  get refused(): number {
+    return this.#refused;
+  }
 
   get description(): string {
     return `it exceeds the max_payload of the link's account, which is below ${this.#refused}`;
@@ -63,6 +69,13 @@ export class PayloadLimit {
     if (this.fits >= this.#refused) this.reset();
   }
 
+  /** Whether a fleet may try a refused size again now. */
+  beginRetest(now: Millis): boolean {
+    if (now < this.#retestAt) return false;
+    this.#scheduleRetest(now);
+    return true;
+  }
+
   /** Allows the next larger messages. */
   step(now: Millis): void {
     if (this.#smallestKept >= this.#refused) this.#scheduleRetest(now);
@@ -72,7 +85,7 @@ export class PayloadLimit {
 
   /** The hub has closed the link for a payload. `mayBeOther` says that others sent messages too. */
   exceeded(now: Millis, mayBeOther: boolean): void {
-    const size = this.largest;
+    const size = Math.max(this.largest, this.unconfirmed);
     if (size === 0 || (mayBeOther && size <= this.fits)) return;
     if (size <= this.fits) this.fits = 0;
     if (this.#refused === Infinity) this.#scheduleRetest(now);

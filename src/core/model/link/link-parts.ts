@@ -79,6 +79,8 @@ export class Deadlines {
   unansweredPings = 0;
   /** For those of `FeaturePort.ping`: the PONGs that are still to come, and the call after the last. */
   pongWaiters: { left: number; readonly answered: () => void }[] | null = null;
+  /** The requests that a client on this machine is working on. It may be too busy to answer a PING. */
+  heldRequests = 0;
   /** Called for each PING that a client sends. */
   pingWatchers: Set<() => void> | null = null;
   /** Fires no later than the earliest deadline. Null for internal and closed links. */

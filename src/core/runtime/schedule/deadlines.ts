@@ -132,6 +132,7 @@ function pingTimer(engine: OutputHost, link: Link): void {
     link.pingsOut = 0;
   }
   if (link.pingsOut > 0 && isCarrying(engine, link)) link.pingsOut = 0;
+  if (link.deadlines.heldRequests > 0) link.pingsOut = 0;
   // Its PONG may be in the deferred input.
   if (engine.scheduler.deferredInput.has(link)) link.pingsOut = 0;
   // Our PINGs are queued behind the client's backlog, so progress on that proves it alive.

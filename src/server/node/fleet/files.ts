@@ -1,7 +1,9 @@
-/** What a device of a fleet reads from files, apart from its command queue. */
+/** What a device of a fleet reads from its machine, apart from its command queue. */
 import { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
+import { networkInterfaces } from "node:os";
 import type { TlsOptions } from "../../../config/index.ts";
+import { isLoopback, parseAddress, plainAddress } from "../../../core/index.ts";
 import { isFolderName, nameOfFolder } from "../../../storage/index.ts";
 import { querySystem } from "../system-query.ts";
 
@@ -18,4 +20,11 @@ export function certificateExpiry(tls: TlsOptions | null): number {
   const file = tls?.certFile ?? tls?.certs[0]?.certFile;
   if (file === undefined) return 0;
   return querySystem(() => Date.parse(new X509Certificate(readFileSync(file)).validTo) / 1000, 0);
+}
+
+/** Whether a client's address belongs to this machine. A client in this process has none. */
+export function isOwnAddress(host: string): boolean {
+  if (isLoopback(host) || parseAddress(host) === null) return true;
+  const own = Object.values(querySystem(networkInterfaces, {})).flat();
+  return own.some((one) => one?.address === plainAddress(host));
 }
