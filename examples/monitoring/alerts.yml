@@ -70,11 +70,12 @@ groups:
     rules:
       # Several cluster members can remember one device, so both rules combine their series.
       - alert: FrondDeviceOffline
-        expr: max by (account, name) (frond_device_up) == 0
+        # While `frond fleet serve` cannot read a device's state, the last known one counts.
+        expr: (max by (account, name) (frond_device_up) or (max by (account, name) (last_over_time(frond_device_up[1d]) and on (job, instance) frond_fleet_complete == 0))) == 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The device {{ $labels.name }} of account {{ $labels.account }} is offline"
+          summary: "The device {{ $labels.name }}{{ with $labels.account }} of account {{ . }}{{ end }} is offline"
           description: "`frond fleet --offline` shows the cause. `frond fleet forget` retires a device."
       - alert: FrondRosterIncomplete
         expr: max(frond_roster_missing_members) > 0
@@ -89,6 +90,37 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The JWT or certificate of {{ $labels.name }} has less than 14 days left"
+  # For the metrics of `frond fleet serve`.
+  - name: frond-fleet
+    rules:
+      - alert: FrondFleetIncomplete
+        expr: frond_fleet_complete == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The fleet's hub is down, or cannot report on all devices"
+          description: "`frond fleet` shows the cause. Until then, the faults of those devices raise no alert."
+      - alert: FrondFleetHubProblem
+        expr: frond_fleet_problem == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The fleet's hub has the problem {{ $labels.code }}"
+          description: "{{ $labels.remedy }}. `frond fleet` has the details."
+      # The problem "discards" lasts as long as the device's count, so this rule watches the count instead.
+      - alert: FrondDeviceDiscarding
+        expr: increase(frond_device_discarded_messages[1h]) > 0 or (frond_device_discarded_messages > 0 unless frond_device_discarded_messages offset 1h)
+        labels: { severity: critical }
+        annotations:
+          summary: "The device {{ $labels.name }} has lost readings or commands"
+          description: "`frond fleet` shows the causes."
+      - alert: FrondDeviceProblem
+        expr: frond_device_problem{code!~"discards|credentials_expiring"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The device {{ $labels.name }} has the problem {{ $labels.code }}"
+          description: "{{ $labels.remedy }}. `frond fleet` has the details."
   - name: frond-jetstream
     rules:
       - alert: FrondOriginUnreachable
@@ -106,7 +138,7 @@ groups:
   - name: frond-server
     rules:
       - alert: FrondScrapeFailing
-        expr: up{job="frond"} == 0
+        expr: up{job=~"frond|frond-fleet"} == 0
         for: 2m
         labels: { severity: critical }
         annotations:

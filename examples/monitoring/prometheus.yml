@@ -7,3 +7,7 @@ scrape_configs:
     params: { leafz: [names] }
     static_configs:
       - targets: ["127.0.0.1:8222"]
+  # For a fleet, scrape `frond fleet serve` as well, or instead:
+  # - job_name: frond-fleet
+  #   static_configs:
+  #     - targets: ["127.0.0.1:8223"]
