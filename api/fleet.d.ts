@@ -9,6 +9,8 @@ type HubProblemCode = "stream_full" | "account_full" | "stray_commands" | "stale
 type ProblemCode = DeviceProblemCode | FoundProblemCode | HubProblemCode;
 interface Problem {
     readonly code: ProblemCode;
+    /** Names a problem that is newer than the members of `ProblemCode`. Its `code` is `other`. */
+    readonly subcode?: string;
     readonly scope: "device" | "hub";
     /** A sentence that can contain the device's own text: escape it. */
     readonly text: string;
@@ -79,6 +81,12 @@ interface RequestRow {
     /** When the hub stored the request and its result, in RFC 3339. */
     readonly sent?: string | undefined;
     readonly finished?: string | undefined;
+    /** The answer came after the request had ended without one, and has replaced that state. */
+    readonly late?: boolean | undefined;
+    /** An MQTT 3 client has acknowledged the request, which does not show that its work is done. */
+    readonly ack_only?: boolean | undefined;
+    /** `prune` has deleted the result, and kept its state because the ID is open at another device. */
+    readonly pruned?: boolean | undefined;
 }
 
 type FleetErrorCode = "BAD_ARGUMENT" | "NO_FLEET" | "NO_DEVICE" | "NO_REQUEST" | "ID_IN_USE" | "NO_JETSTREAM" | "DENIED" | "UNAVAILABLE" | "REFUSED";
@@ -100,8 +108,10 @@ interface FleetManagerOptions {
 interface InitOptions {
     /** How long a command stays valid, in milliseconds; 0 for no limit. The default is 7 days. */
     readonly maxAge?: number;
-    /** The limit on the size of all stored commands. */
+    /** The limit on the size of all stored commands. Results that need a limit get the same, if it fits. */
     readonly maxBytes?: number;
+    /** The limit on the size of all stored results. */
+    readonly resultsMaxBytes?: number;
     /** The copies of each stream. The default is 3 if the hub can replicate. */
     readonly replicas?: number;
     /** The subjects of a device's commands. The default is `commands.{{name()}}.>`. */
@@ -149,7 +159,7 @@ interface ForgetReport {
 }
 
 interface PruneOptions {
-    /** Also forgets the requests that ended at least this many milliseconds ago. Their IDs become free. */
+    /** Also deletes the results that are this many milliseconds old. An ID that has ended everywhere becomes free. */
     readonly results?: number | undefined;
 }
 interface PruneReport {
@@ -158,6 +168,8 @@ interface PruneReport {
     readonly kept: number;
     /** The number of IDs whose results were deleted. */
     readonly forgotten: number;
+    /** The number of deleted results whose ID is still open at another device. Their states remain. */
+    readonly summarized?: number;
     /** What could not be learned, in sentences. The commands of those devices were kept. */
     readonly gaps: string[];
 }

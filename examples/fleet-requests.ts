@@ -25,6 +25,13 @@ async function moveValve(name: string, position: string): Promise<string> {
 /** Answers only after the work. If the program crashes before that, it gets the request again. */
 async function serve(name: string, requests: Subscription): Promise<void> {
   for await (const request of requests) {
+    // A request can expire while this loop is busy with an earlier one.
+    if (Date.now() > Date.parse(request.headers?.get("Frond-Deadline") ?? "")) {
+      const expired = headers();
+      expired.set("Frond-State", "expired");
+      request.respond("", { headers: expired });
+      continue;
+    }
     try {
       request.respond(await moveValve(name, request.string()));
     } catch (error) {

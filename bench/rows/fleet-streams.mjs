@@ -57,7 +57,7 @@ function fleet({ side }, server, ...args) {
   const command = [join(side.root, "dist/bin/frond.js"), ...login, "fleet", ...args];
   return new Promise((resolve, reject) => {
     execFile(side.command, command, { maxBuffer: 2 ** 26 }, (_, out, err) =>
-      err === "" ? resolve(out) : reject(new Error(err)),
+      err.replaceAll(/^.*: \d+ %\n/gm, "") === "" ? resolve(out) : reject(new Error(err)),
     );
   });
 }

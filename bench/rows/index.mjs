@@ -4,6 +4,7 @@ import { browserRows } from "./browser.mjs";
 import { burstRows } from "./bursts.mjs";
 import { deviceRows } from "./device.mjs";
 import { fleetRows } from "./fleet.mjs";
+import { fleetHistoryRows } from "./fleet-history.mjs";
 import { fleetStreamRows } from "./fleet-streams.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { hardeningRows } from "./hardening.mjs";
@@ -32,6 +33,7 @@ export const rows = [
   ...fleetRows,
   ...readingRows,
   ...fleetStreamRows,
+  ...fleetHistoryRows,
   ...slowLinkRows,
   ...routeRows,
   ...gatewayRows,

@@ -1,15 +1,18 @@
 /** `frond fleet` and `frond doctor` with a fleet that lives in the streams of a Frond hub. */
-import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, throws } from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
+import { test, type TestContext } from "node:test";
+import { promisify } from "node:util";
+import { namesInFile } from "../../src/cli/frond/text/names.ts";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { FleetManager } from "../../src/fleet/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Client } from "../server/jetstream/client.ts";
 import { start, until } from "../server/peers.ts";
 import { slowTest } from "../support/slow.ts";
-import { Desk } from "./frond-helpers.ts";
+import { Desk, FROND } from "./frond-helpers.ts";
 import { PATIENT } from "../support/until.ts";
 
 async function office(t: TestContext, limits: object = {}) {
@@ -47,7 +50,7 @@ async function office(t: TestContext, limits: object = {}) {
     const remotes = [
       { url: hub.leafUrl, user, password: "p", fleet: { store: "memory" as const } },
     ];
-    const { server } = await start(t, { leafnodes: { remotes } });
+    const { server } = await start(t, { port: -1, leafnodes: { remotes } });
     await js.holds("FLEET_STATUS", 1);
     return server;
   };
@@ -289,4 +292,92 @@ slowTest("the list prints a problem that a device reports, with its remedy", asy
   const { out, err } = await fleet("--timeout", "60s");
   match(out, /\na .*keeps 5 messages on telemetry\.level/);
   match(err, /login may publish the subject/);
+});
+
+slowTest("a request fails with its script, and is not begun after its deadline", async (t) => {
+  const { js, device, desk } = await office(t);
+  const manager = new FleetManager(js.nc, PATIENT);
+  await manager.init();
+  await manager.add("a");
+  const server = await device("a");
+  const scripts = {
+    works: "echo ok",
+    fails: "echo bad >&2; exit 3",
+    killed: "kill -9 $$",
+    large: "yes | head -c 2000000",
+    slow: "sleep 2",
+  };
+  for (const [name, text] of Object.entries(scripts))
+    writeFileSync(join(desk.home, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  await desk
+    .start(["-s", server.clientUrl, "reply", "commands.a.*", "--command", "./{{2}}"])
+    .says("Listening");
+  const ask = async (subject: string, options = {}) => {
+    const [row] = await manager.results((await manager.request("a", subject, "", options)).id, {
+      wait: true,
+    });
+    return [row?.state, row?.error_code, row?.truncated ?? row?.answer];
+  };
+  deepEqual(
+    await Promise.all(["works", "fails", "killed", "missing", "large"].map((name) => ask(name))),
+    [
+      ["done", undefined, "ok\n"],
+      ["failed", "3", "bad\n"],
+      ["failed", "137", ""],
+      ["failed", "127", ""],
+      ["done", undefined, 2_000_000],
+    ],
+  );
+  await manager.request("a", "slow");
+  match(String((await ask("works", { ttl: 1000 }))[0]), /expired/);
+  const ordinary = await (await server.connect()).request("commands.a.fails", "", PATIENT);
+  deepEqual([ordinary.string(), ordinary.headers], ["bad\n", undefined]);
+});
+
+slowTest("names and payloads come from files and from standard input", async (t) => {
+  const { fleet, js, desk, login } = await office(t);
+  await fleet("init");
+  writeFileSync(join(desk.home, "names.txt"), "\uFEFFa\r\nb\r\n\r\n");
+  equal((await fleet("add", "--names", "names.txt", "c\r")).out, "Added 3 devices\n");
+  const comma = await fleet("add", "d,e");
+  match(comma.err + comma.out, /"d,e" is one name.*\nAdded 1 device\n/);
+  const send = [...login("office"), "request", "--no-wait"];
+  equal(
+    (await desk.run([...send, "--names", "names.txt", "plan", "--file", "-"], {}, "1\n2\n")).code,
+    0,
+  );
+  const { message } = await js.ok("STREAM.MSG.GET.FLEET_COMMANDS", {
+    last_by_subj: "commands.b.plan",
+  });
+  equal(atob((message as { data: string }).data), "1\n2\n");
+  match(
+    (await desk.run([...send, "a", "plan", "body", "--file", "names.txt"])).err,
+    /either a body or --file/,
+  );
+  const loop = [
+    "-c",
+    'while read -r name; do "$@" "$name" plan; done < names.txt',
+    "sh",
+    process.execPath,
+    FROND,
+    "--no-context",
+    ...send,
+  ];
+  writeFileSync(join(desk.home, "names.txt"), "a\nb\n");
+  const { stdout, stderr } = await promisify(execFile)("sh", loop, { cwd: desk.home });
+  match(stdout + stderr, /^\w+\n\w+\n.*empty payload.*--file -/);
+});
+
+test("a file of names is read as editors and spreadsheets save it", () => {
+  const wide = Buffer.from("\uFEFFa\r\nö\r\n", "utf16le");
+  for (const file of [
+    "a\rö",
+    "# site 1\n a \n\nö\n",
+    '"a";;\n;;\nö,\n',
+    wide,
+    Buffer.from(wide).swap16(),
+  ])
+    deepEqual(namesInFile(Buffer.from(file), "f"), ["a", "ö"]);
+  throws(() => namesInFile(Buffer.from("a\nb,north\n"), "f"), /f:2: .*several columns/);
+  throws(() => namesInFile(Buffer.from("ö", "latin1"), "f"), /UTF-8/);
 });

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
 
-const FROND = fileURLToPath(new URL("../../bin/frond.js", import.meta.url));
+export const FROND = fileURLToPath(new URL("../../bin/frond.js", import.meta.url));
 
 export interface Ended {
   readonly code: number | null;

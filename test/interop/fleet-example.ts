@@ -1,4 +1,4 @@
-/** Runs the commands of examples/fleet/README.md, with local addresses and folders in place of its machines. */
+/** Runs the commands of examples/fleet/README.md and docs/fleet-recipes.md, with local addresses and folders in place of its machines. */
 import { equal } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
@@ -46,13 +46,14 @@ export class Machine {
       .replaceAll(/hub-\d\.example\.com/g, "localhost")
       .replaceAll("-p 8883", `-p ${portOf(this.#member, "8883")}`)
       .replaceAll("0.0.0.0", "127.0.0.1")
-      .replaceAll("NAME=hub-1", `NAME=hub-${this.#member}`)
+      .replaceAll("NAME=hub-1", `NAME=hub-${MEMBERS[(this.#member - 1) % MEMBERS.length]}`)
       .replaceAll(/\/(?:etc|var\/lib)\/(?:nats|frond)/g, this.dir);
   }
 
   /** The page's block with these words. */
   #block(words: string): string {
-    const blocks = [...example("README.md").matchAll(/^```sh\n([^]*?)^```/gm)];
+    const pages = example("README.md") + example("../../docs/fleet-recipes.md");
+    const blocks = [...pages.matchAll(/^```sh\n([^]*?)^```/gm)];
     const text = blocks.find(([block]) => block.includes(words))?.[1];
     if (text === undefined) throw new Error(`the page has no block with ${words}`);
     return this.local(text);
@@ -93,20 +94,22 @@ export class Machine {
 export class Production {
   readonly office: Machine;
   readonly device: Machine;
-  readonly #members: readonly Machine[];
+  readonly members: Machine[];
+  readonly #ports: readonly number[];
   readonly #t: TestContext;
 
   static async create(t: TestContext): Promise<Production> {
-    return new Production(t, await reservePorts(MEMBERS.length * PORTS.length));
+    return new Production(t, await reservePorts(2 * MEMBERS.length * PORTS.length));
   }
 
   private constructor(t: TestContext, ports: readonly number[]) {
     this.#t = t;
+    this.#ports = ports;
     const office = (this.office = new Machine(ports));
     office.run("operator add");
     office.run("hub.csr");
-    this.#members = MEMBERS.map((n) => new Machine(ports, n));
-    for (const member of this.#members) {
+    this.members = MEMBERS.map((n) => new Machine(ports, n));
+    for (const member of this.members) {
       for (const file of ["accounts.conf", "ca.pem", "hub.pem", "hub-key.pem"])
         member.copy(office, file);
       member.install("hub.conf");
@@ -118,8 +121,13 @@ export class Production {
     device.run("/CN=localhost");
   }
 
+  /** An empty machine. The members move to `hub-4` to `hub-6`. */
+  machine(number: number): Machine {
+    return new Machine(this.#ports, number);
+  }
+
   async startHub(): Promise<Running[]> {
-    const members = this.#members.map((member) => member.start(this.#t, "nats-server -c"));
+    const members = this.members.map((member) => member.start(this.#t, "nats-server -c"));
     for (const member of members) await member.said(/metadata leader/);
     return members;
   }

@@ -37,8 +37,11 @@ export interface FleetSiteOptions extends LineOptions {
   readonly isUnrestricted?: boolean;
   /** The device's login may not publish results, as in a fleet of version 0.3.0. */
   readonly deniesResults?: boolean;
-  /** Further lines of the hub's file. */
+  /** Further lines of the hub's file, and of its account. */
   readonly hub?: string;
+  readonly account?: string;
+  /** Further lines of the device's file. */
+  readonly device?: string;
 }
 
 /** Lets time pass until the work has ended. */
@@ -106,7 +109,8 @@ export class FleetSite {
     site.hub = await site.#start(
       `server_name: hub, jetstream { max_mem: 1GB }, leafnodes { port: 7422, no_advertise: true }
        ${options.hub ?? ""}
-       accounts { A { jetstream: enabled, users: [{ user: office, password: p }, { user: pump, password: p, permissions: ${JSON.stringify(permissions)} }] } }`,
+       accounts { A { ${options.account ?? ""}
+ jetstream: enabled, users: [{ user: office, password: p }, { user: pump, password: p, permissions: ${JSON.stringify(permissions)} }] } }`,
       0,
     );
     site.office = new ProgramClients(site.hub, () => true).of("A");
@@ -162,8 +166,8 @@ export class FleetSite {
   }
 
   /** Connects a nats.js client to the device. */
-  connect(): Promise<NatsConnection> {
-    return finished(connectInProcess(this.device, {}));
+  connect(login = {}): Promise<NatsConnection> {
+    return finished(connectInProcess(this.device, login));
   }
 
   /** Creates the consumer without the manager, so that it starts at the first command. */
@@ -209,8 +213,8 @@ export class FleetSite {
   }
 
   async startDevice(): Promise<void> {
-    const { remote = "", fleet = "" } = this.#options;
-    const config = `server_name: pump, leafnodes { remotes: [{ url: "tls://pump:p@192.0.2.1:7422"\n${remote}\n fleet {\n${fleet}\n} }] }`;
+    const { remote = "", fleet = "", device = "" } = this.#options;
+    const config = `${device}\nserver_name: pump, leafnodes { remotes: [{ url: "tls://pump:p@192.0.2.1:7422"\n${remote}\n fleet {\n${fleet}\n} }] }`;
     this.#power = { isOn: true };
     this.device = await this.#start(config, this.clockError);
     this.program = new ProgramClients(this.device, () => true).of();

@@ -2,8 +2,10 @@
 import type { VNode } from "preact";
 import type { Problem } from "../../fleet/contract/problems.ts";
 import {
+  markOf,
   REQUEST_LEVELS,
   type RequestOverview,
+  type RequestPageRow,
   type RequestRow,
 } from "../../fleet/contract/rows.ts";
 import type { Paged } from "../../monitoring/dashboard/views.ts";
@@ -91,26 +93,34 @@ const OVERVIEW: readonly Column<RequestOverview>[] = [
   SENT,
 ];
 
-const OUTCOME: readonly Column<RequestRow>[] = [
+const content = (text: string | null | undefined, fullSize: number | undefined): VNode | string =>
+  !text ? (
+    NONE
+  ) : (
+    <Pair below={fullSize === undefined ? "" : `Cut from ${size(fullSize)}`}>
+      <code class="lines" tabIndex={text.length > 200 ? 0 : undefined}>
+        {text}
+      </code>
+    </Pair>
+  );
+
+const OUTCOME: readonly Column<RequestPageRow>[] = [
   {
     title: "State",
     look: "wide",
-    cell: ({ state, error }) => (
-      <State level={REQUEST_LEVELS[state]}>{error ? `${state}: ${error}` : state}</State>
+    cell: (row) => (
+      <State level={REQUEST_LEVELS[row.state]}>
+        {`${row.state}${markOf(row) && ` (${markOf(row)})`}${row.error ? `: ${row.error}` : ""}`}
+      </State>
     ),
   },
   {
-    title: "Answer",
+    title: "Payload",
     look: "wide",
-    cell: ({ answer, truncated }) =>
-      !answer ? (
-        NONE
-      ) : (
-        <Pair below={truncated === undefined ? "" : `Cut from ${size(truncated)}`}>
-          <code>{answer}</code>
-        </Pair>
-      ),
+    cell: ({ payload, payload_truncated }) =>
+      payload === undefined ? "No longer stored" : content(payload, payload_truncated),
   },
+  { title: "Answer", look: "wide", cell: ({ answer, truncated }) => content(answer, truncated) },
   SENT,
   { title: "Finished", cell: ({ finished }) => dateText(finished) },
 ];
@@ -135,7 +145,7 @@ export function Requests(): VNode {
 
 export function Results({ of }: { of: { id: string } | { name: string } }): VNode {
   const table = useTable();
-  const live = usePolled<Paged<RequestRow> & { summary: string }>("results", {
+  const live = usePolled<Paged<RequestPageRow> & { summary: string }>("results", {
     ...table.query,
     ...of,
   });

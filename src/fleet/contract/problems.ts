@@ -25,6 +25,8 @@ export type ProblemCode = DeviceProblemCode | FoundProblemCode | HubProblemCode;
 
 export interface Problem {
   readonly code: ProblemCode;
+  /** Names a problem that is newer than the members of `ProblemCode`. Its `code` is `other`. */
+  readonly subcode?: string;
   readonly scope: "device" | "hub";
   /** A sentence that can contain the device's own text: escape it. */
   readonly text: string;
@@ -77,16 +79,41 @@ const HUB_REMEDIES: Readonly<Record<HubProblemCode, string>> = {
     "Let no client of this account subscribe to a wildcard that covers fleet.deliver.*",
 };
 
-const REMEDIES = { ...DEVICE_REMEDIES, ...HUB_REMEDIES };
+/** Programs may switch over `ProblemCode` exhaustively, so each problem since 0.5.0 is a `subcode`. */
+const LATER_DEVICE_REMEDIES = {
+  wrong_clock: "Let the device reach an NTP server, or check the hub's clock",
+};
+
+const LATER_HUB_REMEDIES = {
+  consumer_limit: "Remove the account's limit on consumers, or upgrade the hub, before it restarts",
+  duplicate_window:
+    'Shorten it with "nats stream edit STREAM --dupe-window 2m", and let readers drop repeats (see docs/spool-reference.md#repeats)',
+  hub_certificate_expiring: "Issue a new certificate, and reload each member of the hub",
+  hub_authority_expiring:
+    "Give the devices a new authority while they can still connect (see docs/fleet-recipes.md)",
+};
+
+const REMEDIES = {
+  ...DEVICE_REMEDIES,
+  ...LATER_DEVICE_REMEDIES,
+  ...HUB_REMEDIES,
+  ...LATER_HUB_REMEDIES,
+};
+type AnyCode = keyof typeof REMEDIES;
 
 /** A later release may report codes that this one does not know. */
-export const reportedCode = (code = ""): ProblemCode =>
-  Object.hasOwn(DEVICE_REMEDIES, code) ? (code as ProblemCode) : "other";
+export const reportedCode = (code = ""): AnyCode =>
+  Object.hasOwn(DEVICE_REMEDIES, code) || Object.hasOwn(LATER_DEVICE_REMEDIES, code)
+    ? (code as AnyCode)
+    : "other";
+
+const isProblemCode = (code: AnyCode): code is ProblemCode =>
+  code in DEVICE_REMEDIES || code in HUB_REMEDIES;
 
 /** A remedy never contains a device's name, which may be unsafe to paste into a shell. */
-export const problemOf = (code: ProblemCode, text: string): Problem => ({
-  code,
-  scope: code in HUB_REMEDIES ? "hub" : "device",
+export const problemOf = (code: AnyCode, text: string): Problem => ({
+  ...(isProblemCode(code) ? { code } : { code: "other", subcode: code }),
+  scope: code in HUB_REMEDIES || code in LATER_HUB_REMEDIES ? "hub" : "device",
   text,
   remedy: REMEDIES[code],
 });

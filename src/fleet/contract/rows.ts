@@ -89,7 +89,25 @@ export interface RequestRow {
   /** When the hub stored the request and its result, in RFC 3339. */
   readonly sent?: string | undefined;
   readonly finished?: string | undefined;
+  /** The answer came after the request had ended without one, and has replaced that state. */
+  readonly late?: boolean | undefined;
+  /** An MQTT 3 client has acknowledged the request, which does not show that its work is done. */
+  readonly ack_only?: boolean | undefined;
+  /** `prune` has deleted the result, and kept its state because the ID is open at another device. */
+  readonly pruned?: boolean | undefined;
 }
+
+/** A row of the pages, with the request's payload as text and the full size of one that was cut. */
+export interface RequestPageRow extends RequestRow {
+  readonly payload?: string | undefined;
+  readonly payload_truncated?: number | undefined;
+}
+
+/** What qualifies a row's state, or "". */
+export const markOf = ({ late, ack_only, pruned }: RequestRow): string =>
+  [late && "late", ack_only && "only acknowledged by an MQTT 3 client", pruned && "result pruned"]
+    .filter(Boolean)
+    .join(", ");
 
 export type RequestCounts = Record<RequestState, number>;
 
@@ -111,7 +129,10 @@ export function countRequests(rows: readonly Pick<RequestRow, "state">[]): Reque
 
 /** For example "9,970 done, 2 failed, 28 waiting". */
 export const requestSummary = (rows: readonly RequestRow[]): string =>
-  Object.entries(countRequests(rows))
+  countsSummary(countRequests(rows));
+
+export const countsSummary = (counts: RequestCounts): string =>
+  Object.entries(counts)
     .filter(([, count]) => count > 0)
     .map(([state, count]) => `${count.toLocaleString("en")} ${state}`)
     .join(", ");

@@ -20,12 +20,14 @@ export const COMMANDS_SETTINGS = {
   name: COMMANDS_STREAM,
   description: "The commands for the devices of a fleet",
   max_age: DEFAULT_MAX_AGE * NANOS,
-  // Without it, a stream allows 1,000 consumers. nats-server 2.10 cannot change it later.
-  max_consumers: 100_000,
   // A publisher gets an error from a full stream, which would otherwise drop commands unnoticed.
   discard: "new",
   allow_msg_ttl: true,
+  allow_direct: true,
 } as const;
+
+/** Without a limit of its own or of its account, a stream of nats-server 2.15 allows 1,000 consumers. */
+export const MAX_CONSUMERS = 100_000;
 
 export const STATUS_SETTINGS = {
   name: STATUS_STREAM,

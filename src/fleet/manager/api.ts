@@ -4,6 +4,7 @@ import type { Msg, MsgHdrs, NatsConnection } from "@nats-io/transport-node";
 import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM } from "../contract/names.ts";
 import { cannot, FleetError, type FleetErrorCode, noStream } from "./errors.ts";
+import type { HubCertificate } from "./hub-certificates.ts";
 
 /** JetStream's error codes, and negative ones for a request that got no answer. */
 export const CODES = {
@@ -37,7 +38,7 @@ export const CODES = {
 
 const NO_JETSTREAM =
   "The login's account needs JetStream: frond auth account edit ACCOUNT --jetstream";
-const PRUNE = 'Make room with "frond fleet prune", or raise the limit';
+const PRUNE = 'Make room with "frond fleet prune" or its --results, or raise the limit';
 const MEMBER_DOWN = "A member of the hub's cluster that this needs may be down";
 
 const ADVICE: ReadonlyMap<number, string> = new Map([
@@ -73,6 +74,8 @@ export const READER_PREFIX = "~frond-reader-";
 
 const RETRY_PAUSE = 500;
 const MAX_RETRY_TIME = 10_000;
+/** A purge by subject reads the whole stream. */
+const PURGE_TIMEOUT = 60_000;
 const DEFAULT_TIMEOUT = 5000;
 
 const ERROR_CODES: ReadonlyMap<number, FleetErrorCode> = new Map([
@@ -104,6 +107,10 @@ export class ApiError extends FleetError {
 export const hasCode = (error: unknown, ...codes: readonly number[]): error is ApiError =>
   error instanceof ApiError && codes.includes(error.apiCode);
 
+/** Whether a stream, an account or a server has no room for a message. */
+export const isFull = (error: unknown): boolean =>
+  hasCode(error, CODES.storeFailed, CODES.accountFull, CODES.noResources);
+
 /** For `catch`: turns these errors into null. */
 export const absentIf =
   (...codes: readonly number[]) =>
@@ -128,6 +135,8 @@ export interface StreamConfig {
   readonly max_age: number;
   readonly max_bytes: number;
   readonly max_msgs?: number;
+  readonly max_consumers?: number;
+  readonly subject_delete_marker_ttl?: number;
   readonly duplicate_window?: number;
   readonly allow_direct?: boolean;
   readonly allow_msg_ttl?: boolean;
@@ -141,10 +150,12 @@ export interface StreamConfig {
 
 export interface StreamInfo {
   readonly config: StreamConfig;
+  readonly created: string;
   readonly state: {
     readonly consumer_count: number;
     readonly messages: number;
     readonly bytes: number;
+    readonly first_seq: number;
     readonly last_seq: number;
     readonly subjects?: Readonly<Record<string, number>>;
   };
@@ -165,6 +176,14 @@ export class JetStreamApi {
   readonly nc: NatsConnection;
   readonly prefix: string;
   readonly timeout: number;
+  /** The settings of each stream when it was last read. */
+  readonly configs = new Map<string, StreamConfig>();
+  /** By stream, when `scan` may try a direct get again. */
+  readonly noDirectUntil = new Map<string, number>();
+  /** Replaces the certificates of `nc`, which are those of one member at the last handshake. It must not reject. */
+  readCertificates: (() => Promise<HubCertificate[]>) | undefined;
+  /** Called during long work, with the finished share of its current step. */
+  onProgress: ((step: string, share: number) => void) | undefined;
 
   constructor(nc: NatsConnection, { apiPrefix, domain, timeout }: FleetManagerOptions) {
     this.nc = nc;
@@ -219,11 +238,17 @@ export class JetStreamApi {
   }
 
   /** Resolves with the number of deleted messages. With `below`, it keeps that sequence and later ones. */
-  async purge(stream: string, filter: string, below?: number): Promise<number> {
-    const asked = this.callWithRetries<{ purged: number }>(`STREAM.PURGE.${stream}`, {
-      filter,
-      seq: below,
-    });
+  async purge(stream: string, filter: string | undefined, below?: number): Promise<number> {
+    // A hub takes a sequence of 0 or 1 for no limit.
+    if (below !== undefined && below <= 1) return 0;
+    const asked = this.callWithRetries<{ purged: number }>(
+      `STREAM.PURGE.${stream}`,
+      {
+        filter,
+        seq: below,
+      },
+      PURGE_TIMEOUT,
+    );
     return (await asked.catch(absentIf(CODES.streamNotFound)))?.purged ?? 0;
   }
 
@@ -242,12 +267,29 @@ export class JetStreamApi {
   }
 
   /** Null if there is no such stream. */
-  stream(name: string, withRetries = true): Promise<StreamInfo | null> {
+  async stream(name: string, withRetries = true): Promise<StreamInfo | null> {
     const subject = `STREAM.INFO.${name}`;
     const asked = withRetries
       ? this.callWithRetries<StreamInfo>(subject)
       : this.call<StreamInfo>(subject);
-    return asked.catch(absentIf(CODES.streamNotFound));
+    const info = await asked.catch(absentIf(CODES.streamNotFound));
+    if (info !== null) this.configs.set(name, info.config);
+    return info;
+  }
+
+  /** `init` gives no stream more replicas than the commands. */
+  isReplicated(stream: string): boolean {
+    return (this.configs.get(stream) ?? this.configs.get(COMMANDS_STREAM))?.num_replicas !== 1;
+  }
+
+  /** A hub refuses any change while the stream allows more consumers than its account, whose limit then applies. */
+  async updateStream(config: Partial<StreamConfig>): Promise<StreamInfo> {
+    try {
+      return await this.callWithRetries(`STREAM.UPDATE.${config.name}`, config);
+    } catch (error) {
+      if (!hasCode(error, CODES.maxConsumers) || config.max_consumers === -1) throw error;
+      return this.updateStream({ ...config, max_consumers: -1 });
+    }
   }
 
   async consumerNames(): Promise<string[]> {
@@ -265,7 +307,7 @@ export class JetStreamApi {
 }
 
 /** The client creates two errors for each request in advance, and their stacks cost more than the request. */
-function withoutStacks<T>(work: () => T): T {
+export function withoutStacks<T>(work: () => T): T {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
@@ -305,7 +347,10 @@ function answerOf(reply: Msg): unknown {
   throw new ApiError(answer.error.err_code ?? 0, printable(answer.error.description ?? "error"));
 }
 
-async function retrying<T>(attempt: () => Promise<T>, ...also: readonly number[]): Promise<T> {
+export async function retrying<T>(
+  attempt: () => Promise<T>,
+  ...also: readonly number[]
+): Promise<T> {
   for (const end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
     try {
       return await attempt();

@@ -14,6 +14,7 @@ import { commandSubjects } from "./subjects.ts";
 import { commas } from "./words.ts";
 
 const PAGE_SIZE = 256;
+const MAX_CACHED_SUBJECTS = 50_000;
 const PARALLEL_PAGES = 48;
 /** A cluster waits 4 s for the consumers of a dead member before it sends a page without them. */
 const PAGE_TIMEOUT = 10_000;
@@ -115,17 +116,25 @@ export async function readSomeConsumers(
 ): Promise<Consumers> {
   if (names.length > PAGE_SIZE) return readConsumers(api, stream.state.consumer_count, []);
   const found = new Map<string, ConsumerInfo | null>();
+  const blank: string[] = [];
   await inParallel(names, PAGE_SIZE, async (name) => {
     try {
       const info = await api.call<ConsumerInfo>(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`);
-      // A member answers without a cluster for a consumer that it has not started yet.
-      const isUnstarted = Boolean(stream.cluster?.name) && info.cluster === undefined;
-      if (isDevice(info)) found.set(name, isLeaderless(info) || isUnstarted ? null : info);
+      if (!isDevice(info)) return;
+      found.set(name, isLeaderless(info) ? null : info);
+      if (info.cluster === undefined && info.delivered.stream_seq + info.num_pending === 0)
+        blank.push(name);
     } catch (error) {
       if (hasCode(error, CODES.denied)) throw error;
       if (!hasCode(error, CODES.consumerNotFound)) found.set(name, null);
     }
   });
+  if (blank.length === 0 || !stream.cluster?.name) return found;
+  // A member gives a blank answer for a consumer that it has not started yet. A single server with an
+  // uplink or a cluster name gives the same for one without commands. Only the list tells them apart.
+  if (stream.cluster.replicas === undefined)
+    return readConsumers(api, stream.state.consumer_count, []);
+  for (const name of blank) found.set(name, null);
   return found;
 }
 
@@ -157,12 +166,19 @@ export function takenUpTo({ delivered, ack_floor, num_ack_pending }: ConsumerInf
 export function receiversIn(
   stream: StreamConfig,
   consumers: Consumers,
-): (subject: string) => string[] {
+): (subject: string) => readonly string[] {
   const names = [...consumers.keys()];
   const filters = new Sublist<number>();
   for (const [i, [name, info]] of [...consumers].entries())
     for (const filter of info === null ? commandSubjects(stream, name) : filtersOf(info))
       filters.insert(utf8ToLatin1(filter), i);
-  return (subject) =>
-    [...new Set(filters.match(utf8ToLatin1(subject), []))].map((i) => names[i] as string);
+  const cache = new Map<string, string[]>();
+  return (subject) => {
+    let found = cache.get(subject);
+    if (found !== undefined) return found;
+    if (cache.size >= MAX_CACHED_SUBJECTS) cache.clear();
+    found = [...new Set(filters.match(utf8ToLatin1(subject), []))].map((i) => names[i] as string);
+    cache.set(subject, found);
+    return found;
+  };
 }

@@ -1,6 +1,6 @@
 /** Finds the streams whose duplicate window is on course to need too much of the hub's memory. */
 import { formatDuration, type Millis, printable } from "../../core/index.ts";
-import type { Problem } from "../contract/problems.ts";
+import { type Problem, problemOf } from "../contract/problems.ts";
 import { NANOS } from "../contract/settings.ts";
 import { clockOf, CODES, hasCode, type JetStreamApi, type StreamInfo } from "./api.ts";
 
@@ -11,13 +11,10 @@ const GIGABYTE = 1e9;
 const MIN_SPAN: Millis = 10_000;
 /** The stream of the fleet guide, which a login may be able to read without listing all streams. */
 const READINGS_STREAM = "READINGS";
-const REMEDY =
-  'Shorten it with "nats stream edit STREAM --dupe-window 2m", and let readers drop repeats (see docs/spool-reference.md#repeats)';
 
 type DatedStream = StreamInfo & {
-  readonly created: string;
   readonly config: { readonly retention: string; readonly first_seq?: number };
-  readonly state: { readonly first_seq: number; readonly first_ts: string };
+  readonly state: { readonly first_ts: string };
 };
 
 export async function windowProblems(api: JetStreamApi): Promise<Problem[]> {
@@ -25,8 +22,7 @@ export async function windowProblems(api: JetStreamApi): Promise<Problem[]> {
     const window = (stream.config.duplicate_window ?? 0) / NANOS;
     const gigabytes = (BYTES_PER_ID * window * messagesPerMilli(stream)) / GIGABYTE;
     const text = `The duplicate window of ${printable(stream.config.name)} (${formatDuration(window)}) is on course to need ${gigabytes.toFixed(1)} GB of memory on each replica`;
-    // Programs switch over all of `ProblemCode`, so this problem has no code of its own.
-    return gigabytes > 1 ? [{ code: "other", scope: "hub", text, remedy: REMEDY }] : [];
+    return gigabytes > 1 ? [problemOf("duplicate_window", text)] : [];
   });
 }
 

@@ -1,5 +1,5 @@
 /** What an ordinary login can learn about a hub's version and shape. */
-import { problemOf } from "../contract/problems.ts";
+import { type Problem, problemOf } from "../contract/problems.ts";
 import type { JetStreamApi, StreamConfig } from "./api.ts";
 
 /** In the metadata of the command stream. `init` sets it, so that a list need not ask every server. */
@@ -41,9 +41,44 @@ export async function isSuperCluster({ nc }: JetStreamApi): Promise<boolean | nu
     : servers.some(({ cluster }) => cluster && !known.has(cluster));
 }
 
+export interface AccountInfo {
+  readonly storage: number;
+  readonly reserved_storage?: number;
+  readonly limits: { readonly max_storage: number; readonly max_consumers: number };
+  readonly tiers?: Readonly<Record<string, AccountInfo>>;
+  readonly api?: { readonly level?: number };
+}
+
+/** Null if the login may not ask. */
+export const readAccount = (api: JetStreamApi): Promise<AccountInfo | null> =>
+  api.call<AccountInfo>("INFO").catch(() => null);
+
+/** Before 2.12, nats-server does not load a stream that allows more consumers than its account. */
+export const loadsAnyConsumerLimit = ({ nc }: JetStreamApi, account: AccountInfo | null): boolean =>
+  account === null
+    ? !/^2\.(9|10|11)\./.test(nc.info?.version ?? "")
+    : (account.api?.level ?? 0) > 1;
+
+/** Frond 0.4.0 and earlier gave the stream a limit on consumers at every hub. */
+export function consumerLimitProblems(
+  api: JetStreamApi,
+  account: AccountInfo | null,
+  config: StreamConfig,
+): Problem[] {
+  const { max_consumers: own = -1, num_replicas, name } = config;
+  const allowed = (account?.tiers?.[`R${num_replicas}`] ?? account)?.limits.max_consumers ?? -1;
+  if (allowed <= 0 || own <= allowed || loadsAnyConsumerLimit(api, account)) return [];
+  return [
+    problemOf(
+      "consumer_limit",
+      `${name} allows ${own} consumers and its account only ${allowed}, so this nats-server will not load the stream after a restart`,
+    ),
+  ];
+}
+
 /** From API level 1, a hub refuses `Nats-TTL` unless the stream allows it. Older hubs ignore the header. */
 export async function hasMessageTtl(api: JetStreamApi): Promise<boolean> {
-  const account = await api.call<{ api?: { level?: number } }>("INFO").catch(() => null);
+  const account = await readAccount(api);
   return account === null
     ? !/^2\.(9|10)\./.test(api.nc.info?.version ?? "")
     : (account.api?.level ?? 0) > 0;

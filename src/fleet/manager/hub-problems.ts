@@ -2,26 +2,31 @@
 import { COMMANDS_STREAM, RESULTS_STREAM } from "../contract/names.ts";
 import { type Problem, problemOf } from "../contract/problems.ts";
 import { NANOS, receiptSettings } from "../contract/settings.ts";
-import type { JetStreamApi, StreamInfo } from "./api.ts";
+import { clockOf, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { type Consumers, receiversIn } from "./consumers.ts";
 import { windowProblems } from "./duplicate-windows.ts";
-import { hasMessageTtl, SUPER_CLUSTER, SUPER_CLUSTER_KEY } from "./hub-checks.ts";
+import { certificateProblems, certificatesOf } from "./hub-certificates.ts";
+import {
+  consumerLimitProblems,
+  hasMessageTtl,
+  readAccount,
+  SUPER_CLUSTER,
+  SUPER_CLUSTER_KEY,
+} from "./hub-checks.ts";
 import { scan } from "./scan.ts";
 import { nameIn } from "./subjects.ts";
 import { counted, someOf } from "./words.ts";
 
 const WARNING_SHARE = 0.8;
 const MAX_HOLDERS = 3;
-/** In a larger stream, the devices are ranked by their number of messages, which needs no scan. */
+/** In a larger stream, the devices are ranked by their number of commands, or by the latest results. */
 const MAX_SCANNED = 20_000;
 /** About what a stream stores with each message besides its subject and payload. */
 const OVERHEAD = 30;
 
-interface Usage {
-  readonly storage: number;
-  readonly limits: { readonly max_storage: number };
-  readonly tiers?: Readonly<Record<string, Usage>>;
-}
+/** By stream. The holders are read again only when its size has changed by this share. */
+const knownHolders = new WeakMap<JetStreamApi, Map<string, { bytes: number; text: string }>>();
+const RECOUNT_SHARE = 0.02;
 
 const shareOf = (used: number, limit = 0): number => (limit > 0 ? used / limit : 0);
 const percent = (share: number): string => `${Math.floor(100 * share)} %`;
@@ -35,13 +40,15 @@ export async function hubProblems(
 ): Promise<Problem[]> {
   const { config } = commands;
   const told = status?.config.republish?.dest;
-  const [full, stray, windows, refusesTtl] = await Promise.all([
+  const [certificates, full, stray, windows, refusesTtl] = await Promise.all([
+    api.readCertificates?.() ?? certificatesOf(api.nc),
     storageProblems(api, commands, status),
     strayCommands(api, commands, consumers).catch(() => []),
     windowProblems(api).catch(() => []),
     config.allow_msg_ttl !== true && hasMessageTtl(api),
   ]);
   return [
+    ...certificateProblems(certificates, clockOf(commands)()),
     ...full,
     ...stray,
     ...windows,
@@ -73,9 +80,9 @@ async function storageProblems(
 ): Promise<Problem[]> {
   const [results, account] = await Promise.all([
     api.stream(RESULTS_STREAM, false).catch(() => null),
-    api.call<Usage>("INFO").catch(() => null),
+    readAccount(api),
   ]);
-  const problems: Problem[] = [];
+  const problems = consumerLimitProblems(api, account, commands.config);
   const add = async (code: Problem["code"], text: string, stream: StreamInfo): Promise<void> => {
     const names = stream === status ? "" : await holders(api, stream).catch(() => "");
     const problem = problemOf(
@@ -119,6 +126,10 @@ async function storageProblems(
 
 /** For example "pump-1 (93 %), pump-2 (4 %)". */
 async function holders(api: JetStreamApi, { config, state }: StreamInfo): Promise<string> {
+  const known = knownHolders.get(api) ?? new Map<string, { bytes: number; text: string }>();
+  const last = known.get(config.name);
+  if (last && Math.abs(last.bytes - state.bytes) < RECOUNT_SHARE * state.bytes) return last.text;
+  const from = state.messages > MAX_SCANNED ? state.last_seq - MAX_SCANNED : 1;
   const amounts = new Map<string, number>();
   let total = 0;
   const count = (subject: string, amount: number): void => {
@@ -126,12 +137,14 @@ async function holders(api: JetStreamApi, { config, state }: StreamInfo): Promis
     total += amount;
     if (name?.includes("/") === false) amounts.set(name, (amounts.get(name) ?? 0) + amount);
   };
-  if (state.messages > MAX_SCANNED)
+  if (from > 1 && config.name === COMMANDS_STREAM)
     for (const [subject, messages] of await api.subjects(config.name)) count(subject, messages);
   else
-    await scan(api, { stream: config.name, to: state.last_seq }, ({ subject, size }) =>
+    await scan(api, { stream: config.name, from, to: state.last_seq }, ({ subject, size }) =>
       count(subject, OVERHEAD + subject.length + size),
     );
   const most = [...amounts].sort(([, a], [, b]) => b - a).slice(0, MAX_HOLDERS);
-  return someOf(most.map(([name, amount]) => `${name} (${percent(amount / total)})`));
+  const text = someOf(most.map(([name, amount]) => `${name} (${percent(amount / total)})`));
+  knownHolders.set(api, known.set(config.name, { bytes: state.bytes, text }));
+  return text;
 }

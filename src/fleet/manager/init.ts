@@ -16,6 +16,7 @@ import {
 } from "../contract/names.ts";
 import {
   COMMANDS_SETTINGS,
+  MAX_CONSUMERS,
   NANOS,
   receiptSettings,
   RESULTS_SETTINGS,
@@ -24,7 +25,16 @@ import {
 } from "../contract/settings.ts";
 import { CODES, hasCode, type JetStreamApi, type StreamConfig, type StreamInfo } from "./api.ts";
 import { badArgument, cannot } from "./errors.ts";
-import { hasMessageTtl, hubWarnings, isSuperCluster, SUPER_CLUSTER_KEY } from "./hub-checks.ts";
+import {
+  type AccountInfo,
+  consumerLimitProblems,
+  hasMessageTtl,
+  hubWarnings,
+  isSuperCluster,
+  loadsAnyConsumerLimit,
+  readAccount,
+  SUPER_CLUSTER_KEY,
+} from "./hub-checks.ts";
 import { SUBJECTS_KEY } from "./subjects.ts";
 
 const REPLICAS = 3;
@@ -35,8 +45,10 @@ const STATUS_SHARE = 1 / 4;
 export interface InitOptions {
   /** How long a command stays valid, in milliseconds; 0 for no limit. The default is 7 days. */
   readonly maxAge?: number;
-  /** The limit on the size of all stored commands. */
+  /** The limit on the size of all stored commands. Results that need a limit get the same, if it fits. */
   readonly maxBytes?: number;
+  /** The limit on the size of all stored results. */
+  readonly resultsMaxBytes?: number;
   /** The copies of each stream. The default is 3 if the hub can replicate. */
   readonly replicas?: number;
   /** The subjects of a device's commands. The default is `commands.{{name()}}.>`. */
@@ -64,11 +76,12 @@ export interface InitReport {
 interface Setup {
   readonly api: JetStreamApi;
   readonly report: InitReport;
+  readonly flags: InitOptions;
 }
 
 export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<InitReport> {
   const report: InitReport = { streams: [], notes: [], warnings: [] };
-  const setup = { api, report };
+  const setup = { api, report, flags };
   const { maxAge, maxBytes, replicas, subjects } = flags;
   checkFlags(flags);
   const before = await api.stream(COMMANDS_STREAM).catch(cannot(`read ${COMMANDS_STREAM}`));
@@ -90,7 +103,15 @@ export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<
     ...(templates && { subjects: streamSubjects(templates) }),
     ...(Object.values({ ...metadata, ...before?.config.metadata }).some(Boolean) && { metadata }),
   };
-  const commands = await ensure(setup, before, changes, COMMANDS_SETTINGS);
+  const account = await readAccount(api);
+  const defaults = {
+    ...COMMANDS_SETTINGS,
+    ...(loadsAnyConsumerLimit(api, account) && { max_consumers: MAX_CONSUMERS }),
+  };
+  const commands = await allowDirect(
+    setup,
+    await ensure(setup, before, changes, defaults, requiredBytes(account)),
+  );
   if (commands.allow_msg_ttl !== true) await allowTtl(setup, commands);
   const status = await api.stream(STATUS_STREAM).catch(cannot(`read ${STATUS_STREAM}`));
   const statusChanges = {
@@ -111,7 +132,27 @@ export async function initFleet(api: JetStreamApi, flags: InitOptions): Promise<
     );
   });
   report.warnings.push(...hubWarnings(api, commands));
+  for (const { text, remedy } of consumerLimitProblems(api, account, commands))
+    report.warnings.push(`${text}. ${remedy}`);
   return report;
+}
+
+/** The size for the commands, if the account requires one. It leaves room for the other two streams. */
+function requiredBytes(account: AccountInfo | null): number {
+  const tier = account?.tiers?.[`R${REPLICAS}`] ?? account?.tiers?.["R1"] ?? account;
+  const { max_storage: limit = -1 } = tier?.limits ?? {};
+  const free = limit > 0 ? limit - (tier?.reserved_storage ?? 0) : Infinity;
+  let size = REQUIRED_BYTES;
+  while (size > MIN_BYTES && size * (1 + 2 * STATUS_SHARE) > free) size /= SHRINK_FACTOR;
+  return size;
+}
+
+/** Frond 0.4.0 created the stream without it. Reading then only takes more calls, so a refusal is ignored. */
+async function allowDirect({ api, report }: Setup, config: StreamConfig): Promise<StreamConfig> {
+  if (config.allow_direct === true) return config;
+  const info = await api.updateStream({ ...config, allow_direct: true }).catch(() => null);
+  if (info !== null) report.streams[0] &&= { ...report.streams[0], action: "updated" };
+  return info?.config ?? config;
 }
 
 /** A stream that nats-server 2.10 has created refuses `Nats-TTL` after the hub's upgrade. */
@@ -121,7 +162,7 @@ async function allowTtl({ api, report }: Setup, config: StreamConfig): Promise<v
     return;
   }
   try {
-    await api.callWithRetries(`STREAM.UPDATE.${config.name}`, { ...config, allow_msg_ttl: true });
+    await api.updateStream({ ...config, allow_msg_ttl: true });
     report.streams[0] &&= { ...report.streams[0], action: "updated" };
     report.notes.push(`${config.name} now accepts Nats-TTL`);
   } catch (error) {
@@ -145,14 +186,36 @@ async function ensureResults(
   const changes = {
     ...(isWrong && { max_age }),
     ...(flags.replicas !== undefined && { num_replicas: flags.replicas }),
+    ...(flags.resultsMaxBytes !== undefined && { max_bytes: flags.resultsMaxBytes || -1 }),
   };
-  await ensure(
+  const config = await ensure(
     setup,
     before,
     changes,
     { ...RESULTS_SETTINGS, max_age, num_replicas: commands.num_replicas },
     size,
   );
+  if (config.max_bytes > 0 && flags.resultsMaxBytes === undefined) await growResults(setup, config);
+}
+
+/** Raises the limit of the results towards `--max-bytes`, as far as the account allows. */
+async function growResults({ api, report, flags }: Setup, config: StreamConfig): Promise<void> {
+  const { streams, notes } = report;
+  const { maxBytes: wanted = 0 } = flags;
+  let size = wanted;
+  for (; size > config.max_bytes; size = Math.floor(size / 2)) {
+    if ((await api.updateStream({ ...config, max_bytes: size }).catch(() => null)) === null)
+      continue;
+    const last = streams.pop() as StreamReport;
+    streams.push({
+      ...last,
+      action: last.action === "created" ? "created" : "updated",
+      maxBytes: size,
+    });
+    break;
+  }
+  if (size < wanted)
+    notes.push(`The account has no room to give ${config.name} the size of --max-bytes too`);
 }
 
 /** Gives the connected devices a receipt with the new `max_age`. The others get it with their next status. */
@@ -219,9 +282,7 @@ async function ensure(
     ).catch(cannot(`create ${name}`));
   } else if (JSON.stringify(wanted) !== JSON.stringify(info.config)) {
     action = "updated";
-    info = await setup.api
-      .callWithRetries<StreamInfo>(`STREAM.UPDATE.${name}`, wanted)
-      .catch(cannot(`update ${name}`));
+    info = await setup.api.updateStream(wanted).catch(cannot(`update ${name}`));
   }
   const { subjects = [], num_replicas: replicas, max_age, max_bytes } = info.config;
   const limits = { maxAge: max_age / NANOS, maxBytes: Math.max(0, max_bytes) };
@@ -255,12 +316,18 @@ async function create(
       CODES.noTier,
       CODES.noPeers,
       CODES.noResources,
+      CODES.maxStreams,
     );
     // A member that is down for a moment must not cost the fleet its replicas for good.
-    if (!cannotReplicate || config["num_replicas"] !== undefined || /offline/.test(error.reason))
-      throw error;
+    const isFixed = setup.flags.replicas !== undefined || config["num_replicas"] === 1;
+    if (!cannotReplicate || isFixed || /offline/.test(error.reason)) throw error;
+    const single = await create(setup, { ...config, num_replicas: 1 }, size, isSized).catch(
+      (second: unknown) => Promise.reject(hasCode(second, CODES.noTier) ? error : second),
+    );
     if (error.apiCode !== CODES.notClustered)
-      setup.report.notes.push(`The hub refuses ${REPLICAS} replicas: ${error.reason}`);
-    return create(setup, { ...config, num_replicas: 1 }, size, isSized);
+      setup.report.notes.push(
+        `The hub refuses ${REPLICAS} replicas: ${error.reason}. ${config.name} has one`,
+      );
+    return single;
   }
 }

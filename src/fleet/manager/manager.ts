@@ -16,6 +16,7 @@ import {
 } from "./members.ts";
 import { prune, type PruneOptions, type PruneReport } from "./prune.ts";
 import { cancelRequest } from "./requests/cancel.ts";
+import type { Note } from "./requests/records.ts";
 import { readResults, type ResultsOptions } from "./requests/results.ts";
 import { type RequestOptions, sendRequest, type SentRequest } from "./requests/send.ts";
 
@@ -23,6 +24,8 @@ import { type RequestOptions, sendRequest, type SentRequest } from "./requests/s
 export class FleetManager {
   /** @internal */
   readonly api: JetStreamApi;
+  /** @internal The notes of new requests, for a wait that follows at once. */
+  readonly justSent = new Map<string, readonly Note[]>();
 
   constructor(nc: NatsConnection, options: FleetManagerOptions = {}) {
     this.api = new JetStreamApi(nc, options);
@@ -54,20 +57,28 @@ export class FleetManager {
   }
 
   /** Stores a request for each device at the hub. `*` in a name stands for any characters. */
-  request(
+  async request(
     devices: string | readonly string[],
     subject: string,
     payload: string | Uint8Array = "",
     options: RequestOptions = {},
   ): Promise<SentRequest> {
     const data = typeof payload === "string" ? Buffer.from(payload) : payload;
-    return sendRequest(this.api, { ...options, patterns: [devices].flat(), subject, data });
+    const { notes, ...sent } = await sendRequest(this.api, {
+      ...options,
+      patterns: [devices].flat(),
+      subject,
+      data,
+    });
+    this.justSent.set(sent.id, notes);
+    setTimeout(() => this.justSent.delete(sent.id)).unref();
+    return sent;
   }
 
   /** Reads each device's state and answer. With `wait`, it resolves when all have ended. */
   async results(id: string, options: ResultsOptions = {}): Promise<RequestRow[]> {
     checkNames(options.devices ?? []);
-    return readResults(this.api, id, options);
+    return readResults(this.api, id, options, this.justSent.get(id));
   }
 
   /** Withdraws a request where the hub has not sent it, and resolves with all states. */

@@ -2,9 +2,10 @@
 import { deviceNameFault } from "../../config/index.ts";
 import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../contract/names.ts";
-import { consumerSettings } from "../contract/settings.ts";
+import { consumerSettings, MAX_CONSUMERS } from "../contract/settings.ts";
 import { absentIf, CODES, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
+import { loadsAnyConsumerLimit, readAccount } from "./hub-checks.ts";
 import { cancelAllOf } from "./requests/cancel.ts";
 import { lastTaken } from "./resume.ts";
 import { commandSubjects, ownSubjects } from "./subjects.ts";
@@ -13,6 +14,7 @@ import { counted, someOf } from "./words.ts";
 
 /** Each replicated consumer costs every member CPU time while it is idle. */
 const MAX_REPLICATED = 1000;
+const DEFAULT_MAX_CONSUMERS = 1000;
 const CONCURRENCY = 32;
 
 export interface AddOptions {
@@ -66,6 +68,7 @@ export async function addDevices(
   const taken = await lastTaken(api, stream, missing).catch(
     cannot("read what the devices have taken"),
   );
+  if (known.size + missing.length >= DEFAULT_MAX_CONSUMERS) await allowManyConsumers(api, stream);
   const added = new Set<string>();
   const failure = await inParallel(missing, CONCURRENCY, async (name) => {
     const seq = taken.last.get(name);
@@ -80,6 +83,7 @@ export async function addDevices(
     };
     await api.callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body);
     added.add(name);
+    api.onProgress?.("Adding devices", added.size / missing.length);
   }).catch((error: unknown) => error);
   const existing = wanted.filter((name) => known.has(name));
   const report: AddReport = { added: [...added], existing, updated: [], notes: [] };
@@ -101,6 +105,12 @@ export async function addDevices(
       throw new AddError(messageOf(error), report, error);
     });
   return report;
+}
+
+/** A stream that an older nats-server has created gets the default limit with the hub's upgrade. */
+async function allowManyConsumers(api: JetStreamApi, { config }: StreamInfo): Promise<void> {
+  if ((config.max_consumers ?? 0) <= 0 && loadsAnyConsumerLimit(api, await readAccount(api)))
+    await api.updateStream({ ...config, max_consumers: MAX_CONSUMERS }).catch(() => null);
 }
 
 /** Gives existing consumers the settings of new ones, as after a change of the stream's subjects. */

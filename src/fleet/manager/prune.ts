@@ -1,18 +1,17 @@
 /** Deletes the commands that devices have taken and, if asked, old results. */
-import { COMMANDS_STREAM, RESULTS_STREAM, resultSubject } from "../contract/names.ts";
-import { absentIf, clockOf, CODES, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
-import { type Consumers, filtersOf, readConsumers, receiversIn, takenUpTo } from "./consumers.ts";
-import { badArgument } from "./errors.ts";
-import { groupBy } from "./group-by.ts";
-import { deleteCommands, recordAndDelete } from "./requests/cancel.ts";
-import { type Command, type Entry, Ledger } from "./requests/ledger.ts";
-import { type Note, recordSubject, writeNotes } from "./requests/records.ts";
-import { findings, readCommands, survey, verdictOf } from "./requests/survey.ts";
-
-const PARALLEL_PURGES = 16;
+import { COMMANDS_STREAM, RESULTS_STREAM } from "../contract/names.ts";
+import { clockOf, CODES, hasCode, isFull, type JetStreamApi } from "./api.ts";
+import { readConsumers } from "./consumers.ts";
+import { badArgument, cannot } from "./errors.ts";
+import { compactResults, type Cutoff } from "./history/compact.ts";
+import { History } from "./history/history.ts";
+import { TakenCommands } from "./history/taken.ts";
+import { recordAndDelete } from "./requests/cancel.ts";
+import { type Command, scanCommands } from "./requests/commands.ts";
+import { type Note, writeNotes } from "./requests/records.ts";
 
 export interface PruneOptions {
-  /** Also forgets the requests that ended at least this many milliseconds ago. Their IDs become free. */
+  /** Also deletes the results that are this many milliseconds old. An ID that has ended everywhere becomes free. */
   readonly results?: number | undefined;
 }
 
@@ -22,12 +21,10 @@ export interface PruneReport {
   readonly kept: number;
   /** The number of IDs whose results were deleted. */
   readonly forgotten: number;
+  /** The number of deleted results whose ID is still open at another device. Their states remain. */
+  readonly summarized?: number;
   /** What could not be learned, in sentences. The commands of those devices were kept. */
   readonly gaps: string[];
-}
-
-interface Addressed extends Command {
-  readonly names: readonly string[];
 }
 
 export async function prune(
@@ -37,103 +34,47 @@ export async function prune(
   if (age !== undefined && !(age >= 0)) throw badArgument("--results must not be negative");
   const stream = await api.existingStream(COMMANDS_STREAM);
   const gaps: string[] = [];
-  // A command that is still stored after its consumer has passed it was taken, and did not expire.
   const consumers = await readConsumers(api, stream.state.consumer_count, gaps);
-  const receivers = receiversIn(stream.config, consumers);
-  const commands = (await readCommands(api, stream, {})).map((one) => ({
-    ...one,
-    names: receivers(one.subject),
-  }));
-  const floors = new Map([...consumers].map(([name, info]) => [name, info ? takenUpTo(info) : 0]));
-  const taken = commands.filter(
-    ({ names, seq }) => names.length > 0 && names.every((name) => seq <= (floors.get(name) ?? 0)),
-  );
-  const left = new Set<Addressed>(commands);
-  const remove = (chosen: readonly Addressed[]): Promise<number> =>
-    removeCommands(api, consumers, left, chosen);
-  const kept = commands.length - taken.length;
+  const taken = new TakenCommands(api, stream, consumers);
   const results = await api
     .stream(RESULTS_STREAM)
-    .catch(taken.some(({ id }) => id !== "") ? null : absentIf(CODES.denied));
-  if (results === null) return { deleted: await remove(taken), kept, forgotten: 0, gaps };
-  const ledger = new Ledger(api, {});
-  // The stored commands can be the proof that another request was never sent.
-  await writeNotes(api, findings(ledger, await survey(api, ledger))).catch(() => null);
-  const notesOf = ({ names, ...command }: Addressed): Note[] =>
-    names
-      .filter((name) => command.id !== "" && ledger.get(command.id, name)?.result === undefined)
-      .map((name) => ({
-        ...command,
-        ...ledger.get(command.id, name)?.copies.get(command.seq),
-        name,
-        event: "taken",
-      }));
-  // The first two steps need no record, and make room for those of the third.
-  let deleted = await remove(taken.filter((command) => notesOf(command).length === 0));
-  const forgotten = age === undefined ? 0 : await forgetRequests(api, ledger, results, left, age);
-  const open = taken.filter((command) => left.has(command));
-  deleted += await recordAndDelete(api, open.flatMap(notesOf), () => remove(open));
-  return { deleted, kept, forgotten, gaps };
-}
-
-/**
- * One purge deletes a device's oldest commands. It also moves the device's consumer, which could
- * then skip the commands of its other filters, so all other cases are deleted one by one.
- */
-async function removeCommands(
-  api: JetStreamApi,
-  consumers: Consumers,
-  left: Set<Addressed>,
-  chosen: readonly Addressed[],
-): Promise<number> {
-  const singles = new Set(chosen);
-  const blocked = new Set<string>();
-  const purges = new Map<string, number>();
-  for (const command of left) {
-    const { names, seq } = command;
-    const info =
-      names.length === 1 && !blocked.has(names[0] as string) && consumers.get(names[0] as string);
-    const [filter, ...more] = info ? filtersOf(info) : [];
-    if (filter !== undefined && more.length === 0 && singles.delete(command))
-      purges.set(filter, seq + 1);
-    else for (const name of names) blocked.add(name);
+    .catch((error: unknown) => (hasCode(error, CODES.denied) ? error : Promise.reject(error)));
+  if (results === null || results instanceof Error) {
+    await scanCommands(api, stream, {}, (command) => taken.add(command));
+    if (results !== null && taken.hasRequests) throw results;
+    return { deleted: await taken.delete(), kept: taken.kept, forgotten: 0, gaps };
   }
-  let deleted = await deleteCommands(
-    api,
-    [...singles].map(({ seq }) => seq),
-  );
-  await inParallel([...purges], PARALLEL_PURGES, async ([filter, below]) => {
-    const purged = await api.purge(COMMANDS_STREAM, filter, below);
-    deleted += purged;
+  const cutoff: Cutoff = { time: clockOf(results)() - (age ?? 0), seq: results.state.last_seq + 1 };
+  const history = new History(api, ({ seq, time }) => {
+    if (time > cutoff.time) cutoff.seq = Math.min(cutoff.seq, seq);
   });
-  for (const command of chosen) left.delete(command);
-  return deleted;
-}
-
-async function forgetRequests(
-  api: JetStreamApi,
-  ledger: Ledger,
-  results: StreamInfo,
-  left: ReadonlySet<Command>,
-  age: number,
-): Promise<number> {
-  const found = await survey(api, ledger, true);
-  const limit = Math.min(clockOf(found.stream)() - age, Date.parse(results.ts ?? "") || Infinity);
-  const stored = new Set([...left].map(({ id }) => id));
-  const hasEnded = (entry: Entry): boolean => {
-    const { state, isPassing = false } = verdictOf(entry, found);
-    const isOld = [entry.result, entry.plan, ...entry.copies.values()].every(
-      (event) => (event?.time ?? 0) <= limit,
-    );
-    return isOld && !isPassing && state !== "waiting" && state !== "queued";
-  };
-  const old = [...groupBy(ledger.entries, ({ id }) => id)].filter(
-    ([id, entries]) => !stored.has(id) && entries.every(hasEnded),
-  );
-  await inParallel(old, PARALLEL_PURGES, async ([id]) => {
-    // A record without its results would give wrong states, so the record goes first.
-    await api.purge(RESULTS_STREAM, recordSubject(id));
-    await api.purge(RESULTS_STREAM, resultSubject("*", id));
+  const unanswered: { command: Command; name: string }[] = [];
+  await history.update();
+  const latest = await api.existingStream(COMMANDS_STREAM);
+  await history.readCommands(latest, consumers, (command) => {
+    for (const name of taken.add(command))
+      if (command.id !== "" && !history.hasEnded(command.id, name))
+        unanswered.push({ command, name });
   });
-  return old.length;
+  // The stored commands can be the proof that another request was never sent.
+  await writeNotes(api, await history.judge(latest)).catch(() => null);
+  const notes = unanswered.flatMap(({ command, name }): Note | [] => {
+    const note = history.get(command.id, name)?.copies.get(command.seq);
+    return note === undefined ? [] : { ...note, event: "taken" };
+  });
+  // A command that needs a record stays until the other steps have made room for it.
+  const held = await writeNotes(api, notes).then(
+    () => [],
+    (error: unknown) => (isFull(error) ? notes : cannot("record the requests")(error)),
+  );
+  const seqs = new Set(held.map(({ seq }) => seq));
+  let deleted = await taken.delete(seqs);
+  for (const { id } of held) taken.keptIds.add(id);
+  await history.update();
+  const { forgotten = 0, summarized = 0 } =
+    age === undefined ? {} : await compactResults(api, history, cutoff, taken.keptIds);
+  const rest = held.length === 0 ? 0 : await recordAndDelete(api, held, () => taken.delete());
+  deleted += rest ?? 0;
+  const kept = taken.kept + (rest === null ? seqs.size : 0);
+  return { deleted, kept, forgotten, ...(summarized > 0 && { summarized }), gaps };
 }

@@ -3,7 +3,7 @@ import type { JetStreamApi, StreamInfo } from "./api.ts";
 import { receiversIn } from "./consumers.ts";
 import { codeOf } from "./errors.ts";
 import { Ledger } from "./requests/ledger.ts";
-import { filterFor, readCommands } from "./requests/survey.ts";
+import { type Command, filterFor, scanCommands } from "./requests/commands.ts";
 import { readStatuses } from "./statuses.ts";
 
 /** A fleet works without `FLEET_RESULTS`, and a login for `add` need not be allowed to read messages. */
@@ -35,12 +35,9 @@ export async function lastTaken(
   if (known.length === 0) return { last, unsure };
   const ledger = new Ledger(api, { names: known });
   await ledger.update().catch(unlessOutage);
-  const commands = await readCommands(api, stream, { filter: filterFor(stream, known) }).catch(
-    unlessOutage,
-  );
   const receivers = receiversIn(stream.config, new Map(known.map((name) => [name, null])));
   const seen = new Set<object | undefined>();
-  for (const { id, seq, time, subject } of commands ?? []) {
+  const visit = ({ id, seq, time, subject }: Command): void => {
     for (const name of receivers(subject)) {
       const store = reports?.get(name)?.status?.store;
       const entry = ledger.get(id, name);
@@ -53,6 +50,7 @@ export async function lastTaken(
       } else unsure.add(name);
       seen.add(entry);
     }
-  }
+  };
+  await scanCommands(api, stream, { filter: filterFor(stream, known) }, visit).catch(unlessOutage);
   return { last, unsure };
 }

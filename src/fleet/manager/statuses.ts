@@ -4,7 +4,8 @@ import { STATUS_STREAM, statusSubject } from "../contract/names.ts";
 import { MAX_STATUS_BYTES, STATUS, type Status } from "../contract/status.ts";
 import { ApiError, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import type { ConsumerInfo } from "./consumers.ts";
-import { readMessage, scan, type Stored } from "./scan.ts";
+import { readMessage, scan } from "./scan.ts";
+import type { Stored } from "./stored.ts";
 
 const MAX_SINGLE_READS = 256;
 

@@ -152,6 +152,11 @@ class TcpTransport implements Transport {
     }
   }
 
+  /** As in the client's own transport. A fleet's manager reads the hub's certificates from it. */
+  get socket(): Socket {
+    return this.#socket;
+  }
+
   isEncrypted(): boolean {
     return "encrypted" in this.#socket;
   }

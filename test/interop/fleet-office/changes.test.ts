@@ -2,7 +2,9 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { deflateRawSync } from "node:zlib";
 import { connect } from "@nats-io/transport-node";
+import { readMessage } from "../../../src/fleet/manager/scan.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import {
@@ -32,6 +34,31 @@ test("records of version 1 are read, and those of a later version are refused", 
   match(warnings.join(), /cancelled or has expired .* new ID .*: b(,| and) c$/);
   await o.publish("fleet.result.frond/.request.x", "?", { "Frond-Record": "2" });
   await rejects(o.fleet.results("x"), /later release/);
+});
+
+test("a summary in the stream's metadata and an index of version 1 are read", async (t) => {
+  const o = await Office.open(t, await startHub(t, frondServer, 1, ["enabled"]));
+  const { api } = o.fleet;
+  const { config, created } = await api.existingStream("FLEET_COMMANDS");
+  const text =
+    '{"event":"taken","time":1,"ttl":0,"subject":"valve","state":"failed","devices":[{"name":"a","seq":1}]}';
+  const journal = deflateRawSync(JSON.stringify([{ id: "x", text }])).toString("base64");
+  await api.updateStream({ ...config, metadata: { "frond.records.1": journal } });
+  await o.has("x", { a: "failed" });
+  for (const id of ["123456789", "unlisted"])
+    await o.publish("commands.b.valve", "", { "Frond-Request": id });
+  await Promise.all(Array.from({ length: 500 }, () => o.publish("commands.c.valve")));
+  const index = (time = 0) =>
+    o.publish(
+      "fleet.result.frond/.index.commands",
+      `{"created":${Date.parse(created)},"from":1,"to":502,"time":${time},"ids":[3808858755]}`,
+      { "Frond-Index": "1" },
+    );
+  await index((await readMessage(api, "FLEET_COMMANDS", { seq: 502 }))?.time);
+  await o.has("123456789", { b: "waiting" });
+  await rejects(o.fleet.results("unlisted"), { code: "NO_REQUEST" });
+  await index(1);
+  await o.has("unlisted", { b: "waiting" });
 });
 
 test("an expiry that no reader has recorded is named by a repeat, or by the error", async (t) => {

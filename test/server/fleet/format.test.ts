@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { isRepeat, readDelivery, withDelivery } from "../../../src/fleet/device/delivery.ts";
 import { emptyState } from "../../../src/fleet/device/records.ts";
+import { Unanswered } from "../../../src/fleet/device/unanswered.ts";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import { Log } from "../../../src/storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
@@ -115,4 +116,14 @@ test("a recreated stream is recognised even if the hub's clock was set back", ()
     [at(1, 100), at(1, 7000), at(9, 5500), at(10, 5500)].map((one) => isRepeat(had, one)),
     [false, false, false, false],
   );
+});
+
+test("the note of unanswered requests is read in version 1, and ignored in a later one", () => {
+  const request = { seq: 7, stream_seq: 3, id: "up", attempts: 1 };
+  const read = (version: number) =>
+    new Unanswered({
+      getNote: () => JSON.stringify({ version, requests: [request] }),
+      setNote() {},
+    }).get(7);
+  deepEqual([read(1), read(2)], [request, undefined]);
 });

@@ -28,7 +28,7 @@ async function requested(t: TestContext, options: StartOptions = {}, remote = {}
     const [row] = await manager.results("a", { wait: true });
     return `${row?.state}: ${row?.error ?? row?.answer}`;
   };
-  return { server, log, result };
+  return { server, log, result, manager };
 }
 
 for (const allowsTtl of [true, false]) {
@@ -74,7 +74,7 @@ test("an MQTT 5 client answers on the response topic", async (t) => {
 });
 
 test("an MQTT 3 client answers with its acknowledgement, so at QoS 0 it only observes", async (t) => {
-  const { server, result, log } = await requested(t, MQTT, { denyExports: ["$JS.API.>"] });
+  const { server, result, log, manager } = await requested(t, MQTT, { denyExports: ["$JS.API.>"] });
   const [observer, client] = [
     await Mqtt.connect(server, { id: "a" }),
     await Mqtt.connect(server, { id: "b" }),
@@ -86,6 +86,7 @@ test("an MQTT 3 client answers with its acknowledgement, so at QoS 0 it only obs
   deepEqual([await observer.payloads(), queueOf(server)?.msgs], [["close"], 1]);
   client.ack(PUBACK, id);
   equal(await result(), "done: ");
+  equal((await manager.results("a"))[0]?.ack_only, true);
   deepEqual(
     log.filter((line) => /^warn.*\$JS\.API/.test(line)),
     [],

@@ -114,6 +114,19 @@ const STATES: Record<string, Record<string, Partial<Facts>>> = {
     "a new card reports after its expiry": { ...TAKEN, ...GONE, report: report(90, { store: {} }) },
   },
   unknown: {
+    "the device is ahead of a restored hub": {
+      ...GONE,
+      report: report(90, { store: { ...LATER, seq_time: at(20) } }),
+    },
+    "the device has noticed a restore": {
+      ...GONE,
+      consumer: after(3, 12, 80),
+      report: report(90, { store: { ...LATER, rewound_at: at(0) } }),
+    },
+    "it has expired in a link that the hub still takes for alive": {
+      ...GONE,
+      consumer: { ...after(2, 10), push_bound: true },
+    },
     "its consumer has no leader": { consumer: null },
     "the device was forgotten": { ...GONE, consumer: undefined },
     "its consumer was replaced": { ...GONE, consumer: { ...after(0, 0), created: date(70) } },

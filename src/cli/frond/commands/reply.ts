@@ -1,10 +1,19 @@
 /** `frond reply SUBJECT [BODY]`: answers requests with a text, an echo or a command's output. */
 import type { ExecFileException } from "node:child_process";
 import { execFile } from "node:child_process";
+import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Msg, MsgHdrs } from "@nats-io/transport-node";
 import { headers as emptyHeaders } from "@nats-io/transport-node";
 import type { Command } from "commander";
+import {
+  DEADLINE_HEADER,
+  ERROR_CODE_HEADER,
+  ERROR_HEADER,
+  REQUEST_HEADER,
+  STATE_HEADER,
+  TRUNCATED_HEADER,
+} from "../../../fleet/contract/request.ts";
 import { attempt } from "../text/bodies.ts";
 import type { Link } from "../client/connect.ts";
 import { target, withLink } from "../client/connect.ts";
@@ -24,6 +33,15 @@ interface ReplyOptions {
   header?: string[];
   count: number;
 }
+
+interface Reply {
+  readonly data: Uint8Array;
+  /** The headers that tell a fleet why its request is not done. */
+  readonly failure?: Readonly<Record<string, string>>;
+}
+
+/** A shell's exit codes for a program that cannot start, is missing, or got a signal. */
+const [CANNOT_START, NOT_FOUND, SIGNALLED] = [126, 127, 128];
 
 export function addReply(program: Command): void {
   const command = program
@@ -74,7 +92,7 @@ async function answerAll(
   });
   let answered = 0;
   for await (const request of subscription) {
-    if (await answer(request, answered, body, options)) answered += 1;
+    if (await answer(request, answered, body, options, link.nc.info?.max_payload)) answered += 1;
     if (options.count > 0 && answered === options.count) break;
   }
   await link.nc.flush();
@@ -88,6 +106,7 @@ async function answer(
   count: number,
   body: string,
   options: ReplyOptions,
+  maxPayload = Infinity,
 ): Promise<boolean> {
   log(`[#${count}] Received on subject ${quote(request.subject)}:`);
   for (const line of headerLines(request.headers)) log(line);
@@ -96,8 +115,22 @@ async function answer(
   outLine();
   if (options.sleep > 0) await sleep(Math.random() * options.sleep);
   try {
-    const data = await replyData(request, count, body, options);
-    const headers = replyHeaders(request, count, options);
+    const work = (): Promise<Reply> => replyData(request, count, body, options);
+    const isOfFleet =
+      request.headers
+        ?.keys()
+        .some((name) => name.toLowerCase() === REQUEST_HEADER.toLowerCase()) === true;
+    const reply = await (isOfFleet ? fleetReply(request, work) : work());
+    let headers = replyHeaders(request, count, options);
+    let { data } = reply;
+    if (isOfFleet) {
+      for (const [name, value] of Object.entries(reply.failure ?? {}))
+        (headers ??= emptyHeaders()).set(name, value);
+      if (data.length + blockSize(headers) > maxPayload) {
+        (headers ??= emptyHeaders()).set(TRUNCATED_HEADER, `${data.length}`);
+        data = data.subarray(0, Math.max(0, maxPayload - blockSize(headers)));
+      }
+    }
     if (!request.respond(data, headers === undefined ? {} : { headers })) {
       throw new CliError("nats: message does not have a reply");
     }
@@ -106,6 +139,29 @@ async function answer(
     log(`Could not publish reply: ${errorText(error)}`);
     return false;
   }
+}
+
+const blockSize = (headers: MsgHdrs | undefined): number =>
+  headers === undefined
+    ? 0
+    : Buffer.byteLength(["NATS/1.0", ...headerLines(headers), "", ""].join("\r\n"));
+
+const failureOf = (text: string, code: number): Record<string, string> => ({
+  [ERROR_HEADER]: text.replaceAll(/\s+/g, " ").slice(0, 200),
+  [ERROR_CODE_HEADER]: `${code}`,
+});
+
+/** A fleet's request always gets an answer, because its device would otherwise wait for minutes. */
+async function fleetReply({ headers }: Msg, work: () => Promise<Reply>): Promise<Reply> {
+  const data = new Uint8Array();
+  if (Date.now() > Date.parse(headers?.get(DEADLINE_HEADER) ?? "")) {
+    log("The request has expired, and is not begun");
+    return { data, failure: { [STATE_HEADER]: "expired", [ERROR_HEADER]: "it has expired" } };
+  }
+  return work().catch((error: unknown) => {
+    log(`The command cannot start: ${errorText(error)}`);
+    return { data, failure: failureOf(errorText(error), CANNOT_START) };
+  });
 }
 
 function replyHeaders(request: Msg, count: number, options: ReplyOptions): MsgHdrs | undefined {
@@ -122,12 +178,12 @@ async function replyData(
   count: number,
   body: string,
   options: ReplyOptions,
-): Promise<Uint8Array> {
-  if (options.echo) return request.data;
+): Promise<Reply> {
+  if (options.echo) return { data: request.data };
   const functions = messageFunctions(count, request.data);
   if (!options.command) {
     const bytes = Buffer.from(body);
-    return attempt("body", bytes, () => renderBytes(bytes, functions));
+    return { data: attempt("body", bytes, () => renderBytes(bytes, functions)) };
   }
   let line = options.command;
   request.subject.split(".").forEach((token, i) => {
@@ -142,7 +198,7 @@ async function replyData(
  * Runs the command and returns its stdout and stderr. A failure is logged, and its output still
  * sent.
  */
-function run(line: string, request: Msg): Promise<Uint8Array> {
+function run(line: string, request: Msg): Promise<Reply> {
   const [file, ...args] = splitWords(line);
   if (file === undefined) throw new CliError("the command is empty");
   const env = {
@@ -153,7 +209,12 @@ function run(line: string, request: Msg): Promise<Uint8Array> {
   return new Promise((resolve) => {
     const child = execFile(file, args, { env, encoding: "buffer", maxBuffer: 1 << 30 }, (error) => {
       if (error !== null) log(`Command ${quote(line)} failed to run: ${commandFault(error)}`);
-      resolve(Buffer.concat(pieces));
+      const data = Buffer.concat(pieces);
+      resolve(
+        error === null
+          ? { data }
+          : { data, failure: failureOf(commandFault(error), exitCodeOf(error)) },
+      );
     });
     const pieces: Buffer[] = [];
     const keep = (piece: Buffer): void => {
@@ -168,4 +229,10 @@ function run(line: string, request: Msg): Promise<Uint8Array> {
 function commandFault(error: ExecFileException): string {
   if (typeof error.code === "number") return `exit status ${error.code}`;
   return error.signal ? `signal: ${error.signal}` : error.message;
+}
+
+function exitCodeOf({ code, signal }: ExecFileException): number {
+  if (typeof code === "number") return code;
+  if (signal) return SIGNALLED + constants.signals[signal];
+  return code === "ENOENT" ? NOT_FOUND : CANNOT_START;
 }

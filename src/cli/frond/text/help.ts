@@ -23,5 +23,6 @@ a request on disk.home with the size of /home:
   frond reply 'disk.*' --command 'du -sh /{{1}}'
 
 The program finds the request in the variables NATS_REQUEST_SUBJECT and NATS_REQUEST_BODY.
+A fleet's request fails if the program fails, and is not begun after its deadline.
 ${TEMPLATE_HELP}
   Request          the body of the request, also as {{.Request}}`;

@@ -2,15 +2,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { COMMANDS_STREAM } from "../../contract/names.ts";
 import type { RequestRow } from "../../contract/rows.ts";
-import { CODES, hasCode, inParallel, type JetStreamApi } from "../api.ts";
+import { CODES, hasCode, inParallel, isFull, type JetStreamApi } from "../api.ts";
 import { cannot, FleetError } from "../errors.ts";
 import { nameIn } from "../subjects.ts";
 import { someOf } from "../words.ts";
-import { isUnsent } from "./judge.ts";
+import { isAheadOfConsumer, isUnsent } from "./judge.ts";
 import { Ledger } from "./ledger.ts";
 import { baselineOf, type Note, writeNotes } from "./records.ts";
 import { noRequest } from "./results.ts";
-import { type Case, casesOf, findings, rowsOf, survey, type Survey } from "./survey.ts";
+import { rowsOf } from "./rows.ts";
+import { type Case, casesOf, findings, survey, type Survey } from "./survey.ts";
 
 const PARALLEL_DELETES = 64;
 const REPLICA_POLL = 100;
@@ -32,20 +33,23 @@ export async function deleteCommands(api: JetStreamApi, seqs: readonly number[])
   return deleted;
 }
 
-/** Writes the notes before the deletion. In a full account, only the deletion makes room for them. */
+/**
+ * Writes the notes before the deletion. In a full account, only the deletion makes room for them.
+ * Resolves with null, and deletes nothing, if `FLEET_RESULTS` itself is full.
+ */
 export async function recordAndDelete(
   api: JetStreamApi,
   notes: readonly Note[],
   deletion: () => Promise<number>,
-): Promise<number> {
-  const isRecorded = await writeNotes(api, notes).then(
-    () => true,
-    (error: unknown) =>
-      hasCode(error, CODES.accountFull) ? false : cannot("record the requests")(error),
+): Promise<number | null> {
+  const refusal = await writeNotes(api, notes).then(
+    () => null,
+    (error: unknown) => (isFull(error) ? error : cannot("record the requests")(error)),
   );
+  if (refusal !== null && !hasCode(refusal, CODES.accountFull)) return null;
   const deleted = await deletion();
   // The members of a cluster learn each other's usage with a delay.
-  if (!isRecorded)
+  if (refusal !== null)
     await writeNotes(api, notes, CODES.accountFull).catch(cannot("record the deleted requests"));
   return deleted;
 }
@@ -70,19 +74,21 @@ async function withdraw(api: JetStreamApi, ledger: Ledger): Promise<Survey> {
   // A request on a shared subject is one message, which only all of its devices can give up.
   const isShared = ({ request }: Case): boolean =>
     ledger.scope.names !== undefined && nameIn(before.stream.config, request.subject) === undefined;
+  // After a restore, it can be in doubt whether a request was sent before. It must still not be sent now.
   const kept = new Set(
     stored
-      .filter((one) => isShared(one) || !(isUnsent(one) || isStray(one)))
+      .filter((one) => isShared(one) || !(isAheadOfConsumer(one) || isStray(one)))
       .map(({ note }) => note.seq),
   );
   const chosen = stored.filter(({ note }) => !kept.has(note.seq));
-  const marks = chosen.map(({ note, consumer }): Note => ({
-    ...note,
-    consumer: consumer ? baselineOf(consumer) : undefined,
-  }));
+  const marks = chosen.map((one): Note =>
+    one.consumer && isUnsent(one) ? { ...one.note, consumer: baselineOf(one.consumer) } : one.note,
+  );
   const seqs = new Set(marks.map(({ seq }) => seq));
   const needed = findings(ledger, before);
-  await recordAndDelete(api, needed, () => deleteCommands(api, [...seqs]));
+  const deletion = (): Promise<number> => deleteCommands(api, [...seqs]);
+  // Stopping the request matters more than its record.
+  if ((await recordAndDelete(api, needed, deletion)) === null) await deletion();
   if (chosen.length === 0) return before;
   await Promise.all([awaitReplicas(api), ledger.update()]);
   for (const mark of marks) ledger.apply(mark);

@@ -24,7 +24,7 @@ export interface Facts {
   readonly report: Report | null | undefined;
   /** The sequences of other stored commands for the device. */
   readonly others: readonly number[];
-  readonly config: Pick<StreamConfig, "max_age" | "allow_msg_ttl">;
+  readonly config: Pick<StreamConfig, "max_age" | "allow_msg_ttl" | "subject_delete_marker_ttl">;
   /** Before the command stream was read. */
   readonly now: number;
 }
@@ -44,8 +44,14 @@ export const unknown = (error: string, isPassing = false): Verdict => ({
 
 const WAITING: Verdict = { state: "waiting", error: null };
 const QUEUED: Verdict = { state: "queued", error: null };
-const EXPIRED: Verdict = { state: "expired", error: "it expired before the hub could send it" };
-const CANCELLED: Verdict = { state: "cancelled", error: "it was withdrawn before the hub sent it" };
+export const EXPIRED: Verdict = {
+  state: "expired",
+  error: "it expired before the hub could send it",
+};
+export const CANCELLED: Verdict = {
+  state: "cancelled",
+  error: "it was withdrawn before the hub sent it",
+};
 const LOST: Verdict = {
   state: "lost",
   error: "it went to a store that the device no longer has, such as an old card or a clone",
@@ -58,16 +64,25 @@ const STATUS_REPLACED = unknown(
   "an unreadable message has replaced the device's status, and the device has not reported since",
   true,
 );
+const REWOUND = unknown(
+  "the hub has lost deliveries, as after a restore from a backup, so it may have run",
+);
 
-export const expiryOf = ({ time, ttl }: Note, { max_age }: Facts["config"]): number =>
-  ttl < 0 ? Infinity : time + Math.min(ttl || Infinity, max_age / NANOS || Infinity);
+export const expiryOf = (
+  { time, ttl }: Pick<Note, "time" | "ttl">,
+  { max_age }: Facts["config"],
+): number => (ttl < 0 ? Infinity : time + Math.min(ttl || Infinity, max_age / NANOS || Infinity));
 
-/** When the hub deletes the request. nats-server 2.10 ignores its TTL. */
-export const removalOf = (request: Note, config: Facts["config"]): number =>
-  expiryOf(config.allow_msg_ttl === true ? request : { ...request, ttl: 0 }, config);
+/** When the hub deletes the request. nats-server 2.10 ignores its TTL, and later ones raise it to that of a marker. */
+export function removalOf({ time, ttl }: Note, config: Facts["config"]): number {
+  const raised = ttl > 0 ? Math.max(ttl, (config.subject_delete_marker_ttl ?? 0) / NANOS) : ttl;
+  return expiryOf({ time, ttl: config.allow_msg_ttl === true ? raised : 0 }, config);
+}
 
 export function judge(facts: Facts): Verdict {
   const { request, consumer, isStored, config, now } = facts;
+  if (isRewound(facts) && !isHeld(facts) && (!isStored || request.event === "expired"))
+    return REWOUND;
   if (request.event === "cancelled" && !isStored) return CANCELLED;
   if (request.event === "expired") return EXPIRED;
   if (consumer === null)
@@ -104,16 +119,17 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
   const lastAck = Date.parse(consumer.ack_floor.last_active ?? "");
   const hasArrived =
     isTaken(facts) ||
-    (lastAck > request.time - skewOf(consumer) && lastAck < removal - skewOf(consumer));
+    (lastAck > request.time - skewOf(consumer) &&
+      lastAck < removal - skewOf(consumer) &&
+      isLastAcked(consumer));
   if (report === undefined || !covers(report, facts, consumer)) {
     if (!isTaken(facts) && !isSameConsumer(facts, consumer))
       return unknown("the device's consumer has been replaced since");
-    const canReport = hasArrived || now < removal || consumer.push_bound === true;
-    return canReport
-      ? QUEUED
-      : unknown(
-          "the hub may have sent it before it expired, and the device has not reported since",
-        );
+    if (hasArrived || now < removal) return QUEUED;
+    return unknown(
+      "the hub may have sent it before it expired, and the device has not reported since",
+      consumer.push_bound === true,
+    );
   }
   if (request.plain === true) return PLAIN;
   if (!hasArrived) return unknown("the hub may have sent it, but the device does not have it");
@@ -122,12 +138,43 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
     : LOST;
 }
 
+const isLastAcked = ({ delivered, ack_floor }: ConsumerInfo): boolean =>
+  !(Date.parse(delivered.last_active ?? "") > Date.parse(ack_floor.last_active ?? ""));
+
+/** Whether the device got deliveries after the request that the hub has forgotten. No position proves anything then. */
+function isRewound({ request, consumer, report, now }: Facts): boolean {
+  if (!consumer || !report?.status?.store) return false;
+  const { seq = 0, seq_time = 0, consumer_seq = 0, rewound_at = 0 } = report.status.store;
+  const isAhead =
+    consumer_seq > consumer.delivered.consumer_seq && seq >= request.seq && report.time < now;
+  // A recorded cancellation holds, and so does an expiry from before a new consumer, which also counts from 0.
+  const isSettled =
+    request.event === "cancelled" ||
+    (request.event === "expired" && Date.parse(consumer.created) > request.time);
+  if (request.event === "taken" || (isSettled && seq !== request.seq)) return false;
+  return Math.max(rewound_at, isAhead ? seq_time : 0) > request.time - skewOf(consumer);
+}
+
+/** Whether the present consumer has yet to send the request. */
+export function isAheadOfConsumer({ request, consumer }: Facts): boolean {
+  return Boolean(
+    consumer && !isReplicating(consumer) && consumer.delivered.stream_seq < request.seq,
+  );
+}
+
+/** nats-server 2.10 sends a message before its replicas have stored the new position. */
+const isReplicating = ({ delivered, ack_floor, num_ack_pending }: ConsumerInfo): boolean =>
+  num_ack_pending > 0 && delivered.consumer_seq === ack_floor.consumer_seq;
+
 export const isTaken = ({ request, isStored, consumer }: Facts): boolean =>
   request.event === "taken" || (isStored && request.seq <= (consumer ? takenUpTo(consumer) : 0));
 
 /** Whether the status lists the request as open, or may have left it out of a long list. */
-function isHeld({ request: { seq }, report }: Facts): boolean {
-  const { open = [], more_open = 0, seq: last = 0 } = report?.status?.store ?? {};
+function isHeld({ request: { seq, time }, report, consumer }: Facts): boolean {
+  const { open = [], more_open = 0, seq: last = 0, seq_time = time } = report?.status?.store ?? {};
+  // A restored stream uses its later sequences again.
+  if (consumer && consumer.delivered.stream_seq < seq && seq_time < time - skewOf(consumer))
+    return false;
   return open.includes(seq) || (more_open > 0 && seq <= last && open.every((one) => one < seq));
 }
 
@@ -164,9 +211,8 @@ export function isUnsent(facts: Facts): boolean {
   const { request, consumer, report, isStored, others } = facts;
   if (!consumer || request.event === "taken" || isHeld(facts) || !isSameConsumer(facts, consumer))
     return false;
-  const { delivered, ack_floor, num_ack_pending } = consumer;
-  // nats-server 2.10 sends a message before its replicas have stored the new position.
-  if (num_ack_pending > 0 && delivered.consumer_seq === ack_floor.consumer_seq) return false;
+  const { delivered } = consumer;
+  if (isReplicating(consumer) || isRewound(facts)) return false;
   if (delivered.stream_seq < request.seq) return true;
   if (isStored) return false;
   // Each other command that the consumer has passed took a delivery. That may leave none for this one.

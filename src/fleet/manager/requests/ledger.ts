@@ -2,16 +2,17 @@
 import { printable } from "../../../core/index.ts";
 import { RESULTS_STREAM, resultSubject } from "../../contract/names.ts";
 import {
-  headerDuration,
+  ERROR_CODE_HEADER,
   isRequestId,
-  REQUEST_HEADER,
+  LATE_HEADER,
   STATE_HEADER,
-  TTL_HEADER,
 } from "../../contract/request.ts";
-import { CODES, hasCode, type JetStreamApi } from "../api.ts";
+import { CODES, hasCode, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { badArgument, FleetError, noStream } from "../errors.ts";
-import { scan, type Stored } from "../scan.ts";
-import { type Note, readRecord, recordSubject } from "./records.ts";
+import { type Range, scan } from "../scan.ts";
+import type { Stored } from "../stored.ts";
+import type { Command } from "./commands.ts";
+import { journalOf, type Note, notesOf, readRecord, recordSubject } from "./records.ts";
 
 /** A request at one device. */
 export interface Entry {
@@ -23,6 +24,8 @@ export interface Entry {
   /** The last note of each sequence. Another client may have published the same ID twice. */
   readonly copies: Map<number, Note>;
   result?: Stored;
+  /** The state of a result that `prune` has deleted. */
+  pruned?: string;
 }
 
 export interface Scope {
@@ -31,28 +34,19 @@ export interface Scope {
   readonly withAnswers?: boolean;
 }
 
-/** What the manager needs of a message in `FLEET_COMMANDS`. `id` is "" for a plain command. */
-export type Command = Pick<Note, "id" | "seq" | "time" | "ttl" | "subject">;
-
-export function commandOf({ seq, time, subject, headers }: Stored): Command {
-  // A device accepts this header in any letter case.
-  const id =
-    [...headers].find(([name]) => name.toLowerCase() === REQUEST_HEADER.toLowerCase())?.[1] ?? "";
-  const ttl = headers.get(TTL_HEADER) ?? "0";
-  return {
-    id: isRequestId(id) ? id : "",
-    seq,
-    time,
-    subject,
-    ttl: ttl.toLowerCase() === "never" ? -1 : headerDuration(ttl),
-  };
-}
+/** Whether a program's answer has caused a result. A late answer replaces only the others. */
+export const isAnswer = ({ headers, size }: Stored): boolean =>
+  size > 0 ||
+  headers.get(STATE_HEADER) === "done" ||
+  headers.has(ERROR_CODE_HEADER) ||
+  headers.has(LATE_HEADER);
 
 export class Ledger {
   readonly scope: Scope;
   readonly #api: JetStreamApi;
   readonly #names: ReadonlySet<string> | undefined;
-  readonly #entries = new Map<string, Entry>();
+  /** By ID and name. */
+  readonly #entries = new Map<string, Map<string, Entry>>();
   /** The next sequence to read, by filter. */
   readonly #next = new Map<string, number>();
   readonly #unrecorded = new WeakSet<Note>();
@@ -67,26 +61,40 @@ export class Ledger {
   }
 
   get entries(): Entry[] {
-    return [...this.#entries.values()].filter(({ name }) => this.#names?.has(name) !== false);
+    return [...this.#entries.keys()].flatMap((id) => this.entriesOf(id));
   }
 
-  /** The entries without a result. */
+  /** The entries that have never had a result. */
   get open(): Entry[] {
-    return this.entries.filter(({ result }) => result === undefined);
+    return this.entries.filter(
+      ({ result, pruned }) => result === undefined && pruned === undefined,
+    );
+  }
+
+  entriesOf(id: string): Entry[] {
+    return [...(this.#entries.get(id)?.values() ?? [])];
   }
 
   get(id: string, name: string): Entry | undefined {
-    return this.#entries.get(`${id} ${name}`);
+    return this.#entries.get(id)?.get(name);
   }
 
-  /** Reads what the stream has stored since the last call. */
+  /** Reads what the stream has stored since the last call. `prune` writes a record before it deletes a result. */
   async update(): Promise<void> {
-    const records = this.#read(recordSubject(this.scope.id ?? "*"), true, (stored) => {
-      const notes = readRecord(stored);
-      this.#hasNewerRecord ||= notes === null;
-      for (const note of notes ?? []) this.apply(note);
-    });
-    await Promise.all([records, this.updateResults()]);
+    await this.updateResults();
+    await this.updateRecords();
+  }
+
+  async updateRecords(to = Infinity, mayLag = false): Promise<void> {
+    await this.#read(
+      recordSubject(this.scope.id ?? "*"),
+      { withPayloads: true, to, mayLag },
+      (stored) => {
+        const notes = readRecord(stored);
+        this.#hasNewerRecord ||= notes === null;
+        for (const note of notes ?? []) this.apply(note);
+      },
+    );
     if (this.#hasNewerRecord)
       throw new FleetError(
         "REFUSED",
@@ -94,57 +102,85 @@ export class Ledger {
       );
   }
 
-  updateResults(): Promise<void> {
-    const { id = "*", names, withAnswers = false } = this.scope;
+  updateResults(mayLag = false): Promise<void> {
+    const { id = "*", names, withAnswers: withPayloads = false } = this.scope;
     const [only = "*"] = names?.length === 1 ? names : [];
-    return this.#read(resultSubject(only, id), withAnswers, (stored) => {
+    return this.#read(resultSubject(only, id), { withPayloads, mayLag }, (stored) => {
       const [name = "", own = ""] = stored.subject.split(".").slice(-2);
-      if (stored.headers.has(STATE_HEADER) && isRequestId(own))
-        this.#entry(own, name).result ??= stored;
+      if (
+        !stored.headers.has(STATE_HEADER) ||
+        !isRequestId(own) ||
+        this.#names?.has(name) === false
+      )
+        return;
+      const entry = this.#entry(own, name);
+      if (
+        entry.result === undefined ||
+        (stored.headers.has(LATE_HEADER) && !isAnswer(entry.result))
+      )
+        entry.result = stored;
     });
+  }
+
+  applyJournal(stream: StreamInfo): void {
+    const records = journalOf(stream).filter(({ id }) => id === (this.scope.id ?? id));
+    for (const note of records.flatMap(notesOf)) this.apply(note);
   }
 
   apply(note: Note): void {
     if (this.#names?.has(note.name) === false) return;
     const entry = this.#entry(note.id, note.name);
+    const { plan } = entry;
     if (note.event === "planned" || note.event === "refused") {
+      // Of two senders with different requests, the first plan in the stream wins.
+      if (plan?.event === "planned" && plan.digest !== note.digest) return;
       // An earlier sender may still be publishing, so the search begins where that one began.
-      entry.plan = entry.plan ? { ...note, seq: Math.min(note.seq, entry.plan.seq) } : note;
+      entry.plan = plan ? { ...note, seq: Math.min(note.seq, plan.seq) } : note;
       if (note.event === "refused") entry.refusals++;
-    } else if ((entry.copies.get(note.seq)?.event ?? "sent") === "sent")
-      entry.copies.set(note.seq, note);
+      return;
+    }
+    if (note.digest !== undefined) entry.plan ??= { ...note, event: "planned" };
+    if (note.state !== undefined) entry.pruned = note.state;
+    if ((entry.copies.get(note.seq)?.event ?? "sent") === "sent") entry.copies.set(note.seq, note);
   }
 
   /** Adds a request that was found in the command stream, unless a record has it. */
   adopt(command: Command, name: string): void {
     if (this.get(command.id, name)?.copies.has(command.seq) === true) return;
-    const note: Note = { ...command, name, event: "sent" };
-    this.#unrecorded.add(note);
+    const { id, seq, time, ttl, subject } = command;
+    const note: Note = { id, name, event: "sent", seq, time, ttl, subject };
     this.apply(note);
+    if (this.get(id, name) !== undefined) this.#unrecorded.add(note);
   }
 
   isRecorded(note: Note): boolean {
     return !this.#unrecorded.has(note);
   }
 
+  protected remove({ id, name }: Entry): void {
+    this.#entries.get(id)?.delete(name);
+    if (this.#entries.get(id)?.size === 0) this.#entries.delete(id);
+  }
+
   #entry(id: string, name: string): Entry {
-    const entry = this.get(id, name) ?? { id, name, refusals: 0, copies: new Map<number, Note>() };
-    this.#entries.set(`${id} ${name}`, entry);
+    const byName = this.#entries.get(id) ?? new Map<string, Entry>();
+    const entry = byName.get(name) ?? { id, name, refusals: 0, copies: new Map<number, Note>() };
+    this.#entries.set(id, byName.set(name, entry));
     return entry;
   }
 
-  #read(filter: string, withPayloads: boolean, visit: (stored: Stored) => void): Promise<void> {
-    const range = {
-      stream: RESULTS_STREAM,
-      filter,
-      withPayloads,
-      from: this.#next.get(filter) ?? 1,
-    };
-    return scan(this.#api, range, (stored) => {
+  async #read(
+    filter: string,
+    more: Omit<Range, "stream">,
+    visit: (stored: Stored) => void,
+  ): Promise<void> {
+    const [from, to] = [this.#next.get(filter) ?? 1, more.to ?? Infinity];
+    await scan(this.#api, { ...more, stream: RESULTS_STREAM, filter, from }, (stored) => {
       this.#next.set(filter, stored.seq + 1);
       visit(stored);
     }).catch((error: unknown) => {
       throw hasCode(error, CODES.streamNotFound) ? noStream(RESULTS_STREAM) : error;
     });
+    if (from <= to && to < Infinity) this.#next.set(filter, to + 1);
   }
 }

@@ -1,14 +1,17 @@
 /** The manager's records of requests in `FLEET_RESULTS`. `docs/formats.md` describes them. */
+import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { headers } from "@nats-io/transport-node";
-import { resultSubject } from "../../contract/names.ts";
-import { inParallel, type JetStreamApi } from "../api.ts";
+import { COMMANDS_STREAM, resultSubject } from "../../contract/names.ts";
+import { inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
 import type { ConsumerInfo } from "../consumers.ts";
-import type { Stored } from "../scan.ts";
+import type { Stored } from "../stored.ts";
 import { groupBy } from "../group-by.ts";
 
 const VERSION = "1";
 const VERSION_HEADER = "Frond-Record";
-const MAX_RECORD_BYTES = 128 * 1024;
+const JOURNAL_KEY = "frond.records.1";
+/** An account may allow smaller messages than its server announces. */
+const MAX_RECORD_BYTES = 60 * 1024;
 const PARALLEL_WRITES = 16;
 
 /** No device's name contains "/", so no device's login may publish here. */
@@ -40,6 +43,8 @@ export interface Note {
   /** The device ran Frond 0.3.0. */
   readonly plain?: boolean | undefined;
   readonly error?: string | undefined;
+  /** The state of a result that `prune` has deleted. */
+  readonly state?: string | undefined;
 }
 
 const isNote = ({
@@ -49,42 +54,89 @@ const isNote = ({
   seq,
   time,
   ttl,
-  consumer = [],
+  consumer,
 }: Partial<Record<keyof Note, unknown>>): boolean =>
-  [name, event, subject].every((text) => typeof text === "string") &&
-  Array.isArray(consumer) &&
-  [seq, time, ttl].every(Number.isFinite);
+  typeof name === "string" &&
+  typeof event === "string" &&
+  typeof subject === "string" &&
+  (consumer === undefined || Array.isArray(consumer)) &&
+  Number.isFinite(seq) &&
+  Number.isFinite(time) &&
+  Number.isFinite(ttl);
+
+export interface RecordText {
+  readonly id: string;
+  readonly text: string;
+}
 
 /** Returns no notes for a message that is no record, and null for a record of a later version. */
 export function readRecord(stored: Stored): Note[] | null {
   const version = stored.headers.get(VERSION_HEADER);
   if (version !== VERSION) return version === undefined ? [] : null;
+  const id = stored.subject.slice(recordSubject("").length);
+  return notesOf({ id, text: new TextDecoder().decode(stored.data) });
+}
+
+export function notesOf({ id, text }: RecordText): Note[] {
   try {
-    const { devices, ...shared } = JSON.parse(Buffer.from(stored.data).toString()) as Note & {
-      devices: object[];
-    };
-    const id = stored.subject.slice(recordSubject("").length);
+    const { devices, ...shared } = JSON.parse(text) as Note & { devices: object[] };
     return devices.map((own) => Object.assign({}, shared, own, { id })).filter(isNote);
   } catch {
     return [];
   }
 }
 
+export const recordLimit = ({ nc }: JetStreamApi): number =>
+  Math.min(MAX_RECORD_BYTES, (nc.info?.max_payload ?? Infinity) / 2);
+
+export const encodeNotes = (api: JetStreamApi, notes: readonly Note[]): RecordText[] =>
+  [...groupBy(notes, ({ id }) => id)].flatMap(([id, own]) =>
+    encode(own, recordLimit(api)).map((text) => ({ id, text })),
+  );
+
 /** `passing` are further error codes after which it tries again. */
+export function writeRecord(
+  api: JetStreamApi,
+  { id, text }: RecordText,
+  ...passing: readonly number[]
+): Promise<number> {
+  const head = headers();
+  head.set(VERSION_HEADER, VERSION);
+  return api.publish(recordSubject(id), text, head, ...passing);
+}
+
+/** Resolves with the sequence of the last record, or 0. */
 export async function writeNotes(
   api: JetStreamApi,
   notes: readonly Note[],
   ...passing: readonly number[]
-): Promise<void> {
-  const limit = Math.min(MAX_RECORD_BYTES, (api.nc.info?.max_payload ?? Infinity) / 2);
-  const records = [...groupBy(notes, ({ id }) => id)].flatMap(([id, own]) =>
-    encode(own, limit).map((text) => ({ id, text })),
-  );
-  const head = headers();
-  head.set(VERSION_HEADER, VERSION);
-  await inParallel(records, PARALLEL_WRITES, async ({ id, text }) => {
-    await api.publish(recordSubject(id), text, head, ...passing);
+): Promise<number> {
+  let last = 0;
+  await inParallel(encodeNotes(api, notes), PARALLEL_WRITES, async (record) => {
+    const seq = await writeRecord(api, record, ...passing);
+    last = Math.max(last, seq);
   });
+  return last;
+}
+
+/** The records for which `prune` has found no room yet. They are in the metadata of the command stream. */
+export function journalOf({ config }: StreamInfo): RecordText[] {
+  const text = config.metadata?.[JOURNAL_KEY];
+  return text
+    ? (JSON.parse(inflateRawSync(Buffer.from(text, "base64")).toString()) as RecordText[])
+    : [];
+}
+
+export async function saveJournal(
+  api: JetStreamApi,
+  records: readonly RecordText[],
+): Promise<void> {
+  const { config } = await api.existingStream(COMMANDS_STREAM);
+  const others = Object.entries(config.metadata ?? {}).filter(([key]) => key !== JOURNAL_KEY);
+  const metadata = Object.fromEntries(others);
+  if (records.length > 0)
+    metadata[JOURNAL_KEY] = deflateRawSync(JSON.stringify(records)).toString("base64");
+  await api.updateStream({ ...config, metadata });
 }
 
 /** A member that all notes share is written once. */

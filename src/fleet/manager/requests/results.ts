@@ -6,11 +6,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RequestRow } from "../../contract/rows.ts";
 import type { JetStreamApi } from "../api.ts";
 import { codeOf, FleetError } from "../errors.ts";
-import { Ledger, type Scope } from "./ledger.ts";
-import { writeNotes } from "./records.ts";
-import { findings, rowsOf, survey, type Survey, verdictOf } from "./survey.ts";
+import { Ledger } from "./ledger.ts";
+import { type Note, writeNotes } from "./records.ts";
+import { rowsOf, verdictOf } from "./rows.ts";
+import { findings, survey, type Survey } from "./survey.ts";
 
-const [MIN_POLL, MAX_POLL] = [20, 1000];
+const [MIN_POLL, MAX_POLL] = [100, 1000];
+/** The pauses before the first polls for a request that has just been sent. */
+const FIRST_POLLS = [20, 40, 100, 200];
 const [MIN_SURVEY_PAUSE, MAX_SURVEY_PAUSE] = [1000, 15_000];
 /** A pause is this share of the time waited so far, and at least this multiple of the last survey's time. */
 const [BACKOFF, REST_FACTOR] = [1 / 8, 4];
@@ -38,10 +41,23 @@ export const noRequest = (id: string): FleetError =>
     `the hub has no request with the ID ${id}. If another client published it, it may have expired at the hub before "frond fleet result" first saw it. A device that took it in time can still report a result`,
   );
 
-/** Writes no record, so that a page can use it. */
-export async function readRows(api: JetStreamApi, scope: Scope): Promise<RequestRow[]> {
-  const ledger = new Ledger(api, scope);
-  return rowsOf(ledger, await survey(api, ledger));
+/** An online device answers before a survey would be worth its calls. Null if some have not. */
+async function readFirstResults(
+  api: JetStreamApi,
+  id: string,
+  sent: readonly Note[],
+  { devices, signal }: ResultsOptions,
+): Promise<RequestRow[] | null> {
+  const names = devices ?? sent.map(({ name }) => name);
+  const ledger = new Ledger(api, { id, names, withAnswers: true });
+  for (const note of sent) ledger.apply(note);
+  if (names.length === 0 || ledger.entries.length < names.length) return null;
+  for (const pause of FIRST_POLLS) {
+    await sleep(pause, null, { signal });
+    await ledger.updateResults(true);
+    if (ledger.open.length === 0) return rowsOf(ledger, { cases: new Map() });
+  }
+  return null;
 }
 
 async function surveyAndRecord(
@@ -55,11 +71,16 @@ async function surveyAndRecord(
   return found;
 }
 
+/** `sent` has all notes of the ID, if this manager has just sent it. */
 export async function readResults(
   api: JetStreamApi,
   id: string,
   options: ResultsOptions,
+  sent: readonly Note[] = [],
 ): Promise<RequestRow[]> {
+  const first =
+    options.wait === true && (await readFirstResults(api, id, sent, options).catch(() => null));
+  if (first) return first;
   const ledger = new Ledger(api, { id, names: options.devices, withAnswers: true });
   let found: Survey | null = null;
   while (found === null) {
@@ -115,7 +136,7 @@ async function wait(
     if (await sleep(pause(MIN_POLL, MAX_POLL), false, { signal }).catch(() => true)) return found;
     const now = performance.now();
     try {
-      if (now < nextSurvey) await ledger.updateResults();
+      if (now < nextSurvey) await ledger.updateResults(true);
       else {
         [found, surveyedAt] = [await surveyAndRecord(api, ledger, true), now];
         nextSurvey =

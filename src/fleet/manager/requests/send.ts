@@ -5,9 +5,11 @@
 import { createHash, randomBytes } from "node:crypto";
 import { headers, type MsgHdrs } from "@nats-io/transport-node";
 import { isValidLiteral, messageOf, printable, utf8ToLatin1 } from "../../../core/index.ts";
-import { COMMANDS_STREAM } from "../../contract/names.ts";
+import { deviceNameFault } from "../../../config/index.ts";
+import { COMMANDS_STREAM, RESULTS_STREAM } from "../../contract/names.ts";
 import {
   ATTEMPTS_HEADER,
+  OWN_TTL_HEADER,
   REQUEST_HEADER,
   TIMEOUT_HEADER,
   TTL_HEADER,
@@ -16,14 +18,17 @@ import { clockOf, inParallel, type JetStreamApi, type StreamInfo } from "../api.
 import { type ConsumerInfo, type Consumers, readSomeConsumers, receiversIn } from "../consumers.ts";
 import { badArgument, cannot, codeOf, FleetError } from "../errors.ts";
 import { hasMessageTtl } from "../hub-checks.ts";
-import { readMessage } from "../scan.ts";
+import { readAt } from "../scan.ts";
 import { hasProblem, isPlainOnly, readStatuses, type Report, skewOf } from "../statuses.ts";
 import { requestSubject } from "../subjects.ts";
 import { someOf } from "../words.ts";
+import { type Command, filterFor, scanCommands, scanSpans } from "./commands.ts";
 import { expiryOf, removalOf } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { baselineOf, type Note, writeNotes } from "./records.ts";
-import { filterFor, readCommands, SHARED_ID_WINDOW, survey, verdictOf } from "./survey.ts";
+import { verdictOf } from "./rows.ts";
+import { searchCommands } from "./search.ts";
+import { SHARED_ID_WINDOW, survey } from "./survey.ts";
 
 const [MAX_IN_FLIGHT, MAX_BYTES_IN_FLIGHT] = [512, 2 ** 21];
 
@@ -65,7 +70,11 @@ interface Sending {
   readonly clock: () => number;
 }
 
-export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise<SentRequest> {
+/** `notes` is empty if the ID had been used before. */
+export async function sendRequest(
+  api: JetStreamApi,
+  request: Outgoing,
+): Promise<SentRequest & { notes: Note[] }> {
   const { id = randomBytes(6).toString("hex"), subject, data } = request;
   checkRequest(request);
   const ledger = new Ledger(api, { id });
@@ -77,13 +86,9 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
   const found = await findEarlier(sending, consumers);
   const digest = createHash("sha256").update(`${subject} `).update(data).digest("hex").slice(0, 16);
   const earlier = devices.flatMap((name) => ledger.get(id, name) ?? []);
-  const changed = earlier.filter(({ plan }) => plan?.event === "planned" && plan.digest !== digest);
-  if (changed.length > 0)
-    throw new FleetError(
-      "ID_IN_USE",
-      `the ID ${id} belongs to another request to ${someOf(changed.map(({ name }) => name))}: choose a new one`,
-    );
-  const sent = devices.filter((name) =>
+  const isNew = ledger.entries.length === 0;
+  checkDigest(id, earlier, digest);
+  const missing = devices.filter((name) =>
     isMissing(sending, ledger.get(id, name), consumers.get(name)),
   );
   const shared = {
@@ -94,7 +99,7 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
     subject,
     digest,
   };
-  const plans = sent.map((name): Note => {
+  const plans = missing.map((name): Note => {
     const info = consumers.get(name);
     return {
       name,
@@ -105,8 +110,9 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
     };
   });
   request.onStart?.(id);
-  await writeNotes(api, [...found, ...plans]).catch(cannot("record the request"));
-  await publishAll(sending, plans);
+  const claimed = await claim(sending, plans, found, digest);
+  const notes = await publishAll(sending, claimed);
+  const sent = claimed.map(({ name }) => name);
   const resent = new Set(sent);
   const unsure = earlier.filter(
     ({ name, copies, result }) => !result && copies.size === 0 && !resent.has(name),
@@ -122,8 +128,60 @@ export async function sendRequest(api: JetStreamApi, request: Outgoing): Promise
     "The request was cancelled or has expired for these devices, so only a new ID sends it again":
       withdrawn.map(({ name }) => name),
   }).flatMap(([text, names]) => (names.length === 0 ? [] : `${text}: ${someOf(names)}`));
-  return { id, devices, sent, warnings };
+  return {
+    id,
+    devices,
+    sent,
+    warnings,
+    notes: isNew && sent.length === devices.length ? notes : [],
+  };
 }
+
+function checkDigest(id: string, entries: readonly Entry[], digest: string): void {
+  const changed = entries.filter(({ plan }) => plan?.event === "planned" && plan.digest !== digest);
+  if (changed.length > 0)
+    throw new FleetError(
+      "ID_IN_USE",
+      `the ID ${id} belongs to another request to ${someOf(changed.map(({ name }) => name))}: choose a new one`,
+    );
+}
+
+/**
+ * Records the plans, and resolves with those to publish. It reads the records up to its own, because
+ * another sender may have planned the same ID meanwhile, or `prune` may have replaced a command by a record.
+ */
+async function claim(
+  { api, request, id, ledger }: Sending,
+  plans: readonly Note[],
+  found: readonly Note[],
+  digest: string,
+): Promise<readonly Note[]> {
+  const last = await writeNotes(api, [...found, ...plans]).catch(cannot("record the request"));
+  if (request.id === undefined) return plans;
+  await ledger.updateRecords(last);
+  const unsent = plans.filter(({ name }) => !ledger.get(id, name)?.copies.size);
+  try {
+    checkDigest(
+      id,
+      plans.flatMap(({ name }) => ledger.get(id, name) ?? []),
+      digest,
+    );
+  } catch (error) {
+    const own = unsent.filter(({ name }) => ledger.get(id, name)?.plan?.digest === digest);
+    await writeNotes(
+      api,
+      own.map((plan) => refusalOf(plan, error)),
+    ).catch(() => null);
+    throw error;
+  }
+  return unsent;
+}
+
+const refusalOf = (plan: Note, error: unknown): Note => ({
+  ...plan,
+  event: "refused",
+  error: messageOf(error),
+});
 
 /** The entries that are `cancelled` or `expired`. They only cause a warning, so a failed survey is ignored. */
 async function findWithdrawn(
@@ -169,7 +227,11 @@ async function findDevices({
   stream,
   request: { patterns },
 }: Sending): Promise<{ consumers: Consumers; reports: ReadonlyMap<string, Report> }> {
-  const all = await api.consumerNames().catch(cannot("list the devices"));
+  // The consumer of a single device shows by itself whether it exists.
+  const isSingle =
+    patterns.length === 1 && patterns.every((name) => deviceNameFault(name) === null);
+  const listAll = (): Promise<string[]> => api.consumerNames().catch(cannot("list the devices"));
+  const all = isSingle ? patterns : await listAll();
   const known = new Set(all);
   const matches = patterns.map((pattern) => {
     if (!pattern.includes("*")) return known.has(pattern) ? [pattern] : [];
@@ -182,7 +244,9 @@ async function findDevices({
     readSomeConsumers(api, stream, [...names]),
     readStatuses(api, [...names]).catch(() => new Map<string, Report>()),
   ]);
-  const unmatched = patterns.filter((_, i) => !matches[i]?.some((name) => read.has(name)));
+  const isUnsure = isSingle && read.get(patterns[0] as string) === null;
+  const existing = isUnsure ? new Set(await listAll()) : read;
+  const unmatched = patterns.filter((_, i) => !matches[i]?.some((name) => existing.has(name)));
   if (unmatched.length > 0)
     throw new FleetError(
       "NO_DEVICE",
@@ -232,24 +296,40 @@ async function findEarlier(
   { api, request, id, ledger, stream }: Sending,
   consumers: Consumers,
 ): Promise<Note[]> {
-  await ledger.update();
+  if (request.id === undefined) {
+    if (!api.configs.has(RESULTS_STREAM)) await api.existingStream(RESULTS_STREAM);
+    return [];
+  }
+  // `claim` reads the records that a lagging replica lacks.
+  await ledger.updateResults(true);
+  await ledger.updateRecords(Infinity, true);
+  ledger.applyJournal(stream);
   const unsure = [...consumers.keys()].filter(
     (name) => !ledger.get(id, name)?.copies.size && !ledger.get(id, name)?.result,
   );
-  if (request.id === undefined || unsure.length === 0) return [];
-  const isOurs = ledger.entries.every(({ plan }) => plan !== undefined);
-  const start = isOurs ? Math.max(0, stream.state.last_seq - SHARED_ID_WINDOW) : 0;
-  const from =
-    unsure.reduce(
-      (seq, name) => Math.min(seq, ledger.get(id, name)?.plan?.seq ?? start),
-      Infinity,
-    ) + 1;
-  const commands = await readCommands(api, stream, { from, filter: filterFor(stream, unsure) });
+  if (unsure.length === 0) return [];
   const receivers = receiversIn(stream.config, consumers);
-  for (const command of commands.filter((one) => one.id === id))
-    for (const name of receivers(command.subject)) ledger.adopt(command, name);
-  // `prune` may have replaced a command by a record meanwhile.
-  await ledger.update();
+  const adopt = (command: Command): void => {
+    if (command.id === id)
+      for (const name of receivers(command.subject)) ledger.adopt(command, name);
+  };
+  if (ledger.entries.every(({ plan }) => plan !== undefined)) {
+    const to = stream.state.last_seq;
+    const plans = unsure.flatMap((name) => ledger.get(id, name)?.plan ?? []);
+    await scanSpans(
+      api,
+      stream,
+      plans.map(({ name, seq }) => ({ name, from: seq + 1, to })),
+      adopt,
+    );
+    const from = Math.max(0, to - SHARED_ID_WINDOW) + 1;
+    await scanCommands(
+      api,
+      stream,
+      { from, filter: filterFor(stream, unsure), isOptional: true },
+      adopt,
+    );
+  } else for (const command of await searchCommands(api, stream, id)) adopt(command);
   return ledger.open.flatMap(({ copies }) =>
     [...copies.values()].filter((note) => !ledger.isRecorded(note)),
   );
@@ -276,7 +356,8 @@ function headersFor({ id, request, ledger }: Sending, name: string, suffix = "")
   head.set(REQUEST_HEADER, id);
   // This covers retries and simultaneous senders. A cluster remembers the ID of a refused message too.
   head.set("Nats-Msg-Id", `${id}/${name}/${ledger.get(id, name)?.refusals ?? 0}${suffix}`);
-  if (ttl !== undefined) head.set(TTL_HEADER, `${ttlSeconds(request)}s`);
+  if (ttl !== undefined)
+    for (const header of [TTL_HEADER, OWN_TTL_HEADER]) head.set(header, `${ttlSeconds(request)}s`);
   if (attempts !== undefined) head.set(ATTEMPTS_HEADER, `${attempts}`);
   if (answerTimeout !== undefined) head.set(TIMEOUT_HEADER, `${Math.ceil(answerTimeout)}ms`);
   return head;
@@ -292,11 +373,11 @@ async function publishTo(sending: Sending, name: string, suffix = ""): Promise<n
   const subject = requestSubject(stream.config, name, request.subject);
   const seq = await api.publish(subject, request.data, headersFor(sending, name, suffix));
   const isDeleted =
-    seq <= stream.state.last_seq && (await readMessage(api, COMMANDS_STREAM, { seq })) === null;
+    seq <= stream.state.last_seq && (await readAt(api, COMMANDS_STREAM, seq)) === null;
   return isDeleted ? publishTo(sending, name, `/${seq}`) : seq;
 }
 
-async function publishAll(sending: Sending, plans: readonly Note[]): Promise<void> {
+async function publishAll(sending: Sending, plans: readonly Note[]): Promise<Note[]> {
   const {
     api,
     id,
@@ -319,10 +400,10 @@ async function publishAll(sending: Sending, plans: readonly Note[]): Promise<voi
   }).catch((error: unknown) => error);
   const refused = [...left]
     .filter((plan) => !unanswered.has(plan))
-    .map((plan): Note => ({ ...plan, event: "refused", error: messageOf(failure) }));
+    .map((plan) => refusalOf(plan, failure));
   // Without these notes, a reader finds the requests by their plan.
   await Promise.allSettled([writeNotes(api, notes), writeNotes(api, refused)]);
-  if (failure === undefined) return;
+  if (failure === undefined) return notes;
   const names = someOf([...left].map(({ name }) => name));
   throw new FleetError(
     codeOf(failure),

@@ -1,44 +1,28 @@
-/** Reads the facts about the requests of a ledger, and turns them into rows and new notes. */
+/** Reads the facts about the requests of a ledger, and turns them into new notes. */
 import { COMMANDS_STREAM } from "../../contract/names.ts";
-import {
-  ERROR_CODE_HEADER,
-  ERROR_HEADER,
-  STATE_HEADER,
-  TRUNCATED_HEADER,
-} from "../../contract/request.ts";
-import type { RequestRow, RequestState } from "../../contract/rows.ts";
 import { clockOf, inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { type Consumers, readConsumers, readSomeConsumers, receiversIn } from "../consumers.ts";
-import { dateOf } from "../device-row.ts";
-import { groupBy } from "../group-by.ts";
-import { type Range, readMessage, scan, type Stored } from "../scan.ts";
+import { readAt } from "../scan.ts";
 import { readStatuses, skewOf } from "../statuses.ts";
-import { commandSubjects, nameIn } from "../subjects.ts";
-import { type Facts, isTaken, isUnsent, judge, removalOf, unknown, type Verdict } from "./judge.ts";
-import { type Command, commandOf, type Entry, type Ledger } from "./ledger.ts";
+import { nameIn } from "../subjects.ts";
+import { type Command, commandOf, filterFor, scanCommands, scanSpans } from "./commands.ts";
+import { type Facts, isTaken, isUnsent, judge, removalOf } from "./judge.ts";
+import type { Entry, Ledger } from "./ledger.ts";
 import { baselineOf, type Note } from "./records.ts";
+import { searchCommands } from "./search.ts";
 
-/** Of several copies of a request, the one that can still run, or may have run, decides. */
-const PRECEDENCE: readonly RequestState[] = [
-  "queued",
-  "waiting",
-  "unknown",
-  "lost",
-  "expired",
-  "cancelled",
-];
-const REPORTED = ["done", "failed", "timeout", "expired"] as const;
 /**
  * The commands before and after the manager's own request that it searches for another client's use of
  * the same ID. The cost of a request thus does not grow with the stream.
  */
 export const SHARED_ID_WINDOW = 1000;
 const PARALLEL_READS = 64;
-const REPEAT = "Repeat the request with the same ID";
+const NO_OTHERS: readonly number[] = [];
 
 /** One copy of a request without a result. */
 export interface Case extends Facts {
   readonly note: Note;
+  others: readonly number[];
 }
 
 export interface Survey {
@@ -46,54 +30,83 @@ export interface Survey {
   readonly cases: ReadonlyMap<Entry, readonly Case[]>;
 }
 
-export async function readCommands(
+interface Sources {
+  readonly stream: StreamInfo;
+  /** The hub's time before the commands were read. */
+  readonly now: number;
+  /** At least the commands of the open requests, by sequence. */
+  readonly stored: ReadonlyMap<number, Command>;
+  readonly consumers: Consumers;
+  /** The requests whose deliveries have been counted before. A second count proves nothing more. */
+  readonly counted?: WeakSet<Note>;
+}
+
+export const namesOf = (items: readonly { name: string }[]): string[] => [
+  ...new Set(items.map(({ name }) => name)),
+];
+
+const copiesOf = (entries: readonly Entry[]): Note[] =>
+  entries.flatMap(({ copies }) => [...copies.values()]);
+
+/** Reads the commands of these notes that the stream still has. */
+export async function readStored(
   api: JetStreamApi,
   stream: StreamInfo,
-  range: Omit<Range, "stream">,
-): Promise<Command[]> {
-  const commands: Command[] = [];
-  await scan(api, { stream: COMMANDS_STREAM, to: stream.state.last_seq, ...range }, (stored) =>
-    commands.push(commandOf(stored)),
+  notes: readonly Note[],
+): Promise<Map<number, Command>> {
+  const wanted = new Set(notes.map(({ seq }) => seq));
+  const stored = new Map<number, Command>();
+  const spans = notes.map(({ name, seq }) => ({ name, from: seq, to: seq }));
+  const isFiltered = await scanSpans(api, stream, spans, (command) => {
+    if (wanted.has(command.seq)) stored.set(command.seq, command);
+  });
+  const unseen = notes.filter(
+    ({ event, seq }) =>
+      isFiltered && event === "sent" && seq >= stream.state.first_seq && !stored.has(seq),
   );
-  return commands;
+  await inParallel(unseen, PARALLEL_READS, async ({ seq }) => {
+    const message = await readAt(api, COMMANDS_STREAM, seq);
+    if (message !== null) stored.set(seq, commandOf(message));
+  });
+  return stored;
 }
 
-/** A filter that covers the commands of these devices. */
-export function filterFor(
-  { config }: StreamInfo,
-  names: readonly string[] = [],
-): string | undefined {
-  const filters = names.length === 1 ? commandSubjects(config, names[0] as string) : [];
-  return filters.length === 1 ? filters[0] : undefined;
-}
-
-const lowest = (numbers: readonly number[]): number =>
-  numbers.reduce((a, b) => Math.min(a, b), Infinity);
-
-const highest = (numbers: readonly number[]): number => numbers.reduce((a, b) => Math.max(a, b), 0);
-
-/** A request that is only planned can be anywhere after its plan. */
-const sequencesOf = (entries: readonly Entry[]): number[] =>
-  entries.flatMap(({ plan, copies }) =>
-    copies.size > 0 || plan === undefined ? [...copies.keys()] : [plan.seq + 1, Infinity],
-  );
-
-/** With `isRefresh`, it does not search the command stream for further requests. */
-function rangeOf(
-  { scope, entries, open }: Ledger,
-  { state }: StreamInfo,
+/** Finds the requests that may lack a record. With `isRefresh`, it looks only for those that are planned. */
+async function findRequests(
+  api: JetStreamApi,
+  ledger: Ledger,
+  stream: StreamInfo,
   isRefresh: boolean,
-): { from: number; to: number } {
-  const seqs = sequencesOf(open);
-  if (!isRefresh) {
-    const isOurs =
-      scope.id !== undefined &&
-      entries.length > 0 &&
-      entries.every(({ plan }) => plan !== undefined);
-    const last = highest(sequencesOf(entries));
-    seqs.push(...(isOurs ? [last + 1, last + SHARED_ID_WINDOW] : [1, Infinity]));
+): Promise<Command[]> {
+  const {
+    entries,
+    scope: { id, names },
+  } = ledger;
+  const [filter, end] = [filterFor(stream, names), stream.state.last_seq];
+  const isOurs =
+    id !== undefined && entries.length > 0 && entries.every(({ plan }) => plan !== undefined);
+  const found: Command[] = [];
+  const visit = (command: Command): void => {
+    if (command.id !== "" && command.id === (id ?? command.id)) found.push(command);
+  };
+  if (!isRefresh && !isOurs) {
+    if (id !== undefined && filter === undefined) return searchCommands(api, stream, id);
+    await scanCommands(api, stream, { filter }, visit);
+    return found;
   }
-  return { from: lowest(seqs), to: Math.min(state.last_seq, highest(seqs)) };
+  // A request that is only planned can be anywhere after its plan.
+  const planned = ledger.open.flatMap(({ name, plan, copies }) =>
+    plan && copies.size === 0 ? { name, from: plan.seq + 1, to: end } : [],
+  );
+  await scanSpans(api, stream, planned, visit);
+  if (isRefresh) return found;
+  const last = copiesOf(entries).reduce(
+    (seq, note) => Math.max(seq, note.seq),
+    entries[0]?.plan?.seq ?? 0,
+  );
+  const to = Math.min(end, last + SHARED_ID_WINDOW);
+  await scanCommands(api, stream, { from: last + 1, to, filter, isOptional: true }, visit);
+  return found;
 }
 
 export async function survey(
@@ -101,63 +114,68 @@ export async function survey(
   ledger: Ledger,
   isRefresh = false,
 ): Promise<Survey> {
-  const { id, names } = ledger.scope;
   await ledger.update();
   const stream = await api.existingStream(COMMANDS_STREAM);
-  const [{ config }, now] = [stream, clockOf(stream)()];
-  const { from, to } = rangeOf(ledger, stream, isRefresh);
-  const filter = filterFor(stream, names);
-  const commands = await readCommands(api, stream, { from, to, filter });
-  const requests = commands.filter(
-    (command) => command.id !== "" && command.id === (id ?? command.id),
-  );
+  const now = clockOf(stream)();
+  ledger.applyJournal(stream);
+  const requests = await findRequests(api, ledger, stream, isRefresh);
   const stored = new Map(requests.map((command) => [command.seq, command]));
-  // A filter misses the subjects that the fleet had before, and `last_seq` can be old during an election.
-  const unseen = ledger.open
-    .flatMap(({ copies }) => [...copies.values()])
-    .filter(
-      ({ event, seq }) =>
-        event === "sent" && !stored.has(seq) && (filter !== undefined || seq > to),
-    );
-  await inParallel(unseen, PARALLEL_READS, async ({ seq }) => {
-    const message = await readMessage(api, COMMANDS_STREAM, { seq });
-    if (message !== null) stored.set(seq, commandOf(message));
-  });
+  const unread = copiesOf(ledger.open).filter(({ seq }) => !stored.has(seq));
+  for (const [seq, command] of await readStored(api, stream, unread)) stored.set(seq, command);
   const consumers = await adoptRequests(api, ledger, stream, requests);
-  const before = new Set(
-    ledger.open.flatMap(({ name, copies }) => [...copies.keys()].map((seq) => `${seq} ${name}`)),
-  );
+  if (ledger.entries.length > 0 && ledger.open.length === 0) return { stream, cases: new Map() };
+  return readCases(api, ledger, { stream, now, stored, consumers });
+}
+
+/** Reads the facts that follow the commands and the consumers: the statuses, and then the results. */
+export async function readCases(
+  api: JetStreamApi,
+  ledger: Ledger,
+  sources: Sources,
+): Promise<Survey> {
+  const { stream, now, stored, consumers } = sources;
+  const before = new Map(ledger.open.map((entry) => [entry, entry.copies.size]));
   const reports = await readStatuses(api, namesOf(ledger.open)).catch(() => null);
   await ledger.update();
-  const caseOf = ({ name, plan }: Entry, note: Note): Case => {
-    const command = stored.get(note.seq)?.id === note.id ? stored.get(note.seq) : undefined;
-    const request = { ...plan, ...note, ...command, consumer: note.consumer ?? plan?.consumer };
+  const caseOf = (entry: Entry, note: Note, i: number): Case => {
+    const { id, name, plan } = entry;
+    const command = stored.get(note.seq)?.id === id ? stored.get(note.seq) : undefined;
+    const { seq, time, ttl, subject } = command ?? note;
+    const { event, consumer = plan?.consumer, plain = plan?.plain } = note;
     // The facts say nothing about a request that was recorded after they were read.
-    const consumer = before.has(`${note.seq} ${name}`) ? consumers.get(name) : null;
+    const isCovered = i < (before.get(entry) ?? 0);
     return {
       note,
-      request,
+      request: { id, name, event, seq, time, ttl, subject, consumer, plain },
       isStored: command !== undefined,
-      consumer,
+      consumer: isCovered ? consumers.get(name) : null,
       report: reports && reports.get(name),
-      others: [],
-      config,
+      others: NO_OTHERS,
+      config: stream.config,
       now,
     };
   };
   const cases = new Map(
     ledger.open.map((entry) => [
       entry,
-      [...entry.copies.values()].map((note) => caseOf(entry, note)),
+      [...entry.copies.values()].map((note, i) => caseOf(entry, note, i)),
     ]),
   );
-  await addOtherCommands(api, stream, consumers, cases);
+  await addOtherCommands(api, sources, [...cases.values()].flat());
   return { stream, cases };
 }
 
-const namesOf = (items: readonly { name: string }[]): string[] => [
-  ...new Set(items.map(({ name }) => name)),
-];
+/** Returns a function that names the devices of a subject, even if they have no consumer. */
+export function addresseesIn(
+  { config }: StreamInfo,
+  consumers: Consumers,
+): (subject: string) => readonly string[] {
+  const receivers = receiversIn(config, consumers);
+  return (subject) => {
+    const found = receivers(subject);
+    return found.length > 0 ? found : [nameIn(config, subject) ?? subject];
+  };
+}
 
 /** Adds the requests that have no record to the ledger, and reads the consumers of all open ones. */
 async function adoptRequests(
@@ -177,51 +195,44 @@ async function adoptRequests(
   const consumers = await (names
     ? readSomeConsumers(api, stream, names)
     : readConsumers(api, stream.state.consumer_count, []));
-  const receivers = receiversIn(stream.config, consumers);
-  for (const command of foreign) {
-    const found = receivers(command.subject);
-    for (const name of found.length > 0
-      ? found
-      : [nameIn(stream.config, command.subject) ?? command.subject])
-      ledger.adopt(command, name);
-  }
+  const addressees = addresseesIn(stream, consumers);
+  for (const command of foreign)
+    for (const name of addressees(command.subject)) ledger.adopt(command, name);
   return consumers;
 }
 
 /** Only a request that has left the stream unobserved needs them, so they are read only then. */
 async function addOtherCommands(
   api: JetStreamApi,
-  stream: StreamInfo,
-  consumers: Consumers,
-  cases: Map<Entry, Case[]>,
+  { stream, counted }: Sources,
+  cases: readonly Case[],
 ): Promise<void> {
-  const isDoubtful = (one: Case): boolean =>
-    Boolean(one.consumer) && !one.isStored && one.note.event === "sent" && !isUnsent(one);
-  const doubtful = [...cases.values()]
-    .flat()
-    .filter(isDoubtful)
-    .map(({ request }) => request);
-  if (doubtful.length === 0) return;
-  const from = lowest(doubtful.map(({ consumer }) => consumer?.[2] ?? 0)) + 1;
-  const commands = await readCommands(api, stream, {
-    from,
-    filter: filterFor(stream, namesOf(doubtful)),
-  });
+  const doubtful = cases.filter(
+    (one) =>
+      one.consumer &&
+      !one.isStored &&
+      one.note.event === "sent" &&
+      counted?.has(one.note) !== true &&
+      !isUnsent(one),
+  );
+  const spans = doubtful.map(({ request, consumer }) => ({
+    name: request.name,
+    from: (request.consumer?.[2] ?? 0) + 1,
+    to: consumer?.delivered.stream_seq ?? 0,
+  }));
   const receivers = receiversIn(
     stream.config,
-    new Map(doubtful.map(({ name }) => [name, consumers.get(name) ?? null])),
+    new Map(doubtful.map(({ note, consumer }) => [note.name, consumer ?? null])),
   );
-  const byName = groupBy(
-    commands.flatMap(({ subject, seq }) => receivers(subject).map((name) => ({ name, seq }))),
-    ({ name }) => name,
-  );
-  for (const [entry, own] of cases) {
-    const othersOf = ({ note }: Case): number[] =>
-      (byName.get(entry.name) ?? []).map(({ seq }) => seq).filter((seq) => seq !== note.seq);
-    cases.set(
-      entry,
-      own.map((one) => (isDoubtful(one) ? { ...one, others: othersOf(one) } : one)),
-    );
+  const seqs = new Map(namesOf(spans).map((name) => [name, new Set<number>()]));
+  await scanSpans(api, stream, spans, ({ subject, seq }) => {
+    for (const name of receivers(subject)) seqs.get(name)?.add(seq);
+  });
+  for (const { note } of doubtful) seqs.get(note.name)?.delete(note.seq);
+  const others = new Map([...seqs].map(([name, own]) => [name, [...own]]));
+  for (const one of doubtful) {
+    one.others = others.get(one.note.name) ?? NO_OTHERS;
+    counted?.add(one.note);
   }
 }
 
@@ -240,49 +251,4 @@ export function findings(ledger: Ledger, found: Survey): Note[] {
     if (ledger.isRecorded(note)) return [];
     return consumer && isUnsent(one) ? { ...note, consumer: baselineOf(consumer) } : note;
   });
-}
-
-function reportedVerdict({ headers }: Stored): Verdict {
-  const state = REPORTED.find((one) => one === headers.get(STATE_HEADER));
-  if (state === undefined)
-    return unknown(`the device reports the state "${headers.get(STATE_HEADER)}"`);
-  return { state, error: headers.get(ERROR_HEADER) ?? null };
-}
-
-export function verdictOf(entry: Entry, { cases }: Survey): Verdict {
-  if (entry.result !== undefined) return reportedVerdict(entry.result);
-  const [first] = (cases.get(entry) ?? [])
-    .map(judge)
-    .sort((a, b) => PRECEDENCE.indexOf(a.state) - PRECEDENCE.indexOf(b.state));
-  const refusal = entry.plan?.error;
-  return (
-    first ??
-    unknown(
-      `${refusal === undefined ? "its sender has not finished" : `it was not sent: ${refusal}`}. ${REPEAT}`,
-    )
-  );
-}
-
-export function rowsOf(ledger: Ledger, found: Survey): RequestRow[] {
-  const byText = new Intl.Collator("en", { numeric: true }).compare;
-  const rows = ledger.entries.map((entry): RequestRow => {
-    const { id, name, plan, copies, result } = entry;
-    const { state, error } = verdictOf(entry, found);
-    const [first = plan] = copies.values();
-    const data = ledger.scope.withAnswers === true ? result?.data : undefined;
-    return {
-      id,
-      name,
-      state,
-      answer: data === undefined ? null : Buffer.from(data).toString(),
-      data,
-      error,
-      error_code: result?.headers.get(ERROR_CODE_HEADER),
-      truncated: Number(result?.headers.get(TRUNCATED_HEADER)) || undefined,
-      subject: first?.subject,
-      sent: dateOf(first?.time ?? 0),
-      finished: dateOf(result?.time ?? 0),
-    };
-  });
-  return rows.sort((a, b) => byText(a.name, b.name));
 }

@@ -10,6 +10,7 @@ import { credsText } from "../../../../service/setup/creds-text.ts";
 import { replaceFiles } from "../../../../service/store/durable-files.ts";
 import type { Entry } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";
+import { NAMES_FLAG, readNames } from "../../text/names.ts";
 import { outLine } from "../../text/output.ts";
 import { ofOperator } from "./account.ts";
 import { checkName } from "./claims.ts";
@@ -20,20 +21,21 @@ import { nameWarning } from "./user-warnings.ts";
 interface Flags {
   readonly key: string;
   readonly dir: string;
+  readonly names?: string;
 }
 
 export function addManyUsers(user: Command): void {
   const command = ofOperator(user.command("add-many"))
     .description("Create the users that are missing, with a .creds file for each")
     .argument("<account>", "The account's name")
-    .argument("<names...>", "The users' names")
+    .argument("[names...]", "The users' names")
+    .option(...NAMES_FLAG)
     // Without a key, every user would silently get all permissions.
     .requiredOption(...KEY_FLAG)
     .option("--dir <folder>", "Where to write NAME.creds", "creds");
-  command.action((account: string, names: string[], flags: Flags) => {
-    // Names from `$(cat FILE)` can have a byte order mark or a carriage return.
-    const trimmed = names.map((name) => name.trim()).filter((name) => name !== "");
-    return addUsers(placeOf(command, account), [...new Set(trimmed)].map(checkName), flags);
+  command.action(async (account: string, args: string[], flags: Flags) => {
+    const names = await readNames(args, flags.names);
+    return addUsers(placeOf(command, account), names.map(checkName), flags);
   });
 }
 

@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { target } from "../../../client/connect.ts";
 import { byteSize, countOf, duration } from "../../../flags.ts";
+import { NAMES_FLAG, readNames } from "../../../text/names.ts";
 import type { AddOptions, InitOptions, PruneOptions } from "../../../../../fleet/manager/index.ts";
 import type { RequestFlags, ResultFlags } from "./requests.ts";
 import type { ServeFlags } from "./serve.ts";
@@ -15,23 +16,29 @@ export function addStreamCommands(fleet: Command): void {
     .argument("[names...]", "Devices to add")
     .option("--max-age <duration>", "How long a command stays valid (default: 7d)", duration)
     .option("--max-bytes <size>", "Limit on the size of all stored commands", byteSize)
+    .option("--results-max-bytes <size>", "Limit on the size of all stored results", byteSize)
     .option("--replicas <number>", "Copies of each stream (default: 3 if the hub can)", countOf)
     .option("--subjects <subject...>", "A device's commands (default: commands.{{name()}}.>)");
   // Imported lazily, so that other commands do not load the server's code.
   init.action(async (names: string[], flags: InitOptions) =>
-    (await import("./run.ts")).init(target(init), names, flags),
+    (await import("./run.ts")).init(
+      target(init),
+      names.length > 0 ? await readNames(names) : [],
+      flags,
+    ),
   );
   const add = fleet
     .command("add")
     .description("Create the consumers that deliver the commands of new devices")
-    .argument("<names...>", "The names of the devices' logins")
+    .argument("[names...]", "The names of the devices' logins")
+    .option(...NAMES_FLAG)
     .option(
       "--replicas <number>",
       "Copies of each consumer (default: the stream's, or 1 above 1,000 devices)",
       countOf,
     );
-  add.action(async (names: string[], flags: AddOptions) =>
-    (await import("./run.ts")).add(target(add), names, flags),
+  add.action(async (names: string[], flags: AddOptions & { names?: string }) =>
+    (await import("./run.ts")).add(target(add), await readNames(names, flags.names), flags),
   );
   addRequestCommands(fleet);
   const serve = fleet
@@ -47,17 +54,24 @@ function addRequestCommands(fleet: Command): void {
   const request = fleet
     .command("request")
     .description("Send a request that waits for its devices, and print their answers")
-    .argument("<name>", "A device, or a pattern such as 'pump-*'")
-    .argument("<subject>", "What follows commands.NAME.")
-    .argument("[body]", "The payload", "")
+    .argument("<name>", "A device, or a pattern such as 'pump-*'; leave it out with --names")
+    .argument("[subject]", "What follows commands.NAME.")
+    .argument("[body]", "The payload")
+    .usage("[options] <name> <subject> [body]")
+    .option(...NAMES_FLAG)
+    .option("--file <path>", "Read the payload from this file; - for standard input")
     .option("--id <id>", "Its ID; a repeat sends only what is missing (default: random)")
     .option("--ttl <duration>", "When it expires (default: the fleet's --max-age)", duration)
     .option("--attempts <number>", "Handovers to a program that crashes (default: 3)", countOf)
     .option("--answer-timeout <duration>", "A program's time to answer (default: 10m)", duration)
     .option("--no-wait", "Print the ID, and do not wait")
     .option(...json);
-  request.action(async (name: string, subject: string, body: string, flags: RequestFlags) =>
-    (await import("./requests.ts")).request(target(request), [name, subject, body], flags),
+  request.action(async () =>
+    (await import("./requests.ts")).request(
+      target(request),
+      request.args,
+      request.opts<RequestFlags>(),
+    ),
   );
   const result = fleet
     .command("result")
@@ -79,7 +93,7 @@ function addRequestCommands(fleet: Command): void {
   const prune = fleet
     .command("prune")
     .description("Delete the commands that devices have taken")
-    .option("--results <age>", "Also forget the requests that ended this long ago", duration);
+    .option("--results <age>", "Also delete the results that are this old", duration);
   prune.action(async (flags: PruneOptions) =>
     (await import("./requests.ts")).prune(target(prune), flags),
   );

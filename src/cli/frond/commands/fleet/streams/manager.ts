@@ -4,6 +4,7 @@ import { type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
 import { printable } from "../../../../../core/index.ts";
+import { watchCertificates } from "./certificates.ts";
 
 export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promise<T>): Promise<T> {
   if (givenMonitor(to) !== null)
@@ -13,7 +14,9 @@ export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promis
   return withLink(to, (link) => {
     link.logsErrors = false;
     const { jetstream_api_prefix: apiPrefix, jetstream_domain: domain } = link.target.settings;
-    return work(new FleetManager(link.nc, { apiPrefix, domain, timeout: to.globals.timeoutMs }));
+    const fleet = new FleetManager(link.nc, { apiPrefix, domain, timeout: to.globals.timeoutMs });
+    watchCertificates(to, fleet.api);
+    return work(fleet);
   });
 }
 

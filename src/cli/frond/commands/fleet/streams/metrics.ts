@@ -1,9 +1,8 @@
 /** The metrics of `frond fleet serve`. Those that a Frond hub has too keep their names. */
 import { labelSet, MetricsWriter } from "../../../../../core/bytes/prometheus.ts";
 import {
-  countRequests,
   countStates,
-  type RequestRow,
+  type RequestCounts,
   silenceOf,
   type StreamDevice,
   type StreamFleet,
@@ -45,10 +44,7 @@ const GAUGES: Readonly<Record<string, Gauge>> = {
 };
 
 /** An argument is null if it could not be read. */
-export function fleetMetrics(
-  fleet: StreamFleet | null,
-  requests: readonly RequestRow[] | null,
-): string {
+export function fleetMetrics(fleet: StreamFleet | null, requests: RequestCounts | null): string {
   const out = new MetricsWriter();
   out
     .metric("frond_fleet_complete", "gauge", "1 if the hub has reported on all devices.")
@@ -75,19 +71,20 @@ export function fleetMetrics(
     "gauge",
     "The requests that the hub remembers, one for each device, by state.",
   );
-  for (const [state, count] of Object.entries(countRequests(requests)))
-    states.add(labelSet({ state }), count);
+  for (const [state, count] of Object.entries(requests)) states.add(labelSet({ state }), count);
   return out.text();
 }
 
 /** The labels have no text of a device, which could create any number of series. */
 function addProblems(out: MetricsWriter, { problems, devices }: StreamFleet): void {
   const hub = out.metric("frond_fleet_problem", "gauge", "1 for each problem of the hub.");
-  for (const labels of new Set(problems.map(({ code, remedy }) => labelSet({ code, remedy }))))
+  for (const labels of new Set(
+    problems.map(({ code, subcode = code, remedy }) => labelSet({ code: subcode, remedy })),
+  ))
     hub.add(labels, 1);
   const own = out.metric("frond_device_problem", "gauge", "1 for each problem of a device.");
   const all = devices.flatMap(({ name, problems: found }) =>
-    found.map(({ code, remedy }) => labelSet({ name, code, remedy })),
+    found.map(({ code, subcode = code, remedy }) => labelSet({ name, code: subcode, remedy })),
   );
   for (const labels of new Set(all)) own.add(labels, 1);
 }

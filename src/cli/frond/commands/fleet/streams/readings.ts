@@ -1,41 +1,36 @@
 /** What `frond fleet serve` has read from the hub. However many pages and scrapers ask, each thing is read once at a time. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
-import type { RequestRow, StreamFleet } from "../../../../../fleet/contract/rows.ts";
+import type { RequestCounts, StreamFleet } from "../../../../../fleet/contract/rows.ts";
 import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
 import { noStream } from "../../../../../fleet/manager/errors.ts";
 import { readFleet } from "../../../../../fleet/manager/list.ts";
-import type { Scope } from "../../../../../fleet/manager/requests/ledger.ts";
-import { readRows } from "../../../../../fleet/manager/requests/results.ts";
+import { RequestLists } from "../../../../../fleet/manager/history/lists.ts";
 
 /** A reading is reused for this long, or for a multiple of the time that it took, up to a limit. */
-const [MIN_REUSE, REUSE_FACTOR] = [1000, 4];
-const [MAX_LIST_REUSE, MAX_REQUESTS_REUSE] = [10_000, 120_000];
+const [MIN_REUSE, REUSE_FACTOR, MAX_REUSE] = [1000, 4, 10_000];
 /** The page gives up after 8 s, and Prometheus after 10 s. */
 const PATIENCE = 4000;
-const MAX_OPEN_PAGES = 16;
-const MAX_ANSWER = 1000;
 
 export class Reading<T> {
   readonly #read: () => Promise<T>;
-  readonly #maxReuse: number;
+  #beganAt = 0;
   #current: Promise<T> | null = null;
   #last: Promise<T> | null = null;
   #staleAt = 0;
 
-  constructor(maxReuse: number, read: () => Promise<T>) {
-    this.#maxReuse = maxReuse;
+  constructor(read: () => Promise<T>) {
     this.#read = read;
   }
 
   get(): Promise<T> {
     const began = performance.now();
     if (this.#current !== null && began < this.#staleAt) return this.#current;
-    this.#staleAt = Infinity;
+    [this.#beganAt, this.#staleAt] = [began, Infinity];
     const ended = (factor: number) => (): void => {
       const now = performance.now();
       this.#last = this.#current;
-      this.#staleAt = now + Math.min(this.#maxReuse, Math.max(MIN_REUSE, factor * (now - began)));
+      this.#staleAt = now + Math.min(MAX_REUSE, Math.max(MIN_REUSE, factor * (now - began)));
     };
     this.#current = this.#read();
     this.#current.then(ended(REUSE_FACTOR), ended(0));
@@ -44,50 +39,25 @@ export class Reading<T> {
 
   /** Gives the previous reading if the next takes long, or null if there is none. */
   soon(): Promise<T | null> {
-    const late = sleep(PATIENCE, null, { ref: false }).then(() => this.#last);
-    return Promise.race([this.get(), late]);
+    const current = this.get();
+    const left = Math.max(0, this.#beganAt + PATIENCE - performance.now());
+    return Promise.race([current, sleep(left, null, { ref: false }).then(() => this.#last)]);
   }
 }
 
 export class Readings {
   readonly fleet: Reading<StreamFleet>;
-  /** All requests, without their answers. */
-  readonly requests: Reading<RequestRow[]>;
-  readonly #api: JetStreamApi;
-  readonly #pages = new Map<string, Reading<RequestRow[]>>();
+  /** Reading it brings `lists` up to date. */
+  readonly requests: Reading<RequestCounts>;
+  readonly lists: RequestLists;
 
   constructor(api: JetStreamApi) {
-    this.#api = api;
-    this.requests = new Reading(MAX_REQUESTS_REUSE, () => readRows(api, {}));
-    this.fleet = new Reading(MAX_LIST_REUSE, async () => {
+    this.lists = new RequestLists(api);
+    this.requests = new Reading(() => this.lists.refresh());
+    this.fleet = new Reading(async () => {
       const stream = await api.stream(COMMANDS_STREAM, false);
       if (stream === null) throw noStream(COMMANDS_STREAM);
       return readFleet(api, stream);
     });
   }
-
-  /** The rows of one request or of one device. */
-  results(scope: Scope): Reading<RequestRow[]> {
-    const key = JSON.stringify(scope);
-    const reading =
-      this.#pages.get(key) ??
-      new Reading(MAX_LIST_REUSE, async () =>
-        (await readRows(this.#api, { ...scope, withAnswers: true })).map(shortened),
-      );
-    this.#pages.delete(key);
-    this.#pages.set(key, reading);
-    for (const old of [...this.#pages.keys()].slice(0, -MAX_OPEN_PAGES)) this.#pages.delete(old);
-    return reading;
-  }
-}
-
-function shortened({ data, ...row }: RequestRow): RequestRow {
-  const error = row.error?.slice(0, MAX_ANSWER) ?? null;
-  if (data === undefined || data.length <= MAX_ANSWER) return { ...row, error };
-  return {
-    ...row,
-    error,
-    answer: Buffer.from(data.subarray(0, MAX_ANSWER)).toString(),
-    truncated: row.truncated ?? data.length,
-  };
 }

@@ -1,9 +1,11 @@
 /** Runs `frond fleet request`, `result`, `cancel` and `prune`. Answers come from devices, and are escaped. */
 import { isUtf8 } from "node:buffer";
+import { fstatSync } from "node:fs";
 import { constants } from "node:os";
 import { printable } from "../../../../../core/index.ts";
 import {
   countRequests,
+  markOf,
   REQUEST_LEVELS,
   requestSummary,
 } from "../../../../../fleet/contract/rows.ts";
@@ -16,15 +18,16 @@ import type {
 import { counted } from "../../../../../fleet/manager/words.ts";
 import type { Target } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";
+import { readInput, readNames } from "../../../text/names.ts";
 import { bytes, commas, outLine } from "../../../text/output.ts";
 import { aligned, safeJson, stateText } from "../../../text/peer-text.ts";
 import { warn, withManager } from "./manager.ts";
+import { CLEAR_LINE, withProgress } from "./progress.ts";
 
 /** A table shows this much of each answer. */
 const MAX_SHOWN = 200;
 /** An answer that comes sooner is printed without progress. */
 const PROGRESS_INTERVAL = 500;
-const CLEAR_LINE = "\r\u001b[K";
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export interface ResultFlags {
@@ -32,7 +35,8 @@ export interface ResultFlags {
   readonly json?: boolean;
 }
 
-export type RequestFlags = RequestOptions & ResultFlags;
+export type RequestFlags = RequestOptions &
+  ResultFlags & { readonly names?: string; readonly file?: string };
 
 const note = (text: string): boolean => process.stderr.write(`${text}\n`);
 
@@ -56,17 +60,46 @@ async function interruptible(advice: () => string, work: () => Promise<void>): P
 const staysInPlace = (id: string): string =>
   `The request ${id} stays in place: see "frond fleet result ${id}" or "frond fleet cancel ${id}"`;
 
-export function request(
+/** Standard input is read only on request, because a `while read` loop would lose its lines. */
+async function payloadOf(
+  body: string | undefined,
+  { file, names }: RequestFlags,
+): Promise<string | Uint8Array> {
+  if (file !== undefined && body !== undefined) throw new CliError("give either a body or --file");
+  if (file === "-" && names === "-")
+    throw new CliError("only one of --file and --names can read standard input");
+  if (file !== undefined) return readInput("--file", file);
+  const input = body === undefined && names !== "-" ? fstatSync(0) : null;
+  if (input?.isFile() === true || input?.isFIFO() === true)
+    warn(
+      `The request has an empty payload. To send standard input, add "--file -". To send nothing without this warning, give '' as the body`,
+    );
+  return body ?? "";
+}
+
+export async function request(
   to: Target,
-  [name, subject, body]: readonly [string, string, string],
+  args: readonly string[],
   flags: RequestFlags,
 ): Promise<void> {
+  const given = flags.names === undefined ? args.slice(0, 1) : [];
+  const [subject, text, extra] = args.slice(given.length);
+  if (subject === undefined) throw new CliError("missing required argument 'subject'");
+  if (extra !== undefined)
+    throw new CliError("with --names, the arguments are only the subject and the body");
+  const body = await payloadOf(text, flags);
+  const names = await readNames(given, flags.names);
+  if (flags.names !== undefined && names.includes(subject))
+    throw new CliError(
+      printable(`"${subject}" is a device: with --names, the first argument is the subject`),
+    );
+  const isSingle = flags.names === undefined && names.length === 1 && !names[0]?.includes("*");
   let advice = "Nothing was sent";
   const onStart = (id: string): void => {
     advice = `Repeat the request with --id ${id} to send what is missing`;
   };
   const work = async (fleet: FleetManager): Promise<void> => {
-    const { id, devices, sent, warnings } = await fleet.request(name, subject, body, {
+    const { id, devices, sent, warnings } = await fleet.request(names, subject, body, {
       ...flags,
       onStart,
     });
@@ -81,7 +114,7 @@ export function request(
     }
     if (had > 0) note(summary);
     const rows = await waitFor(fleet, id, devices);
-    if (flags.json === true || name.includes("*")) print(rows, flags);
+    if (flags.json === true || !isSingle) print(rows, flags);
     else printAnswer(rows[0] as RequestRow);
     if (rows.some(({ state }) => state !== "done")) process.exitCode = 1;
   };
@@ -101,6 +134,7 @@ async function waitFor(
   const { stderr } = process;
   let [line, shown] = ["", ""];
   const onProgress = (rows: RequestRow[]): void => {
+    fleet.api.onProgress = undefined;
     const reason = rows.find(({ state }) => state === "unknown")?.error;
     line = printable(`Request ${id}: ${requestSummary(rows)}${reason ? ` (${reason})` : ""}`);
   };
@@ -112,14 +146,15 @@ async function waitFor(
     shown = line;
   }, PROGRESS_INTERVAL).unref();
   try {
-    return await fleet.results(id, { devices, wait: true, onProgress });
+    return await withProgress(fleet, fleet.results(id, { devices, wait: true, onProgress }));
   } finally {
     clearInterval(timer);
     if (stderr.isTTY) stderr.write(CLEAR_LINE);
   }
 }
 
-function printAnswer({ id, name, state, answer, error, truncated }: RequestRow): void {
+function printAnswer(row: RequestRow): void {
+  const { id, name, state, answer, error, truncated } = row;
   if (answer)
     outLine(
       answer
@@ -128,6 +163,7 @@ function printAnswer({ id, name, state, answer, error, truncated }: RequestRow):
         .replaceAll(/[^\t\n]+/g, (text) => printable(text)),
     );
   if (truncated !== undefined) warn(`The answer was cut: it had ${bytes(truncated)}`);
+  if (markOf(row) !== "") warn(`The request is ${state} (${markOf(row)})`);
   if (state !== "done")
     throw new CliError(printable(`request ${id} to ${name}: ${state}${error ? `: ${error}` : ""}`));
 }
@@ -145,13 +181,17 @@ function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
   const order = Object.keys(REQUEST_LEVELS);
   const lines = rows
     .toSorted((a, b) => order.indexOf(b.state) - order.indexOf(a.state))
-    .map(({ name, state, answer, error, truncated }) => {
+    .map((row) => {
+      const { name, state, answer, error, truncated } = row;
       const whole = [error, answer].filter(Boolean).join(": ") || "-";
       const shown =
         whole.length > MAX_SHOWN && rows.length > 1
           ? `${whole.slice(0, MAX_SHOWN)}… (see --json)`
           : whole;
-      const text = truncated === undefined ? shown : `${shown} (cut from ${bytes(truncated)})`;
+      const marks = [markOf(row), truncated !== undefined && `cut from ${bytes(truncated)}`].filter(
+        Boolean,
+      );
+      const text = marks.length === 0 ? shown : `${shown} (${marks.join(", ")})`;
       return { cells: [name, state], state: stateText({ level: REQUEST_LEVELS[state], text }) };
     });
   outLine([...aligned(["DEVICE", "STATE", "ANSWER"], lines), requestSummary(rows)].join("\n"));
@@ -159,7 +199,9 @@ function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
 
 export function result(to: Target, id: string, flags: ResultFlags): Promise<void> {
   const work = async (fleet: FleetManager): Promise<void> => {
-    const rows = await (flags.wait === true ? waitFor(fleet, id) : fleet.results(id));
+    const rows = await (flags.wait === true
+      ? waitFor(fleet, id)
+      : withProgress(fleet, fleet.results(id)));
     print(rows, flags);
     if (rows.some(({ state }) => state !== "done")) process.exitCode = 1;
   };
@@ -176,13 +218,14 @@ export function result(to: Target, id: string, flags: ResultFlags): Promise<void
 
 export function cancel(to: Target, id: string, flags: ResultFlags): Promise<void> {
   return withManager(to, async (fleet) => {
-    const rows = await fleet.cancel(id);
+    const rows = await withProgress(fleet, fleet.cancel(id));
     print(rows, flags);
-    const { cancelled, expired, waiting, queued } = countRequests(rows);
+    const { cancelled, expired, waiting, queued, unknown } = countRequests(rows);
     if (waiting + queued > 0)
       warn(
         `The hub had sent the request to ${counted(waiting + queued, "device")}, where it can still run`,
       );
+    if (unknown > 0) warn(`The request may already have reached ${counted(unknown, "device")}`);
     if (cancelled === 0 && expired < rows.length)
       throw new CliError(`it is too late to cancel ${id}`);
   });
@@ -190,12 +233,17 @@ export function cancel(to: Target, id: string, flags: ResultFlags): Promise<void
 
 export function prune(to: Target, flags: PruneOptions): Promise<void> {
   return withManager(to, async (fleet) => {
-    const { deleted, kept, forgotten, gaps } = await fleet.prune(flags);
+    const { deleted, kept, forgotten, summarized, gaps } = await withProgress(
+      fleet,
+      fleet.prune(flags),
+    );
     outLine(
       `Deleted ${counted(deleted, "command")} that devices have taken, and kept ${commas(kept)}`,
     );
     if (flags.results !== undefined)
-      outLine(`Deleted the results of ${counted(forgotten, "request")}`);
+      outLine(
+        `Deleted the results of ${counted(forgotten, "request")}${summarized ? `, and ${counted(summarized, "result")} of requests that are still open elsewhere` : ""}`,
+      );
     if (gaps.length > 0) throw new CliError(gaps.join("; "));
   });
 }

@@ -28,6 +28,7 @@ import { bytes, commas, outLine } from "../../../text/output.ts";
 import { safeJson } from "../../../text/peer-text.ts";
 import type { Selection } from "../selection.ts";
 import { warn, withManager } from "./manager.ts";
+import { withProgress } from "./progress.ts";
 import type { ServeFlags } from "./serve.ts";
 import { remedyLines, renderDevices, selectDevices } from "./table.ts";
 
@@ -71,10 +72,15 @@ function addAndPrint(
   names: readonly string[],
   flags: AddOptions,
 ): Promise<void> {
-  return fleet.add(names, flags).then(printAdded, (error: unknown) => {
-    if (error instanceof AddError) printAdded(error.report);
-    throw error;
-  });
+  const adding = fleet.add(names, flags);
+  // Scripts have relied on an empty standard error, however many devices they add.
+  return (process.stderr.isTTY ? withProgress(fleet, adding) : adding).then(
+    printAdded,
+    (error: unknown) => {
+      if (error instanceof AddError) printAdded(error.report);
+      throw error;
+    },
+  );
 }
 
 function printAdded({ added, existing, updated, notes }: AddReport): void {

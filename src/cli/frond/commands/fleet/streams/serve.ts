@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { PROMETHEUS_CONTENT_TYPE } from "../../../../../core/bytes/prometheus.ts";
-import { isLoopback, messageOf } from "../../../../../core/index.ts";
+import { isLoopback, messageOf, printable } from "../../../../../core/index.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import {
   asset,
@@ -52,6 +52,8 @@ export async function serveFleet(api: JetStreamApi, { host, port }: ServeFlags):
   });
   const url = `http://${hostPort(host, String((server.address() as AddressInfo).port))}`;
   outLine(`Serving the devices at ${url}/ui/ and their metrics at ${url}/metrics`);
+  // The first count reads all stored requests, so it begins before anybody asks.
+  readings.requests.get().catch(() => null);
   const stopped = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]).then(
     () => null,
   );
@@ -59,6 +61,13 @@ export async function serveFleet(api: JetStreamApi, { host, port }: ServeFlags):
   const error = await Promise.race([stopped, lost]);
   server.close();
   if (error !== null) throw error;
+}
+
+/** Answers and payloads keep their line breaks and tabs. */
+function escapeLines(member: string, value: unknown): unknown {
+  return typeof value === "string" && (member === "answer" || member === "payload")
+    ? value.replaceAll("\r\n", "\n").replaceAll(/[^\t\n]+/g, (text) => printable(text))
+    : escapeText(member, value);
 }
 
 async function route(
@@ -82,7 +91,7 @@ async function route(
   }
   const view = VIEWS.get(path);
   if (view !== undefined) {
-    const body = JSON.stringify(await view(readings, new URLSearchParams(search)), escapeText);
+    const body = JSON.stringify(await view(readings, new URLSearchParams(search)), escapeLines);
     return { status: 200, headers: { "Content-Type": "application/json" }, body };
   }
   if (!path.startsWith("/ui/")) throw new MonitorError(404, "page not found");

@@ -55,7 +55,7 @@ export function remedyLines(devices: readonly StreamDevice[]): string[] {
   const found = devices.flatMap(({ name, problems }) =>
     problems.map((problem) => ({ ...problem, name })),
   );
-  return [...groupBy(found, ({ code }) => code)].map(
+  return [...groupBy(found, ({ code, subcode = code }) => subcode)].map(
     ([code, all]) =>
       `${someOf([...new Set(all.map(({ name }) => name))])} (${code}): ${all[0]?.remedy}`,
   );

@@ -2,18 +2,22 @@
 import { deviceNameFault } from "../../../../../config/index.ts";
 import { isRequestId } from "../../../../../fleet/contract/request.ts";
 import {
+  countsSummary,
   countStates,
+  markOf,
   REQUEST_LEVELS,
   type RequestOverview,
   type RequestRow,
+  type RequestState,
   requestSummary,
   silenceOf,
   type StreamDevice,
   type StreamDeviceRow,
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
-import { groupBy } from "../../../../../fleet/manager/group-by.ts";
-import { pageOf, SEVERITY } from "../../../../../monitoring/dashboard/paging.ts";
+import { dateOf } from "../../../../../fleet/manager/device-row.ts";
+import type { Overview, RequestLists } from "../../../../../fleet/manager/history/lists.ts";
+import { compareNames, pageOf, SEVERITY } from "../../../../../monitoring/dashboard/paging.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import { expiryOf } from "../../../../../monitoring/roster/device-status.ts";
 import { errorText } from "../../../errors.ts";
@@ -30,13 +34,15 @@ export const VIEWS: ReadonlyMap<
   ["/ui/api/results", resultsView],
 ]);
 
-async function valueOf<T>(reading: Reading<T>): Promise<T> {
-  try {
-    return (await reading.soon()) ?? (await reading.get());
-  } catch (error) {
-    throw new MonitorError(503, errorText(error));
-  }
+function unavailable(error: unknown): never {
+  throw new MonitorError(503, errorText(error));
 }
+
+const valueOf = <T>(reading: Reading<T>): Promise<T> =>
+  reading
+    .soon()
+    .then((value) => value ?? reading.get())
+    .catch(unavailable);
 
 function rowOf(device: StreamDevice, fleet: StreamFleet): StreamDeviceRow {
   const { level, text } = streamDeviceStatus(device, fleet);
@@ -93,7 +99,8 @@ async function deviceView(readings: Readings, query: URLSearchParams): Promise<o
 }
 
 const bySeverity = (a: RequestRow, b: RequestRow): number =>
-  SEVERITY[REQUEST_LEVELS[a.state]] - SEVERITY[REQUEST_LEVELS[b.state]];
+  SEVERITY[REQUEST_LEVELS[a.state]] - SEVERITY[REQUEST_LEVELS[b.state]] ||
+  compareNames(a.name, b.name);
 const timeOf = ({ sent, finished }: Partial<RequestRow>): number =>
   Date.parse(sent ?? finished ?? "") || 0;
 const newestFirst = (a: Partial<RequestRow>, b: Partial<RequestRow>): number =>
@@ -110,25 +117,35 @@ function filtered<Row>(
   );
 }
 
+async function listsOf({ requests, lists }: Readings): Promise<RequestLists> {
+  await valueOf(requests);
+  if (!lists.isComplete) await requests.get().catch(unavailable);
+  return lists;
+}
+
 async function requestsView(readings: Readings, query: URLSearchParams): Promise<object> {
-  const all = [...groupBy(await valueOf(readings.requests), ({ id }) => id).values()].map(
-    (rows): RequestOverview => {
-      const { id, state, subject, sent, finished } = rows.reduce((a, b) =>
-        bySeverity(b, a) < 0 ? b : a,
-      );
-      return {
-        id,
-        subject,
-        sent: sent ?? finished,
-        level: REQUEST_LEVELS[state],
-        summary: requestSummary(rows),
-      };
-    },
-  );
-  return pageOf(
-    filtered(all, query, ({ id, subject, summary }) => [id, subject, summary]).sort(newestFirst),
+  const lists = await listsOf(readings);
+  const overviewOf = ({ id, time }: Overview): RequestOverview => {
+    const counts = lists.countsOf([id]);
+    const [, level = "off"] =
+      Object.entries(REQUEST_LEVELS).find(([state]) => counts[state as RequestState] > 0) ?? [];
+    return {
+      id,
+      subject: lists.subjectOf(id),
+      sent: dateOf(time),
+      level,
+      summary: countsSummary(counts),
+    };
+  };
+  const page = pageOf(
+    filtered(lists.ids(), query, ({ id }) => [
+      id,
+      lists.subjectOf(id),
+      countsSummary(lists.countsOf([id])),
+    ]),
     query,
   );
+  return { ...page, rows: page.rows.map(overviewOf) };
 }
 
 /** The rows of the request `id`, or else of the device `name`. */
@@ -136,16 +153,22 @@ async function resultsView(readings: Readings, query: URLSearchParams): Promise<
   const [id, name] = [query.get("id"), query.get("name") ?? ""];
   if (id === null ? deviceNameFault(name) !== null : !isRequestId(id))
     throw new MonitorError(404, "this is no valid name or ID");
-  const rows = await valueOf(readings.results(id === null ? { names: [name] } : { id }));
-  const found = filtered(rows, query, (row) => [
-    id === null ? row.id : row.name,
-    row.state,
-    row.subject,
-    row.error,
-    row.answer,
-  ]);
-  return {
-    ...pageOf(found.sort(id === null ? newestFirst : bySeverity), query),
-    summary: requestSummary(rows),
-  };
+  const lists = await listsOf(readings);
+  const rows = id === null ? lists.ofDevice(name) : lists.ofRequest(id);
+  // Only a search needs the answers beyond the page.
+  const found = filtered(
+    query.get("q") ? await lists.withAnswers(rows).catch(unavailable) : rows,
+    query,
+    (row) => [
+      id === null ? row.id : row.name,
+      row.state,
+      markOf(row),
+      row.subject,
+      row.error,
+      row.answer,
+    ],
+  );
+  const page = pageOf(found.sort(id === null ? newestFirst : bySeverity), query);
+  const filled = lists.withAnswers(page.rows).then((answered) => lists.withPayloads(answered));
+  return { ...page, rows: await filled.catch(unavailable), summary: requestSummary(rows) };
 }

@@ -1,0 +1,222 @@
+/**
+ * Rows for the office of a fleet whose 1,000 devices are all asked every 10 minutes. The history is
+ * planted in one nats-server, in the formats of the manager and the devices. Ten devices have slept
+ * all the time, so every ID is still open. The figures come from /proc, and need Linux.
+ */
+import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect, headers } from "@nats-io/transport-node";
+import { consumerSettings } from "../../dist/src/fleet/contract/settings.js";
+import { inParallel } from "../../dist/src/fleet/manager/api.js";
+import { FleetManager } from "../../dist/src/fleet/manager/index.js";
+import { writeNotes } from "../../dist/src/fleet/manager/requests/records.js";
+import { freePort, natsSide } from "../lib/servers.mjs";
+
+/**
+ * @typedef {import("./row.mjs").Context} Context
+ * @typedef {import("../../dist/src/fleet/manager/api.js").JetStreamApi} Api
+ * @typedef {{ context: Context, port: number, api: Api, names: string[], rounds: number }} Site
+ */
+
+const [DEVICES, QUICK_DEVICES, SLEEPING] = [1000, 20, 10];
+const STATUS = JSON.stringify({ version: 1, frond: "0.5.0", store: { id: "0123456789" } });
+const PRINT_USAGE = `data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))`;
+
+/** @param {Record<string, string>} fields */
+function headersOf(fields) {
+  const head = headers();
+  for (const [name, value] of Object.entries(fields)) head.set(name, value);
+  return head;
+}
+
+/** Stores one request to all devices, and the results of those that are awake. @param {Site} site @param {number} round */
+async function plant({ api, names }, round) {
+  const [id, seq] = [randomBytes(6).toString("hex"), round * names.length];
+  const shared = { id, seq, time: Date.now(), ttl: 0, subject: "report" };
+  const digest = randomBytes(8).toString("hex");
+  await writeNotes(
+    api,
+    names.map((name, i) => ({
+      name,
+      ...shared,
+      digest,
+      event: "planned",
+      consumer: [shared.time - i, round, seq],
+    })),
+  );
+  for (const name of names) {
+    const head = headersOf({ "Frond-Request": id, "Nats-Msg-Id": `${id}/${name}/0` });
+    if (name === names.at(-1)) await api.publish(`commands.${name}.report`, `${round}`, head);
+    else api.nc.publish(`commands.${name}.report`, `${round}`, { headers: head });
+  }
+  await writeNotes(
+    api,
+    names.map((name, i) => ({
+      name,
+      ...shared,
+      event: "sent",
+      seq: seq + i + 1,
+      time: shared.time + (i >> 5),
+    })),
+  );
+  const done = { headers: headersOf({ "Frond-State": "done" }) };
+  for (const name of names.slice(SLEEPING))
+    api.nc.publish(
+      `fleet.result.${name}.${id}`,
+      JSON.stringify({ pressure: Math.random(), round }),
+      done,
+    );
+}
+
+/** The CPU seconds and the peak memory of a running process. @param {number | undefined} pid */
+function usageOf(pid) {
+  const [user, system] = (readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1] ?? "")
+    .split(" ")
+    .slice(11);
+  const peak = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
+  return { cpu: (Number(user) + Number(system)) / 100, megabytes: Number(peak) / 1024 };
+}
+
+/** @param {Site} site @param {string[]} args */
+function startFleet({ context: { side }, port }, ...args) {
+  const login = ["--no-context", "-s", `127.0.0.1:${port}`];
+  return spawn(side.command, [
+    "--import",
+    PRINT_USAGE,
+    join(side.root, "dist/bin/frond.js"),
+    ...login,
+    "fleet",
+    ...args,
+  ]);
+}
+
+/** @param {Site} site @param {string} expected a part of the output @param {string[]} args */
+async function runFleet(site, expected, ...args) {
+  const child = startFleet(site, ...args);
+  const said = (await Promise.all([text(child.stdout), text(child.stderr)])).join("");
+  if (!said.includes(expected))
+    throw new Error(`frond fleet ${args[0]} said: ${said.slice(-1000)}`);
+  const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(said.slice(said.lastIndexOf("{")));
+  return { cpu: (userCPUTime + systemCPUTime) / 1e6, megabytes: maxRSS / 1024 };
+}
+
+/** @param {Site} site */
+async function measureServe(site) {
+  const { names, rounds, context } = site;
+  const port = await freePort();
+  const serving = startFleet(site, "serve", "--port", `${port}`);
+  const get = async (/** @type {string} */ path) =>
+    (await fetch(`http://127.0.0.1:${port}${path}`)).text();
+  /** Scrapes until the count is right, and resolves with the CPU time so far. */
+  const counted = async (/** @type {number} */ count) => {
+    const line = `{state="done"} ${count * (names.length - SLEEPING)}\n`;
+    // `serve` reuses a reading for up to 10 s.
+    do await sleep(context.quick ? 1100 : 11_000);
+    while (!(await get("/metrics")).includes(line));
+    return usageOf(serving.pid).cpu;
+  };
+  try {
+    await once(serving.stdout, "data");
+    const firstCpu = await counted(rounds);
+    await plant(site, rounds);
+    const before = await counted(rounds + 1);
+    await sleep(context.quick ? 0 : 11_000);
+    await get(`/ui/api/device?name=${names.at(-1)}`);
+    const { total } = JSON.parse(await get(`/ui/api/results?name=${names.at(-1)}`));
+    if (total !== rounds + 1) throw new Error(`the device's page has ${total} requests`);
+    const { cpu, megabytes } = usageOf(serving.pid);
+    return { firstCpu, refreshCpu: before - firstCpu, pageCpu: cpu - before, serveMb: megabytes };
+  } finally {
+    serving.kill();
+  }
+}
+
+/** @param {Context} context @param {string} dir @param {number} rounds */
+async function measure(context, dir, rounds) {
+  const names = Array.from(
+    { length: context.quick ? QUICK_DEVICES : DEVICES },
+    (_, i) => `pump-${i}`,
+  );
+  const config = `jetstream { store_dir: ${JSON.stringify(dir)} }`;
+  const { port, pid } = await context.start(config, natsSide());
+  const nc = await connect({ servers: `127.0.0.1:${port}` });
+  try {
+    const manager = new FleetManager(nc, { timeout: 60_000 });
+    const { api } = manager;
+    const site = { context, port, api, names, rounds };
+    await manager.init();
+    // The default window would keep the IDs of a whole planted week in the hub's memory.
+    await api.updateStream({
+      ...(await api.existingStream("FLEET_COMMANDS")).config,
+      duplicate_window: 1e9,
+    });
+    await manager.add(names.slice(0, SLEEPING));
+    for (let round = 0; round < rounds; round++) await plant(site, round);
+    await inParallel(names.slice(SLEEPING), 16, async (name) => {
+      const settings = { ...consumerSettings(name, [`commands.${name}.>`]), deliver_policy: "new" };
+      await api.call(`CONSUMER.CREATE.FLEET_COMMANDS.${name}`, {
+        stream_name: "FLEET_COMMANDS",
+        config: settings,
+      });
+      await api.publish(`fleet.status.${name}`, STATUS, headers());
+    });
+    const served = await measureServe(site);
+    const mistype = async (/** @type {string} */ id) =>
+      (await runFleet(site, "has no request", "result", id)).cpu;
+    const [searchCpu, repeatCpu] = [await mistype("typo"), await mistype("other-typo")];
+    const results = ((rounds + 1) * (names.length - SLEEPING)).toLocaleString("en");
+    const pruned = await runFleet(site, `and ${results} results`, "prune", "--results", "0s");
+    return {
+      ...served,
+      searchCpu,
+      repeatCpu,
+      pruneCpu: pruned.cpu,
+      pruneMb: pruned.megabytes,
+      hubMb: usageOf(pid).megabytes,
+    };
+  } finally {
+    await nc.close();
+  }
+}
+
+/** @param {string} age @param {number} rounds @returns {import("./row.mjs").Row} */
+function historyRow(age, rounds) {
+  const name = `fleet history of ${age}`;
+  /** @type {(label: string, unit: string, below?: number) => import("./row.mjs").Metric} */
+  const cost = (label, unit, below) => ({
+    label: `${name}: ${label}`,
+    unit,
+    better: "lower",
+    ...(below && { below }),
+  });
+  return {
+    name,
+    frondOnly: true,
+    timeoutMs: 1_800_000,
+    metrics: {
+      firstCpu: cost("CPU of the first count", "s"),
+      refreshCpu: cost("CPU of a refresh of /metrics", "s", 1),
+      pageCpu: cost("CPU of a device's page", "s", 1),
+      serveMb: cost("peak memory of serve", "MB", 300),
+      searchCpu: cost("CPU of the first mistyped ID", "s"),
+      repeatCpu: cost("CPU of a later mistyped ID", "s", 3),
+      pruneCpu: cost("CPU of prune --results", "s", 30),
+      pruneMb: cost("peak memory of prune --results", "MB", 300),
+      hubMb: cost("peak memory of the hub", "MB"),
+    },
+    run: (context) => {
+      if (process.platform !== "linux") return Promise.resolve(context.skip("it needs /proc"));
+      const dir = mkdtempSync(join(tmpdir(), "frond-bench-history-"));
+      process.once("exit", () => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }));
+      return measure(context, dir, context.quick ? 3 : rounds);
+    },
+  };
+}
+
+export const fleetHistoryRows = [historyRow("17 hours", 102), historyRow("a week", 1008)];

@@ -1,0 +1,64 @@
+/** Reads the names of users and devices from arguments and from `--names`, as editors and spreadsheets save them. */
+import { isUtf8 } from "node:buffer";
+import { readFile } from "node:fs/promises";
+import { buffer } from "node:stream/consumers";
+import { messageOf, printable } from "../../../core/index.ts";
+import { CliError } from "../errors.ts";
+
+export const NAMES_FLAG = [
+  "--names <file>",
+  "Read names from this file, one on each line; - for standard input",
+] as const;
+
+/** `-` stands for standard input. */
+export function readInput(flag: string, path: string): Promise<Buffer> {
+  return (path === "-" ? buffer(process.stdin) : readFile(path)).catch((error: unknown) => {
+    throw new CliError(printable(`${flag}: cannot read ${path}: ${messageOf(error)}`), 1, error);
+  });
+}
+
+function decode(bytes: Buffer, path: string): string {
+  const mark = bytes.length % 2 === 0 ? bytes.toString("hex", 0, 2) : "";
+  if (mark === "fffe" || mark === "feff")
+    return (mark === "feff" ? bytes.swap16() : bytes).toString("utf16le");
+  if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString();
+  throw new CliError(
+    printable(
+      `${path} is not text in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8`,
+    ),
+  );
+}
+
+/** `trim` also removes a byte order mark. */
+const linesOf = (text: string): string[] => text.split(/\r\n?|\n/).map((line) => line.trim());
+
+export function namesInFile(bytes: Buffer, path: string): string[] {
+  return linesOf(decode(bytes, path)).flatMap((line, i) => {
+    if (line.startsWith("#") || /^sep=.?$/.test(line)) return [];
+    // A spreadsheet may add quotes and empty columns.
+    const cell = line.replaceAll(/^[\s,;]+|(?<![\s,;])[\s,;]+$/g, "");
+    const quoted = /^"([^"]*)"$/.exec(cell)?.[1]?.trim();
+    if (quoted !== undefined || !/[,;\t]/.test(cell)) return (quoted ?? cell) || [];
+    throw new CliError(
+      printable(
+        `${path}:${i + 1}: "${cell.slice(0, 80)}" has several columns. Write one name on each line, in double quotes if it contains a comma`,
+      ),
+    );
+  });
+}
+
+/** The names of the arguments and then those of the file, each once. */
+export async function readNames(args: readonly string[], path?: string): Promise<string[]> {
+  const given = args.flatMap(linesOf).filter((name) => name !== "");
+  const list = given.find((name) => name.includes(","));
+  if (list !== undefined)
+    process.stderr.write(
+      `frond: warning: "${printable(list)}" is one name, because a comma does not separate names. For a list, use --names FILE\n`,
+    );
+  if (path === undefined && args.length === 0)
+    throw new CliError("give at least one name, or --names FILE");
+  const read = path === undefined ? [] : namesInFile(await readInput("--names", path), path);
+  if (path !== undefined && given.length + read.length === 0)
+    throw new CliError(printable(`--names: ${path} has no names`));
+  return [...new Set([...given, ...read])];
+}

@@ -1,0 +1,120 @@
+/** The example rules, evaluated by promtool on what `frond fleet serve` reports about real faults. */
+import { doesNotMatch, equal, match } from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { EXAMPLES } from "../../server/monitored-site.ts";
+import { start } from "../../server/peers.ts";
+import { frondCli, installed, runCli, Running, skipWithout, until } from "../servers.ts";
+
+const promtool = installed("promtool");
+
+/** Each scrape lasts ten minutes. Checks that exactly these alerts fire at the end, with complete texts. */
+function checkAlerts(scrapes: readonly string[], alerts: readonly string[]): void {
+  const samples = scrapes.map(
+    (text) =>
+      new Map(
+        [...text.matchAll(/^(frond_.*) (\S+)$/gm)].map(([, series, value]) => [series, value]),
+      ),
+  );
+  const input_series = [...new Set(samples.flatMap((one) => [...one.keys()]))].map((series) => ({
+    series,
+    values: samples
+      .map((one) => (one.has(series) ? `${one.get(series)}+0x9` : "stale _x9"))
+      .join(" "),
+  }));
+  const eval_time = `${10 * scrapes.length - 1}m`;
+  const run = (checks: object) => {
+    const file = join(directory(), "alerts.test.json");
+    const tests = [{ interval: "1m", input_series, ...checks }];
+    writeFileSync(file, JSON.stringify({ rule_files: [join(EXAMPLES, "alerts.yml")], tests }));
+    const { code, out, err } = runCli(promtool, EXAMPLES, "test", "rules", file);
+    return { code, text: out + err };
+  };
+  const exp_samples = alerts.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 }));
+  const fired = run({
+    promql_expr_test: [
+      { expr: 'group by (alertname) (ALERTS{alertstate="firing"})', eval_time, exp_samples },
+    ],
+  });
+  equal(fired.code, 0, fired.text);
+  for (const alertname of alerts) {
+    // promtool prints the texts of an alert that it does not expect.
+    const texts =
+      run({ alert_rule_test: [{ alertname, eval_time }] })
+        .text.match(/Annotations:.*/g)
+        ?.join() ?? "";
+    match(texts, /summary=/);
+    doesNotMatch(texts, / {2}|="[ .]| "[,}]|no value/);
+  }
+}
+
+/** The authority has 20 days left, and the hub's certificate 2. */
+const CERTIFICATES = `key="-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+openssl req -x509 $key -days 20 -subj /CN=root -keyout ca-key.pem -out ca.pem
+openssl req -x509 $key -days 2 -subj /CN=hub -addext subjectAltName=IP:127.0.0.1 -CA ca.pem -CAkey ca-key.pem -keyout key.pem -out hub.pem`;
+
+test(
+  "each fault of a fleet raises its alert, and a dead hub clears none",
+  { skip: skipWithout(promtool) },
+  async (t) => {
+    const { server: hub } = await start(t, {
+      port: -1,
+      jetstream: true,
+      storeDir: directory(),
+      leafnodes: { host: "127.0.0.1", port: -1 },
+    });
+    const fleet = new FleetManager(await hub.connect(), { timeout: 60_000 });
+    await fleet.init();
+    await fleet.add("a");
+    const spool = { subjects: ["telemetry.>"], confirm: "stream" as const, maxMsgs: 5 };
+    const { server: device } = await start(t, {
+      storeDir: directory(),
+      leafnodes: { remotes: [{ url: hub.leafUrl, fleet: { name: "a" }, spool }] },
+    });
+    const serving = new Running(
+      t,
+      [...frondCli.command, "--no-context", "-s", hub.clientUrl, "fleet", "serve", "--port", "0"],
+      directory(),
+    );
+    await serving.said(/\/metrics/);
+    const scrape = (pattern: RegExp) =>
+      until(`${pattern}`, async () => {
+        const text = await (await fetch(/\S+\/metrics/.exec(serving.text)?.[0] ?? "")).text();
+        return pattern.test(text) && text;
+      });
+    const healthy = await scrape(/^frond_device_up.* 1$[^]*^frond_device_discarded/m);
+    for (let i = 0; i < 50; i++) device.publish("telemetry.a.level", `${i}`);
+    hub.publish("commands.typo.valve", "close");
+    await fleet.add("b");
+    const faulty = await scrape(/name="b"[^]*stray_commands[^]*"discards"[^]*spool_full/);
+    await hub.stop();
+    const dead = await scrape(/^frond_fleet_complete 0/m);
+    checkAlerts([healthy, healthy], []);
+    checkAlerts(
+      [healthy, faulty],
+      ["FrondDeviceDiscarding", "FrondDeviceProblem", "FrondFleetHubProblem"],
+    );
+    checkAlerts(
+      [healthy, faulty, dead],
+      ["FrondDeviceDiscarding", "FrondDeviceOffline", "FrondFleetIncomplete"],
+    );
+  },
+);
+
+test("frond fleet warns about the hub's certificate and its authority", async (t) => {
+  const cwd = directory();
+  execFileSync("sh", ["-ec", CERTIFICATES], { cwd, stdio: "ignore" });
+  const tls = { certFile: join(cwd, "hub.pem"), keyFile: join(cwd, "key.pem"), timeout: 60_000 };
+  const { server: hub } = await start(t, { port: -1, jetstream: true, storeDir: cwd, tls });
+  await new FleetManager(await hub.connect(), { timeout: 60_000 }).init();
+  const list = new Running(
+    t,
+    [...frondCli.command, "--no-context", "-s", hub.clientUrl, "--tlsca", "ca.pem", "fleet"],
+    cwd,
+  );
+  await list.said(/certificate "hub" expires in .*\n.*authority "root" expires in/);
+});

@@ -1,0 +1,121 @@
+/** The fleet manager below hubs with limits of their own, with an uplink, and through a leaf node. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { connect } from "@nats-io/transport-node";
+import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { reservePorts } from "../../support/ports.ts";
+import { natsServer, natsServer210, ServerUnderTest, skipWithout, until } from "../servers.ts";
+import { Office, statesOf } from "./office.ts";
+
+const accounts = (limits = "enabled"): string =>
+  `accounts { APP { jetstream: ${limits}, users: [{ user: u0, password: p }] } }`;
+const LISTEN = 'listen: "127.0.0.1:-1"';
+
+for (const kind of [natsServer, natsServer210]) {
+  const options = { skip: skipWithout(kind) };
+
+  test(`a single ${kind.name} with a cluster name reports on its requests`, options, async (t) => {
+    const hub = await ServerUnderTest.start(
+      t,
+      kind,
+      `${LISTEN}, jetstream { store_dir: js }, cluster { name: plant }\n${accounts()}`,
+    );
+    const o = await Office.open(t, `127.0.0.1:${await hub.clientPort()}`);
+    await o.fleet.request("a", "valve", "", { id: "x" });
+    await o.has("x", { a: "waiting" });
+    deepEqual(statesOf(await o.fleet.cancel("x")), { a: "cancelled" });
+  });
+
+  test(`${kind.name} with max_request_batch is read in batches`, options, async (t) => {
+    const hub = await ServerUnderTest.start(
+      t,
+      kind,
+      `${LISTEN}, jetstream { store_dir: js, limits { max_request_batch: 100 } }\n${accounts()}`,
+    );
+    const o = await Office.open(t, `127.0.0.1:${await hub.clientPort()}`);
+    await Promise.all(
+      Array.from({ length: 1000 }, () => o.publish("commands.a.plan", "x".repeat(1000))),
+    );
+    const before = o.nc.stats().outMsgs;
+    equal((await o.fleet.prune()).kept, 1000);
+    ok(o.nc.stats().outMsgs - before < 40);
+  });
+
+  test(
+    `900 kB cross the office's leaf link to ${kind.name} in both directions`,
+    options,
+    async (t) => {
+      const hub = await ServerUnderTest.start(
+        t,
+        kind,
+        `${LISTEN}, jetstream { store_dir: js, domain: hub }, leafnodes { ${LISTEN} }\n${accounts()}`,
+      );
+      const o = await Office.open(t, `127.0.0.1:${await hub.clientPort()}`);
+      const leaf = await ServerUnderTest.start(
+        t,
+        kind,
+        `${LISTEN}, leafnodes { remotes: [{ url: "nats://u0:p@127.0.0.1:${await hub.leafPort()}" }] }`,
+      );
+      const nc = await connect({ servers: `127.0.0.1:${await leaf.clientPort()}` });
+      t.after(() => nc.close());
+      const fleet = new FleetManager(nc, { domain: "hub" });
+      await until("the link", () => fleet.list().catch(() => null));
+      const { id } = await fleet.request("a", "log", "x".repeat(900_000));
+      deepEqual(statesOf(await fleet.results(id)), { a: "waiting" });
+      await o.answer("a", id, "y".repeat(900_000));
+      equal((await fleet.results(id))[0]?.data?.length, 900_000);
+    },
+  );
+
+  test(
+    `${kind.name} loads the commands after its account has got a consumer limit`,
+    options,
+    async (t) => {
+      const address = `127.0.0.1:${(await reservePorts(1))[0]}`;
+      const config = `listen: "${address}", jetstream { store_dir: ${JSON.stringify(directory())} }\n`;
+      const hub = await ServerUnderTest.start(t, kind, config + accounts());
+      const o = await Office.open(t, address);
+      await o.fleet.request("a", "valve", "", { id: "x" });
+      hub.child.kill("SIGINT");
+      await hub.ended();
+      await ServerUnderTest.start(t, kind, config + accounts("{ max_consumers: 50 }"));
+      const later = await Office.open(t, address);
+      await later.has("x", { a: "waiting" });
+      equal((await later.fleet.init({ maxAge: 86_400_000 })).streams[0]?.action, "updated");
+    },
+  );
+}
+
+test(
+  "a third stream gets one replica where the hub allows no further replicated one",
+  { skip: skipWithout(natsServer) },
+  async (t) => {
+    const ports = await reservePorts(3);
+    const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
+    const [member] = await Promise.all(
+      ports.map((port) =>
+        ServerUnderTest.start(
+          t,
+          natsServer,
+          `${LISTEN}, server_name: n${port}, jetstream { store_dir: js, limits { max_ha_assets: 2 } }
+        cluster { name: hub, listen: "127.0.0.1:${port}", routes: ${routes} }\n${accounts()}`,
+        ),
+      ),
+    );
+    const nc = await connect({
+      servers: `127.0.0.1:${await member?.clientPort()}`,
+      user: "u0",
+      pass: "p",
+    });
+    t.after(() => nc.close());
+    const { streams, notes } = await until("JetStream", () =>
+      new FleetManager(nc).init().catch(() => null),
+    );
+    deepEqual(
+      streams.map(({ replicas }) => replicas),
+      [3, 3, 1],
+    );
+    match(notes.join(), /FLEET_RESULTS has one/);
+  },
+);
