@@ -114,10 +114,6 @@ const STATES: Record<string, Record<string, Partial<Facts>>> = {
     "a new card reports after its expiry": { ...TAKEN, ...GONE, report: report(90, { store: {} }) },
   },
   unknown: {
-    "the device is ahead of a restored hub": {
-      ...GONE,
-      report: report(90, { store: { ...LATER, seq_time: at(20) } }),
-    },
     "the device has noticed a restore": {
       ...GONE,
       consumer: after(3, 12, 80),
@@ -161,6 +157,12 @@ for (const [state, cases] of Object.entries(STATES))
   for (const [condition, facts] of Object.entries(cases))
     test(`a request is ${state} if ${condition}`, () =>
       equal(judge({ ...SENT, ...facts }).state, state));
+
+test("a request is unknown if its device is ahead of a restored hub, even after a recorded expiry", () => {
+  const facts = { ...SENT, ...GONE, report: report(90, { store: { ...LATER, seq_time: at(20) } }) };
+  for (const event of ["sent", "expired"] as const)
+    equal(judge({ ...facts, request: { ...request, event } }).state, "unknown");
+});
 
 test("an unreadable status makes a delivered request unknown, and never expired or cancelled", () => {
   const planted = { time: at(95), status: null };
