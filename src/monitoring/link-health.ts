@@ -77,12 +77,20 @@ function millis(duration: string | undefined): number | null {
   return typeof value === "number" ? value : null;
 }
 
-/** A spool's lasting faults. `ofSpool` continues "The spool", and `text` continues a device's name. */
+interface SpoolProblem {
+  readonly code: "spool_failed" | "spool_full" | "readings_waiting";
+  /** `ofSpool` continues "The spool", and `text` continues a device's name. */
+  readonly ofSpool: string;
+  readonly text: string;
+  readonly isAlarm: boolean;
+}
+
+/** A spool's lasting faults, for its link's health and for a device's status. */
 export function spoolProblems({
   error,
   full,
   refusal,
-}: Pick<SpoolEntry, "error" | "full" | "refusal">) {
+}: Pick<SpoolEntry, "error" | "full" | "refusal">): SpoolProblem[] {
   const rows = [
     [error, "spool_failed", `cannot be written (${error})`, `cannot write its spool: ${error}`],
     [full, "spool_full", "is full", "has a full spool"],

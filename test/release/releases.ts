@@ -69,5 +69,5 @@ export function pack(folder: string): void {
 }
 
 /** The fields that a release recorded. A later build may add more. */
-export const fieldsOf = (row: object | undefined, like: object) =>
+export const fieldsOf = (row: object | undefined, like: object): Record<string, unknown> =>
   Object.fromEntries(Object.entries(row ?? {}).filter(([key]) => key in like));

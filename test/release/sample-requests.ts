@@ -26,7 +26,9 @@ export const STATES = {
 export const ANSWER = Uint8Array.of(0xff, 0, 13, 10);
 const FIFTY_YEARS = 50 * 365 * 86_400_000;
 
-export async function requestHub(storeDir: string) {
+export async function requestHub(
+  storeDir: string,
+): Promise<{ hub: Server; fleet: FleetManager; stop: () => Promise<void> }> {
   const hub = await commandHub(storeDir, "fleet.result.pump.>");
   const office = await hub.connect({ user: "office", pass: "p" });
   const stop = () => office.close().then(() => hub.stop());
