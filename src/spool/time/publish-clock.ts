@@ -136,7 +136,9 @@ export class PublishClock {
     if (hubTime < EARLIEST_DATE) return;
     const measured = Math.round(hubTime - this.#date);
     const fits = (error: Millis): boolean => Math.abs(measured - error) <= MIN_ERROR + roundTrip;
-    const error = Math.abs(measured) < MIN_ERROR ? 0 : ([this.#error, 0].find(fits) ?? measured);
+    // NTP may have slewed the clock. A slow receipt cannot show that, because its estimate is too coarse.
+    const isRight = Math.abs(measured) < MIN_ERROR && Math.abs(measured - this.#error) > roundTrip;
+    const error = isRight ? 0 : ([this.#error, 0].find(fits) ?? measured);
     if (this.#hasHubTime && error === this.#error) return;
     this.#hasHubTime = true;
     this.#correct(error - this.#error);

@@ -99,6 +99,27 @@ test("the hub corrects only an error above 2 s plus the round trip", () => {
   }
 });
 
+test("a slow receipt does not undo the correction from a fast one", () => {
+  const plant = measured(-10 * SECOND);
+  plant.tellHubTime();
+  // The receipt has waited 18 s behind a download, so the estimate is early by half of that.
+  plant.h.spool.times?.clock.told(plant.now - 9 * SECOND, 18 * SECOND);
+  plant.measure();
+  deepEqual(plant.deliver(), ["0", "0"]);
+});
+
+test("a clock that is slewed to the right time is no longer reported", () => {
+  const plant = measured(-2500);
+  plant.tellHubTime();
+  for (const error of [-1500, -500, 0]) {
+    plant.setClock(error);
+    plant.measure();
+  }
+  equal(plant.h.spool.times?.clock.fault, "3s behind");
+  plant.tellHubTime(2000);
+  equal(plant.h.spool.times?.clock.fault, "");
+});
+
 test("a corrected reading is sent only when a power failure cannot undo the correction", () => {
   for (const delay of [0, 100, 400, 3000]) {
     const plant = measured(-HOUR, { sync: "always" });
