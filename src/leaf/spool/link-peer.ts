@@ -129,6 +129,8 @@ export class LinkPeer implements Peer {
       (quietSend === null || !record.isReserved || quietSend.allows(record.subject));
     if (!isPermitted) {
       if (record.isReserved && this.#policy.isUnneeded(link, record.subject)) return "unneeded";
+      // The original reports the real cause, and wider permissions would not release its copy.
+      if (this.#policy.awaitsOriginal?.(link, record.subject) === true) return this.#blocked("");
       this.#shared.denials.add(record, "subject", this.#engine.now);
       return this.#blocked("the link's permissions do not allow it");
     }

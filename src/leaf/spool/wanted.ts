@@ -20,6 +20,8 @@ export interface SubjectPolicy {
   withCopies(subjects: readonly string[]): readonly string[];
   /** Whether a message for which the peer has no interest is of no use to a later subscriber. */
   isUnneeded(link: Link, subject: Latin1): boolean;
+  /** Whether a message is a copy that the peer has not asked for, and that waits only for its original. */
+  awaitsOriginal?(link: Link, subject: Latin1): boolean;
 }
 
 const NO_COPIES: SubjectPolicy = { withCopies: (subjects) => subjects, isUnneeded: () => false };

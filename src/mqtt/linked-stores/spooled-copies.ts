@@ -186,6 +186,11 @@ export class SpooledCopies {
     return isReserved(live) || interest.hasSubscriber(link, live);
   }
 
+  /** Whether a copy that is still needed waits for its live message, and not for a store. */
+  awaitsOriginal(link: Link, subject: Latin1): boolean {
+    return prefixOf(subject) !== undefined && this.#interestOf(link)?.isExpected(subject) === false;
+  }
+
   /** A leaf link has announced or withdrawn interest in `subject`. */
   peerChanged(link: Link, subject: Latin1): void {
     const { leaf, subs } = link;
