@@ -113,6 +113,7 @@ export class ProgramClient implements Wire {
         if (sub === undefined) watch.done("unread");
         else sub.watches.push(watch);
       },
+      isIdleInbox: (subject) => this.requests.isIdleInbox(subject),
     };
   }
 

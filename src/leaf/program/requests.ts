@@ -46,6 +46,10 @@ export class Requests {
     });
   }
 
+  isIdleInbox(subject: string): boolean {
+    return this.#waiting.size === 0 && subject === `${this.#inbox}.*`;
+  }
+
   close(why: MessageError): void {
     for (const { reject, timer } of this.#waiting.values()) {
       timer.cancel();

@@ -45,6 +45,18 @@ test("only a subscription that the hub can serve outside the fleet is live", asy
   }
 });
 
+test("the inbox of server.request is live only while a request waits", async (t) => {
+  const { hub, server, waits } = await startDevice(t);
+  hub.subscribe("settings", (m) => m.respond(`${waits()}`));
+  await until("the hub's interest", () => server.inner.remotes.all[0]?.link?.subs?.has("settings"));
+  for (let n = 0; n < 2; n++) {
+    equal((await server.request("settings", "", PATIENT)).string(), "true");
+    equal(waits(), false);
+  }
+  server.subscribe("_INBOX.>", () => {});
+  equal(waits(), true);
+});
+
 test("an MQTT client that publishes and takes its commands has no live interest", async (t) => {
   const { server, waits } = await startDevice(t);
   const client = await mqttClient(t, server, "sensor");

@@ -26,7 +26,11 @@ export function receivesLiveMessages(link: Link): boolean {
 function isLive(link: Link, subject: Latin1): boolean {
   // Only another broker sends retained messages, and it subscribes to them too.
   if (subject === MQTT_RETAINED) return link.subs?.has(subject) === true;
-  return !RECOVERABLE.some((pattern) => pattern.test(subject)) && !isMqttCommand(link, subject);
+  if (RECOVERABLE.some((pattern) => pattern.test(subject))) return false;
+  const subs = link.account.sublist.match(subject, []);
+  return (
+    !subs.some((sub) => sub.link.handlers?.isIdleInbox(subject)) && !isMqttCommand(link, subject)
+  );
 }
 
 /** An MQTT filter also subscribes to the stored copies, and with `#` to the level above. */

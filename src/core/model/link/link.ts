@@ -107,6 +107,12 @@ export interface HandlerWatch {
   readonly done: (outcome: HandlerOutcome) => void;
 }
 
+interface ProgramHandlers {
+  watch(sid: Latin1, watch: HandlerWatch): void;
+  /** Whether the subject is the program's inbox, and no request waits for a reply. */
+  isIdleInbox(subject: Latin1): boolean;
+}
+
 export interface SubscriptionNames {
   readonly subject: Latin1;
   readonly queue: Latin1;
@@ -277,7 +283,7 @@ export class Link {
   /** Its new subscriptions get the messages that pass this server, but no other server learns of them. */
   isPassive = false;
   /** Set for the client behind `server.subscribe`. */
-  handlers: { watch(sid: Latin1, watch: HandlerWatch): void } | null = null;
+  handlers: ProgramHandlers | null = null;
 
   // Identity.
   /** The peer's address; a PROXY header may replace it. */
