@@ -126,6 +126,19 @@ for (const how of ["restart", "reload"]) {
   });
 }
 
+test("a new WebSocket path forgets the address, and a new query keeps it", async (t) => {
+  for (const [stored, path, count] of [
+    ["", "/south", 1],
+    ["", "/", 2],
+    ["/north", "/south", 1],
+    ["/north", "/north?key=new", 2],
+  ] as const) {
+    const storeDir = storeWith(VERSION_1.replace(URLS.join(" "), `ws://127.0.0.1:1${stored}`));
+    const { server } = await start(t, offline(storeDir, { urls: [`ws://127.0.0.1:1${path}`] }));
+    equal(portsOf(server)?.length, count, `from "${stored}" to "${path}"`);
+  }
+});
+
 test("a damaged file is replaced, and a later version or a failed write costs no link", async (t) => {
   const later = '{"version":2,"remotes":{}}';
   const [damaged, newer, unwritable] = [storeWith('{"vers'), storeWith(later), directory()];

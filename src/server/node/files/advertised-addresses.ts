@@ -94,12 +94,19 @@ export class AdvertisedAddresses implements AddressStore {
   }
 }
 
-/** Logins and the order are left out, because changing those must not strand a device. */
+/**
+ * Logins, queries and the order are left out, because changing those must not strand a device. The
+ * path counts, because a proxy may choose the hub by it.
+ */
 const urlsOf = ({ urls }: LeafRemoteOptions): string =>
   urls
-    .map(({ scheme, host, port }) => `${scheme}://${joinHostPort(host, port)}`)
+    .map(
+      ({ scheme, host, port, path }) => `${scheme}://${joinHostPort(host, port)}${barePath(path)}`,
+    )
     .toSorted()
     .join(" ");
+
+const barePath = (path: string): string => path.replace(/\/?([?#].*)?$/, "");
 
 const isOf = (entry: Entry, remote: LeafRemoteOptions): boolean =>
   entry.account === remote.account && entry.urls === urlsOf(remote);
