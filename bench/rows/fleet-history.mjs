@@ -1,7 +1,7 @@
 /**
  * Rows for the office of a fleet whose 1,000 devices are all asked every 10 minutes. The history is
  * planted in one nats-server, in the formats of the manager and the devices. Ten devices have slept
- * all the time, so every ID is still open. The figures come from /proc, and need Linux.
+ * for the last 17 hours, whose IDs are therefore open. The figures come from /proc, and need Linux.
  */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -25,6 +25,7 @@ import { freePort, natsSide } from "../lib/servers.mjs";
  */
 
 const [DEVICES, QUICK_DEVICES, SLEEPING] = [1000, 20, 10];
+const SLEPT_ROUNDS = 102;
 const STATUS = JSON.stringify({ version: 1, frond: "0.5.0", store: { id: "0123456789" } });
 const PRINT_USAGE = `data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))`;
 
@@ -35,8 +36,11 @@ function headersOf(fields) {
   return head;
 }
 
+/** The first round that the sleeping devices have missed. @param {number} rounds */
+const firstMissed = (rounds) => Math.max(0, rounds - SLEPT_ROUNDS);
+
 /** Stores one request to all devices, and the results of those that are awake. @param {Site} site @param {number} round */
-async function plant({ api, names }, round) {
+async function plant({ api, names, rounds }, round) {
   const [id, seq] = [randomBytes(6).toString("hex"), round * names.length];
   const shared = { id, seq, time: Date.now(), ttl: 0, subject: "report" };
   const digest = randomBytes(8).toString("hex");
@@ -66,13 +70,24 @@ async function plant({ api, names }, round) {
     })),
   );
   const done = { headers: headersOf({ "Frond-State": "done" }) };
-  for (const name of names.slice(SLEEPING))
+  for (const name of names.slice(round < firstMissed(rounds) ? 0 : SLEEPING))
     api.nc.publish(
       `fleet.result.${name}.${id}`,
       JSON.stringify({ pressure: Math.random(), round }),
       done,
     );
 }
+
+/** Adds devices that have taken all commands so far. @param {Api} api @param {string[]} names */
+const addAtEnd = (api, names) =>
+  inParallel(names, 16, async (name) => {
+    const config = { ...consumerSettings(name, [`commands.${name}.>`]), deliver_policy: "new" };
+    await api.call(`CONSUMER.CREATE.FLEET_COMMANDS.${name}`, {
+      stream_name: "FLEET_COMMANDS",
+      config,
+    });
+    await api.publish(`fleet.status.${name}`, STATUS, headers());
+  });
 
 /** The CPU seconds and the peak memory of a running process. @param {number | undefined} pid */
 function usageOf(pid) {
@@ -115,7 +130,7 @@ async function measureServe(site) {
     (await fetch(`http://127.0.0.1:${port}${path}`)).text();
   /** Scrapes until the count is right, and resolves with the CPU time so far. */
   const counted = async (/** @type {number} */ count) => {
-    const line = `{state="done"} ${count * (names.length - SLEEPING)}\n`;
+    const line = `{state="done"} ${count * names.length - (count - firstMissed(rounds)) * SLEEPING}\n`;
     // `serve` reuses a reading for up to 10 s.
     do await sleep(context.quick ? 1100 : 11_000);
     while (!(await get("/metrics")).includes(line));
@@ -156,21 +171,18 @@ async function measure(context, dir, rounds) {
       ...(await api.existingStream("FLEET_COMMANDS")).config,
       duplicate_window: 1e9,
     });
-    await manager.add(names.slice(0, SLEEPING));
-    for (let round = 0; round < rounds; round++) await plant(site, round);
-    await inParallel(names.slice(SLEEPING), 16, async (name) => {
-      const settings = { ...consumerSettings(name, [`commands.${name}.>`]), deliver_policy: "new" };
-      await api.call(`CONSUMER.CREATE.FLEET_COMMANDS.${name}`, {
-        stream_name: "FLEET_COMMANDS",
-        config: settings,
-      });
-      await api.publish(`fleet.status.${name}`, STATUS, headers());
-    });
+    for (let round = 0; round < rounds; round++) {
+      if (round === firstMissed(rounds)) await addAtEnd(api, names.slice(0, SLEEPING));
+      await plant(site, round);
+    }
+    await addAtEnd(api, names.slice(SLEEPING));
     const served = await measureServe(site);
     const mistype = async (/** @type {string} */ id) =>
       (await runFleet(site, "has no request", "result", id)).cpu;
     const [searchCpu, repeatCpu] = [await mistype("typo"), await mistype("other-typo")];
-    const results = ((rounds + 1) * (names.length - SLEEPING)).toLocaleString("en");
+    const results = ((rounds + 1 - firstMissed(rounds)) * (names.length - SLEEPING)).toLocaleString(
+      "en",
+    );
     const pruned = await runFleet(site, `and ${results} results`, "prune", "--results", "0s");
     return {
       ...served,

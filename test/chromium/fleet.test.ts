@@ -20,7 +20,7 @@ test(
     ]);
     const o = await Office.open(t, hub);
     await o.fleet.request("*", "valve", "close", { id: "shut" });
-    await o.answer("a", "shut", HOSTILE + "x".repeat(2000));
+    await o.answer("a", "shut", `${HOSTILE}${"x".repeat(2000)}\r\nsecond line`);
     await o.answer("b", "shut", "", "failed", { "Nats-Service-Error": HOSTILE });
     await o.status("b", {
       frond: "0.4.0",
@@ -54,6 +54,10 @@ test(
         .getByRole("link", { name: /^(b|shut)$/ })
         .waitFor();
       await page.getByText(text).waitFor();
+      if (link === "shut") {
+        match(await page.getByText(text).innerText(), /x\nsecond line$/);
+        equal(await page.getByText("close", { exact: true }).count(), 3);
+      }
       for (const width of [360, 1280]) {
         await page.setViewportSize({ width, height: 800 });
         equal(await page.evaluate("document.documentElement.scrollWidth"), width);

@@ -2,8 +2,8 @@
  * Keeps results and statuses below a `max_payload` that the hub does not announce, and for which it
  * closes the link. Unlike a spool's messages, they cannot wait for a higher limit, so they are shortened.
  */
-import { type Millis, utf8Bytes } from "../../core/index.ts";
-import type { Status } from "../contract/status.ts";
+import { json, type Millis, utf8Bytes } from "../../core/index.ts";
+import { STATUS } from "../contract/status.ts";
 
 /** Another sender is the likelier cause than a message up to this size, unless it happens again. */
 const SMALL_BYTES = 4096;
@@ -58,11 +58,13 @@ export class SizeLimit {
 
   /** Returns the text to send. */
   forStatus(text: string): string {
-    let short = text;
+    const fits = (one: string): boolean => utf8Bytes(one).length <= this.#likely;
+    const read = fits(text) ? null : json.readStruct(text, STATUS);
+    if (read?.ok !== true) return text;
+    let status: object = read.value;
     for (const member of OPTIONAL)
-      if (utf8Bytes(short).length > this.#likely)
-        short = JSON.stringify({ ...(JSON.parse(short) as Status), [member]: undefined });
-    return short;
+      if (!fits(JSON.stringify(status))) status = { ...status, [member]: undefined };
+    return JSON.stringify(status);
   }
 
   sent(size: number): void {

@@ -3,7 +3,7 @@ import { deviceNameFault } from "../../config/index.ts";
 import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM, STATUS_STREAM, statusSubject } from "../contract/names.ts";
 import { consumerSettings, MAX_CONSUMERS } from "../contract/settings.ts";
-import { absentIf, CODES, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
+import { absentIf, CODES, hasCode, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { badArgument, cannot, codeOf, FleetError } from "./errors.ts";
 import { loadsAnyConsumerLimit, readAccount } from "./hub-checks.ts";
 import { cancelAllOf } from "./requests/cancel.ts";
@@ -64,24 +64,22 @@ export async function addDevices(
   const wanted = [...new Set(names)];
   const missing = wanted.filter((name) => !known.has(name));
   const isLarge = known.size + missing.length > MAX_REPLICATED && stream.config.num_replicas > 1;
-  const replicas = flags.replicas ?? (isLarge ? 1 : 0);
+  const wantedReplicas = flags.replicas ?? (isLarge ? 1 : 0);
+  let replicas = wantedReplicas;
   const taken = await lastTaken(api, stream, missing).catch(
     cannot("read what the devices have taken"),
   );
   if (known.size + missing.length >= DEFAULT_MAX_CONSUMERS) await allowManyConsumers(api, stream);
   const added = new Set<string>();
   const failure = await inParallel(missing, CONCURRENCY, async (name) => {
-    const seq = taken.last.get(name);
-    const start =
-      seq === undefined
-        ? { deliver_policy: "all" }
-        : { deliver_policy: "by_start_sequence", opt_start_seq: seq + 1 };
-    const body = {
-      stream_name: COMMANDS_STREAM,
-      action: "create",
-      config: { ...consumerConfig(stream, name, replicas), ...start },
-    };
-    await api.callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body);
+    const create = (): Promise<unknown> =>
+      createConsumer(api, stream, { name, replicas, after: taken.last.get(name) });
+    await create().catch((error: unknown) => {
+      // The hub's `max_ha_assets` counts replicated consumers too.
+      if (wantedReplicas !== 0 || !hasCode(error, CODES.noResources)) throw error;
+      replicas = 1;
+      return create();
+    });
     added.add(name);
     api.onProgress?.("Adding devices", added.size / missing.length);
   }).catch((error: unknown) => error);
@@ -90,6 +88,10 @@ export async function addDevices(
   if (isLarge && flags.replicas === undefined && added.size > 0)
     report.notes.push(
       `The fleet has more than ${counted(MAX_REPLICATED, "device")}, so the new consumers have one replica (see --replicas)`,
+    );
+  if (replicas !== wantedReplicas && added.size > 0)
+    report.notes.push(
+      "The hub refuses further replicated consumers, so the others have one replica",
     );
   const unsure = [...taken.unsure].filter((name) => added.has(name));
   if (unsure.length > 0)
@@ -105,6 +107,21 @@ export async function addDevices(
       throw new AddError(messageOf(error), report, error);
     });
   return report;
+}
+
+/** `after` is the last sequence that the device has taken. */
+function createConsumer(
+  api: JetStreamApi,
+  stream: StreamInfo,
+  { name, replicas, after }: { name: string; replicas: number; after: number | undefined },
+): Promise<unknown> {
+  const start =
+    after === undefined
+      ? { deliver_policy: "all" }
+      : { deliver_policy: "by_start_sequence", opt_start_seq: after + 1 };
+  const config = { ...consumerConfig(stream, name, replicas), ...start };
+  const body = { stream_name: COMMANDS_STREAM, action: "create", config };
+  return api.callWithRetries(`CONSUMER.CREATE.${COMMANDS_STREAM}.${name}`, body);
 }
 
 /** A stream that an older nats-server has created gets the default limit with the hub's upgrade. */

@@ -51,10 +51,8 @@ export async function prune(
   const unanswered: { command: Command; name: string }[] = [];
   await history.update();
   const latest = await api.existingStream(COMMANDS_STREAM);
-  await history.readCommands(latest, consumers, (command) => {
-    for (const name of taken.add(command))
-      if (command.id !== "" && !history.hasEnded(command.id, name))
-        unanswered.push({ command, name });
+  await history.readCommands(latest, consumers, (command, isOpen) => {
+    for (const name of taken.add(command)) if (isOpen) unanswered.push({ command, name });
   });
   // The stored commands can be the proof that another request was never sent.
   await writeNotes(api, await history.judge(latest)).catch(() => null);

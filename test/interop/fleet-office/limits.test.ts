@@ -117,5 +117,11 @@ test(
       [3, 3, 1],
     );
     match(notes.join(), /FLEET_RESULTS has one/);
+    const fleet = new FleetManager(nc);
+    await fleet.add(["a", "b"]);
+    deepEqual(statesOf(await fleet.results((await fleet.request("*", "valve")).id)), {
+      a: "waiting",
+      b: "waiting",
+    });
   },
 );

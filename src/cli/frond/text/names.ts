@@ -34,14 +34,14 @@ const linesOf = (text: string): string[] => text.split(/\r\n?|\n/).map((line) =>
 
 export function namesInFile(bytes: Buffer, path: string): string[] {
   return linesOf(decode(bytes, path)).flatMap((line, i) => {
-    if (line.startsWith("#") || /^sep=.?$/.test(line)) return [];
+    if (/^(#|```|sep=.?$)/.test(line)) return [];
     // A spreadsheet may add quotes and empty columns.
     const cell = line.replaceAll(/^[\s,;]+|(?<![\s,;])[\s,;]+$/g, "");
     const quoted = /^"([^"]*)"$/.exec(cell)?.[1]?.trim();
-    if (quoted !== undefined || !/[,;\t]/.test(cell)) return (quoted ?? cell) || [];
+    if (quoted !== undefined || !/[,;"\p{Cc}]/u.test(cell)) return (quoted ?? cell) || [];
     throw new CliError(
       printable(
-        `${path}:${i + 1}: "${cell.slice(0, 80)}" has several columns. Write one name on each line, in double quotes if it contains a comma`,
+        `${path}:${i + 1}: "${cell.slice(0, 80)}" has several columns, a stray quote or a control character. Write one name on each line, in double quotes if it contains a comma`,
       ),
     );
   });

@@ -79,8 +79,23 @@ export function readRecord(stored: Stored): Note[] | null {
 
 export function notesOf({ id, text }: RecordText): Note[] {
   try {
-    const { devices, ...shared } = JSON.parse(text) as Note & { devices: object[] };
-    return devices.map((own) => Object.assign({}, shared, own, { id })).filter(isNote);
+    const shared = JSON.parse(text) as Note & { devices: Partial<Note>[] };
+    // A count reads millions of notes, and merging the objects would take several times as long.
+    const noteOf = (own: Partial<Note>): Note => ({
+      id,
+      name: own.name ?? shared.name,
+      event: own.event ?? shared.event,
+      seq: own.seq ?? shared.seq,
+      time: own.time ?? shared.time,
+      ttl: own.ttl ?? shared.ttl,
+      subject: own.subject ?? shared.subject,
+      consumer: own.consumer ?? shared.consumer,
+      digest: own.digest ?? shared.digest,
+      plain: own.plain ?? shared.plain,
+      error: own.error ?? shared.error,
+      state: own.state ?? shared.state,
+    });
+    return shared.devices.map(noteOf).filter(isNote);
   } catch {
     return [];
   }
@@ -146,8 +161,11 @@ function encode(notes: readonly Note[], limit: number): string[] {
       notes.every((note) => note[key as keyof Note] === value),
     ),
   );
-  const ownOf = (note: Note): object =>
-    Object.fromEntries(Object.entries(note).filter(([key]) => !(key in shared)));
+  const ownOf = (note: Note): object => {
+    const own: Record<string, unknown> = {};
+    for (const key in note) if (!(key in shared)) own[key] = note[key as keyof Note];
+    return own;
+  };
   const split = (devices: readonly object[]): string[] => {
     const text = JSON.stringify({ ...shared, id: undefined, devices });
     const size = Math.ceil((devices.length * limit) / (2 * Buffer.byteLength(text)));
