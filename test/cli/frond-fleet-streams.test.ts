@@ -11,6 +11,7 @@ import { FleetManager } from "../../src/fleet/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Client } from "../server/jetstream/client.ts";
 import { start, until } from "../server/peers.ts";
+import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
 import { Desk, FROND } from "./frond-helpers.ts";
 import { PATIENT } from "../support/until.ts";
@@ -333,6 +334,52 @@ slowTest("a request fails with its script, and is not begun after its deadline",
   const ordinary = await (await server.connect()).request("commands.a.fails", "", PATIENT);
   deepEqual([ordinary.string(), ordinary.headers], ["bad\n", undefined]);
 });
+
+for (const when of ["while the device is down", "after its request was repeated"])
+  slowTest(`a script that ends ${when} runs once`, async (t) => {
+    const { js, hub, desk } = await office(t);
+    const manager = new FleetManager(js.nc, PATIENT);
+    await manager.init();
+    await manager.add("a");
+    const [port = 0] = await reservePorts(1);
+    const remotes = [{ url: hub.leafUrl, user: "a", password: "p", fleet: {} }];
+    const options = { port, storeDir: directory(), leafnodes: { remotes } };
+    const { server } = await start(t, options);
+    const script = "echo run >> runs; until [ -e go ]; do sleep 0.1; done; cat runs; exit 3";
+    const reply = desk.start([
+      "-s",
+      server.clientUrl,
+      "reply",
+      "commands.a.*",
+      "--command",
+      `sh -c '${script}'`,
+    ]);
+    const endScript = (): void => writeFileSync(join(desk.home, "go"), "");
+    t.after(endScript);
+    const isDown = when.endsWith("down");
+    const first = await manager.request("a", "upgrade", "", { attempts: isDown ? 1 : 3 });
+    await reply.says("Received");
+    await server.stop();
+    await reply.says("Disconnected");
+    if (isDown) {
+      endScript();
+      await reply.says("exit status 3");
+    }
+    const restarted = (await start(t, options)).server;
+    if (!isDown) {
+      const observer = await restarted.connect();
+      await new Promise((callback) => void observer.subscribe("commands.a.*", { callback }));
+    }
+    endScript();
+    const next = await manager.request("a", "upgrade");
+    const rows = await Promise.all(
+      [first, next].map(({ id }) => manager.results(id, { wait: true })),
+    );
+    deepEqual(
+      rows.flat().map(({ answer }) => answer),
+      ["run\n", "run\nrun\n"],
+    );
+  });
 
 slowTest("names and payloads come from files and from standard input", async (t) => {
   const { fleet, js, desk, login } = await office(t);

@@ -10,13 +10,12 @@ import {
   DEADLINE_HEADER,
   ERROR_CODE_HEADER,
   ERROR_HEADER,
-  REQUEST_HEADER,
   STATE_HEADER,
-  TRUNCATED_HEADER,
 } from "../../../fleet/contract/request.ts";
 import { attempt } from "../text/bodies.ts";
 import type { Link } from "../client/connect.ts";
 import { target, withLink } from "../client/connect.ts";
+import { FleetAnswers, fleetIdOf, respond } from "../client/fleet-answers.ts";
 import { CliError, errorText } from "../errors.ts";
 import { countOf, duration } from "../flags.ts";
 import { collect, headerLines, headerPairs, messageHeaders } from "../text/headers.ts";
@@ -90,9 +89,10 @@ async function answerAll(
     log("Draining...");
     void subscription.drain();
   });
+  const fleet = new FleetAnswers(link.nc);
   let answered = 0;
   for await (const request of subscription) {
-    if (await answer(request, answered, body, options, link.nc.info?.max_payload)) answered += 1;
+    if (await answer(request, answered, body, options, fleet)) answered += 1;
     if (options.count > 0 && answered === options.count) break;
   }
   await link.nc.flush();
@@ -106,7 +106,7 @@ async function answer(
   count: number,
   body: string,
   options: ReplyOptions,
-  maxPayload = Infinity,
+  fleet: FleetAnswers,
 ): Promise<boolean> {
   log(`[#${count}] Received on subject ${quote(request.subject)}:`);
   for (const line of headerLines(request.headers)) log(line);
@@ -116,35 +116,24 @@ async function answer(
   if (options.sleep > 0) await sleep(Math.random() * options.sleep);
   try {
     const work = (): Promise<Reply> => replyData(request, count, body, options);
-    const isOfFleet =
-      request.headers
-        ?.keys()
-        .some((name) => name.toLowerCase() === REQUEST_HEADER.toLowerCase()) === true;
-    const reply = await (isOfFleet ? fleetReply(request, work) : work());
-    let headers = replyHeaders(request, count, options);
-    let { data } = reply;
-    if (isOfFleet) {
-      for (const [name, value] of Object.entries(reply.failure ?? {}))
+    if (fleetIdOf(request) === undefined) {
+      const { data } = await work();
+      respond(request, { data, headers: replyHeaders(request, count, options) });
+      return true;
+    }
+    await fleet.answer(request, async () => {
+      const { data, failure = {} } = await fleetReply(request, work);
+      let headers = replyHeaders(request, count, options);
+      for (const [name, value] of Object.entries(failure))
         (headers ??= emptyHeaders()).set(name, value);
-      if (data.length + blockSize(headers) > maxPayload) {
-        (headers ??= emptyHeaders()).set(TRUNCATED_HEADER, `${data.length}`);
-        data = data.subarray(0, Math.max(0, maxPayload - blockSize(headers)));
-      }
-    }
-    if (!request.respond(data, headers === undefined ? {} : { headers })) {
-      throw new CliError("nats: message does not have a reply");
-    }
+      return { data, headers };
+    });
     return true;
   } catch (error) {
     log(`Could not publish reply: ${errorText(error)}`);
     return false;
   }
 }
-
-const blockSize = (headers: MsgHdrs | undefined): number =>
-  headers === undefined
-    ? 0
-    : Buffer.byteLength(["NATS/1.0", ...headerLines(headers), "", ""].join("\r\n"));
 
 const failureOf = (text: string, code: number): Record<string, string> => ({
   [ERROR_HEADER]: text.replaceAll(/\s+/g, " ").slice(0, 200),
