@@ -188,6 +188,22 @@ test("a program gets the deadline by its device's clock, and can report that it 
   deepEqual(await site.states("a"), ["expired"]);
 });
 
+test("a slow clock on the device does not shorten the deadline for another machine", async (t) => {
+  const site = await FleetSite.online(t);
+  await site.stopDevice();
+  site.clockError = -5 * HOUR;
+  await site.wake();
+  const { got } = await program(site);
+  for (const link of site.device.engine.links.values())
+    if (!link.kind.isServer) Object.defineProperty(link, "host", { value: "203.0.113.7" });
+  await site.request("valve", "a", { ttl: MINUTE });
+  await run(5 * SECOND);
+  const time =
+    Date.parse(got[0]?.headers?.get("Frond-Deadline") ?? "") -
+    Date.parse((await site.result("a")).sent ?? "");
+  ok(Math.abs(time - MINUTE) < SECOND, `${time}`);
+});
+
 test("a request expires although the hub has raised its TTL to that of the delete markers", async (t) => {
   const site = await FleetSite.online(t);
   await site.editStream("FLEET_COMMANDS", { subject_delete_marker_ttl: HOUR * 1e6 });

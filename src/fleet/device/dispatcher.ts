@@ -212,7 +212,7 @@ export class Dispatcher {
       reply = this.#answers.subjectFor(command.seq);
     }
     attempt.setDeadlines(now);
-    const header = this.#withDeadline(command, content);
+    const header = this.#withDeadline(command, content, subs);
     attempt.handOver(this.#owner.port, account, subs, { ...content, header, reply });
     if (attempt.links.length === 0) this.waiting.notTaken(command, subs);
     else if (attempt.number > 1) this.#logRepeat(attempt);
@@ -224,11 +224,21 @@ export class Dispatcher {
   }
 
   /** A program that is busy with another subject may begin a request long after its handover. */
-  #withDeadline(command: Command, { header, payload }: Content): string {
-    const left = this.#queue.clock.timeLeft(command);
-    const date = this.#owner.date() + left;
-    if (command.request === null || date > MAX_DATE || (command.ttl === 0 && left > DEADLINE_TIME))
-      return header;
+  #withDeadline(
+    command: Command,
+    { header, payload }: Content,
+    subs: readonly Subscription[],
+  ): string {
+    const { clock } = this.#queue;
+    const left = clock.timeLeft(command);
+    if (command.request === null || (command.ttl === 0 && left > DEADLINE_TIME)) return header;
+    // If this clock is slow, a program on another machine would decline every request.
+    const isLocal = subs.every(
+      (sub) => !isHandler(command, sub) || this.#owner.isLocal(readerOf(sub).link),
+    );
+    const hubDate = command.hubTime + clock.ageOf(command);
+    const date = Math.max(this.#owner.date(), isLocal ? 0 : hubDate) + left;
+    if (date > MAX_DATE) return header;
     const longer = appendHeader(
       removeHeader(header, DEADLINE_HEADER),
       DEADLINE_HEADER,
