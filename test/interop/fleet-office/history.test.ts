@@ -126,6 +126,50 @@ below("a prune that is interrupted in a full stream keeps all states", async (o)
   ok((await o.fleet.api.existingStream("FLEET_RESULTS")).state.bytes < 3000);
 });
 
+below("a repeat sends nothing while prune moves the states out of a full stream", async (o) => {
+  await ask(o, "x");
+  await fillResults(o);
+  let isJournaled = false;
+  const pruner = o.hooked((subject) => {
+    isJournaled ||= subject.includes("UPDATE");
+    if (isJournaled && subject.startsWith("fleet.")) throw new Error("killed");
+  });
+  const sender = new FleetManager(o.nc);
+  sender.api.consumerNames = async () => {
+    await rejects(pruner.prune({ results: 0 }), /killed/);
+    return o.fleet.api.consumerNames();
+  };
+  deepEqual((await sender.request("*", "report", "now", { id: "x" })).sent, []);
+});
+
+below("the lists notice a cancellation after that of a request which they never saw", async (o) => {
+  const lists = new RequestLists(o.fleet.api);
+  for (const id of "xy") await o.fleet.request("c", "valve", "", { id });
+  await lists.refresh();
+  await o.fleet.request("c", "valve", "", { id: "z" });
+  await o.fleet.cancel("z");
+  await lists.refresh();
+  await o.fleet.cancel("y");
+  equal(countsSummary(await lists.refresh()), "2 cancelled, 1 waiting");
+});
+
+below("prune keeps the payload's digest of the request that followed a refused one", async (o) => {
+  const { config } = await o.fleet.api.existingStream("FLEET_COMMANDS");
+  const limited = { ...config, max_msg_size: 1000 };
+  await o.fleet.api.updateStream(limited);
+  await rejects(o.fleet.request("*", "report", "x".repeat(2000), { id: "x" }), { code: "REFUSED" });
+  await ask(o, "x");
+  await o.fleet.prune({ results: 0 });
+  deepEqual((await o.fleet.request("*", "report", "now", { id: "x" })).sent, []);
+});
+
+below("two prunes at once in a full stream keep all states", async (o) => {
+  await ask(o, "wxyz");
+  await fillResults(o);
+  await Promise.all([o.fleet, new FleetManager(o.nc)].map((one) => one.prune({ results: 0 })));
+  for (const id of "wxyz") await o.has(id, { a: "done", b: "failed", c: "waiting" });
+});
+
 below("of two senders with one ID and different payloads, one is refused", async (o) => {
   for (let i = 0; i < 10; i++) {
     const sent = ["open", "close"].map((body) =>

@@ -78,6 +78,7 @@ export async function sendRequest(
   const { id = randomBytes(6).toString("hex"), subject, data } = request;
   checkRequest(request);
   const ledger = new Ledger(api, { id });
+  if (request.id !== undefined) await readLedger(api, ledger);
   const stream = await api.existingStream(COMMANDS_STREAM);
   const sending = { api, request, id, ledger, stream, clock: clockOf(stream) };
   const { consumers, reports } = await findDevices(sending);
@@ -291,7 +292,23 @@ async function checkDeliverable(sending: Sending, consumers: Consumers): Promise
     throw new FleetError("REFUSED", `${COMMANDS_STREAM} refuses a TTL: run "frond fleet init"`);
 }
 
-/** Fills the ledger, and returns notes for the requests with this ID that are stored without a record. */
+/**
+ * `prune` moves a state from a result to the command stream's journal, and from there to a new record.
+ * A sender reads in that order, so this comes first. `claim` reads the new records, and those that a
+ * lagging replica lacks.
+ */
+async function readLedger(api: JetStreamApi, ledger: Ledger): Promise<void> {
+  try {
+    await ledger.updateResults(true);
+    await ledger.updateRecords(Infinity, true);
+  } catch (error) {
+    // If the whole fleet is missing or denied, the error names its main stream.
+    if (codeOf(error) !== "UNAVAILABLE") await api.existingStream(COMMANDS_STREAM);
+    throw error;
+  }
+}
+
+/** Completes the ledger, and returns notes for the requests with this ID that are stored without a record. */
 async function findEarlier(
   { api, request, id, ledger, stream }: Sending,
   consumers: Consumers,
@@ -300,9 +317,6 @@ async function findEarlier(
     if (!api.configs.has(RESULTS_STREAM)) await api.existingStream(RESULTS_STREAM);
     return [];
   }
-  // `claim` reads the records that a lagging replica lacks.
-  await ledger.updateResults(true);
-  await ledger.updateRecords(Infinity, true);
   ledger.applyJournal(stream);
   const unsure = [...consumers.keys()].filter(
     (name) => !ledger.get(id, name)?.copies.size && !ledger.get(id, name)?.result,
