@@ -43,6 +43,7 @@ import { Listeners } from "./listen/listeners.ts";
 import { PrintableLogger, type Logger } from "../leaf/runtime/logger.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
 import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
+import { isLiveSubject } from "./live-subjects.ts";
 import { AdvertisedAddresses } from "./node/files/advertised-addresses.ts";
 import { DashboardSlot } from "./node/dashboard/slot.ts";
 import { gzipped } from "./node/gzip.ts";
@@ -87,6 +88,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly crypto: NodeCrypto;
   readonly engine: Engine;
   readonly advertised: AdvertisedAddresses = new AdvertisedAddresses(this);
+  readonly isLiveSubject = isLiveSubject;
   readonly remotes = new LeafRemotes(this);
   readonly started: number = now();
   /** The time of the start, or of the last successful reload. */

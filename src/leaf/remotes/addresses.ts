@@ -7,7 +7,6 @@ import {
   type DialCause,
   type DialUrl,
   DialUrls,
-  isAddress,
   jitterRange,
   LineEstimate,
   type Millis,
@@ -95,7 +94,7 @@ export class Addresses {
   all: readonly Address[] = [];
   readonly urls: DialUrls<ServerUrl>;
   readonly #host: AddressesHost;
-  #kept: { readonly url: ServerUrl; readonly tlsName: string } | null = null;
+  #kept: KeptAddress | undefined;
   #turns = 0;
   #refusals = 0;
   /** How long the hub has refused, without the outages in between, and when it last did. */
@@ -121,27 +120,20 @@ export class Addresses {
     this.#follow();
   }
 
-  /** Sets the address that comes after all others. It requires TLS if its last link had TLS. */
-  keep(address: KeptAddress | null, like: ServerUrl): void {
-    const secure = like.scheme.startsWith("ws") ? "wss" : "tls";
-    this.#kept = address && {
-      url: discoveredUrl(address, address.tlsName === "" ? like : { ...like, scheme: secure }),
-      tlsName: address.tlsName,
-    };
+  /** Sets the address that comes after all others. */
+  keep(address: KeptAddress | undefined): void {
+    this.#kept = address;
     this.#follow();
   }
 
-  /** The name that the certificate at a URL must have. Only the hub may have told it, before a restart. */
+  /** The name that the certificate at a URL must have. */
   serverName(url: ServerUrl): string {
-    const [name, kept] = [this.urls.serverName(url), this.#kept];
-    return kept?.tlsName && isAddress(name) && isSameAddress(kept.url, url) ? kept.tlsName : name;
+    const usual = this.urls.serverName(url);
+    return this.#kept?.serverName(url, usual) ?? usual;
   }
 
-  /** The certificate at a URL has another name, so an IP address is next checked as itself. */
   wrongName(url: ServerUrl): void {
-    const kept = this.#kept;
-    if (kept?.tlsName === this.serverName(url) && isSameAddress(kept.url, url))
-      this.#kept = { ...kept, tlsName: "" };
+    this.#kept?.wrongName(url, this.serverName(url));
     this.urls.wrongName(url);
   }
 
@@ -209,6 +201,6 @@ export class Addresses {
 }
 
 /** The URL of another server of the hub's cluster; credentials are found in the configured ones. */
-function discoveredUrl({ host, port }: DialUrl, like: ServerUrl): ServerUrl {
+export function discoveredUrl({ host, port }: DialUrl, like: ServerUrl): ServerUrl {
   return { ...like, host, port, user: null, password: null, text: joinHostPort(host, port) };
 }

@@ -62,6 +62,7 @@ export class Attempt {
   link: Link | null = null;
   upSince: Millis | null = null;
   secrets: Secrets = {};
+  checkedName = "";
   /** This server has ended the attempt or its link on purpose, which is no failure. */
   isCancelled = false;
   readonly #host: RemoteHost;
@@ -101,11 +102,6 @@ export class Attempt {
 
   get serverName(): string {
     return this.#remote.serverName(this.url);
-  }
-
-  /** The name that the TLS handshake used. The hub's INFO can change `serverName` afterwards. */
-  get checkedName(): string {
-    return this.#handshake?.checkedName ?? this.url.host;
   }
 
   get hasAnswered(): boolean {
@@ -331,6 +327,7 @@ export class Attempt {
         this.address.hasAnswered = true;
         return this.#events.proceeds(this, stage);
       },
+      isLive: (subject) => this.#host.isLiveSubject?.(this.link as Link, subject),
       suspicionChanged: () => this.#events.suspicionChanged(),
       // Read when CONNECT is sent, because the credentials may have been rotated by then.
       credentials: (nonce) => {

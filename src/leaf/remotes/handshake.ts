@@ -47,6 +47,8 @@ interface HandshakeAttempt {
   readonly wantsTls: boolean;
   /** The name that the hub's certificate must have. */
   readonly serverName: string;
+  /** `serverName` at the TLS handshake, or "" without one. The hub's INFO can change `serverName` later. */
+  checkedName: string;
   /** A hub has sent its INFO, so the peer is no balancer without a hub. */
   readonly hasAnswered: boolean;
 }
@@ -59,8 +61,6 @@ export class Handshake {
   /** Why the handshake failed; "" if it has not. */
   error = "";
   cause: DialCause | null = null;
-  /** The name for which the hub's certificate was checked. */
-  checkedName: string | null = null;
   readonly #host: HandshakeHost;
   readonly #attempt: HandshakeAttempt;
   readonly #connection: Connection;
@@ -154,7 +154,7 @@ export class Handshake {
     const { options, line, serverName } = this.#attempt;
     const timeoutMs = options.tls?.timeout ?? line.stepTime(TLS_TIMEOUT, TLS_BYTES);
     const state = await this.#upgrade.tls({ serverName, timeoutMs });
-    this.checkedName = serverName;
+    this.#attempt.checkedName = serverName;
     this.#ownNotAfter = state.ownNotAfter;
     this.#host.tlsEstablished(link, state);
   }

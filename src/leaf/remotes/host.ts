@@ -1,6 +1,6 @@
 /** What a leaf remote needs of its server. */
-import type { LeafRemoteOptions, Options, OptionsOrigin } from "../../config/index.ts";
-import type { BaseEngine, ClosedState, Link } from "../../core/index.ts";
+import type { LeafRemoteOptions, Options, OptionsOrigin, ServerUrl } from "../../config/index.ts";
+import type { BaseEngine, ClosedState, Latin1, Link } from "../../core/index.ts";
 import type { ConnectionHub } from "../runtime/connection.ts";
 import type { LeafPlatform } from "../runtime/platform.ts";
 import type { Events } from "../program/events.ts";
@@ -16,16 +16,20 @@ export interface DialOptions extends Pick<
 
 /** An address that a hub has advertised, and at which a link came up. */
 export interface KeptAddress {
-  readonly host: string;
-  readonly port: number;
-  /** The name for which the hub's certificate was checked, or "" for a link without TLS. */
-  readonly tlsName: string;
+  readonly url: ServerUrl;
+  /** The name that the certificate at any URL must have. `usual` is what the remote's URLs suggest. */
+  serverName(url: ServerUrl, usual: string): string;
+  /** The certificate at a URL did not have this name. */
+  wrongName(url: ServerUrl, name: string): void;
 }
 
 /** Keeps one such address for each remote across restarts. */
 export interface AddressStore {
-  recall(remote: LeafRemoteOptions): KeptAddress | null;
-  keep(remote: LeafRemoteOptions, address: KeptAddress, isOfProgram: boolean): void;
+  recall(remote: LeafRemoteOptions): KeptAddress | undefined;
+  linkUp(
+    remote: { readonly options: LeafRemoteOptions; readonly addedByProgram: boolean },
+    attempt: { readonly url: ServerUrl; readonly checkedName: string },
+  ): void;
 }
 
 export interface RemoteHost extends HandshakeHost {
@@ -36,6 +40,8 @@ export interface RemoteHost extends HandshakeHost {
   readonly engine: BaseEngine;
   readonly hub: ConnectionHub;
   readonly advertised?: AddressStore;
+  /** False for the interest of a feature that recovers from a lost message. */
+  isLiveSubject?(link: Link, subject: Latin1): boolean;
   readonly mqtt?: { denyList(account: string, subjects: readonly string[]): readonly string[] };
   /** Why no link can be bound to this account now, as a log line; null if one can. */
   accountFault(account: string): Promise<string | null>;

@@ -16,7 +16,7 @@ import { addWireTraffic } from "../../monitoring/link-bytes.ts";
 import { linkError, wrongPortAdvice } from "../../monitoring/link-errors.ts";
 import type { Connector } from "../runtime/platform.ts";
 import { Timer } from "../runtime/timer.ts";
-import { isRefusal, isSameAddress } from "./addresses.ts";
+import { isRefusal } from "./addresses.ts";
 import type { Attempt } from "./attempt.ts";
 import { fetchSecrets } from "./credentials.ts";
 import { Dialling } from "./dialling.ts";
@@ -228,7 +228,8 @@ export class Remote extends RemoteHistory {
     const secrets = this.#dialling.current?.secrets;
     if (this.options.secrets !== undefined && secrets !== undefined) this.#renewal.linkUp(secrets);
     this.shapeLink();
-    this.#keepAddress(link);
+    if (this.#dialling.current) this.#host.advertised?.linkUp(this, this.#dialling.current);
+    this.#recallAddress();
     this.#host.log("notice", link.label, `Connected leafnode to "${this.currentUrl.host}"`);
   }
 
@@ -281,20 +282,7 @@ export class Remote extends RemoteHistory {
   }
 
   #recallAddress(): void {
-    const { urls, ignoreDiscoveredServers } = this.options;
-    if (urls[0] === undefined) return;
-    const kept = ignoreDiscoveredServers ? null : this.#host.advertised?.recall(this.options);
-    this.#dialling.addresses.keep(kept ?? null, urls[0]);
-  }
-
-  #keepAddress({ tls }: Link): void {
-    const attempt = this.#dialling.current;
-    if (attempt === null || this.options.urls.some((url) => isSameAddress(url, attempt.url)))
-      return;
-    const { host, port } = attempt.url;
-    const tlsName = tls === null ? "" : attempt.checkedName;
-    this.#host.advertised?.keep(this.options, { host, port, tlsName }, this.addedByProgram);
-    this.#recallAddress();
+    this.#dialling.addresses.keep(this.#host.advertised?.recall(this.options));
   }
 
   #advise(address: string, advice: string): void {

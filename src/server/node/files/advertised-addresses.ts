@@ -8,9 +8,12 @@ import {
   type LeafRemoteOptions,
   type Options,
   queueDirectory,
+  type ServerUrl,
   spoolDirectory,
 } from "../../../config/index.ts";
-import { json, type LogLevel, messageOf } from "../../../core/index.ts";
+import { isAddress, json, type LogLevel, messageOf } from "../../../core/index.ts";
+import { discoveredUrl, isSameAddress } from "../../../leaf/remotes/addresses.ts";
+import { isWebSocketUrl } from "../../../leaf/remotes/handshake.ts";
 import type { AddressStore, KeptAddress } from "../../../leaf/remotes/host.ts";
 import { makeFolders } from "../../../storage/node/ownership.ts";
 import { joinHostPort } from "../../../transports/address-format.ts";
@@ -45,18 +48,24 @@ export class AdvertisedAddresses implements AddressStore {
     this.#server = server;
   }
 
-  recall(remote: LeafRemoteOptions): KeptAddress | null {
+  recall(remote: LeafRemoteOptions): KeptAddress | undefined {
+    const [like] = remote.urls;
+    if (like === undefined || remote.ignoreDiscoveredServers) return undefined;
     const entry = read(this.#pathFor(remote))?.find((one) => isOf(one, remote));
-    return entry ? { host: entry.host, port: entry.port, tlsName: entry.tls_name } : null;
+    return entry && keptAddress(entry, like);
   }
 
-  keep(
-    remote: LeafRemoteOptions,
-    { host, port, tlsName }: KeptAddress,
-    isOfProgram: boolean,
-  ): void {
-    const owner = { account: remote.account, urls: urlsOf(remote), by_program: isOfProgram };
-    const entry = { ...owner, host, port, tls_name: tlsName };
+  linkUp(...[owner, { url, checkedName }]: Parameters<AddressStore["linkUp"]>): void {
+    const remote = owner.options;
+    if (remote.urls.some((one) => isSameAddress(one, url))) return;
+    const entry = {
+      account: remote.account,
+      urls: urlsOf(remote),
+      by_program: owner.addedByProgram,
+      host: url.host,
+      port: url.port,
+      tls_name: checkedName,
+    };
     this.#change(this.#pathFor(remote), (entries) => {
       const at = entries.findIndex((one) => isOf(one, remote));
       return at < 0 ? [...entries, entry].slice(-MAX_ENTRIES) : entries.with(at, entry);
@@ -107,6 +116,22 @@ const urlsOf = ({ urls }: LeafRemoteOptions): string =>
     .join(" ");
 
 const barePath = (path: string): string => path.replace(/\/?([?#].*)?$/, "");
+
+/**
+ * The address requires TLS if its last link had TLS. If no configured URL has a host name, an IP address
+ * is checked for the name that the hub advertised then, and after a mismatch as itself.
+ */
+function keptAddress(entry: Entry, like: ServerUrl): KeptAddress {
+  const scheme = isWebSocketUrl(like) ? "wss" : "tls";
+  let name = entry.tls_name;
+  return {
+    url: discoveredUrl(entry, name === "" ? like : { ...like, scheme }),
+    serverName: (url, usual) => (isAddress(usual) && isSameAddress(url, entry) && name) || usual,
+    wrongName(url, wrong) {
+      if (wrong === name && isSameAddress(url, entry)) name = "";
+    },
+  };
+}
 
 const isOf = (entry: Entry, remote: LeafRemoteOptions): boolean =>
   entry.account === remote.account && entry.urls === urlsOf(remote);
