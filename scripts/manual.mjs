@@ -1,7 +1,7 @@
 /**
- * Fills the generated sections of the manual: the command reference, the members of the library and
- * the benchmark results. A section stands between `<!-- name -->` and `<!-- /name -->`. With --check
- * it only reports whether they are current.
+ * Fills the generated sections of the manual: the command reference, the members of the library, a
+ * fleet's problems and the benchmark results. A section stands between `<!-- name -->` and
+ * `<!-- /name -->`. With --check it only reports whether they are current.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
@@ -19,6 +19,7 @@ import {
 } from "../bench/lib/pages.mjs";
 import { createProgram } from "../dist/src/cli/frond/program.js";
 import { usageText } from "../dist/src/cli/server/usage.js";
+import { PROBLEM_MEANINGS, problemOf } from "../dist/src/fleet/contract/problems.js";
 import { eventCells, memberCells } from "./library-tables.mjs";
 
 const path = (/** @type {string} */ name) => new URL(`../${name}`, import.meta.url);
@@ -116,6 +117,19 @@ function argumentText(argument) {
 /** @param {string[][]} cells */
 const tableOf = ([head = [], ...rows]) => table(head, rows);
 
+/** Marks up the commands, subjects, options and pages in a remedy. @param {string} remedy */
+const remedyText = (remedy) =>
+  remedy.replaceAll(
+    /"([^"]+)"|docs\/([\w.#-]+)|\w+ \{ \w+ \}|\w+[._][\w.*>]+/g,
+    (name, command, page) => (page ? `[${page}](${page})` : `\`${command ?? name}\``),
+  );
+
+const problemRows = Object.entries(PROBLEM_MEANINGS).map(([name, meaning]) => {
+  const code = /** @type {keyof typeof PROBLEM_MEANINGS} */ (name);
+  const { subcode, scope, remedy } = problemOf(code, meaning);
+  return [`\`${code}\`${subcode ? " (subcode)" : ""}`, scope, `${meaning}.`, `${remedyText(remedy)}.`];
+});
+
 const LIBRARY_TYPES = [
   "StartOptions",
   "Server",
@@ -153,6 +167,8 @@ const PAGES = {
       ...eventCells("SpoolDiscardedEvent").slice(1),
     ]),
   },
+  "docs/fleet-reference.md": {
+ problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows) },
   "docs/cli.md": {
     "frond-server": `\`\`\`text\n${usageText().trim()}\n\`\`\``,
     frond: [
