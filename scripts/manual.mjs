@@ -127,7 +127,12 @@ const remedyText = (remedy) =>
 const problemRows = Object.entries(PROBLEM_MEANINGS).map(([name, meaning]) => {
   const code = /** @type {keyof typeof PROBLEM_MEANINGS} */ (name);
   const { subcode, scope, remedy } = problemOf(code, meaning);
-  return [`\`${code}\`${subcode ? " (subcode)" : ""}`, scope, `${meaning}.`, `${remedyText(remedy)}.`];
+  return [
+    `\`${code}\`${subcode ? " (subcode)" : ""}`,
+    scope,
+    `${meaning}.`,
+    `${remedyText(remedy)}.`,
+  ];
 });
 
 const LIBRARY_TYPES = [
@@ -168,7 +173,8 @@ const PAGES = {
     ]),
   },
   "docs/fleet-reference.md": {
- problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows) },
+    problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),
+  },
   "docs/cli.md": {
     "frond-server": `\`\`\`text\n${usageText().trim()}\n\`\`\``,
     frond: [

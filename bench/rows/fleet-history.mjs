@@ -39,8 +39,8 @@ function headersOf(fields) {
 /** The first round that the sleeping devices have missed. @param {number} rounds */
 const firstMissed = (rounds) => Math.max(0, rounds - SLEPT_ROUNDS);
 
-/** Stores one request to all devices, and the results of those that are awake. @param {Site} site @param {number} round */
-async function plant({ api, names, rounds }, round) {
+/** Stores one request to all devices, and the results of those that are awake. @param {Pick<Site, "api" | "names" | "rounds">} site @param {number} round */
+export async function plant({ api, names, rounds }, round) {
   const [id, seq] = [randomBytes(6).toString("hex"), round * names.length];
   const shared = { id, seq, time: Date.now(), ttl: 0, subject: "report" };
   const digest = randomBytes(8).toString("hex");

@@ -125,33 +125,42 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   not_added: "The device has connected, but has no consumer and gets no commands",
   store_failed: "The device cannot write its queue",
   queue_full: "The device's queue is full, so further commands stay at the hub",
-  excluded_subject: "A command waits in the queue, because the device's options exclude its subject",
+  excluded_subject:
+    "A command waits in the queue, because the device's options exclude its subject",
   failing_command: "A program on the device repeatedly fails to finish a command",
   unanswerable_request: "A request waits, because its only subscriber uses MQTT 3 at QoS 0",
-  duplicate_device: "Two members of the device's cluster have `fleet`, so each command arrives twice",
+  duplicate_device:
+    "Two members of the device's cluster have `fleet`, so each command arrives twice",
   results_denied: "The device's login may not publish results, or receive their acknowledgements",
   results_not_stored: "`FLEET_RESULTS` refuses the device's results, or does not answer",
   spool_failed: "The device cannot write its spool",
   spool_full: "The device's spool is full",
-  readings_denied: "A program on the device publishes on a subject that the device's login may not use",
+  readings_denied:
+    "A program on the device publishes on a subject that the device's login may not use",
   readings_waiting: "The device's spool keeps readings that the hub does not accept",
   discards: "The device has discarded messages",
   spool_near_limit: "The device's spool will discard messages within an hour",
   credentials_expiring: "The device's JWT or client certificate expires within 14 days",
   credentials_expired: "The device's JWT or client certificate has expired",
-  away_too_long: "The device has been silent for longer than `max_age`, so its commands may have expired",
-  store_changed: "Commands may have gone to a replaced or cloned queue. The warning ends 7 days after the device's next command",
+  away_too_long:
+    "The device has been silent for longer than `max_age`, so its commands may have expired",
+  store_changed:
+    "Commands may have gone to a replaced or cloned queue. The warning ends 7 days after the device's next command",
   consumer_settings: "The device's consumer has the wrong settings",
   unreadable_status: "The last message on the device's status subject is not a valid status",
   other: "The device reports a problem without a code that this release knows",
   wrong_clock: "The device's spool has `timestamp`, and has found that the device's clock is wrong",
-  stream_full: "A stream of the fleet has used 80 % of a limit. The text names the devices that use most",
-  account_full: "The account has used 80 % of a limit. A server's own `max_file_store` is not checked",
+  stream_full:
+    "A stream of the fleet has used 80 % of a limit. The text names the devices that use most",
+  account_full:
+    "The account has used 80 % of a limit. A server's own `max_file_store` is not checked",
   stray_commands: "Some stored commands match no device's consumer",
   stale_max_age: "The `max_age` of `FLEET_COMMANDS` has changed since the last `init`",
   ttl_refused: "`FLEET_COMMANDS` refuses commands with `Nats-TTL`",
-  super_cluster: "`init` found several clusters, where a subscriber to `fleet.>` can stop a device's commands or make it look online",
-  consumer_limit: "A stream allows more consumers than its account, so nats-server 2.10 or 2.11 will not load it after a restart",
+  super_cluster:
+    "`init` found several clusters, where a subscriber to `fleet.>` can stop a device's commands or make it look online",
+  consumer_limit:
+    "A stream allows more consumers than its account, so nats-server 2.10 or 2.11 will not load it after a restart",
   duplicate_window: "A stream's duplicate window is on course to need more than 1 GB of memory",
   hub_certificate_expiring: "The certificate of a hub member expires within 30 days",
   hub_authority_expiring: "An authority in the hub's certificate chain expires within 30 days",
