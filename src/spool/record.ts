@@ -4,7 +4,6 @@
  * docs/formats.md describes the format.
  */
 import {
-  copyBytes,
   type Latin1,
   latin1,
   latin1Bytes,
@@ -22,6 +21,8 @@ const REPLY_LENGTH = 14;
 const SERVED_LENGTH = 16;
 const ID_LENGTH = 18;
 const HEAD_BYTES = 19;
+/** A longer range is worth the view that a native copy needs. */
+const MAX_WORD_COPY = 256;
 const MAX_FIELD_BYTES = 0xffff;
 
 const [LF, CR, BLANK, DOLLAR, UNDERSCORE] = [10, 13, 32, 36, 95];
@@ -116,10 +117,26 @@ export class SpoolRecord extends RecordView implements Incoming {
     to.view.setFloat64(at + TIME, time, true);
   }
 
+  /** Like `copyBytes`, which would slow down routing if it met further classes. Returns the end. */
+  put(at: number, from: DataView, start: number, end: number): number {
+    const { view } = this;
+    const length = end - start;
+    if (length > MAX_WORD_COPY)
+      this.bytes.set(new Uint8Array(from.buffer, from.byteOffset + start, length), at);
+    else if (length < 4)
+      for (let i = 0; i < length; i++) view.setUint8(at + i, from.getUint8(start + i));
+    else {
+      for (let i = 0; i < length - 4; i += 4)
+        view.setInt32(at + i, from.getInt32(start + i, true), true);
+      view.setInt32(at + length - 4, from.getInt32(end - 4, true), true);
+    }
+    return at + length;
+  }
+
   /** Becomes a record like `source`, at the start of `bytes`. The caller writes all from `payloadStart` on. */
   resizedFrom(source: SpoolRecord, headerLength: number, size: number, idBytes: number): void {
     const { bytes } = this;
-    let at = copyBytes(this, 0, source, source.start, source.headerStart || source.sizeStart);
+    let at = this.put(0, source.view, source.start, source.headerStart || source.sizeStart);
     this.view.setUint32(HEADER_LENGTH, headerLength, true);
     bytes[ID_LENGTH] = idBytes;
     if (headerLength > 0) {

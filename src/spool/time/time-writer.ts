@@ -1,5 +1,5 @@
 /** HOT PATH. Copies a record, and adds a time to its headers or its payload. */
-import { copyBytes, latin1, latin1Bytes, putLineEnd, putNumber } from "../../core/index.ts";
+import { latin1, latin1Bytes, putLineEnd } from "../../core/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
 import { hasAt } from "../hub/publish-ack.ts";
 import { hasValidHeader, SpoolRecord, STATUS_LINE } from "../record.ts";
@@ -33,6 +33,9 @@ const asHeader: Format = (time, isUncertain) =>
 const asMember: Format = (time, isUncertain) =>
   `{"time":"${time}"${isUncertain ? ',"time_uncertain":true' : ""}`;
 
+const putTwoDigits = (view: DataView, at: number, value: number): void =>
+  view.setUint16(at, 0x3030 + ((value / 10) << 8) + (value % 10));
+
 /** The bytes of a time in one format. Within an hour, only the last digits are written anew. */
 class TimeText {
   readonly #format: Format;
@@ -55,11 +58,15 @@ class TimeText {
       this.#minutesAt = text.indexOf("00:00.");
       this.#text.reset().text(text);
     }
-    const { bytes } = this.#text;
+    const { view } = this.#text;
     const seconds = ((time - this.#hour) / 1e6) | 0;
-    let at = putNumber(bytes, this.#minutesAt, (seconds / 60) | 0, 2);
-    at = putNumber(bytes, at + 1, seconds % 60, 2);
-    putNumber(bytes, at + 1, (time - this.#hour - seconds * 1e6) | 0, 6);
+    const micros = (time - this.#hour - seconds * 1e6) | 0;
+    const at = this.#minutesAt;
+    putTwoDigits(view, at, (seconds / 60) | 0);
+    putTwoDigits(view, at + 3, seconds % 60);
+    putTwoDigits(view, at + 6, (micros / 10_000) | 0);
+    putTwoDigits(view, at + 8, ((micros / 100) | 0) % 100);
+    putTwoDigits(view, at + 10, micros % 100);
     return this.#text;
   }
 
@@ -128,9 +135,9 @@ export class TimeWriter {
     const idBytes = Math.min(record.addedBytes, headerLength - STATUS_LINE.length - 2);
     const split = payloadStart + headerLength - 2 - idBytes;
     let at = this.#begin(record, headerLength + lines.length, size + lines.length, idBytes);
-    at = copyBytes(copy, at, record, payloadStart, split);
-    at = copyBytes(copy, at, lines, 0, lines.length);
-    copyBytes(copy, at, record, split, payloadStart + size);
+    at = copy.put(at, record.view, payloadStart, split);
+    at = copy.put(at, lines.view, 0, lines.length);
+    copy.put(at, record.view, split, payloadStart + size);
     return copy;
   }
 
@@ -140,14 +147,14 @@ export class TimeWriter {
     const commas = record.bytes[skipSpace(record.bytes, from, end)] === CLOSE_OBJECT ? 0 : 1;
     const at = this.#beginJson(record, member, commas + end - from);
     copy.bytes[at] = COMMA;
-    copyBytes(copy, at + commas, record, from, end);
+    copy.put(at + commas, record.view, from, end);
     return copy;
   }
 
   #withValue(record: SpoolRecord, member: ByteWriter, from: number, end: number): SpoolRecord {
     let to = end;
     while (isSpace(record.bytes[to - 1] as number)) to--;
-    copyBytes(this.#copy, this.#beginValue(record, member, to - from), record, from, to);
+    this.#copy.put(this.#beginValue(record, member, to - from), record.view, from, to);
     return this.#copy;
   }
 
@@ -170,7 +177,7 @@ export class TimeWriter {
   /** Writes everything around a `value` of this length, and returns where that goes. */
   #beginValue(record: SpoolRecord, member: ByteWriter, length: number): number {
     let at = this.#beginJson(record, member, VALUE_MEMBER.length + length + 1);
-    at = copyBytes(this.#copy, at, VALUE_MEMBER, 0, VALUE_MEMBER.length);
+    at = this.#copy.put(at, VALUE_MEMBER.view, 0, VALUE_MEMBER.length);
     this.#copy.bytes[at + length] = CLOSE_OBJECT;
     return at;
   }
@@ -179,8 +186,8 @@ export class TimeWriter {
   #beginJson(record: SpoolRecord, member: ByteWriter, rest: number): number {
     const { payloadStart, headerLength, addedBytes } = record;
     let at = this.#begin(record, headerLength, headerLength + member.length + rest, addedBytes);
-    at = copyBytes(this.#copy, at, record, payloadStart, payloadStart + headerLength);
-    return copyBytes(this.#copy, at, member, 0, member.length);
+    at = this.#copy.put(at, record.view, payloadStart, payloadStart + headerLength);
+    return this.#copy.put(at, member.view, 0, member.length);
   }
 
   /** Writes everything but headers and payload, and returns where those go. */
