@@ -502,10 +502,9 @@ function simulatedDisk(source?: InstanceType<typeof SimulatedDisk>) {
   return Object.assign(disk, { close() {} });
 }
 
-// A filter may remove the ID by which a stream detects a repeat, so its spool writes confirmations at once.
-for (const [outcome, filter, repeats] of [
-  ["nothing if the remote has a filter", () => "keep" as const, 0],
-  ["the last one if the remote has no filter", undefined, 1],
+for (const [outcome, filter] of [
+  ["nothing if the remote has a filter", () => "keep" as const],
+  ["nothing if the remote has no filter", undefined],
 ] as const) {
   test(`a crash amid steady readings repeats ${outcome}`, async (t) => {
     let disk = simulatedDisk();
@@ -527,6 +526,6 @@ for (const [outcome, filter, repeats] of [
     await stopAll([site.leaf], site.log);
     await site.startLeaf();
     await site.warmUp();
-    deepEqual([site.seen.repeats, await site.stored()], [repeats, site.published]);
+    deepEqual([site.seen.repeats, await site.stored()], [0, site.published]);
   });
 }
