@@ -38,7 +38,7 @@ export interface RequestTerms {
 export const isRequestId = (id: string): boolean => /^[\w-]{1,64}$/.test(id);
 
 /** Reads seconds, or a duration such as `1m30s`. Returns 0 for anything else. */
-export function headerDuration(text: string): Millis {
+function headerDuration(text: string): Millis {
   const time = /^\d+$/.test(text) ? 1000 * Number(text) : parseDuration(text);
   return typeof time === "number" && time > 0 ? time : 0;
 }

@@ -23,7 +23,7 @@ const OPTIONAL = [
 ] as const;
 
 /** What a remote has learned about the limit. Its spool uses the same object. */
-export interface RemoteLimit {
+interface RemoteLimit {
   readonly fits: number;
   readonly refused: number;
   unconfirmed: number;
