@@ -184,6 +184,7 @@ function readSpool(fields: Fields): SpoolOptions {
     requests: fields.get("requests", FLAG) ?? false,
     confirm: fields.get("confirm", word("auto", "stream", "hub")) ?? "auto",
     timestamp: fields.get("timestamp", word("header", "json", "off")) ?? "off",
+    batch: fields.get("batch", FLAG) ?? false,
     latest: fields.get("latest", SUBJECTS) ?? [],
   };
   fields.end();

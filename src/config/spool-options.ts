@@ -18,6 +18,7 @@ export interface SpoolOptions {
   readonly requests: boolean;
   readonly acknowledge?: boolean | undefined;
   readonly confirm: "auto" | "stream" | "hub";
+  readonly batch?: boolean;
   readonly latest: readonly string[];
   readonly timestamp?: "off" | "header" | "json" | undefined;
 }

@@ -27,6 +27,7 @@ export interface SpoolView {
     readonly refused: number;
     readonly refusal: string;
     readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+    readonly batches?: { readonly confirmed: number; readonly problem: string };
     readonly overheadBytes?: number;
     readonly damaged: number;
     readonly isFull: boolean;
@@ -71,6 +72,10 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     confirm: view.confirm,
     stream_subjects: omit(view.streamSubjects.map(latin1ToUtf8)),
     confirmed: { stream: state.confirmed?.stream ?? 0, hub: state.confirmed?.hub ?? 0 },
+    batches: state.batches && {
+      confirmed: state.batches.confirmed,
+      problem: omit(state.batches.problem),
+    },
     overhead_bytes: state.overheadBytes ?? 0,
     refused: state.refused,
     refusal: omit(state.refusal),

@@ -19,7 +19,7 @@ export { hasAt, RECEIPT } from "./hub/publish-ack.ts";
 export type { HubLink } from "./hub/hub-link.ts";
 export { withRemainingExpiry } from "./mqtt-expiry.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
-export type { Peer, Reply, Verdict } from "./sending/peer.ts";
+export { type BatchPlace, MAX_BATCH, type Peer, type Reply, type Verdict } from "./sending/peer.ts";
 export { SharedLimit } from "./shared-limit.ts";
 export { readSnapshot } from "./snapshot.ts";
 export { copyOldest } from "./transfer.ts";

@@ -115,6 +115,7 @@ export class Spool implements SenderOwner, HubOwner {
 
   get state(): SpoolState {
     const { queue } = this;
+    const { confirmed = 0, problem = "" } = this.hub?.batches ?? {};
     return {
       oldestAge: queue.oldestAge,
       msgs: queue.count,
@@ -130,6 +131,7 @@ export class Spool implements SenderOwner, HubOwner {
       refusal:
         this.#senders.find(({ refusal }) => refusal !== "")?.refusal ?? this.hub?.refusal ?? "",
       confirmed: { ...this.#confirmed },
+      ...(this.settings.batch === true && { batches: { confirmed, problem } }),
       overheadBytes: this.budget.overhead,
       discarded: { ...this.#discarded },
       damaged: queue.log.lost.count + this.discards.inherited,

@@ -12,6 +12,8 @@ export interface SpoolSettings {
   readonly rate: number;
   readonly noInterest: Millis | "keep" | "drop";
   readonly confirm: "auto" | "stream" | "hub";
+  /** A stream confirms a backlog in batches. */
+  readonly batch?: boolean;
   /** Subjects whose messages overtake the others, and are discarded last. */
   readonly urgent: readonly string[];
   /** Subjects of which only the newest message waits. */
@@ -79,6 +81,8 @@ export interface SpoolState {
   readonly refusal: string;
   /** The messages that a stream has acknowledged, and those that only the hub has confirmed. */
   readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+  /** With `batch`: the messages that batches have confirmed on the current link, and why others go one by one, or "". */
+  readonly batches?: { readonly confirmed: number; readonly problem: string };
   /** The bytes of lookups, probes and messages that were sent again, before compression. */
   readonly overheadBytes?: number;
   /** Messages that were lost to damaged files. */

@@ -45,6 +45,9 @@ export class PlainLink implements HubLink {
   hasJetStream = false;
   isClustered = false;
   hasInbox = false;
+  interestKey = 0;
+  pace = 1000;
+  readonly keepsHeaders = true;
   apiPrefix = "";
   readonly serverFilter = { server_name: "hub" };
   readonly inboxProblem = "";

@@ -38,7 +38,7 @@ class History {
   /** How far the date is behind. */
   lag = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, batch: boolean) {
     this.isAlways = seed % 2 === 0;
     this.isSimple = seed % 9 === 0;
     this.hasBadSectors = seed % 11 < 3;
@@ -49,7 +49,10 @@ class History {
       maxMsgs: seed % 13 === 0 ? 20 : 0,
     };
     const latest = seed % 17 < 5 ? ["t.s.b"] : [];
-    this.h = new Harness({ sync: this.isAlways ? "always" : 50, confirm, latest, ...limits }, seed);
+    this.h = new Harness(
+      { sync: this.isAlways ? "always" : 50, confirm, latest, batch, ...limits },
+      seed,
+    );
     this.h.disk.writeDelay = seed % 7 < 3 ? 3 : 0;
     this.h.disk.readDelay = seed % 7 > 4 ? 2 : 0;
     this.h.disk.syncDelay = 4;
@@ -108,7 +111,8 @@ class History {
   }
 
   publish(): void {
-    for (let left = 1 + this.below(4); left > 0; left--) {
+    const isBacklog = this.h.settings.batch === true && this.hub.line === null;
+    for (let left = 1 + this.below(isBacklog ? 50 : 4); left > 0; left--) {
       const subject = SUBJECTS[this.below(3)] as string;
       const number = this.subjects.push(subject) - 1;
       const header = this.below(4) === 0 ? "NATS/1.0\r\nA: b\r\n\r\n" : "";
@@ -237,19 +241,28 @@ class History {
   }
 }
 
-slowTest("every flushed message arrives in order and under one ID, or is counted as lost", (t) => {
-  let delivered = 0;
-  const seeds = seedsOf("FROND_SPOOL_HISTORIES", 100);
-  for (const seed of seeds) {
-    const history = new History(seed);
-    try {
-      for (let step = 0; step < STEPS; step++) history.step();
-      history.finish();
-    } catch (cause) {
-      throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
-    }
-    delivered += history.ids.size;
-  }
-  ok(delivered > seeds.length);
-  t.diagnostic(`${seeds.length} histories delivered ${delivered} messages`);
-});
+for (const batch of [false, true])
+  slowTest(
+    `every flushed message arrives in order and under one ID, or is counted as lost (batch: ${batch})`,
+    (t) => {
+      let batched = 0;
+      let delivered = 0;
+      const seeds = seedsOf("FROND_SPOOL_HISTORIES", 100);
+      for (const seed of seeds) {
+        const history = new History(seed, batch);
+        try {
+          for (let step = 0; step < STEPS; step++) history.step();
+          history.finish();
+        } catch (cause) {
+          throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+        }
+        batched += history.hub.arrived.filter((one) => one.batch).length;
+        delivered += history.ids.size;
+      }
+      ok(delivered > seeds.length);
+      if (seeds.length >= 100) equal(batched > seeds.length, batch);
+      t.diagnostic(
+        `${seeds.length} histories delivered ${delivered} messages, ${batched} in batches`,
+      );
+    },
+  );

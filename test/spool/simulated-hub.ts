@@ -4,12 +4,13 @@
  * only transport and interest, and the spool makes all decisions.
  */
 import { collide, isTextSubset, type Latin1, utf8Bytes } from "../../src/core/index.ts";
-import type { Hub, Peer, Reply, SpoolRecord, Verdict } from "../../src/spool/index.ts";
+import type { BatchPlace, Hub, Peer, Reply, SpoolRecord, Verdict } from "../../src/spool/index.ts";
 import { type Harness, PlainLink, type Sent, sentOf } from "./harness.ts";
 
 export interface Arrival extends Sent {
   /** Null without a reply subject. */
   readonly reply: ((body: unknown) => void) | null;
+  readonly batch?: (BatchPlace & { readonly id: string }) | undefined;
 }
 
 export interface ApiError {
@@ -24,6 +25,7 @@ export const FULL: ApiError = {
   description: "maximum messages exceeded",
 };
 const BUSY: ApiError = { code: 429, err_code: 10167, description: "too many requests" };
+const UNKNOWN_BATCH: ApiError = { code: 400, err_code: 10208, description: "unknown batch" };
 const type = "io.nats.jetstream.api.v1.response";
 
 export const idOf = ({ header }: Sent): string => /Nats-Msg-Id: ([\w-]+)/.exec(header)?.[1] ?? "";
@@ -40,6 +42,9 @@ export class SimulatedHub {
   domain: string | undefined;
   noAck = false;
   maxMessageSize = -1;
+  /** The number of messages in each open batch, and the last sequence that it has stored. */
+  readonly #batches = new Map<string, { count: number; seq: number }>();
+  links = 0;
   /** The length of the stream's queue. */
   queueLimit = Infinity;
   /** The subject of another stream, which exists but does not answer. */
@@ -81,6 +86,7 @@ export class SimulatedHub {
   }
 
   connect(window = 1000): void {
+    this.links++;
     this.line = new Line(this, window);
     this.h.advance();
   }
@@ -153,7 +159,22 @@ export class SimulatedHub {
     return { type, total: streams.length, streams };
   }
 
+  /** A gap or a refusal ends a batch with a short count. */
+  #storeInBatch(message: Arrival, { id, count, isClosed }: NonNullable<Arrival["batch"]>): void {
+    if (count === 1) this.#batches.set(id, { count: 0, seq: 0 });
+    const batch = this.#batches.get(id);
+    if (batch === undefined) return message.reply?.({ error: UNKNOWN_BATCH, stream: "T", seq: 0 });
+    const isDuplicate = this.stream.has(idOf(message));
+    const isTaken = count === batch.count + 1 && (isDuplicate || this.refuse(message) === null);
+    if (isTaken) batch.count++;
+    if (isTaken && !isDuplicate) batch.seq = this.stream.set(idOf(message), message).size;
+    if (isTaken && !isClosed) return message.reply?.({ type: "ack", seq: count, msgs: 1 });
+    this.#batches.delete(id);
+    message.reply?.({ stream: "T", batch: id, ...batch });
+  }
+
   #store(message: Arrival): void {
+    if (message.batch !== undefined) return this.#storeInBatch(message, message.batch);
     if (this.#refusedIds.has(idOf(message)))
       return message.reply?.({ stream: "T", seq: 0, duplicate: true });
     const duplicate = this.stream.has(idOf(message)) || undefined;
@@ -248,11 +269,17 @@ class Line extends PlainLink implements Peer {
 
   send(record: SpoolRecord, kind: Reply): boolean {
     const { seq } = record;
+    const batch =
+      typeof kind === "string" ? undefined : { ...kind, id: `${this.#server.links}-${kind.first}` };
     const reply = (body: unknown): void => {
       const bytes = utf8Bytes(JSON.stringify(body));
-      this.down.push(() => this.hub.answer(seq, kind === "retry", bytes, 0, bytes.length));
+      this.down.push(() =>
+        batch
+          ? this.hub.batches?.answer(batch.first, bytes, 0, bytes.length)
+          : this.hub.answer(seq, kind === "retry", bytes, 0, bytes.length),
+      );
     };
-    const message = { ...sentOf(record), reply: kind === "none" ? null : reply };
+    const message = { ...sentOf(record), batch, reply: kind === "none" ? null : reply };
     this.up.push(() => this.#server.receive(message));
     this.position++;
     this.bytesWritten += record.size;

@@ -117,6 +117,11 @@ const ROWS: Rows<SpoolOptions> = {
     "off",
     "Sends each message with the time of its publish: in the header `Frond-Time`, or in a JSON payload.",
   ),
+  batch: row<boolean | undefined>(
+    flag,
+    false,
+    "Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.",
+  ),
   latest: row(subjectList, [], "Spooled subjects of which only the newest message waits."),
 };
 

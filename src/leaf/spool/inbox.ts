@@ -5,29 +5,64 @@
  *     <seq>            the answer to a spooled message
  *     <seq>.<reply>    the same for a request, whose publisher also gets the answer
  *     r<seq>…          both of these for a retry
+ *     <seq>-<token>.…  the answers to the batch that starts at `seq`, in the form that JetStream prescribes
  *     q<id>            the answer to one of the spool's own requests
  */
 import {
   copyBytes,
   type FeaturePort,
   type Latin1,
+  latin1,
   latin1Bytes,
   type LeafState,
-  type Message,
+  Message,
   Slab,
 } from "../../core/index.ts";
-import { newToken, putSequence, TOKEN_LENGTH } from "../../spool/index.ts";
+import {
+  type BatchPlace,
+  hasAt,
+  MAX_BATCH,
+  newToken,
+  putSequence,
+  type Reply,
+  TOKEN_LENGTH,
+} from "../../spool/index.ts";
 
 const [DOT, LOWER_R, TILDE] = [46, 114, 126];
-/** A letter, a sequence and a dot. */
-const SEQ_ROOM = 18;
+/** A letter, a sequence, and a dot or the tokens of a batch. */
+const SEQ_ROOM = 56;
+const BATCH_SUFFIX = new Slab(latin1Bytes(".$FI"));
+/** The digits of a batch's operations. */
+const [START, APPEND, COMMIT] = [48, 49, 50];
+const BATCH_REPLY = /^([^~]+\.~(\w{10})\.\d+)-\2\.\d+\.fail\.(\d+\.\d)\.\$FI$/;
 
 /** Whether the reply subject of a message is a spool's, on any server, and not a publisher's. */
-export function hasSpoolReply({ bytes, replyStart, replyEnd }: Message): boolean {
+export function hasSpoolReply(m: Message): boolean {
+  if (batchReplyOf(m) !== null) return true;
+  const { bytes, replyStart, replyEnd } = m;
   let last = replyEnd - 1;
   while (last > replyStart && bytes[last] !== DOT) last--;
   const mark = last - TOKEN_LENGTH - 1;
   return mark > replyStart && bytes[mark] === TILDE && bytes[mark - 1] === DOT;
+}
+
+function batchReplyOf({ bytes, replyStart, replyEnd }: Message): RegExpExecArray | null {
+  const suffix = BATCH_SUFFIX.bytes;
+  if (!hasAt(bytes, Math.max(replyStart, replyEnd - suffix.length), replyEnd, suffix)) return null;
+  return BATCH_REPLY.exec(latin1(bytes, replyStart, replyEnd));
+}
+
+/**
+ * A message as the next spool in a chain stores it, which is outside the batch that it came in. A
+ * batch of one keeps an ordinary reply subject, whose answer tells the sender to stop its batches.
+ */
+export function withoutBatch(m: Message): Message {
+  const parts = m.replyEnd === 0 ? null : batchReplyOf(m);
+  if (parts === null) return m;
+  const [, ordinary = "", , place] = parts;
+  const reply =
+    place === "1.2" ? { replyEnd: m.replyStart + ordinary.length } : { replyStart: 0, replyEnd: 0 };
+  return Object.assign(new Message(), m, reply);
 }
 
 /** The start of a reply subject that reaches the spool which has sent it, and no publisher behind. */
@@ -44,6 +79,7 @@ export class Inbox {
   readonly token: string;
   readonly bytes: Uint8Array;
   readonly #source: Slab;
+  #batchTokens: Slab | null = null;
 
   private constructor(prefix: Latin1, token: string) {
     this.token = token;
@@ -69,14 +105,17 @@ export class Inbox {
   }
 
   /** Builds a copy of `m` whose answers come to this inbox. */
-  withReply({ builder }: FeaturePort, m: Message, seq: number, isRetry: boolean): Message {
+  withReply({ builder }: FeaturePort, m: Message, seq: number, reply: Reply): Message {
     const names =
       m.subjectEnd - m.subjectStart + this.bytes.length + SEQ_ROOM + m.replyEnd - m.replyStart;
     const slab = builder.begin(names, m.headerLength, m.size);
     let at = builder.endSubject(copyBytes(slab, 0, m, m.subjectStart, m.subjectEnd), m.hash);
     at = copyBytes(slab, at, this.#source, 0, this.bytes.length);
-    if (isRetry) slab.bytes[at++] = LOWER_R;
-    at = putSequence(slab.bytes, at, seq);
+    if (reply === "retry") slab.bytes[at++] = LOWER_R;
+    at =
+      typeof reply === "string"
+        ? putSequence(slab.bytes, at, seq)
+        : this.#putBatch(slab, at, reply);
     if (m.replyEnd !== 0) {
       slab.bytes[at] = DOT;
       at = copyBytes(slab, at + 1, m, m.replyStart, m.replyEnd);
@@ -84,5 +123,18 @@ export class Inbox {
     return builder.end(
       copyBytes(slab, builder.endLine(at), m, m.payloadStart, m.payloadStart + m.size),
     );
+  }
+
+  /** A batch's ID repeats the token, because it must differ from those of other devices. */
+  #putBatch(slab: Slab, start: number, { first, count, isClosed }: BatchPlace): number {
+    const { bytes } = slab;
+    const tokens = (this.#batchTokens ??= new Slab(
+      latin1Bytes(`-${this.token}.${MAX_BATCH}.fail.`),
+    ));
+    let at = copyBytes(slab, putSequence(bytes, start, first), tokens, 0, tokens.bytes.length);
+    at = putSequence(bytes, at, count);
+    bytes[at++] = DOT;
+    bytes[at++] = isClosed ? COMMIT : count === 1 ? START : APPEND;
+    return copyBytes(slab, at, BATCH_SUFFIX, 0, BATCH_SUFFIX.bytes.length);
   }
 }

@@ -82,6 +82,17 @@ export class LinkPeer implements Peer {
     return this.link.state === "active" && !this.#engine.router.rewriter.isFull;
   }
 
+  get pace(): number {
+    return this.#output.window.pace;
+  }
+
+  get interestKey(): number {
+    let key = 0;
+    for (const { id, link } of (this.#match as Match).result.servers)
+      if (link === this.link) key = (Math.imul(key, 65_599) + id) & 0x3fff_ffff;
+    return key;
+  }
+
   room(): number {
     return this.isReady ? roomForRelay(this.#engine, this.link, this.#isUrgent) : 0;
   }
@@ -95,9 +106,7 @@ export class LinkPeer implements Peer {
     const m =
       reply === "none"
         ? this.#message
-        : shared
-            .useInbox(reply)
-            .withReply(shared.port, this.#message, record.seq, reply === "retry");
+        : shared.useInbox(reply).withReply(shared.port, this.#message, record.seq, reply);
     shared.sending = record;
     shared.sendsUrgent = this.#isUrgent;
     const start = this.position;

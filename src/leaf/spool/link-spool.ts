@@ -25,7 +25,7 @@ import { RECEIPT, type Spool, type SpoolSettings, type SpoolState } from "../../
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
-import type { Inbox } from "./inbox.ts";
+import { type Inbox, withoutBatch } from "./inbox.ts";
 import { LinkPeer } from "./link-peer.ts";
 import { Receipts } from "./receipts.ts";
 import { Selection } from "./selection.ts";
@@ -300,11 +300,12 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     const served = queues.length === 0 ? "" : servedGroups(source, m, queues);
     if (source !== null && this.#selection.acknowledges(source, m))
       return this.#takeAndAnswer(source, m, served);
-    const isStored = this.spool.add(m, served);
+    const single = withoutBatch(m);
+    const isStored = this.spool.add(single, served);
     this.wake();
     // A spool in memory must not take the place of the other one's files.
-    if (isStored && m.replyEnd !== 0 && this.path !== "" && this.wanted.remote)
-      (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored(m);
+    if (isStored && single.replyEnd !== 0 && this.path !== "" && this.wanted.remote)
+      (this.#receipts ??= new Receipts(this.spool, this.host, this.#sendReceipt)).stored(single);
     if (this.spool.isDiskBehind) this.#pausePublisher();
     return Number(isStored);
   }

@@ -37,7 +37,7 @@ const INBOX_WAIT: Millis = 1000;
 /** With `confirm: auto`, a refused inbox is tried again at doubling intervals. */
 const MIN_INBOX_RETRY: Millis = 10_000;
 const MAX_INBOX_RETRY: Millis = 300_000;
-const [ZERO, NINE, LOWER_Q, LOWER_R] = [48, 57, 113, 114];
+const [HYPHEN, ZERO, NINE, LOWER_Q, LOWER_R] = [45, 48, 57, 113, 114];
 const NO_INBOX = 'no acknowledgement could return, because the link may not receive "_INBOX.>"';
 const AT_LIMIT = "gets no acknowledgements: the link has reached its subscription limit";
 
@@ -117,6 +117,10 @@ export class SpoolLink implements HubLink {
 
   get isClustered(): boolean {
     return this.leaf.solicited && this.leaf.remoteCluster !== "";
+  }
+
+  get keepsHeaders(): boolean {
+    return this.link.headers && this.leaf.filter === null;
   }
 
   /** A server without a cluster may announce its own name as its cluster's. */
@@ -278,6 +282,10 @@ export class SpoolLink implements HubLink {
     const end = m.payloadStart + m.size;
     const { hub } = this.#owner.spool;
     if (hub === null) return null;
+    if (bytes[at] === HYPHEN) {
+      hub.batches?.answer(id, bytes, start, end);
+      return null;
+    }
     if (isOfRequest) {
       if (id === this.#unanswered) this.#unanswered = 0;
       hub.requests.answer(id, textOf(bytes.subarray(start, end)));

@@ -20,6 +20,8 @@ export interface HubLink {
   /** Why they cannot or may not, or "". */
   readonly inboxProblem: string;
   readonly maxPayload: number;
+  /** False if the hub takes no headers, or if the remote's filter may change them. */
+  readonly keepsHeaders: boolean;
   /** The prefix of the hub's JetStream API with its dot, or "" if the API cannot be used. */
   readonly apiPrefix: string;
   /** The line's round trip, and how long the answer to a small packet may take. */

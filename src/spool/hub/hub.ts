@@ -7,8 +7,11 @@ import { backoff } from "../backoff.ts";
 import type { Subjected } from "../patterns.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
+import type { Batches } from "../sending/batches.ts";
 import {
+  type BatchPlace,
   BY_ACK,
+  BY_BATCH,
   BY_PONG,
   type Confirmation,
   type Peer,
@@ -77,6 +80,8 @@ export class Hub implements HubContext {
   mayReconsider = false;
   /** A message was blocked for its size, so later ones on its subject may have passed it. */
   hasSkippedLarge = false;
+  /** Set once the ordinary lane has had a backlog to send in batches. */
+  batches: Batches | null = null;
   readonly #spool: HubOwner;
   readonly #trials: Trials;
   readonly #silent: SilentSubjects;
@@ -164,18 +169,24 @@ export class Hub implements HubContext {
     return method === "undecided" ? this.#blocked(record, "warn", "", true) : verdict;
   }
 
+  /** Whether the message that was judged last goes to a stream that would recognise a repeat. */
+  isRepeatable(stored: SpoolRecord): boolean {
+    return this.#method === "ack" && (this.#judged.addedBytes > 0 || stored.addedBytes === 0);
+  }
+
   /** Sends the message that was judged last. Returns null if the remote's filter drops it. */
-  send(peer: Peer, isRetry: boolean): Confirmation | null {
+  send(peer: Peer, isRetry: boolean, batch: BatchPlace | null): Confirmation | null {
     const record = this.#judged;
     const method = this.#method;
     const { payload } = this.#spool;
     const trial = method === "ack" || !this.#isAuto ? null : this.#trials.kindFor(record);
     const asksForAck = method !== "pong" || trial !== null;
-    if (!peer.send(record, asksForAck ? (isRetry ? "retry" : "first") : "none")) return null;
+    if (!peer.send(record, asksForAck ? (batch ?? (isRetry ? "retry" : "first")) : "none"))
+      return null;
     this.#spool.times?.sent(record, this.link);
     if (record.size > payload.largest) payload.largest = record.size;
     if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
-    if (method === "ack") return BY_ACK;
+    if (method === "ack") return batch === null ? BY_ACK : BY_BATCH;
     if (!this.#isAuto) return BY_PONG;
     this.#pacer?.sent(record.end - record.subjectStart);
     if (trial !== null) this.#trials.sent(record, trial);
@@ -192,6 +203,7 @@ export class Hub implements HubContext {
 
   /** Takes an answer to the message `seq`. Its body is `bytes[start, end)`. */
   answer(seq: number, isOfRetry: boolean, bytes: Uint8Array, start: number, end: number): void {
+    this.batches?.answerOne(seq, bytes, start, end);
     const answer = readPublishAck(bytes, start, end);
     if (answer === "hub" && this.#isAuto) this.#spool.answer(seq, answer, isOfRetry);
     if (answer === null || answer === "hub") return;

@@ -9,10 +9,12 @@ const PUB_ACK = json.struct("PubAck", {
   domain: json.string,
   seq: json.uint64,
   duplicate: json.bool,
+  count: json.uint64,
   error: json.nullable(API_ERROR),
 });
 /** The answer of another Frond spool that has the message on its disk. */
 export const RECEIPT = latin1Bytes('{"spooled":true}');
+const BATCH_REPORT = latin1Bytes('{"type":');
 const STREAM = latin1Bytes('{"stream":"');
 const DOMAIN = latin1Bytes('","domain":"');
 const SEQ = latin1Bytes('","seq":');
@@ -51,6 +53,26 @@ export function readPublishAck(bytes: Uint8Array, start: number, end: number): A
     stream,
     code,
   };
+}
+
+export interface BatchAnswer {
+  /** Null if the stream has stored nothing new. */
+  readonly outcome: Answer | null;
+  readonly stream: string;
+  /** The messages that the stream has taken, or undefined if it has seen no batch. */
+  readonly count: number | undefined;
+  readonly isDuplicate: boolean;
+}
+
+/** Returns null for a subscriber's answer, and for the reports that precede a batch's final answer. */
+export function readBatchAnswer(bytes: Uint8Array, start: number, end: number): BatchAnswer | null {
+  if (end - start > MAX_ANSWER_BYTES || hasAt(bytes, start, end, BATCH_REPORT)) return null;
+  const parsed = json.readStruct(textOf(bytes.subarray(start, end)), PUB_ACK);
+  if (!parsed.ok) return null;
+  const { stream = "", count, duplicate = false } = parsed.value;
+  const outcome = readPublishAck(bytes, start, end);
+  if (outcome === null && (stream === "" || count === undefined)) return null;
+  return { outcome, stream: stream.slice(0, MAX_TEXT), count, isDuplicate: duplicate };
 }
 
 /** The JetStream domain that an acknowledgement names, or "". */

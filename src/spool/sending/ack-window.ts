@@ -29,10 +29,13 @@ export class AckWindow {
   #sampledAt: Millis = 0;
   #sampled = 0;
 
-  get isFull(): boolean {
+  get size(): number {
     const grown = this.#base + this.#growth * this.acknowledged;
-    const size = Math.min(grown, MAX_QUEUED + this.#inTransit);
-    return this.unanswered >= Math.min(size, this.#ceiling);
+    return Math.min(grown, MAX_QUEUED + this.#inTransit, this.#ceiling);
+  }
+
+  get isFull(): boolean {
+    return this.unanswered >= this.size;
   }
 
   /** A stream's queue has overflowed with what is in flight. */

@@ -3,15 +3,15 @@ import type { Millis } from "../../core/index.ts";
 import type { Hub } from "../hub/hub.ts";
 import { type Counters, REMOVALS, type Removal } from "../types.ts";
 import { type AckWindow, weightOf } from "./ack-window.ts";
-import { BY_ACK, BY_PONG, type Confirmation, type Peer, UNDECIDED } from "./peer.ts";
+import { BY_ACK, BY_BATCH, BY_PONG, type Confirmation, type Peer, UNDECIDED } from "./peer.ts";
 import type { Answer, Refusal } from "./policy.ts";
 
 /** The columns of a row. `REMOVAL` is an index of `REMOVALS`, or -1 while the message is stored. */
 const [SEQ, POSITION, STATE, WEIGHT, REMOVAL] = [0, 1, 2, 3, 4];
 const COLUMNS = 5;
 /** The states after those of `Confirmation`. */
-const ACKNOWLEDGED = 3;
-const FAILED = 4;
+const ACKNOWLEDGED = 4;
+const FAILED = 5;
 const MIN_ROWS = 16;
 const MAX_ROWS = 131_072;
 const MAX_UNSORTED_ROWS = 4096;
@@ -20,6 +20,12 @@ const PING_DELAY: Millis = 1000;
 /** How long an acknowledgement may take after the PONG that followed its message. */
 const ACK_WAIT: Millis = 3000;
 const NO_ROWS = new Float64Array(0);
+
+/** The sequences of a batch. Messages that went alone may lie between them. */
+interface BatchRange {
+  readonly first: number;
+  readonly last: number;
+}
 
 export interface FlightOwner {
   readonly window: AckWindow;
@@ -73,13 +79,13 @@ export class Flights {
     const row = this.#tail;
     const weight = confirmation === BY_PONG ? 0 : weightOf(size);
     table[row + SEQ] = seq;
-    table[row + POSITION] = position;
+    table[row + POSITION] = confirmation === BY_BATCH ? Infinity : position;
     table[row + STATE] = confirmation;
     table[row + WEIGHT] = weight;
     table[row + REMOVAL] = -1;
     this.#tail += COLUMNS;
     this.#owner.window.unanswered += weight;
-    if (confirmation !== BY_ACK) this.pongPosition = position;
+    if (confirmation === BY_PONG || confirmation === UNDECIDED) this.pongPosition = position;
     if (seq > this.lastSeq) this.lastSeq = seq;
     this.#unsorted?.add(seq);
     this.count++;
@@ -102,6 +108,30 @@ export class Flights {
       if (answer === "hub") this.#table[row + POSITION] = -1;
     }
     return true;
+  }
+
+  /** A batch's answer is due only after its last message, which ends at `position`. */
+  closeBatch(batch: BatchRange, position: number): void {
+    this.#eachOf(batch, (row) => (this.#table[row + POSITION] = position));
+  }
+
+  confirmBatch(batch: BatchRange): void {
+    this.#eachOf(batch, (row) => {
+      this.#owner.window.acknowledged += this.#get(row, WEIGHT);
+      this.#close(row, ACKNOWLEDGED);
+    });
+  }
+
+  /** The other end has taken a batch of one for an ordinary message. */
+  awaitAlone(seq: number): void {
+    this.#eachOf({ first: seq, last: seq }, (row) => (this.#table[row + STATE] = BY_ACK));
+  }
+
+  /** Ends a batch's flights without a hold. Returns true if a message is to be sent again. */
+  withdrawBatch(batch: BatchRange): boolean {
+    const { count } = this;
+    this.#eachOf(batch, (row) => this.#withdraw(row));
+    return this.count < count;
   }
 
   /** The messages that have not failed, and were not reported as removed. */
@@ -176,6 +206,12 @@ export class Flights {
     return this.#table[row + column] as number;
   }
 
+  #eachOf({ first, last }: BatchRange, visit: (row: number) => void): void {
+    let row = this.#search(first);
+    for (; row < this.#tail && this.#get(row, SEQ) <= last; row += COLUMNS)
+      if (this.#get(row, STATE) === BY_BATCH) visit(row);
+  }
+
   /** Takes the rows that need nothing more off the front of the table. */
   #complete(confirmed: number): void {
     const owner = this.#owner;
@@ -218,6 +254,7 @@ export class Flights {
       const state = this.#get(row, STATE);
       const isDue = this.#get(row, POSITION) <= this.#duePosition;
       if (isDue && (state === BY_ACK || state === UNDECIDED)) this.#fail(row, null);
+      else if (isDue && state === BY_BATCH) this.#owner.hub.batches?.timedOut(this.#get(row, SEQ));
       else if (state === ACKNOWLEDGED) this.#owner.overtook(this.#get(row, SEQ));
     }
   }
@@ -237,11 +274,16 @@ export class Flights {
   }
 
   #fail(row: number, refusal: Refusal | null): void {
+    if (this.#withdraw(row)) this.#owner.failed(this.#get(row, SEQ), refusal);
+  }
+
+  /** Ends a flight without a confirmation. Returns true if its message is still stored. */
+  #withdraw(row: number): boolean {
     this.#close(row, FAILED);
     const removal = REMOVALS[this.#get(row, REMOVAL)];
-    if (removal !== undefined) return this.#owner.counters.countRemoval(removal);
-    this.count--;
-    this.#owner.failed(this.#get(row, SEQ), refusal);
+    if (removal === undefined) this.count--;
+    else this.#owner.counters.countRemoval(removal);
+    return removal === undefined;
   }
 
   /** The row of a message that has not failed, or -1. */

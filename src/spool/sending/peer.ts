@@ -15,11 +15,22 @@ export const BY_PONG = 0;
 export const BY_ACK = 1;
 /** The message asks for an acknowledgement. A PONG is enough if no stream stores its subject. */
 export const UNDECIDED = 2;
+export const BY_BATCH = 3;
 /** What confirms a message that was sent. */
-export type Confirmation = typeof BY_PONG | typeof BY_ACK | typeof UNDECIDED;
+export type Confirmation = typeof BY_PONG | typeof BY_ACK | typeof UNDECIDED | typeof BY_BATCH;
+
+/** A stream reports its progress at least once in this many messages, so larger batches save little. */
+export const MAX_BATCH = 500;
+
+/** A batch up to the message that is being sent. `first` is the sequence of its first message. */
+export interface BatchPlace {
+  readonly first: number;
+  readonly count: number;
+  readonly isClosed: boolean;
+}
 
 /** The reply subject of a message. A retry has its own, so that a late answer is not taken for its. */
-export type Reply = "none" | "first" | "retry";
+export type Reply = "none" | "first" | "retry" | BatchPlace;
 
 /** Positions count the bytes of the lane's output. */
 export interface Peer {
@@ -36,6 +47,10 @@ export interface Peer {
   readonly isReady: boolean;
   /** The cause of the last `blocked` verdict. */
   readonly obstacle: string;
+  /** Identifies the peer's subscriptions that match the record that was judged last. */
+  readonly interestKey: number;
+  /** The bytes per millisecond that the line carries, before compression. */
+  readonly pace: number;
   /** The bytes that may be sent now without delaying other traffic. */
   room(): number;
   /** Judges by the link's permissions, limits and interest. It never returns `wait`. */

@@ -20,10 +20,18 @@ import { SpoolRecord } from "../record.ts";
 import type { SubjectIndex } from "../subject-index.ts";
 import type { Counters, Removal, SpoolSettings } from "../types.ts";
 import { AckWindow } from "./ack-window.ts";
+import { Batches, type BatchOwner } from "./batches.ts";
 import { type FlightOwner, Flights } from "./flights.ts";
 import type { Cause, Hold, Key } from "./holds.ts";
 import type { Lane } from "./lane.ts";
-import { BY_ACK, BY_PONG, type Confirmation, type Peer, type Verdict } from "./peer.ts";
+import {
+  type BatchPlace,
+  BY_ACK,
+  BY_PONG,
+  type Confirmation,
+  type Peer,
+  type Verdict,
+} from "./peer.ts";
 import { type Answer, POLICIES, type Refusal } from "./policy.ts";
 import { Retries, type RetryOwner } from "./retries.ts";
 import { Skipped } from "./skipped.ts";
@@ -60,7 +68,7 @@ interface Released {
   readonly isConfirmed: boolean;
 }
 
-export class Sender implements FlightOwner, RetryOwner {
+export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   readonly window = new AckWindow();
   readonly hub: Hub;
   readonly counters: Counters;
@@ -90,6 +98,9 @@ export class Sender implements FlightOwner, RetryOwner {
   #blocked = { seq: 0, obstacle: "", report: "" };
   /** `rate` applies to the messages up to this sequence. */
   #replayEnd: number;
+  /** Until the cursor has reached the newest message, new ones join the backlog. */
+  #hasCaughtUp = false;
+  #batches: Batches | null = null;
   #tokens = 1;
   #tokensAt: Millis;
   readonly #startedAt: Millis;
@@ -132,14 +143,14 @@ export class Sender implements FlightOwner, RetryOwner {
 
   /** The peer subscribed to `pattern`. */
   reconsider(pattern: Latin1): void {
-    this.#rewind(this.#skipped.take(pattern));
+    this.rewind(this.#skipped.take(pattern));
     this.#retries.subscribed(pattern);
     this.#revisitValues(pattern);
   }
 
   /** Judges again the skipped and held messages that a change may concern. */
   review(change: Change): void {
-    this.#rewind(change === "decided" ? this.#skipped.takeDecided() : this.#skipped.take(ALL));
+    this.rewind(change === "decided" ? this.#skipped.takeDecided() : this.#skipped.take(ALL));
     if (change === "rules") return this.#releaseAll();
     for (const hold of this.#lane.holds.where(isUnanswered)) {
       if (typeof hold.key === "number") continue;
@@ -156,14 +167,14 @@ export class Sender implements FlightOwner, RetryOwner {
   restart(): void {
     this.#skipped.clear();
     this.#releaseAll();
-    this.#rewind(0);
+    this.rewind(0);
   }
 
   /** Removes what the peer has confirmed. Returns when an acknowledgement is overdue. */
   settle(now: Millis): Millis {
     if (this.isIdle) return Infinity;
     this.window.measure(now, this.hub.link.roundTrip);
-    let next = Infinity;
+    let next = this.#batches?.check(this.cursor, now) ?? Infinity;
     // An accepted retry can end rows of the main table, so that one comes last.
     for (const table of this.#tables) next = Math.min(next, table.settle(this.#peer, now));
     return next;
@@ -190,7 +201,9 @@ export class Sender implements FlightOwner, RetryOwner {
     if (this.#released.size > 0 && this.cursor > this.#lastReleased && this.isIdle)
       this.#released.clear();
     if (this.#rooms.size > 0 && this.cursor > this.#owner.queue.log.lastSeq) this.#rooms.clear();
-    return Math.min(nextRetry, nextSend, this.#skipped.run(now));
+    this.#hasCaughtUp ||= this.#cursor > this.#owner.queue.log.lastSeq;
+    const nextCheck = this.#batches?.check(this.cursor, now) ?? Infinity;
+    return Math.min(nextRetry, nextSend, nextCheck, this.#skipped.run(now));
   }
 
   /** Asks for a PONG if anything depends on one. */
@@ -276,7 +289,7 @@ export class Sender implements FlightOwner, RetryOwner {
     const first = this.#lane.holds.release(hold);
     this.#released.set(hold.key, { last: hold.last, isConfirmed });
     this.#lastReleased = Math.max(this.#lastReleased, hold.last);
-    this.#rewind(this.#owner.queue.log.index.next(first) || Infinity);
+    this.rewind(this.#owner.queue.log.index.next(first) || Infinity);
     if (typeof hold.key === "string") this.#revisitValues(hold.key);
   }
 
@@ -306,7 +319,7 @@ export class Sender implements FlightOwner, RetryOwner {
     const hub = this.hub;
     const record = this.#record;
     const isRetry = this.#retried.delete(seq);
-    if (!this.#owner.queue.read(seq, record)) return this.#rewind(seq);
+    if (!this.#owner.queue.read(seq, record)) return this.rewind(seq);
     const confirmation = refusal === null ? hub.decide(record) : BY_ACK;
     if (confirmation === BY_PONG) return this.#confirm(seq, false);
     const cause = refusal ?? (confirmation === BY_ACK ? hub.silenceOn(record.subject) : UNDECIDED);
@@ -326,11 +339,19 @@ export class Sender implements FlightOwner, RetryOwner {
     if (cause?.refusal.kind === "silence") this.#retries.expectSuccess(cause);
   }
 
+  mayBatch(record: SpoolRecord): boolean {
+    if (record.seq <= Math.max(this.#lastReleased, this.#lane.lastUnconfirmed)) return false;
+    if (this.#rooms.size > 0 || this.#lane.holds.of(record) !== undefined) return false;
+    return this.#isOurs(record) && !this.#owner.index.latest.match(record);
+  }
+
   get #isWindowFull(): boolean {
+    // An open batch gets no answer, and so frees no room, until it is closed.
+    if (this.#batches?.isOpen === true) return false;
     return this.window.isFull || this.#flights.isFull;
   }
 
-  #rewind(seq: number): void {
+  rewind(seq: number): void {
     if (seq < this.#cursor) this.#rewindTo = Math.min(this.#rewindTo, seq);
   }
 
@@ -427,9 +448,12 @@ export class Sender implements FlightOwner, RetryOwner {
     const record = this.#record;
     const end = peer.position + peer.room();
     const rate = settings.rate || this.hub.safeRate;
+    const backlogEnd = this.#hasCaughtUp ? this.#replayEnd : queue.log.lastSeq;
+    const batches = this.#cursor <= backlogEnd ? this.#useBatches() : null;
     for (let steps = 0; peer.position < end; steps++) {
       if (steps === MAX_STEPS) return now;
       if (!peer.isReady || this.#isWindowFull) break;
+      if (batches?.prepare(this.#cursor, backlogEnd, rate) === false) break;
       const value = index.latest.isEmpty ? null : this.#nextMovedValue();
       if (value === "more") continue;
       const found = queue.poll(value?.seq ?? this.#cursor, record);
@@ -442,13 +466,22 @@ export class Sender implements FlightOwner, RetryOwner {
         const wait =
           rate > 0 && (value?.place ?? seq) <= this.#replayEnd ? this.#takeToken(rate, now) : 0;
         if (wait > 0) return now + wait;
+        const batch = batches?.add(record, backlogEnd) ?? null;
         if (this.#rooms.size === 0 || this.#takeRoom(record))
-          this.#transmit(record, value === null ? this.#flights : this.#promoted);
+          this.#transmit(record, value === null ? this.#flights : this.#promoted, batch);
       }
       if (value === null) this.#cursor = this.candidate(seq + 1);
       else this.#placeCursor = value.place + 1;
     }
     return Infinity;
+  }
+
+  /** A batch may be repeated, so its messages must keep their IDs. */
+  #useBatches(): Batches | null {
+    const { queue, settings } = this.#owner;
+    if (settings.batch !== true || this.#lane.isUrgent || !this.hub.link.keepsHeaders) return null;
+    return (this.hub.batches = this.#batches ??=
+      new Batches(this, queue, this.#flights, this.#peer));
   }
 
   /** A `latest` value whose place in the queue comes before the next message. */
@@ -481,14 +514,16 @@ export class Sender implements FlightOwner, RetryOwner {
     return verdict;
   }
 
-  #transmit(record: SpoolRecord, table: Flights): void {
+  #transmit(record: SpoolRecord, table: Flights, batch: BatchPlace | null = null): void {
     const hub = this.hub;
     const isRetry = table === this.#retrying;
-    const confirmation = hub.send(this.#peer, isRetry);
+    const confirmation = hub.send(this.#peer, isRetry, batch);
     if (confirmation === null) return this.#owner.drop(record.seq, "filtered");
     table.add(record.seq, this.#peer.position, confirmation, record.size);
+    if (batch !== null) return this.#batches?.sent();
+    const isUnbatched = record.seq <= (this.#batches?.lastRepeat ?? 0);
     const isResent = this.#lane.unconfirmed > 0 && this.#lane.sending(record.seq);
-    if (isRetry || isResent || this.#releasedWith(record) !== undefined)
+    if (isRetry || isResent || isUnbatched || this.#releasedWith(record) !== undefined)
       hub.budget.repeated(record.end - record.subjectStart);
   }
 

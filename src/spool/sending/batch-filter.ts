@@ -1,0 +1,73 @@
+/**
+ * HOT PATH. Tells which messages a batch can take. The batches' stream must have stored a message of
+ * about their size, which matched the same subscriptions of the hub.
+ */
+import { latin1Bytes } from "../../core/index.ts";
+import { type BatchAnswer, hasAt } from "../hub/publish-ack.ts";
+import type { SpoolRecord } from "../record.ts";
+
+/** Readings vary by a few digits, and each new size would send a round trip of them alone. */
+const SIZE_MARGIN = 9 / 8;
+const MAX_KEYS = 4096;
+const MAX_WATCHED = 256;
+const NEWLINE = 10;
+const RESERVED = latin1Bytes("Nats-");
+const ID = latin1Bytes("Nats-Msg-Id:");
+
+/** Whether a message needs no answer of its own, and has no header that a stream could refuse. */
+export function isPlain(record: SpoolRecord): boolean {
+  const { bytes, payloadStart, headerLength } = record;
+  if (record.replyEnd !== 0 || record.isReserved) return false;
+  if (headerLength === record.addedBytes) return true;
+  const end = payloadStart + headerLength;
+  for (let at = payloadStart + 1; at < end; at++) {
+    if (bytes[at - 1] === NEWLINE && hasAt(bytes, at, end, RESERVED) && !hasAt(bytes, at, end, ID))
+      return false;
+  }
+  return true;
+}
+
+export class BatchFilter {
+  /** The stream that has confirmed the link's first batch, or "". */
+  stream = "";
+  /** The largest size for a batch, by `Peer.interestKey`. It is -1 for another stream. */
+  readonly #sizes = new Map<number, number>();
+  readonly #watched = new Map<number, { readonly key: number; readonly size: number }>();
+
+  get isEmpty(): boolean {
+    return this.#sizes.size === 0;
+  }
+
+  accepts({ size }: SpoolRecord, key: number): boolean {
+    return size <= (this.#sizes.get(key) ?? -1);
+  }
+
+  /** The answer to this message will show whether similar ones are accepted. */
+  watch({ seq, size }: SpoolRecord, key: number): void {
+    if (this.#watched.size < MAX_WATCHED && this.#sizes.get(key) !== -1)
+      this.#watched.set(seq, { key, size });
+  }
+
+  isWatching(seq: number): boolean {
+    return this.#watched.has(seq);
+  }
+
+  answered(seq: number, { outcome, stream, isDuplicate }: BatchAnswer): void {
+    const watched = this.#watched.get(seq);
+    this.#watched.delete(seq);
+    // Repeats come in runs, and a stream cannot confirm a batch that has nothing else.
+    if (watched === undefined || outcome !== "stream" || isDuplicate) return;
+    if (this.#sizes.size === MAX_KEYS) this.#sizes.clear();
+    const size = Math.max(
+      Math.floor(SIZE_MARGIN * watched.size),
+      this.#sizes.get(watched.key) ?? 0,
+    );
+    this.#sizes.set(watched.key, stream === this.stream ? size : -1);
+  }
+
+  /** Batches resume when the stream has stored another message. */
+  clear(): void {
+    this.#sizes.clear();
+    this.#watched.clear();
+  }
+}

@@ -1,0 +1,83 @@
+/** `spool { batch: true }` on simulated lines, counted at the hub's stream and at a plain subscriber. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { HOUR, MINUTE, RECIPE, SECOND, Site, type SiteOptions } from "./site.ts";
+import { run } from "./virtual-time.ts";
+
+const FAST = { allow_batched: true };
+
+const start = (t: TestContext, options: Partial<SiteOptions> = {}) =>
+  Site.start(t, { up: 10_000, roundTrip: 80, spool: "batch: true", stream: FAST, ...options });
+
+const batched = (site: Site) => site.spool.batches?.confirmed ?? 0;
+
+for (const [name, options] of Object.entries({
+  defaults: {},
+  "confirm: stream": { spool: "batch: true, confirm: stream" },
+  "a rate": { spool: "batch: true, rate: 40" },
+  "linger and urgent subjects": { remote: RECIPE },
+  "9.6 kbit/s and a round trip of 2 s": { up: 9.6, roundTrip: 2000 },
+})) {
+  test(`a backlog is confirmed in batches and arrives once, with ${name}`, async (t) => {
+    const site = await start(t, options);
+    for (let i = 0; i < 1500; i++) site.publish(1, `t.${i % 300}`);
+    await site.drain(HOUR);
+    deepEqual([await site.stored(), site.seen.repeats, site.spool.batches?.problem], [1500, 0, ""]);
+    deepEqual(site.spool.confirmed, { stream: 1500, hub: 0 });
+    ok(batched(site) > 1400, site.describe());
+    const before = batched(site);
+    site.publish(1000);
+    await site.drain(HOUR);
+    equal(batched(site), before, "live readings go one by one");
+  });
+}
+
+test("urgent messages, latest values and messages without a stream stay out of batches", async (t) => {
+  const stream = { ...FAST, subjects: ["t.a", "alarm.>", "state.>"] };
+  const site = await start(t, { stream, remote: RECIPE, spool: 'batch: true, latest: "state.>"' });
+  for (let i = 0; i < 300; i++)
+    for (const subject of ["t.a", "t.plain", "alarm.a", `state.${i}`]) site.publish(1, subject);
+  await site.drain(MINUTE);
+  deepEqual([await site.stored(), site.seen.count, site.seen.repeats], [900, 1200, 0]);
+  ok(batched(site) > 250 && batched(site) <= 300, site.describe());
+});
+
+test("contacts of 20 s on a slow line empty a backlog about as fast as without batches", async () => {
+  const contacts = [];
+  for (const spool of ["batch: false", "batch: true"]) {
+    const site = await Site.start(null, { up: 9.6, roundTrip: 600, spool, stream: FAST });
+    site.publish(2000);
+    let count = 0;
+    do {
+      await site.connect(HOUR);
+      await run(20 * SECOND);
+      site.line.reset();
+      await run(SECOND);
+    } while (site.spool.msgs > 0 && ++count < 100);
+    equal(await site.stored(), 2000);
+    await site.stop();
+    contacts.push(count);
+  }
+  const [single = 0, inBatches = 0] = contacts;
+  ok(inBatches <= 1.25 * single, contacts.join());
+});
+
+test("a stream that fills up during a batch gets the rest once it has room", async (t) => {
+  const site = await start(t, { stream: { ...FAST, max_msgs: 700, discard: "new" } });
+  site.publish(2000);
+  await site.drain(MINUTE, 1300);
+  await run(10 * SECOND);
+  match(site.spool.refusal, /maximum messages/);
+  await site.updateStream(FAST);
+  await site.drain(10 * MINUTE);
+  deepEqual([await site.stored(), site.spool.confirmed?.stream], [2000, 2000]);
+});
+
+test("a reload that turns batches off during a backlog loses nothing", async (t) => {
+  const site = await start(t, { up: 64 });
+  site.publish(2000);
+  await site.timeUntil("some batches", () => batched(site) > 200, MINUTE);
+  await site.reload("leaf", { spool: "" });
+  await site.drain(10 * MINUTE);
+  deepEqual([await site.stored(), site.spool.batches], [2000, undefined]);
+});
