@@ -1,6 +1,6 @@
 /**
  * Rows that compare a spool with its alternative: a nats-server leaf with a local stream, which a
- * stream at the hub sources. Both devices are below a nats-server hub, and neither sets `linger`.
+ * stream at the hub sources. Both devices are below a nats-server hub.
  */
 import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -98,7 +98,7 @@ class Device {
  * @param {Context} context
  * @param {(device: Device) => Promise<Record<string, number>>} use
  */
-async function withDevice({ start, side }, use, spoolOptions = "") {
+async function withDevice({ start, side }, use, spoolOptions = "", remoteOptions = "") {
   const dir = mkdtempSync(join(tmpdir(), "frond-bench-sourcing-"));
   /** @type {(() => unknown)[]} */
   const cleanUps = [() => rmSync(dir, { recursive: true, force: true })];
@@ -115,7 +115,7 @@ async function withDevice({ start, side }, use, spoolOptions = "") {
     const leaf = await start(`server_name: edge
       ${isSourced ? `jetstream { domain: edge, ${store("edge")} }` : store("edge")}
       leafnodes { remotes: [{ url: "tls://127.0.0.1:${proxy.port}", compression: s2_fast, ${leafTls}
-        ${isSourced ? "" : `spool { subjects: "telemetry.>"\n${spoolOptions} }`} }] }`);
+        ${isSourced ? "" : `${remoteOptions}\nspool { subjects: "telemetry.>"\n${spoolOptions} }`} }] }`);
     const [near, far] = [await connect({ port: leaf.port }), await connect({ port: hub.port })];
     cleanUps.push(leaf.stop, () => Promise.all([near.close(), far.close()]));
     if (isSourced) await stream(near, "CREATE", STREAM);
@@ -125,7 +125,7 @@ async function withDevice({ start, side }, use, spoolOptions = "") {
       far.publish("ready");
       return link.getReceived() > 0;
     }, 50);
-    await stream(far, "CREATE", isSourced ? SOURCING : STREAM);
+    await stream(far, "CREATE", isSourced ? SOURCING : { ...STREAM, allow_batched: true });
     const device = new Device(leaf.pid, proxy, near, far);
     device.publish();
     await device.stored();
@@ -157,11 +157,11 @@ async function backlog({ quick, side }, device) {
 }
 
 /** @param {string} label @returns {import("./row.mjs").Metric} */
-const sendTime = (label) => ({
+const sendTime = (label, /** @type {object} */ target = { atLeast: 1 }) => ({
   label: `${label}: time to send`,
   unit: "ms",
   better: "lower",
-  atLeast: 1,
+  ...target,
 });
 
 /** @param {string} label @returns {import("./row.mjs").Metric} */
@@ -173,6 +173,8 @@ const bytesOf = (label, target = {}) => ({
 });
 
 const NAME = "spool or sourcing";
+const LINGER = "linger: 1s";
+const LINGERING = `${NAME}, 10 a second, linger 1s`;
 const BUSY = `${NAME}, 500 a second, default linger`;
 const STEADY = `${NAME}, 10 a second`;
 const SPARSE = `${NAME}, one in 5 s`;
@@ -223,6 +225,23 @@ function timestampRow(kind) {
       const cpuPercent = (100 * cpuMicros) / Number(off["cpu"]);
       return { cpuMicros, cpuPercent, bytes: added("bytes"), liveBytes: added("live") };
     },
+  };
+}
+
+/**
+ * A first backlog with `linger: 1s` and one more option of the spool.
+ * @param {string} option @param {{ cpu: number, time: number }} [targets] @returns {Row}
+ */
+function lingeringBacklogRow(option, targets) {
+  const name = `${NAME}, backlog with linger 1s and ${option.replace(":", "")}`;
+  return {
+    name,
+    metrics: {
+      cpuMicros: cpuTime(name, targets?.cpu),
+      bytes: bytesOf(name),
+      sendMs: sendTime(name, targets ? { atLeast: targets.time } : {}),
+    },
+    run: (context) => withDevice(context, (device) => backlog(context, device), option, LINGER),
   };
 }
 
@@ -281,5 +300,23 @@ export const sourcingRows = [
         const second = await backlog(context, device);
         return { ...first, secondMicros: second.cpuMicros, secondMs: second.sendMs };
       }),
+  },
+  lingeringBacklogRow("batch: true", { cpu: 1.25, time: 0.95 }),
+  lingeringBacklogRow("batch: false"),
+  lingeringBacklogRow("confirm: hub"),
+  {
+    name: LINGERING,
+    metrics: { bytes: bytesOf(LINGERING, { atLeast: 2 }) },
+    idles: true,
+    run: (context) =>
+      withDevice(
+        context,
+        (device) =>
+          context.whileIdle(() =>
+            device.costOf(() => device.publishFor(10, context.quick ? 0.2 : 20)),
+          ),
+        "",
+        LINGER,
+      ),
   },
 ];

@@ -27,7 +27,7 @@ function api(nc: NatsConnection, verb: string, body?: object): Promise<Info> {
 }
 
 async function startHub(t: TestContext, stream: object, kind = natsServer, limits = "") {
-  const config = `listen: "127.0.0.1:-1", leafnodes { listen: "127.0.0.1:-1" }, jetstream { store_dir: js\n${limits} }`;
+  const config = `listen: "127.0.0.1:-1", leafnodes { listen: "127.0.0.1:-1" }, jetstream { domain: hub, store_dir: js\n${limits} }`;
   const hub = await ServerUnderTest.start(t, kind, config);
   const nc = await connect({ port: await hub.clientPort() });
   t.after(() => nc.close());
@@ -139,7 +139,7 @@ test("a chain of spools keeps its receipts while the uplink is down", { skip }, 
   const machine = await Site.start(t, Number(new URL(site.server.leafUrl).port), BATCH);
   await machine.publish("t.a", ["1"]);
   await replay(machine);
-  await until("a known stream", () => spoolOf(machine.server).confirmed?.stream === 1);
+  equal(spoolOf(machine.server).confirmed?.stream, 1);
   await Promise.all([site.down(), machine.down()]);
   await machine.publish("t.a", numbers(2, 1000));
   match((await replay(machine)).problem ?? "", /answers each message/);
