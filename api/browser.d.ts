@@ -392,6 +392,11 @@ interface LeafnodesSpoolInput {
      * payload. Default: `off`.
      */
     readonly timestamp?: "header" | "json" | "off" | undefined;
+    /**
+     * Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.
+     * Default: `false`.
+     */
+    readonly batch?: boolean | undefined;
     /** Spooled subjects of which only the newest message waits. */
     readonly latest?: string | readonly string[] | undefined;
 }
@@ -529,6 +534,11 @@ interface SpoolState {
     readonly refusal: string;
     /** The messages that a stream has acknowledged, and those that only the hub has confirmed. */
     readonly confirmed?: Readonly<Record<"stream" | "hub", number>>;
+    /** With `batch`: the messages that batches have confirmed on the current link, and why others go one by one, or "". */
+    readonly batches?: {
+        readonly confirmed: number;
+        readonly problem: string;
+    };
     /** The bytes of lookups, probes and messages that were sent again, before compression. */
     readonly overheadBytes?: number;
     /** Messages that were lost to damaged files. */

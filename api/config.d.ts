@@ -631,6 +631,7 @@ interface SpoolOptions {
     readonly requests: boolean;
     readonly acknowledge?: boolean | undefined;
     readonly confirm: "auto" | "stream" | "hub";
+    readonly batch?: boolean;
     readonly latest: readonly string[];
     readonly timestamp?: "off" | "header" | "json" | undefined;
 }

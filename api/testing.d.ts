@@ -771,6 +771,8 @@ interface RemoteSpec {
     readonly proceeds?: ((stage: "answered" | "login") => boolean) | undefined;
     /** Called when the link becomes suspect, and when it is heard again. */
     readonly suspicionChanged?: (() => void) | undefined;
+    /** False for interest whose messages need not outlast the link. */
+    isLive?(subject: Latin1): boolean | undefined;
     /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
     readonly tls: boolean;
     /** Whether the transport is a WebSocket, already past its upgrade. */

@@ -16,7 +16,6 @@ export const TOPICS = {
     figure(
       "CPU time for a reading, 500 a second, default `linger`",
       "spool or sourcing, 500 a second, default linger: CPU",
-      HEADLINE,
     ),
     figure(
       "Bytes for a reading, 500 a second, default `linger`",
@@ -24,23 +23,55 @@ export const TOPICS = {
       HEADLINE,
     ),
     figure("CPU time, 10 a second", "spool or sourcing, 10 a second: CPU"),
-    figure("Bytes, 10 a second", "spool or sourcing, 10 a second: bytes"),
+    figure(
+      "Bytes for a reading, 10 a second, default `linger`",
+      "spool or sourcing, 10 a second: bytes",
+      HEADLINE,
+    ),
+    figure(
+      "The same with `linger: 1s`",
+      "spool or sourcing, 10 a second, linger 1s: bytes",
+      HEADLINE,
+    ),
     figure("CPU time, one in 5 s", "spool or sourcing, one in 5 s: CPU"),
     figure("Bytes, one in 5 s", "spool or sourcing, one in 5 s: bytes"),
     figure(
-      "CPU time for a reading of a backlog of 200,000",
+      "CPU time for a reading of a backlog of 200,000, default options",
       "spool or sourcing, backlog of 200,000: CPU",
-      HEADLINE,
     ),
     figure("Bytes in that backlog", "spool or sourcing, backlog of 200,000: bytes"),
-    figure(
-      "Time to send that backlog",
-      "spool or sourcing, backlog of 200,000: time to send",
-      HEADLINE,
-    ),
+    figure("Time to send that backlog", "spool or sourcing, backlog of 200,000: time to send"),
     figure("CPU time in a second backlog", "spool or sourcing, second backlog: CPU"),
     figure("Time to send the second backlog", "spool or sourcing, second backlog: time to send"),
+    figure(
+      "CPU time for a reading of a backlog of 200,000, `batch` and `linger: 1s`",
+      "spool or sourcing, backlog with linger 1s and batch true: CPU",
+      HEADLINE,
+    ),
+    figure(
+      "Bytes in that backlog",
+      "spool or sourcing, backlog with linger 1s and batch true: bytes",
+    ),
+    figure(
+      "Time to send that backlog",
+      "spool or sourcing, backlog with linger 1s and batch true: time to send",
+      HEADLINE,
+    ),
   ],
+  timestamps: ["numbers", "objects"].flatMap((kind) => [
+    figure(
+      `CPU time for a backlog of ${kind}, as a share of that without times`,
+      `spool with timestamp, ${kind}, backlog: CPU against off`,
+    ),
+    figure(
+      "Bytes added to a reading in that backlog",
+      `spool with timestamp, ${kind}, added to a backlog: bytes`,
+    ),
+    figure(
+      "Bytes added at 500 readings a second",
+      `spool with timestamp, ${kind}, added at 500 a second: bytes`,
+    ),
+  ]),
   links: [
     figure("To the hub, TLS and `s2_fast`, 120 B", "leaf to hub, s2_fast, 120 B", HEADLINE),
     figure("To the hub, TLS and `s2_better`, 120 B", "leaf to hub, s2_better, 120 B"),

@@ -1060,6 +1060,11 @@ export interface LeafnodesSpoolsInput {
    * payload. Default: `off`.
    */
   readonly timestamp?: "header" | "json" | "off" | undefined;
+  /**
+   * Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.
+   * Default: `false`.
+   */
+  readonly batch?: boolean | undefined;
   /** Spooled subjects of which only the newest message waits. */
   readonly latest?: string | readonly string[] | undefined;
   /**
@@ -1243,6 +1248,11 @@ export interface LeafnodesSpoolInput {
    * payload. Default: `off`.
    */
   readonly timestamp?: "header" | "json" | "off" | undefined;
+  /**
+   * Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.
+   * Default: `false`.
+   */
+  readonly batch?: boolean | undefined;
   /** Spooled subjects of which only the newest message waits. */
   readonly latest?: string | readonly string[] | undefined;
 }

@@ -11,6 +11,8 @@ const FIRST_GROWTH = 3;
 const WINDOW_AFTER_REFUSAL = 32;
 /** Below the smallest default ingest queue of a nats-server stream, which is 10,000 messages. */
 const MAX_QUEUED = 8192;
+/** A server that takes batches queues 100,000 messages by default, and is idle less with more of them. */
+const BATCH_SHARE = 1 / 4;
 const MIN_CEILING = 4;
 const MIN_SAMPLE_TIME: Millis = 10;
 
@@ -36,6 +38,11 @@ export class AckWindow {
 
   get isFull(): boolean {
     return this.unanswered >= this.size;
+  }
+
+  /** The part of its weight that counts for a message in a batch. */
+  get batchShare(): number {
+    return this.#ceiling === Infinity ? BATCH_SHARE : 1;
   }
 
   /** A stream's queue has overflowed with what is in flight. */

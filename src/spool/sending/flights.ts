@@ -77,7 +77,8 @@ export class Flights {
     if (this.#tail === this.#table.length) this.#makeRoom();
     const table = this.#table;
     const row = this.#tail;
-    const weight = confirmation === BY_PONG ? 0 : weightOf(size);
+    const share = confirmation === BY_BATCH ? this.#owner.window.batchShare : 1;
+    const weight = confirmation === BY_PONG ? 0 : share * weightOf(size);
     table[row + SEQ] = seq;
     table[row + POSITION] = confirmation === BY_BATCH ? Infinity : position;
     table[row + STATE] = confirmation;
