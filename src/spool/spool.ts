@@ -179,6 +179,8 @@ export class Spool implements SenderOwner, HubOwner {
       JSON.stringify(settings[name]) !== JSON.stringify(before[name]);
     if (hasChanged("urgent") || hasChanged("latest")) this.index = this.#newIndex();
     this.#isChangingLanes ||= hasChanged("urgent");
+    // The senders now stop until nothing is in flight, so they cannot close a batch.
+    if (this.#isChangingLanes) this.hub?.batches?.abandon();
     if (hasChanged("noInterest") || hasChanged("confirm")) {
       for (const sender of this.#senders) sender.restart();
     }

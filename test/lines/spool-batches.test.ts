@@ -15,6 +15,13 @@ for (const [name, options] of Object.entries({
   defaults: {},
   "confirm: stream": { spool: "batch: true, confirm: stream" },
   "a rate": { spool: "batch: true, rate: 40" },
+  "a rate and a long linger": {
+    up: 64,
+    roundTrip: 200,
+    spool: "batch: true, rate: 20",
+    remote: "linger: 30s",
+  },
+  timestamps: { spool: "batch: true, confirm: stream, timestamp: json", remote: "linger: 1s" },
   "linger and urgent subjects": { remote: RECIPE },
   "9.6 kbit/s and a round trip of 2 s": { up: 9.6, roundTrip: 2000 },
 })) {

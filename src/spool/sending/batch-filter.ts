@@ -14,17 +14,19 @@ const NEWLINE = 10;
 const RESERVED = latin1Bytes("Nats-");
 const ID = latin1Bytes("Nats-Msg-Id:");
 
-/** Whether a message needs no answer of its own, and has no header that a stream could refuse. */
+/** Whether a message needs no answer of its own, and has an ID but no header that a stream could refuse. */
 export function isPlain(record: SpoolRecord): boolean {
   const { bytes, payloadStart, headerLength } = record;
   if (record.replyEnd !== 0 || record.isReserved) return false;
   if (headerLength === record.addedBytes) return true;
   const end = payloadStart + headerLength;
+  let hasId = false;
   for (let at = payloadStart + 1; at < end; at++) {
-    if (bytes[at - 1] === NEWLINE && hasAt(bytes, at, end, RESERVED) && !hasAt(bytes, at, end, ID))
-      return false;
+    if (bytes[at - 1] !== NEWLINE || !hasAt(bytes, at, end, RESERVED)) continue;
+    if (!hasAt(bytes, at, end, ID)) return false;
+    hasId = true;
   }
-  return true;
+  return hasId;
 }
 
 export class BatchFilter {

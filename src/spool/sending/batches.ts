@@ -20,6 +20,8 @@ import { type BatchPlace, BY_ACK, MAX_BATCH, type Peer } from "./peer.ts";
 const MIN_BACKLOG = 32;
 /** A batch holds at most this much of the line's traffic, so that short contacts make progress. */
 const BATCH_TIME: Millis = 1000;
+/** Batches grow from this size with the stream's speed, so that a slow stream answers each in time. */
+const FIRST_SIZE = 64;
 /** A stream forgets an open batch after this time without a message. */
 const MAX_OPEN_TIME: Millis = 10_000;
 /** How many messages are read in search of one that can close a batch. */
@@ -62,7 +64,13 @@ export class Batches {
   readonly #unanswered = new Map<number, Batch>();
   #open: Batch | null = null;
   #openedAt: Millis = 0;
+  #openPosition = 0;
   #isOverdue = false;
+  /** When the link's first batch was confirmed. */
+  #startedAt: Millis = 0;
+  /** The cursor for which the next batch was planned, and whether `rate` applies to it. */
+  #plannedFrom = 0;
+  #isPaced = false;
   /** The last message that fits the next batch, and the one that will close it, or 0. */
   #limit = 0;
   #closer = 0;
@@ -90,7 +98,7 @@ export class Batches {
     if (this.#open !== null) return cursor <= this.#closer;
     if (this.#filter.stream === "") return this.#unanswered.size === 0;
     if (this.#isStopped || this.#filter.isEmpty) return true;
-    if (cursor > this.#limit) this.#plan(cursor, end, rate);
+    if (cursor > this.#limit || cursor < this.#plannedFrom) this.#plan(cursor, end, rate);
     return this.#searchesLeft === 0 || this.#findCloser(cursor);
   }
 
@@ -107,11 +115,12 @@ export class Batches {
     } else if (!this.#filter.accepts(record, interestKey)) {
       this.#filter.watch(record, interestKey);
       return null;
-    } else if (seq > this.#closer || (seq === this.#closer && this.#open === null)) return null;
+    } else if (seq >= this.#closer && this.#open === null) return null;
     const batch = this.#open ?? this.#begin(seq);
     batch.count++;
     batch.last = this.#lastBatched = seq;
-    batch.isClosed = seq === this.#closer || this.#isOverdue;
+    // A limit may have evicted the message that was to close the batch.
+    batch.isClosed = seq >= this.#closer || this.#isOverdue;
     return batch;
   }
 
@@ -122,7 +131,9 @@ export class Batches {
     this.#open = null;
     this.#limit = batch.last;
     this.#flights.closeBatch(batch, this.#peer.position);
-    if (this.#filter.stream === "") this.#peer.askToConfirm(true);
+    // A long `linger` would otherwise keep the rest until the stream has forgotten the batch.
+    const isPartlyWritten = this.#isPaced && this.#peer.written > this.#openPosition;
+    if (this.#filter.stream === "" || isPartlyWritten) this.#peer.askToConfirm(true);
   }
 
   /** Gives up an open batch that the cursor will not close. Returns when to call again. */
@@ -132,8 +143,13 @@ export class Batches {
     const deadline = this.#openedAt + MAX_OPEN_TIME;
     this.#isOverdue = now >= this.#openedAt + BATCH_TIME;
     if (cursor > batch.last && cursor <= this.#closer && now < deadline) return deadline;
-    this.#fail(batch, "a batch could not be closed");
+    this.abandon();
     return now;
+  }
+
+  /** Gives up the open batch. Its messages go again, one by one. */
+  abandon(): void {
+    if (this.#open !== null) this.#fail(this.#open, "a batch could not be closed");
   }
 
   /** Takes an answer to a message of the batch that starts at `first`. */
@@ -158,6 +174,7 @@ export class Batches {
       return this.#fail(batch, `a stream has confirmed ${outcome ? count : 0} of ${batch.count}`);
     this.#unanswered.delete(first);
     this.#flights.confirmBatch(batch);
+    if (this.confirmed === 0) this.#startedAt = this.#owner.hub.now;
     this.confirmed += count;
     this.#filter.stream ||= answer.stream;
     this.#filter.answered(first, answer);
@@ -188,6 +205,7 @@ export class Batches {
     const batch = (this.#open = { first, last: first, count: 0, isClosed: false });
     this.#unanswered.set(first, batch);
     this.#openedAt = this.#owner.hub.now;
+    this.#openPosition = this.#peer.position;
     this.#isOverdue = false;
     return batch;
   }
@@ -196,8 +214,11 @@ export class Batches {
     const queue = this.#queue;
     const { index } = queue.log;
     let bytes = this.#peer.pace * BATCH_TIME;
-    let weight = Math.min(MAX_BATCH, this.#owner.window.size / 2, rate || Infinity);
-    this.#limit = cursor;
+    const age = Math.max(BATCH_TIME, this.#owner.hub.now - this.#startedAt);
+    const ofStream = Math.max(FIRST_SIZE, (this.confirmed * BATCH_TIME) / age);
+    let weight = Math.min(MAX_BATCH, ofStream, this.#owner.window.size / 2, rate || Infinity);
+    this.#isPaced = rate > 0;
+    this.#limit = this.#plannedFrom = cursor;
     for (let seq = index.next(cursor); seq !== 0 && seq <= end; seq = index.next(seq + 1)) {
       const size = queue.sizeOf(seq);
       if ((bytes -= size) < 0 || (weight -= weightOf(size)) < 0) break;

@@ -340,9 +340,15 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   }
 
   mayBatch(record: SpoolRecord): boolean {
+    if (!this.#wantsBatches) return false;
     if (record.seq <= Math.max(this.#lastReleased, this.#lane.lastUnconfirmed)) return false;
     if (this.#rooms.size > 0 || this.#lane.holds.of(record) !== undefined) return false;
     return this.#isOurs(record) && !this.#owner.index.latest.match(record);
+  }
+
+  /** An open batch is completed even after a reload has turned `batch` off. */
+  get #wantsBatches(): boolean {
+    return this.#owner.settings.batch === true || this.#batches?.isOpen === true;
   }
 
   get #isWindowFull(): boolean {
@@ -478,8 +484,8 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
 
   /** A batch may be repeated, so its messages must keep their IDs. */
   #useBatches(): Batches | null {
-    const { queue, settings } = this.#owner;
-    if (settings.batch !== true || this.#lane.isUrgent || !this.hub.link.keepsHeaders) return null;
+    const { queue } = this.#owner;
+    if (!this.#wantsBatches || this.#lane.isUrgent || !this.hub.link.keepsHeaders) return null;
     return (this.hub.batches = this.#batches ??=
       new Batches(this, queue, this.#flights, this.#peer));
   }
