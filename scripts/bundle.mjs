@@ -50,6 +50,15 @@ const onlyVersion = {
     /dist.src.manifest\.js$/.test(id) ? `export default { version: "${manifest.version}" };` : null,
 };
 
+/** A page reads no configuration text, so it needs none of the manual's texts in the table of limits. */
+const withoutLimitDocs = {
+  name: "without-limit-docs",
+  transform: {
+    filter: { id: /core.contract.limits\.js$/ },
+    handler: (/** @type {string} */ code) => code.replace(/^ +(description|effect): ".*",$/gm, ""),
+  },
+};
+
 /** V8 keeps each file's source in memory, and one character beyond Latin-1 doubles its size. */
 const asciiOnly = {
   name: "ascii-only",
@@ -115,7 +124,11 @@ await bundle(
       groups: [{ name: "leaf-node", test: (id) => !/browser.index/.test(id), tags: ["$initial"] }],
     },
   },
-  { platform: "browser", preserveEntrySignatures: "strict" },
+  {
+    platform: "browser",
+    preserveEntrySignatures: "strict",
+    plugins: [onlyVersion, withoutLimitDocs],
+  },
 );
 copyFileSync(`${root}/api/browser.d.ts`, `${root}/dist/esm/browser/index.d.ts`);
 // The service's thread shares no objects with the program, so one build of it is enough. It has
