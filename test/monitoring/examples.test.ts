@@ -8,6 +8,8 @@ import { samplesOf } from "../support/prometheus.ts";
 
 /** Prometheus adds these labels to every series. */
 const TARGET_LABELS = ["job", "instance"];
+/** Only `frond fleet serve` has these metrics. `interop/fleet-office/alerts` fires their rules. */
+const OF_FLEET_SERVE = /frond_fleet_(complete|problem)|frond_device_(problem|discarded_messages)/;
 const SELECTOR = /\b((?:frond|gnatsd|jetstream)_\w+|up)\b(?:\{(.*?)\})?/g;
 
 const captures = (text: string, pattern: RegExp) =>
@@ -16,7 +18,10 @@ const captures = (text: string, pattern: RegExp) =>
 /** Each query, and the labels that the texts beside it show. */
 function queries(): { expr: string; shown: string[] }[] {
   const { templating, panels } = grafanaDashboard();
-  const rules = example("alerts.yml").split("- alert:").slice(1);
+  const rules = example("alerts.yml")
+    .split("- alert:")
+    .slice(1)
+    .filter((rule) => !OF_FLEET_SERVE.test(rule));
   return [
     ...rules.map((rule) => ({
       expr: captures(rule, /expr: (.*)/g).join(),
