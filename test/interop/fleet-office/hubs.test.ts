@@ -60,8 +60,13 @@ below(
     await o.fleet.api.purge("FLEET_COMMANDS", "commands.>");
     await o.publish("commands.c.later");
     await o.take("c");
-    const { a, b, c } = statesOf(await o.fleet.results("x"));
-    deepEqual([a, c, b === "queued" || b === "unknown"], ["cancelled", "cancelled", true]);
+    const rows = await o.fleet.results("x");
+    const { a, b, c } = statesOf(rows);
+    deepEqual(
+      [a, c, b === "queued" || b === "unknown"],
+      ["cancelled", "cancelled", true],
+      JSON.stringify(rows),
+    );
     const { id } = await o.fleet.request("a", "valve", "", { ttl: 1000 });
     deepEqual(statesOf(await o.fleet.results(id, { wait: true })), { a: "expired" });
   },

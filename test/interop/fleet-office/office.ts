@@ -60,7 +60,18 @@ export class Office {
     t.after(() => office.nc.close());
     await until("JetStream", () => office.fleet.init(options).catch(() => null));
     await office.fleet.add(["a", "b", "c"]);
+    if ((options.replicas ?? 1) > 1)
+      for (const name of "abc")
+        await until("the consumer's replicas", () => office.#isSettled(name));
     return office;
+  }
+
+  /** A member that has not started a consumer yet answers without its position, which makes states `unknown`. */
+  async #isSettled(name: string): Promise<boolean> {
+    const { cluster } = await this.fleet.api.callWithRetries<{
+      cluster?: { leader?: string; replicas?: { current: boolean }[] };
+    }>(`CONSUMER.INFO.FLEET_COMMANDS.${name}`);
+    return Boolean(cluster?.leader) && (cluster?.replicas ?? []).every(({ current }) => current);
   }
 
   publish(subject: string, data = "", fields: Record<string, string> = {}): Promise<number> {
