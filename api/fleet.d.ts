@@ -33,7 +33,7 @@ interface StreamDevice {
     /** When the hub stored the status, which the remaining members come from. */
     readonly status_time?: string | undefined;
     readonly version?: string | undefined;
-    /** Changes with a new card or a deleted `store_dir`. */
+    /** Changes with a new disk or a deleted `store_dir`. */
     readonly store_id?: string | undefined;
     readonly uptime?: number | undefined;
     /** The commands that wait on the device for a subscriber. */

@@ -37,7 +37,8 @@ const DOCTOR = 'Run "frond doctor" on the device, and read its log';
 const DISK = "Check the device's disk, and the access to its store_dir";
 const SPOOL = "Check that a stream at the hub takes its readings, or raise the spool's limits";
 const RENEW = "Give the device new credentials";
-const PRUNE = 'Run "frond fleet prune", forget devices that will not return, or raise the limit';
+const PRUNE =
+  'Run "frond fleet prune", with --results if results take the room. Or forget devices that will not return, or raise the limit';
 
 const DEVICE_REMEDIES: Readonly<Record<DeviceProblemCode | FoundProblemCode, string>> = {
   missing_permission: "Grant its login the subjects in docs/fleet-reference.md#permissions",
@@ -57,7 +58,8 @@ const DEVICE_REMEDIES: Readonly<Record<DeviceProblemCode | FoundProblemCode, str
   readings_denied: "Publish below telemetry.NAME, or grant its login the subject",
   readings_waiting:
     "Check that its login may publish the subject, and that a stream at the hub takes it",
-  discards: "Raise the limit that the cause names, or keep its link and programs running",
+  discards:
+    "Raise the limit that the cause names, or keep its link and programs running. For command_unfinished, correct the program",
   spool_near_limit: SPOOL,
   credentials_expiring: RENEW,
   credentials_expired: RENEW,
@@ -127,7 +129,8 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   queue_full: "The device's queue is full, so further commands stay at the hub",
   excluded_subject:
     "A command waits in the queue, because the device's options exclude its subject",
-  failing_command: "A program on the device repeatedly fails to finish a command",
+  failing_command:
+    "A program on the device repeatedly fails to finish a command, or has handled one for over 10 minutes",
   unanswerable_request: "A request waits, because its only subscriber uses MQTT 3 at QoS 0",
   duplicate_device:
     "Two members of the device's cluster have `fleet`, so each command arrives twice",

@@ -27,7 +27,7 @@ const NOT_ADDED = problemOf(
 );
 const STORE_CHANGED = problemOf(
   "store_changed",
-  "It has missed commands, which may have gone to another store, such as an old card or a clone",
+  "It has missed commands, which may have gone to another store, such as a replaced disk or a clone",
 );
 
 interface Sources {

@@ -96,7 +96,7 @@ export async function addDevices(
   const unsure = [...taken.unsure].filter((name) => added.has(name));
   if (unsure.length > 0)
     report.notes.push(
-      `Stored commands go to ${someOf(unsure)}. A device with a new card repeats those that its old card took`,
+      `Stored commands go to ${someOf(unsure)}. A device with a new queue, as on a new disk, repeats those that its old queue took`,
     );
   if (failure !== undefined) {
     const left = someOf(missing.filter((name) => !added.has(name)));

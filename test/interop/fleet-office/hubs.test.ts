@@ -201,7 +201,7 @@ below("a recreated consumer starts after what its device has taken", async (o) =
   await o.status("b", { store: { id: "b", seq: 2, seq_time: time } });
   await o.status("c", { store: { id: "of an earlier stream", seq: 3, seq_time: time - 60_000 } });
   for (const name of "abc") await o.fleet.api.call(`CONSUMER.DELETE.FLEET_COMMANDS.${name}`);
-  match((await o.fleet.add(["a", "b", "c"])).notes.join(), /new card repeats/);
+  match((await o.fleet.add(["a", "b", "c"])).notes.join(), /new queue.* repeats/);
   for (const subject of ["a.second", "b.second", "c.first"])
     equal((await o.take(subject.slice(0, 1))).subject, `commands.${subject}`);
 });

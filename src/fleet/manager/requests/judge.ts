@@ -54,7 +54,7 @@ export const CANCELLED: Verdict = {
 };
 const LOST: Verdict = {
   state: "lost",
-  error: "it went to a store that the device no longer has, such as an old card or a clone",
+  error: "it went to a store that the device no longer has, such as a replaced disk or a clone",
 };
 const PLAIN = unknown(
   "Frond 0.3.0 on the device treats a request as a plain command, and sends no result",
