@@ -17,7 +17,7 @@ import { memory as memoryOf } from "./lib/processes.mjs";
 import { freePort, natsSide, startServer } from "./lib/servers.mjs";
 import { plant } from "./rows/fleet-history.mjs";
 
-const [ROUNDS, LINKS, CONSUMERS, IDS] = [3, 20, 60, 100_000];
+const [ROUNDS, LINKS, CONSUMERS] = [3, 20, 60];
 const [ASKED_DEVICES, REQUESTS_EACH] = [1000, 20];
 /** The server frees its cache of a stream's block 10 s after the last use. */
 const CACHE_MS = 12_000;
@@ -136,15 +136,15 @@ async function consumer(replicas) {
   return cost;
 }
 
-/** The stream keeps only one message, so that the IDs alone remain. */
-async function messageId() {
+/** The stream keeps only one message, so that the IDs alone remain. @param {number} count */
+async function messageId(count) {
   const hub = await startHub([""]);
   const { api } = hub.manager;
   const kept = { storage: "memory", max_msgs: 1, duplicate_window: 3600e9 };
   await api.call("STREAM.CREATE.READINGS", { name: "READINGS", subjects: ["level"], ...kept });
   const token = newToken(Math.random);
-  const cost = await hub.cost(IDS, async () => {
-    for (let i = 1; i <= IDS; i++) {
+  const cost = await hub.cost(count, async () => {
+    for (let i = 1; i <= count; i++) {
       const head = headers();
       head.set("Nats-Msg-Id", `${token}${i}`);
       if (i % 2000 === 0) await api.publish("level", "4.2", head);
@@ -182,7 +182,8 @@ const UNITS = {
   "link, compressed": () => link("s2_fast"),
   "consumer with one replica": () => consumer(1),
   "replica of a consumer with three": () => consumer(3),
-  "ID in a duplicate window": messageId,
+  "ID in a duplicate window of 100,000": () => messageId(100_000),
+  "ID in a duplicate window of 2 million": () => messageId(2_000_000),
   "request with its result": request,
 };
 
