@@ -75,6 +75,38 @@ for (const { name, skip, launch } of BROWSERS) {
       };
     };
 
+    await all.test("acknowledged notes keep their times when a later tab sends them", async (t) => {
+      const [open, { url, notes }] = [await profile(t), await notesHub(t)];
+      const settings = { timestamp: "json", acknowledge: true };
+      const tabs = [await open(), await open()];
+      for (const tab of tabs) await start(tab, url, settings);
+      const from = Date.now();
+      for (const [i, tab] of tabs.entries()) {
+        const answer = await tab.evaluate(
+          async (note) => (await leaf.request("notes.new", note, { timeout: 60_000 })).string(),
+          `${i}.50`,
+        );
+        equal(JSON.parse(answer).seq, 1);
+      }
+      const to = Date.now();
+      for (const tab of tabs) await tab.evaluate(() => leaf.stop());
+      const later = await open();
+      await later.context().addInitScript(() => {
+        const { now } = Date;
+        Date.now = () => now() + 3_600_000;
+      });
+      await later.reload();
+      await start(later, url, settings);
+      await connect(later);
+      await until("both notes", () => notes.size === 2);
+      const readings = [...notes].map((note) => JSON.parse(note));
+      deepEqual(new Set(readings.map(({ value }) => value)), new Set([0.5, 1.5]));
+      for (const { time, time_uncertain } of readings) {
+        ok(Date.parse(time) > from - 1000 && Date.parse(time) < to + 1000, time);
+        equal(time_uncertain, undefined);
+      }
+    });
+
     for (const maxAge of [undefined, "24h"]) {
       await all.test(
         `after a year with maxAge ${maxAge}, each note is sent or reported`,

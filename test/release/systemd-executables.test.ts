@@ -3,6 +3,7 @@
  * root, `systemd-nspawn`, `debootstrap`, and the package from `npm run package`.
  */
 import { doesNotMatch, equal, match, notEqual } from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -16,6 +17,8 @@ http: "127.0.0.1:8222"
 store_dir: "/var/lib/frond"
 leafnodes { remotes = [{ url: "nats://127.0.0.1:7422", spool { subjects: ["t"] } }] }
 `;
+const LOCAL_CERTIFICATE =
+  "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout local-key.pem -out local.pem";
 
 const machine = new DebianMachine();
 const configure = (text: string) => writeFileSync(join(machine.root, CONFIG), text);
@@ -244,5 +247,30 @@ describe("the package under systemd", { skip: cannotBoot(), timeout: 1_200_000 }
     };
     equal(await nameAfter(": >/etc/machine-id"), name);
     notEqual(await nameAfter(": >/etc/machine-id; rm /var/lib/dbus/machine-id"), name);
+  });
+
+  test("the fleet example's maintenance unit reports, also after the server's restart", async () => {
+    const install = (file: string, folder: string) =>
+      copyFileSync(join(ROOT, "examples/fleet", file), join(machine.root, folder, file));
+    install("maintenance.sh", "/etc/frond");
+    install("frond-maintenance@.service", "/etc/systemd/system");
+    execFileSync("openssl", LOCAL_CERTIFICATE.split(" "), {
+      cwd: join(machine.root, "/etc/frond"),
+      stdio: "pipe",
+    });
+    await succeeds("chown frond /etc/frond/local-key.pem; echo 127.0.0.1 localhost >>/etc/hosts");
+    await succeeds("systemctl enable --now frond-maintenance@pump-1");
+    const request = `frond --server tls://localhost:4111 --tlsca /etc/frond/local.pem \
+      request --timeout 30s commands.pump-1.maintenance.report '$(touch /payload)'`;
+    for (let starts = 0; starts < 2; starts++) {
+      await restartWith(`${SOUND.replace("4222", "4111")}
+        tls { cert_file: "/etc/frond/local.pem", key_file: "/etc/frond/local-key.pem" }`);
+      const report = await until("the unit's subscription", async () => {
+        const { out } = await machine.run(request);
+        return !/no responders/i.test(out) && out;
+      });
+      match(report, /== frond links.*7422.*== frond doctor.*== log.*Server is ready/s);
+    }
+    await fails("ls /payload");
   });
 });

@@ -1,5 +1,7 @@
 /** The fleet manager below hubs with limits of their own, with an uplink, and through a leaf node. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
@@ -83,6 +85,33 @@ for (const kind of [natsServer, natsServer210]) {
       const later = await Office.open(t, address);
       await later.has("x", { a: "waiting" });
       equal((await later.fleet.init({ maxAge: 86_400_000 })).streams[0]?.action, "updated");
+    },
+  );
+
+  test(
+    `the list warns if ${kind.name} will not load a stream of Frond 0.4.0`,
+    options,
+    async (t) => {
+      const address = `127.0.0.1:${(await reservePorts(1))[0]}`;
+      const config = `listen: "${address}", jetstream { store_dir: ${JSON.stringify(directory())} }\n`;
+      const limited = config + accounts("{ max_consumers: 50 }");
+      const hub = await ServerUnderTest.start(t, kind, config + accounts());
+      const { fleet } = await Office.open(t, address);
+      const { api } = fleet;
+      const stream = await api.existingStream("FLEET_COMMANDS");
+      await api.call("STREAM.DELETE.FLEET_COMMANDS");
+      await api.call("STREAM.CREATE.FLEET_COMMANDS", { ...stream.config, max_consumers: 100_000 });
+      const warns = async () =>
+        (await fleet.list()).problems.some(({ subcode }) => subcode === "consumer_limit");
+      equal(await warns(), false);
+      writeFileSync(join(hub.dir, "server.conf"), limited);
+      hub.child.kill("SIGHUP");
+      await hub.said(/Reloaded server configuration/);
+      equal(await warns(), kind === natsServer210);
+      hub.child.kill("SIGINT");
+      await hub.ended();
+      await ServerUnderTest.start(t, kind, limited);
+      equal((await api.stream("FLEET_COMMANDS")) === null, kind === natsServer210);
     },
   );
 }
