@@ -324,8 +324,10 @@ export class LineSocket implements Wire {
     clock.after(0, () => this.#read());
   }
 
+  /** A hub whose login times out before it has begun to compress sends a plain `-ERR`. Any other cause is a bug. */
   broken(error: string): void {
-    throw new Error(error);
+    if (this.peer.#writer !== null) throw new Error(error);
+    this.close(new Error(error));
   }
 
   #queue(data: Uint8Array | null, length: number, arrived?: () => void): void {
