@@ -4,9 +4,10 @@ import { test } from "node:test";
 import type { Latin1 } from "../../src/core/index.ts";
 import { IdWindow } from "../../src/jetstream/stream/publish/id-window.ts";
 import { Random } from "../storage/virtual-host.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 
 test("the window finds the newest use of each id while it grows and shrinks, also if hashes collide", () => {
-  const random = new Random(1);
+  const random = new Random(FIRST_SEED);
   for (const spread of [1, 2 ** -31]) {
     const window = new IdWindow(() => random.next() * spread);
     const newest = new Map<string, number>();

@@ -10,6 +10,7 @@ import {
   StorageError,
 } from "../../src/storage/index.ts";
 import { nodeEncryption } from "../../src/storage/node/index.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 import { type Fixture, numbered, setUp } from "./log-fixture.ts";
 import { Random } from "./virtual-host.ts";
 
@@ -236,7 +237,7 @@ test("an fsync that found no file descriptor is repeated", (t) => {
 test("records that are replaced at random never fill a disk of twice their size", () => {
   const it = filled({ segmentBytes: 15_000 }, numbered(1000, 100));
   const seqs = Array.from({ length: 1000 }, (_, i) => i + 1);
-  const random = new Random(1);
+  const random = new Random(FIRST_SEED);
   it.disk.capacity = 2 * it.disk.usedBytes;
   it.disk.syncDelay = 20;
   for (let i = 0; i < 10_000; i++) {

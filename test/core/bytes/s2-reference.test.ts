@@ -9,6 +9,7 @@ import type { CompressionMode } from "../../../src/core/index.ts";
 import { S2Workspace } from "../../../src/core/bytes/s2/block.ts";
 import { S2Decoder } from "../../../src/core/bytes/s2/decode.ts";
 import { S2Encoder } from "../../../src/core/bytes/s2/encode.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 import { goProgram } from "./go-program.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 
@@ -120,7 +121,7 @@ test("Go reads what we write, and we read what Go writes", { skip: missing }, as
   assert.ok("path" in reference);
   const go = new Reference(reference.path);
   const workspace = new S2Workspace();
-  const random = seeded(Number(process.env["FROND_S2_SEED"] ?? 7));
+  const random = seeded(FIRST_SEED);
   for (const [mode, operation] of MODES) {
     for (let run = 0; run < CASES_PER_MODE; run++) {
       const kind = SAMPLE_KINDS[run % SAMPLE_KINDS.length] ?? "text";

@@ -8,6 +8,7 @@ import { S2Decoder } from "../../../src/core/bytes/s2/decode.ts";
 import { type BlockCodec, MAX_BLOCK_BYTES } from "../../../src/core/bytes/s2/format.ts";
 import { portableCodec } from "../../../src/core/bytes/s2/portable-codec.ts";
 import { wasmCodec } from "../../../src/core/bytes/s2/wasm-codec.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 
 const RUNS = Number(process.env["FROND_S2_CASES"] ?? 20_000);
@@ -47,7 +48,7 @@ test("the SIMD checksum equals the table checksum for any range and seed", () =>
 });
 
 test("each codec reads what the other writes, at every level", () => {
-  const random = seeded(2);
+  const random = seeded(FIRST_SEED);
   for (const kind of SAMPLE_KINDS) {
     for (const length of [16, 17, 33, 100, 2100, 16_384, 16_385, 70_000, 300_000]) {
       const plain = Buffer.from(sample(kind, length, random));
@@ -64,7 +65,7 @@ test("each codec reads what the other writes, at every level", () => {
 });
 
 test("a block's encoding does not depend on what the memory held before", () => {
-  const random = seeded(3);
+  const random = seeded(FIRST_SEED);
   for (let run = 0; run < 300; run++) {
     const kind = SAMPLE_KINDS[run % SAMPLE_KINDS.length] ?? "text";
     const length = 16 + Math.floor(random() * (run % 7 === 0 ? 40_000 : 500));
@@ -118,7 +119,7 @@ function randomElements(random: () => number) {
 }
 
 test("both decoders give the same answer to any elements, so no other bytes reach the output", () => {
-  const random = seeded(Number(process.env["FROND_S2_SEED"] ?? 4));
+  const random = seeded(FIRST_SEED);
   const others = [
     sample("random", 4000, random),
     new Uint8Array(4000),

@@ -8,6 +8,7 @@ import { S2Encoder } from "../../../src/core/bytes/s2/encode.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
 import { slowTest } from "../../support/slow.ts";
 import * as fc from "../../support/properties.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 const MODES: readonly CompressionMode[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
 const workspace = new S2Workspace();
@@ -45,7 +46,7 @@ test("crc32c has the known check values, at any alignment and however it is cut"
   assert.equal(crc32c(Buffer.from("123456789"), 0, 9, 0) >>> 0, 0xe3069283);
   assert.equal(crc32c(new Uint8Array(32), 0, 32, 0) >>> 0, 0x8a9136aa);
   assert.equal(crc32c(new Uint8Array(32).fill(255), 0, 32, 0) >>> 0, 0x62a8ab43);
-  const random = seeded(1);
+  const random = seeded(FIRST_SEED);
   const bytes = sample("random", 400, random);
   for (let start = 0; start < 8; start++) {
     for (let end = start; end < 300; end += 7) {
@@ -68,7 +69,7 @@ function bitwise(bytes: Uint8Array): number {
 
 for (const mode of MODES) {
   slowTest(`${mode} comes back as it was, for every kind and many lengths`, () => {
-    const random = seeded(2);
+    const random = seeded(FIRST_SEED);
     for (const kind of SAMPLE_KINDS) {
       for (const length of [
         0, 1, 3, 15, 16, 17, 60, 61, 64, 65, 255, 256, 300, 4096, 4097, 65_536, 200_001,
@@ -82,7 +83,7 @@ for (const mode of MODES) {
   });
 
   slowTest(`${mode} keeps blocks within 1 MiB and frames in order`, () => {
-    const random = seeded(3);
+    const random = seeded(FIRST_SEED);
     const frames = [
       sample("nats", 700_000, random),
       new Uint8Array(0),
@@ -121,7 +122,7 @@ slowTest("any input in any frames, cut anywhere, comes back as it was", () => {
 });
 
 slowTest("a changed byte is an error or changes nothing, and never throws", () => {
-  const random = seeded(4);
+  const random = seeded(FIRST_SEED);
   for (let run = 0; run < 2000; run++) {
     const kind = SAMPLE_KINDS[run % SAMPLE_KINDS.length] ?? "text";
     const input = sample(kind, Math.floor(random() * 500), random);
@@ -204,7 +205,7 @@ test("stored frames are sent as they are, without a copy", () => {
 });
 
 test("compression helps where bytes repeat, and stores what does not get shorter", () => {
-  const random = seeded(5);
+  const random = seeded(FIRST_SEED);
   const limits: [CompressionMode, number][] = [
     ["s2_fast", 0.45],
     ["s2_better", 0.4],

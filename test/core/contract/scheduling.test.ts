@@ -9,6 +9,7 @@ import {
   TimerQueue,
 } from "../../../src/core/index.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 test("keys of a fair queue take turns, and items of one key keep their order", () => {
   const queue = new FairQueue<string, string>();
@@ -44,7 +45,7 @@ for (const [order, expected] of [
 }
 
 test("timers fire by deadline, then in the order in which they were set", () => {
-  const random = new Random(7);
+  const random = new Random(FIRST_SEED);
   const queue = new TimerQueue((_, error) => assert.ifError(error));
   const fired: number[] = [];
   const timers = Array.from({ length: 50 }, (_, i) => queue.create("test", () => fired.push(i)));

@@ -6,9 +6,10 @@ import {
   withWeight,
 } from "../../../src/core/model/interest/announced-weights.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 test("each link keeps its last announced weight, and withdrawn weights are released", () => {
-  const random = new Random(1);
+  const random = new Random(FIRST_SEED);
   const slots = [0, 1, 29, 30, 31, 32, 59, 60, 999];
   const plain = new Map<number, number>();
   let list: AnnouncedWeights | null = null;

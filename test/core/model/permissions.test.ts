@@ -5,9 +5,10 @@ import { utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 import { PermissionsCache, SubjectFilter } from "../../../src/core/model/link/permissions.ts";
 import { isTextSubset, textsCollide } from "../../../src/core/subject/subject.ts";
 import { countWork, Random } from "../../../src/testing/index.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 test("interest is announced if an allow entry shares a subject with it, and no deny entry covers it", () => {
-  const random = new Random(1);
+  const random = new Random(FIRST_SEED);
   const some = <T>(most: number, make: () => T): T[] =>
     Array.from({ length: random.below(most + 1) }, make);
   const pattern = (): string =>

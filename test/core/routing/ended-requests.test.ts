@@ -4,9 +4,10 @@ import { test } from "node:test";
 import { DEFAULT_ADVANCED_LIMITS } from "../../../src/core/contract/limits.ts";
 import { EndedRequests } from "../../../src/core/routing/replies/ended-requests.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 test("all of the last 16,384 keys are known, and none before them", () => {
-  const random = new Random(1);
+  const random = new Random(FIRST_SEED);
   const keys = Array.from({ length: 50_000 }, (_, i) => i * 2 ** 32 + random.below(2 ** 30));
   const ended = new EndedRequests();
   for (const key of keys) ended.add(key, DEFAULT_ADVANCED_LIMITS);

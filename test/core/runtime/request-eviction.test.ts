@@ -14,6 +14,7 @@ import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { slowTest } from "../../support/slow.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 import { IMPORT, requester, REQUESTERS } from "./request-fixtures.ts";
 
 slowTest("requests that are answered under allow_responses push out none that is open", () => {
@@ -118,7 +119,7 @@ for (const order of ["fh", "hf", "fhf", "hfh"])
   );
 
 slowTest("all memory charged for replies is released, in any order of reuse", () => {
-  const random = new Random(3);
+  const random = new Random(FIRST_SEED);
   let now = 0;
   const budget = new CacheBudget(
     () => 40_000,

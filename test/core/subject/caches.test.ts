@@ -12,6 +12,7 @@ import { isSubset } from "../../../src/core/subject/subject.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { slowTest } from "../../support/slow.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 const MB = 1024 * 1024;
 const USERS = { a: { account: "A" }, b: { account: "B" } };
@@ -83,7 +84,7 @@ for (const [what, hashOf] of [
 
 slowTest("a subject's cached result stays correct after any changes", () => {
   const key = randomKey(3);
-  const random = new Random(3);
+  const random = new Random(FIRST_SEED);
   const tokens = ["a", "b", "tür", "a-token-of-more-than-a-few-words"];
   const token = (): string => tokens[random.below(tokens.length)] ?? "";
   const subject = (): Latin1 =>

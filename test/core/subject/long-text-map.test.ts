@@ -4,9 +4,10 @@ import { test } from "node:test";
 import { MAX_HASHED, LongTextMap } from "../../../src/core/subject/long-text-map.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 test("a long-text map behaves like a Map, also for keys that are prefixes of each other", () => {
-  const random = new Random(1);
+  const random = new Random(FIRST_SEED);
   const pieces = ["", "1", "a".repeat(16_000), "b".repeat(16_000)];
   const [ours, theirs] = [new LongTextMap<number>(), new Map<string, number>()];
   for (let i = 0; i < 1000; i++) {
@@ -31,7 +32,7 @@ test("no long name of a peer becomes the key of a Map", (t) => {
 });
 
 test("the map behaves like a Map while it grows and shrinks", () => {
-  const random = new Random(2);
+  const random = new Random(FIRST_SEED);
   const [ours, theirs] = [new LongTextMap<number>(), new Map<string, number>()];
   for (let i = 0; i < 40_000; i++) {
     const text = `tür.${Math.floor(random.next() * 1000)}`;

@@ -3,11 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isTextSubset, SubjectTree } from "../../../src/core/index.ts";
 import { Random } from "../../../src/testing/index.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 const TOKENS = ["a", "ab", "b", "a*"];
 
 test("a search finds every lasting match once, while other subjects come and go", () => {
-  const random = new Random(1);
+  const random = new Random(FIRST_SEED);
   const subjectOf = (tokens: string[]): string =>
     Array.from({ length: 1 + random.below(4) }, () => random.pick(tokens)).join(".");
   const tree = new SubjectTree<{ subject: string }>();

@@ -5,6 +5,7 @@ import { NO_ACCOUNT_LIMITS } from "../../../src/jetstream/index.ts";
 import { Random } from "../../storage/virtual-host.ts";
 import { Harness } from "../harness.ts";
 import { slowTest } from "../../support/slow.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
 const TYPE = "io.nats.jetstream.api.v1.";
 
@@ -136,7 +137,7 @@ test("a disabled account keeps its file streams until the system account purges 
 
 slowTest("mutated requests get a response and never an internal error", () => {
   const h = new Harness();
-  const random = new Random(7);
+  const random = new Random(FIRST_SEED);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)] as T;
   const values = [0, -1, 1, 2, 1e9, 2 ** 53, 1e19, "", "s.a", ">", "*", "a..b", "{{", "new", true];
   const shapes = [...values, null, [], [null], ["s.*"], {}, { name: "S" }, [{ name: "S" }]];

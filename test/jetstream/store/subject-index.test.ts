@@ -5,6 +5,7 @@ import { effort, finish, isSubset, type Latin1 } from "../../../src/core/index.t
 import { type MessageStore, StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import { SimulatedDisk } from "../../../src/storage/index.ts";
 import { Random, VirtualHost } from "../../storage/virtual-host.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 import { put } from "./messages.ts";
 
 const FIELDS = ["name", "site", "seen", "fw"];
@@ -39,7 +40,7 @@ test("wildcard lookups cost a small fraction of the stream, wherever the wildcar
 });
 
 test("the token index stays exact through removals, reused ids, deep subjects and restarts", () => {
-  const random = new Random(5);
+  const random = new Random(FIRST_SEED);
   const host = new VirtualHost();
   const disk = new SimulatedDisk(host);
   let catalog = new StreamCatalog({ host, disk });
@@ -76,7 +77,7 @@ test("the token index stays exact through removals, reused ids, deep subjects an
 });
 
 test("a count that takes several steps stays exact while messages come and go", () => {
-  const random = new Random(2);
+  const random = new Random(FIRST_SEED);
   const store = bucket(10_000);
   for (let i = 0; i < 80_000; i++) put(store, "kv.busy.seen", "");
   const patterns = ["kv.>" as Latin1];

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { withTimestamp } from "../../../src/mqtt/messages/sparkplug.ts";
 import { parseFilter, subjectOfTopic, topicOfSubject } from "../../../src/mqtt/messages/topic.ts";
 import { until } from "../peers.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 import {
   start,
   bytes,
@@ -65,7 +66,7 @@ for (const v5 of [false, true]) {
     const log = (_: string, text: string): void =>
       void (/internal/i.test(text) && errors.push(text));
     const server = await start(t, { ...MQTT, log });
-    const next = random(v5 ? 5 : 4);
+    const next = random(FIRST_SEED);
     const tail = conversation(v5).slice(
       connectPacket({ id: "c", v5, will: { topic: "w", payload: "gone" } }).length,
     );
@@ -144,7 +145,7 @@ test("topics and subjects convert both ways", () => {
   for (const [topic, subject] of Object.entries(pairs))
     assert.equal(subjectOfTopic(topic), subject);
   assert.equal(topicOfSubject("a/b.c"), "a/b/c");
-  const next = random(1);
+  const next = random(FIRST_SEED);
   const pieces = ["/", ".", " ", "*", ">", "%20", "%2A", "a"];
   for (let round = 0; round < 5000; round++) {
     const topic = Array.from({ length: 1 + next(6) }, () => pieces[next(pieces.length)]).join("");
