@@ -5,6 +5,7 @@ import { countsSummary } from "../../../src/fleet/contract/rows.ts";
 import { inParallel } from "../../../src/fleet/manager/api.ts";
 import { RequestLists } from "../../../src/fleet/manager/history/lists.ts";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { journalOf } from "../../../src/fleet/manager/requests/records.ts";
 import { frondServer, natsServer, natsServer210, skipWithout } from "../servers.ts";
 import { Office, startHub } from "./office.ts";
 
@@ -116,8 +117,10 @@ below("a prune that is interrupted in a full stream keeps all states", async (o)
     });
     isDone = await dying.prune({ results: 0 }).then(
       () => true,
-      () => limit > 30,
+      (error: unknown) => (limit > 30 ? Promise.reject(error) : false),
     );
+    const journal = journalOf(await o.fleet.api.existingStream("FLEET_COMMANDS"));
+    ok(journal.length <= 6, "the journal has at most one record for each ID and state");
     for (const id of "xy") {
       await o.has(id, { a: "done", b: "failed", c: "waiting" });
       deepEqual((await o.fleet.request("*", "report", "now", { id })).sent, []);
