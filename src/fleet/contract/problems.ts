@@ -38,7 +38,7 @@ const DISK = "Check the device's disk, and the access to its store_dir";
 const SPOOL = "Check that a stream at the hub takes its readings, or raise the spool's limits";
 const RENEW = "Give the device new credentials";
 const PRUNE =
-  'Run "frond fleet prune", with --results if results take the room. Or forget devices that will not return, or raise the limit';
+  'Run "frond fleet prune", and add "--results 1d" if results use the space. Otherwise forget devices that will not return, or raise the limit';
 
 const DEVICE_REMEDIES: Readonly<Record<DeviceProblemCode | FoundProblemCode, string>> = {
   missing_permission: "Grant its login the subjects in docs/fleet-reference.md#permissions",

@@ -4,7 +4,7 @@ import { type Problem, problemOf } from "../contract/problems.ts";
 import { NANOS } from "../contract/settings.ts";
 import { clockOf, CODES, hasCode, type JetStreamApi, type StreamInfo } from "./api.ts";
 
-/** The heap that nats-server needs for one ID of a spool. */
+/** The approximate heap that nats-server needs for one ID of a spool. `bench/hub-size.mjs` measures it. */
 const BYTES_PER_ID = 115;
 const GIGABYTE = 1e9;
 /** The first few messages of a new stream are spread over at least this time. */
