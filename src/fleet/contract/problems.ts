@@ -130,7 +130,7 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   excluded_subject:
     "A command waits in the queue, because the device's options exclude its subject",
   failing_command:
-    "A program on the device repeatedly fails to finish a command, or has handled one for over 10 minutes",
+    "A program on the device repeatedly fails to finish a command, or has been working on one for over 10 minutes",
   unanswerable_request: "A request waits, because its only subscriber uses MQTT 3 at QoS 0",
   duplicate_device:
     "Two members of the device's cluster have `fleet`, so each command arrives twice",

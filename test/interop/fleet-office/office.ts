@@ -20,6 +20,7 @@ export async function startHub(
   size: number,
   limits: readonly string[],
 ): Promise<string> {
+  // The last account is for `hasAllMembers`.
   const accounts = [...limits, "enabled"].map(
     (limit, i) => `A${i} { jetstream: ${limit}, users: [{ user: u${i}, password: p }] }`,
   );
