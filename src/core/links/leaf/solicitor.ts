@@ -72,12 +72,12 @@ export class LeafSolicitor {
     if (link.phase === "awaitingInfo") this.#firstInfo(link, fields);
     else if (link.leaf?.remote?.permissionsRead !== undefined)
       this.#endCheck(link, fields, link.leaf.remote);
-    else if (link.phase === "accepted" && fields.bool("connect_info") === true)
-      this.#secondInfo(link, fields);
     else {
       gossip(this.#engine, link, fields);
-      if (!link.isRegistered || closeDuplicateLink(this.#engine, link)) return;
-      this.#newPermissions(link, fields);
+      if (link.phase === "accepted" && fields.bool("connect_info") === true)
+        this.#secondInfo(link, fields);
+      else if (link.isRegistered && !closeDuplicateLink(this.#engine, link))
+        this.#newPermissions(link, fields);
     }
   }
 
@@ -85,7 +85,7 @@ export class LeafSolicitor {
     const fields = link.leaf?.pendingInfo ?? null;
     if (link.leaf === null || fields === null) return;
     link.leaf.pendingInfo = null;
-    this.#checkInfo(link, fields);
+    this.#checkInfo(link, fields, true);
   }
 
   /** Each step gets the whole timeout, since TLS and compression add round trips. */
@@ -142,7 +142,7 @@ export class LeafSolicitor {
   }
 
   /** Checks the port type, compression and cluster name in INFO, then sends CONNECT. */
-  #checkInfo(link: Link, fields: Fields): void {
+  #checkInfo(link: Link, fields: Fields, cameBeforeTls = false): void {
     const engine = this.#engine;
     const leaf = link.leaf;
     const remote = leaf?.remote ?? null;
@@ -192,7 +192,8 @@ export class LeafSolicitor {
     leaf.peerKind = peerKindOf(fields.string("go"));
     if (link.paced !== null)
       link.paced.window.trusted = remote.hub || !fields.string("go").startsWith("go");
-    gossip(engine, link, fields);
+    // The network could name a host that would then get the login. The hub repeats its list inside TLS.
+    if (!cameBeforeTls) gossip(engine, link, fields);
     if (remote.proceeds?.("login") === false) return;
     this.#spokePermissions(link, fields, remote);
     this.#sendConnect(link, remote);
@@ -297,7 +298,6 @@ export class LeafSolicitor {
     if (fields.bool("connect_info") === true) endStep(engine, link);
     leaf.remoteAccount = fields.string("remote_account");
     this.#spokePermissions(link, fields, remote);
-    gossip(engine, link, fields);
     const account = link.account;
     for (const other of account.leaves)
       if (other.leaf?.successor === link) engine.close(other, "Stale Connection", false);
