@@ -103,7 +103,12 @@ class TcpTransport implements Transport {
       const info = await this.#readInfo();
       checkOptions(info, options);
       const offersTls = info.tls_required === true || info.tls_available === true;
-      if (!isTlsFirst && offersTls) await this.#startTls(name, options);
+      if (!isTlsFirst && offersTls) {
+        // The client would take clear text after the INFO for the server's.
+        const clear = Buffer.concat(this.#chunks);
+        this.#chunks = [clear.subarray(0, clear.indexOf("\n") + 1)];
+        await this.#startTls(name, options);
+      }
     } catch (error) {
       this.#socket.destroy();
       throw error;

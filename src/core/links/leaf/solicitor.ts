@@ -85,7 +85,11 @@ export class LeafSolicitor {
     const fields = link.leaf?.pendingInfo ?? null;
     if (link.leaf === null || fields === null) return;
     link.leaf.pendingInfo = null;
-    this.#checkInfo(link, fields, true);
+    // Clear text that is still unparsed would be taken for the hub's.
+    const { carry, skipping } = link.parse;
+    if (carry !== null || skipping !== null || this.#engine.scheduler.deferredInput.hasInput(link))
+      endHandshake(this.#engine, link, "unexpected data before the TLS handshake");
+    else this.#checkInfo(link, fields, true);
   }
 
   /** Each step gets the whole timeout, since TLS and compression add round trips. */
@@ -113,6 +117,10 @@ export class LeafSolicitor {
     const leaf = link.leaf;
     const remote = leaf?.remote ?? null;
     if (leaf === null || remote === null) return;
+    if (leaf.pendingInfo !== null) {
+      endHandshake(engine, link, "unexpected INFO before the TLS handshake");
+      return;
+    }
     leaf.remoteId = fields.string("server_id");
     if (remote.proceeds?.("answered") === false) return;
     if (leaf.agreedCompression !== null) endStep(engine, link);
@@ -124,10 +132,6 @@ export class LeafSolicitor {
     }
     const demanded = fields.bool("tls_required") === true;
     if (!remote.websocket && link.tls === null && (demanded || remote.tls)) {
-      if (leaf.pendingInfo !== null) {
-        endHandshake(engine, link, "unexpected INFO before the TLS handshake");
-        return;
-      }
       if (demanded) engine.observer.remoteNeedsTls?.(link);
       leaf.pendingInfo = fields;
       if (remote.adaptsInfoTimeout === true)

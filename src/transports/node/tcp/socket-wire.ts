@@ -259,6 +259,8 @@ export class SocketWire implements Wire, SendQueue, TransportMeter {
   giveBack(socket: Socket, tls: TlsState | null = this.tls): void {
     this.tls = tls;
     if (socket !== this.#socket) {
+      // Clear text must not be delivered as if it had arrived inside TLS.
+      this.#early = null;
       this.#release(this.#socket);
       this.#socket = socket;
       this.#own(socket);
