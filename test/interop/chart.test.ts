@@ -97,7 +97,10 @@ test(
     await until(
       () => `a list without problems:\n${list}`,
       () => {
-        list = office.shell("frond --context office fleet --json").text;
+        const { text, stderr } = office.shell("frond --context office fleet --json");
+        list = text;
+        // The hub's problems go to standard error.
+        if (stderr !== "") return false;
         return (JSON.parse(list) as { problems: unknown[] }[]).every(
           ({ problems }) => problems.length === 0,
         );

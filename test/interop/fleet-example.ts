@@ -63,11 +63,11 @@ export class Machine {
     return this.shell(this.#block(words));
   }
 
-  shell(script: string): { code: number | null; text: string } {
+  shell(script: string): { code: number | null; text: string; stderr: string } {
     const env = { PATH: process.env["PATH"], HOME: this.dir, XDG_CONFIG_HOME: this.dir };
     const options = { cwd: this.dir, env, encoding: "utf8", timeout: 180_000 } as const;
     const { status, stdout, stderr } = spawnSync("bash", ["-ec", COMMANDS + script], options);
-    return { code: status, text: stdout + stderr };
+    return { code: status, text: stdout + stderr, stderr };
   }
 
   run(words: string): void {
