@@ -104,7 +104,7 @@ class TcpTransport implements Transport {
       checkOptions(info, options);
       const offersTls = info.tls_required === true || info.tls_available === true;
       if (!isTlsFirst && offersTls) {
-        // The client would take clear text after the INFO for the server's.
+        // Keep only the INFO line, because any further clear text may be forged.
         const clear = Buffer.concat(this.#chunks);
         this.#chunks = [clear.subarray(0, clear.indexOf("\n") + 1)];
         await this.#startTls(name, options);

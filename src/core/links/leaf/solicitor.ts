@@ -85,7 +85,7 @@ export class LeafSolicitor {
     const fields = link.leaf?.pendingInfo ?? null;
     if (link.leaf === null || fields === null) return;
     link.leaf.pendingInfo = null;
-    // Clear text that is still unparsed would be taken for the hub's.
+    // Buffered clear text may be forged, and would now be parsed as if it had arrived inside TLS.
     const { carry, skipping } = link.parse;
     if (carry !== null || skipping !== null || this.#engine.scheduler.deferredInput.hasInput(link))
       endHandshake(this.#engine, link, "unexpected data before the TLS handshake");
@@ -196,7 +196,7 @@ export class LeafSolicitor {
     leaf.peerKind = peerKindOf(fields.string("go"));
     if (link.paced !== null)
       link.paced.window.trusted = remote.hub || !fields.string("go").startsWith("go");
-    // The network could name a host that would then get the login. The hub repeats its list inside TLS.
+    // An address from before TLS may be forged to steal the login. The hub repeats its list inside TLS.
     if (!cameBeforeTls) gossip(engine, link, fields);
     if (remote.proceeds?.("login") === false) return;
     this.#spokePermissions(link, fields, remote);
