@@ -27,7 +27,7 @@ const DEBIAN_VERSION = "2.9.10";
 const TELEGRAF_VERSION = "1.37.2";
 /** With only the example's plugins, the build takes minutes less. */
 const TELEGRAF_TAGS =
-  "custom,inputs.nats_consumer,outputs.influxdb,parsers.json,serializers.influx";
+  "custom,inputs.nats_consumer,outputs.influxdb,parsers.json,processors.starlark,serializers.influx";
 
 const root = fileURLToPath(new URL("../.reference", import.meta.url));
 const goBin = join(root, "bin");
