@@ -1,15 +1,7 @@
 /** HOT PATH. A spool: applies the limits to its queue, makes it durable, and drives its senders. */
-import {
-  formatDuration,
-  friendlyBytes,
-  isValidSubject,
-  type Latin1,
-  type Millis,
-  utf8ToLatin1,
-} from "../core/index.ts";
-import { type Completion, readFile, StorageError, textOf } from "../storage/index.ts";
+import type { Latin1, Millis } from "../core/index.ts";
+import type { Completion } from "../storage/index.ts";
 import { DiscardReports } from "./discard-reports.ts";
-import { PURGE_FILE } from "./folder.ts";
 import { Budget } from "./hub/budget.ts";
 import type { HubLink } from "./hub/hub-link.ts";
 import { type Change, Hub, type HubOwner } from "./hub/hub.ts";
@@ -18,6 +10,7 @@ import { PayloadLimit } from "./hub/payload-limit.ts";
 import { Bypassed } from "./hub/silent-subjects.ts";
 import { StoredSubjects } from "./hub/stored-subjects.ts";
 import { Outlook } from "./outlook.ts";
+import { PurgeRequest } from "./purge-request.ts";
 import { type QueuePlace, type SpoolHost, SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
 import type { Peer } from "./sending/peer.ts";
@@ -28,6 +21,7 @@ import type { SharedLimit } from "./shared-limit.ts";
 import { SubjectIndex } from "./subject-index.ts";
 import { Timestamps } from "./time/timestamps.ts";
 import type { DiscardReason, Removal, SpoolEvent, SpoolSettings, SpoolState } from "./types.ts";
+import { tooLarge, Warnings } from "./warnings.ts";
 
 /** While the disk cannot be written, messages are kept in memory up to this size. */
 const MAX_UNWRITTEN_BYTES = 64 * 1024 * 1024;
@@ -37,9 +31,6 @@ const MAX_PENDING_BYTES = 8 * 1024 * 1024;
 /** Messages that expire one after the other are discarded together, at this interval. */
 const EXPIRY_INTERVAL: Millis = 500;
 const MAX_EXPIRED_AT_ONCE = 16_384;
-const MAX_LOGGED_CAUSES = 64;
-/** Discards and refusals are logged again after this time without one. */
-const QUIET_TIME: Millis = 60_000;
 /** The indexes of the lanes. */
 const [URGENT, ORDINARY] = [0, 1];
 
@@ -65,8 +56,8 @@ export class Spool implements SenderOwner, HubOwner {
   readonly #discarded = { maxBytes: 0, maxMsgs: 0, maxAge: 0, noInterest: 0 };
   readonly #removed = { filtered: 0, served: 0, unneeded: 0, purged: 0 };
   readonly #confirmed = { stream: 0, hub: 0 };
-  /** When each cause of a discard or refusal occurred last. */
-  readonly #occurredAt = new Map<string, Millis>();
+  readonly #warnings: Warnings;
+  readonly #purgeRequest: PurgeRequest;
   readonly #lanes = [new Lane(true), new Lane(false)];
   /** One for each lane while the link is up. */
   #senders: readonly Sender[] = [];
@@ -86,8 +77,6 @@ export class Spool implements SenderOwner, HubOwner {
   #shared: SharedLimit | null = null;
   #wakeAt: Millis = Infinity;
   #cancelWake: (() => void) | null = null;
-  /** The request file has been handled, or is from an earlier run, and still awaits its removal. */
-  #isPurgeStale: boolean;
   #isClosed = false;
 
   /** Opens or creates a spool. Throws a `StorageError` if its files cannot be read. */
@@ -108,8 +97,8 @@ export class Spool implements SenderOwner, HubOwner {
     this.index = this.#newIndex();
     this.#switchTimes();
     this.#lastSize = this.queue.recoveredSize;
-    this.#isPurgeStale = place.disk.size(`${place.folder}/${PURGE_FILE}`) >= 0;
-    if (this.#isPurgeStale) this.#removePurgeRequest();
+    this.#warnings = new Warnings(host, place.label);
+    this.#purgeRequest = new PurgeRequest(host, place);
     this.#applyLimits();
   }
 
@@ -193,7 +182,7 @@ export class Spool implements SenderOwner, HubOwner {
     const size = queue.measure(m, served);
     const { log } = queue;
     if (size === Infinity || (settings.maxBytes > 0 && size > settings.maxBytes)) {
-      this.#countDiscard("maxBytes", `a message on "${subjectOf(m)}" is too large for it`);
+      this.#countDiscard("maxBytes", tooLarge(m));
       return false;
     }
     if (log.failure !== null && !this.#makeRoomInMemory(m)) {
@@ -339,8 +328,7 @@ export class Spool implements SenderOwner, HubOwner {
 
   refused(key: string, report: string): void {
     this.#refused++;
-    if (!this.#isNews(`refusal ${key}`)) return;
-    this.#host.log("warn", `${this.#place.label.replace(/^t/, "T")} keeps ${report}`);
+    this.#warnings.refusal(key, report);
   }
 
   #newIndex(): SubjectIndex {
@@ -376,29 +364,13 @@ export class Spool implements SenderOwner, HubOwner {
     return next;
   }
 
-  /** Records that a cause occurred. Returns true if it should be logged. */
-  #isNews(cause: string): boolean {
-    const now = this.#host.now();
-    const last = this.#occurredAt.get(cause) ?? -Infinity;
-    if (now === last) return false;
-    if (this.#occurredAt.size > MAX_LOGGED_CAUSES) this.#occurredAt.clear();
-    this.#occurredAt.set(cause, now);
-    return now - last >= QUIET_TIME;
-  }
-
   #countDiscard(reason: DiscardReason, cause?: string): void {
     this.#discarded[reason]++;
     if (reason !== "noInterest") this.#outlook.lost(this.#host.now());
-    if (!this.#isNews(reason)) return;
     const { failure, pendingBytes } = this.queue.log;
-    const isOfDisk =
-      reason === "maxBytes" && failure !== null && pendingBytes > MAX_UNWRITTEN_BYTES;
-    const why =
-      cause ??
-      (isOfDisk
-        ? `its disk cannot be written: ${failure.message}`
-        : causeOf(reason, this.settings));
-    this.#host.log("warn", `Discarding messages from ${this.#place.label}: ${why}`);
+    const diskFailure =
+      reason === "maxBytes" && pendingBytes > MAX_UNWRITTEN_BYTES ? failure : null;
+    if (!this.#warnings.discard(reason, this.settings, cause ?? diskFailure)) return;
     this.#notify({ type: "spool.discarding", reason });
   }
 
@@ -515,27 +487,7 @@ export class Spool implements SenderOwner, HubOwner {
   upkeep(): void {
     this.queue.checkClock();
     this.#outlook.sample(this.#host.now(), this.hub !== null);
-    const { disk, folder, label } = this.#place;
-    const path = `${folder}/${PURGE_FILE}`;
-    try {
-      const request = readFile(disk, path);
-      if (request === null) this.#isPurgeStale = false;
-      if (request === null) return;
-      if (this.#isPurgeStale) return this.#removePurgeRequest();
-      const subject = textOf(request);
-      if (isValidSubject(utf8ToLatin1(subject))) this.purge(subject);
-      this.#isPurgeStale = true;
-      this.queue.log.whenRemoved(() => this.#removePurgeRequest());
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
-      this.#host.log("debug", `Cannot look for a request to purge ${label}: ${error.message}`);
-    }
-  }
-
-  /** A request that cannot be removed, as on a read-only disk, must not purge newer messages. */
-  #removePurgeRequest(): void {
-    const { disk, folder } = this.#place;
-    disk.remove(`${folder}/${PURGE_FILE}`, (error) => (this.#isPurgeStale = error !== null));
+    this.#purgeRequest.check(this);
   }
 
   #report(): void {
@@ -564,23 +516,3 @@ export class Spool implements SenderOwner, HubOwner {
 
 const isDiscard = (removal: Removal): removal is DiscardReason =>
   removal === "noInterest" || removal.startsWith("max");
-
-function subjectOf({ bytes, subjectStart, subjectEnd }: Incoming): string {
-  return textOf(bytes.subarray(subjectStart, Math.min(subjectEnd, subjectStart + 256)));
-}
-
-function causeOf(reason: DiscardReason, settings: SpoolSettings): string {
-  const { maxBytes, maxMsgs, maxAge, noInterest, discard } = settings;
-  switch (reason) {
-    case "maxBytes":
-      return `max_bytes of ${friendlyBytes(maxBytes)} is reached (discard: ${discard})`;
-    case "maxMsgs":
-      return `max_msgs of ${maxMsgs} is reached (discard: ${discard})`;
-    case "maxAge":
-      return `they are older than max_age of ${formatDuration(maxAge)}`;
-    case "noInterest": {
-      const setting = typeof noInterest === "number" ? formatDuration(noInterest) : noInterest;
-      return `nobody at the other end subscribes to them (no_interest: ${setting})`;
-    }
-  }
-}
