@@ -27,6 +27,13 @@ export interface StreamDevice {
   readonly discards?: Readonly<Record<string, number>> | undefined;
   readonly problem?: string | undefined;
   readonly last_error?: string | undefined;
+  readonly last_error_time?: string | undefined;
+  /** How often the device has started after a power cut or a crash. */
+  readonly unclean_stops?: number | undefined;
+  /** The serial of the configuration from the office: 0 at first, and absent without `config_keys`. */
+  readonly config?: number | undefined;
+  /** The hub address that the device's link uses. */
+  readonly hub_url?: string | undefined;
   readonly jwt_expires?: string | undefined;
   readonly cert_expires?: string | undefined;
 }

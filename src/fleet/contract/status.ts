@@ -67,6 +67,14 @@ export const STATUS = struct("status", {
   /** Absent in version 0.3.0, which treats a request as a plain command. */
   store: STORE,
   last_error: string,
+  /** How long before this status the error occurred. A date would depend on the device's clock. */
+  last_error_age: int,
+  /** How often the device has started after a power cut or a crash. */
+  unclean_stops: int,
+  /** The serial of the configuration from the office: 0 at first, and absent without `config_keys`. */
+  config: int,
+  /** The URL that the link uses, without credentials. */
+  hub_url: string,
   jwt_expires: int,
   cert_expires: int,
 });

@@ -131,6 +131,7 @@ function reportOf({ time, status }: Report): Partial<StreamDevice> {
     commands,
     problem,
     last_error,
+    last_error_age,
     jwt_expires = 0,
     cert_expires = 0,
   } = status;
@@ -153,6 +154,11 @@ function reportOf({ time, status }: Report): Partial<StreamDevice> {
     ),
     problem: text(problem),
     last_error: text(last_error),
+    last_error_time:
+      last_error_age === undefined ? undefined : dateOf(time - 1000 * amount(last_error_age)),
+    unclean_stops: status.unclean_stops && amount(status.unclean_stops),
+    config: status.config && amount(status.config),
+    hub_url: text(status.hub_url),
     jwt_expires: dateOf(1000 * jwt_expires),
     cert_expires: dateOf(1000 * cert_expires),
   };
