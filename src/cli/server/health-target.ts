@@ -28,7 +28,10 @@ const healthFile = (): string => process.env["FROND_HEALTH_FILE"] ?? "";
 export function writeHealthFile(options: Options): void {
   const path = healthFile();
   if (path !== "")
-    writeAtomicallySync(path, JSON.stringify(healthTarget(options)), { mode: 0o644 });
+    writeAtomicallySync(path, JSON.stringify(healthTarget(options)), {
+      mode: 0o644,
+      syncs: "nothing",
+    });
 }
 
 export function readHealthFile(): HealthTarget | null {

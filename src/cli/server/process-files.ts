@@ -40,7 +40,9 @@ export function writePortsFile(path: string, ports: Ports): void {
   const { nats, monitoring, cluster, websocket, leafnodes } = ports;
   const kinds = Object.entries({ nats, monitoring, cluster, websocket, leafnodes });
   const open = Object.fromEntries(kinds.filter(([, urls]) => urls.length > 0));
-  explained("open", path, () => writeAtomicallySync(path, JSON.stringify(open), { mode: 0o666 }));
+  explained("open", path, () =>
+    writeAtomicallySync(path, JSON.stringify(open), { mode: 0o666, syncs: "nothing" }),
+  );
 }
 
 /** Throws an error whose message is fit to print. */

@@ -1,11 +1,11 @@
 /** Formats the service's mails, and hands them to a mail server or writes them into a folder. */
 import { randomUUID } from "node:crypto";
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import MimeNode from "nodemailer/lib/mime-node";
 import type { MailOptions } from "../options.ts";
 import { mailboxOf, oneLine, readAddress } from "./mail-address.ts";
 import { type Delivery, deliver } from "./smtp.ts";
+import { makeDirectoryDurably } from "../store/durable-files.ts";
 import { writeAtomically } from "../../server/node/files/atomic-write.ts";
 
 export interface Mail {
@@ -37,7 +37,7 @@ export async function sendMail(
 }
 
 async function writeMail(dir: string, message: string): Promise<void> {
-  await mkdir(dir, { recursive: true, mode: 0o700 });
+  makeDirectoryDurably(dir);
   const path = join(dir, `${Date.now()}-${randomUUID().slice(0, 8)}.eml`);
   await writeAtomically(path, message);
 }

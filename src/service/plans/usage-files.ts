@@ -2,10 +2,11 @@
  * Stores usage in one file per day. The newest file has the whole state, so a start reads only
  * that.
  */
-import { mkdir, readdir, readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { UsageState } from "./usage.ts";
+import { makeDirectoryDurably } from "../store/durable-files.ts";
 import { writeAtomically } from "../../server/node/files/atomic-write.ts";
 
 const DAY = /^\d{4}-\d\d-\d\d\.json$/;
@@ -34,6 +35,6 @@ function stateOf(text: string): UsageState {
 
 export async function writeUsage(dir: string, state: UsageState): Promise<void> {
   const path = join(dir, `${state.day}.json`);
-  await mkdir(dir, { recursive: true, mode: 0o700 });
-  await writeAtomically(path, JSON.stringify(state), { flush: true });
+  makeDirectoryDurably(dir);
+  await writeAtomically(path, JSON.stringify(state));
 }

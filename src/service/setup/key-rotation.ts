@@ -8,7 +8,8 @@ import {
   publicKeyOfSeed,
   type Crypto,
 } from "../../auth/index.ts";
-import { replaceFile, syncDirectorySync } from "../store/durable-files.ts";
+import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { syncDirectorySync } from "../../server/node/files/durable-folders.ts";
 import { FILES, seedFiles } from "./folder.ts";
 import { newKey } from "./init.ts";
 
@@ -39,7 +40,7 @@ export function rotateSigningKey(
   if (!retire) {
     const signing = newKey(crypto, "operator");
     // The seed must be on the disk before the token that names its key.
-    replaceFile(join(root, FILES.keys, `${signing.key}.nk`), `${signing.seed}\n`);
+    writeAtomicallySync(join(root, FILES.keys, `${signing.key}.nk`), `${signing.seed}\n`);
     keys.push(signing.key);
   }
   const jwt = encodeJwt(crypto, seed, subject, {
@@ -48,7 +49,7 @@ export function rotateSigningKey(
     sub: subject,
     nats: { ...nats, signing_keys: keys },
   });
-  replaceFile(file, `${jwt}\n`, 0o644);
+  writeAtomicallySync(file, `${jwt}\n`, { mode: 0o644 });
   for (const [key, path] of seedFiles(join(root, FILES.keys), crypto)) {
     if (before.includes(key) && !keys.includes(key)) rmSync(path);
   }

@@ -17,7 +17,8 @@ import type { Crypto } from "../../auth/index.ts";
 import type { AccountRow } from "./account-row.ts";
 import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
-import { hasCode, makeDirectoryDurably, syncDirectorySync } from "./durable-files.ts";
+import { syncDirectorySync } from "../../server/node/files/durable-folders.ts";
+import { hasCode, makeDirectoryDurably } from "./durable-files.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 /** Copies a service's folder into a new one. */

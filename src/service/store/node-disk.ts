@@ -11,7 +11,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { makeDirectory } from "../../server/node/files/resolver-files.ts";
 import type { ServiceDisk } from "./disk.ts";
-import { hasCode, syncDirectory } from "./durable-files.ts";
+import { syncDirectory } from "../../server/node/files/durable-folders.ts";
+import { hasCode } from "./durable-files.ts";
 import { writeAtomically, writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 const SUFFIX = ".jwt";
@@ -48,8 +49,7 @@ export class NodeDisk implements ServiceDisk {
 
   async writeIndex(parts: AsyncIterable<Uint8Array>): Promise<void> {
     const path = join(this.#dir, "index");
-    await writeAtomically(path, parts, { flush: true });
-    await syncDirectory(this.#dir);
+    await writeAtomically(path, parts);
   }
 
   async journalLength(): Promise<number> {
@@ -101,7 +101,8 @@ export class NodeDisk implements ServiceDisk {
   }
 
   async writeAccount(account: string, jwt: string): Promise<void> {
-    writeAtomicallySync(this.#file(account), jwt);
+    // The journal holds the JWT until the file has been synced.
+    writeAtomicallySync(this.#file(account), jwt, { syncs: "nothing" });
   }
 
   async setAsideAccount(account: string): Promise<void> {

@@ -46,12 +46,13 @@ export function openKeepingOwner(path: string, flags: number, mode: number): num
   return fd;
 }
 
-/** Creates a folder and its parents, which only their owner can enter. */
-export function makeFolders(folder: string): void {
+/** Creates a folder and its parents, which only their owner can enter. Returns the first one created. */
+export function makeFolders(folder: string): string | undefined {
   const path = resolve(folder);
   const first = mkdirSync(path, { recursive: true, mode: 0o700 });
-  if (first === undefined || process.geteuid?.() !== 0) return;
+  if (first === undefined || process.geteuid?.() !== 0) return first;
   const created: string[] = [];
   for (let at = path; at.length >= first.length; at = dirname(at)) created.unshift(at);
   for (const one of created) keepOwner(one);
+  return first;
 }

@@ -6,13 +6,15 @@
  *
  * Unknown keys are preserved when a context is saved.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { parseJson } from "../../../core/index.ts";
 import type { Globals } from "../globals.ts";
 import { CliError } from "../errors.ts";
 import { toJson } from "../text/output.ts";
+import { removeDurably } from "../../../server/node/files/durable-folders.ts";
+import { makeDirectoryDurably } from "../../../service/store/durable-files.ts";
 import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
 
 /** The keys of a context file, in the order they are written. */
@@ -134,13 +136,13 @@ export class ContextStore {
         "too many types of credentials. Choose only one from 'user/token', 'creds', 'nkey', 'nsc'",
       );
     }
-    mkdirSync(join(this.#root, "context"), { recursive: true, mode: 0o700 });
+    makeDirectoryDurably(join(this.#root, "context"));
     writeAtomicallySync(this.path(name), toJson(settings), { isShared: true });
   }
 
   remove(name: string): void {
     checkName(name);
-    rmSync(this.path(name), { force: true });
+    removeDurably(this.path(name), { force: true });
   }
 
   selected(): string | undefined {
@@ -155,11 +157,11 @@ export class ContextStore {
   /** Makes this context the default and remembers the previous one. `undefined` selects none. */
   select(name: string | undefined): void {
     if (name !== undefined) this.load(name);
-    mkdirSync(join(this.#root, "context"), { recursive: true, mode: 0o700 });
+    makeDirectoryDurably(join(this.#root, "context"));
     const before = this.selected();
     if (before !== undefined)
       writeAtomicallySync(join(this.#root, "previous-context.txt"), before, { isShared: true });
-    if (name === undefined) rmSync(join(this.#root, "context.txt"), { force: true });
+    if (name === undefined) removeDurably(join(this.#root, "context.txt"), { force: true });
     else writeAtomicallySync(join(this.#root, "context.txt"), name, { isShared: true });
   }
 }

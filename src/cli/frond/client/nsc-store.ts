@@ -2,18 +2,16 @@
  * Reads and writes nsc's store: the JWTs of operators, accounts and users, and their keys. File
  * names, locations and modes are nsc's, so both tools can work on the same store.
  */
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeWhole, type WholeJwt } from "../../../auth/index.ts";
 import { NodeCrypto } from "../../../server/node/crypto.ts";
 import { credsText } from "../../../service/setup/creds-text.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
-import {
-  makeDirectoryDurably,
-  replaceFile,
-  replaceFiles,
-} from "../../../service/store/durable-files.ts";
+import { makeDirectoryDurably, replaceFiles } from "../../../service/store/durable-files.ts";
+import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
+import { removeDurably } from "../../../server/node/files/durable-folders.ts";
 import { CliError } from "../errors.ts";
 
 export const crypto = new NodeCrypto();
@@ -173,11 +171,12 @@ export class NscStore {
   /** Removes JWTs. The keys stay, because JWTs that they signed may still be in use. */
   remove(operator: string, account?: string, user?: string): void {
     const root = join(this.#stores, operator);
-    if (account === undefined) rmSync(root, { recursive: true });
-    else if (user === undefined) rmSync(join(root, "accounts", account), { recursive: true });
+    if (account === undefined) removeDurably(root, { recursive: true });
+    else if (user === undefined)
+      removeDurably(join(root, "accounts", account), { recursive: true });
     else {
-      rmSync(this.#userFile(operator, account, user));
-      rmSync(this.#credsFile(operator, account, user), { force: true });
+      removeDurably(this.#userFile(operator, account, user));
+      removeDurably(this.#credsFile(operator, account, user), { force: true });
     }
   }
 
@@ -233,5 +232,5 @@ function filesIn(dir: string, ending: string): readonly string[] {
 
 function writeSecret(file: string, text: string): void {
   makeDirectoryDurably(dirname(file));
-  replaceFile(file, text);
+  writeAtomicallySync(file, text);
 }

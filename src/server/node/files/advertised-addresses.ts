@@ -15,7 +15,7 @@ import { isAddress, json, type LogLevel, messageOf } from "../../../core/index.t
 import { discoveredUrl, isSameAddress } from "../../../leaf/remotes/addresses.ts";
 import { isWebSocketUrl } from "../../../leaf/remotes/handshake.ts";
 import type { AddressStore, KeptAddress } from "../../../leaf/remotes/host.ts";
-import { makeFolders } from "../../../storage/node/ownership.ts";
+import { makeFoldersDurably } from "./durable-folders.ts";
 import { joinHostPort } from "../../../transports/address-format.ts";
 import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
@@ -93,9 +93,9 @@ export class AdvertisedAddresses implements AddressStore {
     const remotes = before && change(before);
     if (JSON.stringify(remotes) === JSON.stringify(before)) return;
     try {
-      makeFolders(dirname(path));
+      makeFoldersDurably(dirname(path));
       const text = `${JSON.stringify({ version: VERSION, remotes })}\n`;
-      writeAtomicallySync(path, text, { flush: true, keepsOwner: true });
+      writeAtomicallySync(path, text, { keepsOwner: true });
     } catch (error) {
       const text = `Cannot store the hub's advertised address in ${path}: ${messageOf(error)}`;
       this.#server.log("warn", "", text);

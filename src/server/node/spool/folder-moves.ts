@@ -1,9 +1,9 @@
 /** Moves the folders of spools and command queues to a new directory, and back if the start fails. */
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type LogLevel, messageOf } from "../../../core/index.ts";
 import { type NodeDisk, openNodeDisk } from "../../../storage/node/index.ts";
-import { makeFolders } from "../../../storage/node/ownership.ts";
+import { makeFoldersDurably, removeDurably } from "../files/durable-folders.ts";
 import { writeAtomicallySync } from "../files/atomic-write.ts";
 import { querySystem } from "../system-query.ts";
 import { moveFolder } from "./move-folder.ts";
@@ -102,12 +102,12 @@ async function transfer(move: Transfer, locks: Map<string, NodeDisk>): Promise<v
       if (!locks.has(directory)) locks.set(directory, await openNodeDisk(directory));
   } else {
     (await openNodeDisk(from)).close();
-    makeFolders(dirname(to));
+    makeFoldersDurably(dirname(to));
   }
   if (owner !== ownerIn(from, move)) {
     const path = join(from, move.ownerFile);
-    if (owner === null) rmSync(path);
-    else writeAtomicallySync(path, owner, { flush: true, keepsOwner: true });
+    if (owner === null) removeDurably(path);
+    else writeAtomicallySync(path, owner, { keepsOwner: true });
   }
   if (from !== to) await moveFolder(from, to);
   move.done?.();

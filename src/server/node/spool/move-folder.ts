@@ -5,7 +5,8 @@ import { keepOwner } from "../../../storage/node/ownership.ts";
 
 export async function moveFolder(from: string, to: string): Promise<void> {
   try {
-    return await rename(from, to);
+    await rename(from, to);
+    return await syncFolder(dirname(to));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
   }

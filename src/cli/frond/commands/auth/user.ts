@@ -1,7 +1,10 @@
 /** `frond auth user`: manages the users of an account in nsc's store, and writes their creds. */
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import type { Command } from "commander";
 import { credsText } from "../../../../service/setup/creds-text.ts";
+import { writeSynced } from "../../../../service/store/durable-files.ts";
+import { syncDirectorySync } from "../../../../server/node/files/durable-folders.ts";
 import { changeAccount, ofOperator } from "./account.ts";
 import {
   checkName,
@@ -129,7 +132,9 @@ function writeCreds(place: Place, user: Entry, file: string, flags: Flags): Entr
   const reinstates = reinstate === true && revokedAt(account, token) !== null;
   const stored = reinstates ? reissue(token.expires) : user.jwt;
   const issued = expire === undefined ? stored : reissue(Math.ceil((Date.now() + expire) / 1000));
-  writeFileSync(file, credsText(issued, seed), { mode: 0o600, flag: force === true ? "w" : "wx" });
+  // Written in place, because the path may be a link, a mounted file or /dev/stdout.
+  writeSynced(file, credsText(issued, seed), 0o600, force === true ? "w" : "wx");
+  syncDirectorySync(dirname(file));
   outLine(`Wrote credential for ${name} to ${file}`);
   return reinstates ? save(place, name, stored, seed) : user;
 }
