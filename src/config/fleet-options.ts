@@ -14,6 +14,8 @@ export interface FleetOptions {
   readonly dir: string | null;
   readonly maxBytes: number;
   readonly requestsOnly?: boolean;
+  /** The public keys that may replace the file with this option. */
+  readonly configKeys?: readonly string[];
 }
 
 /** Why a name cannot be both a token of a subject and the name of a consumer, or null. */

@@ -1279,6 +1279,11 @@ export interface LeafnodesFleetInput {
   readonly maxBytes?: number | string | undefined;
   /** Discards and counts commands that are not requests. Default: `false`. */
   readonly requestsOnly?: boolean | undefined;
+  /**
+   * The public keys that may replace the file with this option, by a signed `frond.config` request.
+   * Only `frond-server` supports it.
+   */
+  readonly configKeys?: string | readonly string[] | undefined;
 }
 
 export interface JetstreamLimitsBatchInput {

@@ -1,5 +1,6 @@
 /** The option table of a remote's `fleet`. */
 import { withName } from "../../../core/index.ts";
+import { isPublicNkey } from "../../checks/nkey-format.ts";
 import {
   DEFAULT_COMMAND_SUBJECTS,
   deviceNameFault,
@@ -9,7 +10,7 @@ import { asWritten, quote } from "../../language/value.ts";
 import { subjectList } from "../permissions.ts";
 import { ownSize } from "../quantities.ts";
 import { defaultsOf, defineSchema, type Kind, readBlock, type Row } from "../rows.ts";
-import { dataFolder, flag, oneOf, text } from "../value-readers.ts";
+import { dataFolder, flag, oneOf, text, textList } from "../value-readers.ts";
 
 const row = <T>(kind: Kind<T>, fallback: T, doc: string): Row<T, FleetOptions> => ({
   aliases: [],
@@ -18,6 +19,16 @@ const row = <T>(kind: Kind<T>, fallback: T, doc: string): Row<T, FleetOptions> =
   reload: "hot",
   doc,
 });
+
+const configKeys: Kind<readonly string[]> = {
+  label: "list of text",
+  read(node, reading, name) {
+    const keys = textList("config_keys").read(node, reading, name);
+    if (keys?.every((key) => isPublicNkey(key)) !== false) return keys;
+    // The value is not shown, because it may be the secret key.
+    return reading.error(node, 'config_keys takes the public keys that "frond fleet key" prints');
+  },
+};
 
 const FLEET = defineSchema<FleetOptions>({
   name: "leafnodes.fleet",
@@ -52,6 +63,11 @@ const FLEET = defineSchema<FleetOptions>({
       flag,
       false,
       "Discards and counts commands that are not requests.",
+    ),
+    config_keys: row<readonly string[] | undefined>(
+      configKeys,
+      [],
+      "The public keys that may replace the file with this option, by a signed `frond.config` request. Only `frond-server` supports it.",
     ),
   },
   finish({ name, subjects }, node, reading) {

@@ -33,6 +33,7 @@ import { serverUrls } from "../url-list.ts";
 import { type ConfigNode, display, quote, typeName } from "../../language/value.ts";
 import { ownDuration, ownSize } from "../quantities.ts";
 import { fleet } from "./fleet.ts";
+import { withManagedFiles } from "./managed-files.ts";
 import { shapingRows } from "./shaping.ts";
 
 const DEFAULT_LEAF_PORT = 7422;
@@ -531,7 +532,7 @@ export const remotes: Kind<readonly LeafRemoteOptions[]> = {
         reading.error(item, `Expected remote leafnode entry to be a map/struct, got ${got}`);
         continue;
       }
-      const remote = readBlock(REMOTE, item, reading);
+      const remote = readBlock(REMOTE, withManagedFiles(item, reading.host), reading);
       if (remote === undefined) continue;
       const identity = remoteIdentity(remote);
       if (identities.has(identity)) {

@@ -9,6 +9,7 @@ import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
 import type { ForgetFlags } from "./forget.ts";
 import { mergeReports, ORDERS, type RosterSelection, select } from "./select.ts";
+import { addSigningCommands } from "./signing-commands.ts";
 import { addStreamCommands } from "./streams/commands.ts";
 import { renderFleet } from "./table.ts";
 
@@ -74,6 +75,7 @@ A device that logs in again is listed again: revoke its credentials to keep it o
     });
   });
   addStreamCommands(fleet);
+  addSigningCommands(fleet);
 }
 
 async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<void> {

@@ -1,0 +1,89 @@
+/** A signed change of a device's configuration, and the serial in its file. `docs/formats.md` describes both. */
+import { json, latin1, latin1ToUtf8 } from "../../core/index.ts";
+
+/** Follows `commands.NAME.` in the subject of a change. */
+export const CONFIG_SUBJECT = "frond.config";
+export const CHANGE_VERSION = 1;
+export const MAX_CHANGE_BYTES = 512 * 1024;
+const MAX_FILES = 32;
+
+const FILE_NAME = /^\w[\w.-]{0,99}$/;
+const SECRET =
+  /(?<![A-Z2-7])S[OAUNCX](?:PQ[235])?[A-Z2-7]{56}(?![A-Z2-7])|-BEGIN [A-Z\d ]{0,20}PRIVATE KEY/;
+const SERIAL_LINES = /^# serial: (\d{1,16})$\r?\n?/gm;
+
+const VERSION = json.record("change", { version: json.int });
+const CHANGE = json.record("change", {
+  serial: json.int,
+  key: json.string,
+  config: json.string,
+  files: json.mapOf(json.string),
+});
+
+export interface Change {
+  readonly serial: number;
+  /** The public key that has signed it. */
+  readonly key: string;
+  readonly config: string;
+  /** The text of each file, by its name. */
+  readonly files: Readonly<Record<string, string>>;
+}
+
+/** Such a file travels without its seed. */
+export const isCredentialsName = (name: string): boolean => /\.creds$/i.test(name);
+
+/** Throws for a change that neither the office may sign nor a device may take. */
+export function checkChange({ serial, config, files }: Change): void {
+  if (!Number.isSafeInteger(serial) || serial < 1)
+    throw new Error("the serial must be a whole number above 0");
+  const entries = Object.entries(files);
+  if (entries.length > MAX_FILES) throw new Error(`a change may have at most ${MAX_FILES} files`);
+  for (const [name] of entries) {
+    if (FILE_NAME.test(name)) continue;
+    const rule = "use up to 100 letters, digits and _ . -, and begin with a letter or digit";
+    throw new Error(`${JSON.stringify(name.slice(0, 120))} is not a plain file name: ${rule}`);
+  }
+  for (const [name, text] of [["the configuration", config] as const, ...entries]) {
+    if (SECRET.test(text)) throw new Error(`${name} contains a secret key, which must not be sent`);
+    if (text.includes("\0") || /\p{Surrogate}/u.test(text))
+      throw new Error(`${name} is not a text file`);
+  }
+}
+
+export function checkChangeSize(bytes: number): void {
+  if (bytes > MAX_CHANGE_BYTES)
+    throw new Error(`the change has ${bytes} bytes, and the limit is ${MAX_CHANGE_BYTES}`);
+}
+
+/** Throws unless the payload is a valid change that one of `keys` has signed. */
+export function readChange(
+  payload: Uint8Array,
+  keys: readonly string[],
+  isSigned: (key: string, line: string, signature: string) => boolean,
+): Change {
+  checkChangeSize(payload.length);
+  const text = latin1ToUtf8(latin1(payload, 0, payload.length));
+  const [line = "", signature = "", more] = text.trim().split(/\r?\n/, 3);
+  if (!line.startsWith("{") || signature === "" || more !== undefined)
+    throw new Error('this is not a signed change: make one with "frond fleet sign"');
+  // The signature comes first, so that only the office's input is parsed.
+  const signer = keys.find((key) => isSigned(key, line, signature));
+  if (signer === undefined) throw new Error("the signature matches no key in config_keys");
+  const [header, read] = [json.readStruct(line, VERSION), json.readStruct(line, CHANGE)];
+  if (header.ok && header.value.version !== CHANGE_VERSION)
+    throw new Error(`this release cannot read a change of version ${header.value.version}`);
+  if (!header.ok || !read.ok || read.value.key !== signer)
+    throw new Error("the change is malformed");
+  checkChange(read.value);
+  return read.value;
+}
+
+/** 0 without a serial. Lines that somebody has appended on the device do not hide it. */
+export const serialOf = (text: string): number =>
+  Number([...text.matchAll(SERIAL_LINES)].at(-1)?.[1] ?? 0);
+
+/** The text as a device stores it, with the serial as its last line. */
+export function withSerial(text: string, serial: number): string {
+  const body = text.replaceAll(SERIAL_LINES, "");
+  return `${body}${body.endsWith("\n") ? "" : "\n"}# serial: ${serial}\n`;
+}
