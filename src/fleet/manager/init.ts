@@ -310,6 +310,9 @@ async function create(
     // The account's lower limit then applies, in place of the default of 1,000.
     if (hasCode(error, CODES.maxConsumers) && config["max_consumers"] !== undefined)
       return create(setup, { ...config, max_consumers: undefined }, size, isSized);
+    const isFixed = setup.flags.replicas !== undefined || config["num_replicas"] === 1;
+    if (hasCode(error, CODES.noStorage) && !isFixed && (await isSingleServer(setup.api, config)))
+      return create(setup, { ...config, num_replicas: 1 }, size, isSized);
     const cannotReplicate = hasCode(
       error,
       CODES.notClustered,
@@ -319,7 +322,6 @@ async function create(
       CODES.maxStreams,
     );
     // A member that is down for a moment must not cost the fleet its replicas for good.
-    const isFixed = setup.flags.replicas !== undefined || config["num_replicas"] === 1;
     if (!cannotReplicate || isFixed || /offline/.test(error.reason)) throw error;
     const single = await create(setup, { ...config, num_replicas: 1 }, size, isSized).catch(
       (second: unknown) => Promise.reject(hasCode(second, CODES.noTier) ? error : second),
@@ -330,4 +332,16 @@ async function create(
       );
     return single;
   }
+}
+
+/**
+ * A single server checks the size of all replicas before it says that it has none, and its INFO may
+ * name a cluster. So this asks again for one byte, with a placement that no cluster can satisfy.
+ */
+function isSingleServer(api: JetStreamApi, config: NewStream): Promise<boolean> {
+  const probe = { num_replicas: REPLICAS, max_bytes: 1, placement: { tags: ["frond:nowhere"] } };
+  return api.call(`STREAM.CREATE.${config.name}`, { ...config, ...probe }).then(
+    () => false,
+    (error: unknown) => hasCode(error, CODES.notClustered),
+  );
 }

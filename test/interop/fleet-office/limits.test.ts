@@ -1,5 +1,5 @@
 /** The fleet manager below hubs with limits of their own, with an uplink, and through a leaf node. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { natsServer, natsServer210, ServerUnderTest, skipWithout, until } from "../servers.ts";
-import { Office, statesOf } from "./office.ts";
+import { Office, startHub, statesOf } from "./office.ts";
 
 const accounts = (limits = "enabled"): string =>
   `accounts { APP { jetstream: ${limits}, users: [{ user: u0, password: p }] } }`;
@@ -27,6 +27,19 @@ for (const kind of [natsServer, natsServer210]) {
     await o.fleet.request("a", "valve", "", { id: "x" });
     await o.has("x", { a: "waiting" });
     deepEqual(statesOf(await o.fleet.cancel("x")), { a: "cancelled" });
+  });
+
+  test(`a single ${kind.name} accepts a size that fits only once`, options, async (t) => {
+    const limits = ["{ max_file: 512MB }", "{ max_file: 512MB, max_bytes_required: true }"];
+    const servers = await startHub(t, kind, 1, limits);
+    for (const user of ["u0", "u1"]) {
+      const nc = await connect({ servers, user, pass: "p" });
+      t.after(() => nc.close());
+      const fleet = new FleetManager(nc);
+      await rejects(fleet.init({ maxBytes: 2 ** 30 }), /insufficient storage/);
+      const { streams } = await fleet.init({ maxBytes: 2 ** 28 });
+      deepEqual([streams.length, streams[0]?.maxBytes, streams[0]?.replicas], [3, 2 ** 28, 1]);
+    }
   });
 
   test(`${kind.name} with max_request_batch is read in batches`, options, async (t) => {
@@ -152,5 +165,19 @@ test(
       a: "waiting",
       b: "waiting",
     });
+  },
+);
+
+test(
+  "a cluster refuses a size that fits only without replicas",
+  { skip: skipWithout(natsServer) },
+  async (t) => {
+    const servers = await startHub(t, natsServer, 3, ["enabled", "{ max_file: 512MB }"]);
+    await Office.open(t, servers, 0, { replicas: 3 });
+    const nc = await connect({ servers, user: "u1", pass: "p" });
+    t.after(() => nc.close());
+    const fleet = new FleetManager(nc);
+    await rejects(fleet.init({ maxBytes: 2 ** 28 }), /insufficient storage/);
+    equal(await fleet.api.stream("FLEET_COMMANDS"), null);
   },
 );
