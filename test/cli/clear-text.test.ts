@@ -1,11 +1,15 @@
-/** The command line's transport starts TLS after the server's first INFO. */
-import { equal } from "node:assert/strict";
+/** A command that asks for TLS neither sends nor accepts anything in clear text. */
+import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { connectOverTcp } from "../../src/server/node/client-transport.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 import { start } from "../server/peers.ts";
 import { infoLine, infoProxy } from "../support/info-proxy.ts";
+import { reservePorts } from "../support/ports.ts";
+import { slowTest } from "../support/slow.ts";
 import { PATIENT } from "../support/until.ts";
 import { issue, saved } from "../transports/x509.ts";
+import { Desk } from "./frond-helpers.ts";
 
 test("a subscriber gets no message that arrived in clear text before TLS", async (t) => {
   const issuer = issue({ subject: "/CN=ca" });
@@ -25,4 +29,46 @@ test("a subscriber gets no message that arrived in clear text before TLS", async
   for await (const { type } of statuses) if (type === "reconnect") break;
   nc.publish("open", "real");
   equal((await messages.next()).value.string(), "real");
+});
+
+slowTest("a secure URL or a TLS flag holds for every connection of a command", async (t) => {
+  const issuer = issue({ subject: "/CN=ca" });
+  const ca = saved(issuer).certFile;
+  const tls = {
+    ...saved(issue({ subject: "/CN=hub", altNames: ["IP:127.0.0.1"], issuer })),
+    ...PATIENT,
+  };
+  const ports = await reservePorts(5);
+  const [hub = "", wss = "", plain = "", ws = "", down = ""] = ports.map(
+    (port) => `127.0.0.1:${port}`,
+  );
+  await start(t, {
+    port: ports[0],
+    tls,
+    websocket: { listen: wss, tls },
+    jetstream: { storeDir: directory() },
+  });
+  let logins = 0;
+  const authenticate = () => ++logins > 0;
+  await start(t, { port: ports[2], websocket: { listen: ws, noTls: true }, authenticate });
+  const desk = new Desk(t);
+  for (const [words, code, clearLogins] of [
+    [`tls://${hub} fleet init`, 0, 0],
+    [`tls://${hub},${plain} fleet`, 0, 0],
+    [`${hub},${plain} fleet`, 0, 0],
+    [`tls://${hub},${plain} rtt`, 1, 0],
+    [`tls://${hub} latency --server-b ${plain}`, 1, 0],
+    [`wss://${down},${ws} pub a b`, 1, 0],
+    [`ws://${ws},wss://${down} pub a b`, 1, 0],
+    [`ws://${ws} --tlsca CA pub a b`, 1, 0],
+    [`wss://${down},${wss} pub a b`, 0, 0],
+    [`ws://${wss} --tlsca CA pub a b`, 0, 0],
+    [`ws://${ws} pub a b`, 0, 1],
+  ] as const) {
+    const args = `--user a --password b -s ${words}`
+      .split(" ")
+      .map((word) => (word === "CA" ? ca : word));
+    const run = await desk.run(args, { SSL_CERT_FILE: ca });
+    deepEqual([run.code, logins], [code, clearLogins], `${words}: ${run.err}`);
+  }
 });

@@ -144,11 +144,12 @@ export async function connect(
 ): Promise<Link> {
   reportRefusals();
   const list = serverList(servers);
-  const options = connectionOptions(to, list);
+  const tls = requiredTls(to.settings, list);
+  const options = connectionOptions(to, list, tls);
   try {
     const first = list[0]?.protocol ?? "";
     const nc = await (/^wss?:$/.test(first)
-      ? wsconnect({ ...options, wsFactory: webSockets(to.settings, tlsName) })
+      ? wsconnect({ ...options, wsFactory: webSockets(tls, tlsName) })
       : withTlsProbe(connectOverTcp(options, { name: tlsName }), list, options));
     if (to.globals.trace) log(`>>> Connected to ${nc.getServer()}`);
     return new Link(nc, { ...to, settings: { ...to.settings, url: servers } });
@@ -206,7 +207,11 @@ export function serverList(servers: string): URL[] {
     });
 }
 
-function connectionOptions(to: Target, list: readonly URL[]): ConnectionOptions {
+function connectionOptions(
+  to: Target,
+  list: readonly URL[],
+  required?: TlsOptions,
+): ConnectionOptions {
   const { globals, settings } = to;
   if (settings.socks_proxy !== "") {
     throw new CliError("a SOCKS5 proxy cannot be used here, pass --socks-proxy none to go without");
@@ -214,7 +219,7 @@ function connectionOptions(to: Target, list: readonly URL[]): ConnectionOptions 
   const known = list.find((url) => url.username !== "");
   const who = authenticators(known === undefined ? settings : withUserOf(settings, known));
   // A WebSocket gets its certificates from webSockets() below.
-  const tls = /^wss?:$/.test(list[0]?.protocol ?? "") ? undefined : tlsOptions(settings, list);
+  const tls = /^wss?:$/.test(list[0]?.protocol ?? "") ? undefined : required;
   return {
     servers: list.map((url) => `${url.protocol}//${url.host}${webSocketPath(url)}`),
     name: globals.connectionName ?? `Frond CLI Version ${FROND_VERSION}`,
@@ -243,7 +248,11 @@ function withUserOf(settings: ContextSettings, url: URL): ContextSettings {
   return url.password === "" ? { ...bare, token: user } : { ...bare, user, password };
 }
 
-function tlsOptions(settings: ContextSettings, list: readonly URL[]): TlsOptions | undefined {
+/**
+ * The TLS options, or undefined if TLS is optional. A TLS flag or one secure URL of the command
+ * requires it for every connection, also where `list` has only some of the command's servers.
+ */
+function requiredTls(settings: ContextSettings, list: readonly URL[]): TlsOptions | undefined {
   const tls: TlsOptions = {};
   if (settings.ca !== "") tls.caFile = tlsPath(settings.ca, "ca");
   if (settings.cert !== "" && settings.key !== "") {
@@ -251,20 +260,23 @@ function tlsOptions(settings: ContextSettings, list: readonly URL[]): TlsOptions
     tls.keyFile = tlsPath(settings.key, "key");
   }
   if (settings.tls_first) tls.handshakeFirst = true;
-  const wanted = list.some((url) => url.protocol === "tls:");
+  const wanted = [...serverList(settings.url), ...list].some((url) =>
+    /^(?:tls|wss):$/.test(url.protocol),
+  );
   return wanted || Object.keys(tls).length > 0 ? tls : undefined;
 }
 
 /** Creates WebSockets with the context's certificates, which the built-in class does not accept. */
-function webSockets(settings: ContextSettings, tlsName: string | undefined): WsSocketFactory {
-  return (url) => {
-    const { protocol, hostname } = new URL(url);
-    const name = tlsName ?? hostname.replace(/^\[|\]$/g, "");
-    const tls = protocol === "wss:" ? nodeTlsOptions(name, tlsOptions(settings, [])) : {};
-    const socket = new WebSocket(url, tls);
+function webSockets(tls: TlsOptions | undefined, tlsName: string | undefined): WsSocketFactory {
+  return (text) => {
+    const url = new URL(text);
+    if (tls !== undefined) url.protocol = "wss:";
+    const encrypted = url.protocol === "wss:";
+    const name = tlsName ?? url.hostname.replace(/^\[|\]$/g, "");
+    const socket = new WebSocket(url, encrypted ? nodeTlsOptions(name, tls) : {});
     // `ws` implements the W3C interface that the client needs, but its types differ in details.
     const standard = socket as unknown as Awaited<ReturnType<WsSocketFactory>>["socket"];
-    return Promise.resolve({ socket: standard, encrypted: url.startsWith("wss:") });
+    return Promise.resolve({ socket: standard, encrypted });
   };
 }
 
