@@ -415,6 +415,28 @@ slowTest("names and payloads come from files and from standard input", async (t)
   match(stdout + stderr, /^\w+\n\w+\n.*empty payload.*--file -/);
 });
 
+slowTest("an empty name is an error, and a column header causes a warning", async (t) => {
+  const { fleet, desk } = await office(t);
+  await fleet("init");
+  for (const args of [
+    ["add", ""],
+    ["add", " \r"],
+    ["init", ""],
+    ["request", "", "valve"],
+  ]) {
+    const { code, err } = await fleet(...args);
+    equal(code, 1);
+    match(err, /"" cannot name a device/);
+  }
+  const mixed = await fleet("add", "a", "");
+  match(mixed.err + mixed.out, /skipped an empty name\nAdded 1 device/);
+  writeFileSync(join(desk.home, "names.csv"), '\uFEFF"Name";\r\nb;\r\n');
+  const headed = await fleet("add", "--names", "names.csv");
+  match(headed.err + headed.out, /"Name", looks like a column header.*\nAdded 2 devices/);
+  writeFileSync(join(desk.home, "names.csv"), "# name\ndevice-1\nname\n");
+  equal((await fleet("add", "--names", "names.csv")).err, "");
+});
+
 test("a file of names is read as editors and spreadsheets save it", () => {
   const wide = Buffer.from("\uFEFFa\r\nö\r\n", "utf16le");
   for (const file of [

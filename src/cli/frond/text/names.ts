@@ -10,6 +10,10 @@ export const NAMES_FLAG = [
   "Read names from this file, one on each line; - for standard input",
 ] as const;
 
+/** The usual titles of a spreadsheet's column of names. */
+const HEADING =
+  /^(?:(?:device|host|user|login|serial)s?(?:[ _-]?(?:name|id|number)s?)?|names?|ids?)$/i;
+
 /** `-` stands for standard input. */
 export function readInput(flag: string, path: string): Promise<Buffer> {
   return (path === "-" ? buffer(process.stdin) : readFile(path)).catch((error: unknown) => {
@@ -47,18 +51,36 @@ export function namesInFile(bytes: Buffer, path: string): string[] {
   });
 }
 
-/** The names of the arguments and then those of the file, each once. */
-export async function readNames(args: readonly string[], path?: string): Promise<string[]> {
+function warn(text: string): void {
+  process.stderr.write(`frond: warning: ${printable(text)}\n`);
+}
+
+/**
+ * The names of the arguments and then those of the file, each once. Empty arguments are skipped,
+ * and are an error if no name remains, unless `allowsEmpty`.
+ */
+export async function readNames(
+  args: readonly string[],
+  path?: string,
+  { allowsEmpty = false }: { readonly allowsEmpty?: boolean } = {},
+): Promise<string[]> {
   const given = args.flatMap(linesOf).filter((name) => name !== "");
   const list = given.find((name) => name.includes(","));
   if (list !== undefined)
-    process.stderr.write(
-      `frond: warning: "${printable(list)}" is one name, because a comma does not separate names. For a list, use --names FILE\n`,
+    warn(
+      `"${list}" is one name, because a comma does not separate names. For a list, use --names FILE`,
     );
   if (path === undefined && args.length === 0)
     throw new CliError("give at least one name, or --names FILE");
+  if (path === undefined && given.length === 0 && !allowsEmpty)
+    throw new CliError('"" cannot name a device: the argument is empty');
+  if (args.includes("")) warn("skipped an empty name");
   const read = path === undefined ? [] : namesInFile(await readInput("--names", path), path);
   if (path !== undefined && given.length + read.length === 0)
     throw new CliError(printable(`--names: ${path} has no names`));
+  if (HEADING.test(read[0] ?? ""))
+    warn(
+      `the first line of ${path}, "${read[0]}", looks like a column header, but is used as a name. If it is a header, delete it or start it with #`,
+    );
   return [...new Set([...given, ...read])];
 }

@@ -34,7 +34,7 @@ export function addManyUsers(user: Command): void {
     .requiredOption(...KEY_FLAG)
     .option("--dir <folder>", "Where to write NAME.creds", "creds");
   command.action(async (account: string, args: string[], flags: Flags) => {
-    const names = await readNames(args, flags.names);
+    const names = await readNames(args, flags.names, { allowsEmpty: true });
     return addUsers(placeOf(command, account), names.map(checkName), flags);
   });
 }
