@@ -48,6 +48,11 @@ export function roundTrip(ms: number | null): string {
 
 export const clockTime = (at: number): string => new Date(at).toLocaleTimeString("en-GB");
 
+export const dateText = (date?: string | number): string =>
+  date === undefined
+    ? NONE
+    : new Date(date).toLocaleString([], { dateStyle: "medium", timeStyle: "medium" });
+
 export const sentence = (text: string): string =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 

@@ -7,8 +7,14 @@ import { clockTime, NONE, size } from "../format.ts";
 
 const HEIGHT = 170;
 /** Both are legible on light and on dark. */
-const COLOURS = ["#2f86eb", "#d9822b"];
+export const COLOURS = ["#2f86eb", "#d9822b"];
 const GRID = { stroke: "#8884", width: 1 };
+export const AXIS = {
+  stroke: (plot: uPlot) => getComputedStyle(plot.root).color,
+  font: "11px system-ui, sans-serif",
+  grid: GRID,
+  ticks: { show: false },
+};
 const BINARY_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const MIN_SPAN_SECONDS = 60;
 
@@ -31,12 +37,6 @@ interface ChartProps {
 }
 
 function optionsOf({ lines, format }: ChartProps, width: number): uPlot.Options {
-  const axis = {
-    stroke: (plot: uPlot) => getComputedStyle(plot.root).color,
-    font: "11px system-ui, sans-serif",
-    grid: GRID,
-    ticks: { show: false },
-  };
   return {
     width,
     height: HEIGHT,
@@ -47,13 +47,13 @@ function optionsOf({ lines, format }: ChartProps, width: number): uPlot.Options 
     },
     axes: [
       {
-        ...axis,
+        ...AXIS,
         size: 26,
         space: 80,
         values: (_, ticks) => ticks.map((at) => clockTime(at * 1000)),
       },
       {
-        ...axis,
+        ...AXIS,
         ...(format === size && { incrs: BINARY_STEPS }),
         size: 64,
         values: (_, ticks) => ticks.map((tick) => (tick === 0 ? "0" : format(tick))),

@@ -12,16 +12,11 @@ import type { Paged } from "../../monitoring/dashboard/views.ts";
 import { type Live, usePolled } from "../api.ts";
 import { Icon, Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
-import { NONE, sentence, size } from "../format.ts";
+import { dateText, NONE, sentence, size } from "../format.ts";
 
 export const linkTo = (kind: "device" | "request", key: string): VNode => (
   <a href={`#/${kind}/${encodeURIComponent(key)}`}>{key}</a>
 );
-
-export const dateText = (date?: string): string =>
-  date === undefined
-    ? NONE
-    : new Date(date).toLocaleString([], { dateStyle: "medium", timeStyle: "medium" });
 
 export function Alerts({
   failures,

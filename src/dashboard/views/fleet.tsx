@@ -7,8 +7,9 @@ import { usePolled } from "../api.ts";
 import { Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
 import { ThemeButton } from "../components/theme.tsx";
-import { count, duration, NONE, plural, size } from "../format.ts";
-import { Alerts, dateText, linkTo, Requests, Results } from "./fleet-requests.tsx";
+import { count, dateText, duration, NONE, plural, size } from "../format.ts";
+import { Readings } from "./fleet-readings.tsx";
+import { Alerts, linkTo, Requests, Results } from "./fleet-requests.tsx";
 
 type FleetView = Paged<StreamDeviceRow> & StateCounts & Pick<StreamFleet, "gaps" | "problems">;
 
@@ -147,6 +148,7 @@ function Device({ name }: { name: string }): VNode {
             </dl>
           </section>
         )}
+        {data && document.body.hasAttribute("data-readings") && <Readings name={name} />}
         <Results of={{ name }} />
       </div>
     </>

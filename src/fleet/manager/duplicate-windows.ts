@@ -1,6 +1,7 @@
 /** Finds the streams whose duplicate window is on course to need too much of the hub's memory. */
 import { formatDuration, type Millis, printable } from "../../core/index.ts";
 import { type Problem, problemOf } from "../contract/problems.ts";
+import { READINGS_STREAM } from "../contract/readings.ts";
 import { NANOS } from "../contract/settings.ts";
 import { clockOf, CODES, hasCode, type JetStreamApi, type StreamInfo } from "./api.ts";
 
@@ -9,8 +10,6 @@ const BYTES_PER_ID = 115;
 const GIGABYTE = 1e9;
 /** The first few messages of a new stream are spread over at least this time. */
 const MIN_SPAN: Millis = 10_000;
-/** The stream of the fleet guide, which a login may be able to read without listing all streams. */
-const READINGS_STREAM = "READINGS";
 
 type DatedStream = StreamInfo & {
   readonly config: { readonly retention: string; readonly first_seq?: number };

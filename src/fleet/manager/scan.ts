@@ -131,7 +131,7 @@ function progressOf(
 }
 
 /** More messages may follow a `batch` or a `single`. nats-server 2.10 has no batches. */
-async function readDirectly(
+export async function readDirectly(
   api: JetStreamApi,
   stream: string,
   query: object,

@@ -4,6 +4,7 @@ import { target } from "../../../client/connect.ts";
 import { byteSize, countOf, duration } from "../../../flags.ts";
 import { NAMES_FLAG, readNames } from "../../../text/names.ts";
 import type { AddOptions, InitOptions, PruneOptions } from "../../../../../fleet/manager/index.ts";
+import type { ReadingsFlags } from "../readings/print.ts";
 import type { RequestFlags, ResultFlags } from "./requests.ts";
 import type { ServeFlags } from "./serve.ts";
 
@@ -41,11 +42,21 @@ export function addStreamCommands(fleet: Command): void {
     (await import("./run.ts")).add(target(add), await readNames(names, flags.names), flags),
   );
   addRequestCommands(fleet);
+  const readings = fleet
+    .command("readings")
+    .description("Print the last value, time and age of each of a device's subjects")
+    .argument("<name>", "The device")
+    .argument("[subject]", "What follows telemetry.NAME., which may have wildcards", ">")
+    .option("-j, --json", "Print an array of readings");
+  readings.action(async (name: string, subject: string, flags: ReadingsFlags) =>
+    (await import("../readings/print.ts")).printReadings(target(readings), name, subject, flags),
+  );
   const serve = fleet
     .command("serve")
     .description("Serve the devices, requests and /metrics of a fleet over HTTP, without a login")
     .option("--host <host>", "The address to listen on", "127.0.0.1")
-    .option("--port <port>", "The port to listen on, or 0 for any", countOf, DEFAULT_PORT);
+    .option("--port <port>", "The port to listen on, or 0 for any", countOf, DEFAULT_PORT)
+    .option("--readings", "Also show and chart the readings of each device");
   serve.action(async (flags: ServeFlags) => (await import("./run.ts")).serve(target(serve), flags));
 }
 

@@ -8,18 +8,21 @@ import { readFleet } from "../../../../../fleet/manager/list.ts";
 import { RequestLists } from "../../../../../fleet/manager/history/lists.ts";
 
 /** A reading is reused for this long, or for a multiple of the time that it took, up to a limit. */
-const [MIN_REUSE, REUSE_FACTOR, MAX_REUSE] = [1000, 4, 10_000];
+const MIN_REUSE = 1000;
+const REUSE = { factor: 4, max: 10_000 };
 /** The page gives up after 8 s, and Prometheus after 10 s. */
 const PATIENCE = 4000;
 
 export class Reading<T> {
   readonly #read: () => Promise<T>;
+  readonly #reuse: typeof REUSE;
   #beganAt = 0;
   #current: Promise<T> | null = null;
   #last: Promise<T> | null = null;
   #staleAt = 0;
 
-  constructor(read: () => Promise<T>) {
+  constructor(read: () => Promise<T>, reuse = REUSE) {
+    this.#reuse = reuse;
     this.#read = read;
   }
 
@@ -30,10 +33,10 @@ export class Reading<T> {
     const ended = (factor: number) => (): void => {
       const now = performance.now();
       this.#last = this.#current;
-      this.#staleAt = now + Math.min(MAX_REUSE, Math.max(MIN_REUSE, factor * (now - began)));
+      this.#staleAt = now + Math.min(this.#reuse.max, Math.max(MIN_REUSE, factor * (now - began)));
     };
     this.#current = this.#read();
-    this.#current.then(ended(REUSE_FACTOR), ended(0));
+    this.#current.then(ended(this.#reuse.factor), ended(0));
     return this.#current;
   }
 

@@ -16,21 +16,25 @@ import { hostPort } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";
 import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
+import { readingViews } from "../readings/views.ts";
 import { fleetMetrics } from "./metrics.ts";
 import { Readings } from "./readings.ts";
-import { VIEWS } from "./views.ts";
+import { type View, VIEWS } from "./views.ts";
 
 export interface ServeFlags {
   readonly host: string;
   readonly port: number;
+  readonly readings?: boolean;
 }
 
 /** Resolves at SIGINT or SIGTERM. */
-export async function serveFleet(api: JetStreamApi, { host, port }: ServeFlags): Promise<void> {
+export async function serveFleet(api: JetStreamApi, flags: ServeFlags): Promise<void> {
+  const { host, port } = flags;
+  const views = new Map([...VIEWS, ...(flags.readings === true ? readingViews(api) : [])]);
   const readings = new Readings(api);
   const server = createServer((request, response) => {
     const isLocal = isLoopback((server.address() as AddressInfo).address);
-    void route(request, readings, isLocal)
+    void route(request, readings, views, isLocal)
       .catch((error: unknown) =>
         refusal(error instanceof MonitorError ? error : new MonitorError(500, messageOf(error))),
       )
@@ -52,6 +56,7 @@ export async function serveFleet(api: JetStreamApi, { host, port }: ServeFlags):
   });
   const url = `http://${hostPort(host, String((server.address() as AddressInfo).port))}`;
   outLine(`Serving the devices at ${url}/ui/ and their metrics at ${url}/metrics`);
+  if (flags.readings === true) outLine("Open that page, and click a device to see its readings");
   // The first count reads all stored requests, so it begins before anybody asks.
   readings.requests.get().catch(() => null);
   const stopped = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]).then(
@@ -73,6 +78,7 @@ function escapeLines(member: string, value: unknown): unknown {
 async function route(
   request: IncomingMessage,
   readings: Readings,
+  views: ReadonlyMap<string, View>,
   isLocal: boolean,
 ): Promise<Reply> {
   if (!["GET", "HEAD"].includes(request.method ?? ""))
@@ -89,7 +95,7 @@ async function route(
     const body = fleetMetrics(fleet, requests);
     return { status: 200, headers: { "Content-Type": PROMETHEUS_CONTENT_TYPE }, body };
   }
-  const view = VIEWS.get(path);
+  const view = views.get(path);
   if (view !== undefined) {
     const body = JSON.stringify(await view(readings, new URLSearchParams(search)), escapeLines);
     return { status: 200, headers: { "Content-Type": "application/json" }, body };
@@ -97,7 +103,8 @@ async function route(
   if (!path.startsWith("/ui/")) throw new MonitorError(404, "page not found");
   const reply = await asset(path.slice("/ui/".length) || "index.html", request);
   // The attribute makes the dashboard's script show only the devices.
+  const body = `<body data-fleet${views.has("/ui/api/readings") ? " data-readings" : ""}`;
   return path === "/ui/" && reply.body
-    ? { ...reply, body: reply.body.replace("<body", "<body data-fleet") }
+    ? { ...reply, body: reply.body.replace("<body", body) }
     : reply;
 }

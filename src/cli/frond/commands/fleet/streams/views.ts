@@ -24,10 +24,9 @@ import { errorText } from "../../../errors.ts";
 import type { Reading, Readings } from "./readings.ts";
 import { selectDevices, STREAM_ORDERS, streamDeviceStatus } from "./table.ts";
 
-export const VIEWS: ReadonlyMap<
-  string,
-  (readings: Readings, query: URLSearchParams) => Promise<object>
-> = new Map([
+export type View = (readings: Readings, query: URLSearchParams) => Promise<object>;
+
+export const VIEWS: ReadonlyMap<string, View> = new Map([
   ["/ui/api/devices", devicesView],
   ["/ui/api/device", deviceView],
   ["/ui/api/requests", requestsView],
@@ -38,7 +37,7 @@ function unavailable(error: unknown): never {
   throw new MonitorError(503, errorText(error));
 }
 
-const valueOf = <T>(reading: Reading<T>): Promise<T> =>
+export const valueOf = <T>(reading: Reading<T>): Promise<T> =>
   reading
     .soon()
     .then((value) => value ?? reading.get())
@@ -86,10 +85,15 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
   };
 }
 
-async function deviceView(readings: Readings, query: URLSearchParams): Promise<object> {
-  const fleet = await valueOf(readings.fleet);
+export function namedDevice(fleet: StreamFleet, query: URLSearchParams): StreamDevice {
   const device = fleet.devices.find(({ name }) => name === query.get("name"));
   if (device === undefined) throw new MonitorError(404, "the fleet has no device of this name");
+  return device;
+}
+
+async function deviceView(readings: Readings, query: URLSearchParams): Promise<object> {
+  const fleet = await valueOf(readings.fleet);
+  const device = namedDevice(fleet, query);
   // The page shows each problem apart from the state.
   return {
     ...rowOf(device, fleet),
@@ -106,7 +110,7 @@ const timeOf = ({ sent, finished }: Partial<RequestRow>): number =>
 const newestFirst = (a: Partial<RequestRow>, b: Partial<RequestRow>): number =>
   timeOf(b) - timeOf(a);
 
-function filtered<Row>(
+export function filtered<Row>(
   rows: readonly Row[],
   query: URLSearchParams,
   texts: (row: Row) => (string | null | undefined)[],

@@ -1,0 +1,145 @@
+/** The table and the chart of `frond fleet serve --readings`. All open pages share what is read. */
+import {
+  type ReadingChart,
+  type ReadingPageRow,
+  readingsPrefix,
+} from "../../../../../fleet/contract/readings.ts";
+import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
+import {
+  type Latest,
+  readingRow,
+  readLatest,
+  type Sensor,
+} from "../../../../../fleet/manager/readings/latest.ts";
+import { type Point, readRecent } from "../../../../../fleet/manager/readings/recent.ts";
+import { counted } from "../../../../../fleet/manager/words.ts";
+import { pageOf } from "../../../../../monitoring/dashboard/paging.ts";
+import { MonitorError } from "../../../../../monitoring/index.ts";
+import { commas } from "../../../text/output.ts";
+import { Reading, type Readings } from "../streams/readings.ts";
+import { filtered, namedDevice, valueOf, type View } from "../streams/views.ts";
+import { silenceNote, silentFirst, timeNote, withRemedy } from "./notes.ts";
+
+const [MAX_KEPT, MAX_RUNNING, MAX_FIELDS] = [32, 4, 64];
+/** A page that stays open keeps the hub busy for about a twentieth of the time. */
+const REUSE = { factor: 20, max: 60_000 };
+
+/** Keeps the most recently used results, and limits the reads that run at once. */
+class Cache<T> {
+  readonly #kept = new Map<string, Reading<T>>();
+  #running = 0;
+
+  /** `read` gets its own previous result. */
+  get(key: string, read: (before: T | undefined) => Promise<T>): Promise<T> {
+    const reading = this.#kept.get(key) ?? this.#create(read);
+    this.#kept.delete(key);
+    this.#kept.set(key, reading);
+    for (const old of [...this.#kept.keys()].slice(0, -MAX_KEPT)) this.#kept.delete(old);
+    return valueOf(reading);
+  }
+
+  #create(read: (before: T | undefined) => Promise<T>): Reading<T> {
+    let result: T | undefined;
+    return new Reading(async () => {
+      if (this.#running === MAX_RUNNING) throw new Error("too many pages are loading readings");
+      this.#running++;
+      result = await read(result).finally(() => this.#running--);
+      return result;
+    }, REUSE);
+  }
+}
+
+/** Unlike the text itself, this passes through a page and a URL unchanged. */
+const keyOf = (text: string): string => Buffer.from(text).toString("base64url");
+
+function pageRow(sensor: Sensor, now: number): ReadingPageRow {
+  const row = { ...readingRow(sensor, now), value: undefined };
+  return {
+    ...row,
+    key: keyOf(row.subject),
+    hasNumber: sensor.last.numbers.size > 0,
+    silence: silenceNote(row),
+    timeNote: timeNote(row),
+  };
+}
+
+export function readingViews(api: JetStreamApi): [path: string, view: View][] {
+  const [tables, charts] = [new Cache<Latest>(), new Cache<Recent>()];
+  const latestOf = (name: string): Promise<Latest> =>
+    tables.get(name, () => readLatest(api, `${readingsPrefix(name)}>`));
+
+  async function table(hub: Readings, query: URLSearchParams): Promise<object> {
+    const { name } = namedDevice(await valueOf(hub.fleet), query);
+    const { sensors, now, gaps } = await latestOf(name);
+    const rows = sensors.map((sensor) => pageRow(sensor, now())).sort(silentFirst);
+    const found = filtered(rows, query, (row) => [row.subject, row.text, row.silence]);
+    return {
+      ...pageOf(found, query),
+      silent: rows.filter((row) => row.silent).length,
+      gaps: gaps.map((gap) => withRemedy(gap, name)),
+    };
+  }
+
+  async function chart(hub: Readings, query: URLSearchParams): Promise<ReadingChart> {
+    const { name } = namedDevice(await valueOf(hub.fleet), query);
+    const find = ({ sensors }: Latest): Sensor => {
+      const found = sensors.find(({ subject }) => keyOf(subject) === query.get("key"));
+      if (found !== undefined) return found;
+      throw new MonitorError(404, "the hub has no readings on this subject");
+    };
+    const latest = await latestOf(name);
+    const sensor = find(latest);
+    // A recreated stream uses its sequences again.
+    const recent = await charts.get(
+      `${sensor.stream.created} ${sensor.subject}`,
+      async (before) => {
+        const current = find(await latestOf(name));
+        return { points: await readRecent(api, current, before?.points), count: current.count };
+      },
+    );
+    const now = latest.now();
+    return { ...seriesOf(recent, query.get("field")), row: pageRow(sensor, now), now };
+  }
+
+  return [
+    ["/ui/api/readings", table],
+    ["/ui/api/chart", chart],
+  ];
+}
+
+interface Recent {
+  readonly points: readonly Point[];
+  /** Of all stored readings of the subject. */
+  readonly count: number;
+}
+
+function seriesOf(
+  { points, count }: Recent,
+  key: string | null,
+): Omit<ReadingChart, "row" | "now"> {
+  const names = new Set(points.flatMap(({ numbers }) => [...numbers.keys()]));
+  const fields = [...names].slice(0, MAX_FIELDS).map((name) => ({ name, key: keyOf(name) }));
+  const field = Math.max(
+    0,
+    fields.findIndex((one) => one.key === key),
+  );
+  const numeric = points.flatMap((point) => {
+    const value = point.numbers.get(fields[field]?.name ?? "");
+    return value === undefined ? [] : { ...point, value };
+  });
+  const timed = numeric.filter(({ isUncertain }) => !isUncertain);
+  const unique = new Map(timed.map((one) => [`${one.stamp ?? one.seq} ${one.value}`, one]));
+  const shown = [...unique.values()].sort((a, b) => a.time - b.time);
+  const omits = (omitted: number, why: string): string | false =>
+    omitted > 0 && `The chart omits ${counted(omitted, "reading")} ${why}`;
+  const gaps = [
+    points.length < count &&
+      `Only the last ${commas(points.length)} of ${commas(count)} readings were read`,
+    omits(points.length - numeric.length, "without this number"),
+    omits(numeric.length - timed.length, "with an uncertain time"),
+    shown.some(({ stamp }) => stamp === undefined) &&
+      "Readings without a time of their own are shown at their arrival",
+  ].filter((gap) => gap !== false);
+  const [times, values] = [shown.map(({ time }) => time), shown.map(({ value }) => value)];
+  return { fields, field, times, values, gaps };
+}

@@ -1,0 +1,118 @@
+/** Draws a sensor's numbers over time. Unlike a link's samples, they are irregular and can be negative. */
+import type { VNode } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import uPlot from "uplot";
+import type { ReadingChart } from "../../fleet/contract/readings.ts";
+import { dateText, NONE } from "../format.ts";
+import { AXIS, COLOURS, useWidth } from "./charts.tsx";
+
+const HEIGHT = 240;
+const [MINUTE, DAY] = [60_000, 86_400_000];
+/** The line breaks at a pause of this many median intervals. */
+const GAP_INTERVALS = 5;
+const FEW_POINTS = 60;
+const DIGIT_WIDTH = 7;
+const NUMBER = new Intl.NumberFormat("en", { maximumSignificantDigits: 12 });
+
+export const numberText = (value: number): string =>
+  value !== 0 && Math.abs(value) < 1e-6 ? value.toExponential(2) : NUMBER.format(value);
+
+function withGaps({ times, values }: ReadingChart): uPlot.AlignedData {
+  const pauses = times.map((time, i) => time - (times[i - 1] ?? time));
+  const median = pauses.toSorted((a, b) => a - b)[pauses.length >> 1] ?? 0;
+  const isAfterGap = (i: number): boolean =>
+    (pauses[i] ?? 0) > Math.max(MINUTE, GAP_INTERVALS * median);
+  return [
+    times.flatMap((time, i) => (isAfterGap(i) ? [time - 1, time] : time)),
+    values.flatMap((value, i) => (isAfterGap(i) ? [null, value] : value)),
+  ];
+}
+
+/** It ends at the present, so that silence shows as empty space, but leaves the readings half the width. */
+function timeRange({ times, now }: ReadingChart): uPlot.Range.MinMax {
+  const [first, last] = [times[0] ?? now, times.at(-1) ?? now];
+  const span = Math.max(MINUTE, last - first);
+  return [last - 1.02 * span, Math.max(last, Math.min(now, last + span)) + 0.02 * span];
+}
+
+function valueRange(_: uPlot, min: number, max: number): uPlot.Range.MinMax {
+  const isFlat = max - min <= 1e-9 * Math.abs(max);
+  const margin = (isFlat ? Math.abs(max) : max - min) / 10 || 1;
+  return [min - margin, max + margin];
+}
+
+/** The first tick of each day also has the date. */
+function timeLabels(ticks: readonly number[], step: number): string[] {
+  const days = ticks.map((at) =>
+    new Date(at).toLocaleDateString([], { month: "short", day: "numeric" }),
+  );
+  if (step >= DAY) return days;
+  const timeStyle = step < MINUTE ? "medium" : "short";
+  return ticks.map((at, i) => {
+    const time = new Date(at).toLocaleTimeString([], { timeStyle });
+    return days[i] === days[i - 1] ? time : `${time}\n${days[i]}`;
+  });
+}
+
+/** A point without neighbours has no line, so it always gets a dot. */
+function dotted({ data: [, values = []] }: uPlot): number[] {
+  const has = (i: number): boolean => typeof values[i] === "number";
+  return [...values.keys()].filter((i) => has(i) && (values.length <= FEW_POINTS || !has(i + 1)));
+}
+
+function optionsOf(current: () => ReadingChart, width: number): uPlot.Options {
+  const [colour = ""] = COLOURS;
+  const legend =
+    (format: (value: number) => string): uPlot.Series.Value =>
+    (plot, value: number | null, series, index) => {
+      const shown = index === null ? plot.data[series]?.at(-1) : value;
+      return typeof shown === "number" ? format(shown) : NONE;
+    };
+  return {
+    width,
+    height: HEIGHT,
+    ms: 1,
+    padding: [10, 32, 0, 0],
+    cursor: { y: false, drag: { x: false } },
+    scales: { x: { range: () => timeRange(current()) }, y: { range: valueRange } },
+    axes: [
+      {
+        ...AXIS,
+        size: 42,
+        space: 85,
+        values: (_, ticks, __, ___, step) => timeLabels(ticks, step),
+      },
+      {
+        ...AXIS,
+        values: (_, ticks) => ticks.map(numberText),
+        size: (_, labels: string[] | null) =>
+          12 + DIGIT_WIDTH * Math.max(3, ...(labels ?? []).map(({ length }) => length)),
+      },
+    ],
+    series: [
+      { value: legend(dateText) },
+      {
+        stroke: colour,
+        width: 2,
+        points: { show: false, filter: dotted, size: 7, fill: colour },
+        value: legend(numberText),
+      },
+    ],
+  };
+}
+
+export function ReadingPlot({ chart, label }: { chart: ReadingChart; label: string }): VNode {
+  const box = useRef<HTMLDivElement>(null);
+  const plot = useRef<uPlot | null>(null);
+  const latest = useRef(chart);
+  latest.current = chart;
+  const width = useWidth(box);
+  useEffect(() => {
+    if (box.current === null || width === 0) return undefined;
+    const options = optionsOf(() => latest.current, width);
+    const made = (plot.current = new uPlot(options, withGaps(chart), box.current));
+    return () => made.destroy();
+  }, [width]);
+  useEffect(() => plot.current?.setData(withGaps(chart)));
+  return <div ref={box} role="img" aria-label={label} />;
+}

@@ -1,0 +1,130 @@
+/** The readings on a device's page of `frond fleet serve --readings`: a chart, and each subject's last value. */
+import type { VNode } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import {
+  type ReadingChart,
+  type ReadingPageRow,
+  readingsPrefix,
+} from "../../fleet/contract/readings.ts";
+import type { Paged } from "../../monitoring/dashboard/views.ts";
+import { usePolled } from "../api.ts";
+import { numberText, ReadingPlot } from "../components/reading-plot.tsx";
+import { Pair, State } from "../components/status.tsx";
+import { type Column, TableCard, useTable } from "../components/table.tsx";
+import { count, dateText, duration, plural, sentence, size } from "../format.ts";
+
+type ReadingsView = Paged<ReadingPageRow> & { silent: number; gaps: readonly string[] };
+
+const localSubject = ({ subject }: ReadingPageRow): string => subject.split(".").slice(2).join(".");
+
+const COLUMNS: readonly Column<ReadingPageRow>[] = [
+  {
+    title: "Last value",
+    look: "wide",
+    cell: ({ text, truncated, size: bytes }) => (
+      <Pair below={truncated === true ? `Cut from ${size(bytes)}` : ""}>
+        <code class="lines" tabIndex={text.length > 100 ? 0 : undefined}>
+          {text || "(empty)"}
+        </code>
+      </Pair>
+    ),
+  },
+  {
+    title: "Age",
+    cell: ({ age, silent, silence }) => (
+      <Pair below={silence}>
+        {silent ? <State level="warning">{duration(1000 * age)}</State> : duration(1000 * age)}
+      </Pair>
+    ),
+  },
+  { title: "Time", cell: ({ time, timeNote }) => <Pair below={timeNote}>{dateText(time)}</Pair> },
+  { title: "Stored", look: "number", cell: (row) => count(row.count) },
+];
+
+function summaryOf({ values }: ReadingChart): string {
+  if (values.length === 0) return "No reading can be charted";
+  const [low, high] = [Math.min(...values), Math.max(...values)].map(numberText);
+  return `${plural(values.length, "reading")} ${low === high ? `of ${low}` : `from ${low} to ${high}`}`;
+}
+
+function ChartCard({ name, row }: { name: string; row: ReadingPageRow }): VNode {
+  const [field, setField] = useState("");
+  const { data, failure } = usePolled<ReadingChart>("chart", { name, key: row.key, field });
+  const { silent, age } = data?.row ?? row;
+  const { fields = [], gaps = [] } = data ?? {};
+  return (
+    <section class={failure ? "card chart stale" : "card chart"} aria-label="Chart">
+      <div class="card-head">
+        <h2>{localSubject(row)}</h2>
+        {data && <p class="muted">{summaryOf(data)}</p>}
+        {silent && <State level="warning">{`Silent for ${duration(1000 * age)}`}</State>}
+        {data && fields.some((one) => one.name !== "value") && (
+          <select
+            aria-label="Number to chart"
+            value={field || fields[data.field]?.key}
+            onChange={(event) => setField(event.currentTarget.value)}
+          >
+            {fields.map((one) => (
+              <option key={one.key} value={one.key}>
+                {one.name}
+              </option>
+            ))}
+          </select>
+        )}
+      </div>
+      {data === null && failure === null && <div class="empty">Loading…</div>}
+      {data && data.values.length > 0 && <ReadingPlot chart={data} label={summaryOf(data)} />}
+      <small>{[...(failure ? [failure.text] : []), ...gaps].map(sentence).join(" ")}</small>
+    </section>
+  );
+}
+
+export function Readings({ name }: { name: string }): VNode {
+  const table = useTable();
+  const live = usePolled<ReadingsView>("readings", { ...table.query, name });
+  const { data, failure } = live;
+  const [charted, setCharted] = useState<ReadingPageRow | undefined>(undefined);
+  const top = useRef<HTMLDivElement>(null);
+  useEffect(() => setCharted((old) => old ?? data?.rows.find((row) => row.hasNumber)), [data]);
+  const choose = (row: ReadingPageRow): void => {
+    setCharted(row);
+    top.current?.firstElementChild?.scrollIntoView({ block: "nearest" });
+  };
+  const subject: Column<ReadingPageRow> = {
+    title: "Subject",
+    look: "wide",
+    cell: (row) => (
+      <button
+        aria-pressed={row.key === charted?.key}
+        title={`Chart ${row.subject}`}
+        onClick={() => choose(row)}
+      >
+        {localSubject(row)}
+      </button>
+    ),
+  };
+  const warnings = data && [
+    ...(failure ? [`These readings may be outdated: ${failure.text}`] : []),
+    ...data.gaps,
+  ];
+  return (
+    <div ref={top} class="stack readings">
+      {charted && <ChartCard key={charted.key} name={name} row={charted} />}
+      {warnings?.map((text) => (
+        <State key={text} level="warning">
+          {text}
+        </State>
+      ))}
+      <TableCard
+        title="Readings"
+        note={data?.silent ? `${count(data.silent)} silent` : ""}
+        state={table}
+        live={live}
+        columns={[subject, ...COLUMNS]}
+        rowKey={(row) => row.key}
+        rowClass={(row) => (row.silent ? "warning" : "")}
+        empty={`The hub has no readings on ${readingsPrefix(name)}> yet.`}
+      />
+    </div>
+  );
+}

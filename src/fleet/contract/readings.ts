@@ -1,0 +1,51 @@
+/** A device's readings as the office shows them. Subjects, values and field names come from devices: escape them. */
+
+export const READINGS_STREAM = "READINGS";
+export const readingsPrefix = (name: string): string => `telemetry.${name}.`;
+
+/** The last stored reading of a subject. Dates are RFC 3339, and durations are in seconds. */
+export interface ReadingRow {
+  readonly subject: string;
+  /** The payload without its time: a JSON value, or else text. Null if it is binary or `truncated`. */
+  readonly value: unknown;
+  /** The same for display, with each number as it was published. */
+  readonly text: string;
+  readonly truncated?: boolean | undefined;
+  /** Of the stored payload, in bytes. */
+  readonly size: number;
+  readonly time: string;
+  /** `hub` if the reading has no time of its own, so that `time` equals `stored`. */
+  readonly time_source: "device" | "hub";
+  /** The device has marked the time, or it lies in the future. `age` then counts from `stored`. */
+  readonly time_uncertain?: boolean | undefined;
+  readonly stored: string;
+  readonly age: number;
+  /** The number of stored readings, including repeats. */
+  readonly count: number;
+  /** The next reading is overdue. */
+  readonly silent: boolean;
+  /** The mean time between the readings of a silent subject, if it is known. */
+  readonly interval?: number | undefined;
+}
+
+/** A row of the device's page. The page sends a `key` back, because it gets all other texts escaped. */
+export interface ReadingPageRow extends Omit<ReadingRow, "value"> {
+  readonly key: string;
+  readonly hasNumber: boolean;
+  readonly silence: string;
+  readonly timeNote: string;
+}
+
+/** One number of a subject over time. Times are milliseconds since 1970, in ascending order. */
+export interface ReadingChart {
+  readonly row: ReadingPageRow;
+  /** The paths of the numbers in an object. A bare number has the name `value`. */
+  readonly fields: readonly { readonly key: string; readonly name: string }[];
+  /** The index of the field that `values` has. */
+  readonly field: number;
+  readonly times: readonly number[];
+  readonly values: readonly number[];
+  readonly now: number;
+  /** What the chart leaves out, in sentences. */
+  readonly gaps: readonly string[];
+}

@@ -1,0 +1,52 @@
+/** Reads stored readings within a limit on calls and bytes. It creates no consumer. */
+import type { JetStreamApi } from "../api.ts";
+import { readDirectly, readMessage } from "../scan.ts";
+import type { Stored } from "../stored.ts";
+
+/** A message's size is unknown until it arrives, so the calls in flight can exceed the bytes. */
+export class ReadBudget {
+  readonly #api: JetStreamApi;
+  #calls: number;
+  #bytes: number;
+
+  constructor(api: JetStreamApi, calls: number, bytes: number) {
+    this.#api = api;
+    this.#calls = calls;
+    this.#bytes = bytes;
+  }
+
+  get isSpent(): boolean {
+    return this.#calls <= 0 || this.#bytes <= 0;
+  }
+
+  /** Null if there is no such message, or if the budget is spent. */
+  async one(stream: string, query: object): Promise<Stored | null> {
+    if (this.isSpent) return null;
+    const [direct] = await this.#direct(stream, query, 1);
+    if (direct !== undefined) return direct;
+    // The stream allows no direct gets, or the replica lags.
+    const message = await readMessage(this.#api, stream, query);
+    if (message !== null) this.#charge(message);
+    return message;
+  }
+
+  /** A hub without batches returns one message or none. */
+  async batch(stream: string, query: object, batch: number): Promise<Stored[]> {
+    if (this.isSpent) return [];
+    return this.#direct(stream, { ...query, batch, max_bytes: this.#bytes }, batch);
+  }
+
+  async #direct(stream: string, query: object, count: number): Promise<Stored[]> {
+    const messages: Stored[] = [];
+    this.#calls--;
+    await readDirectly(this.#api, stream, query, (message) => {
+      this.#charge(message);
+      return messages.push(message) < count;
+    });
+    return messages;
+  }
+
+  #charge({ size, headers }: Stored): void {
+    this.#bytes -= size + headers.text.length;
+  }
+}

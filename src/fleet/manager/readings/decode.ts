@@ -1,0 +1,109 @@
+/** Finds the time, the value and the numbers in a stored reading, whose bytes a device controls. */
+import { isUtf8 } from "node:buffer";
+import type { Stored } from "../stored.ts";
+
+const MAX_TEXT = 2048;
+const [MAX_FIELDS, MAX_DEPTH, MAX_PATH] = [32, 4, 100];
+/** A time that is further ahead of its arrival is wrong. Trusting it would hide a dead sensor. */
+const MAX_LEAD = 60_000;
+const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/i;
+/** What a spool puts at the start of an object, whatever its `time_key` is. */
+const SPOOL_STAMP = /^\s*\{"([^"\\]{1,64})":"[\dT:-]{19}\.\d{6}Z",?(?:"time_uncertain":true,?)?/;
+
+type Members = Record<string, unknown>;
+
+export interface Decoded {
+  readonly seq: number;
+  readonly size: number;
+  /** When the hub stored it, in milliseconds since 1970. */
+  readonly stored: number;
+  /** The time of its publish as the device wrote it, which all repeats share. */
+  readonly stamp: string | undefined;
+  /** The time of `stamp`, or else `stored`. */
+  readonly time: number;
+  readonly isUncertain: boolean;
+  readonly value: unknown;
+  readonly text: string;
+  readonly isTruncated: boolean;
+  /** By their path, such as `ENERGY.Power`. */
+  readonly numbers: ReadonlyMap<string, number>;
+}
+
+const isNested = (value: unknown): value is Members => typeof value === "object" && value !== null;
+const isTime = (value: unknown): value is string =>
+  typeof value === "string" && RFC_3339.test(value) && !Number.isNaN(Date.parse(value));
+const isControl = (byte: number): boolean => byte < 32 && byte !== 9 && byte !== 10 && byte !== 13;
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+export function decodeReading({ seq, size, time: stored, data, headers }: Stored): Decoded {
+  const header = [headers.get("Frond-Time")].find(isTime);
+  const content: Content =
+    isUtf8(data) && !data.some(isControl)
+      ? contentOf(new TextDecoder().decode(data), header === undefined)
+      : { value: null, text: `(binary, ${size.toLocaleString("en")} B)` };
+  const { value, text, stamp = header } = content;
+  const time = stamp === undefined ? stored : Date.parse(stamp);
+  const isMarked = content.isMarked ?? headers.get("Frond-Time-Uncertain") === "true";
+  const isTruncated = text.length > MAX_TEXT;
+  return {
+    seq,
+    size,
+    stored,
+    stamp,
+    time,
+    isUncertain: isMarked || time > stored + MAX_LEAD,
+    value: isTruncated ? null : value,
+    // A slice alone would keep the whole payload in memory.
+    text: Buffer.from(text.slice(0, MAX_TEXT)).toString(),
+    isTruncated,
+    numbers: numbersOf(isNested(value) ? value : { value }),
+  };
+}
+
+interface Content {
+  readonly value: unknown;
+  readonly text: string;
+  readonly stamp?: string;
+  readonly isMarked?: boolean;
+}
+
+/** Undoes `timestamp: json`. The text is cut from the payload, because parsing rounds a long number. */
+function contentOf(payload: string, needsTime: boolean): Content {
+  const whole = parsed(payload);
+  if (!needsTime || !isNested(whole)) return { value: whole, text: payload.trim() };
+  const [start = "", spoolKey = "time"] = SPOOL_STAMP.exec(payload) ?? [];
+  const key = ["published", spoolKey, "time"].find((one) => isTime(whole[one]));
+  if (key === undefined) return { value: whole, text: payload.trim() };
+  const { [key]: stamp, time_uncertain: mark, ...rest } = whole;
+  const time = { stamp: stamp as string, isMarked: mark === true };
+  const text = (start && key === spoolKey ? `{${payload.slice(start.length)}` : payload).trim();
+  if (Object.keys(rest).join() !== "value") return { ...time, value: rest, text };
+  const { value } = rest;
+  if (typeof value === "string") return { ...time, value, text: value };
+  const literal = text === payload.trim() ? undefined : /^\{"value":(.*)\}$/s.exec(text)?.[1];
+  return { ...time, value, text: literal ?? (isNested(value) ? text : String(value)) };
+}
+
+function numbersOf(root: Members): Map<string, number> {
+  const found = new Map<string, number>();
+  const visit = (members: Members, prefix: string, depth: number): void => {
+    for (const name of Object.keys(members)) {
+      const [path, value] = [prefix + name, members[name]];
+      if (found.size === MAX_FIELDS) return;
+      // A sensor's own clock is no measurement.
+      if (path.length > MAX_PATH || path === "time") continue;
+      if (typeof value === "number" && Math.abs(value) <= Number.MAX_SAFE_INTEGER)
+        found.set(path, value);
+      else if (isNested(value) && depth < MAX_DEPTH) visit(value, `${path}.`, depth + 1);
+    }
+  };
+  visit(root, "", 1);
+  return found;
+}
