@@ -1,9 +1,10 @@
 /** The doctor's checks of the credentials and certificate files that a configuration names. */
 import { X509Certificate } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync, type Stats, statSync } from "node:fs";
 import { decoratedJwt, parseCredentials, unverifiedClaims } from "../../../../auth/index.ts";
 import type { LeafRemoteOptions, PlaceStep, TlsOptions } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
+import { unitOf } from "./service.ts";
 import { errorText } from "../../errors.ts";
 
 const DAY = 86_400_000;
@@ -14,10 +15,10 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
   const file = remote.credentials;
   const at = ["leafnodes", "remotes", i, "credentials"];
   let text: string;
-  let mode: number;
+  let stats: Stats;
   try {
     text = readFileSync(file, "latin1");
-    mode = statSync(file).mode;
+    stats = statSync(file);
   } catch (error) {
     exam.add("error", at, [
       `the credentials file cannot be read: ${errorText(error)}`,
@@ -26,13 +27,7 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
     ]);
     return;
   }
-  if ((mode & 0o077) !== 0) {
-    exam.add("warning", at, [
-      `${file} can be read by other users (mode ${(mode & 0o777).toString(8)})`,
-      "whoever reads the seed in it can log in as this server",
-      `chmod 600 ${file}`,
-    ]);
-  }
+  checkPrivacy(exam, at, file, stats);
   const parsed = parseCredentials(text);
   if (parsed === "has no JWT" || parsed === "has no seed") {
     exam.add("error", at, [
@@ -51,6 +46,24 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
     ]);
   }
   checkJwt(exam, at, file, jwt);
+}
+
+function checkPrivacy(
+  exam: Examination,
+  at: readonly PlaceStep[],
+  file: string,
+  { mode, uid, gid }: Stats,
+): void {
+  if ((mode & 0o077) === 0) return;
+  const user = unitOf(exam.file)?.user;
+  // A service that does not own the file would lose its access with the mode 600.
+  const isForeign = user && user.uid !== 0 && user.uid !== uid;
+  if (isForeign && (mode & 0o007) === 0 && user.groups[0] === gid) return;
+  exam.add("warning", at, [
+    `${file} can be read by other users (mode ${(mode & 0o777).toString(8)})`,
+    "whoever reads the seed in it can log in as this server",
+    `${isForeign ? `chown ${user.name} ${file} && ` : ""}chmod 600 ${file}`,
+  ]);
 }
 
 function checkJwt(exam: Examination, at: readonly PlaceStep[], file: string, jwt: string): void {

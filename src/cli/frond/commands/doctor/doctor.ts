@@ -14,6 +14,7 @@ interface Flags {
   readonly ports?: boolean;
   readonly config?: readonly string[];
   readonly natsServer?: readonly string[] | true;
+  readonly requireLogin?: boolean;
   readonly quiet?: boolean;
   readonly json?: boolean;
 }
@@ -30,6 +31,10 @@ export function addDoctor(program: Command): void {
       "--nats-server [file...]",
       "Files that nats-server will run; without a value, those of -c",
     )
+    .option(
+      "--require-login",
+      "Log in to each remote's hub, and fail if it refuses or its certificate is not trusted",
+    )
     .option("-q, --quiet", "Leave out notes and the list of ports")
     .option("--ports", "List the ports with --quiet or --json too")
     .option("-j, --json", "Print the result as JSON");
@@ -42,9 +47,11 @@ export function addDoctor(program: Command): void {
       command.error("error: required option '-c, --config <file...>' not specified");
     // Imported lazily, so that other commands do not load the server's code.
     const { examineWithStores } = await import("./run-checks.ts");
-    const { examineFleets } = await import("./fleet.ts");
+    const { examineHubs } = await import("./fleet.ts");
     const { findings: ofFiles, servers } = await examineWithStores(files, ofNats);
-    const ofHubs = await Promise.all(ofFrond.map(examineFleets));
+    const ofHubs = await Promise.all(
+      ofFrond.map((file) => examineHubs(file, options.requireLogin === true)),
+    );
     const findings = [...ofFiles, ...ofHubs.flat()].filter(
       ({ severity }) => options.quiet !== true || severity !== "note",
     );

@@ -1,8 +1,7 @@
 /**
- * The doctor's check of a remote with `fleet`. It logs in to the hub under another name, takes no
- * commands, and reads the permissions and the interest that the hub announces.
+ * The doctor's checks that log in to a hub. For a remote with `fleet`, it takes no commands, and
+ * reads the permissions and the interest that the hub announces.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   deviceNameFault,
   type LeafRemoteOptions,
@@ -10,7 +9,6 @@ import {
   loadConfig,
 } from "../../../../config/index.ts";
 import { type LeafState, type Link, printable, utf8ToLatin1 } from "../../../../core/index.ts";
-import { shortCause } from "../../../../monitoring/link-status.ts";
 import {
   hasConsumer,
   hasInterest,
@@ -28,15 +26,12 @@ import {
 import { nodeHost } from "../../../../server/node/host.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
 import { Examination, type Finding } from "./finding.ts";
+import { type Inspection, isDialled, tryLogin } from "./hub-login.ts";
 
-const POLL_INTERVAL = 50;
-/** The hub's interest is taken to be complete after this time, and four round trips. */
-const INTEREST_TIME = 1500;
-const LOGIN_TIMEOUT = 15_000;
 const ANY_ID = "id";
 
 /** The other checks report a file that cannot be loaded. */
-export async function examineFleets(file: string): Promise<Finding[]> {
+export async function examineHubs(file: string, requiresLogin: boolean): Promise<Finding[]> {
   let loaded: LoadedOptions;
   try {
     loaded = loadConfig(nodeHost(), file);
@@ -44,82 +39,64 @@ export async function examineFleets(file: string): Promise<Finding[]> {
     return [];
   }
   const exam = new Examination(file, loaded);
-  for (const [i, remote] of loaded.options.leafnodes.remotes.entries())
-    if (remote.fleet && !remote.disabled)
-      await checkDevice(exam, ["leafnodes", "remotes", i, "fleet"], remote);
+  for (const [i, remote] of loaded.options.leafnodes.remotes.entries()) {
+    if (remote.disabled) continue;
+    const at = ["leafnodes", "remotes", i, remote.fleet ? "fleet" : "urls"];
+    const name = remote.fleet ? checkedName(exam, at, remote) : null;
+    if (!isDialled(remote) || (name === null && !requiresLogin)) continue;
+    const inspection = name === null ? undefined : deviceInspection(exam, at, name, remote);
+    const { outcome, address, reason } = await tryLogin(loaded, remote, inspection);
+    if (outcome === "refused" && requiresLogin)
+      exam.add("error", at, [
+        `the login at ${address} failed: ${reason}`,
+        "the server cannot connect with this configuration",
+        "correct the URL, the credentials or the tls block before a reload or restart",
+      ]);
+    else if (outcome !== "accepted")
+      exam.add("warning", at, [
+        `the hub could not be asked about ${name === null ? "this login" : `the device ${name}`}: ${reason}`,
+        name === null
+          ? "the login was not checked"
+          : "its consumer and its permissions were not checked",
+        "run the doctor again when the device can log in",
+      ]);
+  }
   return exam.findings;
 }
 
-async function checkDevice(
+/** The device's name, or null if it has no valid one. */
+function checkedName(
   exam: Examination,
   at: readonly (string | number)[],
   options: LeafRemoteOptions,
-): Promise<void> {
+): string | null {
   const login = configuredLogin(options, nodePlatform());
   const name =
     options.fleet?.name ?? (login && (login.name || (exam.loaded.options.serverName ?? "")));
   // Another check reports credentials that cannot be read.
-  if (name === null) return;
+  if (name === null) return null;
   const fault =
     name === "" ? "this remote's login gives the device no name" : deviceNameFault(name);
-  if (fault !== null)
-    return exam.add("error", at, [
-      printable(fault),
-      "the server will not start",
-      "add fleet { name: … }",
-    ]);
-  const failure = await withHub(exam.loaded, options, name, (link) => {
-    judge(exam, at, link, name, options);
-    judgeResults(exam, at, link, name, options);
-  });
-  if (failure === null) return;
-  exam.add("warning", at, [
-    `the hub could not be asked about the device ${name}: ${printable(shortCause(failure))}`,
-    "its consumer and its permissions were not checked",
-    "run the doctor again when the device can log in",
-  ]);
+  if (fault === null) return name;
+  exam.add("error", at, [printable(fault), "the server will not start", "add fleet { name: … }"]);
+  return null;
 }
 
-/** Resolves with null after `use`, or with the reason why there was no link. */
-async function withHub(
-  loaded: LoadedOptions,
-  options: LeafRemoteOptions,
+function deviceInspection(
+  exam: Examination,
+  at: readonly (string | number)[],
   name: string,
-  use: (link: Link) => void,
-): Promise<string | null> {
-  const { FrondServer } = await import("../../../../server/server.ts");
-  const logger = { debugEnabled: false, traceEnabled: false, log: () => undefined };
-  // A server that is not started opens no port and no store.
-  const server = new FrondServer(loaded.options, { logger, origin: loaded.origin });
-  // These names keep the hub from replacing the device's link, and a Frond hub from listing this one.
-  const { engine } = server;
-  const serverId = `${server.serverId}-check`;
-  Object.assign(engine.options, { serverId, serverName: serverId, clusterName: "" });
-  await server.prepare();
-  const remote = server.remotes.add({ ...options, fleet: null, spool: null });
-  try {
-    for (
-      const end = performance.now() + LOGIN_TIMEOUT;
-      remote.state !== "up";
-      await sleep(POLL_INTERVAL)
-    )
-      if (remote.attempts >= options.urls.length || performance.now() > end)
-        return remote.lastError || "timeout";
-    const { link } = remote;
-    if (link === null) return remote.lastError;
-    const end = performance.now() + INTEREST_TIME + 4 * (link.paced?.line.answerTime ?? 0);
-    const subjects = [statusSubject(name), resultSubject(name, ANY_ID)];
-    while (
-      performance.now() < end &&
-      !(hasConsumer(link, name) && subjects.every((subject) => hasInterest(link, subject)))
-    )
-      await sleep(POLL_INTERVAL);
-    if (remote.link !== link) return remote.lastError;
-    use(link);
-    return null;
-  } finally {
-    await server.stop();
-  }
+  options: LeafRemoteOptions,
+): Inspection {
+  const subjects = [statusSubject(name), resultSubject(name, ANY_ID)];
+  return {
+    isComplete: (link) =>
+      hasConsumer(link, name) && subjects.every((subject) => hasInterest(link, subject)),
+    inspect(link) {
+      judge(exam, at, link, name, options);
+      judgeResults(exam, at, link, name, options);
+    },
+  };
 }
 
 /** A fleet that sends only plain commands needs no results, so this is an error only with `requests_only`. */
@@ -191,13 +168,13 @@ function judge(
     ]);
   }
   const isolation = options.requestIsolation
-    ? "remove request_isolation if the hub is behind another server, or else "
+    ? ", or set request_isolation: false if the hub is behind another leaf node"
     : "";
   if (!hasConsumer(link, name) && !missing.some((action) => action.includes("$JS.ACK"))) {
     exam.add("error", at, [
       `the hub shows no consumer ${name} on the stream ${COMMANDS_STREAM}`,
       "the device gets no commands; a consumer is also hidden while its cluster member is down, or by isolate on a server in between",
-      `${isolation}run "frond fleet add ${name}" with a login of the device's account`,
+      `run "frond fleet add ${name}" with a login of the device's account${isolation}`,
     ]);
   }
   if (

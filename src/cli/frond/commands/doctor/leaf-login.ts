@@ -61,7 +61,11 @@ function noteToken(leaf: Examination, at: readonly (string | number)[], url: Ser
 }
 
 /** The servers that a URL may lead to. Files do not know their public names, so ports decide. */
-function hubsAt(url: ServerUrl, leaf: Examination, others: readonly Examination[]): Examination[] {
+export function hubsAt(
+  url: ServerUrl,
+  leaf: Examination,
+  others: readonly Examination[],
+): Examination[] {
   const listening = others.filter((hub) => listensAt(hub.loaded.options, url));
   const named = listening.filter((hub) => isNamedBy(hub.loaded.options, url));
   if (named.length > 0) return named;

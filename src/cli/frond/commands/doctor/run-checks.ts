@@ -21,6 +21,7 @@ import { checkPair, checkServer } from "./server.ts";
 import { checkStores } from "./stores.ts";
 import { checkSpoolInboxes } from "./spool-inbox.ts";
 import { CliError } from "../../errors.ts";
+import { checkFleetSettings } from "./fleet-settings.ts";
 import { checkGateways } from "./gateways.ts";
 
 /** Common wrong option names, with the correct ones. */
@@ -86,6 +87,7 @@ function checkFiles(
   checkGateways(sound);
   checkLeafLogins(sound);
   checkSpoolInboxes(sound);
+  checkFleetSettings(sound);
   return sound;
 }
 

@@ -1,6 +1,7 @@
 /** Finds how the server of a configuration file runs on this machine: its unit, user and name. */
 import { execFileSync } from "node:child_process";
-import { existsSync, realpathSync } from "node:fs";
+import { existsSync, realpathSync, type Stats } from "node:fs";
+import { join } from "node:path";
 import { querySystem } from "../../../../server/node/system-query.ts";
 
 export interface SystemUser {
@@ -16,12 +17,31 @@ export interface Unit {
   readonly stateDirectory: string | undefined;
   /** The only directories that it can write, or null if it has no such protection. */
   readonly writable: readonly string[] | null;
+  /** It has a capability that overrides the permissions of files. */
+  readonly readsAllFiles: boolean;
+  /** Whether its sandbox removes a path, as `ProtectHome` does. */
+  hides(path: string): boolean;
 }
 
 const output = (program: string, ...args: string[]): string =>
   querySystem(() => execFileSync(program, args, { encoding: "utf8", stdio: "pipe" }).trim(), "");
 
-const real = (path: string): string => querySystem(() => realpathSync(path), path);
+export const real = (path: string): string => querySystem(() => realpathSync(path), path);
+
+export const hasAcl = (path: string): boolean => output("ls", "-ldL", "--", path)[10] === "+";
+
+/** The three bits of a file's mode that apply to the user. */
+export function modeBitsOf(stats: Stats, { uid, groups }: SystemUser): number {
+  return (stats.mode >> (stats.uid === uid ? 6 : groups.includes(stats.gid) ? 3 : 0)) & 0o7;
+}
+
+function groupIds(names: readonly string[]): number[] {
+  const ids = names.map((name) => output("getent", "group", name).split(":")[2] ?? name);
+  return ids.map(Number).filter(Number.isInteger);
+}
+
+const isWithin = (path: string, folders: readonly string[]): boolean =>
+  folders.some((folder) => `${path}/`.startsWith(join(folder.replace(/^[-+]+/, ""), "/")));
 
 /** `user` is a name or a number. */
 export function systemUser(user: string): SystemUser | null {
@@ -49,8 +69,20 @@ export function unitOf(file: string): Unit | null {
     ...(value("PrivateTmp") === "no" ? [] : ["/tmp", "/var/tmp"]),
     "/dev/shm",
   ];
+  const hidden = [
+    ...(["yes", "tmpfs"].includes(value("ProtectHome")) ? ["/home", "/root", "/run/user"] : []),
+    ...(value("PrivateTmp") === "yes" ? ["/tmp", "/var/tmp"] : []),
+    ...words("InaccessiblePaths"),
+  ];
+  const bound = [...words("BindPaths"), ...words("BindReadOnlyPaths")].map(
+    (paths) => paths.split(":")[1] ?? paths,
+  );
+  const user = systemUser(value("User") || "root");
+  const groups = groupIds([...words("Group"), ...words("SupplementaryGroups")]);
   return {
-    user: systemUser(value("User") || "root"),
+    user: user && { ...user, groups: [...groups, ...user.groups] },
+    readsAllFiles: /cap_dac_(override|read_search)/.test(value("AmbientCapabilities")),
+    hides: (path) => isWithin(path, hidden) && !isWithin(path, bound),
     workingDirectory: value("WorkingDirectory").replace(/^[-!]/, "") || "/",
     stateDirectory: state[0],
     writable: value("ProtectSystem") === "strict" ? writable.map(real) : null,

@@ -12,14 +12,16 @@ import {
   nearestExisting,
   unitAdvice,
 } from "../../../../storage/node/folder-fault.ts";
+import { checkFileAccess } from "./file-access.ts";
 import type { Examination } from "./finding.ts";
-import { systemUser, type SystemUser, type Unit, unitOf } from "./service.ts";
+import { modeBitsOf, systemUser, type SystemUser, type Unit, unitOf } from "./service.ts";
 
 const NO_START = "the server will not start";
 
 export async function checkStores(exam: Examination): Promise<void> {
   const file = resolve(exam.file);
   const unit = unitOf(file);
+  if (unit !== null) checkFileAccess(exam, unit);
   const [cwd, env] = [process.cwd(), process.env];
   // The stores find their directories through these two, as they do in the server.
   process.env = { ...env, STATE_DIRECTORY: unit?.stateDirectory ?? env["STATE_DIRECTORY"] };
@@ -152,8 +154,7 @@ function deniedTo(user: SystemUser, path: string, withContent: boolean): string 
   return null;
 }
 
-function permits(stats: Stats, { uid, groups }: SystemUser): boolean {
-  const shift = stats.uid === uid ? 6 : groups.includes(stats.gid) ? 3 : 0;
+function permits(stats: Stats, user: SystemUser): boolean {
   const needed = stats.isDirectory() ? 0o7 : 0o6;
-  return ((stats.mode >> shift) & needed) === needed;
+  return (modeBitsOf(stats, user) & needed) === needed;
 }
