@@ -1,5 +1,5 @@
 /** Converts a page's input for a remote into the options that the server layer uses. */
-import { spoolSubjectsFault } from "../config/spool-options.ts";
+import { spoolOptionsFault } from "../config/spool-options.ts";
 import { parseCredentials } from "../auth/keys/creds.ts";
 import { isUserSeed } from "../config/checks/nkey-format.ts";
 import type { LeafRemoteOptions, LinkFilter, ServerUrl, SpoolOptions } from "../config/index.ts";
@@ -184,10 +184,12 @@ function readSpool(fields: Fields): SpoolOptions {
     requests: fields.get("requests", FLAG) ?? false,
     confirm: fields.get("confirm", word("auto", "stream", "hub")) ?? "auto",
     timestamp: fields.get("timestamp", word("header", "json", "off")) ?? "off",
+    timeKey: fields.get("timeKey", TEXT) ?? "time",
+    prefix: fields.get("prefix", TEXT) ?? undefined,
     batch: fields.get("batch", FLAG) ?? false,
     latest: fields.get("latest", SUBJECTS) ?? [],
   };
   fields.end();
-  const fault = spoolSubjectsFault(spool);
+  const fault = spoolOptionsFault(spool);
   return fault === null ? spool : fields.fail(fault.option, fault.text);
 }

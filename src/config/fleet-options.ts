@@ -14,6 +14,7 @@ export interface FleetOptions {
   readonly dir: string | null;
   readonly maxBytes: number;
   readonly requestsOnly?: boolean;
+  readonly stripPrefix?: boolean;
   /** The public keys that may replace the file with this option. */
   readonly configKeys?: readonly string[];
 }

@@ -1,5 +1,5 @@
 /** Names and checks of a leaf remote's options. They need no option table, so browsers use them too. */
-import { isTextSubset, redactedUrl, textsCollide } from "../core/index.ts";
+import { forAnyName, isTextSubset, redactedUrl, textsCollide } from "../core/index.ts";
 import { quote } from "./language/value.ts";
 import type { LeafRemoteOptions } from "./options.ts";
 
@@ -20,10 +20,13 @@ export function remoteName(
   return `urls=[${urls}], account=${quote(remote.account)}${credentials}`;
 }
 
-/** Names a spooled subject of which the remote may export nothing. */
+/** Names a spooled subject or a prefix of which the remote may export nothing. */
 export function spoolExportFault(remote: LeafRemoteOptions): string | null {
-  for (const subject of remote.spool?.subjects ?? []) {
-    const start = `spool subject ${quote(subject)} cannot be exported`;
+  const { subjects = [], prefix } = remote.spool ?? {};
+  const named = new Map(subjects.map((one) => [one, `subject ${quote(one)}`]));
+  if (prefix) named.set(forAnyName(`${prefix}.>`), `prefix ${quote(prefix)}`);
+  for (const [subject, name] of named) {
+    const start = `spool ${name} cannot be exported`;
     const denied = remote.denyExports.find((entry) => isTextSubset(subject, entry));
     if (denied !== undefined) return `${start}: deny_exports has ${quote(denied)}`;
     if (remote.allowExports?.some((entry) => textsCollide(subject, entry)) === false) {

@@ -1,5 +1,13 @@
 /** The checked values of a `spool` block. */
-import { type Millis, type Shaping, textsCollide, withName } from "../core/index.ts";
+import {
+  isValidLiteral,
+  type Millis,
+  NAME_RULE,
+  type Shaping,
+  textsCollide,
+  utf8ToLatin1,
+  withName,
+} from "../core/index.ts";
 
 /** A limit or rate of 0 means none. */
 export interface SpoolOptions {
@@ -21,6 +29,9 @@ export interface SpoolOptions {
   readonly batch?: boolean;
   readonly latest: readonly string[];
   readonly timestamp?: "off" | "header" | "json" | undefined;
+  readonly timeKey?: string | undefined;
+  /** Only a remote's spool has one. `{{name()}}` stands for the name of the device or the server. */
+  readonly prefix?: string | undefined;
 }
 
 /** Null uses the value in `leafnodes`. */
@@ -50,11 +61,40 @@ export function spoolDirectory({ dir }: SpoolOptions, storeDir: string | null): 
 
 const ofAnyName = (subject: string): string => withName(subject, "a") ?? subject;
 
-/** What is wrong with a spool's lists of subjects, or null. */
-export function spoolSubjectsFault({
+const MAX_PREFIX_LENGTH = 255;
+const TIME_KEY = /^(?!(?:value|time_uncertain)$)[\w@$.-]{1,64}$/;
+
+function isPrefix(prefix: string): boolean {
+  const text = ofAnyName(prefix);
+  if (text.length > MAX_PREFIX_LENGTH || /^[$_]|\{\{|[/\s\p{Cc}]/u.test(text)) return false;
+  return isValidLiteral(utf8ToLatin1(text));
+}
+
+/** Why the server's name cannot stand in the prefix of a remote without `fleet`, or null. */
+export function prefixNameFault({ prefix = "" }: SpoolOptions, name: string | null): string | null {
+  if (withName(prefix, name ?? "") !== null) return null;
+  return name
+    ? `spool prefix "${prefix}" cannot contain the server's name ${JSON.stringify(name)}: ${NAME_RULE}`
+    : `spool prefix "${prefix}" needs a name: set server_name`;
+}
+
+/** What is wrong with a spool's subjects, prefix or time key, or null. */
+export function spoolOptionsFault({
   subjects,
   latest,
-}: SpoolOptions): { option: "subjects" | "latest"; text: string } | null {
+  prefix,
+  timeKey,
+}: SpoolOptions): { option: keyof SpoolOptions; text: string } | null {
+  if (prefix && !isPrefix(prefix))
+    return {
+      option: "prefix",
+      text: `spool prefix must be a subject such as "telemetry.{{name()}}", of at most ${MAX_PREFIX_LENGTH} characters and without a wildcard, slash, final dot, other placeholder, or leading $ or _; got ${JSON.stringify(prefix)}`,
+    };
+  if (timeKey !== undefined && !TIME_KEY.test(timeKey))
+    return {
+      option: "timeKey",
+      text: `spool time_key must be 1 to 64 ASCII letters, digits or _ @ $ . -, and neither value nor time_uncertain; got ${JSON.stringify(timeKey)}`,
+    };
   if (subjects.length === 0)
     return {
       option: "subjects",

@@ -18,6 +18,7 @@ export type { Hub } from "./hub/hub.ts";
 export { hasAt, RECEIPT } from "./hub/publish-ack.ts";
 export type { HubLink } from "./hub/hub-link.ts";
 export { withRemainingExpiry } from "./mqtt-expiry.ts";
+export { Prefix } from "./prefix.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
 export { type BatchPlace, MAX_BATCH, type Peer, type Reply, type Verdict } from "./sending/peer.ts";
 export { SharedLimit } from "./shared-limit.ts";

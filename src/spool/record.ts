@@ -12,7 +12,7 @@ import {
   putLineEnd,
   putNumber,
 } from "../core/index.ts";
-import { type ByteWriter, Copier, RecordView } from "../storage/index.ts";
+import { ByteWriter, Copier, RecordView } from "../storage/index.ts";
 
 const TIME = 0;
 const HEADER_LENGTH = 8;
@@ -24,6 +24,8 @@ const HEAD_BYTES = 19;
 /** A longer range is worth the view that a native copy needs. */
 const MAX_WORD_COPY = 256;
 const MAX_FIELD_BYTES = 0xffff;
+/** A link may keep a reference to a larger record, so a copy of that gets a buffer of its own. */
+const MAX_REUSED_BYTES = 16 * 1024;
 
 const [LF, CR, BLANK, DOLLAR, UNDERSCORE] = [10, 13, 32, 36, 95];
 export const STATUS_LINE = "NATS/1.0\r\n";
@@ -133,6 +135,29 @@ export class SpoolRecord extends RecordView implements Incoming {
     return at + length;
   }
 
+  /** Gives a copy room for so many bytes, in `shared` if that is safe. */
+  reserve(room: number, shared: ByteWriter): void {
+    const buffer = room > MAX_REUSED_BYTES ? new ByteWriter() : shared;
+    this.bytes = buffer.reserve(room);
+    this.view = buffer.view;
+  }
+
+  /** Becomes a copy of `source` with `text` at this offset of its subject. False if the format cannot hold that. */
+  renamedFrom(source: SpoolRecord, offset: number, text: Uint8Array, shared: ByteWriter): boolean {
+    const { view, start, end, subjectStart } = source;
+    const length = source.subjectEnd - subjectStart + text.length;
+    if (length > MAX_FIELD_BYTES) return false;
+    this.reserve(end - start + text.length, shared);
+    const at = this.put(0, view, start, subjectStart + offset);
+    this.bytes.set(text, at);
+    this.view.setUint16(SUBJECT_LENGTH, length, true);
+    this.start = 0;
+    this.end = this.put(at + text.length, view, subjectStart + offset, end);
+    this.seq = source.seq;
+    this.parse();
+    return true;
+  }
+
   /** Becomes a record like `source`, at the start of `bytes`. The caller writes all from `payloadStart` on. */
   resizedFrom(source: SpoolRecord, headerLength: number, size: number, idBytes: number): void {
     const { bytes } = this;
@@ -166,6 +191,13 @@ export class SpoolRecord extends RecordView implements Incoming {
   /** A copy whose generated `Nats-Msg-Id`, which is the last header, ends with this text. */
   withIdSuffix(suffix: string): SpoolRecord {
     return this.#withHeader(this.headerLength - "\r\n\r\n".length, 0, suffix);
+  }
+
+  /** A copy with `text` at this offset of the publisher's headers. */
+  withHeaderText(at: number, text: string): SpoolRecord {
+    const copy = this.#withHeader(at, 0, text);
+    copy.bytes[ID_LENGTH] = this.addedBytes;
+    return copy;
   }
 
   /** A copy in which `text` replaces `removed` bytes of the header block, from the offset `at` on. */

@@ -10,6 +10,7 @@ import { PayloadLimit } from "./hub/payload-limit.ts";
 import { Bypassed } from "./hub/silent-subjects.ts";
 import { StoredSubjects } from "./hub/stored-subjects.ts";
 import { Outlook } from "./outlook.ts";
+import { Prefix } from "./prefix.ts";
 import { PurgeRequest } from "./purge-request.ts";
 import { type QueuePlace, type SpoolHost, SpoolQueue } from "./queue.ts";
 import { type Incoming, SpoolRecord } from "./record.ts";
@@ -48,6 +49,7 @@ export class Spool implements SenderOwner, HubOwner {
   times: Timestamps | null = null;
   settings: SpoolSettings;
   index: SubjectIndex;
+  prefix: Prefix;
   readonly #host: SpoolHost;
   readonly #place: QueuePlace;
   readonly #notify: (event: SpoolEvent) => void;
@@ -61,7 +63,7 @@ export class Spool implements SenderOwner, HubOwner {
   readonly #lanes = [new Lane(true), new Lane(false)];
   /** One for each lane while the link is up. */
   #senders: readonly Sender[] = [];
-  /** Subjects may have changed lanes, so nothing is sent until nothing is in flight. */
+  /** Subjects may have changed lanes or names, so nothing is sent until nothing is in flight. */
   #isChangingLanes = false;
   #replaced = 0;
   #refused = 0;
@@ -90,6 +92,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.#place = place;
     this.#notify = notify;
     this.settings = settings;
+    this.prefix = new Prefix(settings.prefix ?? "");
     this.queue = new SpoolQueue(host, place);
     this.#outlook = new Outlook(this.queue);
     this.stored = new StoredSubjects(this.queue.log);
@@ -167,7 +170,8 @@ export class Spool implements SenderOwner, HubOwner {
     const hasChanged = (name: keyof SpoolSettings): boolean =>
       JSON.stringify(settings[name]) !== JSON.stringify(before[name]);
     if (hasChanged("urgent") || hasChanged("latest")) this.index = this.#newIndex();
-    this.#isChangingLanes ||= hasChanged("urgent");
+    if (hasChanged("prefix")) this.prefix = new Prefix(settings.prefix ?? "");
+    this.#isChangingLanes ||= hasChanged("urgent") || hasChanged("prefix");
     // The senders now stop until nothing is in flight, so they cannot close a batch.
     if (this.#isChangingLanes) this.hub?.batches?.abandon();
     if (hasChanged("noInterest") || hasChanged("confirm")) {
@@ -245,7 +249,8 @@ export class Spool implements SenderOwner, HubOwner {
 
   /** The peer subscribed to `pattern`. */
   reconsider(pattern: Latin1): void {
-    for (const sender of this.#senders) sender.reconsider(pattern);
+    for (const local of [pattern, ...this.prefix.sourcesOf(pattern)])
+      for (const sender of this.#senders) sender.reconsider(local);
   }
 
   review(change: Change): void {

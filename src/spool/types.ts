@@ -19,6 +19,9 @@ export interface SpoolSettings {
   /** Subjects of which only the newest message waits. */
   readonly latest: readonly string[];
   readonly timestamp?: "off" | "header" | "json" | undefined;
+  readonly timeKey?: string | undefined;
+  /** The tokens in front of each subject at the hub. Null while the name in them is unknown. */
+  readonly prefix?: string | null | undefined;
   /** The link belongs to a fleet's device, which learns the hub's time. */
   readonly hasFleet?: boolean;
 }

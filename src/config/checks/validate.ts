@@ -20,6 +20,7 @@ import type {
 } from "../options.ts";
 import { snakeCase } from "../tables/rows.ts";
 import { remoteName } from "../remote-options.ts";
+import { prefixNameFault } from "../spool-options.ts";
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
 import { quote } from "../language/value.ts";
 import { gatewayFault } from "./gateway.ts";
@@ -113,7 +114,9 @@ function leafNodesFault(options: Options): string | null {
     options.operator.length > 0 ? leafOperatorFault(leafnodes) : leafAccountFault(options);
   if (fault !== null) return fault;
   for (const remote of leafnodes.remotes) {
-    const problem = denyFault(remote);
+    const { spool, fleet } = remote;
+    const problem =
+      denyFault(remote) ?? (spool && !fleet ? prefixNameFault(spool, options.serverName) : null);
     if (problem !== null) return problem;
   }
   for (const { compression } of [leafnodes, ...leafnodes.remotes]) {

@@ -5,7 +5,7 @@ import {
   isSpoolTemplate,
   type LeafSpoolOptions,
   type SpoolOptions,
-  spoolSubjectsFault,
+  spoolOptionsFault,
 } from "../spool-options.ts";
 import { dataFolder, flag, integer, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
@@ -74,7 +74,7 @@ const row = <T>(kind: Kind<T>, fallback: T, doc: string): Row<T, SpoolOptions> =
   doc,
 });
 
-const ROWS: Rows<SpoolOptions> = {
+const ROWS: Rows<SpoolOptions, "prefix"> = {
   subjects: row(subjectList, [], "The subjects to store and forward. Required."),
   store: row(choice("file", "memory"), "file", "Where the messages are kept."),
   dir: row<string | null>(
@@ -117,6 +117,11 @@ const ROWS: Rows<SpoolOptions> = {
     "off",
     "Sends each message with the time of its publish: in the header `Frond-Time`, or in a JSON payload.",
   ),
+  time_key: row<string | undefined>(
+    text,
+    "time",
+    "The JSON member in which `timestamp: json` sends the time.",
+  ),
   batch: row<boolean | undefined>(
     flag,
     false,
@@ -126,12 +131,24 @@ const ROWS: Rows<SpoolOptions> = {
 };
 
 function checkSubjects(options: SpoolOptions, node: ConfigNode, reading: Reading): void {
-  const fault = spoolSubjectsFault(options);
+  const fault = spoolOptionsFault(options);
   if (fault !== null) reading.error(node, fault.text);
 }
 
 export const spool: Kind<SpoolOptions> = block(
-  defineSchema({ name: "leafnodes.spool", computed: {}, rows: ROWS, finish: checkSubjects }),
+  defineSchema<SpoolOptions>({
+    name: "leafnodes.spool",
+    computed: {},
+    rows: {
+      ...ROWS,
+      prefix: row<string | undefined>(
+        text,
+        undefined,
+        "The hub gets each message below this subject. `{{name()}}` stands for the device's name with `fleet`, or else for `server_name`.",
+      ),
+    },
+    finish: checkSubjects,
+  }),
 );
 
 function checkExplicit(entry: LeafSpoolOptions, node: ConfigNode, reading: Reading): void {
@@ -147,7 +164,7 @@ function checkExplicit(entry: LeafSpoolOptions, node: ConfigNode, reading: Readi
   }
 }
 
-const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
+const LEAF_SPOOL = defineSchema<LeafSpoolOptions, "prefix">({
   name: "leafnodes.spools",
   computed: {},
   rows: {

@@ -5,6 +5,7 @@ import {
   type HandoverState,
   type IntakePort,
   isOpen,
+  type Latin1,
   type Link,
   type Millis,
   readerOf,
@@ -98,12 +99,12 @@ export class Attempt {
     port: IntakePort,
     account: Account,
     subs: readonly Subscription[],
-    message: Content & { readonly reply: string },
+    message: Content & { readonly subject: Latin1; readonly reply: string },
   ): void {
     const { command } = this;
     const header = removeHeader(message.header, DELIVERED_HEADER);
     const copy = {
-      subject: command.subject,
+      subject: message.subject,
       reply: "",
       header: headerBytes(header),
       payload: message.payload,

@@ -41,6 +41,8 @@ export class Device implements HubLinkOwner {
   /** What the last link has postponed. */
   #postponed: Postponed | null = null;
   #timeRequests = 0;
+  /** True until the first receipt, unless an earlier start may have waited for one in vain. */
+  #mayExtendWait: boolean;
   /** Set while a stop waits for the subscribers and the hub. */
   #stop: { readonly deadline: Millis; readonly timer: Timer } | "closed" | null = null;
 
@@ -48,6 +50,7 @@ export class Device implements HubLinkOwner {
   constructor(host: DeviceHost, disk: Disk) {
     this.host = host;
     const queue = (this.queue = new CommandQueue(host, disk, host.name));
+    this.#mayExtendWait = !disk.isVolatile && !queue.missedReceipt;
     this.sizes = new SizeLimit(host);
     this.#held = new HeldDelivery(queue, host.now());
     this.#dispatcher = new Dispatcher(host, queue);
@@ -87,7 +90,11 @@ export class Device implements HubLinkOwner {
     this.disconnect();
     this.sizes.linkUp();
     const [hub, now] = [(this.hub = new HubLink(this, link)), this.host.now()];
-    this.#problems.consumerMissingAt = now + hub.answerTime;
+    this.#problems.linkUp(hub);
+    if (this.#mayExtendWait && hub.hasInbox && this.host.needsHubTime()) {
+      this.queue.missedReceipt = true;
+      this.host.timeWait()?.extend();
+    }
     this.#deadlines.info = this.#deadlines.receipt = this.#timeRequests = 0;
     // The status comes first, so that its receipt tells the hub's time before a command arrives.
     this.#reporter.linkUp();
@@ -131,6 +138,7 @@ export class Device implements HubLinkOwner {
   }
 
   setHubTime(hubTime: number, maxAge: Millis | null): void {
+    if (!this.host.needsHubTime()) this.#mayExtendWait = this.queue.missedReceipt = false;
     this.queue.clock.told(hubTime, maxAge);
     this.queue.save();
     this.#dispatcher.wake();
@@ -198,6 +206,9 @@ export class Device implements HubLinkOwner {
   #askForTime(): void {
     const [{ clock, commands, state }, now] = [this.queue, this.host.now()];
     const { receipt } = this.#deadlines;
+    // A stream without a leader loses statuses, so each overdue one is repeated while the backlog waits.
+    if (this.hub?.hasInbox && now >= receipt && this.host.timeWait()?.isExtended)
+      return this.#reporter.sendNow(now);
     const pause = CHECK_INTERVAL * 2 ** this.#timeRequests;
     // A hub that has never sent a receipt may have no stream for that, and is asked only once.
     const mayAsk =

@@ -213,7 +213,8 @@ export class Dispatcher {
     }
     attempt.setDeadlines(now);
     const header = this.#withDeadline(command, content, subs);
-    attempt.handOver(this.#owner.port, account, subs, { ...content, header, reply });
+    const subject = this.#owner.localSubject(command.subject);
+    attempt.handOver(this.#owner.port, account, subs, { ...content, subject, header, reply });
     if (attempt.links.length === 0) this.waiting.notTaken(command, subs);
     else if (attempt.number > 1) this.#logRepeat(attempt);
     if (command.request !== null)

@@ -13,5 +13,7 @@ export interface DeviceHost extends QueueHost, DispatcherOwner, SizeLimitHost {
   status(): Status;
   /** Whether the remote's spool has `timestamp`, and has not had its clock checked. */
   needsHubTime(): boolean;
+  /** That spool's wait for the hub's time. */
+  timeWait(): { readonly isExtended: boolean; extend(): void } | undefined;
   hubTimeMeasured(hubTime: HubTime): void;
 }

@@ -177,6 +177,8 @@ export class HubLink implements Intake {
   /** Marks a command that was published here and has a local subscriber, because the stream returns it. */
   headerFor(source: Link, m: Message): Uint8Array | null {
     if (this.#indexOf(m, COMMANDS) < 0) return null;
+    // With `strip_prefix`, its handlers listen on another subject and have not had it.
+    if (this.#host.localSubject(subjectOf(m)) !== subjectOf(m)) return null;
     const [{ header, payload }, { id }] = [contentOf(m), this.#owner.queue];
     if (getHeader(header, DELIVERED_HEADER) !== undefined) return null;
     const command = { request: termsOf(header) };

@@ -1,26 +1,37 @@
 /** Finds the lasting faults of a device's link, queue and programs, and logs each when it begins. */
 import { goQuote, type Millis } from "../../core/index.ts";
+import { statusSubject } from "../contract/names.ts";
 import type { DeviceProblem, DeviceProblemCode } from "../contract/status.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { DeviceHost } from "./host.ts";
 import type { HubLink } from "./hub-link.ts";
-import { hasConsumer } from "./link-checks.ts";
+import { hasConsumer, hasInterest } from "./link-checks.ts";
 import type { CommandQueue } from "./queue.ts";
 
 /** A consumer that the hub has stopped announcing is missing after this time. */
 const MISSING_TIME: Millis = 30_000;
+/** A cluster announces no consumer while that elects a leader, which takes nats-server up to 9 s a round. */
+const ELECTION_TIME: Millis = 10_000;
+/** While the status stream has no leader either, an election is assumed for this long. */
+const MAX_OUTAGE: Millis = 60_000;
+
+/** A single server may announce its own name as its cluster's. */
+const isCluster = ({ link: { leaf } }: HubLink): boolean =>
+  leaf !== null && leaf.remoteCluster !== "" && leaf.remoteCluster !== leaf.remoteName;
 
 const DISCARDS = [
   ["expired command", ["discarded_max_age", "discarded_ttl"], ""],
   ["plain command", ["discarded_plain"], ", because of requests_only"],
-  ["request", ["discarded_invalid"], " with an invalid ID"],
+  ["request", ["discarded_invalid"], " with an invalid ID or subject"],
   ["result", ["discarded_result"], " that the hub did not take"],
 ] as const;
 
 export class Problems {
   /** A message above `max_payload` has closed a link, and no command has arrived since. */
   hasSeenOversize = false;
-  consumerMissingAt: Millis = Infinity;
+  #consumerMissingAt: Millis = Infinity;
+  /** When the link came up, or last showed the consumer. */
+  #absentSince: Millis = 0;
   readonly #host: DeviceHost;
   readonly #queue: CommandQueue;
   readonly #dispatcher: Dispatcher;
@@ -34,6 +45,12 @@ export class Problems {
     this.#logged = { texts: [], discards: this.#discards };
   }
 
+  linkUp(hub: HubLink): void {
+    this.#absentSince = this.#host.now();
+    this.#consumerMissingAt =
+      this.#absentSince + hub.answerTime + (isCluster(hub) ? ELECTION_TIME : 0);
+  }
+
   /** The most serious comes first. */
   list(hub: HubLink | null): DeviceProblem[] {
     const [host, queue] = [this.#host, this.#queue];
@@ -41,7 +58,7 @@ export class Problems {
     // Isolation hides a consumer that works.
     const isProven = hub?.hasDelivered === true && !this.#hasSeenConsumer;
     const lacksConsumer =
-      hub !== null && missing.length === 0 && host.now() > this.consumerMissingAt && !isProven;
+      hub !== null && missing.length === 0 && host.now() > this.#consumerMissingAt && !isProven;
     const isolation = host.isIsolated() ? ", or request_isolation cuts it off from the hub" : "";
     const { failing, waiting } = this.#dispatcher;
     const [[refused], { unanswerable }] = [waiting.refused, waiting];
@@ -86,8 +103,7 @@ export class Problems {
   /** Call it every few seconds. */
   check(hub: HubLink | null): void {
     const [host, logged, discards] = [this.#host, this.#logged, this.#discards];
-    if (hub !== null && hasConsumer(hub.link, host.name, this.#queue.state.stream || undefined))
-      [this.consumerMissingAt, this.#hasSeenConsumer] = [host.now() + MISSING_TIME, true];
+    if (hub !== null) this.#lookForConsumer(hub);
     const warn = (text: string): void => host.log("warn", `The device ${host.name} ${text}`);
     const texts = this.list(hub).map(({ text }) => text);
     for (const text of texts) if (!logged.texts.includes(text)) warn(text);
@@ -96,6 +112,23 @@ export class Problems {
       if (count > 0) warn(`has discarded ${count} ${what}${count === 1 ? "" : "s"}${why}`);
     }
     this.#logged = { texts, discards };
+  }
+
+  #lookForConsumer(hub: HubLink): void {
+    const [{ name }, now] = [this.#host, this.#host.now()];
+    if (hasConsumer(hub.link, name, this.#queue.state.stream || undefined)) {
+      this.#hasSeenConsumer = true;
+      this.#absentSince = now;
+      this.#consumerMissingAt = now + MISSING_TIME;
+    } else if (
+      isCluster(hub) &&
+      now < this.#absentSince + MAX_OUTAGE &&
+      !hasInterest(hub.link, statusSubject(name))
+    )
+      this.#consumerMissingAt = Math.max(
+        this.#consumerMissingAt,
+        now + hub.answerTime + ELECTION_TIME,
+      );
   }
 
   get #discards(): number[] {

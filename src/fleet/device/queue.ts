@@ -37,6 +37,7 @@ import {
   SEQUENCE_HEADER,
 } from "./headers.ts";
 import { type DeviceClocks, type Expiring, HubClock } from "./hub-clock.ts";
+import { type CommandPrefix, localSubject } from "../contract/local-subject.ts";
 import { isTakenElsewhere, noteGap, noteRewind } from "./other-stores.ts";
 import {
   decode,
@@ -49,6 +50,8 @@ import {
 import { Unanswered } from "./unanswered.ts";
 
 const LOG_FOLDER = "commands";
+/** The values of this note begin with its version. */
+const [RECEIPT_NOTE, MISSED, RECEIVED] = ["receipt", "1 missed", "1 received"];
 /** Applies to removals. A new command is synced before it is acknowledged. */
 const SYNC_INTERVAL: Millis = 1000;
 const SEGMENT_BYTES = 2 ** 20;
@@ -59,6 +62,7 @@ export const MAX_IN_PROCESS_ATTEMPTS = 3;
 const RECONNECT_TIME: Millis = 7000;
 /** A device that never runs for that long must still repeat the request. */
 const MAX_PATIENT_STARTS = 3;
+const RESERVED_SUBJECT = "with strip_prefix, a subject must not start with $ or _";
 const [ID_LENGTH, SECRET_LENGTH] = [10, 22];
 
 export interface QueueHost extends StorageHost, DeviceClocks {
@@ -71,6 +75,8 @@ export interface QueueSettings {
   /** 0 for no limit. */
   readonly maxBytes: number;
   readonly requestsOnly: boolean;
+  /** Set with `strip_prefix`. */
+  readonly prefixes?: readonly CommandPrefix[];
 }
 
 export interface Entry {
@@ -234,6 +240,12 @@ export class CommandQueue {
     if (request === null && this.settings.requestsOnly) this.remove(command, "discarded_plain");
     else if (request !== null && !isRequestId(request.id))
       this.remove(command, "discarded_invalid");
+    else if (this.#isReserved(command))
+      this.finish(
+        command,
+        resultOf("failed", RESERVED_SUBJECT),
+        request ? undefined : "discarded_invalid",
+      );
     else if (request?.fault) this.finish(command, resultOf("failed", request.fault));
     else if (request !== null && used >= request.attempts)
       this.finish(command, resultOf("failed", unanswered(used)));
@@ -320,6 +332,18 @@ export class CommandQueue {
     }
   }
 
+  /** The last start that asked the hub for its time got no receipt. */
+  get missedReceipt(): boolean {
+    return this.#log.getNote(RECEIPT_NOTE) === MISSED;
+  }
+
+  /** The note is synced, because a short contact may end with a power cut. */
+  set missedReceipt(isMissed: boolean) {
+    if (isMissed === this.missedReceipt) return;
+    this.#log.setNote(RECEIPT_NOTE, isMissed ? MISSED : RECEIVED);
+    this.#log.sync(() => {});
+  }
+
   /** Replaces the record of `state`. */
   save(): void {
     const { state } = this;
@@ -349,6 +373,12 @@ export class CommandQueue {
 
   get #maxBytes(): number {
     return this.settings.maxBytes || Infinity;
+  }
+
+  /** Without its prefix, a command could reach this server's own services, or pass for an answer. */
+  #isReserved({ subject }: Command): boolean {
+    const local = localSubject(subject, this.settings.prefixes);
+    return local !== subject && /^[$_]/.test(local);
   }
 
   #discardUnfinished(command: Command): void {

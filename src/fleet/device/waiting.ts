@@ -19,6 +19,8 @@ const [MIN_PAUSE, MAX_PAUSE]: readonly [Millis, Millis] = [1000, 600_000];
 export interface WaitingOwner {
   now(): Millis;
   mayDeliver(subject: Latin1): boolean;
+  /** The subject on which programs get a command. */
+  localSubject(subject: Latin1): Latin1;
 }
 
 /** All commands of a subject are in one group, oldest first. */
@@ -143,7 +145,8 @@ export class WaitingCommands {
     let subject = this.#subjects.get(text);
     if (subject !== undefined) return subject;
     if (!this.#owner.mayDeliver(text)) this.refused.add(text);
-    subject = { subs: this.refused.has(text) ? [] : subscribersOf(account, text) };
+    const local = this.#owner.localSubject(text);
+    subject = { subs: this.refused.has(text) ? [] : subscribersOf(account, local) };
     this.#subjects.set(text, subject);
     return subject;
   }

@@ -23,11 +23,16 @@ import { ByteWriter } from "../../storage/index.ts";
 import type { SpoolLink } from "./spool-link.ts";
 import type { SubjectPolicy } from "./wanted.ts";
 
+interface PeerOwner {
+  readonly spool: Spool;
+  deniesLocally(stored: SpoolRecord): boolean;
+}
+
 export class LinkPeer implements Peer {
   readonly link: Link;
   obstacle = "";
   readonly #shared: SpoolLink;
-  readonly #spool: Spool;
+  readonly #owner: PeerOwner;
   readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
@@ -38,9 +43,9 @@ export class LinkPeer implements Peer {
   #match: Match | null = null;
   #groups: QueueGroup[] | null = null;
 
-  constructor(shared: SpoolLink, spool: Spool, policy: SubjectPolicy, isUrgent: boolean) {
+  constructor(shared: SpoolLink, owner: PeerOwner, policy: SubjectPolicy, isUrgent: boolean) {
     this.#shared = shared;
-    this.#spool = spool;
+    this.#owner = owner;
     this.#policy = policy;
     this.#isUrgent = isUrgent;
     this.link = shared.link;
@@ -97,8 +102,10 @@ export class LinkPeer implements Peer {
     return this.isReady ? roomForRelay(this.#engine, this.link, this.#isUrgent) : 0;
   }
 
-  judge(record: SpoolRecord): Verdict {
-    return this.#judge(withRemainingExpiry(record, this.#spool.queue));
+  judge(record: SpoolRecord, stored = record): Verdict {
+    if (stored !== record && this.#owner.deniesLocally(stored))
+      return this.#blocked("the remote's export lists do not allow its local subject");
+    return this.#judge(withRemainingExpiry(record, this.#owner.spool.queue));
   }
 
   send(record: SpoolRecord, reply: Reply): boolean {

@@ -19,9 +19,16 @@ import {
   type Relay,
   Subscription,
   utf8ToLatin1,
+  withName,
 } from "../../core/index.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
-import { RECEIPT, type Spool, type SpoolSettings, type SpoolState } from "../../spool/index.ts";
+import {
+  RECEIPT,
+  type Spool,
+  type SpoolRecord,
+  type SpoolSettings,
+  type SpoolState,
+} from "../../spool/index.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Denials } from "./denials.ts";
 import type { ServerSpoolHost } from "./host.ts";
@@ -46,9 +53,13 @@ const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
 export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
 
-export function settingsOf({ options, urgent, policy, remote }: WantedSpool): SpoolSettings {
+export function settingsOf(
+  { options, urgent, policy, remote }: WantedSpool,
+  name = "",
+): SpoolSettings {
   return {
     ...options,
+    prefix: withName(options.prefix ?? "", name),
     urgent: policy.withCopies(urgent),
     latest: policy.withCopies(options.latest),
     hasFleet: Boolean(remote?.options.fleet),
@@ -72,6 +83,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   learned = noLimits();
   readonly #account: Account;
   #selection: Selection;
+  /** The name in the prefix, or "". */
+  #name = "";
   #subscriptions: Subscription[] = [];
   /** The spool's interest, counted as the peer's own so that it is not announced to the peer. */
   #interest: Subscription[] = [];
@@ -166,15 +179,33 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     return this.#selection.indexOfSubject(latin1Bytes(subject), 0, subject.length) >= 0;
   }
 
+  subjectAtHub(subject: Latin1): Latin1 {
+    return this.spool.prefix.atHub(subject);
+  }
+
+  /** The link's permissions see the new subject, but a local rule also stops a message that already waits. */
+  deniesLocally(stored: SpoolRecord): boolean {
+    return (
+      this.spool.prefix.renames(stored) &&
+      !this.#selection.exports(stored.bytes, stored.subjectStart, stored.subjectEnd)
+    );
+  }
+
+  /** Call it when the device may have got another name. */
+  checkName(): void {
+    if (this.#currentName !== this.#name) this.configure(this.wanted);
+  }
+
   /** Starts to take messages, or applies new options. */
   configure(wanted: WantedSpool): void {
     this.#unsubscribe();
     this.wanted = wanted;
     this.wasUsed = this.isActive = true;
     this.wake();
-    this.#selection = new Selection(wanted);
+    this.#name = this.#currentName;
+    this.#selection = new Selection(wanted, this.#name);
     this.learned = noLimits();
-    this.spool.configure(settingsOf(wanted));
+    this.spool.configure(settingsOf(wanted, this.#name));
     const { remote, leaf, options } = wanted;
     const before = this.#absentLink.leaf;
     const absent = new LeafState(remote !== null, null, remote?.options.hub === false);
@@ -207,6 +238,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   /** The link has completed its handshake. It replaces an older one. */
   connect(link: Link): void {
     this.disconnect();
+    this.checkName();
     const { leaf } = link;
     const absent = this.#absentLink.leaf;
     if (leaf === null || absent === null) return;
@@ -221,8 +253,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     absent.isolated = leaf.isolated;
     if (leaf.isolated && leaf.isSpoke && !leaf.isUplink)
       shared.log("warn", `takes no messages of other leaf nodes: with isolate, ${UNTRUSTED_HUB}`);
-    const peerOf = (isUrgent: boolean): LinkPeer =>
-      new LinkPeer(shared, this.spool, policy, isUrgent);
+    const peerOf = (isUrgent: boolean): LinkPeer => new LinkPeer(shared, this, policy, isUrgent);
     this.spool.connect(shared, peerOf).configure(options.subjects.map(utf8ToLatin1));
   }
 
@@ -284,9 +315,16 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.wake();
   }
 
+  get #currentName(): string {
+    const [{ remote, options }, { server }] = [this.wanted, this];
+    if (!options.prefix) return "";
+    if (!remote?.options.fleet) return server.options.serverName ?? "";
+    return server.fleet?.devices?.nameOf(remote.identity) ?? "";
+  }
+
   #take(source: Link | null, m: Message, index: number): number {
     // Of overlapping subjects, only the first stores the message.
-    if (this.#selection.indexOf(source, m) !== index) return 0;
+    if (this.#selection.indexOf(source, m) !== index || this.#selection.deniesRenamed(m)) return 0;
     const to = this.#peer?.link ?? this.#absentLink;
     if (isLeafEcho(source, m, to, true)) {
       if (source !== null && source !== to && to.leaf?.isolated === true) this.#warnOfHub(source);

@@ -20,6 +20,8 @@ export interface SpoolServer {
   /** Servers with different names may use the same spools, as the tabs of a site do. */
   readonly sharesSpools?: boolean;
   readonly mqtt?: { readonly spoolPolicy: SubjectPolicy | undefined };
+  /** `nameOf` takes the identity of a remote, and returns null while its device has no name. */
+  readonly fleet?: { readonly devices: { nameOf(identity: string): string | null } | null };
   readonly roster?: {
     readonly roster: { devices(): Iterable<{ account: string; login: string }> };
   };

@@ -17,6 +17,7 @@ import {
 import { inboxPrefix } from "../../fleet/contract/names.ts";
 import { Device } from "../../fleet/device/device.ts";
 import type { DeviceHost } from "../../fleet/device/host.ts";
+import { commandPrefixes, localSubject } from "../../fleet/contract/local-subject.ts";
 import { commandLosses } from "../../fleet/device/queue-status.ts";
 import { type JsonObject, omit } from "../../monitoring/index.ts";
 import { PayloadLimit } from "../../spool/hub/payload-limit.ts";
@@ -82,7 +83,8 @@ export class FleetDevice {
     const subjects = options.subjects
       .flatMap((one) => withName(one, this.name) ?? [])
       .map(utf8ToLatin1);
-    this.#device.configure({ subjects, maxBytes, requestsOnly });
+    const prefixes = options.stripPrefix ? commandPrefixes(options.subjects, this.name) : [];
+    this.#device.configure({ subjects, prefixes, maxBytes, requestsOnly });
   }
 
   connect(link: Link, expiries: Expiries): void {
@@ -153,10 +155,12 @@ export class FleetDevice {
       isLocal: ({ host }) => isOwnAddress(host),
       payloadLimit: () => linked()?.spool.payload ?? this.#payloadLimit,
       mayDeliver: (subject) => this.#mayDeliver(subject),
+      localSubject: (subject) => localSubject(subject, this.#device.queue.settings.prefixes),
       maxPayload: () => engine.options.maxPayload,
       isIsolated: () => remote.options.requestIsolation,
       twin: () => this.#twin(),
       needsHubTime: () => linked()?.spool.times?.needsHubTime === true,
+      timeWait: () => linked()?.spool.times?.wait,
       hubTimeMeasured({ time, roundTrip }) {
         linked()?.spool.times?.clock.told(time, roundTrip);
         linked()?.wake();
@@ -177,9 +181,10 @@ export class FleetDevice {
   #mayDeliver(subject: Latin1): boolean {
     const { denyImports, allowImports } = this.remote.options;
     const text = latin1ToUtf8(subject);
+    const local = latin1ToUtf8(localSubject(subject, this.#device.queue.settings.prefixes));
     return (
       this.#device.queue.settings.subjects.some((pattern) => isSubset(subject, pattern)) &&
-      !denyImports.some((rule) => isTextSubset(text, rule)) &&
+      !denyImports.some((rule) => isTextSubset(text, rule) || isTextSubset(local, rule)) &&
       allowImports?.some((rule) => isTextSubset(text, rule)) !== false
     );
   }

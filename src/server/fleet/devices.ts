@@ -64,6 +64,12 @@ export class FleetDevices {
     for (const { device } of this.#open.values()) if (!device.isClosing) device.clockSet(slept);
   }
 
+  /** The name of the device behind the remote with this identity, or null while it is unknown. */
+  nameOf(identity: string): string | null {
+    const remote = this.#server.remotes.all.find((one) => one.identity === identity);
+    return remote?.options.fleet ? this.#nameOf(remote) : null;
+  }
+
   view(remoteId: number): JsonObject | undefined {
     return [...this.#open.values()]
       .find(({ device }) => device.remote.id === remoteId)
@@ -83,6 +89,7 @@ export class FleetDevices {
       const text = `The remote ${remoteName(remote.options)} cannot join the fleet: ${fault}`;
       throw new StartError("BAD_OPTIONS", `${text}. Give it a name with fleet { name: … }`);
     }
+    this.#server.drive(() => this.#server.spools.service?.ofRemote(remote.identity)?.checkName());
     const path = this.#folders.pathOf(options, name);
     const known = this.#open.get(remote);
     if (known !== undefined && (known.device.name !== name || known.path !== path))

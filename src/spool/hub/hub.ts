@@ -1,10 +1,12 @@
 /**
  * HOT PATH. Decides what confirms each message on one link: a stream's acknowledgement or a PONG.
  * All such decisions are made in this folder. The link supplies only transport and interest.
+ * The senders know local subjects, and the rest of this folder knows those after the `prefix`.
  */
 import { goQuote, isSubset, type Latin1, type Millis } from "../../core/index.ts";
 import { backoff } from "../backoff.ts";
-import type { Subjected } from "../patterns.ts";
+import { type Subjected, subjectOf, withSubject } from "../patterns.ts";
+import type { Prefix } from "../prefix.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
 import type { Batches } from "../sending/batches.ts";
@@ -40,6 +42,8 @@ const MAX_VERIFY_DELAY: Millis = 3_600_000;
 const UNAVAILABLE =
   "messages until the hub can say which streams store them: JetStream is unavailable (no leader)";
 const NO_STREAM = "no stream at the other end takes it now (no responders)";
+const NO_NAME = "the device has no valid name for the prefix yet";
+const TOO_LONG = "its subject is too long with the prefix";
 const NO_ANSWER = "no stream acknowledges it (no responders, or no leader)";
 
 /** `decided`: more is known about streams. `forgotten`: one is gone. `rules`: the permissions. */
@@ -48,6 +52,7 @@ export type Change = "decided" | "forgotten" | "rules";
 export interface HubOwner {
   readonly queue: SpoolQueue;
   readonly settings: SpoolSettings;
+  readonly prefix: Prefix;
   readonly stored: StoredSubjects;
   /** What the spool has learned about the other end, and keeps from link to link. */
   readonly budget: Budget;
@@ -140,7 +145,7 @@ export class Hub implements HubContext {
 
   /** Sets the spool's subjects, at the start and at each reload. */
   configure(subjects: readonly Latin1[]): void {
-    this.subjects = subjects;
+    this.subjects = [...new Set(subjects.map((one) => this.#spool.prefix.atHub(one)))];
     this.lookup.reset();
     for (const subject of this.link.interest()) this.subscribed(subject);
   }
@@ -150,11 +155,14 @@ export class Hub implements HubContext {
   }
 
   /** Whether a message can be sent now. */
-  judge(stored: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
+  judge(local: SpoolRecord, peer: Peer, isUrgent: boolean): Verdict {
+    if (this.#spool.settings.prefix === null) return this.#blocked(local, "warn", NO_NAME);
+    const stored = this.#spool.prefix.apply(local);
+    if (stored === null) return this.#blocked(local, "error", TOO_LONG);
     const { ids, payload, times } = this.#spool;
     const timed = times?.apply(stored, this.link) ?? stored;
     const record = ids.apply(timed, this.link, payload, times?.untimedSeq === stored.seq);
-    const verdict = peer.judge((this.#judged = record));
+    const verdict = peer.judge((this.#judged = record), local);
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
     if (verdict === "unneeded") return verdict;
     if (verdict === "wanted" && record.size > payload.allowed) {
@@ -195,7 +203,10 @@ export class Hub implements HubContext {
   }
 
   /** What confirms a message that was sent with a reply subject and has had no answer. */
-  decide(m: Subjected): Confirmation {
+  decide(local: Subjected): Confirmation {
+    const { prefix } = this.#spool;
+    const m =
+      this.#isAuto && prefix.renames(local) ? withSubject(prefix.atHub(subjectOf(local))) : local;
     const method = this.#methodOf(m, "wanted");
     if (method === "ack") return BY_ACK;
     return method === "undecided" || (this.#isAuto && this.#trials.isOpen) ? UNDECIDED : BY_PONG;
@@ -215,7 +226,8 @@ export class Hub implements HubContext {
   }
 
   /** Why a message on this subject has had no answer in time. */
-  silenceOn(subject: Latin1): Refusal {
+  silenceOn(local: Latin1): Refusal {
+    const subject = this.#spool.prefix.atHub(local);
     const stream = this.stored.all.list.find((one) => isSubset(subject, one)) ?? "";
     return { kind: "silence", key: `silence ${stream}`, text: this.link.inboxProblem || NO_ANSWER };
   }
@@ -224,7 +236,8 @@ export class Hub implements HubContext {
    * Asks the hub about the stream behind a refusal, which costs less than a retry and reaches no
    * subscriber. Returns false if the budget does not allow it now.
    */
-  probe({ stream, code }: Refusal, subject: Latin1, done: (finding: Finding) => void): boolean {
+  probe({ stream, code }: Refusal, local: Latin1, done: (finding: Finding) => void): boolean {
+    const subject = this.#spool.prefix.atHub(local);
     const { api } = this;
     if (!api.isPermitted || api.state === "silent") done(UNKNOWN);
     else if (!this.budget.takeProbe()) return false;
@@ -244,7 +257,8 @@ export class Hub implements HubContext {
   }
 
   /** Draws the conclusion from a probe of a silent subject. Returns true if that ends its hold. */
-  settlesSilence(subject: Latin1, finding: Finding, silence: Silence | null): boolean {
+  settlesSilence(local: Latin1, finding: Finding, silence: Silence | null): boolean {
+    const subject = this.#spool.prefix.atHub(local);
     const outcome = this.#isAuto ? this.#silent.judge(subject, finding, silence) : "open";
     if (outcome === "open") return false;
     if (outcome === "forgotten") this.#trials.expectHiddenStreams();
@@ -348,7 +362,8 @@ export class Hub implements HubContext {
     const record = this.#record;
     if (this.lookup.state === "idle" && !isRefused) return null;
     if (!this.#isAuto || !this.#spool.queue.read(seq, record)) return null;
-    return this.stored.all.match(record) ? null : record.subject;
+    const subject = this.#spool.prefix.atHub(record.subject);
+    return this.stored.all.match(withSubject(subject)) ? null : subject;
   }
 
   /** A stream in this JetStream domain has answered on a subject that seemed to have none. */

@@ -53,8 +53,8 @@ export interface Peer {
   readonly pace: number;
   /** The bytes that may be sent now without delaying other traffic. */
   room(): number;
-  /** Judges by the link's permissions, limits and interest. It never returns `wait`. */
-  judge(record: SpoolRecord): Verdict;
+  /** Judges by the link's permissions, limits and interest. It never returns `wait`. `stored` has the local subject. */
+  judge(record: SpoolRecord, stored?: SpoolRecord): Verdict;
   /** Sends the record that was judged last. Returns false if the link's filter drops it. */
   send(record: SpoolRecord, reply: Reply): boolean;
   /** Makes sure that a PING follows the messages. With `atOnce`, they do not linger. */

@@ -4,9 +4,13 @@
  * read, or `INVALID`.
  */
 import { latin1 } from "../../core/index.ts";
+import { isTimeString } from "./rfc-3339.ts";
 
-/** `timed` is a JSON object with the member `time`, and `value` is JSON that is no object. */
-export type PayloadKind = "object" | "timed" | "value" | "text" | "binary";
+/**
+ * `timed` is a JSON object whose member `key` is a time of RFC 3339, and `occupied` one with another
+ * value there. `value` is JSON that is no object.
+ */
+export type PayloadKind = "object" | "timed" | "occupied" | "value" | "text" | "binary";
 
 const INVALID = -1;
 const TAB = 9;
@@ -31,7 +35,6 @@ const CLOSE_OBJECT = 125;
 /** Each closing bracket follows its opening one at this distance in ASCII. */
 const TO_CLOSING = 2;
 const LOWER_CASE_BIT = 32;
-const TIME_NAME = /^"(?:t|\\u0074)(?:i|\\u0069)(?:m|\\u006[dD])(?:e|\\u0065)"$/;
 /** An escape is this much longer than its letter. */
 const ESCAPE_GROWTH = 5;
 
@@ -53,11 +56,16 @@ export function skipSpace(bytes: Uint8Array, from: number, end: number): number 
 }
 
 /** CRLF must follow at `end`, as in every record. It ends each token, which saves the bounds checks. */
-export function kindOf(bytes: Uint8Array, start: number, end: number): PayloadKind {
-  return jsonKindOf(bytes, start, end) ?? (isText(bytes, start, end) ? "text" : "binary");
+export function kindOf(bytes: Uint8Array, start: number, end: number, key: string): PayloadKind {
+  return jsonKindOf(bytes, start, end, key) ?? (isText(bytes, start, end) ? "text" : "binary");
 }
 
-function jsonKindOf(bytes: Uint8Array, start: number, end: number): PayloadKind | null {
+function jsonKindOf(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  key: string,
+): PayloadKind | null {
   let at = skipSpace(bytes, start, end);
   let kind: PayloadKind = bytes[at] === OPEN_OBJECT ? "object" : "value";
   let stack = STACK;
@@ -67,9 +75,10 @@ function jsonKindOf(bytes: Uint8Array, start: number, end: number): PayloadKind 
     if (closing === CLOSE_OBJECT) {
       const name = at;
       if (bytes[at] !== QUOTE || (at = skipString(bytes, at)) === INVALID) return null;
-      if (depth === 1 && isTimeName(bytes, name, at)) kind = "timed";
+      const isKey = depth === 1 && isName(bytes, name, at, key);
       if (bytes[at] !== COLON && bytes[(at = skipSpace(bytes, at, end))] !== COLON) return null;
       if ((bytes[++at] as number) <= BLANK) at = skipSpace(bytes, at, end);
+      if (isKey) kind = isTimeString(bytes, at) ? "timed" : "occupied";
     }
     const first = bytes[at] as number;
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
@@ -90,12 +99,13 @@ function jsonKindOf(bytes: Uint8Array, start: number, end: number): PayloadKind 
   }
 }
 
-function isTimeName(bytes: Uint8Array, start: number, end: number): boolean {
-  const extra = end - start - '"time"'.length;
-  if (extra === 0) return skipWord(bytes, start + 1, "time") !== INVALID;
-  if (extra < 0 || extra > 4 * ESCAPE_GROWTH || extra % ESCAPE_GROWTH !== 0) return false;
-  for (let at = start + 1; at <= start + 4; at++)
-    if (bytes[at] === BACKSLASH) return TIME_NAME.test(latin1(bytes, start, end));
+/** `key` is ASCII, and has no character that needs an escape. */
+function isName(bytes: Uint8Array, start: number, end: number, key: string): boolean {
+  const extra = end - start - key.length - 2;
+  if (extra === 0) return skipWord(bytes, start + 1, key) !== INVALID;
+  if (extra < 0 || extra > key.length * ESCAPE_GROWTH || extra % ESCAPE_GROWTH !== 0) return false;
+  for (let at = start + 1; at <= start + key.length; at++)
+    if (bytes[at] === BACKSLASH) return JSON.parse(latin1(bytes, start, end)) === key;
   return false;
 }
 

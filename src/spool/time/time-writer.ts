@@ -9,7 +9,6 @@ import type { Micros } from "./spans.ts";
 const [LF, QUOTE, DOLLAR, COMMA, BACKSLASH, LOWER_F, CLOSE_OBJECT] = [10, 34, 36, 44, 92, 102, 125];
 const LOWER_CASE_BIT = 32;
 const MQTT_STATE = latin1Bytes("$MQTT.");
-const TIME_MEMBER = latin1Bytes('{"time":"');
 const VALUE_MEMBER = new ByteWriter().text(',"value":');
 /** For each byte of a text, the letter that follows the backslash in a JSON string, or 0. */
 const ESCAPES = Uint8Array.from({ length: 256 }, (_, byte) =>
@@ -18,11 +17,10 @@ const ESCAPES = Uint8Array.from({ length: 256 }, (_, byte) =>
 const TIME_HEADER = /\nFrond-Time:([^\r]*)/i;
 const UNCERTAIN_HEADER = /\nFrond-Time-Uncertain: *true/i;
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/;
-/** The start of a payload to which a spool has added the time, and its greatest length. */
-const STAMPED = /^\{"time":"([\dT:-]{19}\.\d{6}Z)"(,"time_uncertain":true)?/;
-const STAMPED_BYTES = 59;
-/** A link may keep a reference to a larger record, so that gets a buffer of its own. */
-const MAX_REUSED_BYTES = 16 * 1024;
+/** What follows the key in a payload to which a spool has added the time, and its greatest length. */
+const STAMPED = /^([\dT:-]{19}\.\d{6}Z)"(,"time_uncertain":true)?/;
+const STAMPED_BYTES = 50;
+export const DEFAULT_TIME_KEY = "time";
 /** The two lengths in a record's control line grow by less than this. */
 const LENGTHS_ROOM = 16;
 
@@ -30,8 +28,10 @@ type Format = (time: string, isUncertain: boolean) => string;
 
 const asHeader: Format = (time, isUncertain) =>
   `Frond-Time: ${time}\r\n${isUncertain ? "Frond-Time-Uncertain: true\r\n" : ""}`;
-const asMember: Format = (time, isUncertain) =>
-  `{"time":"${time}"${isUncertain ? ',"time_uncertain":true' : ""}`;
+const asMember =
+  (key: string): Format =>
+  (time, isUncertain) =>
+    `{"${key}":"${time}"${isUncertain ? ',"time_uncertain":true' : ""}`;
 
 const putTwoDigits = (view: DataView, at: number, value: number): void =>
   view.setUint16(at, 0x3030 + ((value / 10) << 8) + (value % 10));
@@ -78,10 +78,20 @@ class TimeText {
 }
 
 export class TimeWriter {
+  /** The JSON member for the time. */
+  readonly key: string;
   readonly #copy = new SpoolRecord();
   readonly #buffer = new ByteWriter();
   readonly #header = new TimeText(asHeader);
-  readonly #member = new TimeText(asMember);
+  readonly #member: TimeText;
+  /** How a payload begins to which an earlier spool has added the time. */
+  readonly #stamps: readonly Uint8Array[];
+
+  constructor(key = DEFAULT_TIME_KEY) {
+    this.key = key;
+    this.#member = new TimeText(asMember(key));
+    this.#stamps = [...new Set([key, DEFAULT_TIME_KEY])].map((one) => latin1Bytes(`{"${one}":"`));
+  }
 
   /** Returns the record itself if it must not change, or a copy that is valid until the next call. */
   write(
@@ -96,19 +106,19 @@ export class TimeWriter {
     if (isOfServer && hasAt(bytes, subjectStart, record.subjectEnd, MQTT_STATE)) return record;
     const start = payloadStart + record.headerLength;
     const end = payloadStart + record.size;
-    const kind = mode === "json" && !isOfServer ? kindOf(bytes, start, end) : "binary";
+    const kind = mode === "json" && !isOfServer ? kindOf(bytes, start, end, this.key) : "binary";
     if (kind === "timed") return record;
     const header = mayHaveTime(record) ? latin1(bytes, payloadStart, start) : "";
     const first = header === "" ? undefined : TIME_HEADER.exec(header)?.[1]?.trim();
-    if (kind === "binary") {
+    if (kind === "binary" || kind === "occupied") {
       if (first !== undefined || !hasValidHeader(record)) return record;
-      const lines = this.#headerFromPayload(record, start, end);
+      const lines = this.#fromPayload(record, this.#header);
       return this.#withHeader(record, lines ?? this.#header.of(time, isUncertain));
     }
     const member =
       first !== undefined && RFC_3339.test(first)
         ? this.#member.given(first, UNCERTAIN_HEADER.test(header))
-        : this.#member.of(time, isUncertain);
+        : (this.#fromPayload(record, this.#member) ?? this.#member.of(time, isUncertain));
     if (kind === "text") return this.#withText(record, member, start, end);
     const from = skipSpace(bytes, start, end);
     return kind === "object"
@@ -117,15 +127,18 @@ export class TimeWriter {
   }
 
   /** The time from an earlier spool with `json`. That spool has also given the message its ID. */
-  #headerFromPayload(
-    { bytes, addedBytes }: SpoolRecord,
-    start: number,
-    end: number,
-  ): ByteWriter | null {
-    if (addedBytes > 0 || !hasAt(bytes, start, end, TIME_MEMBER)) return null;
-    const [, time, mark] =
-      STAMPED.exec(latin1(bytes, start, Math.min(end, start + STAMPED_BYTES))) ?? [];
-    return time === undefined ? null : this.#header.given(time, mark !== undefined);
+  #fromPayload(record: SpoolRecord, form: TimeText): ByteWriter | null {
+    if (record.addedBytes > 0) return null;
+    const { bytes, payloadStart, headerLength } = record;
+    const end = payloadStart + record.size;
+    for (const stamp of this.#stamps) {
+      if (!hasAt(bytes, payloadStart + headerLength, end, stamp)) continue;
+      const at = payloadStart + headerLength + stamp.length;
+      const [, time, mark] =
+        STAMPED.exec(latin1(bytes, at, Math.min(end, at + STAMPED_BYTES))) ?? [];
+      if (time !== undefined) return form.given(time, mark !== undefined);
+    }
+    return null;
   }
 
   /** The generated ID stays the last header, where `MessageIds` expects it. */
@@ -194,9 +207,7 @@ export class TimeWriter {
   #begin(record: SpoolRecord, headerLength: number, size: number, idBytes: number): number {
     const copy = this.#copy;
     const room = record.payloadStart - record.start + LENGTHS_ROOM + size + 2;
-    const buffer = room > MAX_REUSED_BYTES ? new ByteWriter() : this.#buffer;
-    copy.bytes = buffer.reserve(room);
-    copy.view = buffer.view;
+    copy.reserve(room, this.#buffer);
     copy.resizedFrom(record, headerLength, size, idBytes);
     putLineEnd(copy.bytes, copy.end - 2);
     return copy.payloadStart;

@@ -7,7 +7,7 @@ import type { SpoolRecord } from "../record.ts";
 import type { SpoolSettings } from "../types.ts";
 import { HubTimeWait } from "./hub-time-wait.ts";
 import type { PublishClock } from "./publish-clock.ts";
-import { TimeWriter } from "./time-writer.ts";
+import { DEFAULT_TIME_KEY, TimeWriter } from "./time-writer.ts";
 
 interface Owner {
   readonly settings: SpoolSettings;
@@ -19,7 +19,7 @@ export class Timestamps {
   readonly clock: PublishClock;
   readonly wait = new HubTimeWait();
   readonly #spool: Owner;
-  readonly #writer = new TimeWriter();
+  #writer = new TimeWriter();
   /** The last message that had no room for its time. */
   untimedSeq = 0;
   #hasWarned = false;
@@ -45,13 +45,15 @@ export class Timestamps {
   }
 
   holds(isUrgent: boolean): boolean {
-    return this.clock.isSaving || (!isUrgent && this.wait.isWaiting);
+    return this.clock.isSaving || this.wait.holds(isUrgent);
   }
 
   /** The record to send: the stored one, or a copy that is valid until the next call. */
   apply(stored: SpoolRecord, link: HubLink): SpoolRecord {
     const { settings, ids, payload } = this.#spool;
     const mode = settings.timestamp === "json" ? "json" : "header";
+    const { timeKey = DEFAULT_TIME_KEY } = settings;
+    if (timeKey !== this.#writer.key) this.#writer = new TimeWriter(timeKey);
     const time = this.clock.timeOf(stored);
     const record = this.#writer.write(stored, mode, time, this.clock.isUncertain(stored.seq, time));
     const { size } = record;

@@ -13,8 +13,8 @@ const block = (...lines: string[]): string => ["NATS/1.0", ...lines, "", ""].joi
 const ID = "Nats-Msg-Id: I";
 
 /** Returns a function that passes a message through a spool. `T` replaces its time, and `I` its ID. */
-function spool(timestamp: "header" | "json", subject = "t.a", error = 0) {
-  const h = new Harness({ timestamp }, 1, 1 << 20, error);
+function spool(timestamp: "header" | "json", subject = "t.a", error = 0, timeKey = "time") {
+  const h = new Harness({ timestamp, timeKey }, 1, 1 << 20, error);
   h.advance(SECOND);
   const peer = h.connect(subject);
   h.confirm();
@@ -37,14 +37,50 @@ test("json keeps each digit and byte of a value", () => {
     " 12345678901234567890e-0\r\n": '{"time":"T","value":12345678901234567890e-0}',
     '{"a":{"time":1}, "b":1.0}': '{"time":"T","a":{"time":1}, "b":1.0}',
     "{ }": '{"time":"T" }',
-    '{"a":1,"time":null}': '{"a":1,"time":null}',
-    '{"ti\\u006De":1}': '{"ti\\u006De":1}',
     '[{"time":1}]': '{"time":"T","value":[{"time":1}]}',
     "007": '{"time":"T","value":"007"}',
     'on","x":"\\\n': '{"time":"T","value":"on\\",\\"x\\":\\"\\\\\\n"}',
     [deep]: `{"time":"T","value":${deep}}`,
   }))
     deepEqual(send(body), [expected, block(ID)]);
+});
+
+test("a sensor's own time stays, and gets the header unless it is RFC 3339", () => {
+  const valid = ["2024-02-29T23:59:59Z", "2026-01-02T03:04:05.1234567891-08:30"];
+  const zones = ["", "z", ".Z", "+0100", "+24:00", "Z "].map((one) => `2026-01-02T03:04:05${one}`);
+  const dates = ["2026-02-29", "2100-02-29", "2026-13-01", "0000-00-00"].map(
+    (one) => `${one}T00:00:00Z`,
+  );
+  const others = [
+    "2026-01-02 03:04:05",
+    "2026-01-02T24:00:00Z",
+    "12:30",
+    "",
+    1.8e12,
+    null,
+    [FIRST],
+  ];
+  for (const [key, written] of [
+    ["time", "time"],
+    ["time", "ti\\u006De"],
+    ["published", "publishe\\u0064"],
+  ]) {
+    const send = spool("json", "t.a", 0, key);
+    const bodyOf = (time: unknown): string => `{"a":1,"${written}" : ${JSON.stringify(time)}}`;
+    for (const body of valid.map(bodyOf)) deepEqual(send(body), [body, block(ID)]);
+    for (const body of [...zones, ...dates, ...others].map(bodyOf))
+      deepEqual(send(body), [body, block("Frond-Time: T", ID)]);
+  }
+});
+
+test("time_key puts the time beside a sensor's own, and keeps the first time of a chain", () => {
+  const send = spool("json", "t.a", 0, "published");
+  deepEqual(send("4.2"), ['{"published":"T","value":4.2}', block(ID)]);
+  for (const own of ["12:30", FIRST])
+    equal(send(`{"time":"${own}"}`)[0], `{"published":"T","time":"${own}"}`);
+  equal(send(`{"time":"${FIRST}"}`, block(ID))[0], `{"published":"${FIRST}","time":"${FIRST}"}`);
+  const [, header] = spool("header", "t.a", 0, "published")(`{"published":"${FIRST}"}`, block(ID));
+  equal(header, block(ID, `Frond-Time: ${FIRST}`));
 });
 
 test("binary and empty payloads get the header", () => {

@@ -59,6 +59,11 @@ const FLEET = defineSchema<FleetOptions>({
       64 * 2 ** 20,
       "While the waiting commands and results have this size, further commands stay at the hub. 0 means no limit.",
     ),
+    strip_prefix: row<boolean | undefined>(
+      flag,
+      false,
+      "Delivers `commands.NAME.lamp.set` to local programs as `lamp.set`.",
+    ),
     requests_only: row<boolean | undefined>(
       flag,
       false,
