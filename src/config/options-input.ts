@@ -1060,6 +1060,8 @@ export interface LeafnodesSpoolsInput {
    * payload. Default: `off`.
    */
   readonly timestamp?: "header" | "json" | "off" | undefined;
+  /** The JSON member in which `timestamp: json` sends the time. Default: `time`. */
+  readonly timeKey?: string | undefined;
   /**
    * Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.
    * Default: `false`.
@@ -1248,6 +1250,8 @@ export interface LeafnodesSpoolInput {
    * payload. Default: `off`.
    */
   readonly timestamp?: "header" | "json" | "off" | undefined;
+  /** The JSON member in which `timestamp: json` sends the time. Default: `time`. */
+  readonly timeKey?: string | undefined;
   /**
    * Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.
    * Default: `false`.
@@ -1255,6 +1259,11 @@ export interface LeafnodesSpoolInput {
   readonly batch?: boolean | undefined;
   /** Spooled subjects of which only the newest message waits. */
   readonly latest?: string | readonly string[] | undefined;
+  /**
+   * The hub gets each message below this subject. `{{name()}}` stands for the device's name with
+   * `fleet`, or else for `server_name`.
+   */
+  readonly prefix?: string | undefined;
 }
 
 export interface LeafnodesFleetInput {
@@ -1277,6 +1286,8 @@ export interface LeafnodesFleetInput {
    * means no limit. Default: `67108864`.
    */
   readonly maxBytes?: number | string | undefined;
+  /** Delivers `commands.NAME.lamp.set` to local programs as `lamp.set`. Default: `false`. */
+  readonly stripPrefix?: boolean | undefined;
   /** Discards and counts commands that are not requests. Default: `false`. */
   readonly requestsOnly?: boolean | undefined;
   /**

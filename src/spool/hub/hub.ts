@@ -177,6 +177,12 @@ export class Hub implements HubContext {
     return method === "undecided" ? this.#blocked(record, "warn", "", true) : verdict;
   }
 
+  /** Whether the link would take a later message. Call `judge` again before the next `send`. */
+  isWanted(local: SpoolRecord, peer: Peer): boolean {
+    const record = this.#spool.prefix.apply(local);
+    return record !== null && peer.judge(record, local) === "wanted";
+  }
+
   /** Whether the message that was judged last goes to a stream that would recognise a repeat. */
   isRepeatable(stored: SpoolRecord): boolean {
     return this.#method === "ack" && (this.#judged.addedBytes > 0 || stored.addedBytes === 0);
