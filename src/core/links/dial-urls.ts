@@ -45,6 +45,10 @@ export class DialUrls<Url extends DialUrl> {
     this.all = [...fresh, ...this.#configured];
   }
 
+  forgetDiscovered(): void {
+    this.all = this.#configured;
+  }
+
   /** Moves a URL that was dialled to the end, if it is the first. */
   rotate(url: Url): void {
     if (this.all[0] === url) this.all = [...this.all.slice(1), url];

@@ -26,10 +26,14 @@ export interface KeptAddress {
 /** Keeps one such address for each remote across restarts. */
 export interface AddressStore {
   recall(remote: LeafRemoteOptions): KeptAddress | undefined;
-  linkUp(
+  /** A link has come up at an advertised address. */
+  keep(
     remote: { readonly options: LeafRemoteOptions; readonly addedByProgram: boolean },
     attempt: { readonly url: ServerUrl; readonly checkedName: string },
+    isFromClearText: boolean,
   ): void;
+  /** A link has come up at a configured URL. Forgets the address unless that hub advertises it. */
+  review(remote: LeafRemoteOptions, advertised: readonly string[], hasTls: boolean): void;
 }
 
 export interface RemoteHost extends HandshakeHost {

@@ -16,7 +16,7 @@ import { addWireTraffic } from "../../monitoring/link-bytes.ts";
 import { linkError, wrongPortAdvice } from "../../monitoring/link-errors.ts";
 import type { Connector } from "../runtime/platform.ts";
 import { Timer } from "../runtime/timer.ts";
-import { isRefusal } from "./addresses.ts";
+import { isRefusal, isSameAddress } from "./addresses.ts";
 import type { Attempt } from "./attempt.ts";
 import { fetchSecrets } from "./credentials.ts";
 import { Dialling } from "./dialling.ts";
@@ -41,6 +41,8 @@ export class Remote extends RemoteHistory {
   readonly tokenLogin = new TokenLogin();
   /** A hub has required TLS, so later connections use it. */
   isTlsRequired = false;
+  /** The discovered addresses go back to a link without TLS, so the network may have chosen them. */
+  #isFromClearText = false;
   readonly #host: RemoteHost;
   /** Each advice is logged once. */
   readonly #advised = new Set<string>();
@@ -183,6 +185,14 @@ export class Remote extends RemoteHistory {
   discovered(hosts: readonly string[], websocket: boolean): void {
     const url = this.currentUrl;
     if (this.options.ignoreDiscoveredServers || isWebSocketUrl(url) !== websocket) return;
+    const hasTlsBlock = this.options.tls !== null;
+    // A link without TLS can outlast the reload that adds the block.
+    if (hasTlsBlock && this.#dialling.current?.checkedName === "") return;
+    this.#isFromClearText ||= !(
+      hasTlsBlock ||
+      this.isTlsRequired ||
+      /^(?:tls|wss)$/.test(url.scheme)
+    );
     this.#dialling.addresses.discovered(hosts, url);
   }
 
@@ -192,8 +202,11 @@ export class Remote extends RemoteHistory {
     this.options = this.#rotation === null ? options : this.#rotation(options);
     this.connector = this.#newConnector();
     const texts = (of: LeafRemoteOptions): string => of.urls.map((url) => url.text).join(" ");
-    if (texts(before) !== texts(this.options))
+    const distrusts = this.#isFromClearText && this.options.tls !== null;
+    if (distrusts || texts(before) !== texts(this.options)) {
       this.#dialling.addresses.configure(this.options.urls, !this.options.noRandomize);
+      this.#isFromClearText = false;
+    }
     this.#recallAddress();
   }
 
@@ -228,7 +241,7 @@ export class Remote extends RemoteHistory {
     const secrets = this.#dialling.current?.secrets;
     if (this.options.secrets !== undefined && secrets !== undefined) this.#renewal.linkUp(secrets);
     this.shapeLink();
-    if (this.#dialling.current) this.#host.advertised?.linkUp(this, this.#dialling.current);
+    if (this.#dialling.current) this.#updateAddresses(this.#dialling.current, link);
     this.#recallAddress();
     this.#host.log("notice", link.label, `Connected leafnode to "${this.currentUrl.host}"`);
   }
@@ -279,6 +292,17 @@ export class Remote extends RemoteHistory {
     const said = linkError(failure, advice);
     this.lastErrorText = said.text;
     this.#host.events.failed(this, address.text, said, upSince !== null);
+  }
+
+  /** The hub at a configured URL decides which other addresses belong to it. */
+  #updateAddresses(attempt: Attempt, { leaf }: Link): void {
+    const store = this.#host.advertised;
+    if (!this.options.urls.some((url) => isSameAddress(url, attempt.url)))
+      return store?.keep(this, attempt, this.#isFromClearText);
+    const advertised = leaf ? [...leaf.hubUrls, ...leaf.hubWebSocketUrls] : [];
+    if (advertised.length === 0) this.#dialling.addresses.urls.forgetDiscovered();
+    this.#isFromClearText = attempt.checkedName === "";
+    store?.review(this.options, advertised, !this.#isFromClearText);
   }
 
   #recallAddress(): void {

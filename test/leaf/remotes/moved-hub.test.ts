@@ -153,3 +153,84 @@ test("a damaged file is replaced, and a later version or a failed write costs no
   equal(JSON.parse(textIn(damaged)).remotes.length, 1);
   deepEqual([textIn(damaged).includes("s3cret"), textIn(newer)], [false, later]);
 });
+
+for (const [what, leafnodes, isKept] of [
+  ["advertises it", { advertise: "127.0.0.1:3" }, true],
+  ["advertises another", { advertise: "127.0.0.1:4" }, false],
+  ["advertises none", { noAdvertise: true }, false],
+] as const) {
+  test(`an address is ${isKept ? "kept" : "forgotten"} if the configured hub ${what}`, async (t) => {
+    const { server } = await start(t, { leafnodes: { port: -1, ...leafnodes } });
+    deepEqual(await keepsAddress(t, `nats://127.0.0.1:${new URL(server.leafUrl).port}`), [
+      isKept,
+      isKept,
+    ]);
+  });
+}
+
+test("an address is kept if a cluster advertises it for WebSocket", async (t) => {
+  const [port = 0, route = 0] = await reservePorts(2);
+  const websocket = { port, noTls: true, advertise: "127.0.0.1:3" };
+  const { server } = await start(t, {
+    websocket,
+    leafnodes: { port: -1 },
+    cluster: { name: "c", port: route },
+  });
+  await start(t, { cluster: { name: "c", port: -1, routes: [`nats://127.0.0.1:${route}`] } });
+  const nc = await server.connect();
+  t.after(() => nc.close());
+  await until("the route", () => nc.info?.connect_urls?.length === 2);
+  deepEqual(await keepsAddress(t, `ws://127.0.0.1:${port}`), [true, true]);
+});
+
+/** Whether a device still has its stored address with a link to `url`, and after a restart. */
+async function keepsAddress(t: TestContext, url: string): Promise<unknown[]> {
+  const [storeDir, found] = [storeWith(VERSION_1.replace(URLS.join(" "), url)), [] as unknown[]];
+  for (const disabled of [false, true]) {
+    const { server } = await start(t, offline(storeDir, { urls: [url], disabled }));
+    if (!disabled) await linked(server);
+    found.push(portsOf(server)?.includes(3));
+    await server.stop();
+  }
+  return found;
+}
+
+/** A running device that has learned the port 3 in clear text. */
+async function withDiscovered(t: TestContext) {
+  const [port = 0] = await reservePorts(1);
+  const { server: hub } = await start(t, { leafnodes: { port, advertise: "127.0.0.1:3" } });
+  const optionsWith = (more: object): StartOptions => ({
+    leafnodes: { reconnect: 20, remotes: [{ url: `nats://127.0.0.1:${port}`, ...more }] },
+  });
+  const { server: device } = await start(t, optionsWith({}));
+  await linked(device);
+  deepEqual(portsOf(device), [3, port]);
+  return { hub, device, port, optionsWith };
+}
+
+test("a running device forgets the former hub's addresses at a hub that advertises none", async (t) => {
+  const { hub, device, port } = await withDiscovered(t);
+  await hub.stop();
+  await start(t, { leafnodes: { port, noAdvertise: true } });
+  await until("the new hub", () => portsOf(device)?.length === 1);
+});
+
+test("a reload that adds a tls block drops the addresses from clear text", async (t) => {
+  const { device, port, optionsWith } = await withDiscovered(t);
+  await device.reload(optionsWith({ tls: { timeout: 2000 } }));
+  deepEqual(portsOf(device), [port]);
+});
+
+test("a remote with a tls block uses no stored address from clear text", async (t) => {
+  for (const [members, ports] of [
+    ['"tls_name":""', [1, 2]],
+    ['"tls_name":"hub","from_clear_text":true', [1, 2]],
+    ['"tls_name":"hub"', [1, 2, 3]],
+  ] as const) {
+    const storeDir = storeWith(VERSION_1.replace('"tls_name":""', members));
+    const { server } = await start(t, offline(storeDir, { tls: { timeout: 2000 } }));
+    deepEqual(portsOf(server), ports, members);
+    await server.reload(offline(storeDir, {}));
+    deepEqual(portsOf(server), [1, 2, 3], "without the block");
+  }
+});

@@ -73,6 +73,7 @@ export function gossip(engine: LinksHost, link: Link, fields: Fields): void {
   const urls = fields.strings("leafnode_urls")?.map(address) ?? [];
   const websocket = fields.strings("ws_connect_urls")?.map(address) ?? [];
   if (link.leaf !== null && urls.length > 0) link.leaf.hubUrls = urls;
+  if (link.leaf !== null && websocket.length > 0) link.leaf.hubWebSocketUrls = websocket;
   if (urls.length > 0 || websocket.length > 0) engine.observer.gossip?.(link, urls, websocket);
 }
 

@@ -62,6 +62,8 @@ export class LeafState extends PeerState {
   peerKey = "";
   /** The key of an accepted link in `Account.leavesByName`, or "". */
   nameKey = "";
+  /** The WebSocket addresses that the hub advertised for its cluster. */
+  hubWebSocketUrls: readonly string[] = [];
   /** The leaf node URLs that the hub advertised for its cluster. */
   hubUrls: readonly string[] = [];
   /**

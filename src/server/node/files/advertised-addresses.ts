@@ -31,6 +31,7 @@ const ENTRY = json.record("remote", {
   host: json.string,
   port: json.int,
   tls_name: json.string,
+  from_clear_text: json.bool,
 });
 const HEADER = json.record("file", { version: json.int });
 const FILE = json.record("file", { remotes: json.listOf(ENTRY) });
@@ -51,14 +52,13 @@ export class AdvertisedAddresses implements AddressStore {
   recall(remote: LeafRemoteOptions): KeptAddress | undefined {
     const [like] = remote.urls;
     if (like === undefined || remote.ignoreDiscoveredServers) return undefined;
-    const entry = read(this.#pathFor(remote))?.find((one) => isOf(one, remote));
+    const entry = read(this.#pathFor(remote))?.find((one) => isUsable(one, remote));
     return entry && keptAddress(entry, like);
   }
 
-  linkUp(...[owner, { url, checkedName }]: Parameters<AddressStore["linkUp"]>): void {
+  keep(...[owner, { url, checkedName }, isNewlyClear]: Parameters<AddressStore["keep"]>): void {
     const remote = owner.options;
-    if (remote.urls.some((one) => isSameAddress(one, url))) return;
-    const entry = {
+    const address = {
       account: remote.account,
       urls: urlsOf(remote),
       by_program: owner.addedByProgram,
@@ -68,8 +68,20 @@ export class AdvertisedAddresses implements AddressStore {
     };
     this.#change(this.#pathFor(remote), (entries) => {
       const at = entries.findIndex((one) => isOf(one, remote));
+      // The hub at an address from clear text may be a stranger, so its own addresses are no safer.
+      const wasClear = entries.some((one) => isUsable(one, remote) && isFromClearText(one));
+      const entry = { ...address, from_clear_text: isNewlyClear || wasClear };
       return at < 0 ? [...entries, entry].slice(-MAX_ENTRIES) : entries.with(at, entry);
     });
+  }
+
+  review(remote: LeafRemoteOptions, advertised: readonly string[], hasTls: boolean): void {
+    const isConfirmed = (entry: Entry): boolean =>
+      advertised.includes(joinHostPort(entry.host, entry.port)) &&
+      !(hasTls && isFromClearText(entry));
+    this.#change(this.#pathFor(remote), (entries) =>
+      entries.filter((entry) => !isOf(entry, remote) || isConfirmed(entry)),
+    );
   }
 
   /** Forgets the addresses of URLs that are no longer configured. */
@@ -135,6 +147,12 @@ function keptAddress(entry: Entry, like: ServerUrl): KeptAddress {
 
 const isOf = (entry: Entry, remote: LeafRemoteOptions): boolean =>
   entry.account === remote.account && entry.urls === urlsOf(remote);
+
+const isFromClearText = (entry: Entry): boolean => entry.from_clear_text || entry.tls_name === "";
+
+/** An unusable entry stays in the file, so that a device whose `tls` block is taken back finds its hub. */
+const isUsable = (entry: Entry, remote: LeafRemoteOptions): boolean =>
+  isOf(entry, remote) && !(remote.tls !== null && isFromClearText(entry));
 
 /** A missing or damaged file has no entries. Null without a path, and for a later release's file. */
 function read(path: string): readonly Entry[] | null {
