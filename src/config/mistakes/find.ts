@@ -14,7 +14,7 @@ import { type Advice, type Mistake, mistakeLines, type Setting } from "./mistake
 import { numberAdvice } from "./numbers.ts";
 import { loneSpoolAdvice, placementAdvice } from "./placement.ts";
 import { repeatedKeys } from "./repeats.ts";
-import { schemeMistakes } from "./schemes.ts";
+import { peerSchemeMistakes, schemeMistakes } from "./schemes.ts";
 import { shellAdvice } from "./shell.ts";
 import { subjectAdvice } from "./subjects.ts";
 import { paddingAdvice, textAdvice } from "./text.ts";
@@ -56,7 +56,11 @@ export function findMistakes(places: ConfigPlaces): Mistake[] {
     found.set(identityOf(mistake), mistake);
   };
   if (root !== null) visit(root, top, report);
-  for (const mistake of [...fleetMistakes(places), ...loginMistakes(places)])
+  for (const mistake of [
+    ...fleetMistakes(places),
+    ...loginMistakes(places),
+    ...peerSchemeMistakes(places),
+  ])
     report(mistake.place, mistake);
   return [...found.values()].sort(({ place: a }, { place: b }) =>
     a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1,
