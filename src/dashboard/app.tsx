@@ -95,6 +95,7 @@ export function App(): VNode {
 
 function Identity({ data, failure }: Live<Status>): VNode {
   const facts = data && [
+    ...data.fleetNames.map((name) => `Fleet device ${name}`),
     data.cluster && `Cluster ${data.cluster}`,
     `Frond ${data.version}`,
     `running for ${duration(data.uptime)}`,

@@ -18,17 +18,28 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     title: "Device",
     look: "wide",
     sort: "name",
-    cell: ({ name, version }) => (
-      <Pair below={version === undefined ? "" : `Frond ${version}`}>{linkTo("device", name)}</Pair>
+    cell: ({ name, version, config }) => (
+      <Pair
+        below={[version && `Frond ${version}`, config !== undefined && `config ${config}`]
+          .filter(Boolean)
+          .join(" · ")}
+      >
+        {linkTo("device", name)}
+      </Pair>
     ),
   },
   {
     title: "State",
     look: "wide",
     sort: "state",
-    cell: ({ level, status, problems }) => (
+    cell: ({ level, status, problems, hub_url, unclean_stops }) => (
       <Pair below={[...new Set(problems.map(({ remedy }) => remedy))].join(". ")}>
         <State level={level}>{status}</State>
+        <small>
+          {[hub_url, unclean_stops && plural(unclean_stops, "unclean stop")]
+            .filter(Boolean)
+            .join(" · ")}
+        </small>
       </Pair>
     ),
   },
@@ -60,7 +71,7 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
         <Pair
           below={
             backlog.msgs > 0
-              ? `${size(backlog.bytes)}, ${duration(1000 * backlog.oldest_age)} old`
+              ? `${size(backlog.bytes)}, was ${duration(1000 * backlog.oldest_age)} old`
               : ""
           }
         >
@@ -75,12 +86,23 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     cell: ({ discarded }) => (discarded === undefined ? NONE : count(discarded)),
   },
   {
+    title: "Reported",
+    look: "number",
+    cell: ({ statusAge }) => (statusAge === null ? NONE : `${duration(statusAge)} ago`),
+  },
+  {
     title: "Credentials",
     sort: "expires",
     cell: ({ expiresIn: left }) =>
       left === null ? NONE : left > 0 ? `${duration(left)} left` : "Expired",
   },
-  { title: "Last link error", look: "extra", cell: ({ last_error }) => last_error ?? NONE },
+  {
+    title: "Last link error",
+    look: "extra",
+    cell: ({ last_error = NONE, last_error_time: time }) => (
+      <Pair below={time === undefined ? "" : dateText(time)}>{last_error}</Pair>
+    ),
+  },
 ];
 
 function Devices(): VNode {
@@ -121,10 +143,18 @@ function Devices(): VNode {
 
 const FACTS: readonly Column<StreamDeviceRow>[] = [
   { title: "State", cell: ({ level, status }) => <State level={level}>{status}</State> },
-  ...COLUMNS.filter(({ look }) => look !== "wide"),
+  ...COLUMNS.filter(({ look, title }) => look !== "wide" && title !== "Reported"),
   { title: "Version", cell: ({ version = NONE }) => version },
   { title: "Store", cell: ({ store_id = NONE }) => store_id },
-  { title: "Last status", cell: ({ status_time }) => dateText(status_time) },
+  { title: "Hub address", cell: ({ hub_url = NONE }) => hub_url },
+  {
+    title: "Configuration",
+    cell: ({ config }) => (config === undefined ? NONE : `Serial ${config}`),
+  },
+  {
+    title: "Unclean stops",
+    cell: ({ unclean_stops: stops }) => (stops === undefined ? NONE : count(stops)),
+  },
 ];
 
 function Device({ name }: { name: string }): VNode {
@@ -137,6 +167,12 @@ function Device({ name }: { name: string }): VNode {
           <section class={failure ? "card stale" : "card"} aria-label="Device">
             <div class="card-head">
               <h2>{data.name}</h2>
+              {data.statusAge !== null && (
+                <p class="muted">
+                  The device reported its figures {duration(data.statusAge)} ago, on{" "}
+                  {dateText(data.status_time)}
+                </p>
+              )}
             </div>
             <dl class="facts">
               {FACTS.map(({ title, cell }) => (

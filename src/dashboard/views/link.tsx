@@ -6,6 +6,7 @@ import { Actions } from "../components/actions.tsx";
 import { Chart } from "../components/charts.tsx";
 import { State } from "../components/status.tsx";
 import {
+  dateText,
   KIND_NAMES,
   messagesHref,
   rate,
@@ -65,6 +66,7 @@ function Details({
         {link.error && (
           <p class="last-error">
             <span class="muted">Last error</span> <code>{link.error}</code>
+            {link.errorAt && <span class="muted">{dateText(link.errorAt)}</span>}
           </p>
         )}
         <dl class="facts">

@@ -18,6 +18,7 @@ import {
   spoolBytes,
   spoolCount,
 } from "../format.ts";
+import { Commands } from "./commands.tsx";
 import { HiddenServers } from "./servers.tsx";
 
 type Row = LinksView["rows"][number];
@@ -73,6 +74,7 @@ export function Overview(frame: { status: Status }): VNode {
         rowClass={(row) => row.level}
         empty="This server has no remotes, leaf nodes, routes or gateways."
       />
+      {status.fleetNames.length > 0 && <Commands />}
     </>
   );
 }

@@ -64,6 +64,7 @@ export interface StreamDeviceRow extends StreamDevice {
   readonly level: "up" | "warning" | "down" | "off";
   readonly status: string;
   readonly silence: number | null;
+  readonly statusAge: number | null;
   readonly expiresIn: number | null;
 }
 
@@ -75,6 +76,11 @@ export function countStates(devices: readonly StreamDevice[]): StateCounts {
 
 export function silenceOf({ last_seen }: StreamDevice, now: number): number | null {
   return last_seen === undefined ? null : Math.max(0, now - Date.parse(last_seen));
+}
+
+/** The age of every figure that comes from the device's status. */
+export function statusAgeOf({ status_time }: StreamDevice, now: number): number | null {
+  return status_time === undefined ? null : Math.max(0, now - Date.parse(status_time));
 }
 
 export type RequestState = ResultState | "waiting" | "queued" | "cancelled" | "lost" | "unknown";

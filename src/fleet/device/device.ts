@@ -9,7 +9,7 @@ import { HeldDelivery } from "./held-delivery.ts";
 import type { DeviceHost } from "./host.ts";
 import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
 import { Problems } from "./problems.ts";
-import { CommandQueue, type QueueSettings } from "./queue.ts";
+import { type Command, CommandQueue, type QueueSettings } from "./queue.ts";
 import { Reporter } from "./reporter.ts";
 import { SizeLimit } from "./size-limit.ts";
 
@@ -73,6 +73,10 @@ export class Device implements HubLinkOwner {
 
   get isClosing(): boolean {
     return this.#stop !== null;
+  }
+
+  isRunning(command: Command): boolean {
+    return this.#dispatcher.isRunning(command);
   }
 
   get problems(): DeviceProblem[] {

@@ -93,6 +93,10 @@ export class Dispatcher {
     return [...this.#queue.attempts.keys()].find((one) => this.#isFailing(one) || isOverdue(one));
   }
 
+  isRunning(command: Command): boolean {
+    return this.#running.has(command);
+  }
+
   hasHandler(command: Command): boolean {
     const account = this.#owner.account();
     return account !== undefined && this.#handlerOf(account, command) !== undefined;

@@ -25,6 +25,7 @@ import {
   LATE_HEADER,
   readTtl,
   type RequestTerms,
+  STATE_HEADER,
 } from "../contract/request.ts";
 import { type Delivery, isRepeat, withDelivery } from "./delivery.ts";
 import {
@@ -56,6 +57,7 @@ const [RECEIPT_NOTE, MISSED, RECEIVED] = ["receipt", "1 missed", "1 received"];
 const SYNC_INTERVAL: Millis = 1000;
 const SEGMENT_BYTES = 2 ** 20;
 const MAX_ENTRIES = 10_000;
+const MAX_FINISHED = 20;
 /** A plain command that ends this process would otherwise do so at every start. */
 export const MAX_IN_PROCESS_ATTEMPTS = 3;
 /** After a start, a program has this long to reconnect and answer a request that it had begun. */
@@ -103,6 +105,8 @@ export class CommandQueue {
   readonly attempts = new Map<Command, number>();
   /** How many of a plain command's attempts went to a handler in this process. */
   readonly inProcessAttempts = new Map<Command, number>();
+  /** The requests that this run has finished last, for the dashboard. */
+  readonly finished: { readonly command: Command; state: string | undefined }[] = [];
   readonly state = emptyState();
   readonly clock: HubClock;
   readonly unanswered: Unanswered;
@@ -287,6 +291,8 @@ export class CommandQueue {
     const [command, late] = [this.commands.get(seq), this.unanswered.get(seq)];
     if (command !== undefined) return this.finish(command, result, "delivered");
     if (late === undefined) return;
+    const shown = this.finished.find((one) => one.command.seq === seq);
+    if (shown !== undefined) shown.state = getHeader(result.header, STATE_HEADER);
     this.#appendResult(
       late,
       { streamSeq: late.stream_seq, hubTime: this.state.last_time, downtime: this.state.downtime },
@@ -304,6 +310,8 @@ export class CommandQueue {
     if (attempts > 0 && counter !== "delivered")
       this.unanswered.add({ seq, stream_seq: streamSeq, id: request.id, attempts });
     this.#appendResult(request, command, result);
+    this.finished.push({ command, state: getHeader(result.header, STATE_HEADER) });
+    if (this.finished.length > MAX_FINISHED) this.finished.shift();
     // This removal is not final, so the log keeps the request's file until the result is written.
     this.#log.remove(seq);
     this.remove(command, counter);

@@ -12,6 +12,7 @@ const CUT_PART = 1 / 4;
 /** In the order in which a status gives them up. */
 const OPTIONAL = [
   "problem",
+  "last_error_age",
   "last_error",
   "problems",
   "commands",

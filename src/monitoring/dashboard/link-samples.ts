@@ -161,6 +161,7 @@ function offlineSample(device: DeviceEntry, now: string): LinkSample {
     level: "down",
     status: deviceStatus(device, now).text,
     error: device.close_reason ?? "",
+    errorAt: device.since,
     details: [
       ["Login", device.login ?? ""],
       ["Reconnects", String(device.reconnects)],
@@ -216,6 +217,7 @@ function remoteSample(entry: RemoteEntry, now: string): LinkSample {
     name: sample.name || address,
     address,
     error: entry.last_error ?? "",
+    errorAt: entry.last_error_at,
     details: [
       ...sample.details,
       ["Failed attempts", String(entry.attempts)],

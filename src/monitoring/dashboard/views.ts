@@ -50,6 +50,8 @@ export interface LinkRow {
   readonly status: string;
   /** The full text of the last error, or "". */
   readonly error: string;
+  /** Its date in RFC 3339, if that is known. */
+  readonly errorAt?: string | undefined;
   readonly rtt: number | null;
   /** Null while the link is down, and until it has been sampled twice. */
   readonly rates: Flow | null;
@@ -62,6 +64,8 @@ export interface Status {
   readonly name: string;
   readonly version: string;
   readonly cluster: string;
+  /** This server's name in the fleet of each remote that has `fleet`. */
+  readonly fleetNames: readonly string[];
   readonly uptime: number;
   readonly memory: number;
   readonly clients: number;
@@ -134,6 +138,17 @@ type DevicesView = Paged<DeviceRow> &
     /** The cluster members whose offline devices cannot be listed now. */
     readonly missingMembers: readonly string[];
   };
+
+/** A request or plain command that a fleet's device holds, or a request that it has recently finished. */
+export interface CommandRow {
+  /** "" for a plain command. */
+  readonly id: string;
+  readonly subject: string;
+  readonly level: Level;
+  readonly status: string;
+  /** The time since the hub stored it, if that is known. */
+  readonly age: number | null;
+}
 
 export interface ClientRow extends Flow {
   readonly cid: number;
@@ -240,6 +255,7 @@ export interface Views {
   readonly link: LinkView;
   readonly servers: Paged<ServerRow>;
   readonly devices: DevicesView;
+  readonly commands: Paged<CommandRow>;
   readonly clients: Paged<ClientRow>;
   readonly subscriptions: Paged<SubscriptionRow>;
   readonly accounts: Paged<AccountRow>;

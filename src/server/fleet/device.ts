@@ -19,12 +19,14 @@ import { Device } from "../../fleet/device/device.ts";
 import type { DeviceHost } from "../../fleet/device/host.ts";
 import { commandPrefixes, localSubject } from "../../fleet/contract/local-subject.ts";
 import { commandLosses } from "../../fleet/device/queue-status.ts";
+import type { CommandRow } from "../../monitoring/dashboard/views.ts";
 import { type JsonObject, omit } from "../../monitoring/index.ts";
 import { PayloadLimit } from "../../spool/hub/payload-limit.ts";
 import type { Disk } from "../../storage/index.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import { isOwnAddress } from "../node/fleet/files.ts";
 import { HandlerScope } from "../node/fleet/handler-scope.ts";
+import { commandRows } from "./command-rows.ts";
 import type { FleetServer } from "./slot.ts";
 import { deviceStatus, type Expiries } from "./summary.ts";
 
@@ -101,6 +103,10 @@ export class FleetDevice {
 
   clockSet(slept: Millis): void {
     this.#device.clockSet(slept);
+  }
+
+  commandRows(): CommandRow[] {
+    return commandRows(this.#device);
   }
 
   /** Its member of `/linkz`. */

@@ -76,6 +76,10 @@ export class FleetDevices {
       ?.device.view();
   }
 
+  get all(): FleetDevice[] {
+    return [...this.#open.values()].map(({ device }) => device);
+  }
+
   async stop(): Promise<void> {
     await Promise.all([...this.#open.keys()].map((remote) => this.#close(remote)));
   }

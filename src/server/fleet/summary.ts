@@ -88,7 +88,10 @@ export function deviceStatus(
     discards: Object.fromEntries(discards),
     ...queueStatus(queue),
     ...(problems[0] && { problem: problems[0].text, problems }),
-    ...(remote.lastError && { last_error: short(remote.lastErrorText) }),
+    ...(remote.lastError && {
+      last_error: short(remote.lastErrorText),
+      last_error_age: seconds(now - (remote.lastErrorAt ?? now)),
+    }),
     ...(expiries.jwt > 0 && { jwt_expires: expiries.jwt }),
     ...(expiries.cert > 0 && { cert_expires: expiries.cert }),
   };

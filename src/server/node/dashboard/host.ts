@@ -7,6 +7,7 @@ import type { Connection, ConnectionHub } from "../../../leaf/runtime/connection
 import type { ServerPlatform } from "../platform.ts";
 import type { Events } from "../../../leaf/program/events.ts";
 import type { LeafRemotes } from "../../../leaf/remotes/leaf-remotes.ts";
+import type { FleetSlot } from "../../fleet/slot.ts";
 import type { RosterSlot } from "../../roster/slot.ts";
 import type { Slices } from "../../sliced-tasks.ts";
 import type { SpoolSlot } from "../../../leaf/spool/slot.ts";
@@ -20,6 +21,7 @@ export interface DashboardHost {
   readonly events: Events;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
+  readonly fleet: FleetSlot;
   readonly roster: RosterSlot;
   readonly isStopping: boolean;
   readonly hub: ConnectionHub;

@@ -49,6 +49,7 @@ export class Recording {
     servers: (state, query, others) => this.#servers(state, query, others),
     events: (_, query) => this.#events(query),
     devices,
+    commands: (_, query) => this.#commands(query),
     clients: tables.clients,
     subscriptions: tables.subscriptions,
     accounts: tables.accounts,
@@ -134,6 +135,7 @@ export class Recording {
       name,
       version: FROND_VERSION,
       cluster,
+      fleetNames: this.#host.fleet.devices?.all.map((device) => device.name) ?? [],
       uptime: state.now - state.start,
       memory,
       clients,
@@ -208,6 +210,12 @@ export class Recording {
     const order = (a: ServerRow, b: ServerRow): number =>
       b.problems.length - a.problems.length || compareNames(a.name, b.name);
     return pageOf(yield* sorted(found, order), query);
+  }
+
+  *#commands(query: Query): Task<Views["commands"]> {
+    const rows = this.#host.fleet.devices?.all.flatMap((device) => device.commandRows()) ?? [];
+    const found = yield* matching(rows, query, (row) => `${row.id} ${row.subject} ${row.status}`);
+    return pageOf(found, query);
   }
 
   *#events(query: Query): Task<Views["events"]> {

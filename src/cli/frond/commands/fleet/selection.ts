@@ -8,6 +8,7 @@ export interface Listed extends Expiring {
   readonly last_seen?: string | undefined;
   readonly login?: string | undefined;
   readonly ip?: string;
+  readonly hub_url?: string | undefined;
 }
 
 export type Order<Device> = (a: Device, b: Device) => number;
@@ -51,12 +52,15 @@ export function selected<Device extends Listed>(
 ): Device[] {
   const wanted = words.map((word) => word.toLowerCase());
   const found = devices.filter((device) => {
-    const { name, login, ip, version, state } = device;
+    const { name, login, ip, hub_url, version, state } = device;
     const text = [name, login, ip, version].filter(Boolean).join(" ").toLowerCase();
+    // Only a URL selects by the hub, or the name "pump" would select all devices of pumps.example.com.
+    const isHub = (word: string): boolean =>
+      word.includes("//") && hub_url?.toLowerCase().includes(word) === true;
     return (
       (state === "online" ? offline : online) !== true &&
       (expiring === undefined || expiryOf(device) <= now + expiring) &&
-      wanted.every((word) => text.includes(word))
+      wanted.every((word) => text.includes(word) || isHub(word))
     );
   });
   found.sort((a, b) => order(a, b) || byText(a.name, b.name));

@@ -4,6 +4,7 @@ import {
   countStates,
   type RequestCounts,
   silenceOf,
+  statusAgeOf,
   type StreamDevice,
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
@@ -40,6 +41,10 @@ const GAUGES: Readonly<Record<string, Gauge>> = {
   discarded_messages: [
     "Messages and commands that the device has lost. A restart resets those of its spool.",
     ({ discarded }) => discarded,
+  ],
+  status_age_seconds: [
+    "Time since the status from which the device's backlog and discards come.",
+    (device, now) => seconds(statusAgeOf(device, now)),
   ],
 };
 

@@ -153,15 +153,15 @@ async function waitFor(
   }
 }
 
+const withLineBreaks = (answer: string): string =>
+  answer
+    .replace(/\r?\n$/, "")
+    .replaceAll("\r\n", "\n")
+    .replaceAll(/[^\t\n]+/g, (text) => printable(text));
+
 function printAnswer(row: RequestRow): void {
   const { id, name, state, answer, error, truncated } = row;
-  if (answer)
-    outLine(
-      answer
-        .replace(/\r?\n$/, "")
-        .replaceAll("\r\n", "\n")
-        .replaceAll(/[^\t\n]+/g, (text) => printable(text)),
-    );
+  if (answer) outLine(withLineBreaks(answer));
   if (truncated !== undefined) warn(`The answer was cut: it had ${bytes(truncated)}`);
   if (markOf(row) !== "") warn(`The request is ${state} (${markOf(row)})`);
   if (state !== "done")
@@ -177,13 +177,18 @@ function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
     );
     return outLine(safeJson(plain, 2));
   }
+  // Scripts rely on one line for each device. The indent keeps an answer from passing for a row.
+  const only =
+    rows.length === 1 && process.stdout.isTTY ? withLineBreaks(rows[0]?.answer ?? "") : "";
+  const below = only.includes("\n") ? [only.replaceAll(/^/gm, "  ")] : [];
   // The summary and the rows that need attention come last, where a long table leaves them visible.
   const order = Object.keys(REQUEST_LEVELS);
   const lines = rows
     .toSorted((a, b) => order.indexOf(b.state) - order.indexOf(a.state))
     .map((row) => {
       const { name, state, answer, error, truncated } = row;
-      const whole = [error, answer].filter(Boolean).join(": ") || "-";
+      const inline = only === "" ? answer : below.length > 0 ? "(below)" : only;
+      const whole = [error, inline].filter(Boolean).join(": ") || "-";
       const shown =
         whole.length > MAX_SHOWN && rows.length > 1
           ? `${whole.slice(0, MAX_SHOWN)}… (see --json)`
@@ -194,7 +199,9 @@ function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
       const text = marks.length === 0 ? shown : `${shown} (${marks.join(", ")})`;
       return { cells: [name, state], state: stateText({ level: REQUEST_LEVELS[state], text }) };
     });
-  outLine([...aligned(["DEVICE", "STATE", "ANSWER"], lines), requestSummary(rows)].join("\n"));
+  outLine(
+    [...aligned(["DEVICE", "STATE", "ANSWER"], lines), ...below, requestSummary(rows)].join("\n"),
+  );
 }
 
 export function result(to: Target, id: string, flags: ResultFlags): Promise<void> {

@@ -3,6 +3,7 @@ import { type LinkStatus, roughDuration } from "../../../../../monitoring/link-s
 import {
   countStates,
   silenceOf,
+  statusAgeOf,
   type StreamDevice,
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
@@ -78,10 +79,20 @@ const COLUMNS: Readonly<Record<string, (device: StreamDevice, now: number) => st
   BACKLOG({ backlog }) {
     if (backlog === undefined) return "";
     const { msgs, bytes: size, oldest_age: age } = backlog;
-    return msgs === 0 ? "0" : `${commas(msgs)} (${bytes(size)}, ${roughDuration(1000 * age)} old)`;
+    return msgs === 0
+      ? "0"
+      : `${commas(msgs)} (${bytes(size)}, was ${roughDuration(1000 * age)} old)`;
   },
+  REPORTED(device, now) {
+    const age = statusAgeOf(device, now);
+    return age === null ? "" : `${roughDuration(age)} ago`;
+  },
+  CONFIG: ({ config }) => config?.toString() ?? "",
+  HUB: ({ hub_url = "" }) => hub_url,
+  "UNCLEAN STOPS": ({ unclean_stops }) => (unclean_stops ? commas(unclean_stops) : ""),
   EXPIRES: expiryCell,
   "LAST ERROR": ({ last_error = "" }) => last_error,
+  "ERROR TIME": ({ last_error_time = "" }) => last_error_time.replace(/\.\d+/, ""),
 };
 
 /** `devices` are those of the fleet that the filters have left. */

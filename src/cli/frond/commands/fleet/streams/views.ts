@@ -11,6 +11,7 @@ import {
   type RequestState,
   requestSummary,
   silenceOf,
+  statusAgeOf,
   type StreamDevice,
   type StreamDeviceRow,
   type StreamFleet,
@@ -51,6 +52,7 @@ function rowOf(device: StreamDevice, fleet: StreamFleet): StreamDeviceRow {
     level,
     status: text,
     silence: silenceOf(device, fleet.now),
+    statusAge: statusAgeOf(device, fleet.now),
     expiresIn: left === Infinity ? null : left,
   };
 }
