@@ -15,12 +15,12 @@ export {
   writeOwner,
 } from "./folder.ts";
 export type { Hub } from "./hub/hub.ts";
-export { hasAt, RECEIPT } from "./hub/publish-ack.ts";
+export { hasAt, numberAt, RECEIPT } from "./hub/publish-ack.ts";
 export type { HubLink } from "./hub/hub-link.ts";
 export { withRemainingExpiry } from "./mqtt-expiry.ts";
 export { Prefix } from "./prefix.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
-export { type BatchPlace, MAX_BATCH, type Peer, type Reply, type Verdict } from "./sending/peer.ts";
+export type { BatchPlace, Peer, Reply, Verdict } from "./sending/peer.ts";
 export { SharedLimit } from "./shared-limit.ts";
 export { readSnapshot } from "./snapshot.ts";
 export { copyOldest } from "./transfer.ts";

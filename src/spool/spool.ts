@@ -107,7 +107,7 @@ export class Spool implements SenderOwner, HubOwner {
 
   get state(): SpoolState {
     const { queue } = this;
-    const { confirmed = 0, problem = "" } = this.hub?.batches ?? {};
+    const { confirmed = 0, problem = "" } = this.batches ?? {};
     return {
       oldestAge: queue.oldestAge,
       msgs: queue.count,
@@ -131,6 +131,10 @@ export class Spool implements SenderOwner, HubOwner {
       error: queue.log.failure?.message ?? "",
       ...this.#outlook.read(this.#host.now(), this.hub !== null, this.settings, this.#isFull),
     };
+  }
+
+  get batches(): Sender["batches"] {
+    return this.#senders[ORDINARY]?.batches ?? null;
   }
 
   get now(): Millis {
@@ -173,7 +177,7 @@ export class Spool implements SenderOwner, HubOwner {
     if (hasChanged("prefix")) this.prefix = new Prefix(settings.prefix ?? "");
     this.#isChangingLanes ||= hasChanged("urgent") || hasChanged("prefix");
     // The senders now stop until nothing is in flight, so they cannot close a batch.
-    if (this.#isChangingLanes) this.hub?.batches?.abandon();
+    if (this.#isChangingLanes) this.batches?.abandon();
     if (hasChanged("noInterest") || hasChanged("confirm")) {
       for (const sender of this.#senders) sender.restart();
     }

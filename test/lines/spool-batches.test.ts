@@ -88,3 +88,26 @@ test("a reload that turns batches off during a backlog loses nothing", async (t)
   await site.drain(10 * MINUTE);
   deepEqual([await site.stored(), site.spool.batches], [2000, undefined]);
 });
+
+/** The stream republishes what it stores, in the order of storing. */
+const REPUBLISHING = { ...FAST, republish: { src: "t.>", dest: "stored.>" } };
+
+for (const [up, roundTrip, count] of [
+  [256, 80, 6000],
+  [9.6, 2000, 1500],
+  [2.4, 600, 600],
+] as const)
+  test(`a backlog keeps its order through stalls of 12 s at ${up} kbit/s`, async (t) => {
+    const site = await start(t, { up, roundTrip, stream: REPUBLISHING });
+    const stored = site.atHub.subscribe("stored.>");
+    const all = Array.from({ length: count }, (_, i) => site.publish(1, `t.${i % 20}`));
+    for (const part of [0.2, 0.55, 0.7]) {
+      await site.timeUntil("a part of the backlog", () => stored.count > part * count, HOUR);
+      site.line.isOn = false;
+      await run(12 * SECOND);
+      site.line.isOn = true;
+    }
+    await site.drain(HOUR);
+    deepEqual([[...stored.arrivals.keys()], stored.repeats], [all, 0]);
+    ok(batched(site) > 0, site.describe());
+  });

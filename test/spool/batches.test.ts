@@ -1,9 +1,9 @@
 /** `batch: true` against a simulated hub whose speed and interest the test controls. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { MAX_BATCH, type SpoolSettings } from "../../src/spool/index.ts";
+import type { SpoolSettings } from "../../src/spool/index.ts";
 import { Harness, numbers } from "./harness.ts";
-import { SimulatedHub } from "./simulated-hub.ts";
+import { FULL, SimulatedHub } from "./simulated-hub.ts";
 
 function start(count: number, settings: Partial<SpoolSettings> = {}) {
   const h = new Harness({ batch: true, confirm: "stream", ...settings }, 1, 1 << 20);
@@ -21,7 +21,7 @@ test("a stream that stores 50 messages a second gets no repeats", () => {
   deepEqual([hub.arrived.length, h.spool.state.msgs], [3000, 0]);
 });
 
-test("skipped messages go in batches of the usual size once the stream takes their subject", () => {
+test("skipped messages go in batches once the stream takes their subject", () => {
   const { h, hub } = start(100);
   for (const body of numbers(101, 3000)) h.publish("t.b", body);
   hub.streamSubject = "t.a";
@@ -33,7 +33,6 @@ test("skipped messages go in batches of the usual size once the stream takes the
   deepEqual(hub.stored, numbers(1, 3000));
   const counts = hub.arrived.flatMap(({ batch }) => batch?.count ?? []);
   ok(counts.length > 2500, `${counts.length} in batches`);
-  ok(Math.max(...counts) <= MAX_BATCH, `a batch of ${Math.max(...counts)}`);
 });
 
 test("a limit that evicts the rest of an open batch discards only what the stream has not stored", () => {
@@ -66,7 +65,7 @@ test("a reload that turns batches off completes the open batch", () => {
   hub.run(5000);
   equal(hub.arrived.length, 1000);
   deepEqual(hub.stored, numbers(1, 1000));
-  ok(hub.arrived.slice(1 + MAX_BATCH).every(({ batch }) => batch === undefined));
+  ok(hub.arrived.slice(100).every(({ batch }) => batch === undefined));
 });
 
 test("a reload that changes the urgent subjects does not wait for the open batch's timeout", () => {
@@ -76,4 +75,112 @@ test("a reload that changes the urgent subjects does not wait for the open batch
   h.reload({ urgent: ["alarm"] });
   hub.run(5000);
   deepEqual(hub.stored, numbers(1, 1000));
+});
+
+const FAULTS: Record<string, (hub: SimulatedHub) => void> = {
+  "a stall": (hub) => hub.stall(),
+  "a dropped message": (hub) => {
+    let left = 1;
+    hub.drops = () => left-- > 0;
+  },
+  "an election": (hub) => {
+    hub.setLeader(false);
+    hub.run(9000);
+    hub.setLeader(true);
+  },
+  "an election and a new link": (hub) => {
+    hub.setLeader(false);
+    hub.cut();
+    hub.connect(10);
+    hub.run(6000);
+    hub.setLeader(true);
+  },
+  "an overflow of the stream's queue": (hub) => {
+    hub.queueLimit = 3;
+    hub.step();
+    hub.queueLimit = Infinity;
+  },
+};
+
+for (const [name, fault] of Object.entries(FAULTS))
+  test(`a backlog keeps its order through ${name}, and batches resume`, () => {
+    for (const hasSubscriber of [false, true]) {
+      const { h, hub } = start(0);
+      for (const body of numbers(1000, 4999)) h.publish(`t.${Number(body) % 20}`, body);
+      if (hasSubscriber) hub.subscribe("t.*");
+      hub.connect(10);
+      for (let round = 0; round < 7; round++) {
+        const goal = hub.stream.size + 450;
+        for (let i = 0; i < 2000 && hub.stream.size < goal; i++) hub.run(20);
+        fault(hub);
+      }
+      hub.run(30_000);
+      deepEqual(hub.stored, numbers(1000, 4999));
+      const { msgs, confirmed, batches } = h.spool.state;
+      deepEqual([msgs, confirmed?.stream, batches?.problem], [0, 4000, ""]);
+      ok(hub.arrived.at(-1)?.batch?.isClosed);
+    }
+  });
+
+test("a live reading and a message with a condition do not overtake a batch that fails", () => {
+  for (const header of ["", "NATS/1.0\r\nNats-Expected-Stream: T\r\n\r\n"]) {
+    const { h, hub } = start(200);
+    if (header !== "") h.publish("t.a", "201", header);
+    hub.connect();
+    while (hub.stream.size < 10) hub.step(10);
+    if (header === "") h.publish("t.a", "201");
+    hub.stall();
+    hub.run(1000);
+    deepEqual(hub.stored, numbers(1, 201));
+  }
+});
+
+test("an acknowledgement does not confirm a message that the stream has refused before", () => {
+  const { h, hub } = start(200);
+  hub.connect();
+  while (hub.stream.size < 10) hub.step(10);
+  hub.step(Infinity, 0);
+  hub.ingest[0]?.reply?.({ error: FULL, stream: "T", seq: 0 });
+  hub.ingest[0]?.reply?.({ type: "ack", seq: 128, msgs: 64 });
+  hub.step(0, 0);
+  equal(h.spool.state.msgs, 200 - hub.stream.size);
+});
+
+test("after a failure, no long batch starts until the stream has stored a new message", () => {
+  const { h, hub } = start(1000);
+  hub.connect(10);
+  hub.run(400);
+  hub.stall();
+  hub.onArrival = ({ batch, body }) =>
+    ok(batch === undefined || batch.id > 0 || !hub.stored.includes(body), `${body} is a repeat`);
+  hub.run(10_000);
+  equal(h.spool.state.msgs, 0);
+});
+
+test("messages whose own IDs repeat are confirmed and sent once", () => {
+  const { h, hub } = start(0);
+  for (let n = 0; n < 1000; n++)
+    h.publish("t.a", String(n), `NATS/1.0\r\nNats-Msg-Id: ${n % 300}\r\n\r\n`);
+  hub.connect(50);
+  hub.run(2000);
+  deepEqual([hub.stored, hub.arrived.length, h.spool.state.msgs], [numbers(0, 299), 1000, 0]);
+});
+
+test("a backlog with many single messages does not take a round trip for each", () => {
+  const { h, hub } = start(0);
+  for (const body of numbers(1, 3000)) h.publish("t.a", body, body.endsWith("0") ? "bad" : "");
+  hub.connect();
+  Object.assign(hub.line ?? {}, { roundTrip: 2000 });
+  hub.run(20_000, 2000);
+  deepEqual([hub.arrived.length, h.spool.state.msgs], [3000, 0]);
+});
+
+test("a subscriber that joins during a batch causes no repeats", () => {
+  const { h, hub } = start(1000);
+  hub.connect(10);
+  hub.run(400);
+  ok(hub.line);
+  hub.line.interestKey++;
+  hub.run(10_000);
+  deepEqual([hub.arrived.length, h.spool.state.msgs], [1000, 0]);
 });

@@ -10,7 +10,7 @@ import { type Harness, PlainLink, type Sent, sentOf } from "./harness.ts";
 export interface Arrival extends Sent {
   /** Null without a reply subject. */
   readonly reply: ((body: unknown) => void) | null;
-  readonly batch?: (BatchPlace & { readonly id: string }) | undefined;
+  readonly batch?: (BatchPlace & { readonly name: string }) | undefined;
 }
 
 export interface ApiError {
@@ -45,6 +45,10 @@ export class SimulatedHub {
   /** The number of messages in each open batch, and the last sequence that it has stored. */
   readonly #batches = new Map<string, { count: number; seq: number }>();
   links = 0;
+  /** Acknowledges each message of a batch, as a stream with hundreds of open batches does. */
+  isCrowded = false;
+  /** Whether a message is lost between the hub and its stream. */
+  drops: (message: Arrival) => boolean = () => false;
   /** The length of the stream's queue. */
   queueLimit = Infinity;
   /** The subject of another stream, which exists but does not answer. */
@@ -129,10 +133,17 @@ export class SimulatedHub {
     }
   }
 
+  /** The line stands still for so long that the stream forgets its open batches. */
+  stall(): void {
+    this.step(0, Infinity, 0);
+    this.h.advance(12_000);
+    this.#batches.clear();
+  }
+
   receive(message: Arrival): void {
     this.arrived.push(message);
     this.onArrival(message);
-    if (!this.hasLeader || !this.isStored(message.subject)) return;
+    if (!this.hasLeader || !this.isStored(message.subject) || this.drops(message)) return;
     if (this.ingest.length < this.queueLimit) this.ingest.push(message);
     else message.reply?.({ error: BUSY, stream: "T", seq: 0 });
   }
@@ -160,7 +171,10 @@ export class SimulatedHub {
   }
 
   /** A gap or a refusal ends a batch with a short count. */
-  #storeInBatch(message: Arrival, { id, count, isClosed }: NonNullable<Arrival["batch"]>): void {
+  #storeInBatch(
+    message: Arrival,
+    { name: id, flow, count, isClosed }: NonNullable<Arrival["batch"]>,
+  ): void {
     if (count === 1) this.#batches.set(id, { count: 0, seq: 0 });
     const batch = this.#batches.get(id);
     if (batch === undefined) return message.reply?.({ error: UNKNOWN_BATCH, stream: "T", seq: 0 });
@@ -168,9 +182,16 @@ export class SimulatedHub {
     const isTaken = count === batch.count + 1 && (isDuplicate || this.refuse(message) === null);
     if (isTaken) batch.count++;
     if (isTaken && !isDuplicate) batch.seq = this.stream.set(idOf(message), message).size;
-    if (isTaken && !isClosed) return message.reply?.({ type: "ack", seq: count, msgs: 1 });
+    if (isTaken && !isClosed) {
+      const msgs = this.isCrowded ? 1 : flow;
+      if (count % msgs === 0) message.reply?.({ type: "ack", seq: count, msgs });
+      return;
+    }
     this.#batches.delete(id);
-    message.reply?.({ stream: "T", batch: id, ...batch });
+    if (count === 1 && !isTaken)
+      return message.reply?.({ error: this.refuse(message), stream: "T", seq: 0 });
+    const repeat = count === 1 && isDuplicate && { seq: this.stream.size, duplicate: true };
+    message.reply?.({ stream: "T", batch: id, ...batch, ...repeat });
   }
 
   #store(message: Arrival): void {
@@ -270,12 +291,12 @@ class Line extends PlainLink implements Peer {
   send(record: SpoolRecord, kind: Reply): boolean {
     const { seq } = record;
     const batch =
-      typeof kind === "string" ? undefined : { ...kind, id: `${this.#server.links}-${kind.first}` };
+      typeof kind === "string" ? undefined : { ...kind, name: `${this.#server.links} ${kind.id}` };
     const reply = (body: unknown): void => {
       const bytes = utf8Bytes(JSON.stringify(body));
       this.down.push(() =>
         batch
-          ? this.hub.batches?.answer(batch.first, bytes, 0, bytes.length)
+          ? this.#server.h.spool.batches?.answer(batch.id, batch.count, bytes, 0, bytes.length)
           : this.hub.answer(seq, kind === "retry", bytes, 0, bytes.length),
       );
     };

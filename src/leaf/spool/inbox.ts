@@ -5,7 +5,8 @@
  *     <seq>            the answer to a spooled message
  *     <seq>.<reply>    the same for a request, whose publisher also gets the answer
  *     r<seq>…          both of these for a retry
- *     <seq>-<token>.…  the answers to the batch that starts at `seq`, in the form that JetStream prescribes
+ *     <seq>-<token>.…  the answer to a batch of one message, in the form that JetStream prescribes
+ *     0<n>-<token>.…   the answers to the link's nth longer batch
  *     q<id>            the answer to one of the spool's own requests
  */
 import {
@@ -21,14 +22,14 @@ import {
 import {
   type BatchPlace,
   hasAt,
-  MAX_BATCH,
   newToken,
+  numberAt,
   putSequence,
   type Reply,
   TOKEN_LENGTH,
 } from "../../spool/index.ts";
 
-const [DOT, LOWER_R, TILDE] = [46, 114, 126];
+const [DOT, ZERO, LOWER_R, TILDE] = [46, 48, 114, 126];
 /** A letter, a sequence, and a dot or the tokens of a batch. */
 const SEQ_ROOM = 56;
 const BATCH_SUFFIX = new Slab(latin1Bytes(".$FI"));
@@ -79,7 +80,8 @@ export class Inbox {
   readonly token: string;
   readonly bytes: Uint8Array;
   readonly #source: Slab;
-  #batchTokens: Slab | null = null;
+  /** The tokens that all messages of the newest batch share. */
+  #batch: { readonly id: number; readonly tokens: Slab } | null = null;
 
   private constructor(prefix: Latin1, token: string) {
     this.token = token;
@@ -125,13 +127,27 @@ export class Inbox {
     );
   }
 
+  /** The `BatchPlace.id` in the subject of a batch's answer. */
+  batchIdOf({ bytes, subjectStart, subjectEnd }: Message): number {
+    const at = subjectStart + this.bytes.length;
+    return (bytes[at] === ZERO ? -1 : 1) * numberAt(bytes, at, subjectEnd);
+  }
+
+  /** The `BatchPlace.count` in that subject. */
+  batchPlaceOf({ bytes, subjectEnd }: Message): number {
+    const end = subjectEnd - ".1.$FI".length;
+    return numberAt(bytes, bytes.lastIndexOf(DOT, end - 1) + 1, end);
+  }
+
   /** A batch's ID repeats the token, because it must differ from those of other devices. */
-  #putBatch(slab: Slab, start: number, { first, count, isClosed }: BatchPlace): number {
+  #putBatch(slab: Slab, start: number, { id, flow, count, isClosed }: BatchPlace): number {
     const { bytes } = slab;
-    const tokens = (this.#batchTokens ??= new Slab(
-      latin1Bytes(`-${this.token}.${MAX_BATCH}.fail.`),
-    ));
-    let at = copyBytes(slab, putSequence(bytes, start, first), tokens, 0, tokens.bytes.length);
+    if (this.#batch?.id !== id) {
+      const text = `${id < 0 ? `0${-id}` : id}-${this.token}.${flow}.fail.`;
+      this.#batch = { id, tokens: new Slab(latin1Bytes(text)) };
+    }
+    const { tokens } = this.#batch;
+    let at = copyBytes(slab, start, tokens, 0, tokens.bytes.length);
     at = putSequence(bytes, at, count);
     bytes[at++] = DOT;
     bytes[at++] = isClosed ? COMMIT : count === 1 ? START : APPEND;

@@ -280,10 +280,10 @@ export class SpoolLink implements HubLink {
     }
     const start = m.payloadStart + m.headerLength;
     const end = m.payloadStart + m.size;
-    const { hub } = this.#owner.spool;
+    const { hub, batches } = this.#owner.spool;
     if (hub === null) return null;
     if (bytes[at] === HYPHEN) {
-      hub.batches?.answer(id, bytes, start, end);
+      batches?.answer(inbox.batchIdOf(m), inbox.batchPlaceOf(m), bytes, start, end);
       return null;
     }
     if (isOfRequest) {

@@ -59,6 +59,7 @@ export interface HubOwner {
   readonly payload: PayloadLimit;
   readonly ids: MessageIds;
   readonly bypassed: Bypassed;
+  readonly batches: Pick<Batches, "answerOne"> | null;
   readonly times: Timestamps | null;
   /** Whether every message that can be sent now has been. */
   readonly isCaughtUp: boolean;
@@ -85,8 +86,6 @@ export class Hub implements HubContext {
   mayReconsider = false;
   /** A message was blocked for its size, so later ones on its subject may have passed it. */
   hasSkippedLarge = false;
-  /** Set once the ordinary lane has had a backlog to send in batches. */
-  batches: Batches | null = null;
   readonly #spool: HubOwner;
   readonly #trials: Trials;
   readonly #silent: SilentSubjects;
@@ -183,9 +182,14 @@ export class Hub implements HubContext {
     return record !== null && peer.judge(record, local) === "wanted";
   }
 
-  /** Whether the message that was judged last goes to a stream that would recognise a repeat. */
-  isRepeatable(stored: SpoolRecord): boolean {
-    return this.#method === "ack" && (this.#judged.addedBytes > 0 || stored.addedBytes === 0);
+  /** Whether the message that was judged last goes to a stream. */
+  get isForStream(): boolean {
+    return this.#method === "ack";
+  }
+
+  /** Whether it is sent with the ID that it was stored with, so that a stream recognises a repeat. */
+  keepsId(stored: SpoolRecord): boolean {
+    return this.#judged.addedBytes > 0 || stored.addedBytes === 0;
   }
 
   /** Sends the message that was judged last. Returns null if the remote's filter drops it. */
@@ -220,7 +224,7 @@ export class Hub implements HubContext {
 
   /** Takes an answer to the message `seq`. Its body is `bytes[start, end)`. */
   answer(seq: number, isOfRetry: boolean, bytes: Uint8Array, start: number, end: number): void {
-    this.batches?.answerOne(seq, bytes, start, end);
+    this.#spool.batches?.answerOne(seq, bytes, start, end);
     const answer = readPublishAck(bytes, start, end);
     if (answer === "hub" && this.#isAuto) this.#spool.answer(seq, answer, isOfRetry);
     if (answer === null || answer === "hub") return;

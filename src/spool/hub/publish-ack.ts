@@ -15,6 +15,7 @@ const PUB_ACK = json.struct("PubAck", {
 /** The answer of another Frond spool that has the message on its disk. */
 export const RECEIPT = latin1Bytes('{"spooled":true}');
 const BATCH_REPORT = latin1Bytes('{"type":');
+const FLOW_ACK = latin1Bytes('{"type":"ack","seq":');
 const STREAM = latin1Bytes('{"stream":"');
 const DOMAIN = latin1Bytes('","domain":"');
 const SEQ = latin1Bytes('","seq":');
@@ -62,6 +63,22 @@ export interface BatchAnswer {
   /** The messages that the stream has taken, or undefined if it has seen no batch. */
   readonly count: number | undefined;
   readonly isDuplicate: boolean;
+}
+
+/** The place up to which a flow acknowledgement confirms its batch, or -1 for any other answer. */
+export function readFlowAck(bytes: Uint8Array, start: number, end: number): number {
+  return hasAt(bytes, start, end, FLOW_ACK) ? numberAt(bytes, start + FLOW_ACK.length, end) : -1;
+}
+
+/** The value of the digits with which `bytes[start, end)` begins. */
+export function numberAt(bytes: Uint8Array, start: number, end: number): number {
+  let value = 0;
+  for (let at = start; at < end; at++) {
+    const byte = bytes[at] as number;
+    if (byte < ZERO || byte > NINE) break;
+    value = 10 * value + byte - ZERO;
+  }
+  return value;
 }
 
 /** Returns null for a subscriber's answer, and for the reports that precede a batch's final answer. */

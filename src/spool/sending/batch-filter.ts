@@ -17,7 +17,7 @@ const ID = latin1Bytes("Nats-Msg-Id:");
 /** Whether a message needs no answer of its own, and has an ID but no header that a stream could refuse. */
 export function isPlain(record: SpoolRecord): boolean {
   const { bytes, payloadStart, headerLength } = record;
-  if (record.replyEnd !== 0 || record.isReserved) return false;
+  if (record.replyEnd !== 0) return false;
   if (headerLength === record.addedBytes) return true;
   const end = payloadStart + headerLength;
   let hasId = false;
@@ -40,14 +40,22 @@ export class BatchFilter {
     return this.#sizes.size === 0;
   }
 
+  isForeign(key: number): boolean {
+    return this.#sizes.get(key) === -1;
+  }
+
   accepts({ size }: SpoolRecord, key: number): boolean {
     return size <= (this.#sizes.get(key) ?? -1);
   }
 
+  /** Whether only its size keeps a message out of batches, and `watch` has room for it. */
+  isLarger({ size }: SpoolRecord, key: number): boolean {
+    return size > (this.#sizes.get(key) ?? Infinity) && this.#watched.size < MAX_WATCHED;
+  }
+
   /** The answer to this message will show whether similar ones are accepted. */
-  watch({ seq, size }: SpoolRecord, key: number): void {
-    if (this.#watched.size < MAX_WATCHED && this.#sizes.get(key) !== -1)
-      this.#watched.set(seq, { key, size });
+  watch(seq: number, size: number, key: number): void {
+    if (this.#watched.size < MAX_WATCHED) this.#watched.set(seq, { key, size });
   }
 
   isWatching(seq: number): boolean {
@@ -57,7 +65,8 @@ export class BatchFilter {
   answered(seq: number, { outcome, stream, isDuplicate }: BatchAnswer): void {
     const watched = this.#watched.get(seq);
     this.#watched.delete(seq);
-    // Repeats come in runs, and a stream cannot confirm a batch that has nothing else.
+    // A batch also acknowledges the repeat of a message that a cluster has yet to commit. Only a
+    // newly stored message proves that all earlier ones are committed.
     if (watched === undefined || outcome !== "stream" || isDuplicate) return;
     if (this.#sizes.size === MAX_KEYS) this.#sizes.clear();
     const size = Math.max(
@@ -69,7 +78,7 @@ export class BatchFilter {
 
   /** Batches resume when the stream has stored another message. */
   clear(): void {
-    this.#sizes.clear();
+    for (const [key, size] of this.#sizes) if (size >= 0) this.#sizes.delete(key);
     this.#watched.clear();
   }
 }

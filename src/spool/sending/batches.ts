@@ -1,50 +1,62 @@
 /**
- * HOT PATH. Sends a backlog in JetStream's fast batches, each of which one answer confirms. After
- * any other outcome, the sender repeats the batch's messages one by one.
- *
- * A stream drops the rest of a batch after a refused message, but still stores later batches. To keep
- * the order, a link's first batch has one message, and nothing follows until it is answered. Later
- * batches take only what `BatchFilter` expects the stream to accept. Other messages go between them.
+ * HOT PATH. Sends a backlog in one of JetStream's fast batches, in the gap mode `fail`. The stream
+ * stores nothing of such a batch after a missing message. Nothing that could overtake the batch is
+ * sent until it has ended, so the backlog keeps its order. docs/spool-internals.md says what the
+ * stream's answers prove.
  */
 import { type Millis, quoteText } from "../../core/index.ts";
 import type { Hub } from "../hub/hub.ts";
-import { readBatchAnswer } from "../hub/publish-ack.ts";
+import { type BatchAnswer, readBatchAnswer, readFlowAck } from "../hub/publish-ack.ts";
 import type { SpoolQueue } from "../queue.ts";
-import { SpoolRecord } from "../record.ts";
+import type { SpoolRecord } from "../record.ts";
 import { type AckWindow, weightOf } from "./ack-window.ts";
+import { Batch } from "./batch.ts";
 import { BatchFilter, isPlain } from "./batch-filter.ts";
+import { BatchPlanner, type Role } from "./batch-plan.ts";
 import type { Flights } from "./flights.ts";
-import { type BatchPlace, BY_ACK, MAX_BATCH, type Peer } from "./peer.ts";
+import type { Lane } from "./lane.ts";
+import { type BatchPlace, BY_ACK, type Peer } from "./peer.ts";
+import type { Refusal } from "./policy.ts";
 
-/** A shorter backlog does not repay the round trip of the first batch. */
+/** Fewer messages do not repay the round trip of a probe. */
 const MIN_BACKLOG = 32;
-/** A batch holds at most this much of the line's traffic, so that short contacts make progress. */
-const BATCH_TIME: Millis = 1000;
-/** Batches grow from this size with the stream's speed, so that a slow stream answers each in time. */
-const FIRST_SIZE = 64;
-/** A stream forgets an open batch after this time without a message. */
-const MAX_OPEN_TIME: Millis = 10_000;
-/** How many messages are read in search of one that can close a batch. */
-const MAX_SEARCH = 32;
-/** Each failure repeats the batches in flight, so a link gives up after this many. */
-const MAX_FAILURES = 3;
+/** An acknowledgement covers at most this much of the line's traffic, so that short contacts make progress. */
+const FLOW_TIME: Millis = 1000;
+/** The flow grows from this with the stream's speed, so that a slow stream answers in time. */
+const FIRST_FLOW = 64;
+/** A stream acknowledges at least once in this many messages. */
+const MAX_FLOW = 500;
+/** A batch's flow is fixed, so a new batch follows when it is wrong by this factor. */
+const FLOW_TOLERANCE = 4;
+/** The lane waits for the ends of batches for at most this part of its time, after an allowance. */
+const WAIT_PART = 1 / 16;
+const WAIT_ALLOWANCE: Millis = 1000;
+const STORE_TIME: Millis = 20;
+/** The timeouts of this many failures in a row outlast an election. */
+const MAX_FAILURES = 5;
+/** A busy stream is probed at this interval, and each such probe counts as a part of a failure. */
+const BUSY_DELAY: Millis = 500;
+const BUSY_COST = 1 / 8;
 const NO_BATCHES = "the other end answers each message, as a spool or a server before 2.14 does";
+const STILL_STORING = 10158;
 const DISABLED = 10205;
 const TOO_MANY_OPEN = 10211;
+
+/**
+ * - `untried`: the link is new, or a batch has failed. The next batch is a probe, with one message.
+ * - `probing`: the lane waits for the answer to the probe.
+ * - `running`: batches take the messages that `BatchFilter` accepts.
+ * - `stopped`: all messages go one by one until the next link.
+ */
+type Phase = "untried" | "probing" | "running" | "stopped";
 
 export interface BatchOwner {
   readonly hub: Hub;
   readonly window: AckWindow;
-  /** Whether the cursor sends this message for the first time, and no newer one can replace it. */
-  mayBatch(record: SpoolRecord): boolean;
+  readonly wantsBatches: boolean;
+  /** A message's role, as far as the lane's holds and settings decide it. */
+  roleOf(record: SpoolRecord): Role;
   rewind(seq: number): void;
-}
-
-interface Batch {
-  readonly first: number;
-  last: number;
-  count: number;
-  isClosed: boolean;
 }
 
 export class Batches {
@@ -55,218 +67,303 @@ export class Batches {
   /** The messages up to this sequence may have been in a batch that failed. */
   lastRepeat = 0;
   readonly #owner: BatchOwner;
+  readonly #lane: Lane;
   readonly #queue: SpoolQueue;
   readonly #flights: Flights;
   readonly #peer: Peer;
   readonly #filter = new BatchFilter();
-  readonly #record = new SpoolRecord();
-  /** By the sequence of their first message. */
-  readonly #unanswered = new Map<number, Batch>();
-  #open: Batch | null = null;
-  #openedAt: Millis = 0;
-  #openPosition = 0;
-  #isOverdue = false;
-  /** When the link's first batch was confirmed. */
-  #startedAt: Millis = 0;
-  /** The cursor for which the next batch was planned, and whether `rate` applies to it. */
-  #plannedFrom = 0;
-  #isPaced = false;
-  /** The last message that fits the next batch, and the one that will close it, or 0. */
-  #limit = 0;
-  #closer = 0;
-  #searchesLeft = 0;
-  #lastBatched = 0;
-  #failures = 0;
-  #isStopped = false;
+  readonly #planner: BatchPlanner;
+  readonly #startedAt: Millis;
+  #phase: Phase = "untried";
+  #batch: Batch | null = null;
+  #lastId = 0;
+  #rate = 0;
+  /** A failed batch has probably stored the messages up to this sequence. They go before the probe. */
+  #lastTaken = 0;
+  /** The lane waits until `#probeAt`, and sends messages one by one until `#openAt`. */
+  #probeAt: Millis = -Infinity;
+  #openAt: Millis = -Infinity;
 
-  constructor(owner: BatchOwner, queue: SpoolQueue, flights: Flights, peer: Peer) {
+  constructor(owner: BatchOwner, lane: Lane, queue: SpoolQueue, flights: Flights, peer: Peer) {
     this.#owner = owner;
+    this.#lane = lane;
     this.#queue = queue;
     this.#flights = flights;
     this.#peer = peer;
+    this.#planner = new BatchPlanner(queue, (record) => this.#roleAhead(record));
+    this.#startedAt = owner.hub.now;
   }
 
-  get isOpen(): boolean {
-    return this.#open !== null;
+  /** Whether a batch is in flight. Each message must then pass `prepare` and `add`. */
+  get isActive(): boolean {
+    return this.#batch !== null;
   }
 
-  /**
-   * Call it before each message of a backlog that ends at `end`. Returns false if the sender must
-   * wait for the first answer or for the disk.
-   */
-  prepare(cursor: number, end: number, rate: number): boolean {
-    if (this.#open !== null) return cursor <= this.#closer;
-    if (this.#filter.stream === "") return this.#unanswered.size === 0;
-    if (this.#isStopped || this.#filter.isEmpty) return true;
-    if (cursor > this.#limit || cursor < this.#plannedFrom) this.#plan(cursor, end, rate);
-    return this.#searchesLeft === 0 || this.#findCloser(cursor);
+  /** Whether the open batch gets no answer, and so frees no room, without a further message. */
+  get needsMessage(): boolean {
+    return this.#batch !== null && this.#batch.duePosition === Infinity && this.#batch.isOpen;
   }
 
-  /** Adds the message that was judged last. Null if it must go alone. */
-  add(record: SpoolRecord, end: number): BatchPlace | null {
+  get duePosition(): number {
+    return this.#batch?.duePosition ?? Infinity;
+  }
+
+  /** Call it before each message of a backlog that ends at `end`. Returns false if the sender must wait. */
+  prepare(cursor: number, end: number, rate: number, now: Millis): boolean {
+    this.#rate = rate;
+    if (this.#batch !== null) return this.#batch.isOpen && this.#planner.advance(cursor, end, rate);
+    if (this.#phase === "running" && !this.#filter.isEmpty && now >= this.#openAt)
+      return this.#planner.advance(cursor, end, rate);
+    this.#planner.clear();
+    return now >= this.#probeAt;
+  }
+
+  /** Adds the message that was judged last. Null if it goes alone, and `wait` if it cannot go yet. */
+  add(record: SpoolRecord, end: number): BatchPlace | "wait" | null {
+    const { hub, window, wantsBatches } = this.#owner;
     const { seq } = record;
-    if (this.#isStopped || seq <= this.#lastBatched || !isPlain(record)) return null;
-    if (!this.#owner.hub.isRepeatable(record) || !this.#owner.mayBatch(record)) return null;
-    const { interestKey } = this.#peer;
-    if (this.#filter.stream === "") {
-      if (Math.min(end - seq, this.#queue.count) < MIN_BACKLOG) return null;
-      this.#filter.watch(record, interestKey);
-      this.#closer = seq;
-    } else if (!this.#filter.accepts(record, interestKey)) {
-      this.#filter.watch(record, interestKey);
+    if (this.#phase === "stopped" || !hub.isForStream) return null;
+    const key = this.#peer.interestKey;
+    const role = this.#roleOf(record, key);
+    if (role === "unrelated") return null;
+    const isEligible = role === "member" && hub.keepsId(record);
+    if (this.#phase === "untried") return isEligible ? this.#probe(record, key, end) : null;
+    // The plan holds although a new subscriber at the hub changes the key, so the batch can be closed.
+    const isPlanned = this.#batch !== null && this.#planner.covers(seq);
+    if (!isEligible || !(isPlanned || this.#isProven(record, key))) {
+      this.abandon();
+      if (this.#batch !== null) return "wait";
+      // Without a probe, a whole round trip of messages of the new size would go alone.
+      if (
+        isEligible &&
+        this.#filter.isLarger(record, key) &&
+        this.#afterWait(Infinity) <= hub.now
+      ) {
+        this.#openAt = this.#afterWait(Infinity);
+        return this.#probe(record, key, end);
+      }
+      this.#filter.watch(seq, isEligible ? record.size : 0, key);
       return null;
-    } else if (seq >= this.#closer && this.#open === null) return null;
-    const batch = this.#open ?? this.#begin(seq);
+    }
+    const isLast = seq >= this.#planner.last || !wantsBatches;
+    const batch = this.#batch ?? (isLast ? null : this.#open(seq));
+    if (batch === null) return null;
     batch.count++;
-    batch.last = this.#lastBatched = seq;
-    // A limit may have evicted the message that was to close the batch.
-    batch.isClosed = seq >= this.#closer || this.#isOverdue;
+    batch.last = seq;
+    batch.isClosed = batch.count > 1 && (isLast || batch.needsNewFlow || window.isFull);
     return batch;
   }
 
   /** The message that `add` took is in flight. */
   sent(): void {
-    const batch = this.#open;
-    if (batch === null || !batch.isClosed) return;
-    this.#open = null;
-    this.#limit = batch.last;
-    this.#flights.closeBatch(batch, this.#peer.position);
+    const batch = this.#batch as Batch;
+    const peer = this.#peer;
+    if (batch.duePosition === Infinity && batch.expectsAnswer) batch.duePosition = peer.position;
+    if (!batch.isClosed && this.#rate === 0) return;
+    const { now } = this.#owner.hub;
+    if (batch.isClosed) batch.end(now);
+    else if (peer.written <= batch.start || now < batch.flushedAt + FLOW_TIME) return;
     // A long `linger` would otherwise keep the rest until the stream has forgotten the batch.
-    const isPartlyWritten = this.#isPaced && this.#peer.written > this.#openPosition;
-    if (this.#filter.stream === "" || isPartlyWritten) this.#peer.askToConfirm(true);
+    batch.flushedAt = now;
+    peer.askToConfirm(true);
   }
 
-  /** Gives up an open batch that the cursor will not close. Returns when to call again. */
+  /** Ends a batch that will get no further answer. Returns when to call again. */
   check(cursor: number, now: Millis): Millis {
-    const batch = this.#open;
-    if (batch === null) return Infinity;
-    const deadline = this.#openedAt + MAX_OPEN_TIME;
-    this.#isOverdue = now >= this.#openedAt + BATCH_TIME;
-    if (cursor > batch.last && cursor <= this.#closer && now < deadline) return deadline;
-    this.abandon();
+    const batch = this.#batch;
+    if (batch === null) return this.#probeAt > now ? this.#probeAt : Infinity;
+    if (cursor > this.#planner.last) this.abandon();
+    if (batch.isOpen || batch.expectsAnswer) return Infinity;
+    this.#lastTaken = this.#flights.batchMember(batch.first, batch.outstanding);
+    if (batch.refused === null) this.#chargeWait(batch);
+    this.#fail(batch, batch.refused?.text ?? "a batch could not be closed");
     return now;
   }
 
-  /** Gives up the open batch. Its messages go again, one by one. */
+  /** The open batch gets no further message. What its acknowledgements do not cover is sent again. */
   abandon(): void {
-    if (this.#open !== null) this.#fail(this.#open, "a batch could not be closed");
+    this.#planner.clear();
+    if (this.#batch?.isOpen !== true) return;
+    this.#batch.end(this.#owner.hub.now);
+    this.#peer.askToConfirm(true);
   }
 
-  /** Takes an answer to a message of the batch that starts at `first`. */
-  answer(first: number, bytes: Uint8Array, start: number, end: number): void {
-    const batch = this.#unanswered.get(first);
-    const answer = batch === undefined ? null : readBatchAnswer(bytes, start, end);
-    if (batch === undefined || answer === null) return;
+  /** Takes an answer to the message at a place of the batch `id`. */
+  answer(id: number, place: number, bytes: Uint8Array, start: number, end: number): void {
+    const batch = this.#batch;
+    if (batch?.id !== id) return;
+    const stored = this.#phase === "running" ? readFlowAck(bytes, start, end) : -1;
+    if (stored >= 0) return this.#progress(batch, stored);
+    const answer = readBatchAnswer(bytes, start, end);
+    if (answer === null) return;
     const { outcome, count } = answer;
-    if (outcome !== null && typeof outcome !== "string") {
-      if (outcome.kind === "busy" && first > this.lastRepeat) this.#owner.window.halve();
-      if (outcome.code === DISABLED) this.#stop(`${outcome.text}. Give the stream --allow-fast`);
-      if (outcome.code === TOO_MANY_OPEN) this.#stop(outcome.text);
-      return this.#fail(batch, outcome.text);
-    }
-    if (count === undefined) {
-      if (this.#filter.stream === "")
-        return this.#owner.hub.answer(first, false, bytes, start, end);
-      this.#stop(NO_BATCHES);
-      return this.#fail(batch, NO_BATCHES);
-    }
-    if (!batch.isClosed || count !== batch.count || outcome !== "stream")
-      return this.#fail(batch, `a stream has confirmed ${outcome ? count : 0} of ${batch.count}`);
-    this.#unanswered.delete(first);
-    this.#flights.confirmBatch(batch);
-    if (this.confirmed === 0) this.#startedAt = this.#owner.hub.now;
-    this.confirmed += count;
-    this.#filter.stream ||= answer.stream;
-    this.#filter.answered(first, answer);
+    const refusal = typeof outcome === "string" ? null : outcome;
+    if (refusal?.code === DISABLED) this.#stop(`${refusal.text}. Give the stream --allow-fast`);
+    else if (refusal?.code === TOO_MANY_OPEN) this.#stop(refusal.text);
+    else if (this.#phase === "probing") {
+      if (!this.#probed(batch, answer, refusal))
+        this.#owner.hub.answer(id, false, bytes, start, end);
+    } else if (refusal !== null) this.#refused(batch, place, refusal);
+    else if (count === undefined) this.#stop(NO_BATCHES);
+    else this.#finished(batch, count);
   }
 
-  /** Takes the answer to a message that went alone. */
+  /** Takes the answer to a message that went alone, or that the other end has taken for such a one. */
   answerOne(seq: number, bytes: Uint8Array, start: number, end: number): void {
     const filter = this.#filter;
     const answer = filter.isWatching(seq) ? readBatchAnswer(bytes, start, end) : null;
     if (answer === null) return;
-    if (filter.stream === "") {
-      this.#unanswered.clear();
+    const { outcome, stream } = answer;
+    if (this.#batch?.id === seq) {
+      this.#batch = null;
+      this.#phase = "running";
       this.#flights.awaitAlone(seq);
-      return this.#stop(NO_BATCHES);
+      if (outcome === null || typeof outcome === "string") return this.#stop(NO_BATCHES);
+      if (this.confirmed === 0) return this.#stop(outcome.text);
     }
     filter.answered(seq, answer);
-    if (answer.outcome === "stream" && answer.stream !== filter.stream)
-      this.problem ||= `batches go only to stream ${quoteText(filter.stream)}, and not to ${quoteText(answer.stream)}`;
+    if (outcome === "stream" && stream !== filter.stream)
+      this.problem ||= `batches go only to stream ${quoteText(filter.stream)}, and not to ${quoteText(stream)}`;
   }
 
-  /** The batch with this message has had no answer in time. */
-  timedOut(seq: number): void {
-    for (const batch of this.#unanswered.values())
-      if (seq >= batch.first && seq <= batch.last) this.#fail(batch, "no stream has answered");
+  timedOut(): void {
+    if (this.#batch !== null) this.#fail(this.#batch, "no stream has answered");
   }
 
-  #begin(first: number): Batch {
-    const batch = (this.#open = { first, last: first, count: 0, isClosed: false });
-    this.#unanswered.set(first, batch);
-    this.#openedAt = this.#owner.hub.now;
-    this.#openPosition = this.#peer.position;
-    this.#isOverdue = false;
+  /** The role of a message that goes to a stream, before `#isProven`. */
+  #roleOf(record: SpoolRecord, key: number): Role {
+    if (record.isReserved || this.#filter.isForeign(key)) return "unrelated";
+    const role = this.#owner.roleOf(record);
+    return role === "member" && !isPlain(record) ? "single" : role;
+  }
+
+  /** What a lost link has left unconfirmed may still be on its way to the stream. */
+  #isProven(record: SpoolRecord, key: number): boolean {
+    return record.seq > this.#lane.lastUnconfirmed && this.#filter.accepts(record, key);
+  }
+
+  #roleAhead(record: SpoolRecord): Role {
+    if (!this.#owner.hub.isWanted(record, this.#peer) || this.#owner.hub.decide(record) !== BY_ACK)
+      return "unrelated";
+    const key = this.#peer.interestKey;
+    const role = this.#roleOf(record, key);
+    return role === "member" && !this.#isProven(record, key) ? "single" : role;
+  }
+
+  #probe({ seq, size }: SpoolRecord, key: number, end: number): Batch | null {
+    const isShort = seq > this.lastRepeat && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
+    if (isShort || seq <= this.#lastTaken) return null;
+    this.#phase = "probing";
+    this.#filter.watch(seq, size, key);
+    const batch = (this.#batch = new Batch(seq, 1, seq, this.#peer.position, this.#owner.hub.now));
+    batch.count = 1;
+    batch.isClosed = true;
     return batch;
   }
 
-  #plan(cursor: number, end: number, rate: number): void {
-    const queue = this.#queue;
-    const { index } = queue.log;
-    let bytes = this.#peer.pace * BATCH_TIME;
-    const age = Math.max(BATCH_TIME, this.#owner.hub.now - this.#startedAt);
-    const ofStream = Math.max(FIRST_SIZE, (this.confirmed * BATCH_TIME) / age);
-    let weight = Math.min(MAX_BATCH, ofStream, this.#owner.window.size / 2, rate || Infinity);
-    this.#isPaced = rate > 0;
-    this.#limit = this.#plannedFrom = cursor;
-    for (let seq = index.next(cursor); seq !== 0 && seq <= end; seq = index.next(seq + 1)) {
-      const size = queue.sizeOf(seq);
-      if ((bytes -= size) < 0 || (weight -= weightOf(size)) < 0) break;
-      this.#limit = seq;
+  /** Returns false if the answer concerns the message and not its batch. */
+  #probed(batch: Batch, answer: BatchAnswer, refusal: Refusal | null): boolean {
+    if (refusal?.kind === "busy" || refusal?.code === STILL_STORING) {
+      this.#probeAt = this.#owner.hub.now + BUSY_DELAY;
+      this.#fail(batch, refusal.text, BUSY_COST);
+      return true;
     }
-    this.#closer = this.#limit;
-    this.#searchesLeft = MAX_SEARCH;
-  }
-
-  /** A batch's last message must say that it is the last, so it is chosen in advance. */
-  #findCloser(cursor: number): boolean {
-    const record = this.#record;
-    for (; this.#searchesLeft > 0 && this.#closer > cursor; this.#searchesLeft--) {
-      const found = this.#queue.poll(this.#closer, record);
-      if (found === "later") return false;
-      if (found === "read" && record.seq === this.#closer && this.#canClose(record)) break;
-      this.#closer = this.#queue.log.index.previous(this.#closer - 1);
-    }
-    if (this.#searchesLeft === 0) this.#closer = 0;
-    this.#searchesLeft = 0;
+    if (answer.outcome !== "stream" || answer.count !== 1) return false;
+    if (this.confirmed === 0) this.#lane.batchFailuresLeft = MAX_FAILURES;
+    this.#phase = "running";
+    this.#batch = null;
+    this.#filter.stream ||= answer.stream;
+    this.#filter.answered(batch.id, answer);
+    this.#confirm(batch, 1);
     return true;
   }
 
-  #canClose(record: SpoolRecord): boolean {
-    const owner = this.#owner;
-    if (!isPlain(record) || !owner.mayBatch(record) || this.#peer.judge(record) !== "wanted")
-      return false;
-    return (
-      this.#filter.accepts(record, this.#peer.interestKey) && owner.hub.decide(record) === BY_ACK
-    );
+  #open(seq: number): Batch | null {
+    const flow = this.#bestFlow;
+    if (flow < 2) return null;
+    const { now } = this.#owner.hub;
+    return (this.#batch = new Batch(--this.#lastId, flow, seq, this.#peer.position, now));
   }
 
-  #fail(batch: Batch, cause: string): void {
-    if (batch === this.#open) this.#open = null;
-    this.#unanswered.delete(batch.first);
-    this.#limit = this.#closer = this.#searchesLeft = 0;
-    if (!this.#flights.withdrawBatch(batch)) return;
-    this.#owner.rewind(batch.first);
-    // The batches that were in flight together count as one failure.
-    if (batch.first <= this.lastRepeat) return;
-    this.lastRepeat = this.#lastBatched;
-    if (this.#filter.stream === "" || ++this.#failures === MAX_FAILURES) this.#stop(cause);
+  get #bestFlow(): number {
+    const { hub, window } = this.#owner;
+    const size = this.#queue.bytes / Math.max(1, this.#queue.count);
+    const age = Math.max(FLOW_TIME, hub.now - this.#startedAt);
+    const ofStream = Math.max(FIRST_FLOW, (this.confirmed * FLOW_TIME) / age);
+    const ofLine = (this.#peer.pace * FLOW_TIME) / size;
+    const ofWindow = window.size / (2 * window.batchShare * weightOf(size));
+    return Math.floor(Math.min(MAX_FLOW, ofStream, ofLine, ofWindow, this.#rate || Infinity));
+  }
+
+  #confirm(batch: Batch, place: number): void {
+    const count = Math.min(place - batch.acknowledged, batch.outstanding);
+    if (count <= 0) return;
+    batch.first = this.#flights.confirmBatch(batch.first, count) + 1;
+    batch.acknowledged += count;
+    batch.duePosition = batch.expectsAnswer ? this.#peer.position : Infinity;
+    this.confirmed += count;
+    if (batch.acknowledged >= MIN_BACKLOG) this.#lane.batchFailuresLeft = MAX_FAILURES;
+  }
+
+  #progress(batch: Batch, place: number): void {
+    // A new leader may acknowledge all of a closed batch, and then sends no final answer.
+    if (batch.isClosed && place === batch.count) return this.#finished(batch, place);
+    this.#confirm(batch, place);
+    const { now, link } = this.#owner.hub;
+    if ((now - batch.openedAt) * WAIT_PART < link.roundTrip) return;
+    const ratio = this.#bestFlow / batch.flow;
+    batch.needsNewFlow ||= batch.isOpen && Math.max(ratio, 1 / ratio) >= FLOW_TOLERANCE;
+  }
+
+  /** A refusal can overtake the acknowledgements of earlier messages, so the batch waits for those. */
+  #refused(batch: Batch, place: number, { kind, text }: Refusal): void {
+    if (kind === "busy" && batch.refused === null) this.#owner.window.halve();
+    if (place < (batch.refused?.place ?? batch.count + 1)) batch.refused = { place, text };
+    this.abandon();
+  }
+
+  /** The stream has ended the batch after this many messages. */
+  #finished(batch: Batch, count: number): void {
+    this.#confirm(batch, count);
+    if (batch.acknowledged < batch.count)
+      return this.#fail(batch, `a stream has confirmed ${batch.acknowledged} of ${batch.count}`);
+    this.#batch = null;
+    if (batch.isClosed && !batch.needsNewFlow) this.#chargeWait(batch);
+  }
+
+  /** Without this, a backlog with many `single` messages would take a round trip for each. */
+  #chargeWait({ endedAt }: Batch): void {
+    this.#openAt = this.#afterWait(this.#owner.hub.now - endedAt);
+  }
+
+  /** When the next batch may open after such a wait. A line that is still sending loses no time. */
+  #afterWait(wait: Millis): Millis {
+    const { now, link } = this.#owner.hub;
+    const from = Math.max(this.#openAt, now - WAIT_ALLOWANCE / WAIT_PART);
+    return from + Math.min(wait, link.roundTrip + STORE_TIME) / WAIT_PART;
+  }
+
+  #fail(batch: Batch, cause: string, cost = 1): void {
+    this.#withdraw(batch);
+    this.#phase = "untried";
     this.#filter.clear();
+    // A further failure then repeats little more than the stream has confirmed since this one.
+    if (batch.count > 1) this.#owner.window.restart();
+    if ((this.#lane.batchFailuresLeft -= cost) <= 0) this.#stop(cause);
+  }
+
+  #withdraw(batch: Batch): void {
+    this.#batch = null;
+    this.#planner.clear();
+    this.lastRepeat = Math.max(this.lastRepeat, batch.last);
+    if (this.#flights.withdrawBatch(batch)) this.#owner.rewind(batch.first);
   }
 
   #stop(cause: string): void {
-    if (this.#isStopped) return;
-    this.#isStopped = true;
+    if (this.#batch !== null) this.#withdraw(this.#batch);
+    this.#phase = "stopped";
+    this.#filter.clear();
+    this.#lane.batchFailuresLeft = 1;
     this.problem = `batches have stopped on this link: ${cause}`;
     this.#owner.hub.link.log("warn", `sends its backlog without batches: ${cause}`);
   }

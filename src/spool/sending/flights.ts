@@ -31,6 +31,9 @@ export interface FlightOwner {
   readonly window: AckWindow;
   readonly hub: Hub;
   readonly counters: Counters;
+  /** The batch in flight is due for an answer once a PONG has covered this position. */
+  readonly batchDuePosition: number;
+  batchTimedOut(): void;
   decide(seq: number): Confirmation;
   delivered(from: number, to: number): void;
   /** A stream has refused the message, or with null has not answered in time. */
@@ -80,7 +83,7 @@ export class Flights {
     const share = confirmation === BY_BATCH ? this.#owner.window.batchShare : 1;
     const weight = confirmation === BY_PONG ? 0 : share * weightOf(size);
     table[row + SEQ] = seq;
-    table[row + POSITION] = confirmation === BY_BATCH ? Infinity : position;
+    table[row + POSITION] = position;
     table[row + STATE] = confirmation;
     table[row + WEIGHT] = weight;
     table[row + REMOVAL] = -1;
@@ -100,7 +103,9 @@ export class Flights {
   answer(seq: number, answer: Answer): boolean {
     const row = this.#find(seq);
     if (row < 0) return false;
-    if (this.#get(row, STATE) === ACKNOWLEDGED) return true;
+    const state = this.#get(row, STATE);
+    // A batch is confirmed by counting its rows, so a late answer must not take one out.
+    if (state === ACKNOWLEDGED || state === BY_BATCH) return true;
     if (typeof answer !== "string") this.#fail(row, answer);
     else {
       this.#owner.window.acknowledged += this.#get(row, WEIGHT);
@@ -111,16 +116,21 @@ export class Flights {
     return true;
   }
 
-  /** A batch's answer is due only after its last message, which ends at `position`. */
-  closeBatch(batch: BatchRange, position: number): void {
-    this.#eachOf(batch, (row) => (this.#table[row + POSITION] = position));
+  /** The sequence of the batch's `count`th message from `first` on, or 0. */
+  batchMember(first: number, count: number): number {
+    for (let row = this.#search(first), left = count; row < this.#tail; row += COLUMNS)
+      if (this.#get(row, STATE) === BY_BATCH && --left === 0) return this.#get(row, SEQ);
+    return 0;
   }
 
-  confirmBatch(batch: BatchRange): void {
-    this.#eachOf(batch, (row) => {
+  /** Confirms `count` messages of the batch from `first` on. Returns the sequence of the last. */
+  confirmBatch(first: number, count: number): number {
+    const last = this.batchMember(first, count);
+    this.#eachOf({ first, last }, (row) => {
       this.#owner.window.acknowledged += this.#get(row, WEIGHT);
       this.#close(row, ACKNOWLEDGED);
     });
+    return last;
   }
 
   /** The other end has taken a batch of one for an ordinary message. */
@@ -173,7 +183,7 @@ export class Flights {
       this.#head = this.#tail = this.#hint = this.lastSeq = 0;
       return Infinity;
     }
-    const position = this.#get(this.#head, POSITION);
+    const position = this.#dueAfter(this.#head);
     if (position > confirmed) return this.#awaitAnswer(position, peer, now);
     if (this.#deadline === Infinity) {
       this.#deadline = now + ACK_WAIT + this.#owner.hub.link.answerTime;
@@ -205,6 +215,12 @@ export class Flights {
 
   #get(row: number, column: number): number {
     return this.#table[row + column] as number;
+  }
+
+  #dueAfter(row: number): number {
+    return this.#get(row, STATE) === BY_BATCH
+      ? this.#owner.batchDuePosition
+      : this.#get(row, POSITION);
   }
 
   #eachOf({ first, last }: BatchRange, visit: (row: number) => void): void {
@@ -253,9 +269,9 @@ export class Flights {
   #timeOut(): void {
     for (let row = this.#head; row < this.#tail; row += COLUMNS) {
       const state = this.#get(row, STATE);
-      const isDue = this.#get(row, POSITION) <= this.#duePosition;
+      const isDue = this.#dueAfter(row) <= this.#duePosition;
       if (isDue && (state === BY_ACK || state === UNDECIDED)) this.#fail(row, null);
-      else if (isDue && state === BY_BATCH) this.#owner.hub.batches?.timedOut(this.#get(row, SEQ));
+      else if (isDue && state === BY_BATCH) this.#owner.batchTimedOut();
       else if (state === ACKNOWLEDGED) this.#owner.overtook(this.#get(row, SEQ));
     }
   }

@@ -15,6 +15,8 @@ export class Lane {
   lastUnconfirmed = 0;
   /** The longest link that ended while one and the same large message was crossing it. */
   longestInterrupted: Millis = 0;
+  /** Batches stop after this many failures. Only a stream that has taken batches gets several tries. */
+  batchFailuresLeft = 1;
   #interruptedSeq = 0;
   #interruptions = 0;
 

@@ -19,12 +19,12 @@ export const BY_BATCH = 3;
 /** What confirms a message that was sent. */
 export type Confirmation = typeof BY_PONG | typeof BY_ACK | typeof UNDECIDED | typeof BY_BATCH;
 
-/** A stream reports its progress at least once in this many messages, so larger batches save little. */
-export const MAX_BATCH = 500;
-
-/** A batch up to the message that is being sent. `first` is the sequence of its first message. */
+/** A batch up to the message that is being sent. */
 export interface BatchPlace {
-  readonly first: number;
+  /** The sequence of the message in a batch of one. Longer batches count down from -1 on each link. */
+  readonly id: number;
+  /** The stream acknowledges at least once in this many messages. */
+  readonly flow: number;
   readonly count: number;
   readonly isClosed: boolean;
 }

@@ -20,6 +20,7 @@ import { SpoolRecord } from "../record.ts";
 import type { SubjectIndex } from "../subject-index.ts";
 import type { Counters, Removal, SpoolSettings } from "../types.ts";
 import { AckWindow } from "./ack-window.ts";
+import type { Role } from "./batch-plan.ts";
 import { Batches, type BatchOwner } from "./batches.ts";
 import { type FlightOwner, Flights } from "./flights.ts";
 import type { Cause, Hold, Key } from "./holds.ts";
@@ -72,6 +73,8 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   readonly window = new AckWindow();
   readonly hub: Hub;
   readonly counters: Counters;
+  /** Set once the ordinary lane has had a backlog to send in batches. */
+  batches: Batches | null = null;
   readonly #owner: SenderOwner;
   readonly #lane: Lane;
   readonly #peer: Peer;
@@ -100,7 +103,6 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   #replayEnd: number;
   /** Until the cursor has reached the newest message, new ones join the backlog. */
   #hasCaughtUp = false;
-  #batches: Batches | null = null;
   #tokens = 1;
   #tokensAt: Millis;
   readonly #startedAt: Millis;
@@ -174,7 +176,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   settle(now: Millis): Millis {
     if (this.isIdle) return Infinity;
     this.window.measure(now, this.hub.link.roundTrip);
-    let next = this.#batches?.check(this.cursor, now) ?? Infinity;
+    let next = this.batches?.check(this.cursor, now) ?? Infinity;
     // An accepted retry can end rows of the main table, so that one comes last.
     for (const table of this.#tables) next = Math.min(next, table.settle(this.#peer, now));
     return next;
@@ -202,7 +204,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
       this.#released.clear();
     if (this.#rooms.size > 0 && this.cursor > this.#owner.queue.log.lastSeq) this.#rooms.clear();
     this.#hasCaughtUp ||= this.#cursor > this.#owner.queue.log.lastSeq;
-    const nextCheck = this.#batches?.check(this.cursor, now) ?? Infinity;
+    const nextCheck = this.batches?.check(this.cursor, now) ?? Infinity;
     return Math.min(nextRetry, nextSend, nextCheck, this.#skipped.run(now));
   }
 
@@ -226,6 +228,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     const isNext = record.seq === this.#cursor && this.#rewindTo === Infinity;
     if (!isNext || !this.#skipped.isEmpty || record.end - record.start > MAX_DIRECT_BYTES) return;
     if (!peer.isReady || this.#isWindowFull || this.#rooms.size > 0) return;
+    if (this.batches?.isActive === true) return;
     if (this.#directEnd < 0) this.#directEnd = peer.position + peer.room();
     if (peer.position >= this.#directEnd) return;
     record.parse();
@@ -339,26 +342,33 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     if (cause?.refusal.kind === "silence") this.#retries.expectSuccess(cause);
   }
 
-  mayBatch(record: SpoolRecord): boolean {
-    if (!this.#wantsBatches) return false;
-    if (record.seq <= Math.max(this.#lastReleased, this.#lane.lastUnconfirmed)) return false;
-    if (this.#rooms.size > 0 || this.#lane.holds.of(record) !== undefined) return false;
-    return this.#isOurs(record) && !this.#owner.index.latest.match(record);
+  roleOf(record: SpoolRecord): Role {
+    if (!this.#isOurs(record) || this.#owner.index.latest.match(record)) return "unrelated";
+    if (this.#lane.holds.of(record) !== undefined) return "unrelated";
+    return record.seq <= this.#lastReleased || this.#rooms.size > 0 ? "single" : "member";
   }
 
-  /** An open batch is completed even after a reload has turned `batch` off. */
-  get #wantsBatches(): boolean {
-    return this.#owner.settings.batch === true || this.#batches?.isOpen === true;
+  /** A batch may be repeated, so its messages must keep their IDs. */
+  get wantsBatches(): boolean {
+    return this.#owner.settings.batch === true && this.hub.link.keepsHeaders;
+  }
+
+  get batchDuePosition(): number {
+    return this.batches?.duePosition ?? Infinity;
+  }
+
+  batchTimedOut(): void {
+    this.batches?.timedOut();
   }
 
   get #isWindowFull(): boolean {
-    // An open batch gets no answer, and so frees no room, until it is closed.
-    if (this.#batches?.isOpen === true) return false;
-    return this.window.isFull || this.#flights.isFull;
+    return (this.window.isFull || this.#flights.isFull) && this.batches?.needsMessage !== true;
   }
 
   rewind(seq: number): void {
-    if (seq < this.#cursor) this.#rewindTo = Math.min(this.#rewindTo, seq);
+    if (seq >= this.#cursor) return;
+    this.#rewindTo = Math.min(this.#rewindTo, seq);
+    this.batches?.abandon();
   }
 
   /** A `latest` value that could not be sent at its place may go now. */
@@ -455,11 +465,11 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     const end = peer.position + peer.room();
     const rate = settings.rate || this.hub.safeRate;
     const backlogEnd = this.#hasCaughtUp ? this.#replayEnd : queue.log.lastSeq;
-    const batches = this.#cursor <= backlogEnd ? this.#useBatches() : null;
+    const batches = this.#useBatches(backlogEnd);
     for (let steps = 0; peer.position < end; steps++) {
       if (steps === MAX_STEPS) return now;
       if (!peer.isReady || this.#isWindowFull) break;
-      if (batches?.prepare(this.#cursor, backlogEnd, rate) === false) break;
+      if (batches?.prepare(this.#cursor, backlogEnd, rate, now) === false) break;
       const value = index.latest.isEmpty ? null : this.#nextMovedValue();
       if (value === "more") continue;
       const found = queue.poll(value?.seq ?? this.#cursor, record);
@@ -473,6 +483,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
           rate > 0 && (value?.place ?? seq) <= this.#replayEnd ? this.#takeToken(rate, now) : 0;
         if (wait > 0) return now + wait;
         const batch = batches?.add(record, backlogEnd) ?? null;
+        if (batch === "wait") break;
         if (this.#rooms.size === 0 || this.#takeRoom(record))
           this.#transmit(record, value === null ? this.#flights : this.#promoted, batch);
       }
@@ -482,12 +493,11 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     return Infinity;
   }
 
-  /** A batch may be repeated, so its messages must keep their IDs. */
-  #useBatches(): Batches | null {
+  #useBatches(backlogEnd: number): Batches | null {
+    if (this.batches?.isActive === true) return this.batches;
+    if (this.#cursor > backlogEnd || this.#lane.isUrgent || !this.wantsBatches) return null;
     const { queue } = this.#owner;
-    if (!this.#wantsBatches || this.#lane.isUrgent || !this.hub.link.keepsHeaders) return null;
-    return (this.hub.batches = this.#batches ??=
-      new Batches(this, queue, this.#flights, this.#peer));
+    return (this.batches ??= new Batches(this, this.#lane, queue, this.#flights, this.#peer));
   }
 
   /** A `latest` value whose place in the queue comes before the next message. */
@@ -526,10 +536,10 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     const confirmation = hub.send(this.#peer, isRetry, batch);
     if (confirmation === null) return this.#owner.drop(record.seq, "filtered");
     table.add(record.seq, this.#peer.position, confirmation, record.size);
-    if (batch !== null) return this.#batches?.sent();
-    const isUnbatched = record.seq <= (this.#batches?.lastRepeat ?? 0);
+    if (batch !== null) this.batches?.sent();
+    const wasInBatch = record.seq <= (this.batches?.lastRepeat ?? 0);
     const isResent = this.#lane.unconfirmed > 0 && this.#lane.sending(record.seq);
-    if (isRetry || isResent || isUnbatched || this.#releasedWith(record) !== undefined)
+    if (isRetry || isResent || wasInBatch || this.#releasedWith(record) !== undefined)
       hub.budget.repeated(record.end - record.subjectStart);
   }
 
