@@ -1,6 +1,6 @@
 /** What monitoring shows of spools. */
 import type { Latin1, Link, Millis } from "../core/index.ts";
-import { formatDuration, latin1ToUtf8 } from "../core/index.ts";
+import { formatDuration, latin1ToUtf8, quoteText } from "../core/index.ts";
 import { type JsonObject, omit } from "./json.ts";
 
 const LIMIT_NAMES = { maxBytes: "max_bytes", maxMsgs: "max_msgs", maxAge: "max_age" } as const;
@@ -45,6 +45,8 @@ export interface SpoolView {
   readonly limits: { readonly maxBytes: number; readonly maxMsgs: number; readonly maxAge: Millis };
   /** Whether the spool takes messages on this subject. */
   covers(subject: Latin1): boolean;
+  /** The subject after the `prefix`. */
+  subjectAtHub?(subject: Latin1): Latin1;
   /** Whether `latest` covers this subject. */
   replaces(subject: Latin1): boolean;
 }
@@ -100,12 +102,18 @@ export function spoolFault({ peer, account, state }: SpoolView): string | null {
 
 export const LATEST_NOTE = "a waiting message on this subject is replaced by a newer one (latest)";
 
+export function prefixNotes(subject: Latin1, atHub: Latin1 = subject): string[] {
+  if (atHub === subject) return [];
+  return [`the hub gets it on ${quoteText(latin1ToUtf8(atHub))} (prefix)`];
+}
+
 /** The lines that `explain` shows for a subject that the spool takes. */
 export function spoolNotes(spool: SpoolView, subject: Latin1): string[] {
   const { peer, state } = spool;
   const waiting = `${state.msgs} waiting${state.isFull ? ", full" : ""}`;
   return [
     `the spool for ${peer} keeps messages on this subject until they can cross (${waiting})`,
+    ...prefixNotes(subject, spool.subjectAtHub?.(subject)),
     ...(spool.replaces(subject) ? [LATEST_NOTE] : []),
     ...(state.refusal === "" ? [] : [`the spool keeps ${state.refusal}`]),
   ];

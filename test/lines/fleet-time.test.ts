@@ -10,22 +10,28 @@ import {
   MOBILE,
   SECOND,
 } from "./fleet-site.ts";
-import { run } from "./virtual-time.ts";
+import { clock, run } from "./virtual-time.ts";
 
 const remote = 'spool { subjects: "telemetry.>", store: memory, confirm: stream, timestamp: json }';
 
 /** `boot` publishes a reading before the link is up, and returns the error of the time that the hub gets. */
 async function start(t: TestContext, line: FleetSiteOptions) {
-  const site = await FleetSite.start(t, { ...line, remote });
+  const site = await FleetSite.start(t, {
+    ...line,
+    remote: `${remote}, urgent: "telemetry.*.alarm"`,
+  });
   await site.api("STREAM.CREATE.T", { name: "T", subjects: ["telemetry.>"], storage: "memory" });
   const readings: { time: string; value: number; time_uncertain?: true }[] = [];
   site.office.subscribe("telemetry.>", (m) => readings.push(m.json()));
-  const boot = async (clockError: number): Promise<number> => {
+  const boot = async (clockError: number, subject = "a"): Promise<number> => {
     site.clockError = clockError;
     readings.length = 0;
     await site.startDevice();
     const { engine, platform } = site.hub;
-    site.program.publish("telemetry.pump.a", String(engine.world.date(platform.clock.now())));
+    site.program.publish(
+      `telemetry.pump.${subject}`,
+      String(engine.world.date(platform.clock.now())),
+    );
     await site.until("the reading", () => readings.length > 0, 2 * MINUTE);
     const [{ time, value, time_uncertain: mark }] = readings as [(typeof readings)[0]];
     equal(mark, undefined);
@@ -60,4 +66,66 @@ test("a hub that sends no receipt still gets the readings", async (t) => {
   const { site, boot } = await start(t, MOBILE);
   await site.api("STREAM.DELETE.FLEET_STATUS");
   ok((await boot(0)) < 10);
+});
+
+/** The status stream takes nothing until the returned function is called, as during an election. */
+async function withoutReceipts(site: FleetSite): Promise<() => Promise<void>> {
+  await site.api("STREAM.DELETE.FLEET_STATUS");
+  return () => site.init();
+}
+
+test("the backlog waits for a hub's time that comes 45 s late, also across links", async (t) => {
+  const { site } = await start(t, MOBILE);
+  const errors: number[] = [];
+  const restore = await withoutReceipts(site);
+  site.clockError = -DAY;
+  await site.wake();
+  const published = site.hub.engine.world.date(site.hub.platform.clock.now());
+  site.office.subscribe("telemetry.>", (m) =>
+    errors.push(Date.parse(m.json<{ time: string }>().time) - published),
+  );
+  site.program.publish("telemetry.pump.a", "1");
+  await run(25 * SECOND);
+  site.line.reset();
+  await run(20 * SECOND);
+  await restore();
+  await site.until("the reading", () => errors.length > 0, 10 * SECOND);
+  ok(Math.abs(errors[0] ?? NaN) < SECOND, errors.join());
+});
+
+test("after a start without a receipt, the next starts wait briefly until one has had a receipt", async (t) => {
+  const { site, boot } = await start(t, MOBILE);
+  const delay = async (): Promise<number> => {
+    const before = clock.now;
+    await boot(0);
+    const taken = clock.now - before;
+    await site.cutPower();
+    return Math.floor(taken / (5 * SECOND)) * 5;
+  };
+  const restore = await withoutReceipts(site);
+  deepEqual([await delay(), await delay(), await delay()], [60, 0, 0]);
+  await restore();
+  equal(await delay(), 0);
+  await withoutReceipts(site);
+  equal(await delay(), 60);
+});
+
+test("an alarm gets the hub's time, and waits at most 2 s for it", async (t) => {
+  const { site, boot } = await start(t, MOBILE);
+  ok((await boot(-DAY, "alarm")) < SECOND);
+  await site.stopDevice();
+  await withoutReceipts(site);
+  const before = clock.now;
+  await boot(0, "alarm");
+  equal(Math.floor((clock.now - before) / SECOND), 2);
+});
+
+test("a device does not ask for frond fleet add while its hub's cluster may be electing leaders", async (t) => {
+  const { site } = await start(t, MOBILE);
+  Object.assign(site.hub.engine.options, { clusterName: "hubs" });
+  await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
+  await withoutReceipts(site);
+  const advises = (): boolean => site.log.some((line) => line.includes("frond fleet add"));
+  await site.wake();
+  ok((await site.until("the advice", advises, 2 * MINUTE)) > MINUTE);
 });

@@ -23,6 +23,8 @@ class History {
   readonly isSimple: boolean;
   /** Otherwise no message may be lost at all. */
   readonly hasBadSectors: boolean;
+  /** Publishers omit the first token of most subjects, and the spool adds it. */
+  readonly hasPrefix: boolean;
   /** The subject of each message, by number. */
   readonly subjects = [""];
   /** The messages that must arrive, and the flushes that are not answered yet. */
@@ -48,9 +50,11 @@ class History {
       maxAge: DAY / 2,
       maxMsgs: seed % 13 === 0 ? 20 : 0,
     };
-    const latest = seed % 17 < 5 ? ["t.s.b"] : [];
+    this.hasPrefix = seed % 4 > 1;
+    const prefix = this.hasPrefix ? "t" : "";
+    const latest = seed % 17 < 5 ? ["t.s.b", this.local("t.s.b")] : [];
     this.h = new Harness(
-      { sync: this.isAlways ? "always" : 50, confirm, latest, batch, ...limits },
+      { sync: this.isAlways ? "always" : 50, confirm, latest, prefix, batch, ...limits },
       seed,
     );
     this.h.disk.writeDelay = seed % 7 < 3 ? 3 : 0;
@@ -65,6 +69,16 @@ class History {
 
   below(limit: number): number {
     return Math.floor(this.h.random.next() * limit);
+  }
+
+  local(subject: string): string {
+    return this.hasPrefix && subject !== "t.s.a" ? subject.slice("t.".length) : subject;
+  }
+
+  /** A device may also lose its name for a while. */
+  reload(subject: string): void {
+    const prefix = this.hasPrefix ? (this.below(3) === 0 ? null : "t") : "";
+    this.h.reload({ urgent: this.isSimple ? [] : [this.local(subject)], prefix });
   }
 
   step(): void {
@@ -82,7 +96,7 @@ class History {
     else if (dice < 88) this.crash(dice < 86 ? "kill" : "powerOff");
     else if (dice < 94) this.diskFault();
     else if (dice < 97) h.advance(3100);
-    else if (dice < 99) h.reload({ urgent: this.isSimple ? [] : [subject] });
+    else if (dice < 99) this.reload(subject);
     else this.changeDate();
     h.advance(this.below(6));
     this.checkInvariants();
@@ -117,13 +131,15 @@ class History {
       const number = this.subjects.push(subject) - 1;
       const header = this.below(4) === 0 ? "NATS/1.0\r\nA: b\r\n\r\n" : "";
       this.taken++;
-      if (!this.h.publish(subject, `${number} ${"x".repeat(this.below(60))}`, header)) continue;
+      if (!this.h.publish(this.local(subject), `${number} ${"x".repeat(this.below(60))}`, header))
+        continue;
       this.unflushed.push({ number, seq: this.h.spool.queue.log.lastSeq });
     }
   }
 
   receive(message: Arrival): void {
     const [number, id] = [numberOf(message.body), idOf(message)];
+    equal(message.subject, this.subjects[number]);
     if (this.ids.has(number)) return equal(id, this.ids.get(number), "a resent message's ID");
     ok(id !== "" && ![...this.ids.values()].includes(id), `message ${number} has a new ID`);
     this.ids.set(number, id);
@@ -211,6 +227,7 @@ class History {
   finish(): void {
     const { h, hub } = this;
     this.repairDisk();
+    if (h.settings.prefix === null) h.reload({ prefix: "t" });
     hub.refuse = () => null;
     hub.setLeader(true);
     this.connect();

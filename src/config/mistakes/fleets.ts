@@ -1,5 +1,7 @@
-/** Finds settings of a hub that are each valid, but together lose or repeat the messages of its devices. */
-import type { ConfigNode } from "../language/value.ts";
+/** Finds settings of a fleet that are each valid, but together lose or repeat the messages of its devices. */
+import { textsCollide, withName } from "../../core/index.ts";
+import { DEFAULT_COMMAND_SUBJECTS } from "../fleet-options.ts";
+import { type ConfigNode, quote } from "../language/value.ts";
 import type { ConfigPlaces } from "../source-positions.ts";
 import type { Mistake } from "./mistake.ts";
 
@@ -9,7 +11,7 @@ const lengthOf = (node: ConfigNode | null): number =>
   node?.value.kind === "array" ? node.value.items.length : 0;
 
 export function fleetMistakes(places: ConfigPlaces): Mistake[] {
-  return [...templatesInCluster(places), ...isolatedDevices(places)];
+  return [...templatesInCluster(places), ...isolatedDevices(places), ...mappedCommands(places)];
 }
 
 const listens = (places: ConfigPlaces, block: string): boolean =>
@@ -51,4 +53,40 @@ function isolatedDevices(places: ConfigPlaces): Mistake[] {
       "isolate cuts this server's leaf nodes off from the hub above it, except for the subjects of this server's spools",
     fix: "if other subjects must cross, remove it, and keep the leaf nodes apart with permissions",
   }));
+}
+
+function textsOf(node: ConfigNode | null): string[] {
+  if (node?.value.kind === "array") return node.value.items.flatMap(textsOf);
+  return node?.value.kind === "string" ? [node.value.text] : [];
+}
+
+/** The subjects of a remote's commands. A name that only the login tells becomes a wildcard. */
+function commandSubjects(places: ConfigPlaces, remote: number): string[] {
+  const at = (...steps: string[]): ConfigNode | null =>
+    places.node("leafnodes", "remotes", remote, "fleet", ...steps);
+  if (!isTrue(at()) && at()?.value.kind !== "map") return [];
+  const [[name = ""], own] = [textsOf(at("name")), textsOf(at("subjects"))];
+  const named = (token: string): string => withName(token, name) ?? "*";
+  return (own.length > 0 ? own : DEFAULT_COMMAND_SUBJECTS).map((one) =>
+    one.split(".").map(named).join("."),
+  );
+}
+
+/** A device hands its commands straight to their subscribers, so no mapping sees them. */
+function mappedCommands(places: ConfigPlaces): Mistake[] {
+  const mistakes: Mistake[] = [];
+  for (let i = 0; i < lengthOf(places.node("leafnodes", "remotes")); i++) {
+    const [account = "$G"] = textsOf(places.node("leafnodes", "remotes", i, "account"));
+    const mappings = places.node(...(account === "$G" ? [] : ["accounts", account]), "mappings");
+    if (mappings?.value.kind !== "map") continue;
+    const commands = commandSubjects(places, i);
+    for (const [source, place] of mappings.value.entries)
+      if (commands.some((one) => textsCollide(one, source)))
+        mistakes.push({
+          place,
+          problem: `the mapping of ${quote(source)} covers the fleet's commands, but mappings do not apply to those`,
+          fix: "use fleet { strip_prefix: true } to deliver commands without the device's name",
+        });
+  }
+  return mistakes;
 }

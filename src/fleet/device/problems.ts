@@ -1,18 +1,17 @@
 /** Finds the lasting faults of a device's link, queue and programs, and logs each when it begins. */
 import { goQuote, type Millis } from "../../core/index.ts";
-import { statusSubject } from "../contract/names.ts";
 import type { DeviceProblem, DeviceProblemCode } from "../contract/status.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { DeviceHost } from "./host.ts";
 import type { HubLink } from "./hub-link.ts";
-import { hasConsumer, hasInterest } from "./link-checks.ts";
+import { hasConsumer } from "./link-checks.ts";
 import type { CommandQueue } from "./queue.ts";
 
 /** A consumer that the hub has stopped announcing is missing after this time. */
 const MISSING_TIME: Millis = 30_000;
 /** A cluster announces no consumer while that elects a leader, which takes nats-server up to 9 s a round. */
 const ELECTION_TIME: Millis = 10_000;
-/** While the status stream has no leader either, an election is assumed for this long. */
+/** While the status stream sends no receipt either, an election is assumed for this long. */
 const MAX_OUTAGE: Millis = 60_000;
 
 /** A single server may announce its own name as its cluster's. */
@@ -123,7 +122,7 @@ export class Problems {
     } else if (
       isCluster(hub) &&
       now < this.#absentSince + MAX_OUTAGE &&
-      !hasInterest(hub.link, statusSubject(name))
+      this.#queue.state.unconfirmed_statuses > 0
     )
       this.#consumerMissingAt = Math.max(
         this.#consumerMissingAt,

@@ -142,11 +142,18 @@ export function* explainLeafLinks(state: ExplainState, options: ExplainOptions):
   const links: ExplainedLink[] = [];
   const up = account === undefined ? [] : yield* explain(account, subject);
   const byLink = new Map(up.map((live) => [live.link, live]));
+  const spools = state.spools.filter((spool) => spool.account === name && spool.covers(subject));
   for (const remote of remotes) {
-    const live = remote.link === null ? undefined : byLink.get(remote.link);
+    const sent =
+      spools.find(({ remoteId }) => remoteId === remote.id)?.subjectAtHub?.(subject) ?? subject;
+    let live = remote.link === null ? undefined : byLink.get(remote.link);
+    if (live !== undefined && sent !== subject) {
+      const renamed = yield* explain(live.link.account, sent);
+      live = { ...live, out: (renamed.find(({ link }) => link === remote.link) ?? live).out };
+    }
     links.push(
       live === undefined
-        ? downEntry(state, remote, subject)
+        ? downEntry(state, remote, subject, sent)
         : { ...linkEntry(state, live.link, live, subject), ...remoteFacts(state, remote) },
     );
   }
@@ -154,7 +161,6 @@ export function* explainLeafLinks(state: ExplainState, options: ExplainOptions):
   yield* each(up, (live) => {
     if (!ofRemotes.has(live.link)) links.push(linkEntry(state, live.link, live, subject));
   });
-  const spools = state.spools.filter((spool) => spool.account === name && spool.covers(subject));
   const advice = domainAdvice(state, name, options.subject);
   return {
     account: name,
@@ -298,9 +304,18 @@ function remoteFacts(state: ExplainState, remote: RemoteView): RemoteFacts {
 }
 
 /** Explains a remote whose link is down, including the rules that would block it once it is up. */
-function downEntry(state: ExplainState, remote: RemoteView, subject: Latin1): ExplainedLink {
+function downEntry(
+  state: ExplainState,
+  remote: RemoteView,
+  subject: Latin1,
+  sent: Latin1,
+): ExplainedLink {
   const verdictOf = (direction: "out" | "in"): ExplainedVerdict => {
-    const rule = remoteRule({ ...remote.rules, id: String(remote.id) }, direction, subject);
+    const rule = remoteRule(
+      { ...remote.rules, id: String(remote.id) },
+      direction,
+      direction === "out" ? sent : subject,
+    );
     const why = remote.lastError === "" ? "" : `: ${remote.lastError}`;
     const text = `the link is not up (${remote.state})${why}`;
     const down: Reason = {

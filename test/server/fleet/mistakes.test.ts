@@ -1,5 +1,5 @@
 /** The warnings about hubs that would lose or repeat the messages of their devices. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { findMistakes, loadConfigText, validateOptions } from "../../../src/config/index.ts";
 import { nodeHost } from "../../../src/server/node/host.ts";
@@ -42,4 +42,39 @@ test("the refusal of JetStream in a cluster tells a hub to stay on nats-server",
     validateOptions(load(`server_name: a, jetstream {}${CLUSTER}`).options).join(),
     /stay on nats-server.*docs\/fleets\.md/,
   );
+});
+
+const device = (lines: string): string =>
+  `\nleafnodes { remotes: [{ url: "nats://hub", ${lines} }] }`;
+const mapping = (source: string): string => `mappings { "${source}": "local.>" }`;
+const spool = (lines: string): string => `spool { subjects: "zb.>", ${lines} }`;
+
+test("a mapping of a device's commands has a warning", () => {
+  const covering = mapping("commands.pump.>");
+  for (const text of [
+    covering + device("fleet: true"),
+    `accounts { A { ${covering} } }${device("account: A, fleet { name: pump }")}`,
+    mapping("all.>") + device('fleet { subjects: "all.>" }'),
+  ])
+    match(advice(text).join(), /mappings do not apply.*strip_prefix/);
+  for (const text of [
+    covering + device("fleet: false"),
+    covering + device("fleet { name: fan }"),
+    mapping("zb.>") +
+      device(`fleet: true, ${spool('prefix: "t.{{name()}}", time_key: published')}`),
+  ])
+    deepEqual(advice(text), []);
+});
+
+test("a prefix or a time key that cannot work is refused", () => {
+  for (const prefix of ["t.", "t.>", "*.t", "a b", "t/a", "$JS", "_INBOX", "t.{{name}}"])
+    throws(() => load(device(spool(`prefix: "${prefix}"`))), /spool prefix must be/);
+  for (const key of ["a b", "value", "time_uncertain", 'a"b'])
+    throws(() => load(device(spool(`time_key: '${key}'`))), /spool time_key must be/);
+  const named = spool('prefix: "t.{{name()}}"');
+  throws(() => load(device(`allow_exports: "zb.>", ${named}`)), /prefix .* not in allow_exports/);
+  const faults = (text: string): string => validateOptions(load(text).options).join();
+  match(faults(device(named)), /set server_name/);
+  match(faults(`server_name: "pump.local"${device(named)}`), /name "pump.local".*no dot/);
+  equal(faults(device(`fleet: true, ${named}`)), "");
 });

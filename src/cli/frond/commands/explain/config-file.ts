@@ -3,10 +3,21 @@
  * asked, the file's own rules give the part of the answer that needs no running link.
  */
 import { type LoadedOptions, loadConfig, type Options } from "../../../../config/index.ts";
-import { finish, isTextSubset, utf8Bytes, withMqttCopies } from "../../../../core/index.ts";
+import {
+  finish,
+  isTextSubset,
+  type Latin1,
+  utf8Bytes,
+  utf8ToLatin1,
+  withMqttCopies,
+  withName,
+} from "../../../../core/index.ts";
 import { encodeJson, explainz } from "../../../../monitoring/index.ts";
-import { LATEST_NOTE } from "../../../../monitoring/spools.ts";
+import { LATEST_NOTE, prefixNotes } from "../../../../monitoring/spools.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
+import { nodePlatform } from "../../../../server/node/platform.ts";
+import { configuredLogin } from "../../../../server/fleet/login.ts";
+import { Prefix } from "../../../../spool/index.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { Selection } from "../../../../leaf/spool/selection.ts";
 import { deviceSpool, Templates } from "../../../../leaf/spool/templates.ts";
@@ -73,7 +84,8 @@ function spoolNotes(options: Options, { account, subject }: Question): string[] 
       : { withCopies: withMqttCopies, isUnneeded: () => false };
   const wanted = wantedSpools(options, options.leafnodes.remotes, policy);
   const takes = (one: WantedSpool | null): boolean =>
-    one !== null && new Selection(one).indexOfSubject(bytes, 0, bytes.length) >= 0;
+    one !== null &&
+    new Selection(one, nameOf(options, one)).indexOfSubject(bytes, 0, bytes.length) >= 0;
   const template = new Templates(wanted, options.systemAccount ?? "$SYS").of(account);
   // The file does not say which devices have logged in, so each token may be a name.
   const device = subject
@@ -83,8 +95,23 @@ function spoolNotes(options: Options, { account, subject }: Question): string[] 
   return wanted
     .filter((one) => !one.isTemplate && one.owner.account === account && takes(one))
     .concat(device ? { ...device, peer: "a device that has logged in" } : [])
-    .flatMap(({ peer, options: { latest } }) => [
-      `the spool for ${peer} keeps messages on this subject until they can cross`,
-      ...(latest.some((one) => isTextSubset(subject, one)) ? [LATEST_NOTE] : []),
+    .flatMap((spool) => [
+      `the spool for ${spool.peer} keeps messages on this subject until they can cross`,
+      ...prefixNotes(utf8ToLatin1(subject), subjectAtHub(options, spool, subject)),
+      ...(spool.options.latest.some((one) => isTextSubset(subject, one)) ? [LATEST_NOTE] : []),
     ]);
+}
+
+/** The name in a spool's prefix, or "" if the file does not tell it. */
+function nameOf({ serverName }: Options, { remote }: WantedSpool): string {
+  if (!remote?.options.fleet) return serverName ?? "";
+  const login = configuredLogin(remote.options, nodePlatform());
+  return remote.options.fleet.name ?? (login && (login.name || serverName)) ?? "";
+}
+
+function subjectAtHub(options: Options, spool: WantedSpool, subject: string): Latin1 {
+  const { prefix = "" } = spool.options;
+  return new Prefix(withName(prefix, nameOf(options, spool)) ?? prefix).atHub(
+    utf8ToLatin1(subject),
+  );
 }
