@@ -1,0 +1,150 @@
+/**
+ * Runs examples/fleet/maintenance.sh with the real dpkg and a database of its own. The package's
+ * `frond` is a script that prints its arguments and the report of a real leaf node.
+ */
+import { deepEqual, equal, match } from "node:assert/strict";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { directory } from "../../src/testing/servers/directory.ts";
+import { start, until } from "../server/peers.ts";
+import { reservePorts } from "../support/ports.ts";
+import { Desk, Running } from "./frond-helpers.ts";
+
+const SCRIPT = readFileSync(
+  new URL("../../../examples/fleet/maintenance.sh", import.meta.url),
+  "utf8",
+);
+const WITH_DPKG = {
+  skip: spawnSync("/usr/bin/dpkg", ["--version"]).status !== 0 && "it needs dpkg",
+};
+
+/** What `frond links --json` prints for a link that is up or down. */
+async function linksReport(t: TestContext, isUp: boolean): Promise<string> {
+  const { server: hub } = await start(t, { leafnodes: { port: -1 } });
+  const url = isUp ? hub.leafUrl : `nats://127.0.0.1:${(await reservePorts(1))[0]}`;
+  const { server } = await start(t, { httpPort: -1, leafnodes: { remotes: [{ url }] } });
+  if (isUp) await until("the link", () => server.remotes.list()[0]?.state === "up");
+  return (await new Desk(t).run(["links", "--json", "-s", server.monitoringUrl])).out;
+}
+
+class Device {
+  readonly #dir = directory();
+  readonly config = join(this.#dir, "etc/server.conf");
+  readonly saved = join(this.#dir, "frond-update");
+  readonly #env = {
+    PATH: `${this.#dir}/bin:${process.env["PATH"]}:/usr/sbin:/sbin`,
+    DPKG_ADMINDIR: join(this.#dir, "database"),
+    NATS_REQUEST_SUBJECT: "maintenance.update",
+  };
+
+  constructor() {
+    this.#write("database/status", "");
+    for (const name of ["info", "updates"]) mkdirSync(join(this.#dir, "database", name));
+    this.#write(
+      "maintenance.sh",
+      SCRIPT.replaceAll("/etc/frond", `${this.#dir}/etc`).replaceAll("/var/lib", this.#dir),
+    );
+    this.command("sleep", "");
+    this.command("dpkg", 'exec /usr/bin/dpkg --force-not-root --log=/dev/null "$@"');
+    this.offer(1, "");
+    execFileSync("apt-get", { env: this.#env });
+    writeFileSync(this.config, "# edited\n");
+  }
+
+  command(name: string, text: string): void {
+    this.#write(`bin/${name}`, `#!/bin/sh\n${text}\n`);
+  }
+
+  /** Makes this the only version in the repository. `after` runs at the end of `apt-get`. */
+  offer(version: number, report: string, after = ""): void {
+    const dir = this.#dir;
+    this.#write(
+      "package/DEBIAN/control",
+      `Package: frond\nVersion: ${version}\nArchitecture: all\nMaintainer: test\nDescription: test\n`,
+    );
+    this.#write("package/DEBIAN/conffiles", `${this.config}\n`);
+    this.#write("package/DEBIAN/postinst", `#!/bin/sh\nprintf ${version} >>${dir}/starts\n`);
+    this.#write(`package/${this.config}`, `# default ${version}\n`);
+    this.#write(
+      `package/${dir}/bin/frond`,
+      `#!/bin/sh\necho ${version} "$@"\ncat <<'END'\n${report}\nEND\n`,
+    );
+    execFileSync("dpkg-deb", ["-Znone", "--build", "package", "new.deb"], { cwd: dir });
+    this.command(
+      "apt-get",
+      `[ "$2" = update ] && exit\ndpkg --force-confold -i ${dir}/new.deb\n${after}`,
+    );
+  }
+
+  /** The versions that were started, in order. */
+  get starts(): string {
+    return readFileSync(join(this.#dir, "starts"), "utf8");
+  }
+
+  run(...args: string[]): Running["ended"] {
+    return new Running(
+      spawn("sh", [join(this.#dir, "maintenance.sh"), ...args], { env: this.#env }),
+    ).ended;
+  }
+
+  #write(name: string, text: string): void {
+    const file = join(this.#dir, name);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text, { mode: 0o755 });
+  }
+}
+
+test(
+  "an update without a link is undone, and a later one keeps the configuration",
+  WITH_DPKG,
+  async (t) => {
+    const device = new Device();
+    for (const report of ["", await linksReport(t, false)]) {
+      device.offer(2, report);
+      const { code, out } = await device.run();
+      match(out, /frond 2 has no link to the hub: reinstalling 1/);
+      equal(code, 1);
+    }
+    device.offer(3, await linksReport(t, true));
+    equal((await device.run()).code, 0);
+    deepEqual(
+      [device.starts, readFileSync(device.config, "utf8"), existsSync(device.saved)],
+      ["121213", "# edited\n", false],
+    );
+  },
+);
+
+test("the unit's next start finishes an interrupted update", WITH_DPKG, async () => {
+  const device = new Device();
+  device.offer(2, "", "kill -9 $PPID");
+  await device.run();
+  equal(device.starts, "12");
+  match((await device.run("listen", "pump-1")).out, /^1 .* reply /);
+  equal(device.starts, "121");
+});
+
+test("nothing is updated if the installed package cannot be saved", WITH_DPKG, async () => {
+  const device = new Device();
+  device.offer(2, "");
+  device.command("cp", "exit 1");
+  deepEqual([(await device.run()).code, device.starts], [1, "1"]);
+});
+
+test("a failure of apt-get fails the request, and reinstalls nothing", WITH_DPKG, async () => {
+  const device = new Device();
+  device.command("apt-get", "exit 100");
+  deepEqual([(await device.run()).code, device.starts], [100, "1"]);
+});
+
+test("the address and the subject follow the device's configuration", WITH_DPKG, async () => {
+  const device = new Device();
+  writeFileSync(device.config, "fleet { strip_prefix: true }");
+  match((await device.run("listen", "a")).out, /127\.0\.0\.1:4222 reply maintenance\.\* /);
+  writeFileSync(device.config, 'tls { cert_file: "local.pem" } # strip_prefix: true');
+  match(
+    (await device.run("listen", "a")).out,
+    /:4111 --tlsca .* reply commands\.a\.maintenance\.\* /,
+  );
+});
