@@ -58,6 +58,11 @@ export class NscStore {
       this.#config.store_root || currentOrLegacy(join(data, "stores"), join(home, ".nsc", "nats"));
   }
 
+  /** The folders with the JWTs and the keys, for a backup. */
+  get folders(): readonly string[] {
+    return [this.#stores, this.#keys];
+  }
+
   get selectedOperator(): string | undefined {
     return this.#config.operator;
   }
@@ -125,8 +130,8 @@ export class NscStore {
     writeSecret(this.#keyFile(key), seed);
   }
 
-  /** Saves an operator. As in nsc, a new one becomes the selected operator. */
-  saveOperator(name: string, jwt: string): void {
+  /** Saves an operator. As in nsc, a new one becomes the selected operator, unless `keepsSelection`. */
+  saveOperator(name: string, jwt: string, keepsSelection = false): void {
     const dir = join(this.#stores, name);
     const info = join(dir, ".nsc");
     const isNew = !existsSync(info);
@@ -136,7 +141,11 @@ export class NscStore {
     }
     writeSecret(join(dir, `${name}.jwt`), jwt);
     if (!isNew) return;
-    this.#config = { store_root: this.#stores, ...this.#config, operator: name, account: "" };
+    const others = keepsSelection ? this.operators().filter((one) => one.name !== name) : [];
+    if (others.length > 1 || (others.length > 0 && this.#config.operator)) return;
+    // The only operator was selected without being named.
+    const operator = others[0]?.name ?? name;
+    this.#config = { store_root: this.#stores, ...this.#config, operator, account: "" };
     writeSecret(this.#configFile, JSON.stringify(this.#config));
   }
 

@@ -25,6 +25,7 @@ import { someOf } from "../words.ts";
 import { type Command, filterFor, scanCommands, scanSpans } from "./commands.ts";
 import { expiryOf, removalOf } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
+import { matchNames, noDevice } from "./name-patterns.ts";
 import { baselineOf, type Note, writeNotes } from "./records.ts";
 import { verdictOf } from "./rows.ts";
 import { searchCommands } from "./search.ts";
@@ -222,7 +223,6 @@ function checkRequest({
     throw badArgument("--answer-timeout must be above 0");
 }
 
-/** `*` in a name stands for any characters. */
 async function findDevices({
   api,
   stream,
@@ -233,13 +233,7 @@ async function findDevices({
     patterns.length === 1 && patterns.every((name) => deviceNameFault(name) === null);
   const listAll = (): Promise<string[]> => api.consumerNames().catch(cannot("list the devices"));
   const all = isSingle ? patterns : await listAll();
-  const known = new Set(all);
-  const matches = patterns.map((pattern) => {
-    if (!pattern.includes("*")) return known.has(pattern) ? [pattern] : [];
-    const parts = pattern.split(/\*+/).map((part) => part.replaceAll(/[$()+.?[\\\]^{|}]/g, "\\$&"));
-    const expression = new RegExp(`^${parts.join(".*")}$`, "s");
-    return all.filter((name) => expression.test(name));
-  });
+  const matches = matchNames(patterns, all);
   const names = new Set(matches.flat());
   const [read, reports] = await Promise.all([
     readSomeConsumers(api, stream, [...names]),
@@ -248,11 +242,7 @@ async function findDevices({
   const isUnsure = isSingle && read.get(patterns[0] as string) === null;
   const existing = isUnsure ? new Set(await listAll()) : read;
   const unmatched = patterns.filter((_, i) => !matches[i]?.some((name) => existing.has(name)));
-  if (unmatched.length > 0)
-    throw new FleetError(
-      "NO_DEVICE",
-      `no device matches ${someOf(unmatched.map((name) => `"${name}"`))}`,
-    );
+  if (unmatched.length > 0) throw noDevice(unmatched);
   return {
     consumers: new Map(
       [...names].filter((name) => read.has(name)).map((name) => [name, read.get(name) ?? null]),

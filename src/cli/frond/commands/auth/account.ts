@@ -29,7 +29,7 @@ const LIMITS = [
   ["exports", "exports", "Limit on exports"],
 ] as const;
 
-const DEVICE_ROLE = "device";
+export const DEVICE_ROLE = "device";
 const JETSTREAM_LIMITS = ["mem_storage", "disk_storage", "streams", "consumer"];
 
 type LimitFlags = { readonly [name in (typeof LIMITS)[number][0]]?: number } & {
@@ -52,12 +52,7 @@ export function addAuthAccount(auth: Command): Command {
     if (store.accounts(operator.name).some((each) => each.name === checkName(name))) {
       throw new CliError(`account ${name} already exist`);
     }
-    const key = createKey(store, "account");
-    const unlimited = Object.fromEntries(LIMITS.map(([, claim]) => [claim, -1]));
-    const limits = { ...unlimited, data: -1, wildcards: true, ...given(add.opts<Flags>()) };
-    const nats = { limits, ...deviceKey(store, add.opts<Flags>(), []), type: "account" };
-    const jwt = sign(accountSigner(store, operator, key), { subject: key.key, name, nats });
-    store.saveAccount(operator.name, name, jwt);
+    addAccount(store, operator, name, add.opts<Flags>());
     outLine(accountText(store, operator, store.account(operator.name, name)));
   });
   const edit = withLimits(account.command("edit").aliases(["update"]))
@@ -106,6 +101,20 @@ export function addAuthAccount(auth: Command): Command {
     outLine(`Removed account ${name}`);
   });
   return account;
+}
+
+export function addAccount(
+  store: NscStore,
+  operator: Entry,
+  name: string,
+  flags: LimitFlags,
+): void {
+  const key = createKey(store, "account");
+  const unlimited = Object.fromEntries(LIMITS.map(([, claim]) => [claim, -1]));
+  const limits = { ...unlimited, data: -1, wildcards: true, ...given(flags) };
+  const nats = { limits, ...deviceKey(store, flags, []), type: "account" };
+  const jwt = sign(accountSigner(store, operator, key), { subject: key.key, name, nats });
+  store.saveAccount(operator.name, name, jwt);
 }
 
 /** Signs an account again with some of its claims changed. */

@@ -24,7 +24,7 @@ export function placeOf(command: Command, account: string | undefined): Place {
   return { store, operator, account: store.account(operator.name, account) };
 }
 
-interface UserIssuer {
+export interface UserIssuer {
   /** The public key that signs. */
   readonly key: string;
   create(name: string): NewUser;

@@ -14,7 +14,7 @@ import { NAMES_FLAG, readNames } from "../../text/names.ts";
 import { outLine } from "../../text/output.ts";
 import { ofOperator } from "./account.ts";
 import { checkName } from "./claims.ts";
-import { KEY_FLAG, type Place, placeOf, userIssuer } from "./issuer.ts";
+import { KEY_FLAG, type Place, placeOf, type UserIssuer, userIssuer } from "./issuer.ts";
 import { revokedAt } from "./revocation.ts";
 import { nameWarning } from "./user-warnings.ts";
 
@@ -39,34 +39,55 @@ export function addManyUsers(user: Command): void {
   });
 }
 
-async function addUsers(place: Place, names: readonly string[], flags: Flags): Promise<void> {
+export interface SortedUsers {
+  readonly issuer: UserIssuer;
+  readonly missing: readonly string[];
+  /** Without the revoked ones. */
+  readonly existing: readonly Entry[];
+  readonly revoked: readonly Entry[];
+}
+
+/** Finds which users of a signing key exist, and throws for a name that the key cannot have. */
+export function sortUsers(place: Place, names: readonly string[], key: string): SortedUsers {
   const { store, operator, account } = place;
-  const issuer = userIssuer(place, flags);
+  const issuer = userIssuer(place, { key });
   const stored = new Map(store.users(operator.name, account.name).map((one) => [one.name, one]));
-  const fileOf = (name: string): string => join(flags.dir, `${name}.creds`);
-  const newNames = names.filter((name) => !stored.has(name));
-  checkLetterCase([...stored.keys()], newNames);
-  for (const name of newNames) {
+  const missing = names.filter((name) => !stored.has(name));
+  checkLetterCase([...stored.keys()], missing);
+  for (const name of missing) {
     const fault = nameWarning(account, { name, issuer: issuer.key });
     if (fault !== null) throw new CliError(printable(fault));
+  }
+  const found = names.flatMap((name) => stored.get(name) ?? []);
+  const foreign = found.find(({ token }) => token.issuer !== issuer.key);
+  if (foreign !== undefined)
+    throw new CliError(`user ${foreign.name} already exists, and the key ${key} did not sign it`);
+  const isRevoked = ({ token }: Entry): boolean => revokedAt(account, token) !== null;
+  return {
+    issuer,
+    missing,
+    existing: found.filter((user) => !isRevoked(user)),
+    revoked: found.filter(isRevoked),
+  };
+}
+
+async function addUsers(place: Place, names: readonly string[], flags: Flags): Promise<void> {
+  const { store, operator, account } = place;
+  const { issuer, missing, existing, revoked } = sortUsers(place, names, flags.key);
+  const fileOf = (name: string): string => join(flags.dir, `${name}.creds`);
+  for (const name of missing)
     if (existsSync(fileOf(name))) throw new CliError(`${fileOf(name)} already exists`);
-  }
+  for (const { name } of revoked)
+    process.stderr.write(`frond: warning: skipped ${printable(name)}, which is revoked\n`);
   const files = new Map<string, string>();
-  const existing = names.flatMap((name) => stored.get(name) ?? []);
-  for (const user of existing) {
-    if (user.token.issuer !== issuer.key)
-      throw new CliError(
-        `user ${user.name} already exists, and the key ${flags.key} did not sign it`,
-      );
-    if (revokedAt(account, user.token) !== null)
-      process.stderr.write(`frond: warning: skipped ${printable(user.name)}, which is revoked\n`);
-    else if (!existsSync(fileOf(user.name))) files.set(fileOf(user.name), credsOf(place, user));
-  }
-  const created = newNames.map((name) => issuer.create(name));
+  for (const user of existing)
+    if (!existsSync(fileOf(user.name))) files.set(fileOf(user.name), credsOf(place, user));
+  const created = missing.map((name) => issuer.create(name));
   for (const { name, jwt, seed } of created) files.set(fileOf(name), credsText(jwt, seed));
   await store.saveNewUsers(operator.name, account.name, created);
   await replaceFiles(files);
-  const kept = existing.length === 0 ? "" : ` (${existing.length} existed)`;
+  const existed = existing.length + revoked.length;
+  const kept = existed === 0 ? "" : ` (${existed} existed)`;
   const added = `Added ${count(created.length, "user")} to ${account.name}${kept}`;
   outLine(`${added}, and wrote ${count(files.size, "file")} to ${flags.dir}`);
 }
@@ -82,7 +103,7 @@ function checkLetterCase(stored: readonly string[], added: readonly string[]): v
   }
 }
 
-function credsOf({ store }: Place, { name, jwt, token }: Entry): string {
+export function credsOf({ store }: Place, { name, jwt, token }: Entry): string {
   const seed = store.seed(token.subject);
   if (seed === null) throw new CliError(`the key of ${name} is not in nsc's keys`);
   return credsText(jwt, seed);

@@ -1,7 +1,7 @@
 /** `frond auth operator`: adds, edits, lists and removes operators in nsc's store. */
 import type { Command } from "commander";
 import { printable } from "../../../../core/index.ts";
-import { accountSigner, checkName, createKey, resign, sign, texts } from "./claims.ts";
+import { checkName, createKey, resign, sign, texts } from "./claims.ts";
 import { CliError } from "../../errors.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
 import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
@@ -94,7 +94,7 @@ function addConfig(operator: Command): void {
 }
 
 /** The text has no secret. Servers take the system account from the operator's JWT. */
-function configText(store: NscStore, { name, jwt }: Entry): string {
+export function configText(store: NscStore, { name, jwt }: Entry): string {
   const accounts = store
     .accounts(name)
     .flatMap((one) => [
@@ -111,16 +111,20 @@ function configText(store: NscStore, { name, jwt }: Entry): string {
   ].join("\n");
 }
 
-function addOperator(store: NscStore, name: string): void {
+/** The operator is saved last, so that an interruption leaves none without its system account. */
+export function addOperator(
+  store: NscStore,
+  name: string,
+  { keepsSelection = false }: { readonly keepsSelection?: boolean } = {},
+): void {
   const [own, signing] = [createKey(store, "operator"), createKey(store, "operator")];
   const system = createKey(store, "account");
   const nats = { signing_keys: [signing.key], system_account: system.key, type: "operator" };
-  store.saveOperator(name, sign(own, { subject: own.key, name, nats }));
-  const by = accountSigner(store, store.operator(name), system);
   const limits = { subs: -1, data: -1, payload: -1, imports: -1, exports: -1, conn: -1, leaf: -1 };
   const claims = { limits: { ...limits, wildcards: true }, type: "account" };
-  const jwt = sign(by, { subject: system.key, name: "SYSTEM", nats: claims });
+  const jwt = sign(own, { subject: system.key, name: "SYSTEM", nats: claims });
   store.saveAccount(name, "SYSTEM", jwt);
+  store.saveOperator(name, sign(own, { subject: own.key, name, nats }), keepsSelection);
 }
 
 function operatorText(store: NscStore, { name, token }: Entry): string {

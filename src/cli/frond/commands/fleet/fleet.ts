@@ -9,6 +9,7 @@ import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
 import type { ForgetFlags } from "./forget.ts";
 import { mergeReports, ORDERS, type RosterSelection, select } from "./select.ts";
+import { addSetupCommands } from "./setup/commands.ts";
 import { addSigningCommands } from "./signing-commands.ts";
 import { addStreamCommands } from "./streams/commands.ts";
 import { renderFleet } from "./table.ts";
@@ -19,7 +20,10 @@ interface ListFlags extends RosterSelection {
 }
 
 export function addFleet(program: Command): void {
-  const fleet = program.command("fleet").description("List and manage the devices below a hub");
+  const fleet = program
+    .command("fleet")
+    .description("Set up, list and manage the devices below a hub");
+  addSetupCommands(fleet);
   const list = fleet
     .command("ls", { isDefault: true })
     .alias("list")

@@ -41,7 +41,10 @@ export type RequestFlags = RequestOptions &
 const note = (text: string): boolean => process.stderr.write(`${text}\n`);
 
 /** Ends `work` at a signal, with `advice` as the error. */
-async function interruptible(advice: () => string, work: () => Promise<void>): Promise<void> {
+export async function interruptible(
+  advice: () => string,
+  work: () => Promise<void>,
+): Promise<void> {
   let stop!: (signal: NodeJS.Signals) => void;
   const stopped = new Promise<never>((_, reject) => {
     stop = (signal) => {
@@ -126,7 +129,7 @@ export async function request(
   );
 }
 
-async function waitFor(
+export async function waitFor(
   fleet: FleetManager,
   id: string,
   devices?: readonly string[],
@@ -168,7 +171,7 @@ function printAnswer(row: RequestRow): void {
     throw new CliError(printable(`request ${id} to ${name}: ${state}${error ? `: ${error}` : ""}`));
 }
 
-function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
+export function print(rows: readonly RequestRow[], { json }: ResultFlags): void {
   if (json === true) {
     const plain = rows.map(({ data, ...row }) =>
       data === undefined || isUtf8(data)

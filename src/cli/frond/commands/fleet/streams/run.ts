@@ -52,7 +52,14 @@ export function init(to: Target, names: readonly string[], flags: InitOptions): 
   });
 }
 
-function streamLine({ name, action, subjects, replicas, maxAge, maxBytes }: StreamReport): string {
+export function streamLine({
+  name,
+  action,
+  subjects,
+  replicas,
+  maxAge,
+  maxBytes,
+}: StreamReport): string {
   const facts = [
     subjects.join(", "),
     counted(replicas, "replica"),
@@ -83,7 +90,7 @@ function addAndPrint(
   );
 }
 
-function printAdded({ added, existing, updated, notes }: AddReport): void {
+export function printAdded({ added, existing, updated, notes }: AddReport): void {
   const before = existing.length === 0 ? "" : `; ${commas(existing.length)} had been added before`;
   for (const line of [`Added ${counted(added.length, "device")}${before}`, ...notes]) outLine(line);
   if (updated.length > 0) outLine(`Updated the consumers of ${counted(updated.length, "device")}`);

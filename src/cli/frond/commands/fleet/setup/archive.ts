@@ -1,0 +1,143 @@
+/** Writes and checks the archive of a hub or a device. `docs/formats.md` describes it. */
+import { createReadStream } from "node:fs";
+import { buffer } from "node:stream/consumers";
+import { isDeepStrictEqual } from "node:util";
+import { packTar, unpackTar } from "modern-tar";
+import { messageOf, parseJson, printable } from "../../../../../core/index.ts";
+import { writeAtomically } from "../../../../../server/node/files/atomic-write.ts";
+import { nodeHost } from "../../../../../server/node/host.ts";
+import { CliError } from "../../../errors.ts";
+import { bytes } from "../../../text/output.ts";
+import { membersOf } from "../../auth/claims.ts";
+
+export const MANIFEST = "archive.json";
+export const SERVER_CONF = "server.conf";
+/** The folder of the files that a push can change. */
+export const MANAGED = "config";
+export const DEVICE_CONF = `${MANAGED}/device.conf`;
+export const DEVICE_CREDS = `${MANAGED}/device.creds`;
+export const UNIT = "nats-server.service";
+
+const VERSION = 1;
+const MAX_BYTES = 8 * 2 ** 20;
+const MANAGED_FILE = /^config\/\w[\w.-]{0,99}$/;
+const HUB_FILES = [SERVER_CONF, "accounts.conf", "ca.pem", "hub.pem", "hub-key.pem", UNIT];
+const REQUIRED = {
+  device: [SERVER_CONF, DEVICE_CONF, DEVICE_CREDS],
+  hub: HUB_FILES,
+  member: HUB_FILES,
+};
+
+export type Files = Readonly<Record<string, string>>;
+
+export interface Manifest {
+  /** A `member` belongs to a cluster, and only nats-server can run it. */
+  readonly kind: keyof typeof REQUIRED;
+  readonly name: string;
+  readonly fleet: string;
+  /** The account's public key, which tells two fleets of the same name apart. */
+  readonly account: string;
+  /** Orders the archives of one machine. */
+  readonly packed: number;
+}
+
+export interface Archive {
+  readonly manifest: Manifest;
+  readonly files: Files;
+}
+
+export const isManaged = (name: string): boolean => name.startsWith(`${MANAGED}/`);
+
+export function manifestText({ manifest, files }: Archive): string {
+  const hashes = Object.entries(files).map(([name, text]) => [name, nodeHost().sha256(text)]);
+  return `${JSON.stringify({ version: VERSION, ...manifest, files: Object.fromEntries(hashes) }, null, 2)}\n`;
+}
+
+/** Throws the reason why the text is no manifest. */
+export function readManifest(text: string): {
+  manifest: Manifest;
+  hashes: Readonly<Record<string, unknown>>;
+} {
+  const parsed = parseJson(text);
+  const { version, kind, name, fleet, account, packed, files } = membersOf(
+    parsed.ok && parsed.value,
+  );
+  if (Number(version) > VERSION) throw new Error("it needs a newer release of Frond");
+  const isWhole =
+    version === VERSION &&
+    [kind, name, fleet, account].every((value) => typeof value === "string") &&
+    Object.hasOwn(REQUIRED, kind as string) &&
+    Number.isSafeInteger(packed);
+  if (!isWhole) throw new Error(`its ${MANIFEST} is damaged`);
+  return { manifest: { kind, name, fleet, account, packed } as Manifest, hashes: membersOf(files) };
+}
+
+/** Keeps an existing archive that has the same files. The caller syncs the folder. */
+export async function writeArchive(path: string, archive: Archive): Promise<void> {
+  const { manifest, files } = archive;
+  const before = await readArchive(path).catch(() => null);
+  if (isDeepStrictEqual(before?.files, files)) return;
+  // `tar` gives a hub's files to this group, if root runs it.
+  const access = manifest.kind === "device" ? { mode: 0o600 } : { mode: 0o640, gname: "nats" };
+  const mtime = new Date(manifest.packed);
+  const entries = Object.entries({ ...files, [MANIFEST]: manifestText(archive) }).map(
+    ([name, body]) => ({
+      header: {
+        name,
+        size: Buffer.byteLength(body),
+        mtime,
+        ...(name === UNIT ? { mode: 0o644 } : access),
+      },
+      body,
+    }),
+  );
+  await writeAtomically(path, await packTar(entries), { syncs: "content" });
+}
+
+export async function readArchive(path: string): Promise<Archive> {
+  try {
+    const data = await buffer(createReadStream(path, { end: MAX_BYTES }));
+    if (data.length > MAX_BYTES) throw new Error(`it is larger than ${bytes(MAX_BYTES)}`);
+    return checked(await textsOf(data));
+  } catch (error) {
+    throw new CliError(printable(`cannot use the archive ${path}: ${messageOf(error)}`));
+  }
+}
+
+async function textsOf(data: Uint8Array): Promise<Map<string, string>> {
+  const entries = await unpackTar(data, { strict: true }).catch((error: unknown) => {
+    throw new Error(`it is not a complete tar file (${messageOf(error)})`);
+  });
+  const texts = new Map<string, string>();
+  for (const { header, data: content = [] } of entries) {
+    // An archive that was unpacked and packed again has these.
+    const name = header.name.replace(/^\.\//, "");
+    if (header.type === "directory" && ["", ".", MANAGED, `${MANAGED}/`].includes(name)) continue;
+    if (header.type !== "file") throw new Error(`${name} is not a regular file`);
+    if (texts.has(name)) throw new Error(`it has ${name} twice`);
+    texts.set(name, Buffer.from(content).toString());
+  }
+  return texts;
+}
+
+function checked(texts: Map<string, string>): Archive {
+  const text = texts.get(MANIFEST);
+  if (text === undefined)
+    throw new Error(
+      `it lacks ${MANIFEST}, so it is incomplete or not from "frond fleet create" or "issue"`,
+    );
+  texts.delete(MANIFEST);
+  const { manifest, hashes } = readManifest(text);
+  const required = REQUIRED[manifest.kind];
+  for (const [name, content] of texts) {
+    const isAllowed =
+      required.includes(name) || (manifest.kind === "device" && MANAGED_FILE.test(name));
+    if (!isAllowed || !Object.hasOwn(hashes, name))
+      throw new Error(`it has the unexpected file ${name}`);
+    if (hashes[name] !== nodeHost().sha256(content))
+      throw new Error(`${name} is damaged or was edited: copy the archive again`);
+  }
+  const missing = [...required, ...Object.keys(hashes)].find((name) => !texts.has(name));
+  if (missing !== undefined) throw new Error(`it lacks ${missing}`);
+  return { manifest, files: Object.fromEntries(texts) };
+}

@@ -1,0 +1,86 @@
+/** Declares the commands that set up a fleet and change its devices. Each loads its code when it runs. */
+import type { Command } from "commander";
+import { countOf } from "../../../flags.ts";
+import { readGlobals } from "../../../globals.ts";
+import { NAMES_FLAG, readNames } from "../../../text/names.ts";
+import type { InstallFlags } from "./install.ts";
+import type { CreateFlags } from "./plan.ts";
+import { flagOf, PORT_NAMES, PORTS } from "./ports.ts";
+import type { PushFlags } from "./push.ts";
+
+const FOLDER = ["<dir>", "The folder from frond fleet create"] as const;
+
+const repeated = (value: string, earlier: string[] = []): string[] => [...earlier, value];
+
+export function addSetupCommands(fleet: Command): void {
+  addCreate(fleet);
+  const issue = fleet
+    .command("issue")
+    .description("Add devices to a fleet, and write an archive for each")
+    .argument(...FOLDER)
+    .argument("[names...]", "The devices' names")
+    .option(...NAMES_FLAG);
+  issue.action(async (dir: string, names: string[], flags: { names?: string }) =>
+    (await import("./issue.ts")).issue(
+      readGlobals(issue),
+      dir,
+      await readNames(names, flags.names),
+    ),
+  );
+  fleet
+    .command("install")
+    .description("Install the archive of a hub or a device on this machine, and start it")
+    .argument("<file>", "An archive from frond fleet create or issue")
+    .option("--dir <folder>", "Install into this folder, without root, and start nothing")
+    .option("-f, --force", "Replace the configuration of another device or hub")
+    .action(async (file: string, flags: InstallFlags) =>
+      (await import("./install.ts")).install(file, flags),
+    );
+  const push = fleet
+    .command("push")
+    .description("Send the fleet's device.conf to devices, which prove it before they use it")
+    .argument(...FOLDER)
+    .argument("[names...]", "Devices, or patterns such as '*'")
+    .option(...NAMES_FLAG)
+    .option("--serial <number>", "Use this serial, if devices are ahead of the folder", countOf)
+    .option("--no-wait", "Do not wait for the devices")
+    .option("-j, --json", "Print an array with each device's outcome");
+  push.action(async (dir: string, names: string[], flags: PushFlags & { names?: string }) =>
+    (await import("./push.ts")).push(
+      readGlobals(push),
+      dir,
+      await readNames(names, flags.names),
+      flags,
+    ),
+  );
+}
+
+function addCreate(fleet: Command): void {
+  const create = fleet
+    .command("create")
+    .description("Create a fleet's keys and files, and an archive for each hub machine")
+    .argument("<dir>", "A folder for them, which gives the fleet its name")
+    .option("--hub <host...>", "The hub's host name or IP address; three make a cluster")
+    .option("--alias <host>", "A further name in the hub's certificate; can be repeated", repeated)
+    .option("--subjects <subject...>", "The local subjects that devices send (default: all)");
+  for (const name of PORT_NAMES) {
+    const [port, text] = PORTS[name];
+    create.option(`${flagOf(name)} <port>`, `${text} (default: ${port})`, countOf);
+  }
+  create
+    .option(
+      "--authority <number>",
+      "Change to a new certificate authority: 2 follows the first",
+      countOf,
+    )
+    .option("-f, --force", "Change between one hub and a cluster, which starts with empty streams")
+    .addHelpText(
+      "after",
+      `
+A repeat keeps the keys, your edits and the values of the flags that it omits. It renews the hub's
+certificate, and packs the current revocations.`,
+    )
+    .action(async (dir: string, flags: CreateFlags) =>
+      (await import("./create.ts")).create(dir, flags),
+    );
+}

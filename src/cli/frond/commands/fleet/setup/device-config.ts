@@ -1,0 +1,114 @@
+/** The devices' configuration as it now stands in the fleet's folder, with its serial. `issue` and `push` share it. */
+import { X509Certificate } from "node:crypto";
+import { posix } from "node:path";
+import { formatProblem, mistakeWarnings } from "../../../../../config/index.ts";
+import {
+  checkChange,
+  isCredentialsName,
+  withSerial,
+} from "../../../../../fleet/contract/change.ts";
+import { nodeHost } from "../../../../../server/node/host.ts";
+import { CliError } from "../../../errors.ts";
+import { type ConfigKey, readChangeFile, readConfigKey, signChange } from "../signing.ts";
+import { DEVICE_CONF, DEVICE_CREDS, type Files, MANAGED, SERVER_CONF } from "./archive.ts";
+import type { FleetFolder } from "./folder.ts";
+import { CONFIG_KEY } from "./office.ts";
+import { loadPacked, namedFiles } from "./packed-config.ts";
+import { deviceServerConf } from "./templates.ts";
+
+export class DeviceConfig {
+  readonly warnings: readonly string[];
+  readonly #folder: FleetFolder;
+  readonly #text: string;
+  readonly #ports: string;
+  readonly #configKeys: readonly string[];
+  /** The other files that `device.conf` names, except the device's own login. */
+  readonly #files: Files;
+  readonly #hash: string;
+
+  /** Throws if a device could not use the files. */
+  constructor(folder: FleetFolder) {
+    this.#folder = folder;
+    const [path, portsPath] = [folder.path("device.conf"), folder.path("device-ports.conf")];
+    this.#text = folder.read("device.conf");
+    this.#ports = folder.read("device-ports.conf");
+    const { options, warnings, origin } = loadPacked(
+      "device",
+      {
+        [SERVER_CONF]: deviceServerConf(folder.record, "device", this.#ports),
+        [DEVICE_CONF]: this.#text,
+      },
+      { [SERVER_CONF]: [portsPath, this.#ports], [DEVICE_CONF]: [path, this.#text] },
+    );
+    this.warnings = [...warnings.map(formatProblem), ...mistakeWarnings(origin.places)].map(
+      (text) => text.replace(DEVICE_CONF, () => path),
+    );
+    this.#configKeys = options.leafnodes.remotes.flatMap(({ fleet }) => fleet?.configKeys ?? []);
+    if (this.#configKeys.length === 0)
+      throw new CliError(`${path} needs a remote with fleet { config_keys }`);
+    // Any other path names a file that is already on the devices, such as the system's authorities.
+    const names = namedFiles(options)
+      .filter((file) => posix.basename(posix.dirname(file)) === MANAGED)
+      .map((file) => posix.basename(file))
+      .filter((name) => name !== posix.basename(DEVICE_CREDS));
+    this.#files = Object.fromEntries(names.map((name) => [name, readNamed(folder, name)]));
+    checkChange({ serial: 1, key: "", config: this.#text, files: this.#files });
+    this.#hash = nodeHost().sha256(JSON.stringify([this.#text, this.#files]));
+  }
+
+  /** Whether the content differs from the last that was issued or pushed. */
+  get hasChanged(): boolean {
+    const { config } = this.#folder.record;
+    return config !== undefined && config.hash !== this.#hash;
+  }
+
+  get serial(): number {
+    return (this.#folder.record.config?.serial ?? 0) + Number(this.hasChanged);
+  }
+
+  /** Call this before the content leaves the folder, so that no serial ever stands for two contents. */
+  commit(serial = this.serial): void {
+    this.#folder.update({ config: { serial, hash: this.#hash } });
+  }
+
+  filesOf(name: string, credentials: string): Files {
+    const named = Object.entries(this.#files).map(([file, text]) => [`${MANAGED}/${file}`, text]);
+    return {
+      [SERVER_CONF]: deviceServerConf(this.#folder.record, name, this.#ports),
+      [DEVICE_CONF]: withSerial(this.#text, this.serial),
+      [DEVICE_CREDS]: credentials,
+      ...Object.fromEntries(named),
+    };
+  }
+
+  /** Throws unless the configuration keeps the folder's key. */
+  signingKey(): ConfigKey {
+    const folder = this.#folder;
+    const key = readConfigKey(folder.path(CONFIG_KEY));
+    if (this.#configKeys.includes(key.publicKey)) return key;
+    throw new CliError(
+      `config_keys in ${folder.path("device.conf")} must list ${key.publicKey}, the key of ${folder.path(CONFIG_KEY)}`,
+    );
+  }
+
+  sign(key: ConfigKey): string {
+    const paths = Object.keys(this.#files).map((name) => this.#folder.path(name));
+    return signChange(key, this.serial, this.#text, paths);
+  }
+}
+
+function readNamed(folder: FleetFolder, name: string): string {
+  const names = `${folder.path("device.conf")} names ${name}`;
+  if (isCredentialsName(name))
+    throw new CliError(
+      `${names}, but all devices share that file, and each has its own login in device.creds`,
+    );
+  if (!folder.has(name)) throw new CliError(`${names}, which is not in ${folder.dir}`);
+  const text = readChangeFile(folder.path(name));
+  try {
+    void new X509Certificate(text);
+  } catch {
+    throw new CliError(`${names}, which is not a certificate`);
+  }
+  return text;
+}

@@ -1,0 +1,149 @@
+/** What the flags of `frond fleet create` say about a fleet, checked and merged with the earlier ones. */
+import { isIP } from "node:net";
+import { domainToASCII } from "node:url";
+import { isValidSubject, printable, utf8ToLatin1 } from "../../../../../core/index.ts";
+import { hostPort } from "../../../client/connect.ts";
+import { CliError } from "../../../errors.ts";
+import { flagOf, PORT_NAMES, PORTS, type Ports } from "./ports.ts";
+
+export interface CreateFlags extends Partial<Ports> {
+  readonly hub?: readonly string[];
+  readonly alias?: readonly string[];
+  readonly subjects?: readonly string[];
+  readonly authority?: number;
+  readonly force?: boolean;
+}
+
+export interface Hub {
+  readonly host: string;
+  /** Counts from 1. It is part of the server's name, which a cluster's member must keep when it moves. */
+  readonly member: number;
+}
+
+export interface Plan {
+  /** Also the name of the operator, the account and the context. */
+  readonly name: string;
+  readonly hubs: readonly Hub[];
+  readonly formerHubs: readonly Hub[];
+  /** Every name that the hub has had, because a sleeping device may still dial it. */
+  readonly certificateNames: readonly string[];
+  readonly ports: Ports;
+  readonly subjects: readonly string[];
+  /** The number of the current certificate authority. */
+  readonly authority: number;
+}
+
+export const isCluster = ({ hubs }: Plan): boolean => hubs.length > 1;
+
+export const hubName = ({ name }: Plan, { member }: Hub): string => `${name}-hub-${member}`;
+
+export const clusterName = ({ name }: Plan): string => `${name}-hub`;
+
+export const hubUrls = ({ hubs }: Plan, port: number): string[] =>
+  hubs.map(({ host }) => `tls://${hostPort(host, String(port))}`);
+
+export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
+  if (
+    !/^[\p{L}\d][\p{L}\d_.-]{0,63}$/u.test(name) ||
+    name.includes("..") ||
+    /^system$|\.json$/i.test(name)
+  )
+    throw new CliError(
+      `"${printable(name)}" cannot name a fleet: choose another folder name, of up to 64 letters, digits, - and _`,
+    );
+  const hubs = flags.hub === undefined ? before?.hubs : hubsOf(hostsOf("--hub", flags.hub), before);
+  if (hubs === undefined)
+    throw new CliError(
+      "a new fleet needs --hub HOST: the name or IP address at which devices reach the hub",
+    );
+  const hosts = hubs.map(({ host }) => host);
+  const aliases = hostsOf("--alias", flags.alias ?? []);
+  const current = before?.authority ?? 1;
+  const { authority = current } = flags;
+  if (authority !== current && (before === undefined || authority !== current + 1))
+    throw new CliError(
+      `--authority: the fleet's authority is ${current}, and only ${current + 1} can follow it`,
+    );
+  return {
+    name,
+    hubs,
+    formerHubs: [...(before?.formerHubs ?? []), ...(before?.hubs ?? [])].filter(
+      ({ host }) => !hosts.includes(host),
+    ),
+    certificateNames: [...new Set([...hosts, ...(before?.certificateNames ?? []), ...aliases])],
+    ports: portsOf(flags, before?.ports, hubs.length > 1),
+    subjects: flags.subjects?.map(checkSubject) ?? before?.subjects ?? [">"],
+    authority,
+  };
+}
+
+/** A known host keeps its member, and new hosts take the remaining members in order. */
+function hubsOf(hosts: readonly string[], before?: Plan): Hub[] {
+  const twice = hosts.find((host, i) => hosts.indexOf(host) !== i);
+  if (twice !== undefined) throw new CliError(`--hub names ${twice} twice`);
+  if (hosts.length === 2)
+    throw new CliError(
+      "a cluster of two stops when either member fails: give one --hub or three. For a second name of one hub, use --alias",
+    );
+  const kept = before?.hubs.filter(({ host }) => hosts.includes(host)) ?? [];
+  const free = hosts.map((_, i) => i + 1).filter((n) => !kept.some(({ member }) => member === n));
+  return hosts
+    .map(
+      (host) => kept.find((hub) => hub.host === host) ?? { host, member: free.shift() as number },
+    )
+    .sort((a, b) => a.member - b.member);
+}
+
+function hostsOf(flag: string, values: readonly string[]): string[] {
+  return values
+    .flatMap((value) => value.split(","))
+    .map((value) => {
+      const text = value
+        .trim()
+        .replace(/^\[(.*)\]$/, "$1")
+        .replace(/\.$/, "");
+      const host = canonicalHost(text);
+      if (host !== null) return host;
+      const advice = /[:/]./.test(text)
+        ? ". Omit a scheme, and set ports with --port and --leaf-port"
+        : "";
+      throw new CliError(
+        `${flag}: "${printable(value)}" is not a host name or IP address that a device can dial${advice}`,
+      );
+    });
+}
+
+function canonicalHost(text: string): string | null {
+  if (/^[0.:]*$|[%/\\?#\s]/.test(text)) return null;
+  if (isIP(text) !== 0)
+    return isIP(text) === 4 ? text : new URL(`tls://[${text}]`).hostname.slice(1, -1);
+  // This also turns a mistyped address such as 10.1.2 into a valid one.
+  const name = domainToASCII(text);
+  const isValid =
+    name.length < 240 && name.split(".").every((label) => /^\w[\w-]{0,62}$/.test(label));
+  return isValid && isIP(name) === 0 ? name : null;
+}
+
+function portsOf(flags: CreateFlags, before: Ports | undefined, hasRoutes: boolean): Ports {
+  const taken = new Map<string, keyof Ports>();
+  const entries = PORT_NAMES.map((name) => {
+    const port = flags[name] ?? before?.[name] ?? PORTS[name][0];
+    if (port < 1 || port > 65_535) throw new CliError(`${flagOf(name)} must be from 1 to 65535`);
+    if (name === "clusterPort" && !hasRoutes) return [name, port];
+    const socket = `${name.startsWith("device") ? "device" : "hub"}:${port}`;
+    const other = taken.get(socket);
+    if (other !== undefined)
+      throw new CliError(`${flagOf(other)} and ${flagOf(name)} are both ${port}`);
+    taken.set(socket, name);
+    return [name, port];
+  });
+  return Object.fromEntries(entries) as Ports;
+}
+
+function checkSubject(subject: string): string {
+  if (isValidSubject(utf8ToLatin1(subject)) && !/[\s\p{Cc},#+]|(?<![./])\/(?![./])/u.test(subject))
+    return subject;
+  throw new CliError(
+    `--subjects: "${printable(subject)}" is not a subject. Write the MQTT topic tank/# as 'tank.>', and separate subjects with spaces`,
+  );
+}

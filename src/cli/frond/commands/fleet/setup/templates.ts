@@ -1,0 +1,177 @@
+/** The configuration files of a generated fleet. Its right settings are here, and nowhere else in the code. */
+import { isIP } from "node:net";
+import { hostPort } from "../../../client/connect.ts";
+import { quote } from "../../../text/output.ts";
+import { clusterName, type Hub, hubName, hubUrls, isCluster, type Plan } from "./plan.ts";
+
+const list = (items: readonly string[]): string => `[${items.map(quote).join(", ")}]`;
+
+const CERTIFICATE = 'cert_file: "hub.pem", key_file: "hub-key.pem"';
+
+export function hubConf(plan: Plan): string {
+  const { port, leafPort, monitorPort } = plan.ports;
+  const jetstream = isCluster(plan)
+    ? "jetstream { domain: hub }"
+    : `# A power cut loses at most the messages of this interval.
+jetstream { domain: hub, sync_interval: 5s }`;
+  return `# The hub. After an edit, repeat "frond fleet create", and install the new archives.
+include "accounts.conf"
+store_dir: "data"
+${jetstream}
+
+# For the office. The monitoring port has no login, so it stays on this machine.
+host: $INTERFACE
+port: ${port}
+client_advertise: $CLIENT_ADDRESS
+tls { ${CERTIFICATE}, timeout: 10 }
+http: ${isCluster(plan) ? "$MONITOR_ADDRESS" : `"127.0.0.1:${monitorPort}"`}
+
+# For the devices. The default timeouts of 2 s are too short for a mobile or satellite link.
+leafnodes {
+  host: $INTERFACE
+  port: ${leafPort}
+  advertise: $LEAF_ADDRESS
+  authorization { timeout: 60 }
+  tls { ${CERTIFICATE}, timeout: 60 }
+  # Without this, each device's reconnect sends bytes to all others. nats-server has it since 2.12.
+  isolate: true
+  # On a slow link, the default chooses a level that costs much more CPU time.
+  compression: s2_fast
+}
+${isCluster(plan) ? clusterBlock(plan) : ""}`;
+}
+
+const clusterBlock = (plan: Plan): string => `
+# For the members. A certificate from ca.pem is their login, and gives access to every account.
+# That authority must therefore sign nothing else.
+cluster {
+  name: ${quote(clusterName(plan))}
+  host: $INTERFACE
+  port: ${plan.ports.clusterPort}
+  advertise: $ROUTE_ADDRESS
+  tls { ${CERTIFICATE}, ca_file: "ca.pem" }
+  routes: ${list(hubUrls(plan, plan.ports.clusterPort))}
+}
+`;
+
+/** One machine's `server.conf`: its own values, followed by the fleet's `hub.conf`. */
+export function hubServerConf(plan: Plan, hub: Hub, shared: string): string {
+  const { ports } = plan;
+  // Members at 127.0.0.1, 127.0.0.2 and so on share a machine, so each takes only its own address.
+  const own =
+    isCluster(plan) && isIP(hub.host) === 4 && hub.host.startsWith("127.") ? hub.host : null;
+  const variables = {
+    INTERFACE: own ?? "0.0.0.0",
+    CLIENT_ADDRESS: hostPort(hub.host, String(ports.port)),
+    LEAF_ADDRESS: hostPort(hub.host, String(ports.leafPort)),
+    ROUTE_ADDRESS: hostPort(hub.host, String(ports.clusterPort)),
+    MONITOR_ADDRESS: `${own ?? "127.0.0.1"}:${ports.monitorPort}`,
+  };
+  // A server refuses a variable that nothing uses.
+  const lines = Object.entries(variables)
+    .filter(([name]) => new RegExp(`^(?!\\s*//)[^#\\n]*\\$${name}\\b`, "m").test(shared))
+    .map(([name, value]) => `${name}: ${quote(value)}\n`);
+  return `${heading(plan, hubName(plan, hub), "hub.conf")}${lines.join("")}\n${shared}`;
+}
+
+/** One device's `server.conf`: its name, followed by the fleet's `device-ports.conf`. */
+export const deviceServerConf = (plan: Plan, name: string, shared: string): string =>
+  `${heading(plan, name, "device-ports.conf")}\n${shared}`;
+
+const heading = (plan: Plan, name: string, source: string): string =>
+  `# "frond fleet install" replaces this file. Make lasting changes at the office, in ${plan.name}/${source}.
+server_name: ${quote(name)}
+`;
+
+export const devicePortsConf = ({ ports }: Plan): string =>
+  `# A device's ports and data. After an edit, repeat "frond fleet issue", and install the new archives.
+store_dir: "data"
+
+# Only programs on the device can connect, so they need neither TLS nor a login.
+listen: "127.0.0.1:${ports.devicePort}"
+http: "127.0.0.1:${ports.deviceMonitorPort}"
+mqtt { listen: "127.0.0.1:${ports.deviceMqttPort}" }
+
+include "config/device.conf"
+`;
+
+export const deviceConf = (plan: Plan, authorityFile: string, configKey: string): string =>
+  `# The same file for all devices. After an edit, send it with "frond fleet push".
+leafnodes {
+  remotes = [{
+    urls: ${list(hubUrls(plan, plan.ports.leafPort))}
+    tls { ca_file: ${quote(authorityFile)} }
+    credentials: "device.creds"
+    # The hub sends this device nothing about the others.
+    request_isolation: true
+    # Readings wait up to a second and are compressed together. Alarms do not wait, and overtake a backlog.
+    linger: 1s
+    urgent: ["alarm", "alarm.>"]
+
+    fleet {
+      # A program gets "frond fleet request NAME valve" on the subject "valve".
+      requests_only: true
+      strip_prefix: true
+      # This key can replace this file.
+      config_keys: ${list([configKey])}
+    }
+
+    spool {
+      # The hub gets the local subject tank.level as telemetry.NAME.tank.level.
+      subjects: ${list(plan.subjects)}
+      prefix: "telemetry.{{name()}}"
+      # It gets 4.2 as {"published":"…","value":4.2}.
+      timestamp: json
+      time_key: published
+      # A reading stays until the hub's stream has it, within these limits.
+      confirm: stream
+      batch: true
+      max_age: 7d
+      max_bytes: 1GB
+      # A power cut loses at most the readings of this interval.
+      sync: 5s
+    }
+  }]
+}
+
+# MQTT keeps its sessions here. A push cannot change this line.
+jetstream { domain: device, sync_interval: 5s }
+`;
+
+export const NATS_SERVER_UNIT = `# Runs a fleet's hub with nats-server 2.12 or newer. To install the archive without Frond, run as root:
+#
+#   useradd --system --user-group nats
+#   mkdir -p /etc/nats && tar -xf HOST.tar -C /etc/nats && sync
+#   systemctl enable --now /etc/nats/nats-server.service
+#
+# For a later archive, repeat the second line, and run "systemctl reload nats-server".
+[Unit]
+Description=The hub of a fleet
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart=/usr/bin/env nats-server --config /etc/nats/server.conf
+ExecReload=/usr/bin/env nats-server --config /etc/nats/server.conf -t
+ExecReload=/usr/bin/env nats-server --signal reload=\${MAINPID}
+Restart=on-failure
+RestartSec=2
+SyslogIdentifier=nats-server
+User=nats
+Group=nats
+# The paths in an unpacked server.conf are relative, and its store_dir is "data".
+WorkingDirectory=/etc/nats
+StateDirectory=nats
+StateDirectoryMode=0700
+BindPaths=/var/lib/nats:/etc/nats/data
+LimitNOFILE=800000
+NoNewPrivileges=yes
+ProtectSystem=strict
+ProtectHome=yes
+PrivateTmp=yes
+PrivateDevices=yes
+
+[Install]
+WantedBy=multi-user.target
+`;
