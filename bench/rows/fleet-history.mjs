@@ -183,7 +183,14 @@ async function measure(context, dir, rounds) {
     const results = ((rounds + 1 - firstMissed(rounds)) * (names.length - SLEEPING)).toLocaleString(
       "en",
     );
-    const pruned = await runFleet(site, `and ${results} results`, "prune", "--results", "0s");
+    const pruned = await runFleet(
+      site,
+      `and ${results} results`,
+      "prune",
+      "--results",
+      "0s",
+      "--include-open",
+    );
     return {
       ...served,
       searchCpu,

@@ -14,10 +14,10 @@ import {
   SUPER_CLUSTER_KEY,
 } from "./hub-checks.ts";
 import { scan } from "./scan.ts";
+import { accountUse, NEARLY_FULL, shareOf, streamShare } from "./storage-use.ts";
 import { nameIn } from "./subjects.ts";
 import { counted, someOf } from "./words.ts";
 
-const WARNING_SHARE = 0.8;
 const MAX_HOLDERS = 3;
 /** In a larger stream, the devices are ranked by their number of commands, or by the latest results. */
 const MAX_SCANNED = 20_000;
@@ -28,7 +28,6 @@ const OVERHEAD = 30;
 const knownHolders = new WeakMap<JetStreamApi, Map<string, { bytes: number; text: string }>>();
 const RECOUNT_SHARE = 0.02;
 
-const shareOf = (used: number, limit = 0): number => (limit > 0 ? used / limit : 0);
 const percent = (share: number): string => `${Math.floor(100 * share)} %`;
 
 /** Never rejects: a check is left out if the login may not make it, or the hub does not answer. */
@@ -98,21 +97,18 @@ async function storageProblems(
     });
   };
   for (const stream of [commands, status, results].filter((one) => one !== null)) {
-    const { config, state } = stream;
-    const share = Math.max(
-      shareOf(state.bytes, config.max_bytes),
-      shareOf(state.messages, config.max_msgs),
-    );
-    if (share >= WARNING_SHARE)
-      await add("stream_full", `${config.name} is at ${percent(share)} of its limit`, stream);
+    const share = streamShare(stream);
+    if (share >= NEARLY_FULL)
+      await add(
+        "stream_full",
+        `${stream.config.name} is at ${percent(share)} of its limit`,
+        stream,
+      );
   }
   if (account === null) return problems;
-  // The usage counts every replica. A tier's limit is for one of them.
   const replicas = commands.config.num_replicas;
-  const tier = account.tiers?.[`R${replicas}`];
-  const { storage, limits } = tier ?? account;
-  const share = shareOf(storage, limits.max_storage * (tier ? replicas : 1));
-  if (share < WARNING_SHARE) return problems;
+  const { storage, share } = accountUse(account, replicas);
+  if (share < NEARLY_FULL) return problems;
   const largest =
     results !== null && results.state.bytes > commands.state.bytes ? results : commands;
   const part = percent(Math.min(1, shareOf(largest.state.bytes * replicas, storage)));

@@ -1,18 +1,25 @@
 /** Deletes the commands that devices have taken and, if asked, old results. */
 import { COMMANDS_STREAM, RESULTS_STREAM } from "../contract/names.ts";
-import { clockOf, CODES, hasCode, isFull, type JetStreamApi } from "./api.ts";
+import { clockOf, CODES, hasCode, isFull, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { readConsumers } from "./consumers.ts";
 import { badArgument, cannot } from "./errors.ts";
 import { compactResults, type Cutoff } from "./history/compact.ts";
 import { History } from "./history/history.ts";
 import { TakenCommands } from "./history/taken.ts";
+import { readAccount } from "./hub-checks.ts";
 import { recordAndDelete } from "./requests/cancel.ts";
 import { type Command, scanCommands } from "./requests/commands.ts";
-import { type Note, writeNotes } from "./requests/records.ts";
+import { journalOf, type Note, writeNotes } from "./requests/records.ts";
+import { accountUse, NEARLY_FULL, streamShare } from "./storage-use.ts";
 
 export interface PruneOptions {
-  /** Also deletes the results that are this many milliseconds old. An ID that has ended everywhere becomes free. */
+  /** Also deletes the results of requests that ended everywhere this many milliseconds ago. Their IDs become free. */
   readonly results?: number | undefined;
+  /**
+   * With `results`, also deletes the old answers of requests that are still open at another device.
+   * By default that happens only if their stream or the account is nearly full.
+   */
+  readonly includeOpen?: boolean | undefined;
 }
 
 export interface PruneReport {
@@ -29,9 +36,11 @@ export interface PruneReport {
 
 export async function prune(
   api: JetStreamApi,
-  { results: age }: PruneOptions,
+  { results: age, includeOpen }: PruneOptions,
 ): Promise<PruneReport> {
   if (age !== undefined && !(age >= 0)) throw badArgument("--results must not be negative");
+  if (age === undefined && includeOpen === true)
+    throw badArgument("--include-open needs --results");
   const stream = await api.existingStream(COMMANDS_STREAM);
   const gaps: string[] = [];
   const consumers = await readConsumers(api, stream.state.consumer_count, gaps);
@@ -70,9 +79,25 @@ export async function prune(
   for (const { id } of held) taken.keptIds.add(id);
   await history.update();
   const { forgotten = 0, summarized = 0 } =
-    age === undefined ? {} : await compactResults(api, history, cutoff, taken.keptIds);
+    age === undefined
+      ? {}
+      : await compactResults(api, history, cutoff, {
+          storedIds: taken.keptIds,
+          includeOpen: includeOpen ?? (held.length > 0 || (await needsRoom(api, latest, results))),
+        });
   const rest = held.length === 0 ? 0 : await recordAndDelete(api, held, () => taken.delete());
   deleted += rest ?? 0;
   const kept = taken.kept + (rest === null ? seqs.size : 0);
   return { deleted, kept, forgotten, ...(summarized > 0 && { summarized }), gaps };
+}
+
+/** A journal shows that an earlier run has met a full stream, and has not finished. */
+async function needsRoom(
+  api: JetStreamApi,
+  commands: StreamInfo,
+  results: StreamInfo,
+): Promise<boolean> {
+  if (streamShare(results) >= NEARLY_FULL || journalOf(commands).length > 0) return true;
+  const account = await readAccount(api);
+  return account !== null && accountUse(account, results.config.num_replicas).share >= NEARLY_FULL;
 }

@@ -6,7 +6,7 @@ import { inParallel } from "../../../src/fleet/manager/api.ts";
 import { RequestLists } from "../../../src/fleet/manager/history/lists.ts";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import { journalOf } from "../../../src/fleet/manager/requests/records.ts";
-import { frondServer, natsServer, natsServer210, skipWithout } from "../servers.ts";
+import { frondServer, natsServer, natsServer210, skipWithout, until } from "../servers.ts";
 import { Office, startHub } from "./office.ts";
 
 const CASES: { title: string; limits: string; run: (office: Office) => Promise<void> }[] = [];
@@ -106,6 +106,40 @@ below(
   },
 );
 
+below(
+  "prune keeps the answers of an open request, and frees the ended IDs around it",
+  async (o) => {
+    await o.answer("a", "before");
+    await ask(o, "xy");
+    await o.fleet.cancel("y");
+    await o.answer("a", "after");
+    const answer = async () =>
+      (await o.has("x", { a: "done", b: "failed", c: "waiting" }))[1]?.answer;
+    equal((await o.fleet.prune({ results: 0 })).forgotten, 3);
+    for (const id of ["before", "y", "after"])
+      await rejects(o.fleet.results(id), { code: "NO_REQUEST" });
+    await o.fleet.prune({ results: 86_400_000, includeOpen: true });
+    equal(await answer(), "no");
+    await rejects(o.fleet.prune({ includeOpen: true }), /needs --results/);
+    equal((await o.fleet.prune({ results: 0, includeOpen: true })).summarized, 2);
+    equal(await answer(), null);
+  },
+);
+
+below(
+  "prune deletes the answers of an open request in an account that is nearly full",
+  async (o) => {
+    await ask(o, "x");
+    const { num_replicas } = (await o.fleet.api.existingStream("FLEET_COMMANDS")).config;
+    await times(85, () => o.publish("commands.c.plan", "x".repeat(10_200 / num_replicas)));
+    await until("the account's usage", async () =>
+      (await o.fleet.list()).problems.some(({ code }) => code === "account_full"),
+    );
+    equal((await o.fleet.prune({ results: 0 })).summarized, 2);
+  },
+  "{ max_file: 1MB }",
+);
+
 below("a prune that is interrupted in a full stream keeps all states", async (o) => {
   await ask(o, "xy");
   await fillResults(o);
@@ -162,7 +196,7 @@ below("prune keeps the payload's digest of the request that followed a refused o
   await o.fleet.api.updateStream(limited);
   await rejects(o.fleet.request("*", "report", "x".repeat(2000), { id: "x" }), { code: "REFUSED" });
   await ask(o, "x");
-  await o.fleet.prune({ results: 0 });
+  await o.fleet.prune({ results: 0, includeOpen: true });
   deepEqual((await o.fleet.request("*", "report", "now", { id: "x" })).sent, []);
 });
 

@@ -6,7 +6,7 @@ import { consumerSettings } from "../../../src/fleet/contract/settings.ts";
 import type { ConsumerInfo } from "../../../src/fleet/manager/consumers.ts";
 import { deviceRow } from "../../../src/fleet/manager/device-row.ts";
 import { checksLeafPermissions } from "../../../src/fleet/manager/hub-checks.ts";
-import { type Facts, judge } from "../../../src/fleet/manager/requests/judge.ts";
+import { type Facts, isUnsent, judge } from "../../../src/fleet/manager/requests/judge.ts";
 
 const DAY = 86_400;
 const at = (seconds: number): number => Date.UTC(2026, 0, 1) + 1000 * seconds;
@@ -162,6 +162,12 @@ test("a request is unknown if its device is ahead of a restored hub, even after 
   const facts = { ...SENT, ...GONE, report: report(90, { store: { ...LATER, seq_time: at(20) } }) };
   for (const event of ["sent", "expired"] as const)
     equal(judge({ ...facts, request: { ...request, event } }).state, "unknown");
+});
+
+test("a request that a restored hub has again counts as sent, and does not expire", () => {
+  const ahead = { report: report(25, { store: { ...LATER, seq_time: at(20) } }) };
+  deepEqual([isUnsent(SENT), isUnsent({ ...SENT, ...ahead })], [true, false]);
+  equal(judge({ ...SENT, ...OLD_HUB, ...ahead }).state, "unknown");
 });
 
 test("an unreadable status makes a delivered request unknown, and never expired or cancelled", () => {

@@ -34,12 +34,16 @@ export interface Scope {
   readonly withAnswers?: boolean;
 }
 
-/** Whether a program's answer has caused a result. A late answer replaces only the others. */
+/** Whether a program's answer has caused a result. */
 export const isAnswer = ({ headers, size }: Stored): boolean =>
   size > 0 ||
   headers.get(STATE_HEADER) === "done" ||
   headers.has(ERROR_CODE_HEADER) ||
   headers.has(LATE_HEADER);
+
+/** The first result of a request counts, unless it is no answer and a late answer follows. */
+export const replacesResult = ({ headers }: Stored, isAnswered: boolean): boolean =>
+  !isAnswered && headers.has(LATE_HEADER);
 
 export class Ledger {
   readonly scope: Scope;
@@ -114,10 +118,7 @@ export class Ledger {
       )
         return;
       const entry = this.#entry(own, name);
-      if (
-        entry.result === undefined ||
-        (stored.headers.has(LATE_HEADER) && !isAnswer(entry.result))
-      )
+      if (entry.result === undefined || replacesResult(stored, isAnswer(entry.result)))
         entry.result = stored;
     });
   }

@@ -104,7 +104,12 @@ function addRequestCommands(fleet: Command): void {
   const prune = fleet
     .command("prune")
     .description("Delete the commands that devices have taken")
-    .option("--results <age>", "Also delete the results that are this old", duration);
+    .option(
+      "--results <age>",
+      "Also delete the results of requests that ended this long ago",
+      duration,
+    )
+    .option("--include-open", "Also delete old answers of requests that are still open elsewhere");
   prune.action(async (flags: PruneOptions) =>
     (await import("./requests.ts")).prune(target(prune), flags),
   );
