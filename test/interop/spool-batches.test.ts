@@ -106,7 +106,7 @@ test("messages that the stream refuses do not reorder the others", { skip }, asy
 });
 
 test(
-  "more devices than the stream has open batches store each reading once",
+  "more devices than the stream has open batches store their readings once and in order",
   { skip },
   async (t) => {
     const limits = "limits { batch { max_inflight_per_stream: 2 } }";
@@ -115,7 +115,7 @@ test(
     for (let i = 0; i < 20; i++) {
       const site = await Site.start(t, port);
       await site.server.stop();
-      // The rate keeps each batch open for a second.
+      // The rate keeps each batch open for two seconds.
       await site.run({
         ...site.options({ ...BATCH, rate: 200, dir: directory() }),
         serverName: `d${i}`,
@@ -125,7 +125,26 @@ test(
     }
     const results = await Promise.all(sites.map((site) => replay(site)));
     ok(results.some(({ problem }) => problem?.includes("10211")));
-    deepEqual((await stored(nc)).sort(), numbers(1, 10_000).sort());
+    const deviceOf = (body: string): number => Math.ceil(Number(body) / 500);
+    deepEqual(
+      (await stored(nc)).toSorted((a, b) => deviceOf(a) - deviceOf(b)),
+      numbers(1, 10_000),
+    );
+  },
+);
+
+test(
+  "a batch with repeated IDs is confirmed, and no message is sent twice",
+  { skip },
+  async (t) => {
+    const { nc, port } = await startHub(t, FAST);
+    const inbox = await Inbox.open(nc, "t.a");
+    const site = await Site.start(t, port, BATCH);
+    const bodies = [...numbers(1000, 1999), ...numbers(1000, 1999)];
+    for (const id of bodies) site.server.publish("t.a", id, { headers: { "Nats-Msg-Id": id } });
+    await site.server.flush();
+    ok((await replay(site)).confirmed > 0);
+    deepEqual([await stored(nc), await inbox.bodies(2000)], [numbers(1000, 1999), bodies]);
   },
 );
 
@@ -149,7 +168,7 @@ test("a chain of spools keeps its receipts while the uplink is down", { skip }, 
 });
 
 test(
-  "under a fleet's permissions, batches outlast kills of the leader",
+  "under a fleet's permissions, batches keep the order through kills of the leader",
   { skip: skipWithout(natsServer, haproxy) },
   async (t) => {
     const dir = directory();
@@ -183,5 +202,6 @@ test(
       await site.down();
     }
     equal((await api(office, "INFO.T")).state?.messages, 10_000 * rounds);
+    deepEqual(await stored(office), numbers(1, 10_000 * rounds));
   },
 );
