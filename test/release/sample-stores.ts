@@ -10,6 +10,7 @@ import { type Server, startServer } from "../../src/server/index.ts";
 import { pack } from "./releases.ts";
 import { writeSampleCommands } from "./sample-commands.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
+import { writeSampleNotes } from "./sample-notes.ts";
 import { writeSampleRequests } from "./sample-requests.ts";
 import { writeSampleResolver } from "./sample-resolver.ts";
 
@@ -52,6 +53,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeSampleFleet(folder);
   await writeSampleCommands(folder);
   await writeSampleRequests(folder);
+  await writeSampleNotes(folder);
   await writeSampleResolver(folder);
 }
 
