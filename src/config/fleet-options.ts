@@ -19,6 +19,9 @@ export interface FleetOptions {
   readonly configKeys?: readonly string[];
 }
 
+export const hasConfigKeys = (fleet: FleetOptions | null | undefined): boolean =>
+  (fleet?.configKeys?.length ?? 0) > 0;
+
 /** Why a name cannot be both a token of a subject and the name of a consumer, or null. */
 export function deviceNameFault(name: string): string | null {
   if (withName("a.{{name()}}", name) !== null && !/[/\\]/.test(name)) return null;

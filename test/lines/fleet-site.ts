@@ -5,6 +5,7 @@
 import { ok } from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { NatsConnection } from "@nats-io/transport-node";
+import type { LoadedOptions } from "../../src/config/index.ts";
 import type { FleetManager, RequestOptions, RequestRow } from "../../src/fleet/manager/index.ts";
 import type { ServerPlatform } from "../../src/server/node/platform.ts";
 import type { ProgramClient } from "../../src/leaf/program/client.ts";
@@ -42,6 +43,8 @@ export interface FleetSiteOptions extends LineOptions {
   readonly account?: string;
   /** Further lines of the device's file. */
   readonly device?: string;
+  /** Supplies the device's whole configuration, and sees its server before each start. */
+  readonly owner?: { load(): LoadedOptions; created(server: FrondServer): void };
 }
 
 /** Lets time pass until the work has ended. */
@@ -216,7 +219,7 @@ export class FleetSite {
     const { remote = "", fleet = "", device = "" } = this.#options;
     const config = `${device}\nserver_name: pump, leafnodes { remotes: [{ url: "tls://pump:p@192.0.2.1:7422"\n${remote}\n fleet {\n${fleet}\n} }] }`;
     this.#power = { isOn: true };
-    this.device = await this.#start(config, this.clockError);
+    this.device = await this.#start(config, this.clockError, this.#options.owner);
     this.program = new ProgramClients(this.device, () => true).of();
   }
 
@@ -277,7 +280,11 @@ export class FleetSite {
     ok(await runUntil(() => isStopped, 5 * MINUTE), "the server stops");
   }
 
-  async #start(config: string, clockError: number): Promise<FrondServer> {
+  async #start(
+    config: string,
+    clockError: number,
+    owner?: FleetSiteOptions["owner"],
+  ): Promise<FrondServer> {
     const real = nodePlatform();
     const platform: ServerPlatform = {
       ...real,
@@ -299,7 +306,7 @@ export class FleetSite {
         return Promise.resolve({ host: "0.0.0.0", port: 7422, close: () => Promise.resolve() });
       },
     };
-    const { options, origin } = loadConfigText(platform.files.config, config);
+    const { options, origin } = owner?.load() ?? loadConfigText(platform.files.config, config);
     const log = (level: string, _label: string, text: string) =>
       level !== "debug" &&
       this.log.push(`${(clock.now / 1000).toFixed(3)} ${options.serverName} ${text}`);
@@ -312,6 +319,7 @@ export class FleetSite {
       defaultStore: "memory",
     });
     server.fleet.openDisk = () => Promise.resolve(this.#poweredDisk());
+    owner?.created(server);
     await settled(server.start());
     return server;
   }

@@ -2,6 +2,7 @@
  * Loads the process's options, at the start and on each reload: an optional file, overridden by
  * flags.
  */
+import { resolve } from "node:path";
 import {
   ConfigError,
   type ConfigProblem,
@@ -60,6 +61,16 @@ export class OptionsSource {
       if (!(error instanceof ConfigError)) throw error;
       throw new ConfigError(error.errors.map(ofFlag));
     }
+  }
+
+  /** Loads as if the file at the absolute `path` had this text. It creates no directory. */
+  loadWith(path: string, text: string): LoadedOptions {
+    const host: ConfigHost = {
+      ...this.#host,
+      readFile: (file) => (resolve(file) === path ? text : this.#host.readFile(file)),
+      makeDirectory: () => null,
+    };
+    return new OptionsSource(this.file, this.#overrides, host).load();
   }
 
   /** The Debian package names each device this way. `server_name` and `--name` come first. */

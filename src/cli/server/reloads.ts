@@ -19,3 +19,13 @@ export function sharedReloads(reload: () => Promise<void>): () => Promise<void> 
     return waiting;
   };
 }
+
+/** Returns a function that runs each work after the previous one has ended. */
+export function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
+  let last: Promise<unknown> = Promise.resolve();
+  return (work) => {
+    const result = last.then(work);
+    last = result.catch(() => {});
+    return result;
+  };
+}

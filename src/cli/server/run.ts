@@ -24,7 +24,7 @@ import { isJournal, reportStartFailure, printError } from "./stderr.ts";
 import { redactedArgs } from "./overrides.ts";
 import { OptionsSource } from "./options-source.ts";
 import { portsFilePath, removePortsFile, writePidFile, writePortsFile } from "./process-files.ts";
-import { sharedReloads } from "./reloads.ts";
+import { oneAtATime, sharedReloads } from "./reloads.ts";
 import { ServerLog } from "./server-log.ts";
 import { trapSignals } from "./signals.ts";
 import type { StartFailure } from "./systemd.ts";
@@ -143,8 +143,7 @@ class ServerProcess {
     } catch (error) {
       return refuse(messageOf(error), this.#systemd?.kindOf(error));
     }
-    const reload = sharedReloads(() => this.#reload(server));
-    server.onReloadRequest = reload;
+    const reload = this.#serveReloads(server);
     this.#trap(server, reload);
     for (const { level, text } of bannerLines(options, origin, server.engine.options)) {
       this.#log.write(level, text);
@@ -183,6 +182,20 @@ class ServerProcess {
   async release(): Promise<void> {
     await this.#server?.stop();
     await this.#log.close();
+  }
+
+  /** Lets the system account and a fleet's office reload the server. Returns the reload for signals. */
+  #serveReloads(server: FrondServer): () => Promise<void> {
+    const betweenReloads = oneAtATime();
+    server.onReloadRequest = sharedReloads(() => betweenReloads(() => this.#reload(server)));
+    server.fleet.loadConfigSupport = async () =>
+      (await import("../../server/fleet/config/remote-config.ts")).configSupport(server, {
+        betweenReloads,
+        running: () => this.#loaded,
+        loadWith: (path, text) => this.#source.loadWith(path, text),
+        apply: (next) => this.#apply(server, next),
+      });
+    return server.onReloadRequest;
   }
 
   #trap(server: FrondServer, reload: () => Promise<void>): void {
@@ -256,8 +269,11 @@ class ServerProcess {
     if (this.#source.file === null) {
       throw new Error("can only reload config when a file is provided using -c or --config");
     }
+    await this.#apply(server, this.#source.load());
+  }
+
+  async #apply(server: FrondServer, next: LoadedOptions): Promise<void> {
     const before = this.#loaded.options;
-    const next = this.#source.load();
     // Warn first, because a mistake may be the reason why the reload is refused.
     for (const text of mistakeWarnings(next.origin.places)) this.#log.write("warn", text);
     const [fault] = validateOptions(next.options);

@@ -7,9 +7,8 @@ export const CHANGE_VERSION = 1;
 export const MAX_CHANGE_BYTES = 512 * 1024;
 const MAX_FILES = 32;
 
-const FILE_NAME = /^\w[\w.-]{0,99}$/;
-const SECRET =
-  /(?<![A-Z2-7])S[OAUNCX](?:PQ[235])?[A-Z2-7]{56}(?![A-Z2-7])|-BEGIN [A-Z\d ]{0,20}PRIVATE KEY/;
+const SEEDS = /(?<![A-Z2-7])S[OAUNCX](?:PQ[235])?[A-Z2-7]{56}(?![A-Z2-7])/g;
+const PRIVATE_KEY = /-BEGIN [A-Z\d ]{0,20}PRIVATE KEY/;
 const SERIAL_LINES = /^# serial: (\d{1,16})$\r?\n?/gm;
 
 const VERSION = json.record("change", { version: json.int });
@@ -29,6 +28,10 @@ export interface Change {
   readonly files: Readonly<Record<string, string>>;
 }
 
+export const isPlainFileName = (name: string): boolean => /^[a-z\d][\w.-]{0,99}$/i.test(name);
+
+export const withoutSeeds = (text: string): string => text.replaceAll(SEEDS, "[REDACTED]");
+
 /** Such a file travels without its seed. */
 export const isCredentialsName = (name: string): boolean => /\.creds$/i.test(name);
 
@@ -39,12 +42,13 @@ export function checkChange({ serial, config, files }: Change): void {
   const entries = Object.entries(files);
   if (entries.length > MAX_FILES) throw new Error(`a change may have at most ${MAX_FILES} files`);
   for (const [name] of entries) {
-    if (FILE_NAME.test(name)) continue;
+    if (isPlainFileName(name)) continue;
     const rule = "use up to 100 letters, digits and _ . -, and begin with a letter or digit";
     throw new Error(`${JSON.stringify(name.slice(0, 120))} is not a plain file name: ${rule}`);
   }
   for (const [name, text] of [["the configuration", config] as const, ...entries]) {
-    if (SECRET.test(text)) throw new Error(`${name} contains a secret key, which must not be sent`);
+    if (PRIVATE_KEY.test(text) || withoutSeeds(text) !== text)
+      throw new Error(`${name} contains a secret key, which must not be sent`);
     if (text.includes("\0") || /\p{Surrogate}/u.test(text))
       throw new Error(`${name} is not a text file`);
   }

@@ -20,6 +20,15 @@ const STOP_TIMEOUT: Millis = 1000;
 /** A link may carry this many statuses in a row to learn the hub's time. Then the pauses double. */
 const PROMPT_TIME_REQUESTS = 3;
 
+/** Handles the requests that the server answers itself, and that no subscriber gets. */
+export interface ServerRequests {
+  takes(command: Command): boolean;
+  add(command: Command): void;
+  /** Called when a link comes up, and every few seconds. */
+  check(): void;
+  close(): void;
+}
+
 export class Device implements HubLinkOwner {
   readonly host: DeviceHost;
   readonly queue: CommandQueue;
@@ -41,6 +50,7 @@ export class Device implements HubLinkOwner {
   /** What the last link has postponed. */
   #postponed: Postponed | null = null;
   #timeRequests = 0;
+  #serverRequests: ServerRequests | null = null;
   /** True until the first receipt, unless an earlier start may have waited for one in vain. */
   #mayExtendWait: boolean;
   /** Set while a stop waits for the subscribers and the hub. */
@@ -90,6 +100,19 @@ export class Device implements HubLinkOwner {
     this.#dispatcher.review();
   }
 
+  /** Call `configure` afterwards. */
+  serve(requests: ServerRequests | null): void {
+    this.#serverRequests?.close();
+    this.#serverRequests = requests;
+    this.#dispatcher.isOfServer = (command) => requests?.takes(command) === true;
+  }
+
+  /** Sends a status outside the budget: now, or else on the next link. */
+  report(): void {
+    this.#reporter.request();
+    if (this.hub !== null) this.#reporter.check(this.host.now());
+  }
+
   connect(link: Link): void {
     this.disconnect();
     this.sizes.linkUp();
@@ -109,6 +132,7 @@ export class Device implements HubLinkOwner {
     this.#held.linkUp(hub, now, this.#postponed !== null);
     this.#timer.set(now + CHECK_INTERVAL);
     this.#problems.check(hub);
+    this.#serverRequests?.check();
   }
 
   disconnect(reason?: ClosedState): void {
@@ -133,7 +157,8 @@ export class Device implements HubLinkOwner {
     )
       this.#reporter.sendNow(this.host.now());
     if (command !== null && queue.screen(command) !== "removed") {
-      this.#dispatcher.add(command);
+      if (this.#serverRequests?.takes(command)) this.#serverRequests.add(command);
+      else this.#dispatcher.add(command);
       this.#deadlines.info = this.#deadlines.nextInfo;
       if (command.ttl > 0 || !this.#dispatcher.hasHandler(command)) this.#askForTime();
     }
@@ -162,6 +187,7 @@ export class Device implements HubLinkOwner {
   close(done: Completion): void {
     const { port } = this.host;
     this.#dispatcher.isPaused = true;
+    this.#serverRequests?.close();
     this.#timer.cancel();
     this.hub?.stopListening();
     const timer = port.timer(() => {
@@ -193,6 +219,7 @@ export class Device implements HubLinkOwner {
     const [{ hub, queue }, deadlines, now] = [this, this.#deadlines, this.host.now()];
     this.#askForTime();
     this.#dispatcher.check(now);
+    this.#serverRequests?.check();
     hub?.results.check(now);
     this.#run();
     if (hub !== null || queue.commands.size > 0) this.#timer.set(now + CHECK_INTERVAL);

@@ -54,6 +54,8 @@ export interface DispatcherOwner extends WaitingOwner, Pick<QueueHost, "date" | 
 export class Dispatcher {
   /** While this is set, attempts are completed but none is begun. */
   isPaused = false;
+  /** Whether the server answers a command itself. The dispatcher ignores those. */
+  isOfServer = (_command: Command): boolean => false;
   readonly waiting: WaitingCommands;
   readonly #owner: DispatcherOwner;
   readonly #queue: CommandQueue;
@@ -127,8 +129,7 @@ export class Dispatcher {
     const [queue, account] = [this.#queue, this.#owner.account()];
     this.#reviewedAt = this.#owner.now();
     this.#storeAnswers();
-    for (const command of queue.commands.values())
-      if (!this.#running.has(command)) queue.screen(command);
+    for (const command of this.#commands) if (!this.#running.has(command)) queue.screen(command);
     if (account === undefined) return;
     this.#findSubscribers(account);
     if (
@@ -167,12 +168,15 @@ export class Dispatcher {
     this.#timer.cancel();
   }
 
+  get #commands(): Command[] {
+    return [...this.#queue.commands.values()].filter((command) => !this.isOfServer(command));
+  }
+
   #findSubscribers(account: Account): void {
-    const { commands, attempts } = this.#queue;
-    this.waiting.rebuild(account, commands.values());
+    this.waiting.rebuild(account, this.#commands);
     // A program that has reconnected may answer in an account that imports the commands.
-    for (const command of attempts.keys())
-      if (command.request !== null)
+    for (const command of this.#queue.attempts.keys())
+      if (command.request !== null && !this.isOfServer(command))
         for (const sub of this.waiting.handlersOf(account, command))
           this.#answers.listen(readerOf(sub).account);
     this.#missed.clear();

@@ -42,6 +42,12 @@ const findHeader = (block: string, name: string): string | undefined =>
 export const termsOf = (header: string): RequestTerms | null =>
   readRequest((name) => findHeader(header, name)?.trim());
 
+/** Tells the receipt of one status from all others, also of another hub. "" for any other message. */
+export function receiptId(header: string): string {
+  const time = getHeader(header, "Nats-Time-Stamp");
+  return time === undefined ? "" : `${getHeader(header, "Nats-Sequence")} ${time}`;
+}
+
 /** The result of a request that has no answer, or an empty one. */
 export function resultOf(state: ResultState, error?: string): Content {
   const header = appendHeader("", STATE_HEADER, state);

@@ -24,7 +24,7 @@ import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "../contrac
 import { answerInbox } from "./answers.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
 import { DeliveryState } from "./delivery-state.ts";
-import { type Content, contentOf, DELIVERED_HEADER, termsOf } from "./headers.ts";
+import { type Content, contentOf, DELIVERED_HEADER, receiptId, termsOf } from "./headers.ts";
 import type { DeviceHost } from "./host.ts";
 import { missingPermissions } from "./link-checks.ts";
 import { noteReceipt } from "./other-stores.ts";
@@ -78,6 +78,8 @@ export class HubLink implements Intake {
   readonly results: ResultSender;
   /** The first reading that the link's permissions have stopped, and the time of the last. */
   deniedReading: { readonly subject: Latin1; readonly at: Millis } | null = null;
+  /** The `receiptId` of the last receipt, or "". */
+  lastReceipt = "";
   readonly #host: DeviceHost;
   /** It belongs to the link: on a later one, its acknowledgement could hit a new stream's command. */
   readonly #current = new DeliveryState();
@@ -305,6 +307,7 @@ export class HubLink implements Intake {
     const owner = this.#owner;
     const stored = Date.parse(getHeader(header, "Nats-Time-Stamp") ?? "");
     if (/^\d{1,15}$/.test(token) && stored > 0) {
+      this.lastReceipt = receiptId(header);
       owner.statusStored();
       owner.sizes.passed(this.#statusSize);
       this.#statusSize = 0;

@@ -33,6 +33,7 @@ export class Reporter {
   #sent: Status | null = null;
   #isLinkNew = true;
   #awaitsReceipt = false;
+  #isRequested = false;
   #pause = MIN_PAUSE;
 
   /** The budget outlives a restart, or a device that keeps crashing would exceed it. */
@@ -54,8 +55,14 @@ export class Reporter {
     this.#awaitsReceipt = false;
   }
 
+  /** The next `check` sends a status outside the budget. */
+  request(): void {
+    this.#isRequested = true;
+  }
+
   /** Sends a status outside the budget, because a command needs it or its receipt. */
   sendNow(now: Millis): void {
+    this.#isRequested = false;
     const status = { ...this.#owner.status() };
     // A command that has just arrived is no backlog, whose end would need another status.
     if (status.commands?.msgs === 1 && this.#sent?.commands === undefined) delete status.commands;
@@ -65,6 +72,7 @@ export class Reporter {
 
   /** Call it every few seconds while the link is up. */
   check(now: Millis): void {
+    if (this.#isRequested) return this.sendNow(now);
     const silence = now - this.#sentAt;
     const mayRepeat = silence >= this.#pause;
     if (!mayRepeat && !this.#isLinkNew) return;
@@ -89,8 +97,15 @@ const hasNews = ({ discards = {}, problem, commands }: Status): boolean =>
   Object.keys(discards).length > 0 || (problem ?? commands) !== undefined;
 
 function differs(sent: Status, status: Status): boolean {
-  const facts = ({ discards, problems, store, jwt_expires, cert_expires }: Status): string =>
-    JSON.stringify([discards, problems, store?.missed_at, jwt_expires, cert_expires]);
+  const facts = ({
+    discards,
+    problems,
+    store,
+    jwt_expires,
+    cert_expires,
+    config,
+  }: Status): string =>
+    JSON.stringify([discards, problems, store?.missed_at, jwt_expires, cert_expires, config]);
   const hasMoved = (part: "backlog" | "commands"): boolean => {
     const [had, { oldest_age: age = 0, msgs = 0 } = {}] = [sent[part]?.msgs ?? 0, status[part]];
     const hadAge = sent[part]?.oldest_age ?? 0;

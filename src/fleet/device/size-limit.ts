@@ -18,6 +18,7 @@ const OPTIONAL = [
   "commands",
   "backlog",
   "uptime",
+  "hub_url",
   "jwt_expires",
   "cert_expires",
   "frond",

@@ -93,6 +93,8 @@ interface Outcome {
 export class Addresses {
   all: readonly Address[] = [];
   readonly urls: DialUrls<ServerUrl>;
+  /** If it is set, no other URL is dialled. */
+  only: ServerUrl | undefined;
   readonly #host: AddressesHost;
   #kept: KeptAddress | undefined;
   #turns = 0;
@@ -191,7 +193,7 @@ export class Addresses {
     const known = new Map(this.all.map((address) => [keyOf(address.url), address]));
     const [{ all }, kept] = [this.urls, this.#kept?.url];
     const isExtra = kept !== undefined && !all.some((url) => isSameAddress(url, kept));
-    this.all = (isExtra ? [...all, kept] : all).map((url) => {
+    this.all = (this.only ? [this.only] : isExtra ? [...all, kept] : all).map((url) => {
       const address = known.get(keyOf(url)) ?? new Address(url, this.#host.random());
       known.delete(keyOf(url));
       address.url = url;

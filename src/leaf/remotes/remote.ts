@@ -159,6 +159,12 @@ export class Remote extends RemoteHistory {
     return this.#dialling.addresses.serverName(url);
   }
 
+  /** For a trial of one URL. The others still supply a login, and the name for a certificate. */
+  dialOnly(url: ServerUrl): void {
+    this.#dialling.addresses.only = url;
+    this.#recallAddress();
+  }
+
   /** Makes monitoring show the remote as waiting while the server opens its stores. */
   awaitStart(): void {
     if (!this.options.disabled && this.options.urls.length > 0) this.#dialling.pause();

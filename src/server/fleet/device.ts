@@ -1,5 +1,5 @@
 /** One remote with `fleet`: gives its device the server's engine, clocks and options. */
-import type { FleetOptions } from "../../config/index.ts";
+import { type FleetOptions, hasConfigKeys } from "../../config/fleet-options.ts";
 import {
   type ClosedState,
   IntakePort,
@@ -15,7 +15,7 @@ import {
   withName,
 } from "../../core/index.ts";
 import { inboxPrefix } from "../../fleet/contract/names.ts";
-import { Device } from "../../fleet/device/device.ts";
+import { Device, type ServerRequests } from "../../fleet/device/device.ts";
 import type { DeviceHost } from "../../fleet/device/host.ts";
 import { commandPrefixes, localSubject } from "../../fleet/contract/local-subject.ts";
 import { commandLosses } from "../../fleet/device/queue-status.ts";
@@ -30,10 +30,20 @@ import { commandRows } from "./command-rows.ts";
 import type { FleetServer } from "./slot.ts";
 import { deviceStatus, type Expiries } from "./summary.ts";
 
+/** The configuration of a device with `config_keys`. */
+export interface ManagedConfig {
+  readonly serial: number;
+  readonly requests: ServerRequests;
+  reloaded(): void;
+}
+
+export type ManageConfig = (owner: FleetDevice, device: Device) => ManagedConfig;
+
 export class FleetDevice {
   readonly port: IntakePort;
   readonly name: string;
-  readonly remote: Remote;
+  /** With `config_keys`, a reload may replace it. */
+  remote: Remote;
   options: FleetOptions;
   readonly #server: FleetServer;
   readonly #path: string;
@@ -41,11 +51,12 @@ export class FleetDevice {
   readonly #handlers = new HandlerScope();
   /** For a remote without a spool. */
   readonly #payloadLimit = new PayloadLimit();
+  #config: ManagedConfig | null = null;
   #expiries: Expiries = { jwt: 0, cert: 0 };
   /** In a cluster, this subscription shows the device to the other members. */
   #marker: Subscription | null = null;
 
-  /** Throws if the queue cannot be opened. */
+  /** Throws if the queue cannot be opened. Call `configure` next. */
   constructor(
     server: FleetServer,
     remote: Remote,
@@ -61,7 +72,6 @@ export class FleetDevice {
     this.options = options;
     this.#path = disk.isVolatile ? "" : disk.describe("");
     this.#device = new Device(this.#host(), disk);
-    this.configure(options);
   }
 
   /** The commands and results in the queue. */
@@ -79,8 +89,13 @@ export class FleetDevice {
   }
 
   /** Call `connect` afterwards if the link is up. */
-  configure(options: FleetOptions): void {
+  configure(options: FleetOptions, manage: ManageConfig | null): void {
     this.options = options;
+    this.#config?.reloaded();
+    const config =
+      manage && hasConfigKeys(options) ? (this.#config ?? manage(this, this.#device)) : null;
+    if (config !== this.#config) this.#device.serve(config?.requests ?? null);
+    this.#config = config;
     const { maxBytes, requestsOnly = false } = options;
     const subjects = options.subjects
       .flatMap((one) => withName(one, this.name) ?? [])
@@ -139,9 +154,9 @@ export class FleetDevice {
   }
 
   #host(): DeviceHost {
-    const [{ port, name, remote }, server] = [this, this.#server];
+    const [{ port, name }, server] = [this, this.#server];
     const { engine, platform } = server;
-    const linked = () => server.spools.service?.ofRemote(remote.identity);
+    const linked = () => server.spools.service?.ofRemote(this.remote.identity);
     return {
       port,
       name,
@@ -157,13 +172,13 @@ export class FleetDevice {
         port.requestFlush();
         return () => timer.cancel();
       },
-      account: () => engine.accounts.get(remote.account),
+      account: () => engine.accounts.get(this.remote.account),
       isLocal: ({ host }) => isOwnAddress(host),
       payloadLimit: () => linked()?.spool.payload ?? this.#payloadLimit,
       mayDeliver: (subject) => this.#mayDeliver(subject),
       localSubject: (subject) => localSubject(subject, this.#device.queue.settings.prefixes),
       maxPayload: () => engine.options.maxPayload,
-      isIsolated: () => remote.options.requestIsolation,
+      isIsolated: () => this.remote.options.requestIsolation,
       twin: () => this.#twin(),
       needsHubTime: () => linked()?.spool.times?.needsHubTime === true,
       timeWait: () => linked()?.spool.times?.wait,
@@ -171,7 +186,10 @@ export class FleetDevice {
         linked()?.spool.times?.clock.told(time, roundTrip);
         linked()?.wake();
       },
-      status: () => deviceStatus(server, remote, this.#device, this.#expiries),
+      status: () => ({
+        ...deviceStatus(server, this.remote, this.#device, this.#expiries),
+        ...(this.#config && { config: this.#config.serial }),
+      }),
     };
   }
 

@@ -1,5 +1,6 @@
 /** Opens and closes the command queues of a server to match its remotes, and gives each its link. */
 import { deviceNameFault, type FleetOptions, remoteName } from "../../config/index.ts";
+import { hasConfigKeys } from "../../config/fleet-options.ts";
 import { type ClosedState, type Link, messageOf, type Millis } from "../../core/index.ts";
 import type { JsonObject } from "../../monitoring/index.ts";
 import { MemoryDisk } from "../../storage/index.ts";
@@ -7,10 +8,10 @@ import { certificateExpiry } from "../node/fleet/files.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import type { OpenDisk } from "../../leaf/spool/slot.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
-import { FleetDevice } from "./device.ts";
+import { FleetDevice, type ManageConfig } from "./device.ts";
 import { configuredLogin, type DeviceLogin, loginOf } from "./login.ts";
 import { QueueFolders } from "../node/spool/queue-folders.ts";
-import type { FleetServer } from "./slot.ts";
+import type { FleetServer, FleetSlot } from "./slot.ts";
 
 interface Entry {
   readonly device: FleetDevice;
@@ -26,8 +27,15 @@ export class FleetDevices {
   readonly #open = new Map<Remote, Entry>();
   /** The login of each remote's last link. */
   readonly #logins = new WeakMap<Remote, DeviceLogin & { readonly link: number }>();
+  readonly #loadConfigSupport: FleetSlot["loadConfigSupport"];
+  #manage: ManageConfig | null = null;
 
-  constructor(server: FleetServer, openDisk: OpenDisk) {
+  constructor(
+    server: FleetServer,
+    openDisk: OpenDisk,
+    loadConfigSupport: FleetSlot["loadConfigSupport"],
+  ) {
+    this.#loadConfigSupport = loadConfigSupport;
     this.#server = server;
     this.#openDisk = openDisk;
     this.#folders = new QueueFolders(server);
@@ -36,6 +44,8 @@ export class FleetDevices {
   /** Rejects with a `StartError` for the first remote that fails, after it has tried all. */
   async update(): Promise<void> {
     const remotes = this.#server.remotes.all.filter(({ options }) => options.fleet);
+    const managed = remotes.find(({ options }) => hasConfigKeys(options.fleet));
+    if (managed !== undefined) await this.#prepareManaged(managed, remotes);
     for (const remote of this.#open.keys())
       if (!remotes.includes(remote)) await this.#close(remote);
     const errors: unknown[] = [];
@@ -84,6 +94,20 @@ export class FleetDevices {
     await Promise.all([...this.#open.keys()].map((remote) => this.#close(remote)));
   }
 
+  /** A change of URLs or credentials replaces the remote. Its device stays open, to answer the change. */
+  async #prepareManaged(remote: Remote, remotes: readonly Remote[]): Promise<void> {
+    if (this.#loadConfigSupport === null)
+      return this.#server.log("warn", "", "config_keys has no effect in an embedded server");
+    this.#manage ??= await this.#loadConfigSupport();
+    const entry = [...this.#open.values()].find(({ device }) => hasConfigKeys(device.options));
+    if (entry === undefined || this.#open.has(remote)) return;
+    const { device } = entry;
+    if (remotes.includes(device.remote) || device.remote.account !== remote.account) return;
+    this.#open.delete(device.remote);
+    this.#open.set(remote, entry);
+    device.remote = remote;
+  }
+
   async #update(remote: Remote): Promise<void> {
     const options = remote.options.fleet;
     const name = this.#nameOf(remote);
@@ -102,7 +126,7 @@ export class FleetDevices {
       this.#open.get(remote) ?? (await this.#openQueue(remote, name, options, path));
     const hasChanged = String(device.options.subjects) !== String(options.subjects);
     this.#server.drive(() => {
-      device.configure(options);
+      device.configure(options, this.#manage);
       const link = upLinkOf(remote);
       if (link !== null && (hasChanged || device.link !== link)) this.linkUp(remote, link);
     });
@@ -123,6 +147,7 @@ export class FleetDevices {
       unlock = () => disk?.close();
       this.#folders.record(remote.options, path);
       const device = new FleetDevice(this.#server, remote, name, options, disk ?? new MemoryDisk());
+      device.configure(options, this.#manage);
       const entry = { device, path, unlock };
       this.#open.set(remote, entry);
       const content = `${device.waiting} waiting in ${disk?.describe("") ?? "memory"}`;

@@ -1,10 +1,11 @@
 /** What a remote's login says about its device: the name, and when the JWT expires. */
 import { decoratedJwt, publicKeyOfSeed, unverifiedClaims } from "../../auth/index.ts";
-import type { LeafRemoteOptions } from "../../config/index.ts";
+import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import type { Credentials } from "../../core/index.ts";
 import type { LeafPlatform } from "../../leaf/runtime/platform.ts";
 import { credentialsInUrl } from "../../leaf/remotes/credentials.ts";
 import { PLACEHOLDER } from "../../leaf/remotes/token-login.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 
 const text = (claim: unknown): string => (typeof claim === "string" ? claim : "");
 
@@ -14,6 +15,10 @@ export interface DeviceLogin {
   /** In seconds since 1970, or 0. */
   readonly expires: number;
 }
+
+/** A URL without its login, and without its path, which may contain a token. */
+export const hubUrl = ({ scheme, host, port }: ServerUrl): string =>
+  `${scheme}://${joinHostPort(host, port)}`;
 
 /** A user without a password is a token, and no name. */
 export function loginOf({

@@ -13,6 +13,7 @@ import type { Platform } from "../../leaf/runtime/platform.ts";
 import type { LeafRemotes } from "../../leaf/remotes/leaf-remotes.ts";
 import type { OpenDisk, SpoolSlot } from "../../leaf/spool/slot.ts";
 import type { MovesHost } from "../node/spool/folder-moves.ts";
+import type { ManageConfig } from "./device.ts";
 import type { FleetDevices } from "./devices.ts";
 
 export interface FleetServer extends MovesHost {
@@ -34,6 +35,8 @@ export class FleetSlot extends FeatureSlot {
   /** A simulation replaces it before the start. */
   openDisk: OpenDisk = async (path) =>
     (await import("../../storage/node/node-disk.ts")).openNodeDisk(path);
+  /** Loads the support for `config_keys`. Only a process that owns its configuration file sets it. */
+  loadConfigSupport: (() => Promise<ManageConfig>) | null = null;
   readonly #server: FleetServer;
   readonly #warned = new WeakSet<Account>();
 
@@ -63,7 +66,8 @@ export class FleetSlot extends FeatureSlot {
 
   async #load(): Promise<void> {
     const { FleetDevices } = await import("./devices.ts");
-    if (!this.isStopped) this.devices ??= new FleetDevices(this.#server, this.openDisk);
+    if (!this.isStopped)
+      this.devices ??= new FleetDevices(this.#server, this.openDisk, this.loadConfigSupport);
   }
 
   #linkUp(link: Link): void {

@@ -7,6 +7,7 @@ import { remoteHealth, type SpoolView } from "../../monitoring/index.ts";
 import { spoolProblems } from "../../monitoring/link-health.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import { FROND_VERSION } from "../../leaf/runtime/version.ts";
+import { hubUrl } from "./login.ts";
 import type { FleetServer } from "./slot.ts";
 
 const MAX_PROBLEMS = 4;
@@ -92,6 +93,7 @@ export function deviceStatus(
       last_error: short(remote.lastErrorText),
       last_error_age: seconds(now - (remote.lastErrorAt ?? now)),
     }),
+    hub_url: short(hubUrl(remote.currentUrl)),
     ...(expiries.jwt > 0 && { jwt_expires: expiries.jwt }),
     ...(expiries.cert > 0 && { cert_expires: expiries.cert }),
   };

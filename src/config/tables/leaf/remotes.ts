@@ -12,6 +12,7 @@ import type {
   PendingPolicy,
   ServerUrl,
 } from "../../options.ts";
+import { hasConfigKeys } from "../../fleet-options.ts";
 import { subjectList } from "../permissions.ts";
 import { loginFault, type RemoteLogin, secretFunctions, withLogin } from "../../remote-login.ts";
 import {
@@ -540,6 +541,8 @@ export const remotes: Kind<readonly LeafRemoteOptions[]> = {
         reading.error(place, `duplicate remote ${remoteName(remote, writtenUrls(item))}`);
         continue;
       }
+      if (hasConfigKeys(remote.fleet) && result.some((other) => hasConfigKeys(other.fleet)))
+        reading.error(item, "only one remote may have config_keys");
       identities.add(identity);
       result.push(remote);
     }

@@ -58,21 +58,14 @@ export async function tryLogin(
   remoteOptions: LeafRemoteOptions,
   inspection?: Inspection,
 ): Promise<Login> {
-  const { FrondServer } = await import("../../../../server/server.ts");
-  const logger = { debugEnabled: false, traceEnabled: false, log: () => undefined };
+  const { TrialLogin } = await import("../../../../server/fleet/trial-login.ts");
   const reconnect = Math.min(options.leafnodes.reconnect, MAX_RECONNECT);
   const leafnodes = { ...options.leafnodes, reconnect };
-  // A server that is not started opens no port and no store.
-  const server = new FrondServer({ ...options, leafnodes }, { logger, origin });
-  // These names keep the hub from replacing the device's link, and a Frond hub from listing this one.
-  const serverId = `${server.serverId}-check`;
-  Object.assign(server.engine.options, { serverId, serverName: serverId, clusterName: "" });
-  await server.prepare();
-  const remote = server.remotes.add({ ...remoteOptions, fleet: null, spool: null });
+  const trial = new TrialLogin({ options: { ...options, leafnodes }, origin });
   try {
-    return await outcomeOf(remote, inspection);
+    return await outcomeOf(await trial.dial(remoteOptions), inspection);
   } finally {
-    await server.stop();
+    await trial.server.stop();
   }
 }
 

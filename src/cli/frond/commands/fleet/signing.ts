@@ -1,5 +1,5 @@
 /** The office's side of a configuration change: its key file, and signing. */
-import { existsSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import {
   decodeSeed,
@@ -16,6 +16,7 @@ import {
   isCredentialsName,
 } from "../../../../fleet/contract/change.ts";
 import { NodeCrypto } from "../../../../server/node/crypto.ts";
+import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { CliError } from "../../errors.ts";
 
@@ -39,7 +40,7 @@ export function readConfigKey(path: string): ConfigKey {
 export function ensureConfigKey(path: string): ConfigKey {
   if (!existsSync(path)) {
     const seed = encodeSeed("user", CRYPTO.randomBytes(32));
-    writeFileSync(path, `${seed}\n`, { mode: 0o600, flag: "wx", flush: true });
+    writeAtomicallySync(path, `${seed}\n`);
   }
   return readConfigKey(path);
 }

@@ -1,0 +1,172 @@
+/** Takes a device's `frond.config` requests from its queue in order, and proves, commits and answers each. */
+import {
+  messageOf,
+  type Millis,
+  printable,
+  type Timer,
+  utf8Bytes,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import { CONFIG_SUBJECT, withoutSeeds } from "../contract/change.ts";
+import type { Device, ServerRequests } from "../device/device.ts";
+import { resultOf } from "../device/headers.ts";
+import type { Command } from "../device/queue.ts";
+import type { Candidate, ConfigHost, Verdict } from "./host.ts";
+import { Proof } from "./proof.ts";
+
+const POLL_INTERVAL: Millis = 50;
+/** Each proof costs a login, so the pause doubles while proofs stay undecided. */
+const [MIN_PAUSE, MAX_PAUSE]: readonly [Millis, Millis] = [250, 3_600_000];
+const MAX_REASON = 1000;
+
+/** In `counting`, the attempt is being synced, so that a change that crashes the server is not repeated forever. */
+type State =
+  | { readonly name: "idle" | "closed" }
+  | { readonly name: "counting" | "committing"; readonly command: Command }
+  | {
+      readonly name: "proving";
+      readonly command: Command;
+      readonly candidate: Candidate;
+      readonly proof: Proof;
+    };
+
+export class ConfigChanges implements ServerRequests {
+  readonly #device: Device;
+  readonly #config: ConfigHost;
+  readonly #timer: Timer;
+  readonly #waiting = new Set<Command>();
+  #state: State = { name: "idle" };
+  #retry = { at: 0, pause: MIN_PAUSE };
+
+  constructor(device: Device, config: ConfigHost) {
+    this.#device = device;
+    this.#config = config;
+    this.#timer = device.host.port.timer(() => this.check());
+    const { queue } = device;
+    config.cleanUp();
+    for (const command of queue.commands.values()) {
+      if (!this.takes(command)) continue;
+      // A crash may have come between the commit and the answer, even in the last attempt.
+      const begun = queue.attempts.has(command) ? queue.read(command) : null;
+      if (begun && config.isRunning(begun.payload)) this.#answer(command, null);
+      else this.#waiting.add(command);
+    }
+  }
+
+  /** It does not depend on `fleet.subjects`, which a change can get wrong. */
+  takes({ request, subject }: Command): boolean {
+    return request !== null && subject.endsWith(`.${CONFIG_SUBJECT}`);
+  }
+
+  add(command: Command): void {
+    this.#waiting.add(command);
+    this.#checkSoon();
+  }
+
+  check(): void {
+    const state = this.#state;
+    if (state.name === "idle") return this.#beginNext();
+    if (state.name !== "proving") return;
+    const { command, candidate, proof } = state;
+    const verdict = proof.advance();
+    if (verdict === null) return this.#checkSoon();
+    proof.close();
+    if (verdict.kind !== "passed") return this.#end(command, verdict);
+    this.#state = { name: "committing", command };
+    candidate.commit((result) => this.#end(command, result));
+  }
+
+  /** An orderly stop costs no attempt. A commit continues, and the next start answers it. */
+  close(): void {
+    const state = this.#state;
+    this.#state = { name: "closed" };
+    this.#timer.cancel();
+    if (state.name !== "counting" && state.name !== "proving") return;
+    if (state.name === "proving") state.proof.close();
+    this.#config.cleanUp();
+    this.#device.queue.countAttempt(state.command, -1, false);
+  }
+
+  #beginNext(): void {
+    const { queue, hub, host } = this.#device;
+    for (const command of this.#waiting) {
+      const validity = queue.commands.has(command.seq) ? queue.screen(command) : "removed";
+      if (validity === "removed") {
+        this.#forget(command);
+        continue;
+      }
+      const isDue = host.now() >= this.#retry.at || this.#waiting.size > 1;
+      if (validity !== "valid" || hub === null || queue.error !== "" || !isDue) return;
+      this.#state = { name: "counting", command };
+      queue.countAttempt(command, 1, false);
+      return queue.sync((error) => host.defer(() => this.#prepare(command, error === null)));
+    }
+  }
+
+  #prepare(command: Command, isCounted: boolean): void {
+    if (this.#state.name !== "counting") return;
+    const { queue, hub } = this.#device;
+    const payload = isCounted ? queue.read(command)?.payload : undefined;
+    if (payload === undefined || hub === null) {
+      const reason = hub === null ? "the link ended" : "the command queue's disk failed";
+      return this.#end(command, { kind: "undecided", reason });
+    }
+    if (this.#config.isRunning(payload)) return this.#end(command, { kind: "passed" });
+    try {
+      const candidate = this.#config.prepare(Uint8Array.from(payload));
+      const proof = new Proof(this.#device, hub, candidate.addresses);
+      this.#state = { name: "proving", command, candidate, proof };
+      this.#checkSoon();
+    } catch (error) {
+      this.#end(command, { kind: "failed", reason: messageOf(error) });
+    }
+  }
+
+  #end(command: Command, verdict: Verdict): void {
+    this.#config.cleanUp();
+    if (this.#state.name === "closed") return;
+    this.#state = { name: "idle" };
+    this.#checkSoon();
+    if (!this.#device.queue.commands.has(command.seq)) return;
+    if (verdict.kind === "undecided") this.#postpone(command, verdict.reason);
+    else this.#answer(command, verdict.kind === "passed" ? null : verdict.reason);
+  }
+
+  /** A change whose proof always ends the link must not block its correction. */
+  #postpone(command: Command, reason: string): void {
+    const [{ queue, host }, { pause }] = [this.#device, this.#retry];
+    if (this.#waiting.size === 1) queue.countAttempt(command, -1, false);
+    else if (queue.attempts.get(command) === command.request?.attempts)
+      return this.#answer(command, `${reason} in its last attempt, and a later change is waiting`);
+    this.#retry = { at: host.now() + pause, pause: Math.min(2 * pause, MAX_PAUSE) };
+    this.#log("notice", command, `will be tried again, because ${reason}`);
+  }
+
+  /** `failure` is null for a change that is in use. */
+  #answer(command: Command, failure: string | null): void {
+    const isDone = failure === null;
+    // A syntax error can quote any local file that the new text includes.
+    const text = isDone
+      ? `serial ${this.#config.serial} is in use`
+      : printable(withoutSeeds(failure).trim().replaceAll("\n", "; ")).slice(0, MAX_REASON);
+    const { header } = isDone ? resultOf("done") : resultOf("failed", utf8ToLatin1(text));
+    // The status comes first, so that the fleet's list is up to date when the office has the answer.
+    if (isDone) this.#device.report();
+    this.#device.queue.answer(command.seq, { header, payload: utf8Bytes(text) });
+    this.#forget(command);
+    this.#log(isDone ? "notice" : "warn", command, `${isDone ? "is done" : "has failed"}: ${text}`);
+  }
+
+  #forget(command: Command): void {
+    this.#waiting.delete(command);
+    this.#retry = { at: 0, pause: MIN_PAUSE };
+  }
+
+  #log(level: "notice" | "warn", { request }: Command, text: string): void {
+    this.#device.host.log(level, `The configuration change ${request?.id} ${text}`);
+  }
+
+  #checkSoon(): void {
+    this.#timer.set(this.#device.host.now() + POLL_INTERVAL);
+  }
+}

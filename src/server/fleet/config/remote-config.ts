@@ -1,0 +1,206 @@
+/** Gives the handling of configuration changes the server's options, files and reloads. */
+import { basename } from "node:path";
+import { decoratedJwt, parseCredentials, signatureFault } from "../../../auth/index.ts";
+import { credsText } from "../../../auth/keys/creds-text.ts";
+import type { LoadedOptions, OptionsOrigin, ServerUrl } from "../../../config/index.ts";
+import { messageOf } from "../../../core/index.ts";
+import { ConfigChanges } from "../../../fleet/config/changes.ts";
+import type { Address, Candidate, ConfigHost, Verdict } from "../../../fleet/config/host.ts";
+import {
+  type Change,
+  isCredentialsName,
+  readChange,
+  serialOf,
+  withSerial,
+} from "../../../fleet/contract/change.ts";
+import type { Device } from "../../../fleet/device/device.ts";
+import { ConfigFolder } from "../../node/fleet/config-folder.ts";
+import { querySystem } from "../../node/system-query.ts";
+import type { FrondServer } from "../../server.ts";
+import type { FleetDevice, ManageConfig, ManagedConfig } from "../device.ts";
+import { configuredLogin, hubUrl } from "../login.ts";
+import { backlogFault, type Managed, managedOf, optionsFault } from "./rules.ts";
+import { AddressTrial } from "./trial.ts";
+
+/** The process that has loaded the server's configuration. */
+export interface ConfigProcess {
+  running(): LoadedOptions;
+  /** Loads the files and flags as a start would, if the file at the absolute `path` had this text. */
+  loadWith(path: string, text: string): LoadedOptions;
+  /** No other reload runs during `work`. */
+  betweenReloads<T>(work: () => Promise<T>): Promise<T>;
+  apply(next: LoadedOptions): Promise<void>;
+}
+
+export const configSupport =
+  (server: FrondServer, process: ConfigProcess): ManageConfig =>
+  (owner, device) =>
+    new RemoteConfig(server, process, owner, device);
+
+class RemoteConfig implements ConfigHost, ManagedConfig {
+  serial = 0;
+  readonly requests: ConfigChanges;
+  readonly #server: FrondServer;
+  readonly #process: ConfigProcess;
+  readonly #owner: FleetDevice;
+  /** The folder of the last change. A reload may since have moved `config_keys` to another file. */
+  #staged: ConfigFolder;
+
+  constructor(server: FrondServer, process: ConfigProcess, owner: FleetDevice, device: Device) {
+    this.#server = server;
+    this.#process = process;
+    this.#owner = owner;
+    this.#staged = this.#folder;
+    this.reloaded();
+    this.requests = new ConfigChanges(device, this);
+  }
+
+  reloaded(): void {
+    this.serial = querySystem(() => serialOf(this.#folder.readConfig()), this.serial);
+  }
+
+  isRunning(payload: Uint8Array): boolean {
+    try {
+      const change = this.#read(payload);
+      const text = withSerial(change.config, change.serial);
+      const isSame = change.serial === this.serial && isSameText(text, this.#folder.readConfig());
+      return isSame && this.#missingFiles(change).size === 0;
+    } catch {
+      // `prepare` reports the reason.
+      return false;
+    }
+  }
+
+  prepare(payload: Uint8Array): Candidate {
+    this.cleanUp();
+    const change = this.#readNewer(payload);
+    this.#staged = this.#folder;
+    this.#staged.stage(withSerial(change.config, change.serial), this.#missingFiles(change));
+    const next = managedOf(this.#load(change));
+    const commit = async (done: (verdict: Verdict) => void): Promise<void> => {
+      const verdict = await this.#process
+        .betweenReloads(() => this.#commit(payload, next))
+        .catch((error: unknown): Verdict => ({ kind: "failed", reason: messageOf(error) }));
+      this.#server.drive(() => done(verdict));
+    };
+    return { addresses: this.#addressesOf(next), commit: (done) => void commit(done) };
+  }
+
+  cleanUp(): void {
+    try {
+      this.#staged.cleanUp();
+    } catch (error) {
+      const text = `Cannot clean up after a configuration change: ${messageOf(error)}`;
+      this.#server.log("error", "", text);
+    }
+  }
+
+  get #folder(): ConfigFolder {
+    const { options, origin } = this.#server;
+    return new ConfigFolder(managedOf({ options, origin: origin as OptionsOrigin }).path);
+  }
+
+  #read(payload: Uint8Array): Change {
+    const isSigned = (key: string, nonce: string, signature: string): boolean =>
+      signatureFault(this.#server.crypto, key, signature, { nonce, kind: "client" }) === null;
+    return readChange(payload, this.#owner.options.configKeys ?? [], isSigned);
+  }
+
+  #readNewer(payload: Uint8Array): Change {
+    const change = this.#read(payload);
+    const serial = Math.max(this.serial, serialOf(this.#folder.readConfig()));
+    if (change.serial > serial) return change;
+    throw new Error(`the device has serial ${serial}, so this change needs a higher one`);
+  }
+
+  /** Throws if a file exists with other content. */
+  #missingFiles({ files }: Change): Map<string, string> {
+    const missing = new Map<string, string>();
+    for (const [name, text] of Object.entries(files)) {
+      const [present, isLogin] = [this.#folder.read(name), isCredentialsName(name)];
+      const content = isLogin ? decoratedJwt : String;
+      if (present === null)
+        missing.set(name, isLogin ? credsText(content(text), this.#seed()) : text);
+      else if (!isSameText(content(present), content(text)))
+        throw new Error(`${name} exists with other content: give the new file another name`);
+    }
+    return missing;
+  }
+
+  #seed(): string {
+    const { credentials, nkey } = this.#owner.remote.options;
+    if (nkey !== null) return nkey;
+    if (credentials === null) throw new Error("the device has no seed for a .creds file");
+    const login = parseCredentials(this.#server.platform.files.readCredentials(credentials));
+    if (typeof login === "string") throw new Error(`${basename(credentials)} ${login}`);
+    return login.seed;
+  }
+
+  /** Throws if the new text does not load, or alters what must stay. */
+  #load({ config, serial, key }: Change): LoadedOptions {
+    const running = managedOf(this.#process.running());
+    const loaded = this.#process.loadWith(running.path, withSerial(config, serial));
+    const next = managedOf(loaded);
+    const state = this.#server.spools.service?.ofRemote(this.#owner.remote.identity)?.state;
+    const [old, spool] = [running.remote.spool, next.remote.spool];
+    const fault =
+      optionsFault(running, next, key) ??
+      this.#nameFault(next) ??
+      (state && old && spool && backlogFault(state, old, spool));
+    if (fault) throw new Error(fault);
+    return loaded;
+  }
+
+  /** Each URL may have its own login. The proof reports credentials that cannot be read. */
+  #nameFault({ remote, options }: Managed): string | undefined {
+    for (const url of remote.urls) {
+      const login = configuredLogin(
+        { ...remote, urls: [url, ...remote.urls] },
+        this.#server.platform,
+      );
+      const name = remote.fleet?.name ?? (login && (login.name || (options.serverName ?? "")));
+      if (name !== null && name !== this.#owner.name)
+        return `a change may not alter the device's name, which would be ${JSON.stringify(name)}`;
+    }
+    return undefined;
+  }
+
+  /** The address in use comes first, because it is the likeliest to answer. */
+  #addressesOf(next: Managed): Address[] {
+    const { remote, name } = this.#owner;
+    const placeOf = (url: ServerUrl): string => hubUrl(url) + url.path;
+    const rank = (url: ServerUrl): number => Number(placeOf(url) !== placeOf(remote.currentUrl));
+    return next.remote.urls
+      .toSorted((a, b) => rank(a) - rank(b))
+      .map((url) => ({
+        text: hubUrl(url),
+        isNew: !remote.options.urls.map(placeOf).includes(placeOf(url)),
+        logIn: () => new AddressTrial(next, url, name, this.#server.platform),
+      }));
+  }
+
+  /** All checks are repeated, because the backlog may have grown and the files may have been edited. */
+  async #commit(payload: Uint8Array, proven: Managed): Promise<Verdict> {
+    const [before, change] = [this.#process.running(), this.#readNewer(payload)];
+    const next = this.#load(change);
+    const isProven =
+      next.origin.digest === proven.origin.digest && managedOf(next).path === proven.path;
+    if (!isProven || this.#missingFiles(change).size > 0)
+      return { kind: "undecided", reason: "the device's files were edited" };
+    await this.#process.apply(next);
+    try {
+      this.#staged.commit();
+    } catch (error) {
+      await this.#process.apply(before);
+      throw error;
+    }
+    this.serial = change.serial;
+    return { kind: "passed" };
+  }
+}
+
+/** An office's checkout may change line endings, or add a byte order mark. */
+function isSameText(...texts: [string, string]): boolean {
+  const [a, b] = texts.map((text) => text.replaceAll("\r\n", "\n").trim());
+  return a === b;
+}

@@ -1,0 +1,65 @@
+/** The second connection of a proof: it dials one address, and only listens for the device's receipts. */
+import type { ServerUrl } from "../../../config/index.ts";
+import { type Link, messageOf, utf8ToLatin1 } from "../../../core/index.ts";
+import type { Trial } from "../../../fleet/config/host.ts";
+import { inboxPrefix } from "../../../fleet/contract/names.ts";
+import { contentOf, receiptId } from "../../../fleet/device/headers.ts";
+import type { Remote } from "../../../leaf/remotes/remote.ts";
+import type { ServerPlatform } from "../../node/platform.ts";
+import { TrialLogin } from "../trial-login.ts";
+import type { Managed } from "./rules.ts";
+
+const MAX_RECEIPTS = 32;
+
+/** Engines share scratch buffers, so it starts and stops in a microtask, outside the device's engine call. */
+export class AddressTrial implements Trial {
+  #login: TrialLogin | null = null;
+  #remote: Remote | null = null;
+  #error = "";
+  #receipts: readonly string[] = [];
+
+  constructor(config: Managed, url: ServerUrl, name: string, platform: ServerPlatform) {
+    this.#dial(config, url, name, platform).catch(this.#failed);
+  }
+
+  get link(): Link | null {
+    return this.#remote?.state === "up" ? this.#remote.link : null;
+  }
+
+  get failure(): string {
+    if (this.#remote === null) return this.#error;
+    const { attempts, flaps, state, lastFailure, lastErrorText } = this.#remote;
+    // A remote may get in at its second attempt, with a token's other form or another certificate name.
+    const hasOtherWay = state !== "waiting" || lastFailure?.cause === "certificate_name";
+    const hasFailed = flaps > 0 || attempts > Number(hasOtherWay);
+    return hasFailed ? lastErrorText || "the connection ended" : "";
+  }
+
+  hasHeard(receipt: string): boolean {
+    return this.#receipts.includes(receipt);
+  }
+
+  close(): void {
+    queueMicrotask(() => void this.#login?.server.stop().catch(this.#failed));
+  }
+
+  readonly #failed = (error: unknown): void => void (this.#error = messageOf(error));
+
+  async #dial(
+    config: Managed,
+    url: ServerUrl,
+    name: string,
+    platform: ServerPlatform,
+  ): Promise<void> {
+    await Promise.resolve();
+    this.#login = new TrialLogin(config, {
+      platform,
+      subject: utf8ToLatin1(`${inboxPrefix(name)}*`),
+      received: (m) => {
+        const receipt = receiptId(contentOf(m).header);
+        if (receipt !== "") this.#receipts = [...this.#receipts, receipt].slice(-MAX_RECEIPTS);
+      },
+    });
+    this.#remote = await this.#login.dial(config.remote, url);
+  }
+}
