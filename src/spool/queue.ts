@@ -58,6 +58,8 @@ export class SpoolQueue {
   readonly recoveredSize: number;
   /** The record just appended, in the log's write buffer. It is valid until the log changes. */
   readonly newest = new SpoolRecord();
+  /** The lowest sequence that was removed since the `SyncSchedule` has reset it. */
+  lowestRemoved = Infinity;
   readonly #host: SpoolHost;
   readonly #label: string;
   readonly #writer: RecordWriter;
@@ -260,13 +262,16 @@ export class SpoolQueue {
     const { index } = this.log;
     if (!index.seek(seq)) return false;
     this.#bytes -= FRAME_HEADER_BYTES + index.length;
+    if (seq < this.lowestRemoved) this.lowestRemoved = seq;
     return this.log.remove(seq);
   }
 
   /** Removes the messages in `[from, to]`. */
   removeRange(from: number, to: number): void {
     const { index } = this.log;
-    if (from < to && index.next(0) >= from) {
+    const first = from < to ? index.next(0) : 0;
+    if (first > 0 && first >= from) {
+      if (first <= to && first < this.lowestRemoved) this.lowestRemoved = first;
       this.log.removeBelow(to + 1);
       this.#recount();
       return;

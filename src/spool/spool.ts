@@ -20,6 +20,7 @@ import { Lane } from "./sending/lane.ts";
 import { Sender, type SenderOwner } from "./sending/sender.ts";
 import type { SharedLimit } from "./shared-limit.ts";
 import { SubjectIndex } from "./subject-index.ts";
+import { SyncSchedule } from "./sync-schedule.ts";
 import { Timestamps } from "./time/timestamps.ts";
 import type { DiscardReason, Removal, SpoolEvent, SpoolSettings, SpoolState } from "./types.ts";
 import { tooLarge, Warnings } from "./warnings.ts";
@@ -73,9 +74,7 @@ export class Spool implements SenderOwner, HubOwner {
   #wasFull = false;
   /** The size of the newest message. The spool is full if another one of this size does not fit. */
   #lastSize: number;
-  /** A sync was requested for the messages up to this sequence. */
-  #syncRequested = 0;
-  #syncAt: Millis = Infinity;
+  readonly #syncs: SyncSchedule;
   #shared: SharedLimit | null = null;
   #wakeAt: Millis = Infinity;
   #cancelWake: (() => void) | null = null;
@@ -94,6 +93,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.settings = settings;
     this.prefix = new Prefix(settings.prefix ?? "");
     this.queue = new SpoolQueue(host, place);
+    this.#syncs = new SyncSchedule(this.queue);
     this.#outlook = new Outlook(this.queue);
     this.stored = new StoredSubjects(this.queue.log);
     this.budget = new Budget(host.now());
@@ -166,7 +166,7 @@ export class Spool implements SenderOwner, HubOwner {
     const before = this.settings;
     this.settings = settings;
     this.#hasOverflowed = false;
-    if (settings.sync !== before.sync) this.#syncAt = Infinity;
+    if (settings.sync !== before.sync) this.#syncs.at = Infinity;
     if (settings.confirm === "hub") this.stored.clear();
     this.payload.reset();
     this.#switchTimes();
@@ -239,6 +239,7 @@ export class Spool implements SenderOwner, HubOwner {
     const hub = (this.hub = new Hub(this, link));
     this.#senders = this.#lanes.map((lane) => new Sender(this, lane, hub, peerOf(lane.isUrgent)));
     this.#hasBacklog = this.queue.count > 0;
+    this.#syncs.linkUp();
     this.times?.linkUp(this.now);
     return hub;
   }
@@ -276,10 +277,10 @@ export class Spool implements SenderOwner, HubOwner {
     this.hub?.begin(now);
     let nextSend = Math.min(this.index.scan() ? now : Infinity, this.#send(now));
     nextSend = Math.min(nextSend, this.hub?.end(now) ?? Infinity);
-    this.#sync(now);
+    this.#syncs.run(now, this.settings.sync);
     this.#report();
     this.#shared?.report(this, this.queue.bytes);
-    this.#wake(Math.min(nextSend, this.#syncAt, now + this.#untilExpiry), now);
+    this.#wake(Math.min(nextSend, this.#syncs.at, now + this.#untilExpiry), now);
   }
 
   /** Whether the messages up to `seq` are as durable as `sync` promises. */
@@ -301,6 +302,7 @@ export class Spool implements SenderOwner, HubOwner {
     const flying = this.flying.filter((seq) => !this.queue.has(seq));
     for (const seq of flying) this.#senders.some((sender) => sender.removed(seq, "purged"));
     this.#removed.purged += count - flying.length;
+    if (count > 0) this.#syncs.at = this.now;
     this.#hasOverflowed = false;
     this.#host.log("notice", `Purged ${count} messages on "${subject}" from ${this.#place.label}`);
     return count;
@@ -316,6 +318,7 @@ export class Spool implements SenderOwner, HubOwner {
   }
 
   delivered(): void {
+    this.#syncs.hasDelivered = true;
     this.#hasOverflowed = false;
   }
 
@@ -476,20 +479,6 @@ export class Spool implements SenderOwner, HubOwner {
     if (settings.maxAge === 0 || queue.count === 0) return Infinity;
     const age = this.#record.seq > 0 ? queue.ageOf(this.#record) : Infinity;
     return Math.max(settings.maxAge - age, EXPIRY_INTERVAL);
-  }
-
-  #sync(now: Millis): void {
-    const { log } = this.queue;
-    if (this.#syncRequested === log.lastSeq || this.queue.isUnused) return;
-    const { sync } = this.settings;
-    if (sync !== "always" && this.#syncAt === Infinity) this.#syncAt = now + sync;
-    if (sync !== "always" && now < this.#syncAt) return;
-    this.#syncAt = Infinity;
-    if (log.failure !== null) return;
-    this.#syncRequested = log.lastSeq;
-    log.sync((error) => {
-      if (error !== null) this.#syncRequested = -1;
-    });
   }
 
   /** Checks the clock and requests to purge. Call it now and then while the spool has messages. */

@@ -1,5 +1,5 @@
 /** When a spool writes its confirmations, and what a crash repeats. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { SpoolSettings } from "../../src/spool/index.ts";
 import { Harness, numbers } from "./harness.ts";
@@ -49,3 +49,43 @@ test("a sequence that a power failure has lost gets a new ID", () => {
   }
   equal(new Set(hub.arrived.map(idOf)).size, 60);
 });
+
+for (const sync of ["always", 5000, 120_000] as const) {
+  test(`short contacts between power cuts shrink a backlog (sync: ${sync})`, () => {
+    const h = new Harness({ confirm: "hub", sync }, 1, 1 << 20);
+    for (const body of numbers(1, 100)) h.publish("t.a", body);
+    h.restart("stop");
+    for (let left = 90; left >= 0; left -= 10) {
+      h.connect("t.a").window = 10;
+      h.confirm();
+      h.confirm();
+      h.advance(left === 0 ? 10 : 2010);
+      h.restart("powerOff");
+      equal(h.spool.queue.count, left);
+    }
+  });
+
+  test(`a late confirmation and a purge survive a power cut (sync: ${sync})`, () => {
+    const h = new Harness({ confirm: "hub", sync }, 1, 1 << 20);
+    for (let round = 0; round < 10; round++) {
+      h.connect("t.a");
+      h.confirm();
+      h.publish("t.a", "late");
+      h.advance(sync === "always" ? 100 : sync + 100);
+      if (round % 2 === 0) h.confirm();
+      else h.spool.purge();
+      h.spool.run();
+      h.advance(5010);
+      h.restart("powerOff");
+      equal(h.spool.queue.count, 0);
+    }
+  });
+
+  test(`the confirmations of a reading a second cost no extra sync (sync: ${sync})`, () => {
+    const hub = site({ sync });
+    publish(hub, 240, 1000);
+    const { syncs } = hub.h.disk.counts;
+    // The mark is synced when its date changes, once a minute.
+    ok(syncs <= 6 + 240_000 / (sync === "always" ? 1000 : sync), `${syncs} syncs`);
+  });
+}

@@ -72,8 +72,10 @@ export class StoredSpool {
     const count = this.read().countOf(subject);
     if (count === 0) return 0;
     const request = join(this.path, PURGE_FILE);
-    writeAtomicallySync(request, subject, { mode: 0o666, keepsOwner: true });
-    writeAtomicallySync(join(this.#directory, PURGE_FILE), "", { mode: 0o666, keepsOwner: true });
+    // A request that outlived a power cut would purge later messages.
+    const options = { mode: 0o666, keepsOwner: true, syncs: "nothing" } as const;
+    writeAtomicallySync(request, subject, options);
+    writeAtomicallySync(join(this.#directory, PURGE_FILE), "", options);
     for (const end = performance.now() + PURGE_TIMEOUT; existsSync(request);) {
       await sleep(PURGE_POLL_INTERVAL);
       if (performance.now() < end) continue;

@@ -1,0 +1,81 @@
+/**
+ * Decides when a spool's log is synced. Unsynced messages are lost in a power cut, and unsynced removals
+ * are undone. Each sync wears the disk, so only the delivery of a backlog is synced before `sync` asks.
+ */
+import type { Millis } from "../core/index.ts";
+import type { SpoolQueue } from "./queue.ts";
+import type { SpoolSettings } from "./types.ts";
+
+/** How long the delivery of a backlog stays unsynced. With `always`, this applies to any removal. */
+const REMOVAL_DELAY: Millis = 2000;
+/** While the link is up, a message joins the backlog after one to two times this wait. */
+const BACKLOG_AGE: Millis = 10_000;
+
+export class SyncSchedule {
+  /** The time of the next sync. */
+  at: Millis = Infinity;
+  /** Messages were delivered since the last `run`. The evictions of a full spool can wait. */
+  hasDelivered = false;
+  readonly #queue: SpoolQueue;
+  /** A sync was requested for the messages up to this sequence. */
+  #requestedSeq = 0;
+  #hasRemovals = false;
+  /** The last sequence of the backlog. */
+  #backlogEnd = 0;
+  /** The last sequence at an earlier time, and at the last append. */
+  readonly #aging = { seq: 0, since: 0 };
+  readonly #newest = { seq: 0, since: 0 };
+
+  constructor(queue: SpoolQueue) {
+    this.#queue = queue;
+  }
+
+  linkUp(): void {
+    this.#backlogEnd = this.#queue.log.lastSeq;
+  }
+
+  /** Starts a sync if one is due. */
+  run(now: Millis, sync: SpoolSettings["sync"]): void {
+    const queue = this.#queue;
+    if (queue.isUnused) return;
+    this.#ageMessages(now);
+    this.at = Math.min(this.at, now + this.#delay(sync));
+    if (now < this.at) return;
+    this.at = Infinity;
+    if (queue.log.failure !== null) return;
+    this.#requestedSeq = queue.log.lastSeq;
+    this.#hasRemovals = false;
+    queue.log.sync((error) => {
+      if (error !== null) this.#requestedSeq = -1;
+    });
+  }
+
+  /** How long the changes so far may stay unsynced. */
+  #delay(sync: SpoolSettings["sync"]): Millis {
+    const queue = this.#queue;
+    const interval = sync === "always" ? 0 : sync;
+    const isBacklogShrinking = this.hasDelivered && queue.lowestRemoved <= this.#backlogEnd;
+    this.#hasRemovals ||= queue.lowestRemoved < Infinity;
+    this.hasDelivered = false;
+    queue.lowestRemoved = Infinity;
+    if (isBacklogShrinking) return queue.count === 0 ? 0 : Math.min(interval, REMOVAL_DELAY);
+    if (this.#requestedSeq !== queue.log.lastSeq) return interval;
+    // With `always`, the next message's sync usually comes first.
+    return this.#hasRemovals ? interval || REMOVAL_DELAY : Infinity;
+  }
+
+  #ageMessages(now: Millis): void {
+    const { lastSeq } = this.#queue.log;
+    const [aging, newest] = [this.#aging, this.#newest];
+    if (now - aging.since >= BACKLOG_AGE) {
+      this.#backlogEnd = Math.max(this.#backlogEnd, aging.seq);
+      aging.seq = lastSeq;
+      aging.since = now;
+    }
+    if (now - newest.since >= BACKLOG_AGE)
+      this.#backlogEnd = Math.max(this.#backlogEnd, newest.seq);
+    if (newest.seq === lastSeq) return;
+    newest.seq = lastSeq;
+    newest.since = now;
+  }
+}
