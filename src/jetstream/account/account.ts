@@ -4,6 +4,7 @@ import { AccountContext, type ServerContext } from "../base/context.ts";
 import { apiError } from "../base/errors.ts";
 import type { Closable } from "../base/host.ts";
 import { recoverConsumers } from "../consumer/index.ts";
+import { skipSequencesOfSessions } from "../stream/mqtt-sessions.ts";
 import { attachSourcing } from "../sourcing/index.ts";
 import type { MessageStore, StorageKind, StreamStorage } from "../store/index.ts";
 import { settingsOf, type StreamConfig } from "../stream/config.ts";
@@ -121,6 +122,7 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
     for (const stream of this.streams.values()) {
       // Before the consumers, because recovery may shorten a mirror.
       finish(attachSourcing(stream));
+      skipSequencesOfSessions(stream);
       recoverConsumers(stream);
       finish(stream.start());
     }

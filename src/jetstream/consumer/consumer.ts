@@ -18,6 +18,7 @@ import { bodyTextOf, replyOf } from "../base/messaging.ts";
 import { shownMetadata } from "../base/names.ts";
 import type { ConsumerStore } from "../store/index.ts";
 import type { RemovalReason, StreamConsumer } from "../stream/attachments.ts";
+import { afterSessionsAreSynced } from "../stream/mqtt-sessions.ts";
 import type { Stream } from "../stream/stream.ts";
 import { prefixesOf } from "./ack-subject.ts";
 import { Acks } from "./acks.ts";
@@ -31,6 +32,7 @@ import {
   pauseEnd,
 } from "./config.ts";
 import { ConsumerCursor } from "./cursor.ts";
+import { DEFAULT_INACTIVE_THRESHOLD } from "./defaults.ts";
 import { DeliveryLoop } from "./delivery.ts";
 import { Endpoints } from "./endpoints.ts";
 import { Inactivity } from "./inactivity.ts";
@@ -48,6 +50,8 @@ const EVERYTHING = [">" as Latin1];
 /** The memory of a delivered message that lacks its acknowledgement, and of a listed sequence. */
 export const DELIVERY_BYTES = 80;
 const SEQUENCE_BYTES = 8;
+/** The start of the last reset, if the stream had not reached it. */
+const RESET_NOTE = "reset-ahead";
 
 export class Consumer implements StreamConsumer {
   readonly stream: Stream;
@@ -184,8 +188,23 @@ export class Consumer implements StreamConsumer {
     }
     this.#configure();
     if (pauseEnd(config) !== pauseEnd(previous)) this.pause.announce();
-    if (this.#store === null) saved(null);
-    else this.#store.saveMeta(encodeMeta(this), saved);
+    this.#store?.saveMeta(encodeMeta(this));
+    this.whenConfigIsStored(saved);
+  }
+
+  /** A changed config is also synced, unless the consumer would expire before its client is back. */
+  whenConfigIsStored(saved: Completion): void {
+    const store = this.#store;
+    if (store === null) return saved(null);
+    const { durable_name, inactive_threshold: threshold } = this.config;
+    const isEphemeral =
+      durable_name === "" && threshold > 0 && threshold <= DEFAULT_INACTIVE_THRESHOLD;
+    store.whenCommitted((error) => {
+      if (error !== null || store.isConfigSynced || isEphemeral) return saved(error);
+      afterSessionsAreSynced(this.stream, () =>
+        this.#isStopped ? saved(null) : this.journal.syncConfig(saved),
+      );
+    });
   }
 
   /** Drops everything pending and delivers from `start` again, with consumer sequence 1. */
@@ -193,6 +212,8 @@ export class Consumer implements StreamConsumer {
     const { state, stream, outlet } = this;
     const isInitial = this.config.deliver_policy === "last_per_subject";
     const patterns = this.patterns();
+    const ahead = start > stream.store.lastSeq + 1 ? start : 0;
+    if (ahead !== this.#resetAhead) this.#store?.setNote(RESET_NOTE, String(ahead));
     state.restart(start);
     state.initialEnd = isInitial ? stream.store.lastSeq : 0;
     this.cursor.seek(start, state.initialEnd);
@@ -335,24 +356,34 @@ export class Consumer implements StreamConsumer {
     this.journal.writeSnapshot();
   }
 
+  get #resetAhead(): number {
+    return Number(this.#store?.getNote(RESET_NOTE) ?? 0);
+  }
+
   /** The stream and the consumer are written separately, so after a crash either may be ahead. */
   #resume(saved: SavedState): void {
     const { state } = this;
     const { lastSeq } = this.stream.store;
     this.journal.load(saved, this.stream.clock.jumpAtStart);
-    if (state.deliveredStream > lastSeq && state.deliveredConsumer > 0) {
+    // A client may have asked for a start that the stream has not reached.
+    const end = Math.max(lastSeq, this.config.opt_start_seq - 1, this.#resetAhead - 1);
+    const isAhead =
+      Math.max(state.deliveredStream, state.completeFrom - 1) > end || state.initialEnd > lastSeq;
+    if (state.deliveredStream > end && state.deliveredConsumer > 0) {
       this.warn(
         `delivered sequence ${state.deliveredStream} past last stream sequence of ${lastSeq}`,
       );
-      state.deliveredStream = lastSeq;
-      state.floorStream = Math.min(state.floorStream, lastSeq);
-      state.completeFrom = Math.min(state.completeFrom, lastSeq + 1);
-      this.#dropMissing();
-      this.journal.writeSnapshot();
     }
+    state.deliveredStream = Math.min(state.deliveredStream, end);
+    state.floorStream = Math.min(state.floorStream, end);
+    state.completeFrom = Math.min(state.completeFrom, end + 1);
     state.initialEnd = Math.min(state.initialEnd, lastSeq);
     this.cursor.seek(Math.max(state.deliveredStream + 1, state.completeFrom), state.initialEnd);
     this.#dropMissing();
+    if (!isAhead) return;
+    this.journal.writeSnapshot();
+    // Another power cut would bring the old position back, when new messages have its sequences.
+    this.journal.syncConfig(() => {});
   }
 
   /** Whether a message that an earlier filter matched still lacks its acknowledgement. */

@@ -227,8 +227,7 @@ function start(
   }
   const consumer = new Consumer(stream, meta, store, state);
   consumer.adviseAction("create");
-  if (store === null) saved(null);
-  else store.whenCommitted(saved);
+  consumer.whenConfigIsStored(saved);
   return consumer;
 }
 

@@ -1,6 +1,7 @@
 /** A consumer's stored state: a snapshot and the changes since, as the records of a log. */
 import { putBytes } from "../../core/index.ts";
 import { type Completion, Log, RecordView, StorageError } from "../../storage/index.ts";
+import type { ConsumerChange } from "./consumer-changes.ts";
 import type { ConsumerStore } from "./message-store.ts";
 import { StoredAsset, type Place, type StoreContext, VITAL_NOTES } from "./stored-asset.ts";
 
@@ -13,6 +14,7 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
   readonly isPersistent = true;
   journalBytes = 0;
   hasGap = false;
+  isConfigSynced = true;
   protected readonly log: Log;
 
   constructor(context: StoreContext, place: Place) {
@@ -76,6 +78,45 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
     this.log.removeBelow(this.#add(SNAPSHOT, snapshot, 0, snapshot.length));
   }
 
+  override saveMeta(meta: string, done?: Completion): void {
+    this.isConfigSynced &&= meta === this.meta;
+    super.saveMeta(meta, done);
+  }
+
+  syncConfig(snapshot: Uint8Array, done: Completion): void {
+    const { name, meta, lastSeq: journalSeq } = this;
+    const change = { folder: this.place.folder, name, meta, journalSeq, snapshot };
+    const synced: Completion = (error) => {
+      if (meta === this.meta) this.isConfigSynced = error === null;
+      done(error);
+    };
+    const { consumerChanges } = this.context;
+    if (consumerChanges === null) this.sync(synced);
+    else consumerChanges.save(change, this, synced);
+  }
+
+  /** Restores the parts of a change that did not reach this consumer's files. */
+  redo({ name, meta, journalSeq, snapshot }: ConsumerChange): this {
+    this.initialize(name, meta);
+    if (this.log.index.previous(this.lastSeq) >= journalSeq) return this;
+    // After another crash, the snapshot must not replace later records.
+    this.log.skipTo(journalSeq - 1);
+    this.replace(snapshot);
+    return this;
+  }
+
+  override close(done: Completion): void {
+    super.close((error) => {
+      if (error === null) this.context.consumerChanges?.forget(this.place.folder);
+      done(error);
+    });
+  }
+
+  protected override abandon(): void {
+    this.context.consumerChanges?.forget(this.place.folder);
+    super.abandon();
+  }
+
   #add(kind: number, bytes: Uint8Array, start: number, end: number): number {
     const at = this.log.begin(1 + end - start);
     this.log.buffer.bytes[at] = kind;
@@ -94,6 +135,8 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
     failure: null,
     journalBytes: 0,
     hasGap: false,
+    isConfigSynced: true,
+    syncConfig: (_snapshot, done) => succeed(done),
     firstSeq: 0,
     lastSeq: 0,
     getNote: () => null,

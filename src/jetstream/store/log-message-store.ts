@@ -415,9 +415,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   recoverConsumers(): api.Recovered<api.ConsumerStore>[] {
     const { disk, folder } = this.place;
-    return recoverAssets(this.context, disk, `${folder}/consumers`, (at, name) =>
-      this.#openConsumer(at, name),
-    );
+    const open = (at: string, name: string): ConsumerJournal => this.#openConsumer(at, name);
+    this.context.consumerChanges?.replay(folder, (one) => open(one.folder, one.name).redo(one));
+    const restored = Array.from(this.#consumers.values(), ({ name }) => folderName(name));
+    return recoverAssets(this.context, disk, `${folder}/consumers`, open, restored);
   }
 
   createConsumer(name: string, meta: string, inMemory: boolean): api.ConsumerStore {

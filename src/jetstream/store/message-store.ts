@@ -213,6 +213,10 @@ export interface ConsumerStore extends Durable, DatedRecords {
   replace(snapshot: Uint8Array): void;
   /** The size of the journal. Call `replace` when it is several times that of a snapshot. */
   readonly journalBytes: number;
+  /** False from a change of the metadata until `syncConfig` has succeeded. */
+  readonly isConfigSynced: boolean;
+  /** Makes the metadata and this snapshot of the state durable. All consumers share one fsync. */
+  syncConfig(snapshot: Uint8Array, done: Completion): void;
 }
 
 export interface StoreSettings {

@@ -2,6 +2,7 @@
 import type { HashKey, Millis, S2Workspace } from "../../core/index.ts";
 import { folderName, isFolderName, nameOfFolder, StorageError } from "../../storage/index.ts";
 import type { Cipher, Completion, Copier, Disk, Log, StorageHost } from "../../storage/index.ts";
+import type { ConsumerChanges } from "./consumer-changes.ts";
 import type { Durable, Recovered } from "./message-store.ts";
 
 /** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
@@ -20,6 +21,8 @@ export interface StoreContext {
   readonly copier: Copier;
   /** Folders that could not be renamed and are being removed under their own name. */
   readonly removing: Set<string>;
+  /** Null without a disk. */
+  readonly consumerChanges: ConsumerChanges | null;
   workspace(): S2Workspace;
   /** Delays the closing of the storage until the returned function is called. */
   readonly busy: () => () => void;
@@ -149,15 +152,19 @@ export function vacateFolder(context: StoreContext, disk: Disk, folder: string):
   throw new StorageError("io", `${disk.describe(folder)} is still being deleted; try again`);
 }
 
-/** Opens the stores in the subfolders of `parent`, and removes what a crash left half done. */
+/**
+ * Opens the stores in the subfolders of `parent`, and removes what a crash left half done.
+ * `restored` names subfolders whose files may not be written yet.
+ */
 export function recoverAssets<Store extends StoredAsset>(
   context: StoreContext,
   disk: Disk,
   parent: string,
   open: (folder: string, name: string) => Store,
+  restored: readonly string[] = [],
 ): Recovered<Store>[] {
   const found: Recovered<Store>[] = [];
-  for (const entry of disk.list(parent).sort()) {
+  for (const entry of new Set([...disk.list(parent), ...restored].sort())) {
     const folder = `${parent}/${entry}`;
     if (entry.startsWith(TRASH_PREFIX)) disk.remove(folder, ignore);
     if (!isFolderName(entry)) continue;

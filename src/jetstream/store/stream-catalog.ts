@@ -2,6 +2,7 @@
 import { HASH_KEY_BYTES, hashKey, S2Workspace, type Millis } from "../../core/index.ts";
 import { Copier, folderName, isFolderName, MemoryDisk, nameOfFolder } from "../../storage/index.ts";
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
+import { ConsumerChanges } from "./consumer-changes.ts";
 import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
 import { recoverAssets, type StoreContext, vacateFolder } from "./stored-asset.ts";
@@ -9,6 +10,7 @@ import { recoverAssets, type StoreContext, vacateFolder } from "./stored-asset.t
 /** Frond's folder inside `<store_dir>/jetstream`, beside the account folders of nats-server. */
 export const ROOT = "frond.store";
 const STREAMS = `${ROOT}/streams`;
+const CHANGES = `${ROOT}/consumer-changes`;
 
 export interface CatalogOptions {
   readonly host: StorageHost;
@@ -29,7 +31,7 @@ export class StreamCatalog implements StreamStorage {
   #whenIdle: (() => void)[] = [];
 
   constructor(options: CatalogOptions) {
-    const { host } = options;
+    const { host, disk, cipher = null } = options;
     this.#options = options;
     this.#context = {
       host,
@@ -37,6 +39,7 @@ export class StreamCatalog implements StreamStorage {
       hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
       copier: new Copier(),
       removing: new Set(),
+      consumerChanges: disk ? new ConsumerChanges({ host, disk, cipher, folder: CHANGES }) : null,
       workspace: () => (this.#workspace ??= new S2Workspace()),
       busy: () => {
         this.#busy++;
@@ -80,6 +83,7 @@ export class StreamCatalog implements StreamStorage {
     const { disk } = this.#options;
     const folder = `${STREAMS}/${folderName(account)}/${folderName(name)}`;
     this.#stores.get(folder)?.destroy();
+    this.#context.consumerChanges?.forgetBelow(folder);
     if (disk) vacateFolder(this.#context, disk, folder);
     return this.#open(folder, account, name, kind);
   }
@@ -101,9 +105,9 @@ export class StreamCatalog implements StreamStorage {
   }
 
   close(done: () => void): void {
-    const { host, busy } = this.#context;
+    const { host, busy, consumerChanges } = this.#context;
     const allStarted = busy();
-    this.#whenIdle.push(done);
+    this.#whenIdle.push(() => (consumerChanges === null ? done() : consumerChanges.close(done)));
     for (const store of this.#stores.values()) {
       const closed = busy();
       store.close((error) => {

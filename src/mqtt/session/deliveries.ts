@@ -78,6 +78,12 @@ export class Deliveries {
     for (const id of released) this.outgoing.resumeRelease(id);
   }
 
+  /** The sequences after `seq` now belong to other messages. */
+  rewound(seq: number): void {
+    this.#earlier = null;
+    this.sentBefore = Math.min(this.sentBefore, seq);
+  }
+
   /** The progress so far, including what was recorded earlier and has not been delivered again. */
   progress(feed: { readonly floor: number } | null): Progress {
     const outgoing = this.#outgoing;

@@ -148,6 +148,11 @@ export class Session implements FeedReader {
     if (this.#mayReceive(m)) this.deliveries.takeStored(m, receipt);
   }
 
+  rewound(seq: number): void {
+    for (const filter of this.#filters.values()) filter.since = Math.min(filter.since, seq);
+    this.deliveries.rewound(seq);
+  }
+
   /** Continues the earlier session after CONNACK: its filters, then its unfinished deliveries. */
   *restore(retained: RetainedMessages, queues: LocalQueues): Procedure {
     const earlier = this.#earlier;
@@ -178,6 +183,7 @@ export class Session implements FeedReader {
     this.#earlier = null;
     const hadFeed = earlier.filters.some(({ options }) => (options & 3) > 0);
     if (hadFeed) this.#feed = new Feed(this.#store, MESSAGES, this.consumer, this, earlier.floor);
+    if (this.#feed !== null) this.#feed.latestDate = earlier.latest ?? 0;
     yield* this.#configure(deliveries.stored, true);
     deliveries.sentBefore = earlier.sent ?? this.#feed?.deliveredBefore ?? 0;
     yield* this.#updateShares();
@@ -279,6 +285,7 @@ export class Session implements FeedReader {
     const progress = this.#earlier ?? this.deliveries.progress(this.#feed);
     const record: SessionRecord = {
       ...progress,
+      latest: this.#earlier?.latest ?? this.#feed?.latestDate ?? 0,
       version: RECORD_VERSION,
       id: latin1ToUtf8(this.#client.clientId),
       store: this.#store.identity,

@@ -70,7 +70,7 @@ export const deliveryInfo = new DeliveryInfo();
 
 /** A stored message that has not been settled. `open` counts the deliveries that it waits for. */
 export interface Receipt {
-  readonly seq: number;
+  seq: number;
   open: number;
   /** The memory that its deliveries take. */
   size: number;
@@ -88,6 +88,8 @@ export interface FeedReader {
   readonly isReading: boolean;
   /** Takes the message that `deliveryInfo` describes. It may raise `receipt.open`. */
   take(m: Message, receipt: Receipt): void;
+  /** The stream has lost the messages after `seq`, and has given their sequences to new ones. */
+  rewound?(seq: number): void;
 }
 
 export class Feed {
@@ -95,6 +97,8 @@ export class Feed {
   floor: number;
   /** The highest sequence that the consumer had delivered before this feed started. */
   deliveredBefore = 0;
+  /** The latest date of a message that was passed on, or 0 if it is unknown. */
+  latestDate = 0;
   readonly #store: Store;
   readonly #stream: StreamName;
   readonly #name: string;
@@ -211,6 +215,8 @@ export class Feed {
     this.#lastSeq = consumerSeq === 1 ? seq : Math.max(seq, this.#lastSeq);
     this.#lastConsumerSeq = consumerSeq;
     this.#ackPrefix ||= latin1(m.bytes, m.replyStart, info.numbersAt);
+    if (seq <= this.#lastTaken && this.latestDate > 0 && info.date > this.latestDate)
+      this.#rewind(seq - 1);
     if (seq <= this.#lastTaken) {
       // The acknowledgement may have been lost.
       if (seq <= this.floor) this.#ackSoon();
@@ -219,6 +225,7 @@ export class Feed {
     if (this.#memory.exceeded !== null) this.#fitted ||= this.#receipts.size;
     if (this.#fitted > 0) return 1;
     this.#lastTaken = seq;
+    if (info.date > this.latestDate) this.latestDate = info.date;
     const receipt = { seq, open: 1, size: 0, isPassed: false, feed: this };
     this.#receipts.push(receipt);
     this.#reader.take(m, receipt);
@@ -226,6 +233,14 @@ export class Feed {
     this.#memory.add((receipt.size = deliveredSize(m, receipt.open)));
     this.settled();
     return 1;
+  }
+
+  /** A store behind a link has lost its end in a power cut. */
+  #rewind(seq: number): void {
+    this.#lastTaken = seq;
+    this.floor = Math.min(this.floor, seq);
+    for (const receipt of this.#receipts.values()) receipt.seq = Math.min(receipt.seq, seq);
+    this.#reader.rewound?.(seq);
   }
 
   #ackSoon(): void {

@@ -18,6 +18,8 @@ interface StoredFilter {
 export interface Progress {
   /** Messages up to this sequence are complete. */
   readonly floor: number;
+  /** The latest date of a message that was read. A later message is new, whatever its sequence. */
+  readonly latest?: number;
   /** The highest sequence sent. Null while connected, because the record is then out of date. */
   readonly sent: number | null;
   /** `[sequence, copy, packet identifier]` for later messages. An identifier of 0 means complete. */
@@ -45,6 +47,7 @@ export interface SessionRecord extends Progress {
 
 export const NO_PROGRESS: Progress = {
   floor: 0,
+  latest: 0,
   sent: null,
   copies: [],
   released: [],

@@ -127,10 +127,10 @@ test("the source of a limits stream gets a hidden consumer and the stream's iden
 
 test("a source gets only messages that survive a power failure", () => {
   const f = new Fixture();
-  f.disk.syncDelay = 100;
   const [local, remote] = [f.subscribe("d"), f.subscribe("$JS.S.a")];
   source(f, "$JS.S.a");
-  f.add(PUSH).fill(2);
+  f.add(PUSH).disk.syncDelay = 100;
+  f.fill(2);
   deepEqual([seen(local), seen(remote)], [[1, 2], []]);
   f.advance(500);
   deepEqual(seen(remote), [1, 2]);

@@ -3,7 +3,7 @@
  * that is delivered and acknowledged within it is never written.
  */
 import type { Millis } from "../../../core/index.ts";
-import { LogClock } from "../../../storage/index.ts";
+import { type Completion, LogClock } from "../../../storage/index.ts";
 import type { Host, Timer } from "../../base/host.ts";
 import type { ConsumerStore } from "../../store/index.ts";
 import type { ConsumerState } from "./consumer-state.ts";
@@ -62,6 +62,12 @@ export class Journal {
     this.#store.replace(this.#snapshot());
     this.#needsSnapshot = false;
     this.#markSaved();
+  }
+
+  /** Makes the configuration and the present state survive a power cut. */
+  syncConfig(done: Completion): void {
+    if (this.#store === null) done(null);
+    else this.#store.syncConfig(this.#snapshot(), done);
   }
 
   /** Drops a scheduled write. */

@@ -1,0 +1,194 @@
+/**
+ * A write-ahead log for the configurations of all consumers of a server. Each consumer has files of its
+ * own, which cannot share an fsync. A change is therefore synced here, and stays until those files are.
+ */
+import { type Millis, utf8Bytes } from "../../core/index.ts";
+import {
+  ByteReader,
+  ByteWriter,
+  type Completion,
+  Log,
+  type LogOptions,
+  RecordView,
+  runSteps,
+  type Steps,
+  StorageError,
+  textOf,
+} from "../../storage/index.ts";
+
+const VERSION = 1;
+const SEGMENT_BYTES = 1024 * 1024;
+/** The consumers' files are synced after this delay, so that a burst of changes has the disk to itself. */
+const CHECKPOINT_DELAY: Millis = 10_000;
+
+export interface ConsumerChange {
+  /** The consumer's folder. */
+  readonly folder: string;
+  readonly name: string;
+  readonly meta: string;
+  /** The consumer's state, and the last record of its journal at that time. */
+  readonly snapshot: Uint8Array;
+  readonly journalSeq: number;
+}
+
+interface Syncable {
+  sync(done: Completion): void;
+}
+
+interface Entry {
+  readonly seq: number;
+  /** Null until the consumer of a recovered change is open. */
+  journal: Syncable | null;
+}
+
+type ChangesPlace = Pick<LogOptions, "disk" | "host" | "folder" | "cipher">;
+
+export class ConsumerChanges {
+  readonly #place: ChangesPlace;
+  /** The last change of each consumer, by its folder. */
+  readonly #entries = new Map<string, Entry>();
+  /** Null until it is needed, and if it cannot be opened. */
+  #log: Log | null = null;
+  #isUnusable = false;
+  /** Set from the scheduling of a checkpoint until its end. */
+  #cancelCheckpoint: (() => void) | null = null;
+
+  constructor(place: ChangesPlace) {
+    this.#place = place;
+    const log = place.disk.list(place.folder).length > 0 ? this.#open() : null;
+    if (log === null) return;
+    for (let seq = log.index.next(0); seq !== 0; seq = log.index.next(seq + 1)) {
+      const change = this.#read(seq);
+      if (change !== null) this.#replace(change.folder, { seq, journal: null });
+    }
+  }
+
+  /** Calls back when the change would survive a power cut. */
+  save(change: ConsumerChange, journal: Syncable, done: Completion): void {
+    const log = this.#open();
+    if (log === null) return journal.sync(done);
+    if (log.failure !== null) return done(log.failure);
+    this.#replace(change.folder, { seq: log.append(encode(change)), journal });
+    this.#scheduleCheckpoint();
+    log.sync(done);
+  }
+
+  /** Passes the last run's changes below a folder to `apply`, which returns the consumer's journal. */
+  replay(parent: string, apply: (change: ConsumerChange) => Syncable): void {
+    for (const [folder, entry] of this.#below(parent)) {
+      if (entry.journal !== null) continue;
+      const change = this.#read(entry.seq);
+      try {
+        entry.journal = change && apply(change);
+      } catch (error) {
+        // Recovery reports this consumer as offline.
+        if (!(error instanceof StorageError)) throw error;
+      }
+      if (entry.journal === null) this.forget(folder);
+      else this.#scheduleCheckpoint();
+    }
+  }
+
+  /** The consumer was deleted, or its own files are synced. */
+  forget(folder: string): void {
+    const entry = this.#entries.get(folder);
+    if (entry === undefined) return;
+    this.#entries.delete(folder);
+    this.#log?.remove(entry.seq, true);
+    // A change that came back would revive a deleted consumer.
+    this.#log?.sync(() => {});
+  }
+
+  forgetBelow(parent: string): void {
+    for (const [folder] of this.#below(parent)) this.forget(folder);
+  }
+
+  /** Call it after the consumers have closed. An empty log leaves no files. */
+  close(done: () => void): void {
+    const log = this.#log;
+    this.#log = null;
+    this.#isUnusable = true;
+    this.#cancelCheckpoint?.();
+    this.#entries.clear();
+    if (log === null) return done();
+    const { disk, folder } = this.#place;
+    log.close(() => (log.index.count === 0 ? disk.remove(folder, () => done()) : done()));
+  }
+
+  #open(): Log | null {
+    if (this.#log !== null || this.#isUnusable) return this.#log;
+    const label = "the recent changes of consumers";
+    try {
+      const settings = { syncInterval: CHECKPOINT_DELAY, segmentBytes: SEGMENT_BYTES };
+      this.#log = new Log({ ...this.#place, ...settings, label, isQueue: true });
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      this.#isUnusable = true;
+      this.#place.host.log("warn", `Cannot read ${label}: ${error.message}`);
+      // At a later start, its changes would replace newer ones.
+      this.#place.disk.remove(this.#place.folder, () => {});
+    }
+    return this.#log;
+  }
+
+  #below(parent: string): [string, Entry][] {
+    const prefix = `${parent}/`;
+    return [...this.#entries].filter(([folder]) => folder.startsWith(prefix));
+  }
+
+  #replace(folder: string, entry: Entry): void {
+    const earlier = this.#entries.get(folder);
+    if (earlier !== undefined) this.#log?.remove(earlier.seq);
+    this.#entries.set(folder, entry);
+  }
+
+  #read(seq: number): ConsumerChange | null {
+    const record = new RecordView();
+    if (this.#log?.read(seq, record) !== true) return null;
+    return decode(new ByteReader(record.bytes, record.start, record.end));
+  }
+
+  #scheduleCheckpoint(): void {
+    const { host } = this.#place;
+    this.#cancelCheckpoint ??= host.after(CHECKPOINT_DELAY, () => {
+      runSteps(host, this.#checkpoint(), () => {
+        this.#cancelCheckpoint = null;
+        if ([...this.#entries.values()].some(({ journal }) => journal !== null))
+          this.#scheduleCheckpoint();
+      });
+    });
+  }
+
+  /** Syncs one consumer at a time, so that the syncs which clients wait for do not queue behind them. */
+  *#checkpoint(): Steps {
+    const synced: [string, Entry][] = [];
+    for (const [folder, entry] of new Map(this.#entries)) {
+      const { journal } = entry;
+      if (journal === null || this.#entries.get(folder) !== entry) continue;
+      yield (done) =>
+        journal.sync((error) => {
+          if (error === null) synced.push([folder, entry]);
+          done(null);
+        });
+    }
+    for (const [folder, entry] of synced)
+      if (this.#entries.get(folder) === entry) this.forget(folder);
+  }
+}
+
+function encode({ folder, name, meta, journalSeq, snapshot }: ConsumerChange): Uint8Array {
+  const out = new ByteWriter().varint(VERSION).varint(journalSeq);
+  for (const text of [folder, name, meta]) {
+    const bytes = utf8Bytes(text);
+    out.varint(bytes.length).put(bytes);
+  }
+  return out.put(snapshot).written();
+}
+
+/** Null for another version. */
+function decode(body: ByteReader): ConsumerChange | null {
+  if (body.varint() !== VERSION) return null;
+  const text = (): string => textOf(body.take(body.varint()));
+  const head = { journalSeq: body.varint(), folder: text(), name: text(), meta: text() };
+  return { ...head, snapshot: body.take(body.remaining) };
+}

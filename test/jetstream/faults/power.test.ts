@@ -1,0 +1,171 @@
+/** Power cuts between the files of a stream, its consumers and MQTT's sessions. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { folderName, Log, readFile } from "../../../src/storage/index.ts";
+import { Fixture, seen } from "../consumer/fixture.ts";
+
+const SYNC_INTERVAL = 121_000;
+const STREAM = /\/S-\w+\/[^/]+$/;
+const CONSUMER = /\/consumers\//;
+const CHANGES = /\/consumer-changes\//;
+const ignore = (): void => {};
+
+/** Returns a power cut that takes the matching files back to their present content. */
+function unsynced(f: Fixture, files: RegExp): () => void {
+  const paths = (): string[] => f.disk.paths().filter((path) => files.test(path));
+  const contents = paths().map((path) => [path, readFile(f.disk, path)] as const);
+  return () => {
+    for (const path of paths()) f.disk.remove(path, ignore);
+    for (const [path, bytes] of contents) if (bytes) f.disk.write(path, 0, bytes, ignore);
+    f.restart({ kill: true });
+  };
+}
+
+function cutPower(f: Fixture): void {
+  f.disk.powerOff();
+  f.restart({ kill: true });
+}
+
+const bodies = (f: Fixture): string[] => f.fetch(99).map(({ body }) => body);
+
+const POSITIONS: Record<string, (f: Fixture) => unknown> = {
+  "has acknowledged everything": (f) => {
+    for (const message of f.add().fetch(9)) f.ackSync(message);
+  },
+  "waits for acknowledgements": (f) => f.add().fetch(9),
+  "starts with new messages": (f) => f.add({ deliver_policy: "new" }),
+  "starts with the last message": (f) => f.add({ deliver_policy: "last" }),
+  "starts with each subject's last message": (f) =>
+    f.add({ deliver_policy: "last_per_subject", filter_subject: "s.>" }),
+  "was reset": (f) => f.add().api("CONSUMER.RESET.S.C", { seq: 5 }),
+  "was moved by a purge": (f) => f.add().api("STREAM.PURGE.S"),
+  "has a new filter": (f) => [f.add().fetch(9), f.add({ filter_subject: "s.*" })],
+};
+
+for (const [position, reach] of Object.entries(POSITIONS))
+  for (const lost of ["the stream", "the consumer", "the stream and then the consumer"])
+    test(`a consumer that ${position} gets all new messages after ${lost} lost its end`, () => {
+      const f = new Fixture();
+      const cut = unsynced(f, lost === "the consumer" ? CONSUMER : STREAM);
+      reach(f.fill(5, ["s.old"]));
+      f.advance(100);
+      const cutAgain = unsynced(f, CONSUMER);
+      cut();
+      f.fill(7, ["s.new"]);
+      if (lost.includes("then")) cutAgain();
+      equal(bodies(f).filter((body) => body === "s.new").length, 7);
+    });
+
+test("a start that a client has set beyond the stream's end survives a restart", () => {
+  const f = new Fixture().add({ deliver_policy: "by_start_sequence", opt_start_seq: 4 }, "D");
+  f.add().api("CONSUMER.RESET.S.C", { seq: 5 });
+  f.restart();
+  f.fill(5);
+  deepEqual([seen(f.fetch(9, "D")), seen(f.fetch(9))], [[4, 5], [5]]);
+});
+
+test("each confirmed change of a consumer survives a power cut, before and after its own sync", () => {
+  const f = new Fixture({ retention: "interest" });
+  for (let round = 0; round < 30; round++) {
+    const cut = (): void => {
+      f.advance([0, 10_001, 11_000][round % 3]);
+      cutPower(f);
+    };
+    f.add({ filter_subject: "s.a" });
+    cut();
+    equal(f.info().config.filter_subject, "s.a");
+    f.add({ filter_subject: "s.b" });
+    cut();
+    ok(bodies(f.fill(1, ["s.b"])).includes("s.b"));
+    f.api("CONSUMER.DELETE.S.C");
+    f.advance(10);
+    cut();
+    deepEqual(f.api("CONSUMER.NAMES.S").consumers, []);
+  }
+});
+
+test("a restored consumer keeps its later acknowledgements in the next crash", () => {
+  const f = new Fixture().fill(3);
+  const cut = unsynced(f, CONSUMER);
+  f.add();
+  cut();
+  f.ackSync(f.fetch(1)[0]);
+  f.restart({ kill: true });
+  deepEqual(seen(f.fetch(9)), [2, 3]);
+});
+
+test("a new stream does not get the consumers of a deleted one", () => {
+  const f = new Fixture().add();
+  f.api("STREAM.DELETE.S");
+  f.addStream();
+  f.restart({ kill: true });
+  deepEqual(f.api("CONSUMER.NAMES.S").consumers, []);
+});
+
+test("consumers that are created together share their syncs, and an unchanged one needs none", () => {
+  const f = new Fixture();
+  const answers = f.subscribe("answers");
+  const syncsToCreate = (): number => {
+    const before = f.disk.counts.syncs;
+    for (let i = 0; i < 200; i++) {
+      const body = JSON.stringify({ stream_name: "S", config: { durable_name: `C${i}` } });
+      f.send(`$JS.API.CONSUMER.CREATE.S.C${i}`, body, "", "answers");
+    }
+    f.advance(100);
+    return f.disk.counts.syncs - before;
+  };
+  ok(syncsToCreate() < 10);
+  equal(syncsToCreate(), 0);
+  equal(answers.filter(({ json }) => json.error === undefined).length, 400);
+  cutPower(f);
+  equal(f.state().consumer_count, 200);
+  f.restart();
+  equal(f.state().consumer_count, 200);
+  ok(!f.disk.paths().some((path) => CHANGES.test(path)));
+});
+
+test("an MQTT session's record is synced before its consumer is confirmed", () => {
+  const f = new Fixture({ name: "$MQTT_msgs" });
+  f.addStream({ name: "$MQTT_sess", subjects: ["sess.>"] });
+  for (let count = 1; count <= 10; count++) {
+    f.publish(`sess.key${count}`, "{}");
+    const request = { stream_name: "$MQTT_msgs", config: { durable_name: `C${count}` } };
+    f.api(`CONSUMER.CREATE.$MQTT_msgs.C${count}`, request);
+    cutPower(f);
+    deepEqual(
+      [f.state("$MQTT_sess").messages, f.state("$MQTT_msgs").consumer_count],
+      [count, count],
+    );
+  }
+});
+
+for (const [subject, record, next] of [
+  ["key", '{"floor":9}', 10],
+  ["key", '{"floor":1,"sent":9}', 10],
+  ["key", '{"filters":[{"since":9}]}', 10],
+  ["key", '{"copies":[[9,0,70]]}', 10],
+  ["key", '{"floor":1e300,"filters":[null],"copies":7}', 1],
+  ["key", "damaged", 1],
+  ["key.5", '{"floor":9}', 1],
+] as const)
+  test(`MQTT's messages continue at ${next} after the record ${record} on ${subject}`, () => {
+    const f = new Fixture({ name: "$MQTT_msgs" });
+    f.addStream({ name: "$MQTT_sess", subjects: ["sess.>"] });
+    f.publish(`sess.${subject}`, record);
+    f.advance(SYNC_INTERVAL);
+    cutPower(f);
+    equal(f.publish("s.x").seq, next);
+  });
+
+test("a change in format version 1 restores its consumer", () => {
+  const f = new Fixture().fill(3);
+  const folder = `frond.store/streams/${folderName("A")}/${folderName("S")}/consumers/${folderName("C")}`;
+  const meta = '{"version":1,"created":"2027-01-15T12:00:00Z","config":{"durable_name":"C"}}';
+  const texts = [folder, "C", meta].flatMap((text) => [text.length, ...Buffer.from(text)]);
+  const place = { disk: f.disk, host: f.clock, folder: "frond.store/consumer-changes" };
+  const log = new Log({ ...place, label: "", syncInterval: "always" });
+  log.append(Uint8Array.of(1, 1, ...texts, 1, 0, 2, 0, 2, 3, 0));
+  log.flush();
+  f.restart({ kill: true });
+  equal(f.counts().left, 1);
+});

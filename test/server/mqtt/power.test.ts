@@ -1,0 +1,76 @@
+/** MQTT sessions after a power cut in which one of their streams has lost its end. */
+import assert from "node:assert/strict";
+import { cpSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { Server } from "../../../src/server/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { reservePorts } from "../../support/ports.ts";
+import { until } from "../peers.ts";
+import { Client, start } from "./client.ts";
+
+const VALVE = { id: "valve", resume: true };
+const FILES = {
+  messages: /MQTT_msgs-\w+.(mark|[\w-]+\.log)$/,
+  sessions: /MQTT_sess-\w+.(mark|[\w-]+\.log)$/,
+  consumers: /MQTT_msgs-\w+.consumers.*(mark|\.log)$/,
+};
+
+/** Returns a function that takes the matching files back to their present content. */
+function unsynced(storeDir: string, files: RegExp): () => void {
+  const copy = directory();
+  const within = (root: string): string[] =>
+    readdirSync(root, { recursive: true, encoding: "utf8" }).filter((name) => files.test(name));
+  for (const name of within(storeDir)) cpSync(join(storeDir, name), join(copy, name));
+  return () => {
+    for (const name of within(storeDir)) rmSync(join(storeDir, name));
+    cpSync(copy, storeDir, { recursive: true });
+  };
+}
+
+/** Publishes messages, and checks that the valve gets each of them. */
+async function exchange(server: Server, valve: Client, name: string, count: number): Promise<void> {
+  const controller = await Client.connect(server);
+  const sent = Array.from({ length: count }, (_, i) => `${name} ${i}`);
+  for (const payload of sent) await controller.publish("valve", payload, 1);
+  const received: string[] = [];
+  while (received.at(-1) !== sent.at(-1)) received.push((await valve.acknowledged()).payload);
+  await valve.drain();
+  assert.deepEqual(
+    received.filter((payload) => payload.startsWith(name)),
+    sent,
+  );
+}
+
+for (const [lost, files] of Object.entries(FILES))
+  test(`a session gets all new messages after the ${lost} have lost their last writes`, async (t) => {
+    const options = { mqtt: { port: -1 }, jetstream: { storeDir: directory() } };
+    const before = await start(t, options);
+    const valve = await Client.connect(before, VALVE);
+    await valve.subscribe("valve", 1);
+    const lose = unsynced(options.jetstream.storeDir, files);
+    await exchange(before, valve, "old", 5);
+    await before.stop();
+    lose();
+    const after = await start(t, options);
+    await exchange(after, await Client.connect(after, VALVE), "new", 8);
+  });
+
+test("a connected session gets all new messages after the store at its hub has lost its end", async (t) => {
+  const [port = 0] = await reservePorts(1);
+  const options = { jetstream: { storeDir: directory(), domain: "hub" }, leafnodes: { port } };
+  const hub = await start(t, options);
+  const leafnodes = { reconnect: 20, remotes: [{ url: hub.leafUrl }] };
+  const leaf = await start(t, { mqtt: { port: -1, jsDomain: "hub" }, leafnodes });
+  const valve = await Client.connect(leaf, VALVE);
+  await valve.subscribe("valve", 1);
+  const lose = unsynced(options.jetstream.storeDir, FILES.messages);
+  await exchange(leaf, valve, "old", 5);
+  await hub.stop();
+  lose();
+  const { inner } = await start(t, options);
+  await until("the link", () =>
+    [...inner.engine.links.values()].some((link) => link.leaf !== null),
+  );
+  await exchange(leaf, valve, "new", 8);
+});
