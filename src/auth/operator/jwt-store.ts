@@ -16,8 +16,9 @@ export interface JwtFiles {
   /** The accounts that have a file. */
   list(): readonly string[];
   read(account: string): string | null;
-  write(account: string, jwt: string): void;
-  remove(account: string): void;
+  /** With `isRepeatable`, the call need not wait for the disk, because a lost change would happen again. */
+  write(account: string, jwt: string, isRepeatable?: boolean): void;
+  remove(account: string, isRepeatable?: boolean): void;
   /** Renames to `<account>.jwt.deleted`. */
   setAside(account: string): void;
   /** The `.deleted` files. Each holds the request that deleted its account, or else the last JWT. */
@@ -132,21 +133,21 @@ export class JwtStore {
   /**
    * Stores a JWT unconditionally. Pass `expires` (Unix seconds, 0 for never) to save parsing it.
    */
-  save(account: string, jwt: string, expires?: number): string | null {
+  save(account: string, jwt: string, expires?: number, isFromPeer = false): string | null {
     if (!isKeyId(account)) return "invalid public key";
     if (jwt === "") return "invalid JWT";
     try {
-      return this.#write(account, jwt, expires);
+      return this.#write(account, jwt, isFromPeer, expires);
     } catch (cause) {
       return messageOf(cause);
     }
   }
 
   /**
-   * Stores a trusted JWT unless the stored one was issued later. With `breaksTies`, the greater text
+   * Stores a trusted JWT unless the stored one was issued later. With `isFromPeer`, the greater text
    * of two JWTs from the same second wins, so that servers which exchange them settle on one.
    */
-  saveIfNewer(account: string, jwt: string, breaksTies = false): string | null {
+  saveIfNewer(account: string, jwt: string, isFromPeer = false): string | null {
     const stored = this.current(account);
     if ("fault" in stored) return stored.fault;
     if (stored.jwt === jwt && this.#rows.has(account)) return null;
@@ -160,10 +161,10 @@ export class JwtStore {
     if (existing !== null && this.#events.trusts?.(existing.issuer) !== false) {
       if (existing.subject !== subject) return "subject of existing and new jwt do not match";
       const isTie = existing.issuedAt === issuedAt;
-      if (isTie ? breaksTies && (stored.jwt ?? "") > jwt : existing.issuedAt > issuedAt)
+      if (isTie ? isFromPeer && (stored.jwt ?? "") > jwt : existing.issuedAt > issuedAt)
         return null;
     }
-    return this.save(account, jwt);
+    return this.save(account, jwt, undefined, isFromPeer);
   }
 
   /** Whether the account was deleted at or after this date. Only a newer JWT brings it back. */
@@ -337,7 +338,7 @@ export class JwtStore {
     for (let i = 0; i < EVICT_AT_ONCE; i++) trimming.next();
   }
 
-  #write(account: string, jwt: string, expires?: number): string | null {
+  #write(account: string, jwt: string, isFromPeer: boolean, expires?: number): string | null {
     const row = this.#rows.get(account);
     const hash = this.#hashOf(jwt);
     if (row !== undefined) {
@@ -351,7 +352,8 @@ export class JwtStore {
       this.#events.full?.(account);
       return "jwt store is full";
     }
-    this.#files.write(account, jwt);
+    // A new server or a cache gets thousands of JWTs at once, which its peers still have.
+    this.#files.write(account, jwt, row === undefined && (isFromPeer || this.#options.evict));
     this.#track(account, jwt, hash, expires);
     this.#events.changed(account);
     return null;
@@ -392,7 +394,7 @@ export class JwtStore {
 
   #forget(account: string): void {
     try {
-      this.#files.remove(account);
+      this.#files.remove(account, true);
     } catch (cause) {
       this.#events.failed?.(account, "removed", messageOf(cause));
     }

@@ -9,11 +9,13 @@ import {
   rmSync,
   statSync,
 } from "node:fs";
+import { open } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import type { JwtFiles } from "../../../auth/index.ts";
 import { keepOwner } from "../../../storage/node/ownership.ts";
 import { fileErrorText } from "../os-error.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
+import { removeDurably, syncDirectory, syncDirectorySync } from "./durable-folders.ts";
 
 const SUFFIX = ".jwt";
 const DELETED = ".deleted";
@@ -23,6 +25,8 @@ export class JwtDirectory implements JwtFiles {
   readonly path: string;
   /** A read-only directory of the same layout. JWTs that it already holds are not written here. */
   readonly #shared: string | null;
+  /** The files that wait for their sync in the background. */
+  readonly #unsynced = new Set<string>();
 
   readonly tombstones = {
     list: (): readonly string[] => accountsIn(this.path, SUFFIX + DELETED),
@@ -53,23 +57,38 @@ export class JwtDirectory implements JwtFiles {
   }
 
   /** Writes atomically: readers see either the old JWT or the new one. */
-  write(account: string, jwt: string): void {
+  write(account: string, jwt: string, isRepeatable = false): void {
     if (this.#sharedText(account) === jwt) {
       this.remove(account);
       return;
     }
-    writeAtomicallySync(this.#file(account), jwt, { keepsOwner: true });
+    const file = this.#file(account);
+    writeAtomicallySync(file, jwt, { keepsOwner: true, syncs: isRepeatable ? "nothing" : "all" });
+    if (isRepeatable && this.#unsynced.add(file).size === 1) void this.#syncInBackground();
   }
 
   /** Never removes a file from the shared directory. */
-  remove(account: string): void {
+  remove(account: string, isRepeatable = false): void {
     const file = this.#file(account);
-    if (existsSync(file)) rmSync(file, { force: true });
+    if (existsSync(file)) (isRepeatable ? rmSync : removeDurably)(file, { force: true });
   }
 
   setAside(account: string): void {
     const file = this.#file(account);
-    if (this.#shared === null || existsSync(file)) renameSync(file, file + DELETED);
+    if (this.#shared !== null && !existsSync(file)) return;
+    renameSync(file, file + DELETED);
+    syncDirectorySync(this.path);
+  }
+
+  /** Errors are ignored, because a file may have been evicted, and the peers have each JWT. */
+  async #syncInBackground(): Promise<void> {
+    for (const file of this.#unsynced) {
+      await open(file, "r+")
+        .then((handle) => handle.datasync().finally(() => handle.close()))
+        .catch(() => {});
+      this.#unsynced.delete(file);
+    }
+    await syncDirectory(this.path).catch(() => {});
   }
 
   #file(account: string): string {
@@ -116,6 +135,7 @@ export function makeDirectory(path: string): string | null {
   try {
     mkdirSync(path, { mode: 0o700 });
     keepOwner(path);
+    syncDirectorySync(parent);
     return null;
   } catch (error) {
     return fileErrorText("mkdir", path, error);
