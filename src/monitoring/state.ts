@@ -25,6 +25,8 @@ export interface MonitorState {
   readonly engine: Engine;
   readonly now: Millis;
   readonly start: Millis;
+  /** The runs on this store that ended without a stop. */
+  readonly uncleanStops?: number;
   /** The time of startup or of the last successful reload. */
   readonly configLoadTime: Millis;
   /** `sha256:<hex>`, or "". */

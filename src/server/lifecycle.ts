@@ -22,6 +22,7 @@ import type { Authentication } from "./login/authentication.ts";
 import type { MqttSlot } from "./mqtt/slot.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
 import type { DashboardSlot } from "./node/dashboard/slot.ts";
+import type { RunRecord } from "./node/files/run-record.ts";
 import type { MovesHost } from "./node/spool/folder-moves.ts";
 import type { RosterSlot } from "./roster/slot.ts";
 import type { Routes } from "./routes/routes.ts";
@@ -50,6 +51,7 @@ interface LifecycleHost extends MovesHost {
   readonly mqtt: MqttSlot;
   readonly roster: RosterSlot;
   readonly fleet: FleetSlot;
+  readonly runs: RunRecord;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
   checkRunning(): void;
@@ -80,6 +82,7 @@ export class Lifecycle {
       );
     try {
       await server.prepare();
+      server.runs.read();
       server.authentication.operator?.start();
       server.listeners.loadTls(server.options);
       server.gateways.loadTls(server.options.gateway);
@@ -154,6 +157,7 @@ export class Lifecycle {
       for (const link of server.engine.links.values()) server.engine.close(link, "Server Shutdown");
     });
     await Promise.all([server.spools.stop(), server.roster.stop()]);
+    server.runs.stopped();
     this.#timer.stop();
     await Promise.all([server.crypto.close(), server.hub.allClosed()]);
     server.events.end();

@@ -45,6 +45,7 @@ import type { NodeCrypto } from "./node/crypto.ts";
 import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
 import { isLiveSubject } from "./live-subjects.ts";
 import { AdvertisedAddresses } from "./node/files/advertised-addresses.ts";
+import { RunRecord } from "./node/files/run-record.ts";
 import { DashboardSlot } from "./node/dashboard/slot.ts";
 import { gzipped } from "./node/gzip.ts";
 import { operatorSettings, withOperator } from "./accounts/operator-settings.ts";
@@ -88,6 +89,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly crypto: NodeCrypto;
   readonly engine: Engine;
   readonly advertised: AdvertisedAddresses = new AdvertisedAddresses(this);
+  readonly runs: RunRecord = new RunRecord(this);
   readonly isLiveSubject = isLiveSubject;
   readonly remotes = new LeafRemotes(this);
   readonly started: number = now();
@@ -438,6 +440,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.crypto.passwords.options.waitingMax = this.options.maxWaitingLogins;
     this.remotes.defaultClusterName();
     this.advertised.applyOptions();
+    this.runs.write();
     this.dashboard.applyOptions();
     if (!this.logger.traceEnabled) this.engine.options.trace = false;
   }

@@ -63,6 +63,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     now: dated(state, state.now),
     up: remotes.filter((remote) => isUp(state, remote)).length,
     down: remotes.filter((remote) => isDown(state, remote)).length,
+    unclean_stops: state.uncleanStops ?? 0,
     caches,
     subscription_memory: { max_bytes: Number.isFinite(limit) ? limit : undefined, bytes: used },
     bounds,

@@ -37,6 +37,7 @@ interface MonitoringHost {
   readonly origin: OptionsOrigin | null;
   readonly engine: Engine;
   readonly started: number;
+  readonly runs: { readonly uncleanStops: number };
   readonly loaded: number;
   readonly slices: Slices;
   readonly authentication: Authentication;
@@ -118,6 +119,7 @@ export class Monitoring {
       engine,
       now: now(),
       start: this.#server.started,
+      uncleanStops: this.#server.runs.uncleanStops,
       configLoadTime: this.#server.loaded,
       configDigest: origin?.digest ?? "",
       // A getter, because most responses do not need it.

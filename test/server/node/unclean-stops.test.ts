@@ -1,0 +1,69 @@
+/** A server reports and counts the runs that ended without a stop. */
+import { deepEqual, equal, match } from "node:assert/strict";
+import { readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { type StartOptions, startServer } from "../../../src/server/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { reservePorts } from "../../support/ports.ts";
+
+const [closedPort] = await reservePorts(1);
+const VERSION_1 = '{"version":1,"unclean_stops":6,"started":1767225600000,"sync":5000}';
+const withSpool = (dir: string, sync: number | "always" = 5000): StartOptions => ({
+  leafnodes: {
+    remotes: [{ url: `nats://127.0.0.1:${closedPort}`, spool: { subjects: ["a"], dir, sync } }],
+  },
+});
+
+/** Returns the count and the report of one run. With `crashIn`, that folder keeps the run's record. */
+async function run(options: StartOptions, crashIn?: string): Promise<[number, string]> {
+  const lines: string[] = [];
+  const log = (...parts: unknown[]): void => void lines.push(JSON.stringify(parts));
+  const server = await startServer({ ...options, httpPort: -1, log });
+  const response = await fetch(`${server.inner.ports().monitoring[0]}/linkz`);
+  const { unclean_stops } = (await response.json()) as { unclean_stops: number };
+  const record = crashIn && readFileSync(join(crashIn, "running.json"));
+  await server.stop();
+  if (crashIn && record) writeFileSync(join(crashIn, "running.json"), record);
+  return [unclean_stops, lines.filter((line) => line.includes("unclean")).join()];
+}
+
+for (const store of ["a spool", "streams"])
+  test(`a server with ${store} counts each unclean stop once, and keeps the count`, async () => {
+    const dir = directory();
+    const options = store === "streams" ? { jetstream: { storeDir: dir } } : withSpool(dir);
+    deepEqual(await run(options), [0, ""]);
+    deepEqual(await run(options, dir), [0, ""]);
+    equal((await run(options, dir))[0], 1);
+    match((await run(options))[1], /2 so far.*may be missing, between/);
+    deepEqual(await run(options), [2, ""]);
+  });
+
+test("the period begins one sync interval before the last write that survived", async () => {
+  const dir = directory();
+  await run(withSpool(dir));
+  const written = new Date("2026-01-02T08:00:00Z");
+  for (const name of readdirSync(dir, { recursive: true, encoding: "utf8" }))
+    utimesSync(join(dir, name), written, written);
+  writeFileSync(join(dir, "running.json"), VERSION_1);
+  match(
+    (await run(withSpool(dir)))[1],
+    /7 so far.*last 5s may be missing, \w+ 2026-01-02T07:59:55Z/,
+  );
+});
+
+test("with sync always nothing is missing, and a damaged record still counts", async () => {
+  const dir = directory();
+  await run(withSpool(dir, "always"), dir);
+  match((await run(withSpool(dir)))[1], /none is missing/);
+  writeFileSync(join(dir, "running.json"), '{"vers');
+  equal((await run(withSpool(dir)))[0], 2);
+});
+
+test("a second server that fails to start on the same store counts nothing", async () => {
+  const options = { jetstream: { storeDir: directory() } };
+  const first = await startServer(options);
+  match(await run(options).then(String, String), /in use/);
+  await first.stop();
+  deepEqual(await run(options), [0, ""]);
+});
