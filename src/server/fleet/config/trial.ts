@@ -11,6 +11,15 @@ import type { Managed } from "./rules.ts";
 
 const MAX_RECEIPTS = 32;
 
+/**
+ * How many failed attempts a working configuration may need. A remote lengthens its timeouts to fit a
+ * slow line, and tries a token's other form and a certificate's other name.
+ */
+function retriesOf({ lastFailure, state }: Remote): number {
+  if (lastFailure?.cause === "timeout") return lastFailure.hasAnswered ? 4 : 2;
+  return Number(state !== "waiting" || lastFailure?.cause === "certificate_name");
+}
+
 /** Engines share scratch buffers, so it starts and stops in a microtask, outside the device's engine call. */
 export class AddressTrial implements Trial {
   #login: TrialLogin | null = null;
@@ -28,10 +37,8 @@ export class AddressTrial implements Trial {
 
   get failure(): string {
     if (this.#remote === null) return this.#error;
-    const { attempts, flaps, state, lastFailure, lastErrorText } = this.#remote;
-    // A remote may get in at its second attempt, with a token's other form or another certificate name.
-    const hasOtherWay = state !== "waiting" || lastFailure?.cause === "certificate_name";
-    const hasFailed = flaps > 0 || attempts > Number(hasOtherWay);
+    const { attempts, flaps, lastErrorText } = this.#remote;
+    const hasFailed = flaps > 0 || attempts > retriesOf(this.#remote);
     return hasFailed ? lastErrorText || "the connection ended" : "";
   }
 
