@@ -203,7 +203,7 @@ export {
   type UserIdentity,
 } from "./model/link/identity.ts";
 export type { HandlerWatch, LinkCodec, Receiver } from "./model/link/link.ts";
-export type { Intake, Relay } from "./model/link/relay.ts";
+export { type Intake, type Relay, relaySkips } from "./model/link/relay.ts";
 export { IMPORTED_NOT, Message, replyOf, subjectOf } from "./model/message.ts";
 export { type Match, MatchResult, type QueueGroup } from "./model/account/match.ts";
 export { causeOf, type DialCause, type DialFailure, withCause } from "./contract/dial-cause.ts";

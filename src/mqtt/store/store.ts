@@ -27,6 +27,7 @@ import {
   utf8ToLatin1,
   VERSION_LINE,
   waitFor,
+  relaySkips,
 } from "../../core/index.ts";
 import type { Context, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
@@ -334,7 +335,8 @@ export class Store {
   }
 
   #hasReceivers(subject: string): boolean {
-    return this.account.resolve(this.#mapped(subject, new Range(), "")).result.count > 0;
+    const { count, singles } = this.account.resolve(this.#mapped(subject, new Range(), "")).result;
+    return count > singles.filter((sub) => relaySkips(sub, subject)).length;
   }
 
   *#ensure(stream: StreamName, prefix: string, settings: object): Procedure<Answer> {

@@ -28,6 +28,7 @@ import {
   subjectOf,
   type Subscription,
   type Task,
+  relaySkips,
 } from "../../core/index.ts";
 import {
   type Bus,
@@ -140,9 +141,10 @@ export class AccountBus implements Bus {
   hasInterest(subject: Latin1): boolean {
     const { sublist, responses } = this.account;
     for (const { values } of sublist.buckets(subject)) {
-      for (const { receiver } of values) {
+      for (const sub of values) {
+        if (relaySkips(sub, subject)) continue;
         // One subscription takes the answers to all imported requests, also to abandoned ones.
-        const isResponse = responses !== null && Object.is(receiver, responses);
+        const isResponse = responses !== null && Object.is(sub.receiver, responses);
         if (!isResponse || responses.awaits(subject)) return true;
       }
     }

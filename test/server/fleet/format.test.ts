@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { isRepeat, readDelivery, withDelivery } from "../../../src/fleet/device/delivery.ts";
+import { CommandQueue } from "../../../src/fleet/device/queue.ts";
 import { emptyState } from "../../../src/fleet/device/records.ts";
 import { Unanswered } from "../../../src/fleet/device/unanswered.ts";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
@@ -126,4 +127,21 @@ test("the note of unanswered requests is read in version 1, and ignored in a lat
       setNote() {},
     }).get(7);
   deepEqual([read(1), read(2)], [request, undefined]);
+});
+
+test("the note of a missed receipt is read in version 1, and ignored in a later one", async () => {
+  const host = Object.assign(
+    nodeHost(() => {}),
+    { now: () => 0, date: () => 0, newToken: () => "a" },
+  );
+  for (const note of ["1 missed", "1 received", "2 missed"]) {
+    const disk = await openNodeDisk(directory());
+    const log = new Log({ disk, host, folder: "commands", label: "", syncInterval: 1000 });
+    log.setNote("receipt", note);
+    await new Promise((resolve) => log.close(resolve));
+    const queue = new CommandQueue(host, disk, "pump");
+    equal(queue.missedReceipt, note === "1 missed");
+    await new Promise((resolve) => queue.close(resolve));
+    disk.close();
+  }
 });

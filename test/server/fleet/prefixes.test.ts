@@ -1,5 +1,5 @@
 /** Programs that do not know the device's name: a spool's `prefix`, and a fleet's `strip_prefix`. */
-import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { RemoteOptionsInput } from "../../../src/config/index.ts";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
@@ -155,6 +155,34 @@ test("a backlog follows a corrected prefix in batches, and urgent, latest and pe
     await readings(device),
     ["alarm on", "mode b", ...levels].map((one) => `telemetry.pump.${one}`),
   );
+  ok((device.spools[0]?.batches?.confirmed ?? 0) > 100);
+});
+
+test("a spool of all subjects keeps no abandoned pull request alive", async (t) => {
+  const device = await start(t, (await startSite(t)).options());
+  const js = await JetStream.of(t, device);
+  await js.ok("STREAM.CREATE.L", { name: "L", subjects: ["job"], storage: "memory" });
+  await js.ok("CONSUMER.CREATE.L.c", {
+    stream_name: "L",
+    config: { durable_name: "c", ack_policy: "none" },
+  });
+  const next = "$JS.API.CONSUMER.MSG.NEXT.L.c";
+  device.publish(next, "1", { reply: "_INBOX.gone" });
+  await device.request("job", "first", PATIENT);
+  await device.request("job", "second", PATIENT);
+  const got: string[] = [];
+  device.subscribe("_INBOX.here", (m) => void got.push(m.string()));
+  device.publish(next, "1", { reply: "_INBOX.here" });
+  equal(await until("a job", () => got[0] ?? null), "first");
+});
+
+test("a backlog that was denied under the server's name leaves once the fleet names the device", async (t) => {
+  const { options, readings } = await startSite(t);
+  const device = await start(t, options({ fleet: false }));
+  device.publish("level", "1");
+  await until("the denial", () => /permissions/.test(device.spools[0]?.refusal ?? ""));
+  await device.update(options());
+  deepEqual(await readings(device), ["telemetry.pump.level 1"]);
 });
 
 test("a new deny rule stops a reading that already waits", async (t) => {

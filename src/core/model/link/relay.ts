@@ -2,7 +2,7 @@
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Message } from "../message.ts";
-import type { Link } from "./link.ts";
+import type { Link, Subscription } from "./link.ts";
 
 export interface Relay {
   /** The message being sent is the relay's own. It paces those itself, so none is dropped. */
@@ -24,6 +24,10 @@ export interface Relay {
   /** A feature's rules for these subjects have changed, so their waiting messages are judged again. */
   reconsider?(pattern: Latin1): void;
 }
+
+/** A relay's leading wildcard takes no subject that starts with `$` or `_`, so it is no interest in one. */
+export const relaySkips = (sub: Subscription, subject: string): boolean =>
+  sub.receiver?.isRelay === true && /^[$_]/.test(subject) && sub.subject[0] !== subject[0];
 
 export interface Intake {
   /** HOT PATH. Sees each message from the peer. If this returns true, the message is not routed. */
