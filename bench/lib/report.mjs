@@ -23,7 +23,9 @@ const columns = (other) => ["work", "unit", "Frond", other, "ratio", "target", "
 export function machine() {
   const model = cpus()[0]?.model ?? "unknown CPU";
   const gigabytes = Math.round(totalmem() / 1024 ** 3);
-  return `${availableParallelism()} cores of ${model}, ${gigabytes} GB, ${type()} ${release()}`;
+  // The rest of a kernel's release is its build name, which can identify the machine.
+  const kernel = release().replace(/[^\d.].*/, "");
+  return `${availableParallelism()} cores of ${model}, ${gigabytes} GB, ${type()} ${kernel}`;
 }
 
 /**
