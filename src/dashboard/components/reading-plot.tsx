@@ -32,7 +32,9 @@ function withGaps({ times, values }: ReadingChart): uPlot.AlignedData {
 function timeRange({ times, now }: ReadingChart): uPlot.Range.MinMax {
   const [first, last] = [times[0] ?? now, times.at(-1) ?? now];
   const span = Math.max(MINUTE, last - first);
-  return [last - 1.02 * span, Math.max(last, Math.min(now, last + span)) + 0.02 * span];
+  // A fraction of a millisecond would move each tick to just before its full minute.
+  const margin = Math.round(span / 50);
+  return [last - span - margin, Math.max(last, Math.min(now, last + span)) + margin];
 }
 
 function valueRange(_: uPlot, min: number, max: number): uPlot.Range.MinMax {
@@ -54,7 +56,7 @@ function timeLabels(ticks: readonly number[], step: number): string[] {
   });
 }
 
-/** A point without neighbours has no line, so it always gets a dot. */
+/** Each stretch of the line ends with a dot, so that a single reading is visible too. */
 function dotted({ data: [, values = []] }: uPlot): number[] {
   const has = (i: number): boolean => typeof values[i] === "number";
   return [...values.keys()].filter((i) => has(i) && (values.length <= FEW_POINTS || !has(i + 1)));

@@ -24,7 +24,7 @@ const COLUMNS: readonly Column<ReadingPageRow>[] = [
     cell: ({ text, truncated, size: bytes }) => (
       <Pair below={truncated === true ? `Cut from ${size(bytes)}` : ""}>
         <code class="lines" tabIndex={text.length > 100 ? 0 : undefined}>
-          {text || "(empty)"}
+          {(text || "(empty)").split(/(?<=,)(?=")/).map((member, i) => [member, <wbr key={i} />])}
         </code>
       </Pair>
     ),

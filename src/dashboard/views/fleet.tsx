@@ -18,13 +18,14 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     title: "Device",
     look: "wide",
     sort: "name",
-    cell: ({ name, version, config }) => (
-      <Pair
-        below={[version && `Frond ${version}`, config !== undefined && `config ${config}`]
-          .filter(Boolean)
-          .join(" · ")}
-      >
+    cell: ({ name, version, config, hub_url = "" }) => (
+      <Pair below={hub_url}>
         {linkTo("device", name)}
+        <small>
+          {[version && `Frond ${version}`, config !== undefined && `config ${config}`]
+            .filter(Boolean)
+            .join(" · ")}
+        </small>
       </Pair>
     ),
   },
@@ -32,14 +33,10 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     title: "State",
     look: "wide",
     sort: "state",
-    cell: ({ level, status, problems, hub_url, unclean_stops }) => (
+    cell: ({ level, status, problems, unclean_stops = 0 }) => (
       <Pair below={[...new Set(problems.map(({ remedy }) => remedy))].join(". ")}>
         <State level={level}>{status}</State>
-        <small>
-          {[hub_url, unclean_stops && plural(unclean_stops, "unclean stop")]
-            .filter(Boolean)
-            .join(" · ")}
-        </small>
+        {unclean_stops > 0 && <small>{plural(unclean_stops, "unclean stop")}</small>}
       </Pair>
     ),
   },
@@ -64,18 +61,15 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     title: "Backlog",
     look: "number",
     sort: "spool",
-    cell: ({ backlog }) =>
+    cell: ({ backlog, statusAge }) =>
       backlog === undefined ? (
         NONE
       ) : (
-        <Pair
-          below={
-            backlog.msgs > 0
-              ? `${size(backlog.bytes)}, was ${duration(1000 * backlog.oldest_age)} old`
-              : ""
-          }
-        >
+        <Pair below={statusAge === null ? "" : `as of ${duration(statusAge)} ago`}>
           {plural(backlog.msgs, "msg")}
+          {backlog.msgs > 0 && (
+            <small>{`${size(backlog.bytes)}, ${duration(1000 * backlog.oldest_age)} old`}</small>
+          )}
         </Pair>
       ),
   },
@@ -84,11 +78,6 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     look: "number",
     sort: "discarded",
     cell: ({ discarded }) => (discarded === undefined ? NONE : count(discarded)),
-  },
-  {
-    title: "Reported",
-    look: "number",
-    cell: ({ statusAge }) => (statusAge === null ? NONE : `${duration(statusAge)} ago`),
   },
   {
     title: "Credentials",
@@ -143,7 +132,7 @@ function Devices(): VNode {
 
 const FACTS: readonly Column<StreamDeviceRow>[] = [
   { title: "State", cell: ({ level, status }) => <State level={level}>{status}</State> },
-  ...COLUMNS.filter(({ look, title }) => look !== "wide" && title !== "Reported"),
+  ...COLUMNS.filter(({ look }) => look !== "wide"),
   { title: "Version", cell: ({ version = NONE }) => version },
   { title: "Store", cell: ({ store_id = NONE }) => store_id },
   { title: "Hub address", cell: ({ hub_url = NONE }) => hub_url },
