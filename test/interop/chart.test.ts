@@ -1,5 +1,5 @@
 /** Follows examples/fleet/README.md from mosquitto_pub through Telegraf to InfluxDB, with an outage of the hub. */
-import { deepEqual, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Machine, Production } from "./fleet-example.ts";
@@ -28,6 +28,55 @@ function points(office: Machine, count: number) {
       return all.length >= count && all.sort((a, b) => a.time - b.time);
     },
   );
+}
+
+/** Payloads with the fields that they become. The first four give `value` each type. */
+const STORED: Readonly<Record<string, object>> = {
+  ON: { value_text: "ON" },
+  true: { value_bool: true },
+  "7.5": { value: 7.5 },
+  '{"value_text":1}': { value_text_number: 1 },
+  '{"water_leak":false,"energy":{"power":3}}': { water_leak_bool: false, energy_power: 3 },
+  '{"time":"12:30","celsius":17}': { sensor_time_text: "12:30", celsius: 17 },
+  '{"time":1700000000,"celsius":18}': { sensor_time: 1_700_000_000, celsius: 18 },
+  'two\n"lines"\\': { value_text: 'two\n"lines"\\' },
+};
+const EMPTY = ["", "null", "{}", "[]"];
+const LOGGED = ["\u0001\u0002", '{"published":"today","n":1}'];
+
+async function storesEachType({ office, device }: Production): Promise<void> {
+  const sensor = device.local("mosquitto_pub -h localhost -p 8883 --cafile local.pem -q 1");
+  for (const payload of [...EMPTY, ...LOGGED, ...Object.keys(STORED)])
+    device.shell(`${sensor} -t telemetry/pump-1/mixed -m '${payload}'`);
+  const query = `curl -sG http://127.0.0.1:8086/query -d db=fleet --data-urlencode 'q=SELECT * FROM readings WHERE subject =~ /mixed/ GROUP BY subject'`;
+  let text = "";
+  const { columns, values } = await until(
+    () => `a point of each type in:\n${text}`,
+    () => {
+      ({ text } = office.shell(office.local(query)));
+      type Table = { columns: string[]; values: unknown[][] };
+      const table = (JSON.parse(text) as { results: { series?: Table[] }[] }).results[0]
+        ?.series?.[0];
+      return table?.values.length === Object.keys(STORED).length && table;
+    },
+  );
+  const fieldsOf = (row: unknown[]): object =>
+    Object.fromEntries(
+      columns.flatMap((name, i) => (i === 0 || row[i] === null ? [] : [[name, row[i]]])),
+    );
+  deepEqual(values.map(fieldsOf), Object.values(STORED));
+  equal(Number.parseInt(office.attempt("telegraf.log").text), LOGGED.length);
+}
+
+/** InfluxDB checks its limit once for each write. */
+async function takesManySubjects(office: Machine): Promise<void> {
+  const length = 10_000;
+  for (let from = 0; from <= 100_000; from += length) {
+    const body = Array.from({ length }, (_, i) => `many,subject=${from + i} value=1`).join("\n");
+    const url = office.local("http://127.0.0.1:8086/write?db=fleet");
+    const response = await fetch(url, { method: "POST", body });
+    deepEqual([response.status, await response.text()], [204, ""]);
+  }
 }
 
 async function stop(...programs: readonly Running[]): Promise<void> {
@@ -89,6 +138,9 @@ test(
         );
       }
     }
+    await t.test("each type has its own field, and the log counts what is skipped", () =>
+      storesEachType(fleet),
+    );
     await until("Telegraf's acknowledgements", () =>
       /Outstanding Acks: 0 /.test(office.attempt("consumer info").text),
     );
@@ -106,5 +158,6 @@ test(
         );
       },
     );
+    await t.test("the database takes the 100,001st subject", () => takesManySubjects(office));
   },
 );

@@ -23,10 +23,16 @@ test(
       () => {
         const { code, text } = office.attempt("fleet result");
         last = text;
-        return code === 0;
+        return code === 0 && text.includes("VALUE");
       },
     );
-    match(last, /closed.*\n\{"time":"[^"]+","value":4\.2\}/s);
+    match(last, /closed.*\ntelemetry\.pump-1\.level +\S+Z +\d+ \w+ +(Arrived .*)?4\.2\n/s);
+
+    await t.test("a renewed certificate keeps the names of a moved hub", () => {
+      office.shell("sed -i 's/^subjectAltName=/&DNS:moved.test,/' hub.ext");
+      office.run("hub.csr");
+      match(office.shell("openssl x509 -in hub.pem -text").text, /DNS:moved\.test, DNS:localhost/);
+    });
 
     await t.test("a server with a device's certificate cannot join the hub", async (inner) => {
       const config = `listen: "127.0.0.1:-1"
