@@ -5,6 +5,7 @@
 import {
   type Account,
   DENIED,
+  type Engine,
   hashBytes,
   type Latin1,
   latin1Bytes,
@@ -152,11 +153,7 @@ export class Publisher {
    * not use the shared frame, so it may be called while another message is routed.
    */
   admit(link: Link, subject: Latin1): Latin1 | null {
-    const m = new Message();
-    m.use(latin1Bytes(subject));
-    m.subjectEnd = subject.length;
-    m.hash = hashBytes(this.#context.engine.accounts.hashKey, m.bytes, 0, subject.length);
-    const mapped = this.#account.mappings?.choose(m)?.text ?? subject;
+    const mapped = mappedSubject(this.#context.engine, this.#account, subject);
     if (this.#refusesOwnSubject(link, mapped)) return null;
     return mapped === "" || this.#context.port.permits(link, mapped) ? mapped : null;
   }
@@ -189,3 +186,13 @@ export class Publisher {
 }
 
 export const textRange = (text: string): Range => Range.of(latin1Bytes(text));
+
+/** A subject after the account's mappings, or "" if they drop it. */
+export function mappedSubject(engine: Engine, { mappings }: Account, subject: Latin1): Latin1 {
+  if (mappings === null) return subject;
+  const m = new Message();
+  m.use(latin1Bytes(subject));
+  m.subjectEnd = subject.length;
+  m.hash = hashBytes(engine.accounts.hashKey, m.bytes, 0, subject.length);
+  return mappings.choose(m)?.text ?? subject;
+}

@@ -1,9 +1,17 @@
 /** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
 import { type MqttOptions, withMqttDefaults } from "../../config/index.ts";
-import type { Account, Engine, Latin1, Link } from "../../core/index.ts";
+import {
+  type Account,
+  type Engine,
+  type Latin1,
+  latin1ToUtf8,
+  type Link,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import {
   Broker,
   type LoginCheck,
+  mappedSubject,
   type MqttHost,
   type MqttSettings,
   SpooledCopies,
@@ -63,8 +71,21 @@ export class MqttService implements MqttHost {
   locate(account: string): StoreLocation {
     const { jetstream, defaultJsDomain, mqtt } = this.#server.options;
     const byAccount = Object.hasOwn(defaultJsDomain, account) ? defaultJsDomain[account] : "";
-    const domain = byAccount || mqtt?.jsDomain || jetstream.domain;
-    return { domain, isLocal: jetstream.enabled && domain === jetstream.domain };
+    const named = byAccount || mqtt?.jsDomain || jetstream.domain;
+    const isOwn = jetstream.enabled && named === jetstream.domain;
+    // The answers of a store name its real domain, which only the mappings may know.
+    const request = `$JS.${isOwn ? "" : `${named}.`}API.STREAM.INFO.$MQTT_msgs`;
+    const mapped = isOwn || named !== "" ? this.#mapped(account, request) : request;
+    if (mapped === request) return { domain: named, isLocal: isOwn };
+    const domain = /^\$JS\.([^.]+)\.API\./.exec(mapped)?.[1] ?? (isOwn ? "" : named);
+    return { domain, isLocal: jetstream.enabled && domain !== "" && domain === jetstream.domain };
+  }
+
+  #mapped(name: string, subject: string): string {
+    const account = this.engine.accounts.get(name);
+    return account
+      ? latin1ToUtf8(mappedSubject(this.engine, account, utf8ToLatin1(subject)))
+      : subject;
   }
 
   dateShift(account: string, stream: string, seq: number): number {

@@ -264,3 +264,23 @@ test("a cluster member uses the JetStream of nats-server members", options(), as
   await crosses(t, own, reference, "out", 1);
   await crosses(t, reference, own, "in", 1);
 });
+
+for (const [what, config, api] of [
+  ["JetStream for other accounts", `${store("leaf")}\n${MQTT}`, "$JS.API"],
+  ["JetStream without a domain", `jetstream { store_dir: "store" }\n${MQTT}`, "$JS.API"],
+  ["no JetStream", MQTT, "$JS.API"],
+  ["another name for the domain", MQTT_IN_HUB_STORE.replace("hub", "cloud"), "$JS.cloud.API"],
+] as const)
+  test(`mappings lead a leaf node with ${what} to the hub's store`, options(), async (t) => {
+    const hub = await startHub(t, natsServer, `${store("hub")}\n${MQTT}`);
+    const account = `accounts { A { users: [{ user: a, password: p }], mappings { "${api}.>": "$JS.hub.API.>" } } }`;
+    const link = remote(await hub.server.leafPort(), "account: A");
+    const leaf = await start(
+      t,
+      brokerProgram,
+      `server_name: leaf, no_auth_user: a\n${account}\n${link}\n${config}`,
+    );
+    await settle(hub, leaf);
+    await crosses(t, leaf, hub, "up", 2);
+    await crosses(t, hub, leaf, "down", 2);
+  });
