@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { FaultProxy } from "../../src/testing/index.ts";
+import { FaultProxy, Random } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { CASES, type Hub, HUB_CONFIG, liftedDenial } from "../leaf/spool/against-hub.ts";
 import { STREAM_CASES } from "../leaf/spool/against-streams.ts";
@@ -21,7 +21,9 @@ import {
   until,
 } from "./servers.ts";
 import { reservePorts } from "../support/ports.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 
+const random = new Random(FIRST_SEED);
 const skip = skipWithout(natsServer);
 const SOAK_SECONDS = Number(process.env["FROND_SPOOL_SOAK_SECONDS"] ?? 8);
 
@@ -283,14 +285,14 @@ test("below nats-server, kills and cuts lose no flushed message", { skip }, asyn
     const [leaf, nc] = await startLeaf();
     const publishing = publish(nc, () => ++published, flushed);
     do {
-      await sleep(200 + Math.random() * 1500);
-      if (Math.random() < 0.5) line.stall();
-      await sleep(Math.random() * 400);
-      line.refuse(Math.random() < 0.3);
+      await sleep(200 + random.next() * 1500);
+      if (random.next() < 0.5) line.stall();
+      await sleep(random.next() * 400);
+      line.refuse(random.next() < 0.3);
       line.cut();
       cuts++;
-    } while (Math.random() < 0.7 && Date.now() < end);
-    await sleep(Math.random() * 800);
+    } while (random.next() < 0.7 && Date.now() < end);
+    await sleep(random.next() * 800);
     leaf.child.kill("SIGKILL");
     await Promise.all([leaf.ended(), publishing]);
   }

@@ -13,7 +13,10 @@ import { accountJwt } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
 import { reservePorts } from "../support/ports.ts";
 import { slowTest } from "../support/slow.ts";
+import { Random } from "../../src/testing/index.ts";
+import { FIRST_SEED } from "../support/seeds.ts";
 
+const random = new Random(FIRST_SEED);
 const KILLS = Number(process.env["FROND_KILLS"] ?? 2);
 /** Services side by side, each with a folder and accounts of its own: one waits while others work. */
 const SERVICES = Math.min(KILLS, availableParallelism() + 1);
@@ -86,7 +89,7 @@ class Victim {
   /** Pushes to all accounts side by side until the service is killed. */
   async pushUntilKilled(service: TestService): Promise<void> {
     const url = await service.url();
-    let left = Math.floor(Math.random() * ANSWERS);
+    let left = Math.floor(random.next() * ANSWERS);
     await Promise.all(
       [...this.#answered].map(async ([account, before]) => {
         for (let round = before + 1; ;) {
@@ -99,7 +102,7 @@ class Victim {
           this.#answered.set(account, round++);
           // The others are anywhere in their pushes then, and this one in its next.
           if (left-- === 0) {
-            setTimeout(() => service.child.kill("SIGKILL"), Math.random() * MILLISECONDS);
+            setTimeout(() => service.child.kill("SIGKILL"), random.next() * MILLISECONDS);
           }
         }
       }),

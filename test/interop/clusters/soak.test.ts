@@ -15,7 +15,10 @@ import { connect } from "@nats-io/transport-node";
 import { frondServer, natsServer, type Program, Running, skipWithout, until } from "../servers.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
+import { Random } from "../../../src/testing/index.ts";
+import { FIRST_SEED } from "../../support/seeds.ts";
 
+const random = new Random(FIRST_SEED);
 const SECONDS = Number(process.env["SOAK_SECONDS"] ?? 20);
 const MESSAGES = 200;
 /** Orderly, without a word, and as a lame duck, which sends its clients to others first. */
@@ -159,7 +162,7 @@ test(
       const victim = members[1 + (rounds % (members.length - 1))] as Member;
       const signal = ENDS[rounds % ENDS.length] as NodeJS.Signals;
       const isOver = victim.end(signal).then(async () => {
-        await sleep(Math.random() * 500);
+        await sleep(random.next() * 500);
         await victim.start();
       });
       await unrest(people, rounds, isOver);
