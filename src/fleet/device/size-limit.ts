@@ -14,6 +14,7 @@ const OPTIONAL = [
   "problem",
   "last_error_age",
   "last_error",
+  "unclean_stops",
   "problems",
   "commands",
   "backlog",

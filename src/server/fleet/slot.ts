@@ -23,6 +23,7 @@ export interface FleetServer extends MovesHost {
   readonly platform: Platform;
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
+  readonly runs: { readonly uncleanStops: number };
   readonly started: Millis;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;

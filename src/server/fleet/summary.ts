@@ -80,6 +80,7 @@ export function deviceStatus(
     version: STATUS_VERSION,
     frond: FROND_VERSION,
     uptime: seconds(now - server.started),
+    unclean_stops: server.runs.uncleanStops,
     backlog: {
       msgs: spool?.msgs ?? 0,
       bytes: spool?.bytes ?? 0,
