@@ -5,8 +5,7 @@ import { DiscardReports } from "./discard-reports.ts";
 import { Budget } from "./hub/budget.ts";
 import type { HubLink } from "./hub/hub-link.ts";
 import { type Change, Hub, type HubOwner } from "./hub/hub.ts";
-import { MessageIds } from "./hub/message-ids.ts";
-import { PayloadLimit } from "./hub/payload-limit.ts";
+import { MessageForms } from "./hub/message-forms.ts";
 import { Bypassed } from "./hub/silent-subjects.ts";
 import { StoredSubjects } from "./hub/stored-subjects.ts";
 import { Outlook } from "./outlook.ts";
@@ -40,8 +39,8 @@ export class Spool implements SenderOwner, HubOwner {
   readonly queue: SpoolQueue;
   readonly stored: StoredSubjects;
   readonly budget: Budget;
-  readonly payload = new PayloadLimit();
-  readonly ids = new MessageIds();
+  readonly forms = new MessageForms();
+  readonly payload = this.forms.payload;
   readonly bypassed = new Bypassed();
   readonly discards = new DiscardReports();
   /** Set while the link is up. */
@@ -168,7 +167,7 @@ export class Spool implements SenderOwner, HubOwner {
     this.#hasOverflowed = false;
     if (settings.sync !== before.sync) this.#syncs.at = Infinity;
     if (settings.confirm === "hub") this.stored.clear();
-    this.payload.reset();
+    this.forms.reloaded();
     this.#switchTimes();
     this.review("decided");
     const hasChanged = (name: keyof SpoolSettings): boolean =>

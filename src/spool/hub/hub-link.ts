@@ -2,7 +2,7 @@
 import type { Latin1, Millis } from "../../core/index.ts";
 import type { SpoolRecord } from "../record.ts";
 import type { Budget } from "./budget.ts";
-import type { MessageIds } from "./message-ids.ts";
+import type { MessageForms } from "./message-forms.ts";
 import type { Requests } from "./requests.ts";
 import type { StoredSubjects } from "./stored-subjects.ts";
 import type { StreamApi } from "./stream-api.ts";
@@ -54,7 +54,7 @@ export interface HubContext {
   readonly subjects: readonly Latin1[];
   readonly now: Millis;
   readonly api: StreamApi;
-  readonly ids: MessageIds;
+  readonly forms: MessageForms;
   /** A subject may have been decided, or the next lookup can start. */
   decided(): void;
 }

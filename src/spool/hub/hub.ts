@@ -25,8 +25,7 @@ import type { Timestamps } from "../time/timestamps.ts";
 import type { SpoolSettings } from "../types.ts";
 import type { Budget } from "./budget.ts";
 import type { HubContext, HubLink } from "./hub-link.ts";
-import type { MessageIds } from "./message-ids.ts";
-import type { PayloadLimit } from "./payload-limit.ts";
+import type { MessageForms } from "./message-forms.ts";
 import { ACCOUNT_FULL, domainOf, readPublishAck } from "./publish-ack.ts";
 import { Requests } from "./requests.ts";
 import { type Bypassed, FORGET_AFTER, type Silence, SilentSubjects } from "./silent-subjects.ts";
@@ -56,8 +55,7 @@ export interface HubOwner {
   readonly stored: StoredSubjects;
   /** What the spool has learned about the other end, and keeps from link to link. */
   readonly budget: Budget;
-  readonly payload: PayloadLimit;
-  readonly ids: MessageIds;
+  readonly forms: MessageForms;
   readonly bypassed: Bypassed;
   readonly batches: Pick<Batches, "answerOne"> | null;
   readonly times: Timestamps | null;
@@ -77,7 +75,7 @@ export class Hub implements HubContext {
   readonly api = new StreamApi(this);
   readonly lookup = new StreamLookup(this);
   readonly budget: Budget;
-  readonly ids: MessageIds;
+  readonly forms: MessageForms;
   readonly stored: StoredSubjects;
   subjects: readonly Latin1[] = [];
   /** The cause of the last `blocked` verdict, or "" if it is not worth reporting. */
@@ -107,13 +105,13 @@ export class Hub implements HubContext {
     this.#startedAt = spool.now;
     this.stored = spool.stored;
     this.budget = spool.budget;
-    this.ids = spool.ids;
+    this.forms = spool.forms;
     this.requests = new Requests(link, this.budget);
     this.#trials = new Trials(this);
     this.#silent = new SilentSubjects(this, spool.bypassed);
     this.#pacer = link.isNatsServer ? new SubscriberPacer(this) : null;
     this.#written = link.bytesWritten;
-    spool.payload.linkChanged();
+    spool.forms.linkChanged();
   }
 
   get now(): Millis {
@@ -158,9 +156,9 @@ export class Hub implements HubContext {
     if (this.#spool.settings.prefix === null) return this.#blocked(local, "warn", NO_NAME);
     const stored = this.#spool.prefix.apply(local);
     if (stored === null) return this.#blocked(local, "error", TOO_LONG);
-    const { ids, payload, times } = this.#spool;
-    const timed = times?.apply(stored, this.link) ?? stored;
-    const record = ids.apply(timed, this.link, payload, times?.untimedSeq === stored.seq);
+    const { forms, times } = this.#spool;
+    const { payload } = forms;
+    const record = forms.choose(stored, times?.apply(stored) ?? stored, this, isUrgent);
     const verdict = peer.judge((this.#judged = record), local);
     if (verdict === "blocked") return this.#blocked(record, "error", peer.obstacle);
     if (verdict === "unneeded") return verdict;
@@ -169,6 +167,7 @@ export class Hub implements HubContext {
       this.hasSkippedLarge = true;
       return this.#blocked(record, "error", payload.description, true);
     }
+    if (verdict === "wanted" && forms.isChecking && !isUrgent) return "wait";
     const method = (this.#method = this.#methodOf(record, verdict));
     if (method === "ack") return this.#judgeForStream(record, verdict);
     if (verdict === "wanted") return !isUrgent && this.#mustWait(method) ? "wait" : verdict;
@@ -196,12 +195,12 @@ export class Hub implements HubContext {
   send(peer: Peer, isRetry: boolean, batch: BatchPlace | null): Confirmation | null {
     const record = this.#judged;
     const method = this.#method;
-    const { payload } = this.#spool;
+    const { payload } = this.forms;
     const trial = method === "ack" || !this.#isAuto ? null : this.#trials.kindFor(record);
     const asksForAck = method !== "pong" || trial !== null;
     if (!peer.send(record, asksForAck ? (batch ?? (isRetry ? "retry" : "first")) : "none"))
       return null;
-    this.#spool.times?.sent(record, this.link);
+    this.#spool.times?.sent(record);
     if (record.size > payload.largest) payload.largest = record.size;
     if (trial === "awaited" || record.replyEnd !== 0) peer.askToConfirm(true);
     if (method === "ack") return batch === null ? BY_ACK : BY_BATCH;
@@ -228,7 +227,7 @@ export class Hub implements HubContext {
     const answer = readPublishAck(bytes, start, end);
     if (answer === "hub" && this.#isAuto) this.#spool.answer(seq, answer, isOfRetry);
     if (answer === null || answer === "hub") return;
-    if (answer !== "stream") this.#spool.ids.refused(seq, answer);
+    if (answer !== "stream") this.forms.refused(seq, answer);
     const subject = this.#trials.answered(seq) ?? this.#undecidedSubject(seq, answer !== "stream");
     if (subject !== null) this.#learn(subject, domainOf(bytes.subarray(start, end)));
     this.#spool.answer(seq, answer, isOfRetry);
@@ -258,7 +257,7 @@ export class Hub implements HubContext {
         // A stream in another account may have the name of one in this account.
         const isSame = facts?.subjects.some((one) => isSubset(subject, one)) === true;
         if (!isSame) return done(UNKNOWN);
-        this.ids.learn(facts);
+        this.forms.learn(facts, this.now);
         if (code !== ACCOUNT_FULL) return done(finding);
         api.withAccountRoom(facts, (more) => done({ kind: "stream", facts: more }));
       });
@@ -278,7 +277,7 @@ export class Hub implements HubContext {
 
   /** The hub has closed the link for a message above a limit that it did not announce. */
   payloadExceeded(mayBeOther: boolean): void {
-    const { payload } = this.#spool;
+    const { payload } = this.forms;
     this.budget.reconnected();
     this.budget.wasted(payload.largest);
     payload.exceeded(this.now, mayBeOther);
@@ -300,11 +299,7 @@ export class Hub implements HubContext {
 
   /** Call it after the senders have run. Returns when to run again. */
   end(now: Millis): Millis {
-    const { payload, ids } = this.#spool;
-    if (this.#spool.queue.count === 0) {
-      ids.clear();
-      payload.passed(payload.largest);
-    }
+    if (this.#spool.queue.count === 0) this.forms.clear();
     this.#pacer?.run(now);
     if (this.#isUnavailable && this.link.isNews(UNAVAILABLE))
       this.link.log("warn", `keeps ${UNAVAILABLE}`);
@@ -401,7 +396,7 @@ export class Hub implements HubContext {
 
   /** Allows larger messages once a PONG has covered the smaller ones. Returns when to try next. */
   #stepPayload(now: Millis): Millis {
-    const { payload } = this.#spool;
+    const { payload } = this.forms;
     if (payload.allowed === Infinity || this.#isSteppingPayload) return Infinity;
     const at = payload.nextStepAt(this.budget.hasNoDebt);
     const isProving = payload.largest > payload.fits;

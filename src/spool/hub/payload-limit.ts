@@ -28,6 +28,8 @@ export class PayloadLimit {
   #smallestKept = Infinity;
   #retestAt: Millis = Infinity;
   #retestDelay: Millis = 0;
+  /** The size that `retest` has allowed, until its outcome is known. */
+  #retested = Infinity;
 
   get refused(): number {
     return this.#refused;
@@ -67,12 +69,25 @@ export class PayloadLimit {
   passed(size: number): void {
     this.fits = Math.max(this.fits, size);
     if (this.fits >= this.#refused) this.reset();
+    else if (this.fits >= this.#retested) {
+      // The test has closed no link, so the next size need not wait.
+      this.#retested = Infinity;
+      this.#retestAt = 0;
+      this.#retestDelay /= 2;
+    }
   }
 
   /** Whether a fleet may try a refused size again now. */
   beginRetest(now: Millis): boolean {
     if (now < this.#retestAt) return false;
     this.#scheduleRetest(now);
+    return true;
+  }
+
+  /** Allows a message of this size, in place of its shorter form, if a test is due. */
+  retest(size: number, now: Millis): boolean {
+    if (!this.beginRetest(now)) return false;
+    this.allowed = this.#retested = size;
     return true;
   }
 
@@ -96,12 +111,12 @@ export class PayloadLimit {
   /** A new link judges all messages again. */
   linkChanged(): void {
     this.largest = 0;
-    this.#smallestKept = Infinity;
+    this.#smallestKept = this.#retested = Infinity;
     this.allowed = Math.min(this.allowed, this.#refused - 1);
   }
 
   reset(): void {
-    this.allowed = this.#refused = this.#retestAt = Infinity;
+    this.allowed = this.#refused = this.#retestAt = this.#retested = Infinity;
     this.#retestDelay = 0;
   }
 

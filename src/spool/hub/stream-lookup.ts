@@ -98,7 +98,7 @@ export class StreamLookup {
 
   #list(subject: Latin1, facts: StreamFacts | null): boolean {
     const { stored, subjects } = this.#owner;
-    if (facts !== null) this.#owner.ids.learn(facts);
+    if (facts !== null) this.#owner.forms.learn(facts, this.#owner.now);
     const all = (facts?.subjects ?? []).filter((one) => subjects.some((own) => collide(own, one)));
     // The one that is needed comes first, because there may be no room for all.
     const needed = all.find((one) => isSubset(subject, one)) ?? subject;

@@ -1,8 +1,6 @@
 /** HOT PATH. What `timestamp` adds to the sending of a spool. A spool without the option has none of it. */
-import { goQuote, type Millis } from "../../core/index.ts";
+import type { Millis } from "../../core/index.ts";
 import type { HubLink } from "../hub/hub-link.ts";
-import type { MessageIds } from "../hub/message-ids.ts";
-import type { PayloadLimit } from "../hub/payload-limit.ts";
 import type { SpoolRecord } from "../record.ts";
 import type { SpoolSettings } from "../types.ts";
 import { HubTimeWait } from "./hub-time-wait.ts";
@@ -11,8 +9,6 @@ import { DEFAULT_TIME_KEY, TimeWriter } from "./time-writer.ts";
 
 interface Owner {
   readonly settings: SpoolSettings;
-  readonly ids: MessageIds;
-  readonly payload: PayloadLimit;
 }
 
 export class Timestamps {
@@ -20,9 +16,6 @@ export class Timestamps {
   readonly wait = new HubTimeWait();
   readonly #spool: Owner;
   #writer = new TimeWriter();
-  /** The last message that had no room for its time. */
-  untimedSeq = 0;
-  #hasWarned = false;
 
   constructor(spool: Owner, clock: PublishClock) {
     this.#spool = spool;
@@ -48,27 +41,18 @@ export class Timestamps {
     return this.clock.isSaving || this.wait.holds(isUrgent);
   }
 
-  /** The record to send: the stored one, or a copy that is valid until the next call. */
-  apply(stored: SpoolRecord, link: HubLink): SpoolRecord {
-    const { settings, ids, payload } = this.#spool;
+  /** The record with its time: the stored one, or a copy that is valid until the next call. */
+  apply(stored: SpoolRecord): SpoolRecord {
+    const { settings } = this.#spool;
     const mode = settings.timestamp === "json" ? "json" : "header";
     const { timeKey = DEFAULT_TIME_KEY } = settings;
     if (timeKey !== this.#writer.key) this.#writer = new TimeWriter(timeKey);
     const time = this.clock.timeOf(stored);
-    const record = this.#writer.write(stored, mode, time, this.clock.isUncertain(stored.seq, time));
-    const { size } = record;
-    const isTooLarge =
-      size > link.maxPayload || ids.exceedsStream(record) || payload.rulesOut(size, stored.size);
-    this.untimedSeq = isTooLarge && record !== stored ? stored.seq : 0;
-    return isTooLarge ? stored : record;
+    return this.#writer.write(stored, mode, time, this.clock.isUncertain(stored.seq, time));
   }
 
   /** The message's time is final from now on. */
-  sent(record: SpoolRecord, link: HubLink): void {
+  sent(record: SpoolRecord): void {
     this.clock.sent.add(record.seq);
-    if (record.seq !== this.untimedSeq || this.#hasWarned) return;
-    this.#hasWarned = true;
-    const why = "to fit max_payload or the stream's max_msg_size";
-    link.log("warn", `sends a message on ${goQuote(record.subject)} without its time, ${why}`);
   }
 }
