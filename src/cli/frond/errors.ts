@@ -88,7 +88,7 @@ export function isWrongCertificateName(error: unknown): boolean {
 }
 
 /** Whether no server answered at all, as opposed to one that rejected the connection. */
-function isUnreachable(error: Error): boolean {
+export function isUnreachable(error: Error): boolean {
   if (errorCode(error, (code) => UNREACHABLE.has(code)) !== undefined) return true;
   return /^connection refused$|ECONNREFUSED|ENOTFOUND|EHOSTUNREACH/.test(error.message);
 }

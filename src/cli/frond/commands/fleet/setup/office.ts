@@ -1,4 +1,6 @@
 /** The office's access to a fleet: its operator and account in the key store, its login and its context. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { redactedUrl } from "../../../../../core/index.ts";
 import type { FleetManager } from "../../../../../fleet/manager/index.ts";
 import {
   type ContextSettings,
@@ -6,7 +8,7 @@ import {
   emptySettings,
 } from "../../../client/context-store.ts";
 import { NscStore } from "../../../client/nsc-store.ts";
-import { CliError, errorText } from "../../../errors.ts";
+import { CliError, errorText, isUnreachable } from "../../../errors.ts";
 import type { Globals } from "../../../globals.ts";
 import { addAccount } from "../../auth/account.ts";
 import { type Place, userIssuer } from "../../auth/issuer.ts";
@@ -18,6 +20,7 @@ import { hubUrls } from "./plan.ts";
 
 export const OFFICE_USER = "office";
 export const CONFIG_KEY = "config.key";
+const RETRY_PAUSE = 500;
 const OFFICE_CREDS = "office.creds";
 
 /** For example `ca.pem`, and then `ca2.pem`. A device never overwrites a file, so each authority needs its own name. */
@@ -126,17 +129,24 @@ export async function atHub<T>(
   const saved = savedContext(folder);
   const base = saved?.creds === own.creds ? saved : { ...emptySettings(), ...own };
   const settings = { ...base, url: globals.server ?? base.url };
-  let isConnected = false;
-  try {
-    return await withManager({ globals, settings }, (fleet) => {
-      isConnected = true;
-      return work(fleet);
-    });
-  } catch (error) {
-    if (isConnected) throw error;
-    const hub = globals.server === undefined ? own.url : "the URL of --server or NATS_URL";
-    throw new CliError(
-      `cannot log in at ${hub}: ${errorText(error)}. Check that the hub runs with its archive from ${folder.path("hubs")}, and that its port is open to the office`,
-    );
+  const deadline = performance.now() + globals.timeoutMs;
+  for (;;) {
+    let isConnected = false;
+    try {
+      return await withManager({ globals, settings }, (fleet) => {
+        isConnected = true;
+        return work(fleet);
+      });
+    } catch (error) {
+      if (isConnected) throw error;
+      // A script may have started the hub a moment ago.
+      const mayBeStarting =
+        error instanceof Error && error.cause instanceof Error && isUnreachable(error.cause);
+      if (!mayBeStarting || performance.now() > deadline)
+        throw new CliError(
+          `cannot log in at ${redactedUrl(settings.url)}: ${errorText(error)}. Check that the hub runs with its archive from ${folder.path("hubs")}, and that its port is open to the office`,
+        );
+      await sleep(RETRY_PAUSE);
+    }
   }
 }
