@@ -9,6 +9,7 @@
  * - A `js` block is run as a program, and an `sh` block by bash. Both must exit with 0.
  * - An `sh fails` block must exit with 1.
  * - An `sh background` block keeps running until the page ends.
+ * - An `sh` block for a machine at example.com is left to `test/release/systemd-fleet-executables.test.ts`.
  * - A `text` block lists lines that the block before it must print.
  */
 import { spawn } from "node:child_process";
@@ -43,6 +44,7 @@ const PAGES = {
   "docs/auth.md": () => true,
   "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
 };
+const OTHER_MACHINE = /(--hub|-h) \S+\.example\.com/;
 const TIMEOUT_MS = 180_000;
 /** A person takes a moment between two commands, in which a reload completes. */
 const PAUSE_MS = 1000;
@@ -154,6 +156,7 @@ async function follow(page, wanted) {
   const markdown = readFileSync(join(root, page), "utf8");
   const blocks = [...markdown.matchAll(/^```(.*)\n([\s\S]*?)^```$/gm)]
     .map(([, kind = "", text = ""]) => ({ kind, text }))
+    .filter(({ kind, text }) => kind !== "sh" || !OTHER_MACHINE.test(text))
     .filter((block) => wanted(block) && !(executables && block.text.startsWith("npm ")));
   const home = mkdtempSync(join(tmpdir(), "frond-docs-"));
   /** @type {number[]} */

@@ -52,7 +52,10 @@ export class Machine {
 
   /** The page's block with these words. */
   #block(words: string): string {
-    const pages = example("README.md") + example("../../docs/fleet-recipes.md");
+    const pages = ["README.md", "recipes.md", "../../docs/fleet-recipes.md"]
+      .map((page) => example(page))
+      .join("")
+      .replaceAll("--context acme", "--context office");
     const blocks = [...pages.matchAll(/^```sh\n([^]*?)^```/gm)];
     const text = blocks.find(([block]) => block.includes(words))?.[1];
     if (text === undefined) throw new Error(`the page has no block with ${words}`);

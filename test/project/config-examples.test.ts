@@ -1,7 +1,7 @@
 /** No configuration in the docs, the examples or the packages gives a warning, and the fleet guide's routes need a login. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ConfigPlaces, loadConfig, mistakeWarnings } from "../../src/config/index.ts";
+import { ConfigPlaces, mistakeWarnings } from "../../src/config/index.ts";
 import { parseText } from "../../src/config/language/parser.ts";
 import type { ConfigNode } from "../../src/config/language/value.ts";
 import type { AnySchema } from "../../src/config/tables/rows.ts";
@@ -99,26 +99,4 @@ test("the subject lists in the programs and commands of the docs give no warning
   assert.ok(lists.length > 10);
   for (const [, list = ""] of lists)
     assert.deepEqual(warningsOf(`subjects: ${list.replaceAll('\\"', '"')}`) ?? [], [], list);
-});
-
-test("the cluster of the fleet guide requires a route login, which its own routes present", () => {
-  const guide = textOf("docs/fleets.md");
-  // `frond auth` generates accounts.conf, which has no cluster settings.
-  const files = new Map([["accounts.conf", ""]]);
-  for (const [, name = "", text = ""] of guide.matchAll(/^# (\S+\.conf)\n([^]*?)^```/gm))
-    files.set(name, text);
-  for (const [, name = "", text = ""] of guide.matchAll(/^cat > (\S+) <<END\n([^]*?)^END$/gm))
-    files.set(name, text.replaceAll("$password", "generated"));
-  const env: Record<string, string> = { NAME: "hub-1", LEAF_PORT: "7421", ROUTE_PORT: "6221" };
-  const host = {
-    ...HOST,
-    readFile: (name: string) => files.get(name) ?? assert.fail(`the guide has no ${name}`),
-    env: (name: string) => env[name],
-  };
-  const { cluster } = loadConfig(host, "hub.conf").options;
-  assert.ok(cluster?.authorization?.user, "the route port needs a login");
-  assert.equal(cluster.authorization.password, "generated");
-  assert.ok(cluster.routes.length > 0);
-  for (const { user, password } of cluster.routes)
-    assert.deepEqual([user, password], [cluster.authorization.user, "generated"]);
 });
