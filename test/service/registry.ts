@@ -5,7 +5,7 @@ import { wallTime, type WallTime } from "../../src/core/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { ServiceAccounts, type AccountsSettings } from "../../src/service/accounts.ts";
 import { AccountStore } from "../../src/service/store/account-store.ts";
-import { credsText } from "../../src/service/setup/creds-text.ts";
+import { credsText } from "../../src/auth/keys/creds-text.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { BackgroundPacer } from "../../src/service/background-pacer.ts";
 import { DEFAULT_PLANS } from "../../src/service/plans/plan.ts";

@@ -17,7 +17,7 @@ import { nodeHost } from "../../server/node/host.ts";
 import { makeDirectory } from "../../server/node/files/resolver-files.ts";
 import { syncDirectorySync, syncParents } from "../../server/node/files/durable-folders.ts";
 import { writeSynced } from "../store/durable-files.ts";
-import { credsText } from "./creds-text.ts";
+import { credsText } from "../../auth/keys/creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";
 import { readPlans } from "../options.ts";

@@ -7,7 +7,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeWhole, type WholeJwt } from "../../../auth/index.ts";
 import { NodeCrypto } from "../../../server/node/crypto.ts";
-import { credsText } from "../../../service/setup/creds-text.ts";
+import { credsText } from "../../../auth/keys/creds-text.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
 import { makeDirectoryDurably, replaceFiles } from "../../../service/store/durable-files.ts";
 import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { printable } from "../../../../core/index.ts";
-import { credsText } from "../../../../service/setup/creds-text.ts";
+import { credsText } from "../../../../auth/keys/creds-text.ts";
 import { replaceFiles } from "../../../../service/store/durable-files.ts";
 import type { Entry } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Command } from "commander";
-import { credsText } from "../../../../service/setup/creds-text.ts";
+import { credsText } from "../../../../auth/keys/creds-text.ts";
 import { writeSynced } from "../../../../service/store/durable-files.ts";
 import { syncDirectorySync } from "../../../../server/node/files/durable-folders.ts";
 import { changeAccount, ofOperator } from "./account.ts";

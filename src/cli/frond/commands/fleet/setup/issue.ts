@@ -11,7 +11,7 @@ import {
   makeFoldersDurably,
   syncDirectory,
 } from "../../../../../server/node/files/durable-folders.ts";
-import { credsText } from "../../../../../service/setup/creds-text.ts";
+import { credsText } from "../../../../../auth/keys/creds-text.ts";
 import { CliError } from "../../../errors.ts";
 import type { Globals } from "../../../globals.ts";
 import { outLine } from "../../../text/output.ts";
