@@ -86,7 +86,7 @@ export class Device implements HubLinkOwner {
   }
 
   isRunning(command: Command): boolean {
-    return this.#dispatcher.isRunning(command);
+    return this.#dispatcher.isRunning(command) || this.#dispatcher.isOfServer(command);
   }
 
   get problems(): DeviceProblem[] {
