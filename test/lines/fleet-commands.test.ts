@@ -1,6 +1,6 @@
 /** Plain commands with programs that take time or crash, new cards, and a used-up budget for statuses. */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { DAY, finished, FleetSite, HOUR, MINUTE, SECOND } from "./fleet-site.ts";
 import { clock, run } from "./virtual-time.ts";
 
@@ -84,6 +84,77 @@ for (const end of ["cutPower", "stopDevice"] as const) {
     ok(site.log.some((line) => line.includes('discarded a command on "commands.pump.config"')));
   });
 }
+
+/** Lets the process survive a handler's rejection, as a program with such a listener does. */
+function surviveRejections(t: TestContext): void {
+  const listeners = process.listeners("unhandledRejection");
+  process.removeAllListeners("unhandledRejection").on("unhandledRejection", () => {});
+  t.after(() => {
+    process.removeAllListeners("unhandledRejection");
+    for (const listener of listeners) process.on("unhandledRejection", listener);
+  });
+}
+
+/** Subscribes a handler that fails the command "start" after `delay`, during the next `duration`. */
+function failStart(site: FleetSite, duration: number, delay = 0): void {
+  const end = clock.now + duration;
+  site.program.subscribe("commands.pump.>", async (m) => {
+    site.got.push(m.string());
+    if (m.string() !== "start" || clock.now >= end) return;
+    await new Promise<void>((resolve) => void clock.after(delay, resolve));
+    throw new Error("the machine is not ready");
+  });
+}
+
+for (const [seconds, attempts, discarded] of [
+  [10, 4, undefined],
+  [28, 5, undefined],
+  [60, 5, 1],
+] as const) {
+  test(`a handler that throws for ${seconds} s gets ${attempts} attempts, and delays no other subject`, async (t) => {
+    surviveRejections(t);
+    const site = await FleetSite.online(t);
+    failStart(site, seconds * SECOND);
+    for (const body of ["start", "stop"]) site.send("motor", body);
+    site.send("light", "on");
+    await run(33 * SECOND);
+    deepEqual(site.got, ["start", "on", ...Array<string>(attempts - 1).fill("start"), "stop"]);
+    equal(site.queue.discarded["unfinished"], discarded);
+  });
+}
+
+for (const [what, seconds, attempts] of [
+  ["ends the program", 0.5, 3],
+  ["the program survives for 8 s", 8, 9],
+] as const) {
+  test(`a command is tried in three runs after a throw that ${what}`, async (t) => {
+    surviveRejections(t);
+    const site = await FleetSite.online(t);
+    site.send("motor", "start");
+    for (let start = 0; start < 3; start++) {
+      const before = site.got.length;
+      failStart(site, Infinity);
+      await site.until("an attempt", () => site.got.length > before, 2 * MINUTE);
+      await run(seconds * SECOND);
+      await site.stopDevice();
+      await site.wake();
+    }
+    const tried = site.got.length;
+    handle(site, {});
+    await run(2 * MINUTE);
+    deepEqual([site.got.length, site.queue.discarded["unfinished"]], [tried, 1]);
+    ok(tried <= attempts);
+  });
+}
+
+test("a handler that throws after a later command has finished gets no repeat", async (t) => {
+  surviveRejections(t);
+  const site = await FleetSite.online(t);
+  failStart(site, Infinity, 10 * SECOND);
+  for (const body of ["start", "stop"]) site.send("motor", body);
+  await run(MINUTE);
+  deepEqual([site.got, site.queue.discarded["unfinished"]], [["start", "stop"], 1]);
+});
 
 test("a command that ends the program does not use up the last attempt of another", async (t) => {
   const site = await FleetSite.online(t);

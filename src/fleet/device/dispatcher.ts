@@ -280,6 +280,7 @@ export class Dispatcher {
     }
     if (outcome === "unread") queue.countAttempt(command, -1, isInProcess);
     else this.#causes.set(command, cause);
+    if (outcome === "ended" && isInProcess && command.request === null) queue.countThrow(command);
     if (queue.screen(command) !== "removed") this.#missed.add(command.subject);
   }
 
@@ -294,6 +295,11 @@ export class Dispatcher {
     if (this.#running.size >= MAX_RUNNING) return;
     const [queue, busy] = [this.#queue, this.#busyLinks()];
     for (const command of this.#candidates(account, busy, now)) {
+      const retryAt = queue.throws.get(command)?.retryAt ?? now;
+      if (now < retryAt) {
+        this.#wakeAt(retryAt);
+        continue;
+      }
       const attempt = new Attempt(command, queue);
       const subs = this.#choose(account, attempt, busy, now);
       if (subs.length === 0 || queue.screen(command) !== "valid") continue;

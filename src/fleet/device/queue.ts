@@ -60,6 +60,8 @@ const MAX_ENTRIES = 10_000;
 const MAX_FINISHED = 20;
 /** A plain command that ends this process would otherwise do so at every start. */
 export const MAX_IN_PROCESS_ATTEMPTS = 3;
+/** The pauses between the attempts at a plain command whose handler throws. They outlast a short fault. */
+const RETRY_PAUSES: readonly Millis[] = [2000, 4000, 8000, 16_000];
 /** After a start, a program has this long to reconnect and answer a request that it had begun. */
 const RECONNECT_TIME: Millis = 7000;
 /** A device that never runs for that long must still repeat the request. */
@@ -103,10 +105,12 @@ export class CommandQueue {
   readonly results = new Map<number, Entry>();
   /** How many attempts a command has had, if any. */
   readonly attempts = new Map<Command, number>();
-  /** How many of a plain command's attempts went to a handler in this process. */
+  /** How many of a plain command's attempts went to a handler in this process, without the repeats after a throw. */
   readonly inProcessAttempts = new Map<Command, number>();
   /** The requests that this run has finished last, for the dashboard. */
   readonly finished: { readonly command: Command; state: string | undefined }[] = [];
+  /** The plain commands whose handler has thrown since the start. */
+  readonly throws = new WeakMap<Command, { readonly count: number; readonly retryAt: Millis }>();
   readonly state = emptyState();
   readonly clock: HubClock;
   readonly unanswered: Unanswered;
@@ -253,8 +257,7 @@ export class CommandQueue {
     else if (request?.fault) this.finish(command, resultOf("failed", request.fault));
     else if (request !== null && used >= request.attempts)
       this.finish(command, resultOf("failed", unanswered(used)));
-    else if ((this.inProcessAttempts.get(command) ?? 0) >= MAX_IN_PROCESS_ATTEMPTS)
-      this.#discardUnfinished(command);
+    else if (this.#hasNoAttemptLeft(command)) this.#discardUnfinished(command);
     else if (age === "valid" || age === "doubtful") return age;
     else {
       // A request that may have run must not be called expired.
@@ -271,8 +274,18 @@ export class CommandQueue {
   countAttempt(command: Command, change: 1 | -1, isInProcess: boolean): void {
     addTo(this.attempts, command, change);
     if (command.request !== null && this.#host.now() >= this.patientUntil) this.state.starts = 0;
-    if (isInProcess && command.request === null) addTo(this.inProcessAttempts, command, change);
+    if (isInProcess && command.request === null && !this.throws.has(command))
+      addTo(this.inProcessAttempts, command, change);
     this.save();
+  }
+
+  /** The stored count stays, because the error may yet end the program. */
+  countThrow(command: Command): void {
+    const before = this.throws.get(command)?.count ?? 0;
+    this.throws.set(command, {
+      count: before + 1,
+      retryAt: this.#host.now() + (RETRY_PAUSES[before] ?? 0),
+    });
   }
 
   /**
@@ -282,7 +295,7 @@ export class CommandQueue {
   confirm(command: Command): void {
     for (const other of this.attempts.keys())
       if (other.request === null && other.subject === command.subject && other.seq < command.seq)
-        this.inProcessAttempts.set(other, MAX_IN_PROCESS_ATTEMPTS);
+        this.inProcessAttempts.set(other, MAX_IN_PROCESS_ATTEMPTS + 1);
     this.finish(command, marked(resultOf("done"), ACK_ONLY_HEADER), "delivered");
   }
 
@@ -387,6 +400,12 @@ export class CommandQueue {
   #isReserved({ subject }: Command): boolean {
     const local = localSubject(subject, this.settings.prefixes);
     return local !== subject && /^[$_]/.test(local);
+  }
+
+  #hasNoAttemptLeft(command: Command): boolean {
+    const throws = this.throws.get(command)?.count ?? 0;
+    const endedRuns = (this.inProcessAttempts.get(command) ?? 0) - Number(throws > 0);
+    return endedRuns >= MAX_IN_PROCESS_ATTEMPTS || throws > RETRY_PAUSES.length;
   }
 
   #discardUnfinished(command: Command): void {
