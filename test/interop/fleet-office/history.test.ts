@@ -140,6 +140,24 @@ below(
   "{ max_file: 1MB }",
 );
 
+below("a prune that empties the streams after a cancellation loses no later message", async (o) => {
+  await o.fleet.request("a", "valve", "", { id: "x" });
+  await o.fleet.request("c", "valve", "", { id: "y" });
+  await o.take("a");
+  await o.answer("a", "x");
+  // Without a record of this cancellation, prune writes one and deletes it again.
+  await o.fleet.api.call("STREAM.MSG.DELETE.FLEET_COMMANDS", { seq: 2 });
+  equal((await o.fleet.prune({ results: 0 })).forgotten, 2);
+  await o.answer("a", "old");
+  await o.fleet.request(["b", "c"], "valve", "", { id: "z" });
+  await o.take("b");
+  await o.answer("b", "z");
+  await o.fleet.prune({ results: 0 });
+  const { state } = await o.fleet.api.existingStream("FLEET_RESULTS");
+  deepEqual([await o.stored(), state.messages], [1, state.last_seq - state.first_seq + 1]);
+  await o.has("z", { b: "done", c: "waiting" });
+});
+
 below("a prune that is interrupted in a full stream keeps all states", async (o) => {
   await ask(o, "xy");
   await fillResults(o);
