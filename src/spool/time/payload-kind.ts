@@ -99,13 +99,16 @@ function jsonKindOf(
   }
 }
 
+const unescaped = (name: string): string =>
+  name.replace(/\\u(\w{4})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+
 /** `key` is ASCII, and has no character that needs an escape. */
 function isName(bytes: Uint8Array, start: number, end: number, key: string): boolean {
   const extra = end - start - key.length - 2;
   if (extra === 0) return skipWord(bytes, start + 1, key) !== INVALID;
   if (extra < 0 || extra > key.length * ESCAPE_GROWTH || extra % ESCAPE_GROWTH !== 0) return false;
   for (let at = start + 1; at <= start + key.length; at++)
-    if (bytes[at] === BACKSLASH) return JSON.parse(latin1(bytes, start, end)) === key;
+    if (bytes[at] === BACKSLASH) return unescaped(latin1(bytes, start + 1, end - 1)) === key;
   return false;
 }
 
