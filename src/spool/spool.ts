@@ -361,7 +361,8 @@ export class Spool implements SenderOwner, HubOwner {
     const senders = this.#senders;
     let next = this.times?.update(now, this.hub?.link) ?? Infinity;
     for (const sender of senders) next = Math.min(next, sender.settle(now));
-    if (this.#isChangingLanes && senders.every((sender) => sender.isIdle)) {
+    // Holds outlive a link, so a change without a link takes effect on the next one.
+    if (this.#isChangingLanes && this.hub !== null && senders.every((sender) => sender.isIdle)) {
       this.#isChangingLanes = false;
       for (const sender of senders) sender.restart();
     }
