@@ -433,6 +433,31 @@ export class Sublist<T> {
     return nodes.some(({ size }) => size > 0);
   }
 
+  /**
+   * Yields the values that `collides` would find, and null for each visited node. The trie may be
+   * modified between steps.
+   */
+  *overlapping(pattern: Latin1): Generator<T | null> {
+    const tokens = pattern.split(".");
+    const open: [TrieNode<T>, number][] = [[this.#root, 0]];
+    for (let next = open.pop(); next !== undefined; next = open.pop()) {
+      const [node, depth] = next;
+      const token = tokens[depth];
+      yield null;
+      if (token === undefined) yield* node.stable;
+      else if (token === ">") for (const [, value] of walk(node)) yield value;
+      else {
+        yield* node.full?.stable ?? [];
+        for (const child of [node.partial, node.literal(token)])
+          if (child !== null) open.push([child, depth + 1]);
+        for (const [, child] of token === "*" ? node.literals : []) {
+          open.push([child, depth + 1]);
+          yield null;
+        }
+      }
+    }
+  }
+
   *[Symbol.iterator](): IterableIterator<T> {
     for (const [, value] of this.#entries()) yield value;
   }

@@ -31,6 +31,8 @@ import {
 import { effort } from "../../contract/effort.ts";
 import { GATEWAY_REPLIES } from "../../subject/gateway-reply.ts";
 import type { GatewayInterest } from "./gateway-interest.ts";
+import { FEW_ENTRIES, IsolatedInterest } from "./isolated-interest.ts";
+import { parseRule } from "../link/permissions.ts";
 
 const STEPS_A_KEY = 32;
 
@@ -119,8 +121,10 @@ export class InterestTable {
    * The entries that isolated links may get or have got. The first such link starts the set, and it
    * is complete when one of them has seen all entries.
    */
-  #forIsolated: Set<InterestEntry> | null = null;
+  #forIsolated: IsolatedInterest<InterestEntry> | null = null;
   #isForIsolatedComplete = false;
+  /** By slot, what each isolated link with an allow list knows, while that is little. Its slot needs no sweep. */
+  readonly #fewKnown = new Map<number, Set<InterestEntry>>();
   /** The interest of the spools of uplinks (`up`) and of other links. Null without spools. */
   #spooled: Readonly<Record<"up" | "down", KeyedSums<InterestEntry>>> | null = null;
   /** The entry of `withhold`. Any change of its counts may change what some link must know. */
@@ -286,20 +290,39 @@ export class InterestTable {
     while (this.#slots.length < free) this.#slots.push(null);
     leaf.slot = free;
     this.#slots[free] = link;
-    if (leaf.isolated && !leaf.isUplink) this.#forIsolated ??= new Set();
-    else this.#unisolated.add(free);
+    if (leaf.isolated && !leaf.isUplink) {
+      this.#forIsolated ??= new IsolatedInterest();
+      if (leaf.receiveFilter?.hasAllow === true) this.#fewKnown.set(free, new Set());
+    } else this.#unisolated.add(free);
     leaf.unannounced = this.#entriesFor(leaf);
   }
 
   /** Iterates over the entries that may concern a link, after counting those of cluster members. */
-  *#entriesFor({ isolated, isUplink }: LeafState): Generator<InterestEntry | null> {
+  *#entriesFor(leaf: LeafState): Generator<InterestEntry | null> {
     yield* this.#countRouted();
-    if (!isolated || isUplink) yield* this.#entries.values();
-    else if (this.#isForIsolatedComplete) yield* this.#forIsolated ?? [];
+    if (!leaf.isolated || leaf.isUplink) yield* this.#entries.values();
+    else if (this.#isForIsolatedComplete) yield* this.#isolatedEntriesFor(leaf);
     else {
       for (const entry of this.#entries.values()) yield this.#noteForIsolated(entry) ? entry : null;
       this.#isForIsolatedComplete = true;
     }
+  }
+
+  *#isolatedEntriesFor({ slot, receiveFilter }: LeafState): Generator<InterestEntry | null> {
+    const known = this.#fewKnown.get(slot);
+    const allow = receiveFilter?.rules.allow ?? [];
+    if (known === undefined || allow.length === 0) yield* this.#forIsolated?.values() ?? [];
+    else {
+      // After a change of permissions, some of these must be withdrawn.
+      yield* known;
+      yield* this.#forIsolated?.overlapping(this.#announceable(allow)) ?? [];
+    }
+  }
+
+  /** The patterns of `#ofLoops`, and those of an allow list. */
+  *#announceable(allow: readonly string[]): Generator<Latin1> {
+    yield* [this.lds, "$LDS.>" as Latin1, GATEWAY_REPLIES];
+    for (const rule of allow) yield parseRule(rule).subject;
   }
 
   /** Returns whether the entry may concern isolated links. */
@@ -365,6 +388,9 @@ export class InterestTable {
       link.leaf.announced = 0;
       link.leaf.unannounced = null;
     }
+    for (const entry of this.#fewKnown.get(slot) ?? [])
+      entry.announced = withWeight(entry.announced, slot, 0);
+    if (this.#fewKnown.delete(slot)) return null;
     this.#unclean.add(slot);
     if (this.#unisolated.delete(slot)) this.#needsFullSweep = true;
     if (this.#isSweeping) return null;
@@ -479,6 +505,10 @@ export class InterestTable {
     const had = entry.announcedTo(slot);
     const want = this.wanted(link, entry);
     if (had === want) return;
+    const known = this.#fewKnown.get(slot);
+    if (want === 0) known?.delete(entry);
+    else if (known !== undefined && known.add(entry).size > FEW_ENTRIES)
+      this.#fewKnown.delete(slot);
     entry.announced = withWeight(entry.announced, slot, want);
     if (link.leaf !== null) link.leaf.announced += Number(want > 0) - Number(had > 0);
     announce(link, entry, want);

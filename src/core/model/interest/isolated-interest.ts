@@ -1,0 +1,71 @@
+/**
+ * The interest entries that isolated leaf links may get or have got. A fleet's hub has some for each
+ * device, so they are indexed by subject, and a login visits only those that its allow list overlaps.
+ */
+import type { Latin1 } from "../../bytes/ascii.ts";
+import { Sublist } from "../../subject/sublist.ts";
+
+/** Up to this many entries are visited without an index. */
+export const FEW_ENTRIES = 64;
+/** Bounds the index's memory for an entry. A consumer's name is at most the sixth token of its acknowledgements. */
+const INDEXED_TOKENS = 6;
+
+/** A pattern that covers the subject. Its leading wildcard makes the sublist store it token by token. */
+function indexKey(subject: Latin1): Latin1 {
+  const tokens = subject.split(".", INDEXED_TOKENS + 1);
+  return `*.${tokens.fill(">", INDEXED_TOKENS).join(".")}` as Latin1;
+}
+
+export class IsolatedInterest<Entry extends { readonly subject: Latin1 }> {
+  /** The value says whether the entry is in the index. */
+  readonly #entries = new Map<Entry, boolean>();
+  #index: Sublist<Entry> | null = null;
+
+  has(entry: Entry): boolean {
+    return this.#entries.has(entry);
+  }
+
+  values(): IterableIterator<Entry> {
+    return this.#entries.keys();
+  }
+
+  add(entry: Entry): void {
+    if (this.#entries.get(entry) === true) return;
+    this.#index?.insert(indexKey(entry.subject), entry);
+    this.#entries.set(entry, this.#index !== null);
+  }
+
+  delete(entry: Entry): void {
+    if (this.#entries.get(entry) === true) this.#index?.remove(indexKey(entry.subject), entry);
+    this.#entries.delete(entry);
+  }
+
+  /**
+   * Yields at least the entries that overlap a pattern, some of them repeatedly, and null where the
+   * caller may pause. Without a complete index, it yields all entries and indexes them.
+   */
+  *overlapping(patterns: Iterable<Latin1>): Generator<Entry | null> {
+    const { size } = this.#entries;
+    if (size > FEW_ENTRIES) this.#index ??= new Sublist();
+    if (this.#index?.count === size && (yield* search(this.#index, patterns))) return;
+    for (const entry of this.values()) {
+      this.add(entry);
+      yield entry;
+    }
+  }
+}
+
+/** Returns false once the search has cost as much as a visit of all entries, as wide patterns do. */
+function* search<Entry>(
+  index: Sublist<Entry>,
+  patterns: Iterable<Latin1>,
+): Generator<Entry | null, boolean> {
+  let stepsLeft = index.count;
+  for (const pattern of patterns) {
+    for (const found of index.overlapping(indexKey(pattern))) {
+      if (--stepsLeft < 0) return false;
+      yield found;
+    }
+  }
+  return true;
+}
