@@ -218,4 +218,32 @@ export const SLOW_LINKS = [
   slow("A reconnect", "reconnect", "nats-server"),
 ];
 
-export const FIGURES = [...Object.values(TOPICS).flat(), ...SLOW_LINKS];
+/** The table of "Sizing a hub" in `docs/fleet-reference.md`. */
+export const HUBS = [
+  figure(
+    "Peak memory of a hub when 1,000 devices return",
+    "1,000 real devices: hub's peak memory",
+    HEADLINE,
+  ),
+  figure("The same with 100 devices", "100 real devices: hub's peak memory"),
+  figure(
+    "Duration of the return of 1,000 devices",
+    "1,000 real devices: all return with 300 readings",
+  ),
+  figure("CPU time for that return", "1,000 real devices: hub's CPU for the return"),
+  figure(
+    "CPU time for a reconnect among 1,000 devices",
+    "1,000 real devices: hub's CPU for a reconnect",
+  ),
+  figure("The same among 100 devices", "100 real devices: hub's CPU for a reconnect"),
+  figure(
+    "CPU time for a live reading, 1,000 devices",
+    "1,000 real devices: hub's CPU for a live reading",
+  ),
+  figure(
+    "Bytes to each other device for a reconnect",
+    "1,000 real devices: bytes to each other device for a reconnect",
+  ),
+];
+
+export const FIGURES = [...Object.values(TOPICS).flat(), ...SLOW_LINKS, ...HUBS];

@@ -12,6 +12,7 @@ import {
   conditionsText,
   failures,
   headlineCells,
+  hubCells,
   overlapText,
   runText,
   slowLinkCells,
@@ -116,6 +117,9 @@ function argumentText(argument) {
 
 /** @param {string[][]} cells */
 const tableOf = ([head = [], ...rows]) => table(head, rows);
+/** @param {string[][]} cells */
+const recordedTable = (cells) =>
+  cells.length > 1 ? tableOf(cells) : "The recorded run does not have these rows.";
 
 /** Marks up the commands, subjects, options and pages in a remedy. @param {string} remedy */
 const remedyText = (remedy) =>
@@ -154,12 +158,7 @@ const PAGES = {
   "docs/performance.md": {
     results: tableOf(slowLinkCells),
     run: `${runText} ${conditionsText}`,
-    ...Object.fromEntries(
-      topicCells.map(({ name, cells }) => [
-        name,
-        cells.length > 1 ? tableOf(cells) : "The recorded run does not have these rows.",
-      ]),
-    ),
+    ...Object.fromEntries(topicCells.map(({ name, cells }) => [name, recordedTable(cells)])),
   },
   "bench/results/README.md": {
     results: [tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
@@ -173,6 +172,7 @@ const PAGES = {
     ]),
   },
   "docs/fleet-reference.md": {
+    hubs: recordedTable(hubCells),
     problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),
   },
   "docs/cli.md": {

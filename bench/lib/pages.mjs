@@ -1,6 +1,6 @@
 /** Turns the recorded run into the tables and the chart of the manual. */
 import { readFileSync } from "node:fs";
-import { FIGURES, SLOW_LINKS, TOPICS } from "../published.mjs";
+import { FIGURES, HUBS, SLOW_LINKS, TOPICS } from "../published.mjs";
 import { RECORDED, short } from "./report.mjs";
 import { overlaps } from "./statistics.mjs";
 
@@ -106,6 +106,7 @@ export const failures = run.rows.flatMap(({ row, errors }) =>
 const headlines = recorded(FIGURES).filter(({ headline }) => headline);
 export const headlineCells = cells(headlines, median);
 export const slowLinkCells = cells(SLOW_LINKS, median);
+export const hubCells = cells(HUBS);
 export const topicCells = Object.entries(TOPICS).map(([name, figures]) => ({
   name,
   cells: cells(figures),

@@ -148,17 +148,20 @@ function saysInfo(port) {
  * Starts one server; `config` is its configuration without the client port.
  * @param {Side} side
  * @param {string} config
+ * @param {{ port: number, dir: string }} [installed] for a configuration with a client port and relative
+ *   paths. The server runs in that folder, which is removed when it stops.
  * @returns {Promise<Server>}
  */
-export async function startServer(side, config) {
-  const port = await freePort();
-  const dir = mkdtempSync(join(tmpdir(), "frond-bench-"));
+export async function startServer(side, config, installed) {
+  const port = installed?.port ?? (await freePort());
+  const dir = installed?.dir ?? mkdtempSync(join(tmpdir(), "frond-bench-"));
   const configFile = join(dir, "server.conf");
   const logFile = join(dir, "log.txt");
-  writeFileSync(configFile, `host: 127.0.0.1\nport: ${port}\n${config}\n`);
+  writeFileSync(configFile, installed ? config : `host: 127.0.0.1\nport: ${port}\n${config}\n`);
   const log = openSync(logFile, "w");
   const began = performance.now();
   const child = spawn(side.command, [...side.args, "-c", configFile], {
+    cwd: installed?.dir,
     stdio: ["ignore", log, log],
   });
   running.add(child);

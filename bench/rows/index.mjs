@@ -16,6 +16,7 @@ import { monitoringRows } from "./monitoring.mjs";
 import { mqttRows } from "./mqtt.mjs";
 import { processRows } from "./process.mjs";
 import { readingRows } from "./readings.mjs";
+import { realFleetRows } from "./real-fleet.mjs";
 import { routeRows } from "./routes.mjs";
 import { serviceRows } from "./service.mjs";
 import { slowLinkRows } from "./slow-links.mjs";
@@ -32,6 +33,7 @@ export const rows = [
   ...sourcingRows,
   ...fleetRows,
   ...readingRows,
+  ...realFleetRows,
   ...fleetStreamRows,
   ...fleetHistoryRows,
   ...slowLinkRows,

@@ -1,0 +1,85 @@
+/** A process with some of a fleet's devices, behind a proxy that adds the round trip. It runs the steps that `phases.mjs` sends. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { readArchive } from "../../../dist/src/cli/frond/commands/fleet/setup/archive.js";
+import { startServer } from "../../../dist/src/server/index.js";
+import { FaultProxy } from "../../../dist/src/testing/index.js";
+
+/**
+ * @typedef {Awaited<ReturnType<typeof startServer>>} Device
+ * @typedef {{ dir: string, names: string[], leafPort: number, roundTrip: number }} Share
+ * @typedef {typeof STEPS} Steps
+ */
+
+/** @type {Device[]} */
+const devices = [];
+/** @type {FaultProxy} */
+let proxy;
+
+/** The devices share a machine, so they open no ports. @param {Share} share @param {string} name */
+async function startDevice({ dir, leafPort }, name) {
+  const { files } = await readArchive(join(dir, "acme/devices", `${name}.tar`));
+  for (const [file, text] of Object.entries(files)) {
+    const path = join(dir, name, file);
+    mkdirSync(dirname(path), { recursive: true });
+    const local = text
+      .replaceAll(/^(listen|http|mqtt)\b.*/gm, "")
+      .replace('store_dir: "data"', `store_dir: ${JSON.stringify(join(dir, name, "data"))}`)
+      .replace(`:${leafPort}"]`, `:${proxy.port}"], ignore_discovered_servers: true`);
+    writeFileSync(path, local);
+  }
+  return startServer({ configFile: join(dir, name, "server.conf"), port: null });
+}
+
+/** @param {Device} device */
+const linked = (device) => device.ready({ links: true, timeout: 300_000 });
+/** @param {Device} device @param {"enable" | "disable"} action */
+const setLink = ({ remotes }, action) => remotes[action](Number(remotes.list()[0]?.id));
+/** @param {Device} device */
+const publish = (device) => device.publish("tank.level", (100 * Math.random()).toFixed(2));
+
+/** Gives each device its turn, evenly over this time. @param {number} ms @param {(device: Device) => unknown} act */
+async function inTurn(ms, act) {
+  const turns = devices.map((device, i) => sleep((i * ms) / devices.length, device).then(act));
+  await Promise.all([sleep(ms), ...turns]);
+}
+
+const STEPS = {
+  /** @param {Share} share */
+  async start(share) {
+    proxy = await FaultProxy.start({
+      port: share.leafPort,
+      delay: share.roundTrip / 2,
+      passGossip: true,
+    });
+    for (const name of share.names) devices.push(await startDevice(share, name));
+    await Promise.all(devices.map(linked));
+    if (proxy.open < devices.length) throw new Error("some devices have bypassed the proxy");
+  },
+  bytesDown: () => proxy.bytesDown,
+  /** @param {number} ms */
+  reconnect: (ms) =>
+    inTurn(ms, async (device) => {
+      await setLink(device, "disable");
+      await setLink(device, "enable");
+      await linked(device);
+    }),
+  /** Each device publishes one reading. @param {number} ms */
+  read: (ms) => inTurn(ms, publish),
+  /** @param {number} readings */
+  async leave(readings) {
+    for (const device of devices) {
+      await setLink(device, "disable");
+      for (let i = 0; i < readings; i++) publish(device);
+      await device.flush();
+    }
+  },
+  comeBack: () => inTurn(0, (device) => setLink(device, "enable")),
+  drain: () => inTurn(0, (device) => device.drainSpools()),
+};
+
+process.on("disconnect", () => process.exit());
+process.on("message", async (/** @type {[keyof Steps, never]} */ [step, argument]) => {
+  process.send?.((await STEPS[step](argument)) ?? 0);
+});

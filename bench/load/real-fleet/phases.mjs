@@ -1,0 +1,122 @@
+/** Takes a fleet through a return with backlogs, live readings and reconnects, and measures its hub. */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect, credsAuthenticator } from "@nats-io/transport-node";
+import { exactCpuSeconds, memory } from "../../lib/processes.mjs";
+
+/**
+ * @typedef {{ dir: string, names: string[], leafPort: number, pid: number, isQuick: boolean }} Job
+ * @typedef {import("node:child_process").ChildProcess} Child
+ */
+
+/** The `movers` are the devices that reconnect. They have a process of their own. Times are in ms. */
+const FULL = {
+  processes: 3,
+  movers: 50,
+  roundTrip: 120,
+  backlog: 300,
+  second: 1000,
+  readings: 5,
+  reconnects: 2,
+};
+const QUICK = {
+  processes: 1,
+  movers: 2,
+  roundTrip: 0,
+  backlog: 3,
+  second: 10,
+  readings: 1,
+  reconnects: 1,
+};
+const LOGINS_A_SECOND = 20;
+
+/**
+ * Runs a step in these processes, and returns the sum of their answers.
+ * @param {Child[]} children @param {keyof import("./devices.mjs").Steps} name @param {unknown} [argument]
+ */
+async function step(children, name, argument) {
+  for (const child of children) child.send([name, argument]);
+  const answers = await Promise.all(children.map((child) => once(child, "message")));
+  return answers.reduce((sum, [answer]) => sum + Number(answer), 0);
+}
+
+/** @param {Job} job @param {typeof FULL} shape */
+function startDevices(job, { processes, movers, roundTrip }) {
+  const others = Array.from({ length: processes }, (_, n) =>
+    job.names.slice(movers).filter((_name, i) => i % processes === n),
+  );
+  return Promise.all(
+    [job.names.slice(0, movers), ...others].map(async (names) => {
+      const child = fork(new URL("devices.mjs", import.meta.url));
+      child.once("exit", (code) => {
+        throw new Error(`a process of devices ended with code ${code}`);
+      });
+      await step([child], "start", { ...job, names, roundTrip });
+      return child;
+    }),
+  );
+}
+
+/** Fails unless the hub's stream has each reading exactly once. @param {Job} job @param {number} each */
+async function checkStream({ dir, names }, each) {
+  const { url, creds, ca } = JSON.parse(readFileSync(join(dir, "nats/context/acme.json"), "utf8"));
+  const authenticator = credsAuthenticator(readFileSync(creds));
+  const office = await connect({ servers: url, authenticator, tls: { caFile: ca } });
+  const info = await office.request("$JS.API.STREAM.INFO.READINGS", '{"subjects_filter":">"}', {
+    timeout: 60_000,
+  });
+  await office.close();
+  const { subjects } = JSON.parse(info.string()).state;
+  for (const name of names) {
+    const count = subjects[`telemetry.${name}.tank.level`];
+    if (count !== each) throw new Error(`the hub has ${count} of ${each} readings of ${name}`);
+  }
+}
+
+/** @param {Job} job */
+export async function run(job) {
+  const shape = job.isQuick ? QUICK : FULL;
+  const { second, movers, readings, reconnects } = shape;
+  const all = await startDevices(job, shape);
+  /** The elapsed time and the hub's CPU time, in ms. @param {() => Promise<unknown>} work */
+  const timed = async (work) => {
+    const [began, cpu] = [performance.now(), exactCpuSeconds(job.pid)];
+    await work();
+    return { ms: performance.now() - began, cpuMs: 1000 * (exactCpuSeconds(job.pid) - cpu) };
+  };
+  const read = async () => {
+    for (let i = 0; i < readings; i++) await step(all, "read", second);
+    await step(all, "drain");
+  };
+  const reconnect = async () => {
+    for (let i = 0; i < reconnects; i++)
+      await step(all.slice(0, 1), "reconnect", (movers * second) / LOGINS_A_SECOND);
+    // The status and the first PING follow the login.
+    await sleep(2 * second);
+  };
+  // Readings and reconnects each run twice, and the first time is the warm-up.
+  await read();
+  await step(all, "leave", shape.backlog);
+  await sleep(second);
+  const back = await timed(() => step(all, "comeBack").then(() => step(all, "drain")));
+  await reconnect();
+  const before = await step(all.slice(1), "bytesDown");
+  const logins = await timed(reconnect);
+  const bytes = (await step(all.slice(1), "bytesDown")) - before;
+  const live = await timed(read);
+  const peakMegabytes = memory(job.pid).peakBytes / 1e6;
+  await checkStream(job, shape.backlog + 2 * readings);
+  for (const child of all) child.removeAllListeners("exit").kill("SIGKILL");
+  await Promise.all(all.map((child) => once(child, "exit")));
+  return {
+    otherBytes: bytes / (movers * reconnects) / (job.names.length - movers),
+    loginMs: logins.cpuMs / (movers * reconnects),
+    readingMicros: (1000 * live.cpuMs) / (readings * job.names.length),
+    returnMs: back.ms,
+    returnCpuMs: back.cpuMs,
+    peakMegabytes,
+  };
+}

@@ -1,0 +1,84 @@
+/** Rows for a hub with running devices, all with the files of `frond fleet create` and `issue`. The sides differ only in the hub. */
+import { execFile } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { freePort, startServer } from "../lib/servers.mjs";
+
+const FROND = fileURLToPath(new URL("../../dist/bin/frond.js", import.meta.url));
+const [QUICK, SMALL, LARGE] = [4, 100, 1000];
+
+/** Each side's latest cost of a login in the small fleet, whose row runs first. @type {Map<string, number>} */
+const smallLoginMs = new Map();
+
+/** @param {import("./row.mjs").Context} context @param {number} devices @param {string} dir */
+async function measure({ side, load, quick }, devices, dir) {
+  const env = { HOME: dir, XDG_CONFIG_HOME: dir, NATS_TIMEOUT: "60s" };
+  const fleet = (/** @type {string[]} */ ...args) =>
+    promisify(execFile)(process.execPath, [FROND, "fleet", ...args], { cwd: dir, env });
+  const [port, leafPort, monitorPort] = [await freePort(), await freePort(), await freePort()];
+  const ports = [`--port=${port}`, `--leaf-port=${leafPort}`, `--monitor-port=${monitorPort}`];
+  await fleet("create", "acme", "--hub=localhost", ...ports);
+  await fleet("install", "acme/hubs/localhost.tar", "--dir=hub");
+  const config = readFileSync(join(dir, "hub/server.conf"), "utf8").replaceAll(
+    "0.0.0.0",
+    "127.0.0.1",
+  );
+  const hub = await startServer(side, config, { port, dir: join(dir, "hub") });
+  try {
+    const names = Array.from({ length: devices }, (_, i) => `pump-${i}`);
+    await fleet("issue", "acme", ...names);
+    return await load("real-fleet/phases", { dir, names, leafPort, pid: hub.pid, isQuick: quick });
+  } finally {
+    await hub.stop();
+  }
+}
+
+/** @param {number} devices @returns {import("./row.mjs").Row} */
+function realFleet(devices) {
+  const name = `${devices.toLocaleString("en")} real devices`;
+  /** @type {(label: string, unit: string, target?: object) => import("./row.mjs").Metric} */
+  const cost = (label, unit, target) => ({
+    label: `${name}: ${label}`,
+    unit,
+    better: "lower",
+    // In the small fleet, Node's own memory and V8's warm-up dominate.
+    ...(devices === LARGE && target),
+  });
+  return {
+    name,
+    timeoutMs: 900_000,
+    metrics: {
+      // The keepalive PINGs of the other devices add a fraction of a byte.
+      otherBytes: { ...cost("bytes to each other device for a reconnect", "B"), below: 1 },
+      loginMs: cost("hub's CPU for a reconnect", "ms", { atLeast: 1 }),
+      ...(devices === LARGE && {
+        loginGrowth: cost("that CPU against 100 devices", "%", { below: 200 }),
+      }),
+      readingMicros: cost("hub's CPU for a live reading", "us", { atLeast: 1 }),
+      returnMs: cost("all return with 300 readings", "ms"),
+      returnCpuMs: cost("hub's CPU for the return", "ms", { atLeast: 1 }),
+      peakMegabytes: cost("hub's peak memory", "MB", { atLeast: 5 }),
+    },
+    run: async (context) => {
+      if (context.quick && devices === LARGE)
+        return context.skip("the small fleet runs the same code");
+      const dir = mkdtempSync(join(tmpdir(), "frond-bench-devices-"));
+      try {
+        const result = await measure(context, context.quick ? QUICK : devices, dir);
+        const loginMs = Number(result["loginMs"]);
+        if (devices === SMALL) smallLoginMs.set(context.side.name, loginMs);
+        return {
+          ...result,
+          loginGrowth: (100 * loginMs) / Number(smallLoginMs.get(context.side.name)),
+        };
+      } finally {
+        rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+      }
+    },
+  };
+}
+
+export const realFleetRows = [realFleet(SMALL), realFleet(LARGE)];
