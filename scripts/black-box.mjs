@@ -1,4 +1,4 @@
-/** Starts the Python runner of the conformance cases or of the scenarios against this build. */
+/** Starts the Python runner of the conformance cases, the scenarios or the power cuts against this build. */
 import { spawnSync } from "node:child_process";
 import { delimiter, dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -7,7 +7,7 @@ import { referenceCli, referenceServer } from "./reference.mjs";
 
 const quoted = (/** @type {string} */ text) => `'${text.replaceAll("'", `'"'"'`)}'`;
 
-/** @param {"conformance" | "reports"} folder @param {number} defaultJobs */
+/** @param {"conformance" | "reports" | "power"} folder @param {number} defaultJobs */
 export function runBlackBox(folder, defaultJobs) {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
@@ -30,7 +30,7 @@ export function runBlackBox(folder, defaultJobs) {
     `--sut=${server.map(quoted).join(" ")}`,
     `--ref=${quoted(String(referenceServer({ install: true })))}`,
     `-j${values.jobs ?? defaultJobs}`,
-    "--retry",
+    ...(folder === "power" ? [] : ["--retry"]),
     ...(values.only ? [`--only=${values.only}`] : []),
     ...(values.sample ? [`--sample=${values.sample}`] : []),
     ...positionals.flatMap((word) => ["-k", word]),
