@@ -1,8 +1,8 @@
 /**
- * Random histories of publishes, cuts, crashes, reloads, and faults of the hub, the disk and the
+ * Random histories of publishes, cuts, stalls, crashes, reloads, and faults of the hub, the disk and the
  * clock. FROND_SPOOL_HISTORIES sets their number, and FROND_SEED the first seed.
  */
-import { equal, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { slowTest } from "../support/slow.ts";
 import { accounted } from "../support/spool-books.ts";
 import { Harness } from "./harness.ts";
@@ -23,6 +23,8 @@ class History {
   readonly isSimple: boolean;
   /** Otherwise no message may be lost at all. */
   readonly hasBadSectors: boolean;
+  /** The stream loses only messages of batches, so it must also store each subject in order. */
+  readonly hasSteadyStream: boolean;
   /** Publishers omit the first token of most subjects, and the spool adds it. */
   readonly hasPrefix: boolean;
   /** The subject of each message, by number. */
@@ -50,6 +52,7 @@ class History {
       maxAge: DAY / 2,
       maxMsgs: seed % 13 === 0 ? 20 : 0,
     };
+    this.hasSteadyStream = seed % 19 < 8;
     this.hasPrefix = seed % 4 > 1;
     const prefix = this.hasPrefix ? "t" : "";
     const latest = seed % 17 < 5 ? ["t.s.b", this.local("t.s.b")] : [];
@@ -63,6 +66,8 @@ class History {
     this.hub = new SimulatedHub(this.h);
     this.hub.streamSubject = seed % 3 === 0 ? "" : confirm === "stream" ? "t.>" : "t.s.*";
     this.hub.hasJetStream = !this.isSimple;
+    this.hub.isCrowded = seed % 23 < 8;
+    this.hub.drops = (message) => message.batch !== undefined && this.below(100) === 0;
     this.hub.onArrival = (message) => this.receive(message);
     if (this.isSimple) this.hub.subscribe("t.>");
   }
@@ -88,6 +93,7 @@ class History {
     if (dice < 22) this.publish();
     else if (dice < 52) hub.step(this.below(12), this.below(8), this.below(12));
     else if (dice < 58) hub.run(100);
+    else if (dice < 61) hub.stall();
     else if (dice < 68) this.connect();
     else if (dice < 70) hub.cut();
     else if (dice < 74) hub.subscribe(subject);
@@ -157,6 +163,7 @@ class History {
 
   hubFault(): void {
     const { hub } = this;
+    if (this.hasSteadyStream) return hub.run(200);
     const dice = this.below(8);
     hub.refuse = () => (dice === 0 ? FULL : null);
     if (dice === 1)
@@ -224,6 +231,19 @@ class History {
     h.host.wait((done) => h.spool.queue.log.sync(done));
   }
 
+  checkStoredOrder(): void {
+    const { maxMsgs, latest } = this.h.settings;
+    if (!this.hasSteadyStream || maxMsgs > 0) return;
+    for (const subject of SUBJECTS.filter((one) => !latest.includes(one))) {
+      const stored = this.hub.stored.map(numberOf).filter((one) => this.subjects[one] === subject);
+      deepEqual(
+        stored,
+        stored.toSorted((a, b) => a - b),
+        `${subject} is stored in order`,
+      );
+    }
+  }
+
   finish(): void {
     const { h, hub } = this;
     this.repairDisk();
@@ -270,6 +290,7 @@ for (const batch of [false, true])
         try {
           for (let step = 0; step < STEPS; step++) history.step();
           history.finish();
+          history.checkStoredOrder();
         } catch (cause) {
           throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
         }
