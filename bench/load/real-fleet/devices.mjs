@@ -61,8 +61,8 @@ const STEPS = {
   /** @param {number} ms */
   reconnect: (ms) =>
     inTurn(ms, async (device) => {
-      await setLink(device, "disable");
-      await setLink(device, "enable");
+      setLink(device, "disable");
+      setLink(device, "enable");
       await linked(device);
     }),
   /** Each device publishes one reading. @param {number} ms */
@@ -70,7 +70,7 @@ const STEPS = {
   /** @param {number} readings */
   async leave(readings) {
     for (const device of devices) {
-      await setLink(device, "disable");
+      setLink(device, "disable");
       for (let i = 0; i < readings; i++) publish(device);
       await device.flush();
     }

@@ -70,7 +70,9 @@ function reconnectWork(t: TestContext, devices: number, more: readonly string[] 
     };
     Object.defineProperty(entry, "announced", {
       get,
-      set: (value: typeof announced) => (announced = value),
+      set: (value: typeof announced) => {
+        announced = value;
+      },
     });
   }
   const searches = t.mock.method(Sublist.prototype, "overlapping");
