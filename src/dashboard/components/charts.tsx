@@ -10,7 +10,7 @@ const HEIGHT = 170;
 export const COLOURS = ["#2f86eb", "#d9822b"];
 const GRID = { stroke: "#8884", width: 1 };
 export const AXIS = {
-  stroke: (plot: uPlot) => getComputedStyle(plot.root).color,
+  stroke: (plot: uPlot): string => getComputedStyle(plot.root).color,
   font: "11px system-ui, sans-serif",
   grid: GRID,
   ticks: { show: false },

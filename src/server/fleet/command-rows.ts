@@ -39,7 +39,7 @@ export function commandRows(device: Device): CommandRow[] {
     const isUnsent = unsent.delete(command.streamSeq);
     return { ...factsOf(command), level, status: isUnsent ? `${status}. ${UNSENT}` : status };
   });
-  const earlier = [...unsent.values()].reverse().map((subject): CommandRow => {
+  const earlier = [...unsent.values()].toReversed().map((subject): CommandRow => {
     const id = subject.slice(subject.lastIndexOf(".") + 1);
     return { id, subject: "", age: null, level: "off", status: `${FINISHED.status}. ${UNSENT}` };
   });

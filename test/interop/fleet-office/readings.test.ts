@@ -2,6 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { ReadingRow } from "../../../src/fleet/contract/readings.ts";
+import { JetStreamApi } from "../../../src/fleet/manager/api.ts";
 import { readingRow, readLatest, type Sensor } from "../../../src/fleet/manager/readings/latest.ts";
 import { type Point, readRecent } from "../../../src/fleet/manager/readings/recent.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -95,10 +96,11 @@ async function limits(o: Office): Promise<void> {
   await plant(o, 3000, (i) => [`many.${i}`, "1"]);
   const many = await within(o, 510, MIB / 4, () => readLatest(o.fleet.api, "telemetry.many.>"));
   deepEqual([many.sensors.length, many.gaps], [500, ["Only 500 of 3,000 subjects were listed"]]);
-  for (let i = 0; i < 40; i++) await o.publish(`telemetry.camera.${i}`, "\0".repeat(1e6));
+  for (let i = 0; i < 30; i++) await o.publish(`telemetry.camera.${i}`, "\0".repeat(1e6));
   await plant(o, 2, () => ["camera.voltage", "12"]);
-  const large = await within(o, 40, 44 * MIB, () => readLatest(o.fleet.api, "telemetry.camera.>"));
-  match(large.gaps.join(), /of 41 subjects were read, because their readings exceed 16 MiB/);
+  const patient = new JetStreamApi(o.nc, { timeout: 60_000 });
+  const large = await within(o, 25, 28 * MIB, () => readLatest(patient, "telemetry.camera.>"));
+  match(large.gaps.join(), /of 31 subjects were read, because their readings exceed 16 MiB/);
   ok(large.sensors.some(({ last }) => last.value === 12));
 }
 
@@ -122,6 +124,12 @@ async function chart(o: Office, hasBatches: boolean): Promise<void> {
   const second = await read(4, 2000, 3051, first);
   await plant(o, 2500, (i) => ["b.level", `${3052 + i}`]);
   await read(301, MIB, 5551, second);
+
+  // If the stream's messages average 8 MiB, the hub may search only 32 of them.
+  const [sensor] = (await readLatest(o.fleet.api, "telemetry.b.level")).sensors as [Sensor];
+  const state = { ...sensor.stream.state, bytes: 8 * MIB * sensor.stream.state.messages };
+  const near = await readRecent(o.fleet.api, { ...sensor, stream: { ...sensor.stream, state } });
+  equal(near[0]?.seq, sensor.last.seq - 32);
 }
 
 for (const [kind, allow_direct] of [

@@ -15,7 +15,8 @@ import { type Decoded, decodeReading } from "./decode.ts";
 
 const [MAX_STREAMS, MAX_SUBJECTS, MAX_MIB] = [8, 500, 16];
 const MAX_BYTES = MAX_MIB * 2 ** 20;
-const MAX_PARALLEL = 16;
+/** Any reading may be as large as `max_payload`, and all that are requested must arrive within one timeout. */
+const [MAX_PARALLEL, MAX_BYTES_IN_FLIGHT] = [16, 4 * 2 ** 20];
 /** A subject is silent after this many of its mean intervals, but not within the first minute. */
 const SILENT_INTERVALS = 5;
 const MIN_SILENCE: Millis = 60_000;
@@ -71,7 +72,7 @@ export function readingRow({ subject, count, last, interval }: Sensor, now: numb
 export async function readLatest(api: JetStreamApi, filter: string): Promise<Latest> {
   const { listed, now, gaps } = await listSubjects(api, filter);
   const budget = new ReadBudget(api, 2 * MAX_SUBJECTS, MAX_BYTES);
-  const fitting = Math.ceil(MAX_BYTES / (api.nc.info?.max_payload ?? MAX_BYTES));
+  const fitting = Math.floor(MAX_BYTES_IN_FLIGHT / (api.nc.info?.max_payload ?? MAX_BYTES));
   const width = Math.max(1, Math.min(MAX_PARALLEL, fitting));
   const sensors: Sensor[] = [];
   // The busiest subjects come first, so that a heap of photos cannot displace them.

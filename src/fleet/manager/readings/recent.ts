@@ -86,5 +86,5 @@ async function oneByOne(api: JetStreamApi, sensor: Sensor, from: number): Promis
     return isWhole;
   };
   const isWhole = await search(from, last.seq - 1);
-  return { messages: newestFirst.reverse(), isWhole };
+  return { messages: newestFirst.toReversed(), isWhole };
 }
