@@ -52,6 +52,7 @@ interface LifecycleHost extends MovesHost {
   readonly roster: RosterSlot;
   readonly fleet: FleetSlot;
   readonly runs: RunRecord;
+  readonly isStopping: boolean;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
   checkRunning(): void;
@@ -109,6 +110,7 @@ export class Lifecycle {
     }
     this.#unwatchClock = watchClock((slept) => this.#clockSet(slept), machineUptime);
     server.applyOptions();
+    if (!server.isStopping) server.runs.write();
     server.gateways.start();
     server.listeners.announce();
     server.system.start();

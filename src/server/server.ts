@@ -256,6 +256,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     const { applyReload } = await import("./reload.ts");
     const settings = this.authentication.operator?.settings ?? null;
     await applyReload(this, withOperator(options, settings), origin, check, hook);
+    if (!this.isStopping) this.runs.write();
     this.events.reloaded();
   }
 
@@ -440,7 +441,6 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.crypto.passwords.options.waitingMax = this.options.maxWaitingLogins;
     this.remotes.defaultClusterName();
     this.advertised.applyOptions();
-    this.runs.write();
     this.dashboard.applyOptions();
     if (!this.logger.traceEnabled) this.engine.options.trace = false;
   }

@@ -2,13 +2,20 @@
  * Keeps MQTT's session records consistent with its messages and consumers in a power cut. It is part of
  * JetStream, because the broker that writes the records may be a leaf node of this server.
  */
-import { parseJson } from "../../core/index.ts";
+import { json } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import type { Stream } from "./stream.ts";
 
 /** A position further ahead than this was not caused by a lost end. */
 const MAX_LOST_MESSAGES = 2 ** 32;
+/** The members of a session's record that hold sequences. `docs/formats.md` describes them. */
+const POSITIONS = json.record("session", {
+  floor: json.int,
+  sent: json.int,
+  filters: json.listOf(json.record("filter", { since: json.int })),
+  copies: json.listOf(json.listOf(json.int)),
+});
 
 /** The store of the sessions that read this stream, if any. */
 const sessionsOf = ({ name, account }: Stream): MessageStore | undefined =>
@@ -34,24 +41,16 @@ export function skipSequencesOfSessions(stream: Stream): void {
   for (let seq = sessions.nextSeq(null, 0); seq !== 0; seq = sessions.nextSeq(null, seq + 1)) {
     if (!sessions.load(seq, record) || isHeldMessage(record)) continue;
     for (const position of positionsIn(textOf(record.payload())))
-      if (typeof position === "number" && position < limit) store.skipTo(Math.floor(position));
+      if (position < limit) store.skipTo(position);
   }
 }
 
 /** Its subject ends with a packet identifier, and its payload is a client's. */
 const isHeldMessage = (record: MessageView): boolean => /\.\d{1,5}$/.test(record.subject());
 
-const memberOf = (value: unknown, key: string | number): unknown =>
-  typeof value === "object" && value !== null ? Reflect.get(value, key) : undefined;
-
-/** `docs/formats.md` describes the record. */
-function positionsIn(text: string): unknown[] {
-  const parsed = parseJson(text);
-  const record = parsed.ok ? parsed.value : null;
-  const ofEach = (name: string, key: string | number): unknown[] => {
-    const list = memberOf(record, name);
-    return Array.isArray(list) ? list.map((item) => memberOf(item, key)) : [];
-  };
-  const listed = [...ofEach("filters", "since"), ...ofEach("copies", 0)];
-  return [memberOf(record, "floor"), memberOf(record, "sent"), ...listed];
+function positionsIn(text: string): number[] {
+  const read = json.readStruct(text, POSITIONS);
+  if (!read.ok) return [];
+  const { floor, sent, filters, copies } = read.value;
+  return [floor, sent, ...filters.map(({ since }) => since), ...copies.map(([seq = 0]) => seq)];
 }

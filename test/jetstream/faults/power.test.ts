@@ -140,7 +140,8 @@ test("an MQTT session's record is synced before its consumer is confirmed", () =
 });
 
 for (const [subject, record, next] of [
-  ["key", '{"floor":9}', 10],
+  ["key", '{"floor":9,"sent":null,"latest":1.5}', 10],
+  ["key", '{"floor":9000000000,"filters":[null],"copies":[null]}', 1],
   ["key", '{"floor":1,"sent":9}', 10],
   ["key", '{"filters":[{"since":9}]}', 10],
   ["key", '{"copies":[[9,0,70]]}', 10],

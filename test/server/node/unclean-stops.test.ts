@@ -3,9 +3,11 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import type { Status } from "../../../src/fleet/contract/status.ts";
 import { type StartOptions, startServer } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
+import { fleetHub } from "../fleet/hub.ts";
 
 const [closedPort] = await reservePorts(1);
 const VERSION_1 = '{"version":1,"unclean_stops":6,"started":1767225600000,"sync":5000}';
@@ -66,4 +68,16 @@ test("a second server that fails to start on the same store counts nothing", asy
   match(await run(options).then(String, String), /in use/);
   await first.stop();
   deepEqual(await run(options), [0, ""]);
+});
+
+test("a device's status has the count, and no problem", async (t) => {
+  const { hub, device } = await fleetHub(t);
+  const storeDir = directory();
+  writeFileSync(join(storeDir, "running.json"), VERSION_1);
+  const text = new Promise<string>((resolve) =>
+    hub.subscribe("fleet.status.pump", (message) => resolve(message.string())),
+  );
+  await device({ storeDir });
+  const { unclean_stops, problem } = JSON.parse(await text) as Status;
+  deepEqual([unclean_stops, problem], [7, undefined]);
 });

@@ -40,6 +40,7 @@ export class RunRecord {
   /** "" while the server stores no messages. */
   #directory = "";
   #report: string | null = null;
+  #started = 0;
   #written: Run | null = null;
 
   constructor(server: RunServer) {
@@ -49,9 +50,9 @@ export class RunRecord {
   /** Reads the last run's record. Call it before recovery changes the files. */
   read(): void {
     const { options } = this.#server;
+    const directory = (this.#directory = directoryOf(options));
+    if (directory === "") return;
     const folders = storesOf(options).map(({ folder }) => folder);
-    if (folders[0] === undefined) return;
-    const directory = (this.#directory = resolve(options.storeDir ?? folders[0]));
     const last = readRun(join(directory, RUNNING));
     this.uncleanStops = (last ?? readRun(join(directory, STOPPED)))?.unclean_stops ?? 0;
     if (!existsSync(join(directory, RUNNING))) return;
@@ -62,6 +63,7 @@ export class RunRecord {
   /** Call it once the stores are locked, and after each reload. */
   write(): void {
     if (this.#directory === "") this.read();
+    else this.#follow(directoryOf(this.#server.options));
     if (!existsSync(this.#directory)) return;
     if (this.#report !== null) this.#server.log("warn", "", this.#report);
     this.#report = null;
@@ -70,7 +72,7 @@ export class RunRecord {
     );
     const sync = Math.ceil(Math.max(0, ...intervals));
     if (sync === this.#written?.sync) return;
-    const started = this.#written?.started ?? Math.floor(date());
+    const started = (this.#started ||= Math.floor(date()));
     const run = { version: VERSION, unclean_stops: this.uncleanStops, started, sync };
     this.#written = run;
     this.#change((path) => {
@@ -91,6 +93,14 @@ export class RunRecord {
     });
   }
 
+  /** A reload may have moved the stores. */
+  #follow(directory: string): void {
+    if (directory === this.#directory || !existsSync(directory)) return;
+    this.#change((path) => removeDurably(path, { force: true }));
+    this.#directory = directory;
+    this.#written = null;
+  }
+
   #change(change: (path: string) => void): void {
     const path = join(this.#directory, RUNNING);
     try {
@@ -100,6 +110,12 @@ export class RunRecord {
       this.#server.log("notice", "", text);
     }
   }
+}
+
+/** "" without stored messages, and for a relative path whose working directory has been deleted. */
+function directoryOf(options: Options): string {
+  const [first] = storesOf(options);
+  return first ? querySystem(() => resolve(options.storeDir ?? first.folder), "") : "";
 }
 
 /** The folders that hold messages. A command queue syncs what it has confirmed. */
