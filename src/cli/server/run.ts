@@ -189,7 +189,7 @@ class ServerProcess {
     const betweenReloads = oneAtATime();
     server.onReloadRequest = sharedReloads(() => betweenReloads(() => this.#reload(server)));
     server.fleet.loadConfigSupport = async () =>
-      (await import("../../server/fleet/config/remote-config.ts")).configSupport(server, {
+      (await import("../../server/node/fleet/remote-config.ts")).configSupport(server, {
         betweenReloads,
         running: () => this.#loaded,
         loadWith: (path, text) => this.#source.loadWith(path, text),

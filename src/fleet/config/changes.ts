@@ -1,12 +1,5 @@
 /** Takes a device's `frond.config` requests from its queue in order, and proves, commits and answers each. */
-import {
-  messageOf,
-  type Millis,
-  printable,
-  type Timer,
-  utf8Bytes,
-  utf8ToLatin1,
-} from "../../core/index.ts";
+import { messageOf, type Millis, printable, type Timer, utf8Bytes } from "../../core/index.ts";
 import { CONFIG_SUBJECT, withoutSeeds } from "../contract/change.ts";
 import type { Device, ServerRequests } from "../device/device.ts";
 import { resultOf } from "../device/headers.ts";
@@ -149,7 +142,7 @@ export class ConfigChanges implements ServerRequests {
     const text = isDone
       ? `serial ${this.#config.serial} is in use`
       : printable(withoutSeeds(failure).trim().replaceAll("\n", "; ")).slice(0, MAX_REASON);
-    const { header } = isDone ? resultOf("done") : resultOf("failed", utf8ToLatin1(text));
+    const { header } = isDone ? resultOf("done") : resultOf("failed", "change refused");
     // The status comes first, so that the fleet's list is up to date when the office has the answer.
     if (isDone) this.#device.report();
     this.#device.queue.answer(command.seq, { header, payload: utf8Bytes(text) });

@@ -1,7 +1,6 @@
 /** A login at a remote's hub that leaves the device's own link alone, for the doctor and for a proof. */
 import type { LeafRemoteOptions, LoadedOptions, ServerUrl } from "../../config/index.ts";
 import type { Latin1, Message } from "../../core/index.ts";
-import { permitsInterest } from "../../core/model/link/leaf-state.ts";
 import type { Remote } from "../../leaf/remotes/remote.ts";
 import { NodeCrypto } from "../node/crypto.ts";
 import { nodePlatform, type ServerPlatform } from "../node/platform.ts";
@@ -40,7 +39,9 @@ export class TrialLogin {
     engine.hooks.firstInterest = ({ leaf }) => {
       if (leaf === null) return null;
       leaf.intake = { takes, covers: () => true };
-      return hooks.subject && permitsInterest(leaf, hooks.subject) ? hooks.subject : null;
+      return hooks.subject && leaf.receiveFilter?.allowsAnnouncement(hooks.subject) !== false
+        ? hooks.subject
+        : null;
     };
   }
 

@@ -16,7 +16,7 @@ const { ensureConfigKey, signChange } =
   await import("../../../src/cli/frond/commands/fleet/signing.ts");
 const { OptionsSource } = await import("../../../src/cli/server/options-source.ts");
 const { oneAtATime } = await import("../../../src/cli/server/reloads.ts");
-const { configSupport } = await import("../../../src/server/fleet/config/remote-config.ts");
+const { configSupport } = await import("../../../src/server/node/fleet/remote-config.ts");
 const { nodeHost } = await import("../../../src/server/node/host.ts");
 // Virtual time would race ahead while a module loads.
 await import("../../../src/server/reload.ts");

@@ -5,9 +5,10 @@ import type { Trial } from "../../../fleet/config/host.ts";
 import { inboxPrefix } from "../../../fleet/contract/names.ts";
 import { contentOf, receiptId } from "../../../fleet/device/headers.ts";
 import type { Remote } from "../../../leaf/remotes/remote.ts";
-import type { ServerPlatform } from "../../node/platform.ts";
-import { TrialLogin } from "../trial-login.ts";
-import type { Managed } from "./rules.ts";
+import { queueMicrotask } from "../../../transports/timers.ts";
+import type { ServerPlatform } from "../platform.ts";
+import { TrialLogin } from "../../fleet/trial-login.ts";
+import type { Managed } from "./config-rules.ts";
 
 const MAX_RECEIPTS = 32;
 

@@ -14,13 +14,13 @@ import {
   withSerial,
 } from "../../../fleet/contract/change.ts";
 import type { Device } from "../../../fleet/device/device.ts";
-import { ConfigFolder } from "../../node/fleet/config-folder.ts";
-import { querySystem } from "../../node/system-query.ts";
+import { ConfigFolder } from "./config-folder.ts";
+import { querySystem } from "../system-query.ts";
 import type { FrondServer } from "../../server.ts";
-import type { FleetDevice, ManageConfig, ManagedConfig } from "../device.ts";
-import { configuredLogin, hubUrl } from "../login.ts";
-import { backlogFault, type Managed, managedOf, optionsFault } from "./rules.ts";
-import { AddressTrial } from "./trial.ts";
+import type { FleetDevice, ManageConfig, ManagedConfig } from "../../fleet/device.ts";
+import { configuredLogin, hubUrl } from "../../fleet/login.ts";
+import { backlogFault, type Managed, managedOf, optionsFault } from "./config-rules.ts";
+import { AddressTrial } from "./address-trial.ts";
 
 /** The process that has loaded the server's configuration. */
 export interface ConfigProcess {
