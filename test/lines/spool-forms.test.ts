@@ -18,8 +18,12 @@ const start = (t: TestContext, options: Partial<SiteOptions>) =>
     ...options,
   });
 
-async function formOf(site: Site, size: number): Promise<string> {
+function formOf(site: Site, size: number): Promise<string> {
   site.publish(1, "t.a", size);
+  return storedForm(site);
+}
+
+async function storedForm(site: Site): Promise<string> {
   await site.drain(10 * MINUTE);
   const answer = await site.atHub.api("STREAM.MSG.GET.T", { seq: site.published });
   const header = atob(/"hdrs":"(.*?)"/.exec(JSON.stringify(answer))?.[1] ?? "");
@@ -82,4 +86,14 @@ test("an unchanged limit of an account closes the link at growing intervals", as
   }
   const closed = site.log.filter((line) => / leaf .*maximum payload/i.test(line)).length;
   ok(site.remote.flaps <= 6 && closed > 0, site.describe());
+});
+
+test("without the API, a reading that fits in no form is whole once the limit is raised", async (t) => {
+  const hub = users().replace("edge,", 'edge, permissions { publish: "t.>" },');
+  const site = await start(t, { ...OF_STREAM, hub });
+  for (const [form, size] of Object.entries(SIZES)) equal(await formOf(site, size), form);
+  site.publish(1, "t.a", 2 * LIMIT);
+  await run(MINUTE);
+  await site.updateStream({});
+  equal(await storedForm(site), "whole");
 });

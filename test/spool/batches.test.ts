@@ -184,3 +184,15 @@ test("a subscriber that joins during a batch causes no repeats", () => {
   hub.run(10_000);
   deepEqual([hub.arrived.length, h.spool.state.msgs], [1000, 0]);
 });
+
+test("a message that takes 20 s on the line goes alone", () => {
+  const { h, hub } = start(0);
+  for (let n = 1; n <= 300; n++) h.publish("t.a", "x".repeat(n % 100 === 50 ? 20_000 : 1));
+  hub.connect();
+  Object.assign(hub.line ?? {}, { pace: 1 });
+  hub.run(2000);
+  deepEqual(
+    hub.arrived.filter(({ batch }) => !batch).map(({ body }) => body.length),
+    [20_000, 20_000, 20_000],
+  );
+});

@@ -13,6 +13,8 @@ import type { StreamFacts } from "./stream-api.ts";
 import { StreamLimits } from "./stream-limits.ts";
 
 const TOO_LARGE = 10054;
+/** A message that fits in no form waits whole. Its shorter forms are tried once in this many refusals. */
+const REFUSAL_CYCLE = 32;
 const [WHOLE, UNTIMED, BARE] = [0, 1, 2] as const;
 const WITHOUT_TIME = "without its time, to fit max_payload or the stream's max_msg_size";
 const WITHOUT_ID = "without Nats-Msg-Id, to fit max_payload";
@@ -95,9 +97,8 @@ export class MessageForms {
   #formForStream({ seq, subject }: SpoolRecord, sizes: Sizes, hub: HubContext): number {
     const limit = this.#streams.of(subject);
     if (limit === undefined) {
-      const refusals = this.#refusals?.get(seq) ?? 0;
-      if (refusals === 0) return WHOLE;
-      return refusals === 1 && sizes[WHOLE] > sizes[UNTIMED] ? UNTIMED : BARE;
+      const steps = sizes[WHOLE] > sizes[UNTIMED] ? [WHOLE, UNTIMED, BARE] : [WHOLE, BARE];
+      return steps[(this.#refusals?.get(seq) ?? 0) % REFUSAL_CYCLE] ?? WHOLE;
     }
     const form = formWithin(limit.size, sizes);
     if (sizes[form] === sizes[WHOLE]) return form;

@@ -44,15 +44,21 @@ export class StreamLimits {
   /** The limit shortens a message on this subject. Asks the hub about it, if that is due. */
   check(limit: StreamLimit, subject: Latin1, hub: HubContext): void {
     const { api, budget, now } = hub;
-    if (limit.isChecking || now < limit.checkAt || !api.isPermitted || !budget.takeProbe()) return;
+    if (limit.isChecking || now < limit.checkAt) return;
+    if (!api.isPermitted) return this.#forget(limit);
+    if (!budget.takeProbe()) return;
     limit.delay = backoff(limit.delay, 2, FIRST_CHECK, MAX_CHECK);
     limit.isChecking = true;
     api.find(subject, (finding) => {
       limit.isChecking = false;
       limit.checkAt = hub.now + limit.delay;
-      if (finding.kind === "none") this.#set(this.#limits.filter((one) => one !== limit));
+      if (finding.kind === "none") this.#forget(limit);
       if (finding.kind === "stream" && finding.facts !== null) this.learn(finding.facts, hub.now);
     });
+  }
+
+  #forget(limit: StreamLimit): void {
+    this.#set(this.#limits.filter((one) => one !== limit));
   }
 
   #set(limits: readonly StreamLimit[]): void {

@@ -22,6 +22,8 @@ import type { Refusal } from "./policy.ts";
 const MIN_BACKLOG = 32;
 /** An acknowledgement covers at most this much of the line's traffic, so that short contacts make progress. */
 const FLOW_TIME: Millis = 1000;
+/** A stream forgets a batch after 10 s without a message, so a message that takes longer than this goes alone. */
+const MAX_MESSAGE_TIME: Millis = 5000;
 /** The flow grows from this with the stream's speed, so that a slow stream answers in time. */
 const FIRST_FLOW = 64;
 /** A stream acknowledges at least once in this many messages. */
@@ -234,7 +236,8 @@ export class Batches {
   #roleOf(record: SpoolRecord, key: number): Role {
     if (record.isReserved || this.#filter.isForeign(key)) return "unrelated";
     const role = this.#owner.roleOf(record);
-    return role === "member" && !isPlain(record) ? "single" : role;
+    if (role !== "member") return role;
+    return isPlain(record) && record.size <= this.#peer.pace * MAX_MESSAGE_TIME ? role : "single";
   }
 
   /** What a lost link has left unconfirmed may still be on its way to the stream. */
