@@ -8,11 +8,20 @@ import { readConfigKey, signChange } from "../../src/cli/frond/commands/fleet/si
 import { FleetManager } from "../../src/fleet/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
+import { PATIENT } from "../support/until.ts";
 import { connectAgain, frond, Victim } from "./fleet-cluster.ts";
 import { frondCli, frondServer, natsServer, runCli, skipWithout, until } from "./servers.ts";
 
+/** Kills the server once, between a change's reload and its rename. */
+const KILL_AT_RENAME = `const fs = require("node:fs"), rename = fs.renameSync;
+fs.renameSync = (from, to) => {
+  if (!from.endsWith(".next") || fs.existsSync("killed")) return rename(from, to);
+  fs.writeFileSync("killed", "");
+  process.kill(process.pid, "SIGKILL");
+};`;
+
 test(
-  "a device moves to WebSocket and a new JWT amid reloads, and stays repairable",
+  "a device moves to WebSocket and a new JWT with its backlog, amid a crash and reloads, and stays repairable",
   { skip: skipWithout(natsServer) },
   async (t) => {
     const dir = directory();
@@ -37,12 +46,15 @@ test(
     const key = run("fleet key config.key").trim();
     const config = (url: string, creds: string, more = ""): string =>
       `leafnodes { remotes: [{ url: "${url}", credentials: "${creds}", request_isolation: true
+      spool { subjects: ["telemetry.>"], confirm: stream }
       fleet { strip_prefix: true, config_keys: [${key}] }\n${more}\n}] }`;
     writeFileSync(
       join(dir, "managed/device.conf"),
       config(`nats://127.0.0.1:${leaves}`, "device.creds"),
     );
     const command = [...frondServer.command, "-a", "127.0.0.1", "-p", `${local}`, "--name", "pi"];
+    writeFileSync(join(dir, "kill.cjs"), KILL_AT_RENAME);
+    command.splice(1, 0, "--require", "./kill.cjs");
     const device = new Victim(
       t,
       { ...frondServer, command },
@@ -69,8 +81,14 @@ test(
     );
     const change = run("fleet sign --key config.key --serial 1 next.conf device2.creds");
     ok(!/SU[A-Z2-7]{56}/.test(change), "the seed stays in the office");
+    const program = await connectAgain(t, { servers: `127.0.0.1:${local}` });
+    for (let i = 0; i < 50; i++) program.publish("telemetry.pump.level", `${i}`);
+    await program.drain();
+    const moved = send("move", change);
+    await device.running.ended();
+    await device.start();
     const reloads = setInterval(() => device.running.child.kill("SIGHUP"), 20);
-    equal(await send("move", change).finally(() => clearInterval(reloads)), "serial 1 is in use");
+    equal(await moved.finally(() => clearInterval(reloads)), "serial 1 is in use");
     const [row] = (await office.list()).devices;
     deepEqual([row?.config, row?.hub_url], [1, url]);
     ok(Date.parse(row?.jwt_expires ?? "") > Date.now() + 80 * 86_400_000);
@@ -85,6 +103,14 @@ test(
     await device.start();
     equal(await send("again", change), "serial 1 is in use");
     equal(await send("repair", sign(2, config(url, "device2.creds"))), "serial 2 is in use");
+    const admin = await connectAgain(t, { servers: `127.0.0.1:${clients}`, authenticator });
+    const stream = JSON.stringify({ name: "R", subjects: ["telemetry.>"] });
+    await admin.request("$JS.API.STREAM.CREATE.R", stream, PATIENT);
+    await until("50 readings", async () =>
+      (await admin.request("$JS.API.STREAM.INFO.R", "", PATIENT))
+        .string()
+        .includes('"messages":50,'),
+    );
   },
 );
 

@@ -27,7 +27,8 @@ export class ConfigChanges implements ServerRequests {
   readonly #device: Device;
   readonly #config: ConfigHost;
   readonly #timer: Timer;
-  readonly #waiting = new Set<Command>();
+  /** The open requests, each with the digest of its change. */
+  readonly #waiting = new Map<Command, string>();
   #state: State = { name: "idle" };
   #retry = { at: 0, pause: MIN_PAUSE };
 
@@ -36,13 +37,13 @@ export class ConfigChanges implements ServerRequests {
     this.#config = config;
     this.#timer = device.host.port.timer(() => this.check());
     const { queue } = device;
-    config.cleanUp();
+    const isSynced = config.cleanUp();
     for (const command of queue.commands.values()) {
       if (!this.takes(command)) continue;
       // A crash may have come between the commit and the answer, even in the last attempt.
       const begun = queue.attempts.has(command) ? queue.read(command) : null;
-      if (begun && config.isRunning(begun.payload)) this.#answer(command, null);
-      else this.#waiting.add(command);
+      if (begun && isSynced && config.isRunning(begun.payload)) this.#answer(command, null);
+      else this.add(command);
     }
   }
 
@@ -52,7 +53,8 @@ export class ConfigChanges implements ServerRequests {
   }
 
   add(command: Command): void {
-    this.#waiting.add(command);
+    const content = this.#device.queue.read(command);
+    this.#waiting.set(command, content === null ? "" : this.#config.digestOf(content.payload));
     this.#checkSoon();
   }
 
@@ -82,13 +84,13 @@ export class ConfigChanges implements ServerRequests {
 
   #beginNext(): void {
     const { queue, hub, host } = this.#device;
-    for (const command of this.#waiting) {
+    for (const command of this.#waiting.keys()) {
       const validity = queue.commands.has(command.seq) ? queue.screen(command) : "removed";
       if (validity === "removed") {
         this.#forget(command);
         continue;
       }
-      const isDue = host.now() >= this.#retry.at || this.#waiting.size > 1;
+      const isDue = host.now() >= this.#retry.at || this.#blocksAnother(command);
       if (validity !== "valid" || hub === null || queue.error !== "" || !isDue) return;
       this.#state = { name: "counting", command };
       queue.countAttempt(command, 1, false);
@@ -116,19 +118,27 @@ export class ConfigChanges implements ServerRequests {
   }
 
   #end(command: Command, verdict: Verdict): void {
-    this.#config.cleanUp();
+    const isSynced = this.#config.cleanUp();
     if (this.#state.name === "closed") return;
     this.#state = { name: "idle" };
     this.#checkSoon();
     if (!this.#device.queue.commands.has(command.seq)) return;
     if (verdict.kind === "undecided") this.#postpone(command, verdict.reason);
-    else this.#answer(command, verdict.kind === "passed" ? null : verdict.reason);
+    else if (verdict.kind === "failed") this.#answer(command, verdict.reason);
+    else if (isSynced) this.#answer(command, null);
+    else this.#postpone(command, "the new file is in use but could not be synced");
+  }
+
+  /** A copy or an unsigned request is no later change. */
+  #blocksAnother(command: Command): boolean {
+    const own = this.#waiting.get(command);
+    return [...this.#waiting.values()].some((digest) => digest !== "" && digest !== own);
   }
 
   /** A change whose proof always ends the link must not block its correction. */
   #postpone(command: Command, reason: string): void {
     const [{ queue, host }, { pause }] = [this.#device, this.#retry];
-    if (this.#waiting.size === 1) queue.countAttempt(command, -1, false);
+    if (!this.#blocksAnother(command)) queue.countAttempt(command, -1, false);
     else if (queue.attempts.get(command) === command.request?.attempts)
       return this.#answer(command, `${reason} in its last attempt, and a later change is waiting`);
     this.#retry = { at: host.now() + pause, pause: Math.min(2 * pause, MAX_PAUSE) };

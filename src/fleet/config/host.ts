@@ -34,10 +34,12 @@ export interface Candidate {
 
 export interface ConfigHost {
   readonly serial: number;
+  /** Identifies a validly signed change. "" for any other payload. */
+  digestOf(payload: Uint8Array): string;
   /** Whether the payload is a signed repeat of the running change. */
   isRunning(payload: Uint8Array): boolean;
   /** Throws the reason why the change is refused. */
   prepare(payload: Uint8Array): Candidate;
-  /** Removes what a change has written, unless it is committed. */
-  cleanUp(): void;
+  /** Removes what a change has written, unless it is committed, and syncs the folder. False if that fails. */
+  cleanUp(): boolean;
 }

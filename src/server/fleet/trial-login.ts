@@ -28,6 +28,7 @@ export class TrialLogin {
     // A server closes its crypto when it stops.
     const platform = { ...(hooks.platform ?? nodePlatform()), crypto: new NodeCrypto() };
     this.server = new FrondServer(options, { logger: NO_LOG, origin, platform });
+    this.server.advertised.isReadOnly = true;
     const { engine } = this.server;
     // These names keep the hub from replacing the device's link, and a Frond hub from listing this one.
     const serverId = `${this.server.serverId}-check`;

@@ -1,6 +1,7 @@
 /** Which configuration changes a device takes, and which it refuses. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { withCause } from "../../../src/core/index.ts";
 import { FleetSite, MINUTE, SECOND } from "../fleet-site.ts";
 import { run } from "../virtual-time.ts";
 import { configText, KEY, ManagedSite, OTHER_KEY, type Parts, sign, SPOOL } from "./site.ts";
@@ -56,7 +57,8 @@ const MISTAKES: readonly (readonly [Parts, RegExp])[] = [
     "max_msgs: 10",
     "max_bytes: 70KB",
     'max_age: "5s"',
-    "no_interest: drop",
+    "max_msgs: 10, discard: new",
+    "confirm: hub",
     'latest: ["telemetry.>"]',
   ].map((limit) => [{ spool: `${SPOOL}, ${limit}` }, /discard its backlog of 50/] as const),
   [{ remote: "max_bandwidth: 99" }, /at least 100/],
@@ -128,6 +130,30 @@ test("a configured address that is down does not stop a change", async (t) => {
   const managed = await ManagedSite.online(t, {}, { hosts: ["dead", "old"] });
   await managed.accepts(sign(1, { hosts: ["dead", "old"], remote: "linger: 1s" }));
   await managed.refuses(sign(2, { hosts: ["dead"] }), /dead/);
+});
+
+test("a change passes although a balancer leads most connections to members that are down", async (t) => {
+  const managed = await ManagedSite.online(t);
+  let dials = 0;
+  managed.routes.set("balancer", () => {
+    if (++dials === 3) managed.routes.delete("balancer");
+    return Promise.reject(withCause(new Error("connection refused"), "closed"));
+  });
+  await managed.accepts(sign(1, { hosts: ["balancer"] }));
+});
+
+test("a change is refused if it would drop waiting messages or commands, or have no effect", async (t) => {
+  const spool = `${SPOOL}, confirm: hub, no_interest: "1h"`;
+  const managed = await ManagedSite.online(t, {}, { spool });
+  managed.site.program.publish("telemetry.pump.level", "1");
+  managed.site.send("valve", "close");
+  await managed.reload("mappings { a: b }");
+  await run(MINUTE);
+  for (const option of ["no_interest: drop", "prefix: wrong", 'max_age: "100s"'])
+    await managed.refuses(sign(1, { spool: `${spool}, ${option}` }), /discard its backlog/);
+  await managed.refuses(sign(1, { spool, fleet: "requests_only: true" }), /plain commands/);
+  await managed.refuses(sign(1, { spool, top: "mappings { c: d }" }), /server.conf replaces it/);
+  await managed.accepts(sign(1, { spool: `${SPOOL}, no_interest: drop` }));
 });
 
 test("only a listed key changes a device, and only to a higher serial", async (t) => {

@@ -1,6 +1,7 @@
 /** Outages, power cuts, full disks and reloads during a configuration change. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { directory } from "../../../src/testing/servers/directory.ts";
 import { MINUTE, SECOND } from "../fleet-site.ts";
 import { run } from "../virtual-time.ts";
 import { watchWrites } from "./files.ts";
@@ -96,6 +97,7 @@ test("a change whose proof ends the link is tried ever less often, and gives way
     return Promise.reject(new Error("connection reset"));
   });
   const first = await managed.send(sign(1, { hosts: ["fatal"] }));
+  await managed.send("unsigned");
   await run(20 * MINUTE);
   ok(tries > 3 && tries < 20, `${tries} tries`);
   site.subscribe();
@@ -137,6 +139,37 @@ test("a full disk at any write up to the rename fails the change, and keeps the 
     deepEqual(await managed.listed(), [0, "tls://old:7422"]);
   }
   await hasMoved(managed, await managed.send(MOVE));
+});
+
+test("a device keeps its advertised address if the rename fails", async (t) => {
+  const top = `store_dir: "${directory()}"`;
+  const managed = await ManagedSite.online(t, {}, { top });
+  managed.site.device.remotes.all[0]?.discovered(["moved:7422"], false);
+  managed.routes.set("old", () => Promise.reject(new Error("retired")));
+  managed.site.line.reset();
+  await run(MINUTE);
+  t.after(
+    watchWrites((call, path) => {
+      if (call === "renameSync" && String(path).endsWith(".next")) throw new Error("EIO");
+    }),
+  );
+  match(
+    await managed.outcome(await managed.send(sign(1, { top, hosts: ["new"] }))),
+    /^failed: EIO/,
+  );
+  deepEqual(await managed.listed(), [0, "tls://moved:7422"]);
+});
+
+test("a change is done only when its rename is synced", async (t) => {
+  const managed = await ManagedSite.online(t);
+  const id = await managed.send(MOVE);
+  await managed.proving();
+  const repair = watchWrites((call) => {
+    if (call === "fsyncSync") throw new Error("EIO");
+  });
+  await run(20 * SECOND).finally(repair);
+  equal((await managed.site.result(id)).data, undefined);
+  await hasMoved(managed, id);
 });
 
 for (const line of ["", "max_connections: 77"]) {

@@ -133,7 +133,10 @@ function recovered(files: Files): Files {
 }
 
 test("a journal of version 1 removes the files of an unfinished change, except those in use", () => {
-  const kept = { "device.conf": 'ca_file: "/x/b.pem" # not a.pem\n# serial: 6\n', "b.pem": "" };
+  const kept = {
+    "device.conf": 'ca_file: "b.pem", cert_file: "/etc/a.pem" # not a.pem\n# serial: 6\n',
+    "b.pem": "",
+  };
   const journal = '{"version":1,"serial":7,"files":["a.pem","b.pem"]}\n';
   deepEqual(recovered({ ...kept, "a.pem": "", ".device.conf.journal": journal }), kept);
 });

@@ -43,6 +43,8 @@ interface AddressesServer {
 }
 
 export class AdvertisedAddresses implements AddressStore {
+  /** Set while the server has options that its next start may not have. */
+  isReadOnly = false;
   readonly #server: AddressesServer;
 
   constructor(server: AddressesServer) {
@@ -101,6 +103,7 @@ export class AdvertisedAddresses implements AddressStore {
   }
 
   #change(path: string, change: (entries: readonly Entry[]) => readonly Entry[]): void {
+    if (this.isReadOnly) return;
     const before = read(path);
     const remotes = before && change(before);
     if (JSON.stringify(remotes) === JSON.stringify(before)) return;

@@ -11,6 +11,8 @@ import { TrialLogin } from "../../fleet/trial-login.ts";
 import type { Managed } from "./config-rules.ts";
 
 const MAX_RECEIPTS = 32;
+/** The first pause between attempts, in place of the configured `reconnect`. */
+const RECONNECT = 100;
 
 /**
  * How many failed attempts a working configuration may need. A remote lengthens its timeouts to fit a
@@ -18,6 +20,8 @@ const MAX_RECEIPTS = 32;
  */
 function retriesOf({ lastFailure, state }: Remote): number {
   if (lastFailure?.cause === "timeout") return lastFailure.hasAnswered ? 4 : 2;
+  // A host name or a balancer may lead the next attempt to another member.
+  if (["closed", "unreachable", "http"].includes(lastFailure?.cause ?? "")) return 3;
   return Number(state !== "waiting" || lastFailure?.cause === "certificate_name");
 }
 
@@ -60,7 +64,9 @@ export class AddressTrial implements Trial {
     platform: ServerPlatform,
   ): Promise<void> {
     await Promise.resolve();
-    this.#login = new TrialLogin(config, {
+    const leafnodes = { ...config.options.leafnodes, reconnect: RECONNECT };
+    const eager = { ...config, options: { ...config.options, leafnodes } };
+    this.#login = new TrialLogin(eager, {
       platform,
       subject: utf8ToLatin1(`${inboxPrefix(name)}*`),
       received: (m) => {

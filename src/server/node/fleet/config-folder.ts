@@ -3,7 +3,7 @@
  * they are written, so that they can be removed after a crash too. `docs/formats.md` describes it.
  */
 import fs from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { json } from "../../../core/index.ts";
 import { isPlainFileName, serialOf } from "../../../fleet/contract/change.ts";
 import { keepOwner } from "../../../storage/node/ownership.ts";
@@ -63,9 +63,14 @@ export class ConfigFolder {
     const text = this.readConfig();
     if (read.ok && read.value.version === VERSION && read.value.serial > serialOf(text)) {
       // Somebody on the device may have put an added file to use.
-      const words = new Set(text.replaceAll(/(^|\s)#.*/g, "").split(/[^\w.-]+/));
-      for (const name of read.value.files.filter((one) => isPlainFileName(one) && !words.has(one)))
-        fs.rmSync(join(this.#folder, name), { force: true });
+      const words = text.replaceAll(/(^|\s)(#|\/\/).*/g, "").split(/[^\w./-]+/);
+      const named = new Set(
+        words.map((one) => resolve(one.includes("/") ? "" : this.#folder, one)),
+      );
+      for (const name of read.value.files.filter(isPlainFileName)) {
+        const path = join(this.#folder, name);
+        if (!named.has(path)) fs.rmSync(path, { force: true });
+      }
     }
     fs.rmSync(this.#next, { force: true });
     syncDirectorySync(this.#folder);

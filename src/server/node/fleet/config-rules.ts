@@ -19,7 +19,7 @@ import type { SpoolState } from "../../../spool/index.ts";
 
 /** Below this many bytes a second, the next change could not be proved or answered. */
 const MIN_BANDWIDTH = 100;
-/** A backlog that is this close to a new `max_age` would expire while the device reconnects. */
+/** A lower `max_age` must leave a backlog as much time as it has waited, and this time to reconnect. */
 const AGE_MARGIN: Millis = 10_000;
 
 /** A configuration, with its remote that has `config_keys` and the absolute path of that option's file. */
@@ -61,6 +61,16 @@ function spoolPlace({ spool }: LeafRemoteOptions, { storeDir }: Options): string
   return spool?.store === "file" ? resolve(spoolDirectory(spool, storeDir)) : spool?.store;
 }
 
+/** A later block with the same name replaces an earlier one, which then has no effect. */
+function shadowFault({ origin, path }: Managed): string | undefined {
+  for (const name of ["authorization", "mappings"]) {
+    const node = origin.places.node(name);
+    if (node?.replaces?.some(({ file }) => resolve(file) === path) && resolve(node.file) !== path)
+      return `${name} would have no effect, because ${node.file} replaces it`;
+  }
+  return undefined;
+}
+
 /** Why `next`, which `key` has signed, may not replace the running configuration. */
 export function optionsFault(running: Managed, next: Managed, key: string): string | undefined {
   const [before, after] = [fixedValues(running), fixedValues(next)];
@@ -78,11 +88,16 @@ export function optionsFault(running: Managed, next: Managed, key: string): stri
   if (remote.maxBandwidth > 0 && remote.maxBandwidth < MIN_BANDWIDTH)
     return `max_bandwidth must be at least ${MIN_BANDWIDTH}, or 0 for no limit`;
   const { refusals } = diffOptions(running.options, keepPorts(options, running.options));
-  return validateOptions(options)[0] ?? refusals[0];
+  return validateOptions(options)[0] ?? refusals[0] ?? shadowFault(next);
 }
 
-const waitTime = ({ noInterest }: SpoolOptions): Millis =>
-  typeof noInterest === "number" ? noInterest : { keep: Infinity, drop: 0 }[noInterest];
+const STRENGTH = { hub: 0, auto: 1, stream: 2 };
+
+/** How long a message waits for a subscriber. */
+function waitTime({ noInterest, confirm }: SpoolOptions): Millis {
+  if (confirm === "stream" || noInterest === "keep") return Infinity;
+  return noInterest === "drop" ? 0 : noInterest;
+}
 
 /** Names a new limit that would discard messages of the spool. */
 export function backlogFault(
@@ -90,13 +105,18 @@ export function backlogFault(
   old: SpoolOptions,
   next: SpoolOptions,
 ): string | undefined {
-  const [evicts, maxAge] = [next.discard === "old", next.maxAge || Infinity];
+  // Even with `discard: new`, an urgent message evicts others until it fits.
+  const exceeds = (amount: number, limit: "maxMsgs" | "maxBytes"): boolean =>
+    amount > (next[limit] || Infinity) && (next.discard === "old" || next[limit] !== old[limit]);
+  const [isWaiting, safeAge] = [msgs > inFlight, 2 * oldestAge + AGE_MARGIN];
   const discards = {
-    max_msgs: evicts && msgs > (next.maxMsgs || Infinity),
-    max_bytes: evicts && bytes > (next.maxBytes || Infinity),
-    max_age: msgs > 0 && maxAge < Math.min(old.maxAge || Infinity, oldestAge + AGE_MARGIN),
-    no_interest: msgs > inFlight && waitTime(next) < waitTime(old),
-    latest: msgs > inFlight && next.latest.some((subject) => !old.latest.includes(subject)),
+    max_msgs: exceeds(msgs, "maxMsgs"),
+    max_bytes: exceeds(bytes, "maxBytes"),
+    max_age: msgs > 0 && (next.maxAge || Infinity) < Math.min(old.maxAge || Infinity, safeAge),
+    confirm: isWaiting && STRENGTH[next.confirm] < STRENGTH[old.confirm],
+    no_interest: isWaiting && waitTime(next) < waitTime(old),
+    prefix: isWaiting && next.prefix !== old.prefix && waitTime(next) < Infinity,
+    latest: isWaiting && next.latest.some((subject) => !old.latest.includes(subject)),
   };
   const [name] = Object.entries(discards).find(([, isSo]) => isSo) ?? [];
   return name && `the spool's new ${name} could discard its backlog of ${msgs} messages`;

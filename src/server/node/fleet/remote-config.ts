@@ -14,6 +14,7 @@ import {
   withSerial,
 } from "../../../fleet/contract/change.ts";
 import type { Device } from "../../../fleet/device/device.ts";
+import type { LinkSpool } from "../../../leaf/spool/link-spool.ts";
 import { ConfigFolder } from "./config-folder.ts";
 import { querySystem } from "../system-query.ts";
 import type { FrondServer } from "../../server.ts";
@@ -43,6 +44,7 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
   readonly #server: FrondServer;
   readonly #process: ConfigProcess;
   readonly #owner: FleetDevice;
+  readonly #device: Device;
   /** The folder of the last change. A reload may since have moved `config_keys` to another file. */
   #staged: ConfigFolder;
 
@@ -50,6 +52,7 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
     this.#server = server;
     this.#process = process;
     this.#owner = owner;
+    this.#device = device;
     this.#staged = this.#folder;
     this.reloaded();
     this.requests = new ConfigChanges(device, this);
@@ -57,6 +60,14 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
 
   reloaded(): void {
     this.serial = querySystem(() => serialOf(this.#folder.readConfig()), this.serial);
+  }
+
+  digestOf(payload: Uint8Array): string {
+    try {
+      return this.#server.platform.files.config.sha256(JSON.stringify(this.#read(payload)));
+    } catch {
+      return "";
+    }
   }
 
   isRunning(payload: Uint8Array): boolean {
@@ -86,13 +97,19 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
     return { addresses: this.#addressesOf(next), commit: (done) => void commit(done) };
   }
 
-  cleanUp(): void {
+  cleanUp(): boolean {
     try {
       this.#staged.cleanUp();
+      return true;
     } catch (error) {
       const text = `Cannot clean up after a configuration change: ${messageOf(error)}`;
       this.#server.log("error", "", text);
+      return false;
     }
+  }
+
+  get #spool(): LinkSpool | undefined {
+    return this.#server.spools.service?.ofRemote(this.#owner.remote.identity);
   }
 
   get #folder(): ConfigFolder {
@@ -141,13 +158,16 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
     const running = managedOf(this.#process.running());
     const loaded = this.#process.loadWith(running.path, withSerial(config, serial));
     const next = managedOf(loaded);
-    const state = this.#server.spools.service?.ofRemote(this.#owner.remote.identity)?.state;
+    const state = this.#spool?.state;
     const [old, spool] = [running.remote.spool, next.remote.spool];
     const fault =
       optionsFault(running, next, key) ??
       this.#nameFault(next) ??
       (state && old && spool && backlogFault(state, old, spool));
     if (fault) throw new Error(fault);
+    const commands = [...this.#device.queue.commands.values()];
+    if (next.remote.fleet?.requestsOnly && commands.some(({ request }) => request === null))
+      throw new Error("requests_only would discard the plain commands that wait on the device");
     return loaded;
   }
 
@@ -181,21 +201,32 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
 
   /** All checks are repeated, because the backlog may have grown and the files may have been edited. */
   async #commit(payload: Uint8Array, proven: Managed): Promise<Verdict> {
-    const [before, change] = [this.#process.running(), this.#readNewer(payload)];
+    const change = this.#readNewer(payload);
     const next = this.#load(change);
     const isProven =
       next.origin.digest === proven.origin.digest && managedOf(next).path === proven.path;
     if (!isProven || this.#missingFiles(change).size > 0)
       return { kind: "undecided", reason: "the device's files were edited" };
+    // Until the rename, the old configuration may need the address that its hub has advertised.
+    const { advertised } = this.#server;
+    advertised.isReadOnly = true;
+    await this.#switchTo(next).finally(() => (advertised.isReadOnly = false));
+    this.serial = change.serial;
+    return { kind: "passed" };
+  }
+
+  async #switchTo(next: LoadedOptions): Promise<void> {
+    const [before, spool] = [this.#process.running(), this.#spool];
+    const hasBacklog = (spool?.state.msgs ?? 0) > 0;
     await this.#process.apply(next);
     try {
+      if (hasBacklog && this.#spool !== spool)
+        throw new Error("the new address has an earlier spool, so the backlog would stay behind");
       this.#staged.commit();
     } catch (error) {
       await this.#process.apply(before);
       throw error;
     }
-    this.serial = change.serial;
-    return { kind: "passed" };
   }
 }
 
