@@ -93,6 +93,21 @@ test("the backlog waits for a hub's time that comes 45 s late, also across links
   ok(Math.abs(errors[0] ?? NaN) < SECOND, errors.join());
 });
 
+test("lost statuses do not hide a clock error that is smaller than the wait", async (t) => {
+  const { site } = await start(t, MOBILE);
+  const restore = await withoutReceipts(site);
+  site.clockError = -10 * SECOND;
+  await site.wake();
+  const published = site.hub.engine.world.date(site.hub.platform.clock.now());
+  let time = 0;
+  site.office.subscribe("telemetry.>", (m) => (time = Date.parse(m.json<{ time: string }>().time)));
+  site.program.publish("telemetry.pump.a", "1");
+  await run(40 * SECOND);
+  await restore();
+  await site.until("the reading", () => time > 0, 15 * SECOND);
+  ok(Math.abs(time - published) < SECOND, `wrong by ${time - published} ms`);
+});
+
 test("after a start without a receipt, the next starts wait briefly until one has had a receipt", async (t) => {
   const { site, boot } = await start(t, MOBILE);
   const delay = async (): Promise<number> => {

@@ -241,9 +241,9 @@ export class HubLink implements Intake {
   sendStatus(text: string, wantsAck: boolean): boolean {
     const { name } = this.#host;
     const reply = wantsAck && this.#hasInbox ? inboxPrefix(name) + STORED : "";
-    this.#receipts.sent();
-    const fitted = this.#owner.sizes.forStatus(text);
+    const fitted = this.#owner.sizes.forStatus(this.#receipts.padded(text));
     const size = utf8ToLatin1(fitted).length;
+    this.#receipts.sent(size);
     this.#statusSize = Math.min(this.#statusSize || size, size);
     this.#owner.sizes.sent(size);
     return this.#send(statusSubject(name), reply, fitted);
@@ -312,7 +312,7 @@ export class HubLink implements Intake {
       owner.sizes.passed(this.#statusSize);
       this.#statusSize = 0;
       noteReceipt(owner.queue.state, header, stored);
-      const measured = this.#receipts.received(stored);
+      const measured = this.#receipts.received(stored, Number(getHeader(header, "Nats-Msg-Size")));
       if (measured !== null) this.#host.hubTimeMeasured(measured);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
       return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));

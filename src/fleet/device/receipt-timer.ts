@@ -1,5 +1,5 @@
 /** Estimates the hub's present time from the receipt of a status, on one link. */
-import type { Millis } from "../../core/index.ts";
+import { type Millis, utf8Bytes } from "../../core/index.ts";
 import type { DeviceClocks } from "./hub-clock.ts";
 
 /** A status without a receipt counts as lost after this time. */
@@ -14,22 +14,35 @@ export interface HubTime {
 
 export class ReceiptTimer {
   readonly #clocks: DeviceClocks;
-  #unanswered: { readonly at: Millis; readonly date: number }[] = [];
+  #unanswered: { readonly at: Millis; readonly date: number; readonly size: number }[] = [];
 
   constructor(clocks: DeviceClocks) {
     this.#clocks = clocks;
   }
 
-  sent(): void {
-    const at = this.#clocks.now();
-    this.#unanswered = this.#unanswered.filter((one) => at - one.at < LOST_AFTER);
-    this.#unanswered.push({ at, date: this.#clocks.date() });
+  /** A receipt tells only the size of its status, so spaces give each unanswered status another size. */
+  padded(text: string): string {
+    const sizes = new Set(this.#unanswered.map(({ size }) => size));
+    const { length } = utf8Bytes(text);
+    let spaces = 0;
+    while (sizes.has(length + spaces)) spaces++;
+    return text + " ".repeat(spaces);
   }
 
-  /** A receipt does not name its status. The newest gives the estimate, and the oldest its bound. */
-  received(storedAt: number): HubTime | null {
-    const [newest, oldest] = [this.#unanswered.at(-1), this.#unanswered.shift()];
+  sent(size: number): void {
+    const at = this.#clocks.now();
+    this.#unanswered = this.#unanswered.filter((one) => at - one.at < LOST_AFTER);
+    this.#unanswered.push({ at, date: this.#clocks.date(), size });
+  }
+
+  /** If several statuses could have this receipt, the newest gives the estimate, and the oldest its bound. */
+  received(storedAt: number, size: number): HubTime | null {
+    const matching = this.#unanswered.filter((one) => one.size === size);
+    const candidates = matching.length > 0 ? matching : this.#unanswered;
+    const [newest, oldest] = [candidates.at(-1), candidates[0]];
     if (newest === undefined || oldest === undefined) return null;
+    // The stream answers in order, so the earlier statuses are lost.
+    this.#unanswered.splice(0, this.#unanswered.indexOf(oldest) + 1);
     const now = this.#clocks.now();
     const roundTrip = now - oldest.at;
     // The receipt may have waited in the socket while the machine was suspended.
