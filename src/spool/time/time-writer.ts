@@ -20,6 +20,7 @@ const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\
 /** What follows the key in a payload to which a spool has added the time, and its greatest length. */
 const STAMPED = /^([\dT:-]{19}\.\d{6}Z)"(,"time_uncertain":true)?/;
 const STAMPED_BYTES = 50;
+const GENERATED_ID = /\nNats-Msg-Id: [\dA-Za-z]{10}\d+(?:-\d+)?\r/;
 export const DEFAULT_TIME_KEY = "time";
 /** The two lengths in a record's control line grow by less than this. */
 const LENGTHS_ROOM = 16;
@@ -136,7 +137,12 @@ export class TimeWriter {
       const at = payloadStart + headerLength + stamp.length;
       const [, time, mark] =
         STAMPED.exec(latin1(bytes, at, Math.min(end, at + STAMPED_BYTES))) ?? [];
-      if (time !== undefined) return form.given(time, mark !== undefined);
+      if (time === undefined) continue;
+      // Under another key, the time may be a sensor's own.
+      const isOfSpool =
+        stamp === this.#stamps[0] ||
+        GENERATED_ID.test(latin1(bytes, payloadStart, payloadStart + headerLength));
+      if (isOfSpool) return form.given(time, mark !== undefined);
     }
     return null;
   }

@@ -78,7 +78,13 @@ test("time_key puts the time beside a sensor's own, and keeps the first time of 
   deepEqual(send("4.2"), ['{"published":"T","value":4.2}', block(ID)]);
   for (const own of ["12:30", FIRST])
     equal(send(`{"time":"${own}"}`)[0], `{"published":"T","time":"${own}"}`);
-  equal(send(`{"time":"${FIRST}"}`, block(ID))[0], `{"published":"${FIRST}","time":"${FIRST}"}`);
+  for (const [id, time] of [
+    ["AbCdEfGh0j42", FIRST],
+    ["sensor-42", "T"],
+  ]) {
+    const [body] = send(`{"time":"${FIRST}"}`, block(`Nats-Msg-Id: ${id}`));
+    equal(body, `{"published":"${time}","time":"${FIRST}"}`);
+  }
   const [, header] = spool("header", "t.a", 0, "published")(`{"published":"${FIRST}"}`, block(ID));
   equal(header, block(ID, `Frond-Time: ${FIRST}`));
 });
