@@ -50,12 +50,13 @@ const onlyVersion = {
     /dist.src.manifest\.js$/.test(id) ? `export default { version: "${manifest.version}" };` : null,
 };
 
-/** A page reads no configuration text, so it needs none of the manual's texts in the table of limits. */
+/** A page reads no configuration text, so its table of limits needs nothing for the manual, the parser or a reload. */
 const withoutLimitDocs = {
   name: "without-limit-docs",
   transform: {
     filter: { id: /core.contract.limits\.js$/ },
-    handler: (/** @type {string} */ code) => code.replace(/^ +(description|effect): ".*",$/gm, ""),
+    handler: (/** @type {string} */ code) =>
+      code.replace(/^ +(description|effect|zero|aliases|standard|needsRestart): .*,$/gm, ""),
   },
 };
 

@@ -1,9 +1,8 @@
 /** Checks the options of `startLeaf`, and derives those of the engine, the remotes and the spools. */
 import { remoteIdentity } from "../config/remote-options.ts";
 import { DEFAULT_LIMITS } from "../core/contract/limits.ts";
-import type { EngineOptions } from "../core/index.ts";
+import { type EngineOptions, withName } from "../core/index.ts";
 import type { DialOptions } from "../leaf/remotes/host.ts";
-import { prefixNameFault } from "../config/spool-options.ts";
 import type { SpoolsOptions } from "../leaf/spool/wanted.ts";
 import { NATS_VERSION, RUNTIME_VERSION } from "../leaf/runtime/version.ts";
 import { callback, COUNT, Fields, FLAG, type Kind, list, OBJECT, where } from "./fields.ts";
@@ -49,10 +48,8 @@ export function checkOptions(
     fields.fail("remotes", "two remotes have the same URLs and credentials");
   }
   const serverName = fields.get("serverName", NAME);
-  for (const { spool } of remotes) {
-    const fault = spool && prefixNameFault(spool, serverName);
-    if (fault !== null) fields.fail("serverName", fault);
-  }
+  if (remotes.some(({ spool }) => withName(spool?.prefix ?? "", serverName ?? "") === null))
+    fields.fail("serverName", "the spool prefix needs a name that is one subject token");
   const reconnect = fields.get("reconnect", INTERVAL) ?? 1000;
   const checked: CheckedOptions = {
     options: {

@@ -74,6 +74,10 @@ test("an invalid option is named, and its value is not repeated", async () => {
       { remotes: [{ url, denyExports: ">", spool: { subjects: "a" } }] },
       "remotes[0].spool: spool subject",
     ],
+    [
+      { remotes: [{ url, spool: { subjects: "a", prefix: "t.{{name()}}" } }] },
+      "serverName: the spool prefix needs a name",
+    ],
     [{ remotes: [{ url }, { url }] }, "remotes: two remotes have the same"],
   ];
   for (const [options, start] of cases) {
