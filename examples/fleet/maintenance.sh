@@ -5,6 +5,11 @@ export DEBIAN_FRONTEND=noninteractive
 # The previous package stays here until an update is confirmed or undone.
 saved=/var/lib/frond-update
 
+# Prints how many remotes are connected, or nothing if the monitoring port does not answer.
+links_up() {
+  timeout 30 frond links --json -c /etc/frond/server.conf | sed -n 's/^    "up": \([0-9]*\).*/\1/p'
+}
+
 # Packs the installed files, because a repository may no longer have their version.
 # The configuration is left out, or dpkg would take it for the default and replace it later.
 save_package() (
@@ -25,17 +30,29 @@ save_package() (
   done
   dpkg-deb -Zgzip -z1 --build root partial.deb >/dev/null
   rm -r root
-  sync partial.deb
+  links_up >links
+  [ -s links ] || echo "without a monitoring port, the update checks only that the server starts"
+  sync partial.deb links
   mv partial.deb frond.deb
   sync .
 )
 
-# Waits about five minutes for a link that is up at three checks in a row.
+# Succeeds if the server has a link, and as many as before the update.
+is_working() {
+  if [ -s "$saved/links" ]; then
+    links=$(links_up)
+    [ "${links:-0}" -gt 0 ] && [ "$links" -ge "$(cat "$saved/links")" ]
+  else
+    timeout 30 frond-server --healthcheck -c /etc/frond/server.conf
+  fi
+}
+
+# Waits about five minutes for three successful checks in a row.
 await_link() {
   ups=0
   for _ in $(seq 60); do
     ups=$((ups + 1))
-    timeout 30 frond links --json -c /etc/frond/server.conf 2>/dev/null | grep -q '"state": "up"' || ups=0
+    is_working 2>/dev/null || ups=0
     [ $ups -lt 3 ] || return 0
     sleep 5
   done
@@ -60,13 +77,26 @@ confirm_update() {
   return 1
 }
 
+subject_of() {
+  if grep -Eiqs '^[^#]*strip_prefix[ :=]+(true|yes|on)' /etc/frond/*.conf /var/lib/frond/config/*.conf; then
+    echo 'maintenance.*'
+  else
+    echo "commands.$1.maintenance.*"
+  fi
+}
+
+# A pushed change can switch strip_prefix. This then ends the listener between two jobs, and systemd restarts it.
+watch_subject() {
+  while sleep 20 && kill -0 $$; do
+    [ "$(subject_of "$1")" = "$subject" ] || pgrep -P $$ || kill $$
+  done
+}
+
 if [ "$1" = listen ]; then
   # A power cut may have interrupted an update.
   confirm_update >&2
-  subject="commands.$2.maintenance.*"
-  if grep -Eiqs '^[^#]*strip_prefix[ :=]+(true|yes|on)' /etc/frond/*.conf /var/lib/frond/config/device.conf; then
-    subject='maintenance.*'
-  fi
+  subject=$(subject_of "$2")
+  (watch_subject "$2" &) >/dev/null 2>&1
   # A device from `frond fleet issue` has no local certificate. The example's device.conf has one.
   set -- --server "${NATS_URL:-nats://127.0.0.1:4222}"
   if grep -q '^[^#]*local\.pem' /etc/frond/*.conf; then
@@ -93,7 +123,8 @@ reboot)
   ;;
 update)
   if dpkg-query --status frond 2>/dev/null | grep -q '^Status:.* installed'; then
-    save_package
+    # After a failed reinstallation, the saved package is still the last one that worked.
+    [ -e "$saved/frond.deb" ] || save_package
     if [ ! -e "$saved/frond.deb" ]; then
       echo "the installed package could not be saved in $saved, so nothing was updated"
       rm -rf "$saved"

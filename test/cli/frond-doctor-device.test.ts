@@ -4,11 +4,13 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, chownSync, copyFileSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
+import { nkeys } from "@nats-io/transport-node";
 import { checkFileAccess } from "../../src/cli/frond/commands/doctor/file-access.ts";
 import { Examination } from "../../src/cli/frond/commands/doctor/finding.ts";
 import { tryLogins } from "../../src/cli/frond/commands/doctor/hub-login.ts";
 import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import type { Unit } from "../../src/cli/frond/commands/doctor/service.ts";
+import { checkManagedFolder } from "../../src/cli/frond/commands/doctor/stores.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
@@ -79,7 +81,9 @@ slowTest("only a refusal fails the doctor, and only with --require-login", async
   const { right, wrong, dead } = await hub(t);
   const desk = new Desk(t);
   const doctor = (file: string, ...flags: string[]) => desk.run(["doctor", "-c", file, ...flags]);
-  equal((await doctor(leaf([right]), "--require-login")).code, 0);
+  equal((await doctor(leaf([right, dead]), "--require-login")).code, 0);
+  const misnamed = (await hub(t, "other")).right;
+  equal((await doctor(leaf([right, misnamed]), "--require-login")).code, 1);
   for (const more of [TRUST, `${TRUST}, fleet { store: memory }`]) {
     equal((await doctor(leaf([wrong], more))).code, 0);
     const refused = await doctor(leaf([wrong], more), "--require-login");
@@ -178,6 +182,25 @@ test("an ACL gives or removes access, whatever the mode shows", AS_ROOT, (t) => 
   equal(errors(), "");
   execFileSync("setfacl", ["-m", `u:${SERVICE.uid}:-`, at("key.pem")]);
   match(errors(), /cannot read key\.pem/);
+});
+
+test("the unit must be able to write the folder of a file with config_keys", POSIX, () => {
+  const folder = directory();
+  const fleet = `fleet { config_keys: ["${nkeys.createUser().getPublicKey()}"] }`;
+  const file = saved(
+    `leafnodes { remotes: [{ url: "nats://a:p@localhost:1", ${fleet} }] }`,
+    folder,
+  );
+  const fixes = (writable: string[] | null): string => {
+    const exam = new Examination(file, loadConfig(nodeHost(), file));
+    const paths = { workingDirectory: "/", stateDirectory: undefined, writable };
+    checkManagedFolder(exam, { user: SERVICE, ...paths, readsAllFiles: false, hides: () => false });
+    return exam.findings.map(({ fix }) => fix).join();
+  };
+  match(fixes(null), /chown/);
+  chmodSync(folder, 0o777);
+  equal(fixes(null), "");
+  match(fixes(["/var/lib/frond"]), /^move /);
 });
 
 /** The severity and the option of each advice about a fleet's settings. */

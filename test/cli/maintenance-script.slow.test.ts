@@ -39,7 +39,7 @@ class Device {
     NATS_REQUEST_SUBJECT: "maintenance.update",
   };
 
-  constructor() {
+  constructor(report = "") {
     this.#write("database/status", "");
     for (const name of ["info", "updates"]) mkdirSync(join(this.#dir, "database", name));
     this.#write(
@@ -47,8 +47,9 @@ class Device {
       SCRIPT.replaceAll("/etc/frond", `${this.#dir}/etc`).replaceAll("/var/lib", this.#dir),
     );
     this.command("sleep", "");
+    this.command("frond-server", "exit 1");
     this.command("dpkg", 'exec /usr/bin/dpkg --force-not-root --log=/dev/null "$@"');
-    this.offer(1, "");
+    this.offer(1, report);
     execFileSync("apt-get", { env: this.#env });
     writeFileSync(this.config, "# edited\n");
   }
@@ -100,7 +101,7 @@ test(
   "an update without a link is undone, and a later one keeps the configuration",
   WITH_DPKG,
   async (t) => {
-    const device = new Device();
+    const device = new Device(await linksReport(t, true));
     for (const report of ["", await linksReport(t, false)]) {
       device.offer(2, report);
       const { code, out } = await device.run();
@@ -147,4 +148,32 @@ test("the address and the subject follow the device's configuration", WITH_DPKG,
     (await device.run("listen", "a")).out,
     /:4111 --tlsca .* reply commands\.a\.maintenance\.\* /,
   );
+});
+
+test("an update that loses one of two links is undone", WITH_DPKG, async (t) => {
+  const one = await linksReport(t, true);
+  const device = new Device(one.replace('"up": 1', '"up": 2'));
+  device.offer(2, one);
+  deepEqual([(await device.run()).code, device.starts], [1, "121"]);
+});
+
+test("without a monitoring port, an update stays if the server starts", WITH_DPKG, async () => {
+  const device = new Device();
+  device.command("frond-server", "");
+  device.offer(2, "");
+  deepEqual([(await device.run()).code, device.starts], [0, "12"]);
+});
+
+test("a second update keeps the last package that worked", WITH_DPKG, async () => {
+  const device = new Device();
+  device.offer(2, "", "kill -9 $PPID");
+  await device.run();
+  device.offer(3, "");
+  deepEqual([(await device.run()).code, device.starts], [1, "1231"]);
+});
+
+test("the listener ends when strip_prefix changes", WITH_DPKG, async () => {
+  const device = new Device();
+  device.command("frond", `echo 'strip_prefix: true' >${device.config}; exec /bin/sleep 120`);
+  equal((await device.run("listen", "a")).code, null);
 });

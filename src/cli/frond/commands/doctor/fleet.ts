@@ -26,7 +26,7 @@ import {
 import { nodeHost } from "../../../../server/node/host.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
 import { Examination, type Finding } from "./finding.ts";
-import { type Inspection, isDialled, tryLogin } from "./hub-login.ts";
+import { type Inspection, isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
 
 const ANY_ID = "id";
 
@@ -45,16 +45,19 @@ export async function examineHubs(file: string, requiresLogin: boolean): Promise
     const name = remote.fleet ? checkedName(exam, at, remote) : null;
     if (!isDialled(remote) || (name === null && !requiresLogin)) continue;
     const inspection = name === null ? undefined : deviceInspection(exam, at, name, remote);
-    const { outcome, address, reason } = await tryLogin(loaded, remote, inspection);
-    if (outcome === "refused" && requiresLogin)
+    const login = await tryLogin(loaded, remote, inspection);
+    const refusals = requiresLogin && login.outcome === "refused" ? [login] : [];
+    if (requiresLogin && login.outcome === "accepted")
+      refusals.push(...(await otherRefusals(loaded, remote, login)));
+    for (const { address, reason } of refusals)
       exam.add("error", at, [
         `the login at ${address} failed: ${reason}`,
-        "the server cannot connect with this configuration",
+        "the server cannot connect there with this configuration",
         "correct the URL, the credentials or the tls block before a reload or restart",
       ]);
-    else if (outcome !== "accepted")
+    if (refusals.length === 0 && login.outcome !== "accepted")
       exam.add("warning", at, [
-        `the hub could not be asked about ${name === null ? "this login" : `the device ${name}`}: ${reason}`,
+        `the hub could not be asked about ${name === null ? "this login" : `the device ${name}`}: ${login.reason}`,
         name === null
           ? "the login was not checked"
           : "its consumer and its permissions were not checked",

@@ -4,6 +4,7 @@ import {
   type LeafRemoteOptions,
   type LoadedOptions,
   loadConfig,
+  type ServerUrl,
 } from "../../../../config/index.ts";
 import { type DialCause, type DialFailure, type Link, printable } from "../../../../core/index.ts";
 import type { Remote } from "../../../../leaf/remotes/remote.ts";
@@ -53,25 +54,48 @@ export function tryLogins(file: string): Promise<Login[]> {
 export const isDialled = ({ disabled, urls }: LeafRemoteOptions): boolean =>
   !disabled && urls.length > 0;
 
+/** The refusals at a remote's URLs, apart from the address that has accepted the login. */
+export async function otherRefusals(
+  loaded: LoadedOptions,
+  remote: LeafRemoteOptions,
+  accepted: Login,
+): Promise<Login[]> {
+  const logins: Login[] = [];
+  // One at a time, because the account may have only one spare connection.
+  for (const url of remote.urls)
+    if (joinHostPort(url.host, url.port) !== accepted.address)
+      logins.push(await tryLogin(loaded, remote, undefined, url));
+  return logins.filter(({ outcome }) => outcome === "refused");
+}
+
 export async function tryLogin(
   { options, origin }: LoadedOptions,
   remoteOptions: LeafRemoteOptions,
   inspection?: Inspection,
+  only?: ServerUrl,
 ): Promise<Login> {
   const { TrialLogin } = await import("../../../../server/fleet/trial-login.ts");
   const reconnect = Math.min(options.leafnodes.reconnect, MAX_RECONNECT);
   const leafnodes = { ...options.leafnodes, reconnect };
   const trial = new TrialLogin({ options: { ...options, leafnodes }, origin });
   try {
-    return await outcomeOf(await trial.dial(remoteOptions), inspection);
+    return await outcomeOf(
+      await trial.dial(remoteOptions, only),
+      only ? [only] : remoteOptions.urls,
+      inspection,
+    );
   } finally {
     await trial.server.stop();
   }
 }
 
-async function outcomeOf(remote: Remote, inspection?: Inspection): Promise<Login> {
+async function outcomeOf(
+  remote: Remote,
+  urls: readonly ServerUrl[],
+  inspection?: Inspection,
+): Promise<Login> {
   const began = performance.now();
-  const untried = new Set(remote.options.urls.map(({ host, port }) => joinHostPort(host, port)));
+  const untried = new Set(urls.map(({ host, port }) => joinHostPort(host, port)));
   const [first = ""] = untried;
   let failed: Login = {
     outcome: "unanswered",

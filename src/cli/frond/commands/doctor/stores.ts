@@ -2,6 +2,7 @@
 import { existsSync, lstatSync, readdirSync, realpathSync, type Stats, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { PlaceStep } from "../../../../config/index.ts";
+import { hasConfigKeys } from "../../../../config/fleet-options.ts";
 import { predictSpoolStart } from "../../../../server/node/spool/prediction.ts";
 import { jetStreamFolder, predictJetStreamStart } from "../../../../server/node/store-folder.ts";
 import { querySystem } from "../../../../server/node/system-query.ts";
@@ -22,6 +23,7 @@ export async function checkStores(exam: Examination): Promise<void> {
   const file = resolve(exam.file);
   const unit = unitOf(file);
   if (unit !== null) checkFileAccess(exam, unit);
+  if (unit !== null) checkManagedFolder(exam, unit);
   const [cwd, env] = [process.cwd(), process.env];
   // The stores find their directories through these two, as they do in the server.
   process.env = { ...env, STATE_DIRECTORY: unit?.stateDirectory ?? env["STATE_DIRECTORY"] };
@@ -80,6 +82,25 @@ function checkProcessFiles(exam: Examination, unit: Unit): void {
       ? "choose a file in /var/log/frond or /run/frond"
       : `run "chown ${unit.user?.name} ${existing}"`;
     exam.add("error", [option], [`the service cannot write ${path}`, NO_START, fix]);
+  }
+}
+
+/** A pushed change replaces the file that has `config_keys`, so the server must write its folder. */
+export function checkManagedFolder(exam: Examination, unit: Unit): void {
+  for (const [i, { fleet }] of exam.loaded.options.leafnodes.remotes.entries()) {
+    if (!hasConfigKeys(fleet)) continue;
+    const at = ["leafnodes", "remotes", i, "fleet", "configKeys"];
+    const folder = dirname(resolve(exam.loaded.origin.places.of(...at)?.file || exam.file));
+    const refuse = (fix: string): void =>
+      exam.add("error", at, [
+        `the service cannot write ${folder}`,
+        "every pushed change fails",
+        fix,
+      ]);
+    if (isProtected(unit, folder))
+      refuse("move the leafnodes block to a file in /var/lib/frond/config, and include it");
+    else if (unit.user !== null && deniedTo(unit.user, folder, false) !== null)
+      refuse(chownAdvice(unit.user.name, folder));
   }
 }
 
