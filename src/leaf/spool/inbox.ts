@@ -97,7 +97,7 @@ export class Inbox {
   ): Inbox | null {
     const token = newToken(random);
     const allowed = (receiveFilter?.rules.allow ?? []).filter((rule) =>
-      /^_INBOX[\w.-]*\.>$/.test(rule),
+      /^_INBOX[^*>~ \t]*\.>$/.test(rule),
     );
     for (const rule of ["_INBOX.>", ...allowed]) {
       const prefix = `${rule.slice(0, -1)}~${token}.` as Latin1;

@@ -19,12 +19,14 @@ export function addSetupCommands(fleet: Command): void {
     .description("Add devices to a fleet, and write an archive for each")
     .argument(...FOLDER)
     .argument("[names...]", "The devices' names")
-    .option(...NAMES_FLAG);
-  issue.action(async (dir: string, names: string[], flags: { names?: string }) =>
+    .option(...NAMES_FLAG)
+    .option("-f, --force", "Pack device.conf even if devices have refused it");
+  issue.action(async (dir: string, names: string[], flags: { names?: string; force?: boolean }) =>
     (await import("./issue.ts")).issue(
       readGlobals(issue),
       dir,
       await readNames(names, flags.names),
+      flags.force === true,
     ),
   );
   fleet

@@ -6,15 +6,17 @@ import {
   syncDirectory,
 } from "../../../../../server/node/files/durable-folders.ts";
 import { CliError } from "../../../errors.ts";
+import { shellWord } from "../../../text/shell-words.ts";
 import { outLine } from "../../../text/output.ts";
 import type { Place } from "../../auth/issuer.ts";
 import { configText } from "../../auth/operator.ts";
 import { isLocal } from "../../doctor/ports.ts";
 import { ensureConfigKey } from "../signing.ts";
+import { warn } from "../streams/manager.ts";
 import { type Files, SERVER_CONF, UNIT, writeArchive } from "./archive.ts";
 import { renewCertificates } from "./certificates.ts";
 import { FleetFolder, type FleetRecord, readRecord, withLock } from "./folder.ts";
-import { printStep, shellWord } from "./next-steps.ts";
+import { printStep } from "./next-steps.ts";
 import {
   authorityFile,
   checkNameIsFree,
@@ -24,7 +26,15 @@ import {
   saveContext,
 } from "./office.ts";
 import { loadPacked } from "./packed-config.ts";
-import { type CreateFlags, type Hub, hubName, isCluster, planOf } from "./plan.ts";
+import {
+  type CreateFlags,
+  type Hub,
+  hubName,
+  hubUrls,
+  isCluster,
+  type Plan,
+  planOf,
+} from "./plan.ts";
 import {
   deviceConf,
   devicePortsConf,
@@ -40,6 +50,7 @@ export function create(dir: string, flags: CreateFlags): Promise<void> {
   nextRecord(dir, flags);
   makeFoldersDurably(dir);
   return withLock(dir, async () => {
+    const before = readRecord(dir);
     const folder = new FleetFolder(dir, nextRecord(dir, flags));
     const { name, packed, authority, config } = folder.record;
     folder.update({});
@@ -70,6 +81,7 @@ export function create(dir: string, flags: CreateFlags): Promise<void> {
         resolve(dir),
         ...place.store.folders,
       );
+    if (before?.config !== undefined) warnOfFormerUrls(before, folder.record);
     printInstallStep(folder);
     if (config === undefined)
       printStep("Then add devices:", `frond fleet issue ${shellWord(dir)} NAME...`);
@@ -85,13 +97,35 @@ function nextRecord(dir: string, flags: CreateFlags): FleetRecord {
     checkNameIsFree(plan.name);
     return { ...plan, keys: [], generated: {}, packed: 0 };
   }
-  if (before.account !== undefined) placeOfFleet(new FleetFolder(dir, before));
+  if (before.account !== undefined) checkNothingIsLost(new FleetFolder(dir, before));
   const plan = planOf(before.name, flags, before);
   if (before.config !== undefined && isCluster(plan) !== isCluster(before) && flags.force !== true)
     throw new CliError(
       `the hub of ${before.name} is ${isCluster(before) ? "a cluster" : "one server"}, and its streams would not survive this change. Name all of its machines with --hub, or back the streams up and add --force`,
     );
   return { ...before, ...plan };
+}
+
+function checkNothingIsLost(folder: FleetFolder): void {
+  const { accountDate = 0, config, keys } = folder.record;
+  if (placeOfFleet(folder).account.token.issuedAt < accountDate)
+    throw new CliError(
+      "the key store has an older account than the hub, so new archives could undo revocations. Restore a newer backup of it, or revoke those devices again",
+    );
+  const retired = config?.files?.find((name) => keys.includes(name) && !folder.has(name));
+  if (retired !== undefined)
+    throw new CliError(
+      `the devices still trust only ${folder.path(retired)}. Put it back with its key, until you have pushed a device.conf with the new authority`,
+    );
+}
+
+function warnOfFormerUrls(before: Plan, now: Plan): void {
+  const current = hubUrls(now, now.ports.leafPort);
+  const former = hubUrls(before, before.ports.leafPort).filter((url) => !current.includes(url));
+  if (former.length > 0)
+    warn(
+      `Installed devices dial ${former.join(", ")}. Forward that to the hub before you install it, until "frond fleet" shows the new address for every device`,
+    );
 }
 
 /** Windows allows no colon in a file name. */
@@ -125,6 +159,7 @@ async function packHubs(
       );
     return { hub, files };
   });
+  folder.update({ accountDate: account.token.issuedAt });
   makeFoldersDurably(folder.path("hubs"));
   const about = {
     kind,

@@ -1,7 +1,7 @@
 /** The devices' configuration as it now stands in the fleet's folder, with its serial. `issue` and `push` share it. */
 import { X509Certificate } from "node:crypto";
 import { posix } from "node:path";
-import { formatProblem, mistakeWarnings } from "../../../../../config/index.ts";
+import { formatProblem, mistakeWarnings, type Options } from "../../../../../config/index.ts";
 import {
   checkChange,
   isCredentialsName,
@@ -12,8 +12,9 @@ import { CliError } from "../../../errors.ts";
 import { type ConfigKey, readChangeFile, readConfigKey, signChange } from "../signing.ts";
 import { DEVICE_CONF, DEVICE_CREDS, type Files, MANAGED, SERVER_CONF } from "./archive.ts";
 import type { FleetFolder } from "./folder.ts";
-import { CONFIG_KEY } from "./office.ts";
+import { authorityFile, CONFIG_KEY, trustedAuthorities } from "./office.ts";
 import { loadPacked, namedFiles } from "./packed-config.ts";
+import { type Hub, hubUrls } from "./plan.ts";
 import { deviceServerConf } from "./templates.ts";
 
 export class DeviceConfig {
@@ -43,6 +44,7 @@ export class DeviceConfig {
     this.warnings = [...warnings.map(formatProblem), ...mistakeWarnings(origin.places)].map(
       (text) => text.replace(DEVICE_CONF, () => path),
     );
+    this.warnings = this.warnings.concat(missedChanges(folder, options));
     this.#configKeys = options.leafnodes.remotes.flatMap(({ fleet }) => fleet?.configKeys ?? []);
     if (this.#configKeys.length === 0)
       throw new CliError(`${path} needs a remote with fleet { config_keys }`);
@@ -68,7 +70,7 @@ export class DeviceConfig {
 
   /** Call this before the content leaves the folder, so that no serial ever stands for two contents. */
   commit(serial = this.serial): void {
-    this.#folder.update({ config: { serial, hash: this.#hash } });
+    this.#folder.update({ config: { serial, hash: this.#hash, files: Object.keys(this.#files) } });
   }
 
   filesOf(name: string, credentials: string): Files {
@@ -95,6 +97,26 @@ export class DeviceConfig {
     const paths = Object.keys(this.#files).map((name) => this.#folder.path(name));
     return signChange(key, this.serial, this.#text, paths);
   }
+}
+
+/** `create` leaves an edited file alone, so the file can miss a new address or authority. */
+function missedChanges(folder: FleetFolder, options: Options): string[] {
+  const { record } = folder;
+  const path = folder.path("device.conf");
+  const urls = options.leafnodes.remotes.flatMap((remote) => remote.urls);
+  const dials = ({ host }: Hub): boolean => urls.some((url) => url.host === host);
+  const files = namedFiles(options).map((file) => posix.basename(file));
+  const former = trustedAuthorities(folder)
+    .slice(0, -1)
+    .map(authorityFile)
+    .find((name) => files.includes(name));
+  return [
+    record.formerHubs.some(dials) &&
+      !record.hubs.every(dials) &&
+      `${path} still has the hub's former address. Set urls: ${JSON.stringify(hubUrls(record, record.ports.leafPort))}`,
+    former !== undefined &&
+      `${path} still trusts the former authority ${former}. Set ca_file: "${authorityFile(record.authority)}"`,
+  ].filter((text) => text !== false);
 }
 
 function readNamed(folder: FleetFolder, name: string): string {

@@ -24,8 +24,14 @@ export interface FleetRecord extends Plan {
   readonly keys: readonly string[];
   /** The hash of each text as `create` last generated it. A file with another hash has been edited. */
   readonly generated: Readonly<Record<string, string>>;
-  /** The configuration that was last issued or pushed. */
-  readonly config?: { readonly serial: number; readonly hash: string };
+  /** The configuration that was last issued or pushed, with the files that it names. */
+  readonly config?: {
+    readonly serial: number;
+    readonly hash: string;
+    readonly files?: readonly string[];
+  };
+  /** The date of the account JWT that the hubs last got, in seconds. */
+  readonly accountDate?: number;
   /** The date of the newest archive, in milliseconds. It never goes back, even if the clock does. */
   readonly packed: number;
 }

@@ -3,6 +3,7 @@ import { posix } from "node:path";
 import type { Options } from "../../../../../config/index.ts";
 import { printable } from "../../../../../core/index.ts";
 import { CliError } from "../../../errors.ts";
+import { shellWord } from "../../../text/shell-words.ts";
 import { outLine } from "../../../text/output.ts";
 import { tryLogins } from "../../doctor/hub-login.ts";
 import { warn } from "../streams/manager.ts";
@@ -17,7 +18,7 @@ import {
 } from "./archive.ts";
 import { describe, installFiles } from "./installation.ts";
 import { Layout } from "./layout.ts";
-import { printStep, shellWord } from "./next-steps.ts";
+import { printStep } from "./next-steps.ts";
 import { loadPacked, namedFiles } from "./packed-config.ts";
 import { PORTS } from "./ports.ts";
 import { ServerUnit } from "./unit.ts";
@@ -42,9 +43,9 @@ export async function install(file: string, { dir, force = false }: InstallFlags
   if (unit !== null) outLine(await unit.apply(options, isRepeat && !isDevice));
   if (isDevice) await reportLogin(manifest);
   if (unit === null) {
-    const again = isDevice ? " (or restart it)" : " (or reload it with the signal HUP)";
+    const again = isDevice ? ", or restart it" : ", or reload it with the signal HUP";
     printStep(
-      `Next, start the server${isRepeat ? again : ""}:`,
+      `Next, start the server in another terminal${isRepeat ? again : ""}:`,
       `cd ${shellWord(layout.dir)} && ${manifest.kind === "member" ? "nats" : "frond"}-server -c ${SERVER_CONF}`,
     );
   }

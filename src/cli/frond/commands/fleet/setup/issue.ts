@@ -1,5 +1,6 @@
 /** `frond fleet issue`. A device's archive is written last, so every archive belongs to a device that the hub knows. */
-import { rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
+import { decodeWhole, decoratedJwt } from "../../../../../auth/index.ts";
 import { printable } from "../../../../../core/index.ts";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import { inParallel } from "../../../../../fleet/manager/api.ts";
@@ -12,30 +13,39 @@ import {
   syncDirectory,
 } from "../../../../../server/node/files/durable-folders.ts";
 import { credsText } from "../../../../../auth/keys/creds-text.ts";
+import { crypto } from "../../../client/nsc-store.ts";
 import { CliError } from "../../../errors.ts";
+import { shellWord } from "../../../text/shell-words.ts";
 import type { Globals } from "../../../globals.ts";
 import { outLine } from "../../../text/output.ts";
 import { DEVICE_ROLE } from "../../auth/account.ts";
 import { checkName } from "../../auth/claims.ts";
 import type { Place } from "../../auth/issuer.ts";
 import { credsOf, sortUsers, type SortedUsers } from "../../auth/many-users.ts";
+import { revokedAt } from "../../auth/revocation.ts";
 import { isLocal } from "../../doctor/ports.ts";
 import { warn } from "../streams/manager.ts";
 import { withProgress } from "../streams/progress.ts";
 import { printAdded, streamLine } from "../streams/run.ts";
-import { writeArchive } from "./archive.ts";
+import { DEVICE_CREDS, readArchive, writeArchive } from "./archive.ts";
 import { DeviceConfig } from "./device-config.ts";
 import { FleetFolder, withLock } from "./folder.ts";
-import { printStep, shellWord } from "./next-steps.ts";
+import { printStep } from "./next-steps.ts";
 import { atHub, OFFICE_USER, placeOfFleet } from "./office.ts";
 import { clusterName, hubName, isCluster, type Plan } from "./plan.ts";
 import { ensureReadings } from "./readings-stream.ts";
+import { checkIssuable } from "./serials.ts";
 
 const CLUSTER_REPLICAS = 3;
 const LOGINS_AT_ONCE = 100;
 const PARALLEL_WRITES = 16;
 
-export function issue(globals: Globals, dir: string, names: readonly string[]): Promise<void> {
+export function issue(
+  globals: Globals,
+  dir: string,
+  names: readonly string[],
+  isForced: boolean,
+): Promise<void> {
   checkDeviceNames(FleetFolder.open(dir).record, names);
   return withLock(dir, async () => {
     const folder = FleetFolder.open(dir);
@@ -43,12 +53,14 @@ export function issue(globals: Globals, dir: string, names: readonly string[]): 
     for (const warning of config.warnings) warn(warning);
     const place = placeOfFleet(folder);
     const users = sortUsers(place, names, DEVICE_ROLE);
+    for (const name of users.missing) await checkNoKeyIsLost(archiveOf(folder, name), place);
     const revoked = new Set(users.revoked.map(({ name }) => name));
     const wanted = names.filter((name) => !revoked.has(name));
     for (const name of revoked) rmSync(archiveOf(folder, name), { force: true });
     if (wanted.length > 0)
       await atHub(globals, folder, async (fleet) => {
         await ensureStreams(fleet, folder.record);
+        if (!isForced) await checkIssuable(fleet, config);
         printAdded(await withProgress(fleet, fleet.add(wanted)));
         const logins = await withProgress(fleet, ensureLogins(fleet, place, users));
         if (users.missing.length > 0) outLine(`Created ${counted(users.missing.length, "login")}`);
@@ -59,7 +71,7 @@ export function issue(globals: Globals, dir: string, names: readonly string[]): 
         config.commit();
         await withProgress(fleet, packDevices(fleet, folder, config, logins));
         outLine(
-          `Wrote ${counted(wanted.length, "archive")} to ${folder.path("devices")}, with the serial ${config.serial}`,
+          `Wrote ${counted(wanted.length, "archive")} to ${folder.path("devices")}${config.serial === 0 ? "" : `, with serial ${config.serial} of device.conf`}`,
         );
         printInstallStep(folder, wanted);
       });
@@ -80,11 +92,27 @@ function checkDeviceNames(plan: Plan, names: readonly string[]): void {
     ...plan.hubs.map((hub) => hubName(plan, hub)),
   ]);
   for (const name of names) {
+    // A spool marks its reply subjects with "~".
+    if (name.includes("~"))
+      throw new CliError(`"${printable(name)}" cannot name a device: omit the ~`);
     if (reserved.has(checkName(name)))
       throw new CliError(
         `"${printable(name)}" cannot name a device, because the fleet's office or hub has that name`,
       );
   }
+}
+
+/** A login that the key store lacks cannot be revoked by its name, and its archive may be its last record. */
+async function checkNoKeyIsLost(path: string, { account }: Place): Promise<void> {
+  if (!existsSync(path)) return;
+  const login = decodeWhole(
+    crypto,
+    decoratedJwt((await readArchive(path)).files[DEVICE_CREDS] ?? ""),
+  );
+  if (login.ok && revokedAt(account, login.claims) === null)
+    throw new CliError(
+      `${path} has a valid login that the key store lacks. Restore a newer backup of the key store. Or move the archive away to get a second key, while the first stays valid`,
+    );
 }
 
 async function ensureStreams(fleet: FleetManager, plan: Plan): Promise<void> {

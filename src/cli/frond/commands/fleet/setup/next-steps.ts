@@ -2,9 +2,6 @@
 import { printable } from "../../../../../core/index.ts";
 import { outLine } from "../../../text/output.ts";
 
-export const shellWord = (text: string): string =>
-  /^[\w./:@-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
-
 export function printStep(text: string, ...commands: readonly string[]): void {
   outLine(
     ["", text, ...commands.map((command) => `  ${command}`)]

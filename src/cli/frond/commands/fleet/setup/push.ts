@@ -1,18 +1,19 @@
 /** `frond fleet push`: sends the fleet's `device.conf` to the devices that do not run it yet. */
 import { CONFIG_SUBJECT } from "../../../../../fleet/contract/change.ts";
 import type { RequestRow, StreamDevice } from "../../../../../fleet/contract/rows.ts";
-import { codeOf } from "../../../../../fleet/manager/errors.ts";
 import type { FleetManager } from "../../../../../fleet/manager/index.ts";
 import { matchNames, noDevice } from "../../../../../fleet/manager/requests/name-patterns.ts";
-import { counted, someOf } from "../../../../../fleet/manager/words.ts";
+import { counted } from "../../../../../fleet/manager/words.ts";
 import { CliError } from "../../../errors.ts";
+import { shellWord } from "../../../text/shell-words.ts";
 import type { Globals } from "../../../globals.ts";
 import { warn } from "../streams/manager.ts";
 import { interruptible, print, type ResultFlags, waitFor } from "../streams/requests.ts";
 import { DeviceConfig } from "./device-config.ts";
 import { FleetFolder, withLock } from "./folder.ts";
-import { printStep, shellWord } from "./next-steps.ts";
+import { printStep } from "./next-steps.ts";
 import { atHub } from "./office.ts";
+import { aheadText, changeId, checkSerialIsUnused, resultsOrNone } from "./serials.ts";
 
 export interface PushFlags extends ResultFlags {
   readonly serial?: number;
@@ -95,25 +96,14 @@ function prepare(
   const { serial = config.serial } = flags;
   if (serial < config.serial || !Number.isSafeInteger(serial + 1))
     throw new CliError(`--serial must be at least ${config.serial}, and have at most 15 digits`);
-  // The office decides, because a device can report any serial.
-  const ahead = all.filter((device) => config.hasChanged && (device.config ?? 0) >= serial);
-  if (flags.serial === undefined && ahead.length > 0)
-    throw new CliError(
-      `${someOf(ahead.map(({ name }) => name))}: ${aheadText(Math.max(...ahead.map((one) => one.config ?? 0)))}`,
-    );
+  if (flags.serial === undefined) checkSerialIsUnused(config, all);
   config.commit(serial);
   return { serial, change: serial === 0 ? "" : config.sign(config.signingKey()) };
 }
 
-const aheadText = (serial: number): string =>
-  `the serial ${serial} did not come from this folder, which may be an older copy. To replace that configuration, add --serial ${serial + 1}`;
-
-const idOf = (serial: number, round: number): string =>
-  `config-${serial}${round === 1 ? "" : `-${round}`}`;
-
 /** Null if the device needs the request. */
 function knownOutcome({ name, config, version }: StreamDevice, serial: number): RequestRow | null {
-  const row = { id: idOf(serial, 1), name, answer: null, error: null };
+  const row = { id: changeId(serial, 1), name, answer: null, error: null };
   // A program on such a device could answer in place of the server.
   if (config === undefined && version !== undefined)
     return { ...row, state: "failed", error: "it has no config_keys: install a new archive on it" };
@@ -125,7 +115,7 @@ function knownOutcome({ name, config, version }: StreamDevice, serial: number): 
 
 const isOpen = ({ state }: RequestRow): boolean => state === "waiting" || state === "queued";
 
-/** A device runs each ID once, so a request that has failed or expired is repeated under the next ID. */
+/** Gives each device the first ID that it has not used up. */
 async function send(
   fleet: FleetManager,
   devices: readonly StreamDevice[],
@@ -135,10 +125,8 @@ async function send(
   const rounds: Round[] = [];
   let sent = 0;
   for (let [round, left] = [1, devices]; left.length > 0; round++) {
-    const id = idOf(serial, round);
-    const earlier = await fleet
-      .results(id)
-      .catch((error: unknown) => (codeOf(error) === "NO_REQUEST" ? [] : Promise.reject(error)));
+    const id = changeId(serial, round);
+    const earlier = await resultsOrNone(fleet, id);
     const rows = new Map(earlier.map((row) => [row.name, row]));
     const needsNewId = (device: StreamDevice): boolean => isUsedUp(rows.get(device.name), device);
     const names = left.filter((device) => !needsNewId(device)).map(({ name }) => name);

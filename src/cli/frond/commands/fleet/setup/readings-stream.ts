@@ -6,6 +6,7 @@ import {
   CODES,
   hasCode,
   type JetStreamApi,
+  retrying,
   type StreamInfo,
 } from "../../../../../fleet/manager/api.ts";
 import { cannot } from "../../../../../fleet/manager/errors.ts";
@@ -65,16 +66,18 @@ async function createLargest(api: JetStreamApi, replicas: number): Promise<Strea
     ...(level >= BATCH_LEVEL && { allow_batched: true }),
   };
   for (let size = LARGEST; ; size /= 2) {
-    try {
-      return await api.callWithRetries(`STREAM.CREATE.${config.name}`, {
-        ...config,
-        max_bytes: size,
-      });
-    } catch (error) {
-      const isTooLarge =
-        hasCode(error, CODES.noStorage, CODES.maxBytesTooLarge) ||
-        (hasCode(error, CODES.noPeers) && error.reason.includes("storage"));
-      if (!isTooLarge || size <= SMALLEST) throw error;
-    }
+    const info = await retrying(() =>
+      api
+        .call<StreamInfo>(`STREAM.CREATE.${config.name}`, { ...config, max_bytes: size })
+        .catch((error: unknown) =>
+          isTooLarge(error) && size > SMALLEST ? null : Promise.reject(error),
+        ),
+    );
+    if (info !== null) return info;
   }
 }
+
+/** A cluster uses the same code for a member that is down, which is retried. */
+const isTooLarge = (error: unknown): boolean =>
+  hasCode(error, CODES.noStorage, CODES.maxBytesTooLarge) ||
+  (hasCode(error, CODES.noPeers) && error.reason.includes("storage"));

@@ -9,7 +9,7 @@ import { monitoringUrl, ownCertificate } from "../../../../own-address.ts";
 import { getEndpoint } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
 import { systemUser } from "../../doctor/service.ts";
-import { MANIFEST, type Manifest, UNIT } from "./archive.ts";
+import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "./archive.ts";
 import { Layout } from "./layout.ts";
 import { NATS_SERVER_UNIT } from "./templates.ts";
 
@@ -89,7 +89,7 @@ function prepareNatsServer(): void {
     throw new CliError(
       `this hub needs nats-server 2.12 or newer on the PATH, and found ${isOk ? text : "none"}`,
     );
-  if (isActive("frond") && !existsSync(`/etc/frond/${MANIFEST}`) && !isActive("nats-server"))
+  if (isActive("frond") && !existsSync(`/var/lib/frond/${DEVICE_CONF}`) && !isActive("nats-server"))
     throw new CliError(
       'Frond\'s own server runs on this machine, and may hold the ports of nats-server. Run "systemctl disable --now frond" first',
     );
