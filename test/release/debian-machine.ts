@@ -1,4 +1,4 @@
-/** A Debian machine with a real systemd, in `systemd-nspawn` and without a network. */
+/** A Debian machine with a real systemd, in `systemd-nspawn` and without access to a network. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
@@ -23,10 +23,21 @@ export function cannotBoot(): string | false {
   return !existsSync(IMAGE) && !works("debootstrap", "--version") && "debootstrap is missing";
 }
 
+let machines = 0;
+
 export class DebianMachine {
-  readonly root = `${IMAGE}.${process.pid}`;
+  readonly root = `${IMAGE}.${process.pid}.${++machines}`;
   #init = "";
   #stop = async () => {};
+
+  readonly #network: string;
+
+  /** By default, the machine has only a loopback interface. */
+  constructor(namespace?: string) {
+    this.#network = namespace
+      ? `--network-namespace-path=/run/netns/${namespace}`
+      : "--private-network";
+  }
 
   async create(): Promise<void> {
     mkdirSync(dirname(IMAGE), { recursive: true });
@@ -44,7 +55,7 @@ export class DebianMachine {
 
   /** Resolves when systemd has one of these states. */
   async boot(states = /running|degraded/): Promise<void> {
-    const args = ["--boot", "--directory", this.root, "--private-network", "--register=no"];
+    const args = ["--boot", "--directory", this.root, this.#network, "--register=no"];
     if (!existsSync("/run/systemd/system")) args.push("--keep-unit");
     const child = spawn("systemd-nspawn", [...args, "--console=passive"], {
       stdio: ["ignore", "ignore", "pipe"],

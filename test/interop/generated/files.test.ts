@@ -90,12 +90,18 @@ test("issue and install", async (t) => {
   });
 
   await t.test("a hub's older archive does not undo a revocation", () => {
-    site.run(`cp acme/hubs/localhost.tar old.tar; frond auth user revoke pump-1 acme
+    site.run(`cp -r .data older; cp acme/hubs/localhost.tar old.tar; frond auth user revoke pump-1 acme
       frond fleet create acme; frond fleet install acme/hubs/localhost.tar --dir hub`);
     const accounts = site.read("hub/accounts.conf");
     notEqual(accounts, site.run("tar -xOf old.tar accounts.conf"));
     site.run("frond fleet install old.tar --dir hub");
     equal(site.read("hub/accounts.conf"), accounts);
+  });
+
+  await t.test("an older key store undoes no revocation, and replaces no key", () => {
+    site.run("rm -r .data; mv older .data; frond auth user rm -f pump-2 acme");
+    site.refuses("frond fleet create acme", /older account/);
+    site.refuses("frond fleet issue acme pump-2", /login that the key store lacks/);
   });
 });
 

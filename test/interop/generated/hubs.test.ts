@@ -58,6 +58,14 @@ for (const kind of [frondServer, natsServer]) {
     );
     site.refuses("frond fleet issue acme pump-2", /revoked/);
     equal(device.text.match(/Connected leafnode/g)?.length, 1, "the renewal keeps the other link");
+
+    await stop(device);
+    const name = "pümpe@b8:27";
+    site.run(`frond fleet issue acme ${name}`);
+    site.install(name);
+    await site.start(name);
+    await site.publish("level", "1");
+    equal((await site.stored(4))[`telemetry.${name}.level`], 1);
   });
 }
 

@@ -42,6 +42,7 @@ test("push", async (t) => {
       site.refuses("frond fleet push acme pump-1 && frond fleet push acme '*'", /1 failed/);
       deepEqual([await sent(), running()], [count, 0]);
     }
+    site.refuses("frond fleet issue acme pump-3", /pump-1 has refused this device.conf/);
   });
 
   await t.test("a repeat sends only what is missing", async () => {
@@ -78,8 +79,24 @@ test("push", async (t) => {
 
   await t.test("an older copy of the folder needs --serial", () => {
     site.run("cp backup.json acme/fleet.json");
-    site.refuses("frond fleet push acme pump-1", /--serial 3/);
+    for (const verb of ["issue", "push"])
+      site.refuses(`frond fleet ${verb} acme pump-1`, /--serial 3/);
     site.run("frond fleet push acme pump-1 --serial 3");
     equal(running(), 3);
   });
+
+  await t.test(
+    "an edited file that misses a new address and authority keeps the old ones alive",
+    () => {
+      match(
+        site.run("frond fleet create acme --hub 127.0.0.1 --authority 2"),
+        /Installed devices dial tls:..localhost/,
+      );
+      match(
+        site.run(`frond fleet push acme pump-1 -s localhost:${site.ports.port}`),
+        /former address.*former authority/s,
+      );
+      site.refuses("rm acme/ca.pem; frond fleet create acme", /devices still trust only/);
+    },
+  );
 });

@@ -1,0 +1,177 @@
+/**
+ * The README's fleet on machines with the Debian package and a real systemd, in a network of their own.
+ * The tests share the machines and run in order. The office is an ordinary user on the hub's machine.
+ */
+import { equal, match, notEqual } from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { referencePath } from "../support/reference.ts";
+import { until } from "../support/until.ts";
+import { cannotBoot, DebianMachine } from "./debian-machine.ts";
+import { ROOT } from "./releases.ts";
+
+const HOSTS = ["hub", "pump-1", "pump-2"];
+const namespaceOf = (host: string) => `frond-${process.pid}-${host}`;
+const addressOf = (host: string) => `192.0.2.${HOSTS.indexOf(host) + 1}`;
+const machines = HOSTS.map((host) => new DebianMachine(namespaceOf(host)));
+const [hub, device, clone] = machines as [DebianMachine, DebianMachine, DebianMachine];
+const textOf = (file: string) => readFileSync(join(ROOT, file), "utf8");
+const ip = (words: string) => execFileSync("ip", words.split(" "));
+
+function connectHosts(): void {
+  const network = namespaceOf("switch");
+  ip(`netns add ${network}`);
+  ip(`-n ${network} link add br0 up type bridge`);
+  for (const host of HOSTS) {
+    const own = namespaceOf(host);
+    ip(`netns add ${own}`);
+    ip(`-n ${network} link add ${host} master br0 up type veth peer name eth0 netns ${own}`);
+    ip(`-n ${own} address add ${addressOf(host)}/24 dev eth0`);
+    for (const link of ["lo", "eth0"]) ip(`-n ${own} link set ${link} up`);
+  }
+}
+
+async function on(machine: DebianMachine, command: string): Promise<string> {
+  const { code, out } = await machine.run(`set -e; ${command.replace(/^sudo /, "")}`);
+  equal(code, 0, `${command}: ${out}`);
+  return out;
+}
+
+const asOffice = (command: string) => `runuser --login office <<'END'\nset -e\n${command}\nEND`;
+const office = (command: string) => on(hub, asOffice(command));
+
+function copy(file: string, to: DebianMachine, as = basename(file)): void {
+  copyFileSync(join(hub.root, "home/office", file), join(to.root, as));
+}
+
+/** The image has no MQTT client, so this machine's runs in the host's network. */
+function sensor(host: string, command: string): number | null {
+  const local = command.replace("pump-1.example.com", addressOf("pump-1"));
+  return spawnSync("ip", ["netns", "exec", namespaceOf(host), "sh", "-c", local]).status;
+}
+
+async function officeSees(command: string, pattern: RegExp): Promise<void> {
+  let out = "";
+  await until(
+    () => `${pattern} in ${out}`,
+    async () => pattern.test((out = (await hub.run(asOffice(command))).out)),
+  );
+}
+
+describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200_000 }, () => {
+  before(async () => {
+    const { version } = JSON.parse(textOf("package.json"));
+    const file = `frond_${version}_${process.arch === "x64" ? "amd64" : process.arch}.deb`;
+    const names = HOSTS.map((host) => `${addressOf(host)} ${host}.example.com\n`);
+    connectHosts();
+    for (const machine of machines) {
+      await machine.create();
+      appendFileSync(join(machine.root, "etc/hosts"), names.join(""));
+      copyFileSync(join(ROOT, "build", file), join(machine.root, "frond.deb"));
+      await machine.boot();
+      await on(machine, "dpkg --install /frond.deb");
+    }
+    await on(hub, "useradd --create-home office");
+  });
+  after(async () => {
+    for (const machine of machines) await machine.remove();
+    for (const host of [...HOSTS, "switch"])
+      spawnSync("ip", ["netns", "delete", namespaceOf(host)]);
+  });
+
+  test("the README's six lines bring a reading to the office", async () => {
+    const lines =
+      /^frond fleet create acme[^`]*/m.exec(textOf("README.md"))?.[0].split(/\n+/) ?? [];
+    const [create = "", installHub = "", issue = "", installDevice = "", publish = "", read = ""] =
+      lines;
+    await office(create);
+    copy("acme/hubs/hub.example.com.tar", hub);
+    await on(hub, installHub);
+    await office(issue);
+    copy("acme/devices/pump-1.tar", device);
+    match(await on(device, installDevice), /accepted pump-1/);
+    equal(sensor("pump-1", publish), 0);
+    await officeSees(read, /tank\.level.*4\.2/);
+  });
+
+  test("the server can read its files, and write only those that a push changes", async () => {
+    const access = (files: string) => `stat --format='%U:%G %a' ${files} | uniq`;
+    equal(await on(hub, access("/etc/frond/*")), "root:frond 640");
+    equal(await on(device, access("/var/lib/frond/config/*")), "frond:frond 600");
+    for (const machine of [hub, device])
+      match(await on(machine, "frond doctor -c /etc/frond/server.conf"), /nothing found/);
+    match(await office("sed -i s/7d/8d/ acme/device.conf; frond fleet push acme pump-1"), /1 done/);
+    await on(
+      device,
+      "frond fleet install pump-1.tar; grep 'max_age: 8d' /var/lib/frond/config/device.conf",
+    );
+  });
+
+  test("a sensor on the local network needs the guide's password", async () => {
+    const guide = textOf("docs/fleets.md");
+    const [line = "", publish = ""] = [/^mqtt \{.*/m, /^mosquitto_pub -h.*/m].map(
+      (one) => one.exec(guide)?.[0],
+    );
+    const file = join(hub.root, "home/office/acme/device-ports.conf");
+    writeFileSync(file, readFileSync(file, "utf8").replace(/^mqtt.*/m, line));
+    await office("frond fleet issue acme pump-1");
+    copy("acme/devices/pump-1.tar", device);
+    await on(device, "frond fleet install pump-1.tar");
+    notEqual(sensor("pump-2", publish.replace("-P ", "-P wrong")), 0);
+    equal(sensor("pump-2", publish.replace("4.2", "7.75")), 0);
+    await officeSees("frond --context acme fleet readings pump-1", /7\.75/);
+  });
+
+  test("an image installs the archive on its boot partition, and deletes it", async () => {
+    const unit = "frond-first-boot.service";
+    writeFileSync(join(clone.root, "etc/systemd/system", unit), textOf(`examples/fleet/${unit}`));
+    await on(clone, "mkdir -p /boot/firmware; systemctl enable frond-first-boot");
+    copy("acme/devices/pump-2.tar", clone, "boot/firmware/frond.tar");
+    await clone.reboot();
+    await officeSees("frond --context acme fleet", /2 online/);
+    equal(await on(clone, "ls /boot/firmware"), "");
+  });
+
+  test("a hub is reloaded for a revocation, and restarted for a new port", async () => {
+    const renew = async (flags: string): Promise<string> => {
+      await office(`frond fleet create acme ${flags}`);
+      copy("acme/hubs/hub.example.com.tar", hub);
+      return on(hub, "frond fleet install hub.example.com.tar");
+    };
+    await office("frond auth user revoke pump-2 acme");
+    match(await renew(""), /Reloaded frond/);
+    await officeSees("frond --context acme fleet", /1 online, 1 offline/);
+    match(await renew("--port 4333"), /Restarted frond/);
+    await officeSees("frond --context acme fleet", /1 online, 1 offline/);
+  });
+
+  const nats = referencePath("nats-server 2.15.3");
+  test(
+    "a cluster runs from install and from plain tar",
+    { skip: nats === null && "nats-server is missing" },
+    async () => {
+      const byHand = /^useradd[^`]*/m.exec(textOf("docs/fleet-setup.md"))?.[0] ?? "";
+      const pack = async (): Promise<void> => {
+        await office(
+          `frond fleet create big --hub ${HOSTS.map((host) => `${host}.example.com`).join(" ")}`,
+        );
+        for (const [i, machine] of machines.entries())
+          copy(`big/hubs/${HOSTS[i]}.example.com.tar`, machine, "HOST.tar");
+      };
+      await pack();
+      for (const machine of machines) {
+        copyFileSync(String(nats), join(machine.root, "usr/bin/nats-server"));
+        await on(machine, "systemctl disable --now frond");
+        await on(machine, machine === clone ? byHand : "frond fleet install HOST.tar");
+      }
+      await officeSees("frond fleet issue big pump-9", /Wrote 1 archive/);
+      await pack();
+      match(await on(hub, "frond fleet install HOST.tar"), /Reloaded nats-server/);
+      await on(clone, "tar -xf HOST.tar -C /etc/nats; systemctl reload nats-server");
+      await on(clone, "ls /var/lib/nats/jetstream/*/streams/READINGS");
+      match(await office("frond fleet install big/devices/pump-9.tar --dir pump-9"), /accepted/);
+    },
+  );
+});
