@@ -392,6 +392,8 @@ interface LeafnodesSpoolInput {
      * payload. Default: `off`.
      */
     readonly timestamp?: "header" | "json" | "off" | undefined;
+    /** The JSON member in which `timestamp: json` sends the time. Default: `time`. */
+    readonly timeKey?: string | undefined;
     /**
      * Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.
      * Default: `false`.
@@ -399,6 +401,11 @@ interface LeafnodesSpoolInput {
     readonly batch?: boolean | undefined;
     /** Spooled subjects of which only the newest message waits. */
     readonly latest?: string | readonly string[] | undefined;
+    /**
+     * The hub gets each message below this subject. `{{name()}}` stands for the device's name with
+     * `fleet`, or else for `server_name`.
+     */
+    readonly prefix?: string | undefined;
 }
 interface LeafnodesFleetInput {
     /**
@@ -420,8 +427,15 @@ interface LeafnodesFleetInput {
      * means no limit. Default: `67108864`.
      */
     readonly maxBytes?: number | string | undefined;
+    /** Delivers `commands.NAME.lamp.set` to local programs as `lamp.set`. Default: `false`. */
+    readonly stripPrefix?: boolean | undefined;
     /** Discards and counts commands that are not requests. Default: `false`. */
     readonly requestsOnly?: boolean | undefined;
+    /**
+     * The public keys that may replace the file with this option, by a signed `frond.config` request.
+     * Only `frond-server` supports it.
+     */
+    readonly configKeys?: string | readonly string[] | undefined;
 }
 interface CertificateInput {
     readonly certFile?: string | undefined;

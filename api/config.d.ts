@@ -612,6 +612,9 @@ interface FleetOptions {
     readonly dir: string | null;
     readonly maxBytes: number;
     readonly requestsOnly?: boolean;
+    readonly stripPrefix?: boolean;
+    /** The public keys that may replace the file with this option. */
+    readonly configKeys?: readonly string[];
 }
 
 /** A limit or rate of 0 means none. */
@@ -634,6 +637,9 @@ interface SpoolOptions {
     readonly batch?: boolean;
     readonly latest: readonly string[];
     readonly timestamp?: "off" | "header" | "json" | undefined;
+    readonly timeKey?: string | undefined;
+    /** Only a remote's spool has one. `{{name()}}` stands for the name of the device or the server. */
+    readonly prefix?: string | undefined;
 }
 /** Null uses the value in `leafnodes`. */
 type ShapingOverrides = {

@@ -43,6 +43,13 @@ interface StreamDevice {
     readonly discards?: Readonly<Record<string, number>> | undefined;
     readonly problem?: string | undefined;
     readonly last_error?: string | undefined;
+    readonly last_error_time?: string | undefined;
+    /** How often the device has started after a power cut or a crash. */
+    readonly unclean_stops?: number | undefined;
+    /** The serial of the configuration from the office: 0 at first, and absent without `config_keys`. */
+    readonly config?: number | undefined;
+    /** The hub address that the device's link uses. */
+    readonly hub_url?: string | undefined;
     readonly jwt_expires?: string | undefined;
     readonly cert_expires?: string | undefined;
 }
@@ -159,8 +166,13 @@ interface ForgetReport {
 }
 
 interface PruneOptions {
-    /** Also deletes the results that are this many milliseconds old. An ID that has ended everywhere becomes free. */
+    /** Also deletes the results of requests that ended everywhere this many milliseconds ago. Their IDs become free. */
     readonly results?: number | undefined;
+    /**
+     * With `results`, also deletes the old answers of requests that are still open at another device.
+     * By default that happens only if their stream or the account is nearly full.
+     */
+    readonly includeOpen?: boolean | undefined;
 }
 interface PruneReport {
     /** The numbers of commands that were deleted, and that no device has taken yet. */
