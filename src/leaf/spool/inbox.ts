@@ -18,6 +18,7 @@ import {
   type LeafState,
   Message,
   Slab,
+  utf8ToLatin1,
 } from "../../core/index.ts";
 import {
   type BatchPlace,
@@ -100,7 +101,7 @@ export class Inbox {
       /^_INBOX[^*>~ \t]*\.>$/.test(rule),
     );
     for (const rule of ["_INBOX.>", ...allowed]) {
-      const prefix = `${rule.slice(0, -1)}~${token}.` as Latin1;
+      const prefix = utf8ToLatin1(`${rule.slice(0, -1)}~${token}.`);
       if (receiveFilter?.allows(`${prefix}1` as Latin1) !== false) return new Inbox(prefix, token);
     }
     return null;

@@ -6,6 +6,7 @@ import {
   hashBytes,
   type Latin1,
   latin1,
+  latin1ToUtf8,
   type LeafState,
   type Link,
   Message,
@@ -222,7 +223,7 @@ export class SpoolLink implements HubLink {
 
   request(subject: string, body: string, id: number): void {
     this.#unanswered = id;
-    this.port.askPeer(this.link, subject, `${this.useInbox().prefix}q${id}`, body);
+    this.port.askPeer(this.link, subject, `${latin1ToUtf8(this.useInbox().prefix)}q${id}`, body);
   }
 
   mark(): () => boolean {

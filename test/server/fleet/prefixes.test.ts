@@ -30,10 +30,10 @@ interface Site {
   readonly readings: (device: Server) => Promise<string[]>;
 }
 
-async function startSite(t: TestContext): Promise<Site> {
+async function startSite(t: TestContext, name = "pump"): Promise<Site> {
   const users = [
     { user: "office", password: "pw" },
-    { user: "pump", password: "pw", permissions: devicePermissions("pump") },
+    { user: name, password: "pw", permissions: devicePermissions(name) },
   ];
   const hub = await start(t, {
     jetstream: { domain: "hub" },
@@ -45,7 +45,7 @@ async function startSite(t: TestContext): Promise<Site> {
   });
   const manager = new FleetManager(await hub.connect(), { timeout: 60_000 });
   await manager.init();
-  await manager.add("pump");
+  await manager.add(name);
   const stream = { name: "T", subjects: ["telemetry.>"], storage: "memory", allow_batched: true };
   await (await JetStream.of(t, hub)).ok("STREAM.CREATE.T", stream);
   const got: string[] = [];
@@ -53,7 +53,7 @@ async function startSite(t: TestContext): Promise<Site> {
   const storeDir = directory();
   const usual = {
     url: hub.leafUrl,
-    user: "pump",
+    user: name,
     password: "pw",
     requestIsolation: true,
     fleet: { stripPrefix: true },
@@ -138,6 +138,38 @@ test("commands lose their prefix, and no command, answer or server traffic becom
   match(JSON.stringify(device.inner.fleet.devices?.view(1)), /"invalid":1/);
   await js.ok("STREAM.INFO.L");
   deepEqual(await readings(device), []);
+});
+
+test("an MQTT 5 program on a device with a non-ASCII name sends only its readings", async (t) => {
+  const { hub, manager, options, readings } = await startSite(t, "süd");
+  const device = await start(t, options());
+  const lamp = await Mqtt.connect(device, { v5: true });
+  const answers: string[] = [];
+  hub.subscribe("fleet.result.süd.*", (m) => void answers.push(m.string()));
+  await lamp.subscribe("lamp/set", 1);
+  hub.publish("commands.süd.lamp.set", "plain");
+  equal((await lamp.acknowledged()).payload, "plain");
+  await manager.request("süd", "lamp.set", "ON");
+  const { properties } = await lamp.acknowledged();
+  const at = properties.indexOf("_INBOX");
+  await lamp.publish(properties.slice(at, at + properties.charCodeAt(at - 1)), "ok", 1, true);
+  equal(await until("the answer", () => answers[0] ?? null), "ok");
+  await lamp.publish("lamp/state", "ON", 1, true);
+  deepEqual(await readings(device), ["telemetry.süd.lamp.state ON"]);
+});
+
+test("a hub that subscribes to the local subjects gets no reading on them", async (t) => {
+  const { hub, options, readings } = await startSite(t);
+  const live: string[] = [];
+  hub.subscribe("zb.>", (m) => void live.push(m.subject));
+  const remote = { user: "office", fleet: false, denyExports: ["telemetry.box.zb.key"] };
+  const device = await start(t, options(remote));
+  const sensor = await Mqtt.connect(device);
+  for (const qos of [0, 1]) {
+    for (const topic of ["zb/key", "zb/door"]) await sensor.publish(topic, "1", qos);
+    deepEqual(await readings(device), ["telemetry.box.zb.door 1"]);
+  }
+  deepEqual(live, []);
 });
 
 test("a backlog follows a corrected prefix in batches, and urgent, latest and peek see local subjects", async (t) => {
