@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readArchive } from "../../../dist/src/cli/frond/commands/fleet/setup/archive.js";
+import { inParallel } from "../../../dist/src/fleet/manager/api.js";
 import { startServer } from "../../../dist/src/server/index.js";
 import { FaultProxy } from "../../../dist/src/testing/index.js";
 
@@ -11,6 +12,9 @@ import { FaultProxy } from "../../../dist/src/testing/index.js";
  * @typedef {{ dir: string, names: string[], leafPort: number, roundTrip: number }} Share
  * @typedef {typeof STEPS} Steps
  */
+
+/** With hundreds at once, this process would be too slow for its devices' timers, and they would dial again. */
+const HANDSHAKES_AT_ONCE = 20;
 
 /** @type {Device[]} */
 const devices = [];
@@ -29,6 +33,8 @@ async function startDevice({ dir, leafPort }, name) {
       .replace(`:${leafPort}"]`, `:${proxy.port}"], ignore_discovered_servers: true`);
     writeFileSync(path, local);
   }
+  // In a shared state folder, each start would read the records of all other devices.
+  process.env["STATE_DIRECTORY"] = join(dir, name);
   return startServer({ configFile: join(dir, name, "server.conf"), port: null });
 }
 
@@ -75,7 +81,11 @@ const STEPS = {
       await device.flush();
     }
   },
-  comeBack: () => inTurn(0, (device) => setLink(device, "enable")),
+  comeBack: () =>
+    inParallel(devices, HANDSHAKES_AT_ONCE, (device) => {
+      setLink(device, "enable");
+      return linked(device);
+    }),
   drain: () => inTurn(0, (device) => device.drainSpools()),
 };
 
