@@ -79,6 +79,16 @@ test("a reload that changes the urgent subjects does not wait for the open batch
 
 const FAULTS: Record<string, (hub: SimulatedHub) => void> = {
   "a stall": (hub) => hub.stall(),
+  "two stalls in a row": (hub) => {
+    hub.stall();
+    hub.run(100);
+    hub.stall();
+  },
+  "a new link": (hub) => {
+    hub.step(5, Infinity, 0);
+    hub.cut();
+    hub.connect(10);
+  },
   "a dropped message": (hub) => {
     let left = 1;
     hub.drops = () => left-- > 0;
@@ -120,6 +130,48 @@ for (const [name, fault] of Object.entries(FAULTS))
       deepEqual([msgs, confirmed?.stream, batches?.problem], [0, 4000, ""]);
       ok(hub.arrived.at(-1)?.batch?.isClosed);
     }
+  });
+
+for (const [name, fault] of Object.entries(FAULTS))
+  test(`a backlog keeps its order through ${name} at its start`, () => {
+    for (let steps = 0; steps < 5; steps++) {
+      const { hub } = start(300);
+      hub.connect(10);
+      hub.run(20 * steps);
+      fault(hub);
+      hub.run(30_000);
+      deepEqual(hub.stored, numbers(1, 300));
+      ok(hub.arrived.at(-1)?.batch?.isClosed, `after ${steps} round trips`);
+    }
+  });
+
+test("a message that is dropped just after a new link is still stored", () => {
+  const { hub } = start(1000);
+  hub.connect(10);
+  hub.run(400);
+  hub.cut();
+  hub.connect(10);
+  const firstNew = String(hub.stream.size + 1);
+  let left = 1;
+  hub.drops = ({ body }) => body === firstNew && left-- > 0;
+  hub.run(30_000);
+  deepEqual(new Set(hub.stored), new Set(numbers(1, 1000)));
+});
+
+for (const [time, outcome] of [
+  [2000, "in batches"],
+  [6000, "one by one"],
+] as const)
+  test(`a stream with too many open batches for ${time} ms gets the backlog ${outcome}`, () => {
+    const { hub } = start(300);
+    const error = { code: 429, err_code: 10211, description: "too many batches" };
+    hub.refuse = ({ batch }) => (batch ? error : null);
+    hub.connect();
+    hub.run(time);
+    hub.refuse = () => null;
+    hub.run(1000);
+    deepEqual(hub.stored, numbers(1, 300));
+    equal(hub.arrived.at(-1)?.batch ? "in batches" : "one by one", outcome);
   });
 
 test("a live reading and a message with a condition do not overtake a batch that fails", () => {

@@ -14,7 +14,7 @@ import { Batch } from "./batch.ts";
 import { BatchFilter, isPlain } from "./batch-filter.ts";
 import { BatchPlanner, type Role } from "./batch-plan.ts";
 import type { Flights } from "./flights.ts";
-import type { Lane } from "./lane.ts";
+import { type Lane, MAX_FAILURES } from "./lane.ts";
 import { type BatchPlace, BY_ACK, type Peer } from "./peer.ts";
 import type { Refusal } from "./policy.ts";
 
@@ -34,11 +34,11 @@ const FLOW_TOLERANCE = 4;
 const WAIT_PART = 1 / 16;
 const WAIT_ALLOWANCE: Millis = 1000;
 const STORE_TIME: Millis = 20;
-/** The timeouts of this many failures in a row outlast an election. */
-const MAX_FAILURES = 5;
 /** A busy stream is probed at this interval, and each such probe counts as a part of a failure. */
 const BUSY_DELAY: Millis = 500;
 const BUSY_COST = 1 / 8;
+/** A stream with too many open batches still takes single messages, so the lane waits less for it. */
+const CROWDED_COST = 1 / 2;
 const NO_BATCHES = "the other end answers each message, as a spool or a server before 2.14 does";
 const STILL_STORING = 10158;
 const DISABLED = 10205;
@@ -201,7 +201,6 @@ export class Batches {
     const { outcome, count } = answer;
     const refusal = typeof outcome === "string" ? null : outcome;
     if (refusal?.code === DISABLED) this.#stop(`${refusal.text}. Give the stream --allow-fast`);
-    else if (refusal?.code === TOO_MANY_OPEN) this.#stop(refusal.text);
     else if (this.#phase === "probing") {
       if (!this.#probed(batch, answer, refusal))
         this.#owner.hub.answer(id, false, bytes, start, end);
@@ -266,9 +265,10 @@ export class Batches {
 
   /** Returns false if the answer concerns the message and not its batch. */
   #probed(batch: Batch, answer: BatchAnswer, refusal: Refusal | null): boolean {
-    if (refusal?.kind === "busy" || refusal?.code === STILL_STORING) {
+    const isCrowded = refusal?.code === TOO_MANY_OPEN;
+    if (isCrowded || refusal?.kind === "busy" || refusal?.code === STILL_STORING) {
       this.#probeAt = this.#owner.hub.now + BUSY_DELAY;
-      this.#fail(batch, refusal.text, BUSY_COST);
+      this.#fail(batch, refusal.text, isCrowded ? CROWDED_COST : BUSY_COST);
       return true;
     }
     if (answer.outcome !== "stream" || answer.count !== 1) return false;

@@ -5,6 +5,8 @@ import { Holds } from "./holds.ts";
 /** A smaller message is not what keeps a short contact from delivering. */
 const LARGE_BYTES = 16 * 1024;
 const MAX_INTERRUPTIONS = 3;
+/** The timeouts of this many failed batches in a row outlast an election. */
+export const MAX_FAILURES = 5;
 
 export class Lane {
   readonly isUrgent: boolean;
@@ -15,8 +17,8 @@ export class Lane {
   lastUnconfirmed = 0;
   /** The longest link that ended while one and the same large message was crossing it. */
   longestInterrupted: Millis = 0;
-  /** Batches stop after this many failures. Only a stream that has taken batches gets several tries. */
-  batchFailuresLeft = 1;
+  /** Batches stop after this many failures. Once they have stopped, the next link gets one try. */
+  batchFailuresLeft = MAX_FAILURES;
   #interruptedSeq = 0;
   #interruptions = 0;
 
