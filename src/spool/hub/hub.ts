@@ -61,6 +61,8 @@ export interface HubOwner {
   readonly times: Timestamps | null;
   /** Whether every message that can be sent now has been. */
   readonly isCaughtUp: boolean;
+  /** Whether, in addition, no message is in flight. */
+  readonly isSettled: boolean;
   readonly now: Millis;
   answer(seq: number, answer: Answer, isOfRetry: boolean): void;
   review(change: Change): void;
@@ -299,7 +301,7 @@ export class Hub implements HubContext {
 
   /** Call it after the senders have run. Returns when to run again. */
   end(now: Millis): Millis {
-    if (this.#spool.queue.count === 0) this.forms.clear();
+    if (this.#spool.queue.count === 0 && this.#spool.isSettled) this.forms.clear();
     this.#pacer?.run(now);
     if (this.#isUnavailable && this.link.isNews(UNAVAILABLE))
       this.link.log("warn", `keeps ${UNAVAILABLE}`);

@@ -553,7 +553,9 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     for (const seq of due.toSorted((a, b) => a - b)) {
       const hold = this.#holdOf(seq);
       if (hold === undefined) continue;
-      if (this.#judge(record) !== "wanted") this.release(hold);
+      // A retry for a stream does not wait for the check of a size limit, which would end its hold.
+      const isUrgent = this.#lane.isUrgent || this.hub.decide(record) === BY_ACK;
+      if (this.hub.judge(record, this.#peer, isUrgent) !== "wanted") this.release(hold);
       else {
         this.#retried.set(seq, hold);
         this.#transmit(record, this.#retrying);
