@@ -78,7 +78,7 @@ for (const event of ["a new link", "a reload"])
     equal(await formOf(site, SIZES.untimed), "whole");
   });
 
-test("an unchanged limit of an account closes the link at growing intervals", async (t) => {
+test("an unchanged limit of an account closes a link without live traffic at growing intervals", async (t) => {
   const site = await start(t, { hub: users(`limits { max_payload: ${LIMIT} }`) });
   for (let time = 0; time < HOUR; time += MINUTE) {
     equal(await formOf(site, SIZES.untimed), "untimed");
@@ -86,6 +86,22 @@ test("an unchanged limit of an account closes the link at growing intervals", as
   }
   const closed = site.log.filter((line) => / leaf .*maximum payload/i.test(line)).length;
   ok(site.remote.flaps <= 6 && closed > 0, site.describe());
+});
+
+test("an account's limit costs no live message, and the next link tests it again", async (t) => {
+  const site = await start(t, { hub: users(`limits { max_payload: ${LIMIT} }`) });
+  const live = site.atHub.subscribe("live");
+  await formOf(site, SIZES.untimed);
+  for (let n = 1; n <= 600; n++) {
+    if (n % 60 === 0) site.publish(1, "t.a", SIZES.untimed);
+    site.atLeaf.publish("live", site.body(n));
+    await run(SECOND);
+  }
+  equal(live.count, 600);
+  await site.reload("hub", { hub: users() });
+  site.line.reset();
+  await run(SECOND);
+  equal(await formOf(site, SIZES.untimed), "whole");
 });
 
 test("without the API, a reading that fits in no form is whole once the limit is raised", async (t) => {

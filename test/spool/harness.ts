@@ -55,6 +55,7 @@ export class PlainLink implements HubLink {
   readonly roundTrip = 0;
   readonly answerTime = 0;
   readonly bytesAheadOfAnswers = 0;
+  readonly mayClose = true;
   bytesWritten = 0;
   readonly #problems = new Set<string>();
 

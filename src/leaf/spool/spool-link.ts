@@ -34,6 +34,9 @@ import type { SpoolServer } from "./slot.ts";
 const MIN_PAYLOAD_FOR_ACKS = 512;
 const MIN_PAYLOAD_FOR_REQUESTS = 16 * 1024;
 const MAX_REQUEST_BYTES = 256;
+/** Closing a link within this time, plus a few round trips, only extends the outage before it. */
+const START_TIME: Millis = 2000;
+const START_ROUND_TRIPS = 4;
 const INBOX_WAIT: Millis = 1000;
 /** With `confirm: auto`, a refused inbox is tried again at doubling intervals. */
 const MIN_INBOX_RETRY: Millis = 10_000;
@@ -84,6 +87,7 @@ export class SpoolLink implements HubLink {
   ownMessages = 0;
   #ownBytesIn = 0;
   readonly #owner: LinkOwner;
+  readonly #startedAt: Millis;
   readonly #logged = new Set<string>();
   #inbox: Inbox | null = null;
   #inboxState: "unused" | "announced" | "working" | "refused" = "unused";
@@ -98,6 +102,7 @@ export class SpoolLink implements HubLink {
   constructor(owner: LinkOwner, link: Link, announced: Inbox | null) {
     this.#owner = owner;
     this.engine = owner.server.engine;
+    this.#startedAt = this.engine.now;
     this.port = owner.host.port;
     this.link = link;
     this.leaf = link.leaf as LeafState;
@@ -152,6 +157,11 @@ export class SpoolLink implements HubLink {
     return this.isNatsServer
       ? 0
       : inBytes - this.#ownBytesIn + (parse.carry === null ? 0 : parse.length);
+  }
+
+  get mayClose(): boolean {
+    const age = this.engine.now - this.#startedAt;
+    return this.#liveMessages <= 0 || age < START_TIME + START_ROUND_TRIPS * this.roundTrip;
   }
 
   get inboxProblem(): string {

@@ -31,6 +31,8 @@ export interface HubLink {
   readonly bytesWritten: number;
   /** The bytes received so far that may have delayed answers, although a PONG has passed them. */
   readonly bytesAheadOfAnswers: number;
+  /** Whether a test may close the link: it has just started, or has carried only the spool's messages. */
+  readonly mayClose: boolean;
   /** The subjects that the hub subscribes to. */
   interest(): Iterable<Latin1>;
   mayRequest(subject: string): boolean;

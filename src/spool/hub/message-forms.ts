@@ -52,7 +52,7 @@ export class MessageForms {
     let form = Math.max(longest, this.#formForAccount(sizes));
     const size = sizes[longest] as number;
     // A test of the account's limit may close the link, which would delay an urgent message.
-    const mayRetest = sizes[form] !== size && !isUrgent && hub.budget.hasNoDebt;
+    const mayRetest = sizes[form] !== size && !isUrgent && link.mayClose && hub.budget.hasNoDebt;
     if (mayRetest && this.payload.retest(size, hub.now)) form = longest;
     if (form === WHOLE) return whole;
     if (timed !== stored && !this.#hasWarned && sizes[BARE] <= link.maxPayload) {
@@ -86,7 +86,7 @@ export class MessageForms {
     this.#streams.expire();
   }
 
-  /** The spool is empty. */
+  /** The spool is empty, and no message is in flight. */
   clear(): void {
     this.#refusals = null;
     this.#ids.clear();
