@@ -125,7 +125,7 @@ const ROWS: Rows<SpoolOptions, "prefix"> = {
   batch: row<boolean | undefined>(
     flag,
     false,
-    "Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.",
+    "Send a backlog as one long batch, in which each acknowledgement confirms up to 500 messages. The stream needs `--allow-fast`.",
   ),
   latest: row(subjectList, [], "Spooled subjects of which only the newest message waits."),
 };
