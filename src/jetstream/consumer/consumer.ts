@@ -50,8 +50,6 @@ const EVERYTHING = [">" as Latin1];
 /** The memory of a delivered message that lacks its acknowledgement, and of a listed sequence. */
 export const DELIVERY_BYTES = 80;
 const SEQUENCE_BYTES = 8;
-/** The start of the last reset, if the stream had not reached it. */
-const RESET_NOTE = "reset-ahead";
 
 export class Consumer implements StreamConsumer {
   readonly stream: Stream;
@@ -201,8 +199,8 @@ export class Consumer implements StreamConsumer {
       durable_name === "" && threshold > 0 && threshold <= DEFAULT_INACTIVE_THRESHOLD;
     store.whenCommitted((error) => {
       if (error !== null || store.isConfigSynced || isEphemeral) return saved(error);
-      afterSessionsAreSynced(this.stream, () =>
-        this.#isStopped ? saved(null) : this.journal.syncConfig(saved),
+      afterSessionsAreSynced(this.stream, (failure) =>
+        failure !== null || this.#isStopped ? saved(failure) : this.journal.syncConfig(saved),
       );
     });
   }
@@ -212,8 +210,7 @@ export class Consumer implements StreamConsumer {
     const { state, stream, outlet } = this;
     const isInitial = this.config.deliver_policy === "last_per_subject";
     const patterns = this.patterns();
-    const ahead = start > stream.store.lastSeq + 1 ? start : 0;
-    if (ahead !== this.#resetAhead) this.#store?.setNote(RESET_NOTE, String(ahead));
+    this.journal.startAhead = this.#ifAhead(start);
     state.restart(start);
     state.initialEnd = isInitial ? stream.store.lastSeq : 0;
     this.cursor.seek(start, state.initialEnd);
@@ -353,11 +350,12 @@ export class Consumer implements StreamConsumer {
     state.initialEnd = isInitial ? stream.store.lastSeq : 0;
     this.cursor.seekStart(start, state.initialEnd);
     state.restart(this.cursor.next);
+    this.journal.startAhead = this.#ifAhead(this.cursor.next);
     this.journal.writeSnapshot();
   }
 
-  get #resetAhead(): number {
-    return Number(this.#store?.getNote(RESET_NOTE) ?? 0);
+  #ifAhead(start: number): number {
+    return start > this.stream.store.lastSeq + 1 ? start : 0;
   }
 
   /** The stream and the consumer are written separately, so after a crash either may be ahead. */
@@ -365,8 +363,10 @@ export class Consumer implements StreamConsumer {
     const { state } = this;
     const { lastSeq } = this.stream.store;
     this.journal.load(saved, this.stream.clock.jumpAtStart);
-    // A client may have asked for a start that the stream has not reached.
-    const end = Math.max(lastSeq, this.config.opt_start_seq - 1, this.#resetAhead - 1);
+    // Backups and releases before 0.6 do not record whether a client chose a start beyond the end.
+    const start = this.#store?.startAhead ?? this.#ifAhead(state.deliveredStream + 1);
+    this.journal.startAhead = state.deliveredConsumer === 0 ? start : 0;
+    const end = Math.max(lastSeq, this.journal.startAhead - 1);
     const isAhead =
       Math.max(state.deliveredStream, state.completeFrom - 1) > end || state.initialEnd > lastSeq;
     if (state.deliveredStream > end && state.deliveredConsumer > 0) {

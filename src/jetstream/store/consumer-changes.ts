@@ -20,6 +20,8 @@ const VERSION = 1;
 const SEGMENT_BYTES = 1024 * 1024;
 /** The consumers' files are synced after this delay, so that a burst of changes has the disk to itself. */
 const CHECKPOINT_DELAY: Millis = 10_000;
+const READ_ATTEMPTS = 3;
+const LABEL = "the recent changes of consumers";
 
 export interface ConsumerChange {
   /** The consumer's folder. */
@@ -29,6 +31,7 @@ export interface ConsumerChange {
   /** The consumer's state, and the last record of its journal at that time. */
   readonly snapshot: Uint8Array;
   readonly journalSeq: number;
+  readonly startAhead: number;
 }
 
 interface Syncable {
@@ -39,6 +42,8 @@ interface Entry {
   readonly seq: number;
   /** Null until the consumer of a recovered change is open. */
   journal: Syncable | null;
+  /** A change of the last run that is not applied yet. */
+  recovered: ConsumerChange | null;
 }
 
 type ChangesPlace = Pick<LogOptions, "disk" | "host" | "folder" | "cipher">;
@@ -47,6 +52,8 @@ export class ConsumerChanges {
   readonly #place: ChangesPlace;
   /** The last change of each consumer, by its folder. */
   readonly #entries = new Map<string, Entry>();
+  /** Forgotten changes whose removal is not synced, by folder. */
+  readonly #removing = new Map<string, Entry>();
   /** Null until it is needed, and if it cannot be opened. */
   #log: Log | null = null;
   #isUnusable = false;
@@ -55,38 +62,40 @@ export class ConsumerChanges {
 
   constructor(place: ChangesPlace) {
     this.#place = place;
-    const log = place.disk.list(place.folder).length > 0 ? this.#open() : null;
-    if (log === null) return;
-    for (let seq = log.index.next(0); seq !== 0; seq = log.index.next(seq + 1)) {
-      const change = this.#read(seq);
-      if (change !== null) this.#replace(change.folder, { seq, journal: null });
-    }
+    if (place.disk.list(place.folder).length > 0) this.#open();
+  }
+
+  /** Whether a start could apply a change to this consumer, and so replace a newer configuration. */
+  has(folder: string): boolean {
+    return this.#entries.has(folder) || this.#removing.has(folder);
   }
 
   /** Calls back when the change would survive a power cut. */
   save(change: ConsumerChange, journal: Syncable, done: Completion): void {
     const log = this.#open();
     if (log === null) return journal.sync(done);
-    if (log.failure !== null) return done(log.failure);
-    this.#replace(change.folder, { seq: log.append(encode(change)), journal });
+    const hasEarlier = this.has(change.folder);
+    const synced: Completion = (error) =>
+      error === null || hasEarlier ? done(error) : journal.sync(done);
+    if (log.failure !== null) return synced(log.failure);
+    this.#replace(change.folder, { seq: log.append(encode(change)), journal, recovered: null });
     this.#scheduleCheckpoint();
-    log.sync(done);
+    log.sync(synced);
   }
 
-  /** Passes the last run's changes below a folder to `apply`, which returns the consumer's journal. */
-  replay(parent: string, apply: (change: ConsumerChange) => Syncable): void {
-    for (const [folder, entry] of this.#below(parent)) {
-      if (entry.journal !== null) continue;
-      const change = this.#read(entry.seq);
-      try {
-        entry.journal = change && apply(change);
-      } catch (error) {
-        // Recovery reports this consumer as offline.
-        if (!(error instanceof StorageError)) throw error;
-      }
-      if (entry.journal === null) this.forget(folder);
-      else this.#scheduleCheckpoint();
-    }
+  /** The names of the consumers below a folder that have a change to replay. */
+  recoveredBelow(parent: string): string[] {
+    return this.#below(parent).flatMap(([, { recovered }]) => recovered?.name ?? []);
+  }
+
+  /** Applies the last run's change of a consumer. The change of an offline consumer stays in the log. */
+  replay(folder: string, journal: Syncable & { redo(change: ConsumerChange): void }): void {
+    const entry = this.#entries.get(folder);
+    if (!entry?.recovered) return;
+    journal.redo(entry.recovered);
+    entry.recovered = null;
+    entry.journal = journal;
+    this.#scheduleCheckpoint();
   }
 
   /** The consumer was deleted, or its own files are synced. */
@@ -95,8 +104,11 @@ export class ConsumerChanges {
     if (entry === undefined) return;
     this.#entries.delete(folder);
     this.#log?.remove(entry.seq, true);
+    this.#removing.set(folder, entry);
     // A change that came back would revive a deleted consumer.
-    this.#log?.sync(() => {});
+    this.#log?.sync((error) => {
+      if (error === null && this.#removing.get(folder) === entry) this.#removing.delete(folder);
+    });
   }
 
   forgetBelow(parent: string): void {
@@ -115,18 +127,24 @@ export class ConsumerChanges {
     log.close(() => (log.index.count === 0 ? disk.remove(folder, () => done()) : done()));
   }
 
-  #open(): Log | null {
+  #open(attempt = 1): Log | null {
     if (this.#log !== null || this.#isUnusable) return this.#log;
-    const label = "the recent changes of consumers";
     try {
       const settings = { syncInterval: CHECKPOINT_DELAY, segmentBytes: SEGMENT_BYTES };
-      this.#log = new Log({ ...this.#place, ...settings, label, isQueue: true });
+      this.#log = new Log({ ...this.#place, ...settings, label: LABEL, isQueue: true });
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
+      if (attempt < READ_ATTEMPTS) return this.#open(attempt + 1);
       this.#isUnusable = true;
-      this.#place.host.log("warn", `Cannot read ${label}: ${error.message}`);
+      this.#place.host.log("warn", `Cannot read ${LABEL}: ${error.message}`);
       // At a later start, its changes would replace newer ones.
       this.#place.disk.remove(this.#place.folder, () => {});
+      return null;
+    }
+    const { index } = this.#log;
+    for (let seq = index.next(0); seq !== 0; seq = index.next(seq + 1)) {
+      const recovered = this.#read(this.#log, seq);
+      if (recovered !== null) this.#replace(recovered.folder, { seq, journal: null, recovered });
     }
     return this.#log;
   }
@@ -142,10 +160,14 @@ export class ConsumerChanges {
     this.#entries.set(folder, entry);
   }
 
-  #read(seq: number): ConsumerChange | null {
+  #read(log: Log, seq: number): ConsumerChange | null {
     const record = new RecordView();
-    if (this.#log?.read(seq, record) !== true) return null;
-    return decode(new ByteReader(record.bytes, record.start, record.end));
+    for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++)
+      if (log.read(seq, record))
+        return decode(new ByteReader(record.bytes, record.start, record.end));
+    this.#place.host.log("warn", `Cannot read one of ${LABEL}`);
+    log.remove(seq, true);
+    return null;
   }
 
   #scheduleCheckpoint(): void {
@@ -176,13 +198,14 @@ export class ConsumerChanges {
   }
 }
 
-function encode({ folder, name, meta, journalSeq, snapshot }: ConsumerChange): Uint8Array {
+function encode(change: ConsumerChange): Uint8Array {
+  const { folder, name, meta, journalSeq, startAhead, snapshot } = change;
   const out = new ByteWriter().varint(VERSION).varint(journalSeq);
   for (const text of [folder, name, meta]) {
     const bytes = utf8Bytes(text);
     out.varint(bytes.length).put(bytes);
   }
-  return out.put(snapshot).written();
+  return out.varint(startAhead).put(snapshot).written();
 }
 
 /** Null for another version. */
@@ -190,5 +213,9 @@ function decode(body: ByteReader): ConsumerChange | null {
   if (body.varint() !== VERSION) return null;
   const text = (): string => textOf(body.take(body.varint()));
   const head = { journalSeq: body.varint(), folder: text(), name: text(), meta: text() };
-  return { ...head, snapshot: body.take(body.remaining) };
+  return {
+    ...head,
+    startAhead: body.varint(),
+    snapshot: Uint8Array.from(body.take(body.remaining)),
+  };
 }

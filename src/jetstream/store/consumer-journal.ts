@@ -9,6 +9,7 @@ import { StoredAsset, type Place, type StoreContext, VITAL_NOTES } from "./store
 const CHANGE = 0;
 const SNAPSHOT = 1;
 const SEGMENT_BYTES = 1024 * 1024;
+const START_NOTE = "start-ahead";
 
 export class ConsumerJournal extends StoredAsset implements ConsumerStore {
   readonly isPersistent = true;
@@ -40,6 +41,15 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
 
   get lastSeq(): number {
     return this.log.lastSeq;
+  }
+
+  get startAhead(): number | null {
+    const note = this.log.getNote(START_NOTE);
+    return note === null ? null : Number(note);
+  }
+
+  set startAhead(start: number | null) {
+    this.log.setNote(START_NOTE, start === null ? null : String(start));
   }
 
   getNote(key: string): string | null {
@@ -85,24 +95,27 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
 
   syncConfig(snapshot: Uint8Array, done: Completion): void {
     const { name, meta, lastSeq: journalSeq } = this;
-    const change = { folder: this.place.folder, name, meta, journalSeq, snapshot };
+    const { folder } = this.place;
+    const change = { folder, name, meta, journalSeq, snapshot, startAhead: this.startAhead ?? 0 };
     const synced: Completion = (error) => {
       if (meta === this.meta) this.isConfigSynced = error === null;
       done(error);
     };
-    const { consumerChanges } = this.context;
-    if (consumerChanges === null) this.sync(synced);
+    const { consumerChanges, syncInterval } = this.context;
+    if (consumerChanges === null || (syncInterval === "always" && !consumerChanges.has(folder)))
+      this.sync(synced);
     else consumerChanges.save(change, this, synced);
   }
 
   /** Restores the parts of a change that did not reach this consumer's files. */
-  redo({ name, meta, journalSeq, snapshot }: ConsumerChange): this {
+  redo({ name, meta, journalSeq, snapshot, startAhead }: ConsumerChange): void {
     this.initialize(name, meta);
-    if (this.log.index.previous(this.lastSeq) >= journalSeq) return this;
+    this.startAhead ??= startAhead;
+    if (this.log.index.previous(this.lastSeq) >= journalSeq) return;
     // After another crash, the snapshot must not replace later records.
     this.log.skipTo(journalSeq - 1);
+    this.startAhead = startAhead;
     this.replace(snapshot);
-    return this;
   }
 
   override close(done: Completion): void {
@@ -136,6 +149,7 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
     journalBytes: 0,
     hasGap: false,
     isConfigSynced: true,
+    startAhead: null,
     syncConfig: (_snapshot, done) => succeed(done),
     firstSeq: 0,
     lastSeq: 0,

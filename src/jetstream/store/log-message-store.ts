@@ -415,9 +415,13 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   recoverConsumers(): api.Recovered<api.ConsumerStore>[] {
     const { disk, folder } = this.place;
-    const open = (at: string, name: string): ConsumerJournal => this.#openConsumer(at, name);
-    this.context.consumerChanges?.replay(folder, (one) => open(one.folder, one.name).redo(one));
-    const restored = Array.from(this.#consumers.values(), ({ name }) => folderName(name));
+    const changes = this.context.consumerChanges;
+    const open = (at: string, name: string): ConsumerJournal => {
+      const consumer = this.#openConsumer(at, name);
+      changes?.replay(at, consumer);
+      return consumer;
+    };
+    const restored = changes?.recoveredBelow(folder).map((name) => folderName(name));
     return recoverAssets(this.context, disk, `${folder}/consumers`, open, restored);
   }
 

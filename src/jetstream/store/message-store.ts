@@ -215,6 +215,8 @@ export interface ConsumerStore extends Durable, DatedRecords {
   readonly journalBytes: number;
   /** False from a change of the metadata until `syncConfig` has succeeded. */
   readonly isConfigSynced: boolean;
+  /** The start that a client chose beyond the stream's end, or 0. Null if it was never recorded. */
+  startAhead: number | null;
   /** Makes the metadata and this snapshot of the state durable. All consumers share one fsync. */
   syncConfig(snapshot: Uint8Array, done: Completion): void;
 }

@@ -174,7 +174,10 @@ export function recoverAssets<Store extends StoredAsset>(
         name,
         store: null,
         reason,
-        destroy: () => discardFolder(context, disk, folder),
+        destroy() {
+          context.consumerChanges?.forget(folder);
+          discardFolder(context, disk, folder);
+        },
       });
     };
     try {

@@ -3,7 +3,7 @@
  * JetStream, because the broker that writes the records may be a leaf node of this server.
  */
 import { json } from "../../core/index.ts";
-import { textOf } from "../../storage/index.ts";
+import { type Completion, textOf } from "../../storage/index.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import type { Stream } from "./stream.ts";
 
@@ -22,9 +22,9 @@ const sessionsOf = ({ name, account }: Stream): MessageStore | undefined =>
   name === "$MQTT_msgs" ? account.streams.get("$MQTT_sess")?.store : undefined;
 
 /** A consumer that outlived its session's record would keep messages that nobody reads. */
-export function afterSessionsAreSynced(stream: Stream, then: () => void): void {
+export function afterSessionsAreSynced(stream: Stream, then: Completion): void {
   const sessions = sessionsOf(stream);
-  if (sessions === undefined) then();
+  if (sessions === undefined) then(null);
   else sessions.sync(then);
 }
 

@@ -1,7 +1,7 @@
 /** Power cuts between the files of a stream, its consumers and MQTT's sessions. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { folderName, Log, readFile } from "../../../src/storage/index.ts";
+import { folderName, Log, readFile, StorageError } from "../../../src/storage/index.ts";
 import { Fixture, seen } from "../consumer/fixture.ts";
 
 const SYNC_INTERVAL = 121_000;
@@ -28,6 +28,10 @@ function cutPower(f: Fixture): void {
 
 const bodies = (f: Fixture): string[] => f.fetch(99).map(({ body }) => body);
 
+const startAt = (seq: number) => ({ deliver_policy: "by_start_sequence", opt_start_seq: seq });
+const FOLDER = `frond.store/streams/${folderName("A")}/${folderName("S")}/consumers/${folderName("C")}`;
+const META = '{"version":1,"created":"2027-01-15T12:00:00Z","config":{"durable_name":"C"}}';
+
 const POSITIONS: Record<string, (f: Fixture) => unknown> = {
   "has acknowledged everything": (f) => {
     for (const message of f.add().fetch(9)) f.ackSync(message);
@@ -37,6 +41,9 @@ const POSITIONS: Record<string, (f: Fixture) => unknown> = {
   "starts with the last message": (f) => f.add({ deliver_policy: "last" }),
   "starts with each subject's last message": (f) =>
     f.add({ deliver_policy: "last_per_subject", filter_subject: "s.>" }),
+  "starts at a sequence": (f) => f.add(startAt(4)),
+  "has read from a sequence": (f) => f.add(startAt(4)).fetch(9),
+  "has read from a sequence that was ahead": (f) => f.add(startAt(7)).fill(3).fetch(9),
   "was reset": (f) => f.add().api("CONSUMER.RESET.S.C", { seq: 5 }),
   "was moved by a purge": (f) => f.add().api("STREAM.PURGE.S"),
   "has a new filter": (f) => [f.add().fetch(9), f.add({ filter_subject: "s.*" })],
@@ -160,13 +167,101 @@ for (const [subject, record, next] of [
 
 test("a change in format version 1 restores its consumer", () => {
   const f = new Fixture().fill(3);
-  const folder = `frond.store/streams/${folderName("A")}/${folderName("S")}/consumers/${folderName("C")}`;
-  const meta = '{"version":1,"created":"2027-01-15T12:00:00Z","config":{"durable_name":"C"}}';
-  const texts = [folder, "C", meta].flatMap((text) => [text.length, ...Buffer.from(text)]);
+  const texts = [FOLDER, "C", META].flatMap((text) => [text.length, ...Buffer.from(text)]);
   const place = { disk: f.disk, host: f.clock, folder: "frond.store/consumer-changes" };
   const log = new Log({ ...place, label: "", syncInterval: "always" });
-  log.append(Uint8Array.of(1, 1, ...texts, 1, 0, 2, 0, 2, 3, 0));
+  log.append(Uint8Array.of(1, 1, ...texts, 0, 1, 0, 2, 0, 2, 3, 0));
   log.flush();
   f.restart({ kill: true });
   equal(f.counts().left, 1);
+});
+
+test("a start beyond the stream's end survives the loss of the consumer's files", () => {
+  const f = new Fixture();
+  const cut = unsynced(f, CONSUMER);
+  f.add(startAt(4));
+  cut();
+  deepEqual(seen(f.fill(5).fetch(9)), [4, 5]);
+});
+
+test("a consumer that 0.5 has reset beyond the stream's end keeps its position", () => {
+  const f = new Fixture().fill(1);
+  const log = new Log({
+    disk: f.disk,
+    host: f.clock,
+    folder: FOLDER,
+    label: "",
+    syncInterval: "always",
+  });
+  log.setNote("name", "C");
+  log.setNote("meta", META);
+  log.append(Uint8Array.of(1, 1, 0, 4, 0, 4, 5, 0));
+  log.flush();
+  f.restart();
+  f.api("STREAM.PURGE.S");
+  f.restart();
+  equal(f.fill(5).counts().left, 2);
+});
+
+/** Fails the next `count` reads of the matching files. Returns a function that ends the fault. */
+function failReads({ disk }: Fixture, files: RegExp, count: number): () => void {
+  const read = disk.read.bind(disk);
+  let left = count;
+  disk.read = (path, position, into) => {
+    if (files.test(path) && left-- > 0) throw new StorageError("io", "input/output error");
+    return read(path, position, into);
+  };
+  return () => void (left = 0);
+}
+
+function failSyncs({ disk, clock }: Fixture, files: RegExp): void {
+  const sync = disk.sync.bind(disk);
+  disk.sync = (path, done) => {
+    if (files.test(path)) clock.defer(() => done(new StorageError("io", "input/output error")));
+    else sync(path, done);
+  };
+}
+
+test("a temporary read error in the log of changes loses no consumer", () => {
+  const f = new Fixture();
+  const cut = unsynced(f, CONSUMER);
+  failReads(f.add(), CHANGES, 2);
+  cut();
+  equal(f.state().consumer_count, 1);
+});
+
+for (const isDeleted of [false, true])
+  test(`the change of an offline consumer is ${isDeleted ? "deleted with it" : "kept"}`, () => {
+    const f = new Fixture().add();
+    const cut = unsynced(f, CONSUMER);
+    const repair = failReads(f.add({ description: "new" }), CONSUMER, Infinity);
+    cut();
+    equal(f.api("CONSUMER.INFO.S.C").error.err_code, 10195);
+    if (isDeleted) f.api("CONSUMER.DELETE.S.C");
+    repair();
+    f.restart();
+    equal(f.api("CONSUMER.INFO.S.C").config?.description, isDeleted ? undefined : "new");
+  });
+
+test("new consumers sync their own files while the log of changes fails", () => {
+  const f = new Fixture();
+  failSyncs(f, CHANGES);
+  cutPower(f.add().add({}, "D"));
+  equal(f.state().consumer_count, 2);
+});
+
+test("with sync_interval always, a consumer needs no log of changes", () => {
+  const f = new Fixture({}, { syncInterval: "always" }).add();
+  ok(!f.disk.paths().some((path) => CHANGES.test(path)));
+  cutPower(f);
+  equal(f.state().consumer_count, 1);
+});
+
+test("an MQTT consumer is not confirmed if its session cannot be synced", () => {
+  const f = new Fixture({ name: "$MQTT_msgs" });
+  f.addStream({ name: "$MQTT_sess", subjects: ["sess.>"] });
+  f.publish("sess.key", "{}");
+  failSyncs(f, /MQTT_sess/);
+  const request = { stream_name: "$MQTT_msgs", config: { durable_name: "C" } };
+  ok(f.api("CONSUMER.CREATE.$MQTT_msgs.C", request).error);
 });

@@ -19,6 +19,8 @@ const MIN_COMPACTED_SIZE = 256 * 1024;
 const COMPACTED_SIZE_PER_ENTRY = 128;
 
 export class Journal {
+  /** Saved with the next write. See `ConsumerStore`. */
+  startAhead = 0;
   readonly #host: Host;
   readonly #state: ConsumerState;
   /** Null if the state is not kept. */
@@ -59,6 +61,7 @@ export class Journal {
   writeSnapshot(): void {
     if (this.#store === null) return;
     this.#saveDate(this.#store);
+    this.#store.startAhead = this.startAhead;
     this.#store.replace(this.#snapshot());
     this.#needsSnapshot = false;
     this.#markSaved();
@@ -66,8 +69,9 @@ export class Journal {
 
   /** Makes the configuration and the present state survive a power cut. */
   syncConfig(done: Completion): void {
-    if (this.#store === null) done(null);
-    else this.#store.syncConfig(this.#snapshot(), done);
+    if (this.#store === null) return done(null);
+    this.#store.startAhead = this.startAhead;
+    this.#store.syncConfig(this.#snapshot(), done);
   }
 
   /** Drops a scheduled write. */
@@ -138,6 +142,7 @@ export class Journal {
     }
     this.#writePendingFrom(writer, state.savedThrough + 1);
     const bytes = writer.finish();
+    store.startAhead = this.startAhead;
     store.append(bytes, 0, bytes.length);
     this.#markSaved();
   }
