@@ -93,6 +93,8 @@ export class Session implements FeedReader {
   #shares: Map<Filter, Share> | null = null;
   #shareMemory: ShareMemory | null = null;
   #storedFilterBytes = 0;
+  /** See `SessionRecord`. */
+  #sinceDate = 0;
   /** Whether a filter at QoS 1 or 2 has changed since the consumers were updated. */
   #areConsumersStale = false;
   #replay: RetainedReplay | null = null;
@@ -145,11 +147,15 @@ export class Session implements FeedReader {
   }
 
   take(m: Message, receipt: Receipt): void {
+    if (this.#sinceDate > 0 && deliveryInfo.date > this.#sinceDate) {
+      this.#sinceDate = 0;
+      this.#limitSince(receipt.seq - 1);
+    }
     if (this.#mayReceive(m)) this.deliveries.takeStored(m, receipt);
   }
 
   rewound(seq: number): void {
-    for (const filter of this.#filters.values()) filter.since = Math.min(filter.since, seq);
+    this.#limitSince(seq);
     this.deliveries.rewound(seq);
   }
 
@@ -179,13 +185,19 @@ export class Session implements FeedReader {
       const filter = deliveries.storedFilterFor(entry.subject);
       if (filter !== undefined) deliveries.sendRetained(filter, { ...entry, qos }, message, id);
     }
+    const hadFeed = earlier.filters.some(({ options }) => (options & 3) > 0);
+    // A record from before 0.6 has no dates that would reveal a loss at the hub.
+    const isUndated = hadFeed && earlier.latest === undefined && !this.#store.location.isLocal;
+    const end = isUndated ? yield* this.#streamEnd() : { seq: Infinity, date: 0 };
     if (!this.isReading) return;
     this.#earlier = null;
-    const hadFeed = earlier.filters.some(({ options }) => (options & 3) > 0);
-    if (hadFeed) this.#feed = new Feed(this.#store, MESSAGES, this.consumer, this, earlier.floor);
-    if (this.#feed !== null) this.#feed.latestDate = earlier.latest ?? 0;
+    this.#sinceDate = earlier.sinceDate ?? end.date;
+    const floor = Math.min(earlier.floor, end.seq);
+    if (end.seq < Math.max(earlier.floor, earlier.sent ?? 0)) this.rewound(end.seq);
+    if (hadFeed) this.#feed = new Feed(this.#store, MESSAGES, this.consumer, this, floor);
+    if (this.#feed !== null) this.#feed.latestDate = earlier.latest ?? end.date;
     yield* this.#configure(deliveries.stored, true);
-    deliveries.sentBefore = earlier.sent ?? this.#feed?.deliveredBefore ?? 0;
+    deliveries.sentBefore = Math.min(earlier.sent ?? this.#feed?.deliveredBefore ?? 0, end.seq);
     yield* this.#updateShares();
   }
 
@@ -205,8 +217,9 @@ export class Session implements FeedReader {
       this.#store.context.engine.log("warn", this.#client.link, text);
     }
     // The consumer may be behind, and the stream may hold older messages for other sessions.
-    const since = this.#feed === null || added.size === 0 ? 0 : yield* this.#lastSequence();
-    for (const filter of added) filter.since = since;
+    const end = this.#feed === null || added.size === 0 ? null : yield* this.#streamEnd();
+    for (const filter of added) filter.since = end?.seq ?? 0;
+    if (end !== null) this.#sinceDate = end.date;
     yield* this.#each(wanted, ([filter, options]) => this.#activate(filter, options, id));
     try {
       // A crash would assign the unwritten sequences again, and the filter would skip them.
@@ -286,6 +299,7 @@ export class Session implements FeedReader {
     const record: SessionRecord = {
       ...progress,
       latest: this.#earlier?.latest ?? this.#feed?.latestDate ?? 0,
+      sinceDate: this.#earlier?.sinceDate ?? this.#sinceDate,
       version: RECORD_VERSION,
       id: latin1ToUtf8(this.#client.clientId),
       store: this.#store.identity,
@@ -449,9 +463,16 @@ export class Session implements FeedReader {
     yield* this.#updateShares();
   }
 
-  *#lastSequence(): Procedure<number> {
-    const { state } = yield* this.#store.call(`STREAM.INFO.${MESSAGES.name}`, null);
-    return state?.last_seq ?? 0;
+  /** The date is 0 for a local store, which never reuses a sequence that a session has recorded. */
+  *#streamEnd(): Procedure<{ seq: number; date: number }> {
+    const { state, ts = "" } = yield* this.#store.call(`STREAM.INFO.${MESSAGES.name}`, null);
+    // `Date.parse` rounds down to a millisecond.
+    const date = this.#store.location.isLocal ? 0 : Date.parse(ts) + 1 || 0;
+    return { seq: state?.last_seq ?? 0, date };
+  }
+
+  #limitSince(seq: number): void {
+    for (const filter of this.#filters.values()) filter.since = Math.min(filter.since, seq);
   }
 
   /** Creates, updates or deletes the consumer. Without `always`, only if its subjects changed. */

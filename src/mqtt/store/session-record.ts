@@ -43,6 +43,8 @@ export interface SessionRecord extends Progress {
   readonly consumer: string;
   readonly inMemory: boolean;
   readonly filters: readonly StoredFilter[];
+  /** A message stored after this date is newer than all filters, whatever their `since`. 0 if unused. */
+  readonly sinceDate?: number;
 }
 
 export const NO_PROGRESS: Progress = {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import type { Server } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
@@ -56,21 +56,47 @@ for (const [lost, files] of Object.entries(FILES))
     await exchange(after, await Client.connect(after, VALVE), "new", 8);
   });
 
-test("a connected session gets all new messages after the store at its hub has lost its end", async (t) => {
+/** A leaf whose store is at a hub. `cut` restarts the hub without the later writes to `files`. */
+async function site(t: TestContext, filter: string, files: RegExp) {
   const [port = 0] = await reservePorts(1);
   const options = { jetstream: { storeDir: directory(), domain: "hub" }, leafnodes: { port } };
   const hub = await start(t, options);
   const leafnodes = { reconnect: 20, remotes: [{ url: hub.leafUrl }] };
   const leaf = await start(t, { mqtt: { port: -1, jsDomain: "hub" }, leafnodes });
   const valve = await Client.connect(leaf, VALVE);
-  await valve.subscribe("valve", 1);
-  const lose = unsynced(options.jetstream.storeDir, FILES.messages);
+  await valve.subscribe(filter, 1);
+  const lose = unsynced(options.jetstream.storeDir, files);
+  const cut = async (): Promise<void> => {
+    await hub.stop();
+    lose();
+    const { inner } = await start(t, options);
+    await until("the link", () =>
+      [...inner.engine.links.values()].some((link) => link.leaf !== null),
+    );
+  };
+  return { leaf, valve, cut };
+}
+
+test("a connected session gets all new messages after the store at its hub has lost its end", async (t) => {
+  const { leaf, valve, cut } = await site(t, "valve", FILES.messages);
   await exchange(leaf, valve, "old", 5);
-  await hub.stop();
-  lose();
-  const { inner } = await start(t, options);
-  await until("the link", () =>
-    [...inner.engine.links.values()].some((link) => link.leaf !== null),
-  );
+  await cut();
   await exchange(leaf, valve, "new", 8);
 });
+
+for (const client of ["stays connected", "reconnects"])
+  test(`a filter that began at a lost sequence gets all new messages if its client ${client}`, async (t) => {
+    // Without the session's record, the hub reuses the sequences, as nats-server always does.
+    const { leaf, valve, cut } = await site(t, "idle", /MQTT_(msgs|sess)-\w+.(mark|[\w-]+\.log)$/);
+    const other = await Client.connect(leaf, { id: "other", resume: true });
+    await other.subscribe("valve", 1);
+    await exchange(leaf, other, "old", 5);
+    await valve.subscribe("valve", 1);
+    await cut();
+    await exchange(
+      leaf,
+      client === "reconnects" ? await Client.connect(leaf, VALVE) : valve,
+      "new",
+      8,
+    );
+  });
