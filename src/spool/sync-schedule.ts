@@ -58,8 +58,10 @@ export class SyncSchedule {
     this.#hasRemovals ||= queue.lowestRemoved < Infinity;
     this.hasDelivered = false;
     queue.lowestRemoved = Infinity;
-    if (isBacklogShrinking) return queue.count === 0 ? 0 : Math.min(interval, REMOVAL_DELAY);
-    if (this.#requestedSeq !== queue.log.lastSeq) return interval;
+    const forMessages = this.#requestedSeq === queue.log.lastSeq ? Infinity : interval;
+    if (isBacklogShrinking)
+      return queue.count === 0 ? 0 : Math.min(forMessages, interval || Infinity, REMOVAL_DELAY);
+    if (forMessages < Infinity) return forMessages;
     // With `always`, the next message's sync usually comes first.
     return this.#hasRemovals ? interval || REMOVAL_DELAY : Infinity;
   }

@@ -89,3 +89,19 @@ for (const sync of ["always", 5000, 120_000] as const) {
     ok(syncs <= 6 + 240_000 / (sync === "always" ? 1000 : sync), `${syncs} syncs`);
   });
 }
+
+test("with sync always, the confirmations of a slow backlog share their syncs", () => {
+  const h = new Harness({ confirm: "hub", sync: "always" }, 1, 1 << 20);
+  for (const body of numbers(1, 200)) h.publish("t.a", body);
+  h.advance(100);
+  const before = h.disk.counts.syncs;
+  const link = h.connect("t.a");
+  for (let i = 0; i < 100; i++) {
+    link.window = 1;
+    h.spool.run();
+    h.confirm();
+    h.advance(100);
+  }
+  const syncs = h.disk.counts.syncs - before;
+  ok(h.spool.queue.count < 160 && syncs <= 8, `${h.spool.queue.count} left after ${syncs} syncs`);
+});
