@@ -1,10 +1,19 @@
 /** A server reports and counts the runs that ended without a stop. */
 import { deepEqual, equal, match } from "node:assert/strict";
-import { readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Status } from "../../../src/fleet/contract/status.ts";
 import { type StartOptions, startServer } from "../../../src/server/index.ts";
+import { RunRecord } from "../../../src/server/node/files/run-record.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { fleetHub } from "../fleet/hub.ts";
@@ -32,8 +41,9 @@ async function run(options: StartOptions, crashIn?: string): Promise<[number, st
 
 for (const store of ["a spool", "streams"])
   test(`a server with ${store} counts each unclean stop once, and keeps the count`, async () => {
-    const dir = directory();
-    const options = store === "streams" ? { jetstream: { storeDir: dir } } : withSpool(dir);
+    const storeDir = directory();
+    const dir = join(storeDir, store === "streams" ? "jetstream" : "spool");
+    const options = store === "streams" ? { jetstream: { storeDir } } : withSpool(dir);
     deepEqual(await run(options), [0, ""]);
     deepEqual(await run(options, dir), [0, ""]);
     equal((await run(options, dir))[0], 1);
@@ -54,10 +64,10 @@ test("the period begins one sync interval before the last write that survived", 
   );
 });
 
-test("with sync always nothing is missing, and a damaged record still counts", async () => {
+test("with sync always only messages in memory are lost, and a damaged record still counts", async () => {
   const dir = directory();
   await run(withSpool(dir, "always"), dir);
-  match((await run(withSpool(dir)))[1], /none is missing/);
+  match((await run(withSpool(dir)))[1], /on disk had synced all.*in memory are lost/);
   writeFileSync(join(dir, "running.json"), '{"vers');
   equal((await run(withSpool(dir)))[0], 2);
 });
@@ -73,11 +83,61 @@ test("a second server that fails to start on the same store counts nothing", asy
 test("a device's status has the count, and no problem", async (t) => {
   const { hub, device } = await fleetHub(t);
   const storeDir = directory();
-  writeFileSync(join(storeDir, "running.json"), VERSION_1);
+  mkdirSync(join(storeDir, "fleet"));
+  writeFileSync(join(storeDir, "fleet/running.json"), VERSION_1);
   const text = new Promise<string>((resolve) =>
     hub.subscribe("fleet.status.pump", (message) => resolve(message.string())),
   );
   await device({ storeDir });
   const { unclean_stops, problem } = JSON.parse(await text) as Status;
   deepEqual([unclean_stops, problem], [7, undefined]);
+});
+
+test("the record is in the spool's directory if nothing creates store_dir", async () => {
+  const [dir, storeDir] = [directory(), join(directory(), "unused")];
+  await run({ ...withSpool(dir), storeDir }, dir);
+  equal((await run({ ...withSpool(dir), storeDir }))[0], 1);
+  equal(existsSync(storeDir), false);
+});
+
+test(
+  "the count stays right without room for a new file",
+  { skip: !existsSync("/dev/full") },
+  async () => {
+    const dir = directory();
+    writeFileSync(join(dir, "stopped.json"), VERSION_1);
+    for (const [crashIn, count] of [
+      [dir, 6],
+      [undefined, 7],
+      [undefined, 7],
+    ] as const) {
+      symlinkSync("/dev/full", join(dir, "running.json.part"));
+      equal((await run(withSpool(dir), crashIn))[0], count);
+    }
+  },
+);
+
+test("a server that starts while its predecessor stops counts nothing", async () => {
+  const first = await startServer(withSpool(directory()));
+  const next = new RunRecord({ options: first.inner.options, log() {} });
+  next.read();
+  await first.stop();
+  next.write();
+  equal(next.uncleanStops, 0);
+});
+
+test("a reload that moves the stores keeps the count and leaves no record behind", async () => {
+  const [from, to] = [directory(), directory()];
+  const fleetIn = (dir: string): StartOptions => ({
+    leafnodes: { remotes: [{ url: `nats://pump:p@127.0.0.1:${closedPort}`, fleet: { dir } }] },
+  });
+  writeFileSync(join(from, "stopped.json"), VERSION_1);
+  const server = await startServer(fleetIn(from));
+  await server.reload(fleetIn(to));
+  await server.stop();
+  deepEqual(
+    readdirSync(from).filter((name) => name.endsWith(".json")),
+    [],
+  );
+  deepEqual(await run(fleetIn(to)), [6, ""]);
 });

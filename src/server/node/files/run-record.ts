@@ -2,7 +2,19 @@
  * Notices that the last run of a server ended without a stop, as in a power cut. A file exists while a
  * server with stored messages runs. docs/formats.md describes it.
  */
-import { existsSync, lstatSync, readdirSync, readFileSync, renameSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { type Options, queueDirectory, spoolDirectory } from "../../../config/index.ts";
 import {
@@ -13,9 +25,10 @@ import {
   type Millis,
 } from "../../../core/index.ts";
 import { date } from "../../../leaf/runtime/clock.ts";
+import { keepOwner } from "../../../storage/node/ownership.ts";
 import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
-import { removeDurably, syncDirectorySync } from "./durable-folders.ts";
+import { removeDurably, syncDescriptor, syncDirectorySync } from "./durable-folders.ts";
 
 const [RUNNING, STOPPED] = ["running.json", "stopped.json"];
 const VERSION = 1;
@@ -50,7 +63,9 @@ export class RunRecord {
   /** Reads the last run's record. Call it before recovery changes the files. */
   read(): void {
     const { options } = this.#server;
-    const directory = (this.#directory = directoryOf(options));
+    const directory = (this.#directory = directoriesOf(options).find(hasRecord) ?? "");
+    this.#report = null;
+    this.uncleanStops = 0;
     if (directory === "") return;
     const folders = storesOf(options).map(({ folder }) => folder);
     const last = readRun(join(directory, RUNNING));
@@ -62,8 +77,10 @@ export class RunRecord {
 
   /** Call it once the stores are locked, and after each reload. */
   write(): void {
-    if (this.#directory === "") this.read();
-    else this.#follow(directoryOf(this.#server.options));
+    // The last run may still have been stopping during `read`.
+    const hasStopped = this.#report !== null && !existsSync(join(this.#directory, RUNNING));
+    if (this.#directory === "" || hasStopped) this.read();
+    this.#follow(directoriesOf(this.#server.options).find((path) => existsSync(path)));
     if (!existsSync(this.#directory)) return;
     if (this.#report !== null) this.#server.log("warn", "", this.#report);
     this.#report = null;
@@ -74,17 +91,17 @@ export class RunRecord {
     if (sync === this.#written?.sync) return;
     const started = (this.#started ||= Math.floor(date()));
     const run = { version: VERSION, unclean_stops: this.uncleanStops, started, sync };
-    this.#written = run;
     this.#change((path) => {
       // This start may have created the directory.
       syncDirectorySync(dirname(this.#directory));
-      writeAtomicallySync(path, `${JSON.stringify(run)}\n`, { keepsOwner: true });
+      writeRun(path, run);
+      this.#written = run;
     });
   }
 
   /** Call it when the stores are closed. It writes no data, so that it works on a full disk. */
   stopped(): void {
-    if (this.#written === null) return;
+    if (this.#started === 0) return;
     this.#change((path) => {
       if (!existsSync(path)) return;
       if (this.uncleanStops === 0) return removeDurably(path);
@@ -93,10 +110,14 @@ export class RunRecord {
     });
   }
 
-  /** A reload may have moved the stores. */
-  #follow(directory: string): void {
-    if (directory === this.#directory || !existsSync(directory)) return;
-    this.#change((path) => removeDurably(path, { force: true }));
+  /** Moves the record to the stores' directory, and leaves no file in the former one. */
+  #follow(directory = this.#directory): void {
+    if (directory === this.#directory) return;
+    if (this.#directory !== "")
+      this.#change((path) => {
+        rmSync(join(this.#directory, STOPPED), { force: true });
+        removeDurably(path, { force: true });
+      });
     this.#directory = directory;
     this.#written = null;
   }
@@ -112,10 +133,33 @@ export class RunRecord {
   }
 }
 
-/** "" without stored messages, and for a relative path whose working directory has been deleted. */
-function directoryOf(options: Options): string {
-  const [first] = storesOf(options);
-  return first ? querySystem(() => resolve(options.storeDir ?? first.folder), "") : "";
+/** The places for the record, best first. A relative path is omitted if the working directory is gone. */
+function directoriesOf(options: Options): string[] {
+  return storesOf(options).flatMap(({ folder }) => querySystem(() => [resolve(folder)], []));
+}
+
+const hasRecord = (directory: string): boolean =>
+  [RUNNING, STOPPED].some((name) => existsSync(join(directory, name)));
+
+/** On a full disk it overwrites the last record, or leaves an empty file, which also marks a run. */
+function writeRun(path: string, run: Run): void {
+  const text = `${JSON.stringify(run)}\n`;
+  try {
+    writeAtomicallySync(path, text, { keepsOwner: true });
+  } catch {
+    rmSync(`${path}.part`, { force: true });
+    const stopped = join(dirname(path), STOPPED);
+    if (!existsSync(path) && existsSync(stopped)) renameSync(stopped, path);
+    const fd = openSync(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+    try {
+      keepOwner(path);
+      syncDirectorySync(dirname(path));
+      writeFileSync(fd, text.padEnd(fstatSync(fd).size));
+      syncDescriptor(fd);
+    } finally {
+      closeSync(fd);
+    }
+  }
 }
 
 /** The folders that hold messages. A command queue syncs what it has confirmed. */
@@ -127,11 +171,11 @@ function storesOf({
   const spools = [...leafnodes.remotes.map(({ spool }) => spool), ...leafnodes.spools];
   const streams = jetstream.enabled && storeDir !== null ? join(storeDir, "jetstream") : "";
   return [
+    { folder: streams, sync: jetstream.syncInterval },
     ...spools.flatMap((spool) =>
       spool?.store === "file" ? { folder: spoolDirectory(spool, storeDir), sync: spool.sync } : [],
     ),
     ...leafnodes.remotes.map(({ fleet }) => ({ folder: queueDirectory(fleet, storeDir), sync: 0 })),
-    { folder: streams, sync: jetstream.syncInterval },
   ].filter(({ folder }) => folder !== "");
 }
 
@@ -147,7 +191,8 @@ function readRun(path: string): Run | null {
 /** The time of the stop is unknown, but it lies between the last surviving write and now. */
 function lossOf(last: Run | null, folders: readonly string[]): string {
   if (last === null) return "If the power failed, the messages since its last sync may be missing";
-  if (last.sync === 0) return "All acknowledged messages were synced, so none is missing";
+  if (last.sync === 0)
+    return "The stores on disk had synced all acknowledged messages. Any messages in memory are lost";
   const from = Math.max(last.started, lastWriteIn(folders) - last.sync);
   const period =
     from < date()
