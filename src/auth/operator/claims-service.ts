@@ -91,6 +91,14 @@ export class ClaimsService {
     }
   }
 
+  /** Replaces the reply to an update whose JWT could not be synced. Null for any other request. */
+  syncFailed(subject: string, fault: string): readonly ClaimsReply[] | null {
+    const account = subject === UPDATE ? "" : NAMED_UPDATE.exec(subject)?.[1];
+    return account === undefined
+      ? null
+      : [this.#status(account, "jwt update resulted in error", fault)];
+  }
+
   #store(): JwtStore | null {
     const { resolver } = this.#accounts;
     return resolver instanceof StoreResolver ? resolver.jwts : null;

@@ -19,6 +19,13 @@ export interface JwtFiles {
   /** With `isRepeatable`, the call need not wait for the disk, because a lost change would happen again. */
   write(account: string, jwt: string, isRepeatable?: boolean): void;
   remove(account: string, isRepeatable?: boolean): void;
+  /**
+   * Runs `work`, whose writes are synced in the background. Returns null if nothing waits for a
+   * sync. Otherwise it resolves after the syncs, with an error text or null.
+   */
+  deferSyncs?(work: () => void): Promise<string | null> | null;
+  /** Completes the deferred syncs at once. */
+  flush?(): void;
   /** Renames to `<account>.jwt.deleted`. */
   setAside(account: string): void;
   /** The `.deleted` files. Each holds the request that deleted its account, or else the last JWT. */
@@ -96,6 +103,10 @@ export class JwtStore {
 
   get options(): JwtStoreOptions {
     return this.#options;
+  }
+
+  get syncs(): Pick<JwtFiles, "deferSyncs" | "flush"> {
+    return this.#files;
   }
 
   get size(): number {

@@ -71,11 +71,13 @@ export class ClaimsResponder {
     const store = this.#store;
     if (store === null) return;
     this.#listen(link, `${this.#inbox}.lookup.*`, "", ({ subject, payload }) => {
-      this.#lookups.get(subject)?.(textOf(payload));
+      this.#storing(() => this.#lookups.get(subject)?.(textOf(payload)));
     });
     this.#every(EXPIRE_EVERY, () => store.expire());
     if (interval === null) return;
-    this.#listen(link, `${this.#inbox}.pack`, "", ({ payload }) => this.#merge(store, payload));
+    this.#listen(link, `${this.#inbox}.pack`, "", ({ payload }) =>
+      this.#storing(() => this.#merge(store, payload)),
+    );
     this.#every(interval, () => {
       this.#debug(`Checking store state: ${hex(store.hash())}`);
       this.#publish(utf8ToLatin1(PACK_SUBJECT), utf8ToLatin1(`${this.#inbox}.pack`), store.hash());
@@ -87,6 +89,7 @@ export class ClaimsResponder {
     for (const sub of this.#subscriptions) this.#host.engine.removeSubscription(sub);
     this.#subscriptions.length = 0;
     for (const answer of this.#lookups.values()) answer(null);
+    this.#store?.syncs.flush?.();
   }
 
   /**
@@ -147,9 +150,27 @@ export class ClaimsResponder {
   }
 
   #handle({ subject, reply, payload }: InternalMessage): void {
-    const replies = this.#service.handle(subject, payload);
-    if (reply === "") return;
-    for (const text of replies) this.#publish(reply, "", utf8Bytes(text));
+    let replies: readonly string[] = [];
+    this.#storing(
+      () => void (replies = this.#service.handle(subject, payload)),
+      (fault) => {
+        if (reply === "") return;
+        const failure = fault === null ? null : this.#service.syncFailed(subject, fault);
+        for (const text of failure ?? replies) this.#publish(reply, "", utf8Bytes(text));
+      },
+    );
+  }
+
+  /** Runs work that may store JWTs. Their syncs do not block clients, and `synced` follows them. */
+  #storing(work: () => void, synced?: (fault: string | null) => void): void {
+    const syncs = this.#store?.syncs;
+    if (syncs?.deferSyncs === undefined) work();
+    const pending = syncs?.deferSyncs?.(work) ?? null;
+    if (pending === null) return synced?.(null);
+    void pending.then((fault) => {
+      if (fault !== null) this.#host.log("error", null, `Cannot store an account JWT: ${fault}`);
+      if (this.#subscriptions.length > 0) onEngine(this.#host, () => synced?.(fault))();
+    });
   }
 
   #merge(store: JwtStore, payload: Uint8Array): void {

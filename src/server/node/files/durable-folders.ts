@@ -20,9 +20,14 @@ export function syncDescriptor(fd: number): void {
 }
 
 /** Makes the names in a directory durable, where the platform can. */
-export async function syncDirectory(path: string): Promise<void> {
+export const syncDirectory = (path: string): Promise<void> => syncPath(path, "r");
+
+/** Windows syncs a file only if it is open for writing. */
+export const syncFile = (path: string): Promise<void> => syncPath(path, "r+");
+
+async function syncPath(path: string, flags: string): Promise<void> {
   try {
-    const fd = openSync(path, "r");
+    const fd = openSync(path, flags);
     await promisify(fsync)(fd).finally(() => closeSync(fd));
   } catch (error) {
     if (!UNSUPPORTED.has(codeOf(error))) throw error;

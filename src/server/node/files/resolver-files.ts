@@ -10,11 +10,13 @@ import {
   statSync,
 } from "node:fs";
 import { open } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import type { JwtFiles } from "../../../auth/index.ts";
 import { keepOwner } from "../../../storage/node/ownership.ts";
 import { fileErrorText } from "../os-error.ts";
+import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
+import { BackgroundWrites, type PendingWrite } from "./background-writes.ts";
 import { removeDurably, syncDirectory, syncDirectorySync } from "./durable-folders.ts";
 
 const SUFFIX = ".jwt";
@@ -27,6 +29,9 @@ export class JwtDirectory implements JwtFiles {
   readonly #shared: string | null;
   /** The files that wait for their sync in the background. */
   readonly #unsynced = new Set<string>();
+  readonly #writes: BackgroundWrites;
+  /** During `deferSyncs`, the writes that its work has made or read. */
+  #awaited: Set<PendingWrite> | null = null;
 
   readonly tombstones = {
     list: (): readonly string[] => accountsIn(this.path, SUFFIX + DELETED),
@@ -38,6 +43,7 @@ export class JwtDirectory implements JwtFiles {
   /** Creates the directories if they are missing. */
   constructor(path: string, shared: string | null = null) {
     this.path = resolve(path);
+    this.#writes = new BackgroundWrites(this.path);
     for (const each of [this.path, ...(shared === null ? [] : [shared])]) {
       const fault = makeDirectory(each);
       if (fault !== null) throw new Error(fault);
@@ -48,12 +54,32 @@ export class JwtDirectory implements JwtFiles {
   }
 
   list(): readonly string[] {
-    if (this.#shared === null) return accountsIn(this.path);
-    return [...new Set([...accountsIn(this.path), ...accountsIn(this.#shared)])];
+    const pending = this.#writes.paths.map((file) => basename(file, SUFFIX));
+    const shared = this.#shared === null ? [] : accountsIn(this.#shared);
+    return [...new Set([...accountsIn(this.path), ...pending, ...shared])];
   }
 
   read(account: string): string | null {
-    return textOf(this.#file(account)) ?? this.#sharedText(account);
+    const pending = this.#writes.get(this.#file(account));
+    if (pending !== undefined) this.#awaited?.add(pending);
+    return pending?.text ?? textOf(this.#file(account)) ?? this.#sharedText(account);
+  }
+
+  deferSyncs(work: () => void): Promise<string | null> | null {
+    const awaited = (this.#awaited = new Set<PendingWrite>());
+    try {
+      work();
+    } finally {
+      this.#awaited = null;
+    }
+    if (awaited.size === 0) return null;
+    const all = Promise.all(Array.from(awaited, ({ done }) => done));
+    return all.then((faults) => faults.find((fault) => fault !== null) ?? null);
+  }
+
+  /** A write that fails here stays pending, and reports its error through `deferSyncs`. */
+  flush(): void {
+    for (const file of this.#writes.paths) querySystem(() => this.#writes.finish(file), undefined);
   }
 
   /** Writes atomically: readers see either the old JWT or the new one. */
@@ -63,6 +89,9 @@ export class JwtDirectory implements JwtFiles {
       return;
     }
     const file = this.#file(account);
+    if (this.#awaited !== null && !isRepeatable)
+      return void this.#awaited.add(this.#writes.add(file, jwt));
+    this.#writes.finish(file);
     writeAtomicallySync(file, jwt, { keepsOwner: true, syncs: isRepeatable ? "nothing" : "all" });
     if (isRepeatable && this.#unsynced.add(file).size === 1) void this.#syncInBackground();
   }
@@ -70,11 +99,13 @@ export class JwtDirectory implements JwtFiles {
   /** Never removes a file from the shared directory. */
   remove(account: string, isRepeatable = false): void {
     const file = this.#file(account);
+    this.#writes.finish(file);
     if (existsSync(file)) (isRepeatable ? rmSync : removeDurably)(file, { force: true });
   }
 
   setAside(account: string): void {
     const file = this.#file(account);
+    this.#writes.finish(file);
     if (this.#shared !== null && !existsSync(file)) return;
     renameSync(file, file + DELETED);
     syncDirectorySync(this.path);
