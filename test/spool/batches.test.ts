@@ -145,6 +145,23 @@ for (const [name, fault] of Object.entries(FAULTS))
     }
   });
 
+test("after a new link, only repeats go alone, so a later dropped message keeps its place", () => {
+  for (const offset of [1, 2, 50]) {
+    const { h, hub } = start(1000);
+    hub.connect(300);
+    while (hub.stream.size < 200) hub.run(20);
+    hub.step(Infinity, Infinity, 0);
+    hub.cut();
+    ok(h.spool.state.msgs > 1000 - hub.stream.size, "the probe will be a duplicate");
+    const dropped = String(hub.stream.size + offset);
+    let left = 1;
+    hub.drops = ({ body }) => body === dropped && left-- > 0;
+    hub.connect();
+    hub.run(30_000);
+    deepEqual(hub.stored, numbers(1, 1000));
+  }
+});
+
 test("a message that is dropped just after a new link is still stored", () => {
   const { hub } = start(1000);
   hub.connect(10);

@@ -54,8 +54,8 @@ export class BatchFilter {
   }
 
   /** The answer to this message will show whether similar ones are accepted. */
-  watch(seq: number, size: number, key: number): void {
-    if (this.#watched.size < MAX_WATCHED) this.#watched.set(seq, { key, size });
+  watch(seq: number, size: number, key: number, isProbe = false): void {
+    if (isProbe || this.#watched.size < MAX_WATCHED) this.#watched.set(seq, { key, size });
   }
 
   isWatching(seq: number): boolean {

@@ -79,6 +79,7 @@ export class Batches {
   #phase: Phase = "untried";
   #batch: Batch | null = null;
   #lastId = 0;
+  #lastProbe = 0;
   #rate = 0;
   /** A failed batch has probably stored the messages up to this sequence. They go before the probe. */
   #lastTaken = 0;
@@ -135,6 +136,7 @@ export class Batches {
     if (!isEligible || !(isPlanned || this.#isProven(record, key))) {
       this.abandon();
       if (this.#batch !== null) return "wait";
+      if (isEligible && this.#followsRepeats(seq)) return this.#probe(record, key, end);
       // Without a probe, a whole round trip of messages of the new size would go alone.
       if (
         isEligible &&
@@ -244,6 +246,12 @@ export class Batches {
     return record.seq > this.#lane.lastUnconfirmed && this.#filter.accepts(record, key);
   }
 
+  /** Whether the repeats have ended without a newly stored message, so that another probe is due. */
+  #followsRepeats(seq: number): boolean {
+    const last = Math.max(this.lastRepeat, this.#lane.lastUnconfirmed);
+    return this.#filter.isEmpty && this.#lastProbe <= last && seq > last;
+  }
+
   #roleAhead(record: SpoolRecord): Role {
     if (!this.#owner.hub.isWanted(record, this.#peer) || this.#owner.hub.decide(record) !== BY_ACK)
       return "unrelated";
@@ -256,7 +264,8 @@ export class Batches {
     const isShort = seq > this.lastRepeat && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
     if (isShort || seq <= this.#lastTaken) return null;
     this.#phase = "probing";
-    this.#filter.watch(seq, size, key);
+    this.#lastProbe = seq;
+    this.#filter.watch(seq, size, key, true);
     const batch = (this.#batch = new Batch(seq, 1, seq, this.#peer.position, this.#owner.hub.now));
     batch.count = 1;
     batch.isClosed = true;
