@@ -32,8 +32,11 @@ export interface AddressStore {
     attempt: { readonly url: ServerUrl; readonly checkedName: string },
     isFromClearText: boolean,
   ): void;
-  /** A link has come up at a configured URL. Forgets the address unless that hub advertises it. */
-  review(remote: LeafRemoteOptions, advertised: readonly string[], hasTls: boolean): void;
+  /**
+   * A link has come up at a configured URL. Forgets the address unless that hub advertises it. If the
+   * link has TLS, `checkedName` is not empty, and the address requires TLS from now on.
+   */
+  review(remote: LeafRemoteOptions, advertised: readonly string[], checkedName: string): void;
 }
 
 export interface RemoteHost extends HandshakeHost {

@@ -305,10 +305,10 @@ export class Remote extends RemoteHistory {
     const store = this.#host.advertised;
     if (!this.options.urls.some((url) => isSameAddress(url, attempt.url)))
       return store?.keep(this, attempt, this.#isFromClearText);
-    const advertised = leaf ? [...leaf.hubUrls, ...leaf.hubWebSocketUrls] : [];
+    const advertised = (isWebSocketUrl(attempt.url) ? leaf?.hubWebSocketUrls : leaf?.hubUrls) ?? [];
     if (advertised.length === 0) this.#dialling.addresses.urls.forgetDiscovered();
     this.#isFromClearText = attempt.checkedName === "";
-    store?.review(this.options, advertised, !this.#isFromClearText);
+    store?.review(this.options, advertised, attempt.checkedName);
   }
 
   #recallAddress(): void {

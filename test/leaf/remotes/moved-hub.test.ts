@@ -234,3 +234,48 @@ test("a remote with a tls block uses no stored address from clear text", async (
     deepEqual(portsOf(server), [1, 2, 3], "without the block");
   }
 });
+
+test("an address from clear text requires TLS once the hub advertises it inside TLS", async (t) => {
+  const issuer = issue({ subject: "/CN=ca" });
+  const certificate = saved(issue({ subject: "/CN=hub", altNames: ["IP:127.0.0.1"], issuer }));
+  const { server: hub } = await start(t, {
+    leafnodes: { port: -1, advertise: "127.0.0.1:3", tls: { ...certificate, ...PATIENT } },
+  });
+  const url = `nats://127.0.0.1:${new URL(hub.leafUrl).port}`;
+  const storeDir = storeWith(VERSION_1.replace(URLS.join(" "), url));
+  const remote = { urls: [url], tls: { caFile: saved(issuer).certFile, ...PATIENT } };
+  const { server: device } = await start(t, offline(storeDir, { ...remote, disabled: false }));
+  await linked(device);
+  await device.stop();
+  const { server: restarted } = await start(t, offline(storeDir, remote));
+  equal(portsOf(restarted)?.at(-1), 3);
+  match(readFileSync(join(storeDir, "advertised.json"), "utf8"), /"tls_name":"127.0.0.1"/);
+});
+
+for (const scheme of ["ws", "nats"]) {
+  test(`a running ${scheme}:// remote forgets its addresses at a hub that advertises only the other kind`, async (t) => {
+    const [ws = 0, tcp = 0, route = 0] = await reservePorts(3);
+    // Only a cluster advertises WebSocket addresses.
+    await start(t, { cluster: { name: "c", port: route } });
+    const cluster = { name: "c", port: -1, routes: [`nats://127.0.0.1:${route}`] };
+    const hubFor = async (isWebSocket: boolean) => {
+      const advertise = "127.0.0.1:3";
+      const { server } = await start(t, {
+        websocket: { port: ws, noTls: true, advertise },
+        leafnodes: { port: tcp, ...(isWebSocket ? { noAdvertise: true } : { advertise }) },
+        ...(isWebSocket && { cluster }),
+      });
+      const nc = await server.connect();
+      await until("the route", () => !isWebSocket || nc.info?.connect_urls?.length === 2);
+      await nc.close();
+      return server;
+    };
+    const former = await hubFor(scheme === "ws");
+    const remotes = [{ url: `${scheme}://127.0.0.1:${scheme === "ws" ? ws : tcp}` }];
+    const { server: device } = await start(t, { leafnodes: { reconnect: 20, remotes } });
+    await until("the advertised address", () => portsOf(device)?.includes(3) === true);
+    await former.stop();
+    await hubFor(scheme !== "ws");
+    await until("the new hub", () => portsOf(device)?.length === 1);
+  });
+}

@@ -77,12 +77,14 @@ export class AdvertisedAddresses implements AddressStore {
     });
   }
 
-  review(remote: LeafRemoteOptions, advertised: readonly string[], hasTls: boolean): void {
-    const isConfirmed = (entry: Entry): boolean =>
-      advertised.includes(joinHostPort(entry.host, entry.port)) &&
-      !(hasTls && isFromClearText(entry));
+  review(remote: LeafRemoteOptions, advertised: readonly string[], checkedName: string): void {
+    const reviewed = (entry: Entry): Entry | [] => {
+      if (!advertised.includes(joinHostPort(entry.host, entry.port))) return [];
+      if (checkedName === "" || !isFromClearText(entry)) return entry;
+      return { ...entry, tls_name: checkedName, from_clear_text: false };
+    };
     this.#change(this.#pathFor(remote), (entries) =>
-      entries.filter((entry) => !isOf(entry, remote) || isConfirmed(entry)),
+      entries.flatMap((entry) => (isOf(entry, remote) ? reviewed(entry) : entry)),
     );
   }
 
