@@ -10,6 +10,8 @@ import { Proof } from "./proof.ts";
 const POLL_INTERVAL: Millis = 50;
 /** Each proof costs a login, so the pause doubles while proofs stay undecided. */
 const [MIN_PAUSE, MAX_PAUSE]: readonly [Millis, Millis] = [250, 3_600_000];
+/** The status reports a change from its third undecided proof on, because one outage is no problem. */
+const REPORTED_PAUSE: Millis = 4 * MIN_PAUSE;
 const MAX_REASON = 1000;
 
 /** In `counting`, the attempt is being synced, so that a change that crashes the server is not repeated forever. */
@@ -24,6 +26,7 @@ type State =
     };
 
 export class ConfigChanges implements ServerRequests {
+  delay = "";
   readonly #device: Device;
   readonly #config: ConfigHost;
   readonly #timer: Timer;
@@ -142,6 +145,7 @@ export class ConfigChanges implements ServerRequests {
     else if (queue.attempts.get(command) === command.request?.attempts)
       return this.#answer(command, `${reason} in its last attempt, and a later change is waiting`);
     this.#retry = { at: host.now() + pause, pause: Math.min(2 * pause, MAX_PAUSE) };
+    if (pause >= REPORTED_PAUSE) this.delay = reason;
     this.#log("notice", command, `will be tried again, because ${reason}`);
   }
 
@@ -153,15 +157,17 @@ export class ConfigChanges implements ServerRequests {
       ? `serial ${this.#config.serial} is in use`
       : printable(withoutSeeds(failure).trim().replaceAll("\n", "; ")).slice(0, MAX_REASON);
     const { header } = isDone ? resultOf("done") : resultOf("failed", "change refused");
-    // The status comes first, so that the fleet's list is up to date when the office has the answer.
-    if (isDone) this.#device.report();
-    this.#device.queue.answer(command.seq, { header, payload: utf8Bytes(text) });
+    const hasNewStatus = isDone || this.delay !== "";
     this.#forget(command);
+    // The status comes first, so that the fleet's list is up to date when the office has the answer.
+    if (hasNewStatus) this.#device.report();
+    this.#device.queue.answer(command.seq, { header, payload: utf8Bytes(text) });
     this.#log(isDone ? "notice" : "warn", command, `${isDone ? "is done" : "has failed"}: ${text}`);
   }
 
   #forget(command: Command): void {
     this.#waiting.delete(command);
+    this.delay = "";
     this.#retry = { at: 0, pause: MIN_PAUSE };
   }
 

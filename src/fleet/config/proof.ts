@@ -31,6 +31,7 @@ type Step =
 type TrialStep = "loggingIn" | "findingConsumer" | "reporting" | "listening";
 
 const NO_RECEIPT: Verdict = { kind: "undecided", reason: "the hub sent no receipt for a status" };
+const NO_INBOX: Verdict = { kind: "undecided", reason: "the login may not receive receipts" };
 
 export class Proof {
   readonly #device: Device;
@@ -59,6 +60,7 @@ export class Proof {
     const [address] = list;
     if (address === undefined) return { kind: "passed" };
     if (this.#device.hub !== this.#hub) return { kind: "undecided", reason: "the link ended" };
+    if (!this.#hub.hasInbox) return NO_INBOX;
     const isLate = this.#device.host.now() >= this.#deadline;
     const needsReceipt = step.name === "reporting" || step.name === "confirming";
     if (needsReceipt && this.#hub.lastReceipt === this.#earlierReceipt)

@@ -83,6 +83,8 @@ const HUB_REMEDIES: Readonly<Record<HubProblemCode, string>> = {
 
 /** Programs may switch over `ProblemCode` exhaustively, so each problem since 0.5.0 is a `subcode`. */
 const LATER_DEVICE_REMEDIES = {
+  change_waiting:
+    'Run "frond fleet init", and check that its login may receive receipts and open a second link',
   wrong_clock: "Let the device reach an NTP server, or check the hub's clock",
 };
 
@@ -152,6 +154,7 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   consumer_settings: "The device's consumer has the wrong settings",
   unreadable_status: "The last message on the device's status subject is not a valid status",
   other: "The device reports a problem without a code that this release knows",
+  change_waiting: "The proof of a configuration change has ended three times without a result",
   wrong_clock: "The device's spool has `timestamp`, and has found that the device's clock is wrong",
   stream_full:
     "A stream of the fleet has used 80 % of a limit. The text names the devices that use most",

@@ -22,6 +22,8 @@ const PROMPT_TIME_REQUESTS = 3;
 
 /** Handles the requests that the server answers itself, and that no subscriber gets. */
 export interface ServerRequests {
+  /** Why the oldest request stays undecided, or "". */
+  readonly delay: string;
   takes(command: Command): boolean;
   add(command: Command): void;
   /** Called when a link comes up, and every few seconds. */
@@ -91,6 +93,10 @@ export class Device implements HubLinkOwner {
 
   get problems(): DeviceProblem[] {
     return this.#problems.list(this.hub);
+  }
+
+  get changeDelay(): string {
+    return this.#serverRequests?.delay ?? "";
   }
 
   /** Call `connect` afterwards if the link is up. */

@@ -51,6 +51,11 @@ function wrongClock(server: FleetServer, { identity }: Remote): { code: string; 
   return fault ? [{ code: "wrong_clock", text: `has a clock that is ${fault}: it needs NTP` }] : [];
 }
 
+function waitingChange({ changeDelay }: Device): { code: string; text: string }[] {
+  const text = `cannot finish a configuration change, because ${changeDelay}`;
+  return changeDelay === "" ? [] : [{ code: "change_waiting", text }];
+}
+
 export function deviceStatus(
   server: FleetServer,
   remote: Remote,
@@ -72,6 +77,7 @@ export function deviceStatus(
     ...device.problems,
     ...deniedReadings(device, remote, now),
     ...spools.flatMap((one) => problemsOf(one, device, now)),
+    ...waitingChange(device),
     ...wrongClock(server, remote),
   ]
     .slice(0, MAX_PROBLEMS)

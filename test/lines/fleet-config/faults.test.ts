@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { MINUTE, SECOND } from "../fleet-site.ts";
+import { finished, MINUTE, SECOND } from "../fleet-site.ts";
 import { run } from "../virtual-time.ts";
 import { watchWrites } from "./files.ts";
 import { configText, ManagedSite, OTHER_KEY, sign, SPOOL } from "./site.ts";
@@ -100,12 +100,18 @@ test("a change whose proof ends the link is tried ever less often, and gives way
   await managed.send("unsigned");
   await run(20 * MINUTE);
   ok(tries > 3 && tries < 20, `${tries} tries`);
+  const problem = async () =>
+    (await finished(site.manager.list())).devices[0]?.problems.find(
+      ({ subcode }) => subcode === "change_waiting",
+    );
+  match((await problem())?.text ?? "", /configuration change, because the link ended/);
   site.subscribe();
   site.send("valve", "close");
   deepEqual(await site.received(1), ["valve close"]);
   const second = await managed.send(MOVE);
   match(await managed.outcome(first), /^failed: the link ended .* later change/);
   await hasMoved(managed, second);
+  equal(await problem(), undefined);
 });
 
 test("a committed change stays through an outage and a restart", async (t) => {
@@ -205,4 +211,25 @@ test("a backlog that outgrows a new limit during the proof stops the change", as
   await managed.proving();
   for (let i = 0; i < 11; i++) managed.site.program.publish("telemetry.pump.level", `${i}`);
   match(await managed.outcome(id), /^failed: .*max_msgs/);
+});
+
+test("a link that may not receive receipts makes no second login, and reports the reason", async (t) => {
+  const managed = await ManagedSite.online(t, {}, { remote: 'deny_imports: ["_INBOX.>"]' });
+  let logins = 0;
+  managed.routes.set("new", () => Promise.reject(new Error(`login ${++logins}`)));
+  await managed.send(MOVE);
+  await run(20 * MINUTE);
+  const [row] = (await finished(managed.site.manager.list())).devices;
+  match(row?.problems.map(({ text }) => text).join() ?? "", /may not receive receipts/);
+  equal(logins, 0);
+});
+
+test("a change may raise a limit that the backlog still exceeds with discard: new", async (t) => {
+  const managed = await ManagedSite.online(t);
+  const limited = (limit: number) => ({ spool: `${SPOOL}, discard: new, max_msgs: ${limit}` });
+  for (let i = 0; i < 30; i++) managed.site.program.publish("telemetry.pump.level", `${i}`);
+  await run(SECOND);
+  managed.files = { ...managed.files, "device.conf": configText(limited(10)) };
+  await managed.reload();
+  await managed.accepts(sign(1, limited(20)));
 });

@@ -107,7 +107,8 @@ export function backlogFault(
 ): string | undefined {
   // Even with `discard: new`, an urgent message evicts others until it fits.
   const exceeds = (amount: number, limit: "maxMsgs" | "maxBytes"): boolean =>
-    amount > (next[limit] || Infinity) && (next.discard === "old" || next[limit] !== old[limit]);
+    amount > (next[limit] || Infinity) &&
+    (next.discard === "old" || next[limit] < (old[limit] || Infinity));
   const [isWaiting, safeAge] = [msgs > inFlight, 2 * oldestAge + AGE_MARGIN];
   const discards = {
     max_msgs: exceeds(msgs, "maxMsgs"),
