@@ -38,7 +38,8 @@ export const CODES = {
 
 const NO_JETSTREAM =
   "The login's account needs JetStream: frond auth account edit ACCOUNT --jetstream";
-const PRUNE = 'Make room with "frond fleet prune" or its --results, or raise the limit';
+const PRUNE =
+  'Make room with "frond fleet prune" or its --results and --include-open, or raise the limit';
 const MEMBER_DOWN = "A member of the hub's cluster that this needs may be down";
 
 const ADVICE: ReadonlyMap<number, string> = new Map([

@@ -1,9 +1,10 @@
 /** Deletes the commands that devices have taken and, if asked, old results. */
-import { COMMANDS_STREAM, RESULTS_STREAM } from "../contract/names.ts";
+import { headers } from "@nats-io/transport-node";
+import { COMMANDS_STREAM, RESULTS_STREAM, resultSubject } from "../contract/names.ts";
 import { clockOf, CODES, hasCode, isFull, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { readConsumers } from "./consumers.ts";
 import { badArgument, cannot } from "./errors.ts";
-import { compactResults, type Cutoff } from "./history/compact.ts";
+import { compactResults, type Cutoff, hasOpenResults } from "./history/compact.ts";
 import { History } from "./history/history.ts";
 import { TakenCommands } from "./history/taken.ts";
 import { readAccount } from "./hub-checks.ts";
@@ -12,12 +13,14 @@ import { type Command, scanCommands } from "./requests/commands.ts";
 import { journalOf, type Note, writeNotes } from "./requests/records.ts";
 import { accountUse, NEARLY_FULL, streamShare } from "./storage-use.ts";
 
+const PROBE_SUBJECT = resultSubject("frond/", "probe");
+
 export interface PruneOptions {
   /** Also deletes the results of requests that ended everywhere this many milliseconds ago. Their IDs become free. */
   readonly results?: number | undefined;
   /**
    * With `results`, also deletes the old answers of requests that are still open at another device.
-   * By default that happens only if their stream or the account is nearly full.
+   * By default that happens only if their stream or the account is nearly full, or the hub has no room.
    */
   readonly includeOpen?: boolean | undefined;
 }
@@ -30,6 +33,8 @@ export interface PruneReport {
   readonly forgotten: number;
   /** The number of deleted results whose ID is still open at another device. Their states remain. */
   readonly summarized?: number;
+  /** The number of old results that were kept because their ID is still open. `includeOpen` deletes them. */
+  readonly spared?: number;
   /** What could not be learned, in sentences. The commands of those devices were kept. */
   readonly gaps: string[];
 }
@@ -74,21 +79,32 @@ export async function prune(
     () => [],
     (error: unknown) => (isFull(error) ? notes : cannot("record the requests")(error)),
   );
+  // This comes before any deletion, which could take a full hub just below its limit.
+  const deletesOpen =
+    includeOpen ??
+    (held.length > 0 ||
+      (age !== undefined &&
+        hasOpenResults(history, cutoff, taken.keptIds) &&
+        (await needsRoom(api, latest, results))));
   const seqs = new Set(held.map(({ seq }) => seq));
   let deleted = await taken.delete(seqs);
   for (const { id } of held) taken.keptIds.add(id);
   await history.update();
-  const { forgotten = 0, summarized = 0 } =
-    age === undefined
-      ? {}
-      : await compactResults(api, history, cutoff, {
-          storedIds: taken.keptIds,
-          includeOpen: includeOpen ?? (held.length > 0 || (await needsRoom(api, latest, results))),
-        });
+  const {
+    forgotten = 0,
+    summarized = 0,
+    spared = 0,
+  } = age === undefined
+    ? {}
+    : await compactResults(api, history, cutoff, {
+        storedIds: taken.keptIds,
+        includeOpen: deletesOpen,
+      });
   const rest = held.length === 0 ? 0 : await recordAndDelete(api, held, () => taken.delete());
   deleted += rest ?? 0;
   const kept = taken.kept + (rest === null ? seqs.size : 0);
-  return { deleted, kept, forgotten, ...(summarized > 0 && { summarized }), gaps };
+  const open = { ...(summarized > 0 && { summarized }), ...(spared > 0 && { spared }) };
+  return { deleted, kept, forgotten, ...open, gaps };
 }
 
 /** A journal shows that an earlier run has met a full stream, and has not finished. */
@@ -99,5 +115,7 @@ async function needsRoom(
 ): Promise<boolean> {
   if (streamShare(results) >= NEARLY_FULL || journalOf(commands).length > 0) return true;
   const account = await readAccount(api);
-  return account !== null && accountUse(account, results.config.num_replicas).share >= NEARLY_FULL;
+  if (account && accountUse(account, results.config.num_replicas).share >= NEARLY_FULL) return true;
+  // An account cannot read the server's own limit, so only a write shows that it is reached.
+  return api.publish(PROBE_SUBJECT, "", headers()).then(() => false, isFull);
 }

@@ -6,7 +6,14 @@ import { inParallel } from "../../../src/fleet/manager/api.ts";
 import { RequestLists } from "../../../src/fleet/manager/history/lists.ts";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import { journalOf } from "../../../src/fleet/manager/requests/records.ts";
-import { frondServer, natsServer, natsServer210, skipWithout, until } from "../servers.ts";
+import {
+  frondServer,
+  natsServer,
+  natsServer210,
+  ServerUnderTest,
+  skipWithout,
+  until,
+} from "../servers.ts";
 import { Office, startHub } from "./office.ts";
 
 const CASES: { title: string; limits: string; run: (office: Office) => Promise<void> }[] = [];
@@ -115,7 +122,10 @@ below(
     await o.answer("a", "after");
     const answer = async () =>
       (await o.has("x", { a: "done", b: "failed", c: "waiting" }))[1]?.answer;
-    equal((await o.fleet.prune({ results: 0 })).forgotten, 3);
+    const progress = new Map<string, number>();
+    o.fleet.api.onProgress = (step, share) => void progress.set(step, share);
+    const { forgotten, spared } = await o.fleet.prune({ results: 0 });
+    deepEqual([forgotten, spared, progress.get("Deleting results")], [3, 2, 1]);
     for (const id of ["before", "y", "after"])
       await rejects(o.fleet.results(id), { code: "NO_REQUEST" });
     await o.fleet.prune({ results: 86_400_000, includeOpen: true });
@@ -302,6 +312,25 @@ for (const [kind, size] of [
           ),
         ),
       );
+    },
+  );
+}
+
+for (const kind of [frondServer, natsServer]) {
+  test(
+    `prune frees a ${kind.name} at its max_file_store`,
+    { skip: skipWithout(kind) },
+    async (t) => {
+      const config = 'listen: "127.0.0.1:-1", jetstream { store_dir: js, max_file_store: 200KB }';
+      const hub = await ServerUnderTest.start(t, kind, config);
+      const o = await Office.open(t, `127.0.0.1:${await hub.clientPort()}`);
+      await ask(o, "x");
+      for (const size of [20_000, 500, 0])
+        while (await o.answer("a", "x", "x".repeat(size)).catch(() => 0));
+      await rejects(o.fleet.request("a", "valve"));
+      equal((await o.fleet.prune({ results: 0 })).summarized, 2);
+      await o.has("x", { a: "done", b: "failed", c: "waiting" });
+      deepEqual((await o.fleet.request("a", "valve")).sent, ["a"]);
     },
   );
 }

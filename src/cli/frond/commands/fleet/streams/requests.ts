@@ -243,7 +243,7 @@ export function cancel(to: Target, id: string, flags: ResultFlags): Promise<void
 
 export function prune(to: Target, flags: PruneOptions): Promise<void> {
   return withManager(to, async (fleet) => {
-    const { deleted, kept, forgotten, summarized, gaps } = await withProgress(
+    const { deleted, kept, forgotten, summarized, spared, gaps } = await withProgress(
       fleet,
       fleet.prune(flags),
     );
@@ -253,6 +253,10 @@ export function prune(to: Target, flags: PruneOptions): Promise<void> {
     if (flags.results !== undefined)
       outLine(
         `Deleted the results of ${counted(forgotten, "request")}${summarized ? `, and ${counted(summarized, "result")} of requests that are still open elsewhere` : ""}`,
+      );
+    if (spared !== undefined)
+      outLine(
+        `Kept ${counted(spared, "old result")} of open requests, which --include-open deletes`,
       );
     if (gaps.length > 0) throw new CliError(gaps.join("; "));
   });
