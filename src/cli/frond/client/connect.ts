@@ -263,7 +263,8 @@ function requiredTls(settings: ContextSettings, list: readonly URL[]): TlsOption
   const wanted = [...serverList(settings.url), ...list].some((url) =>
     /^(?:tls|wss):$/.test(url.protocol),
   );
-  return wanted || Object.keys(tls).length > 0 ? tls : undefined;
+  const hasFlag = settings.cert !== "" || settings.key !== "" || Object.keys(tls).length > 0;
+  return wanted || hasFlag ? tls : undefined;
 }
 
 /** Creates WebSockets with the context's certificates, which the built-in class does not accept. */

@@ -43,8 +43,10 @@ export function addLatency(program: Command): void {
       throw new CliError(`message Payload Size must be at least ${STAMP_BYTES} bytes`);
     }
     if (options.rate === 0) throw new CliError("--rate must be at least 1 message per second");
-    const to = target(command);
-    const publisher = await connectNamed("first", () => connect(to));
+    const { globals, settings } = target(command);
+    // A secure URL of either server requires TLS for both.
+    const to = { globals, settings: { ...settings, url: `${settings.url},${options.serverB}` } };
+    const publisher = await connectNamed("first", () => connect(to, settings.url));
     const subscriber = await connectNamed("second", () => connect(to, options.serverB));
     try {
       await measure(publisher, subscriber, options);

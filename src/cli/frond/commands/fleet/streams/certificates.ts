@@ -14,7 +14,7 @@ const MAX_CONNECT_TIME = 2000;
 async function readMember(to: Target, url: URL): Promise<HubCertificate[]> {
   const timeoutMs = Math.min(to.globals.timeoutMs, MAX_CONNECT_TIME);
   // A member without TLS has no certificate, so it gets no login either.
-  const secure = url.href.replace(/^nats:/, "tls:");
+  const secure = url.href.replace(/^nats:/, "tls:").replace(/^ws:/, "wss:");
   const link = await connect({ ...to, globals: { ...to.globals, timeoutMs } }, secure);
   const certificates = certificatesOf(link.nc);
   await link.close();
