@@ -13,8 +13,10 @@ const MAX_CONNECT_TIME = 2000;
 
 async function readMember(to: Target, url: URL): Promise<HubCertificate[]> {
   const timeoutMs = Math.min(to.globals.timeoutMs, MAX_CONNECT_TIME);
+  // The client has one transport for the whole process, and the first URL has chosen it.
+  const isWebSocket = /^wss?:$/.test(serverList(to.settings.url)[0]?.protocol ?? "");
   // A member without TLS has no certificate, so it gets no login either.
-  const secure = url.href.replace(/^nats:/, "tls:").replace(/^ws:/, "wss:");
+  const secure = url.href.replace(url.protocol, isWebSocket ? "wss:" : "tls:");
   const link = await connect({ ...to, globals: { ...to.globals, timeoutMs } }, secure);
   const certificates = certificatesOf(link.nc);
   await link.close();
