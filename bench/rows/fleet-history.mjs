@@ -152,8 +152,14 @@ async function measureServe(site) {
   }
 }
 
-/** @param {Context} context @param {string} dir @param {number} rounds */
-async function measure(context, dir, rounds) {
+/**
+ * @param {Context} context @param {number} rounds
+ * @param {(site: Site, hubPid: number | undefined) => Promise<Record<string, number>>} measure
+ */
+async function withSite(context, rounds, measure) {
+  if (process.platform !== "linux") return context.skip("it needs /proc");
+  const dir = mkdtempSync(join(tmpdir(), "frond-bench-history-"));
+  process.once("exit", () => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }));
   const names = Array.from(
     { length: context.quick ? QUICK_DEVICES : DEVICES },
     (_, i) => `pump-${i}`,
@@ -164,44 +170,57 @@ async function measure(context, dir, rounds) {
   try {
     const manager = new FleetManager(nc, { timeout: 60_000 });
     const { api } = manager;
-    const site = { context, port, api, names, rounds };
+    const site = { context, port, api, names, rounds: context.quick ? 3 : rounds };
     await manager.init();
     // The default window would keep the IDs of a whole planted week in the hub's memory.
     await api.updateStream({
       ...(await api.existingStream("FLEET_COMMANDS")).config,
       duplicate_window: 1e9,
     });
-    for (let round = 0; round < rounds; round++) {
-      if (round === firstMissed(rounds)) await addAtEnd(api, names.slice(0, SLEEPING));
-      await plant(site, round);
-    }
-    await addAtEnd(api, names.slice(SLEEPING));
-    const served = await measureServe(site);
-    const mistype = async (/** @type {string} */ id) =>
-      (await runFleet(site, "has no request", "result", id)).cpu;
-    const [searchCpu, repeatCpu] = [await mistype("typo"), await mistype("other-typo")];
-    const results = ((rounds + 1 - firstMissed(rounds)) * (names.length - SLEEPING)).toLocaleString(
-      "en",
-    );
-    const pruned = await runFleet(
-      site,
-      `and ${results} results`,
-      "prune",
-      "--results",
-      "0s",
-      "--include-open",
-    );
-    return {
-      ...served,
-      searchCpu,
-      repeatCpu,
-      pruneCpu: pruned.cpu,
-      pruneMb: pruned.megabytes,
-      hubMb: usageOf(pid).megabytes,
-    };
+    return await measure(site, pid);
   } finally {
     await nc.close();
   }
+}
+
+/** @param {Site} site @param {number | undefined} pid */
+async function measureHistory(site, pid) {
+  const { api, names, rounds } = site;
+  for (let round = 0; round < rounds; round++) {
+    if (round === firstMissed(rounds)) await addAtEnd(api, names.slice(0, SLEEPING));
+    await plant(site, round);
+  }
+  await addAtEnd(api, names.slice(SLEEPING));
+  const served = await measureServe(site);
+  const mistype = async (/** @type {string} */ id) =>
+    (await runFleet(site, "has no request", "result", id)).cpu;
+  const [searchCpu, repeatCpu] = [await mistype("typo"), await mistype("other-typo")];
+  const results = ((rounds + 1 - firstMissed(rounds)) * (names.length - SLEEPING)).toLocaleString(
+    "en",
+  );
+  const pruned = await runFleet(site, `Kept ${results} old results`, "prune", "--results", "0s");
+  return {
+    ...served,
+    searchCpu,
+    repeatCpu,
+    pruneCpu: pruned.cpu,
+    pruneMb: pruned.megabytes,
+    hubMb: usageOf(pid).megabytes,
+  };
+}
+
+/** The oldest request is still open, so each later ID needs a purge of its own. @param {Site} site @param {number | undefined} pid */
+async function measureOpenRequest(site, pid) {
+  const { api, names, rounds } = site;
+  await addAtEnd(api, names.slice(0, SLEEPING));
+  await plant({ api, names, rounds: 0 }, 0);
+  const awake = names.map((name, i) => (i < SLEEPING ? `spare-${i}` : name));
+  for (let round = 1; round <= rounds; round++)
+    await plant({ api, names: awake, rounds: Infinity }, round);
+  await addAtEnd(api, awake);
+  const before = usageOf(pid).cpu;
+  const { cpu } = await runFleet(site, `results of ${rounds} requests`, "prune", "--results", "0s");
+  return { pruneCpu: cpu, hubCpu: usageOf(pid).cpu - before };
 }
 
 /** @param {string} age @param {number} rounds @returns {import("./row.mjs").Row} */
@@ -229,13 +248,25 @@ function historyRow(age, rounds) {
       pruneMb: cost("peak memory of prune --results", "MB", 300),
       hubMb: cost("peak memory of the hub", "MB"),
     },
-    run: (context) => {
-      if (process.platform !== "linux") return Promise.resolve(context.skip("it needs /proc"));
-      const dir = mkdtempSync(join(tmpdir(), "frond-bench-history-"));
-      process.once("exit", () => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }));
-      return measure(context, dir, context.quick ? 3 : rounds);
-    },
+    run: (context) => withSite(context, rounds, measureHistory),
   };
 }
 
-export const fleetHistoryRows = [historyRow("17 hours", 102), historyRow("a week", 1008)];
+const OPEN_REQUEST = "fleet history of a day behind an open request";
+/** @type {import("./row.mjs").Row} */
+const openRequestRow = {
+  name: OPEN_REQUEST,
+  frondOnly: true,
+  timeoutMs: 1_800_000,
+  metrics: {
+    pruneCpu: { label: `${OPEN_REQUEST}: CPU of prune --results`, unit: "s", better: "lower" },
+    hubCpu: { label: `${OPEN_REQUEST}: CPU of the hub`, unit: "s", better: "lower" },
+  },
+  run: (context) => withSite(context, 144, measureOpenRequest),
+};
+
+export const fleetHistoryRows = [
+  historyRow("17 hours", 102),
+  historyRow("a week", 1008),
+  openRequestRow,
+];
