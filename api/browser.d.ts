@@ -395,8 +395,8 @@ interface LeafnodesSpoolInput {
     /** The JSON member in which `timestamp: json` sends the time. Default: `time`. */
     readonly timeKey?: string | undefined;
     /**
-     * Send a backlog in batches, each of which one answer confirms. The stream needs `--allow-fast`.
-     * Default: `false`.
+     * Send a backlog as one long batch, in which each acknowledgement confirms up to 500 messages.
+     * The stream needs `--allow-fast`. Default: `false`.
      */
     readonly batch?: boolean | undefined;
     /** Spooled subjects of which only the newest message waits. */

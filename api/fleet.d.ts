@@ -170,7 +170,7 @@ interface PruneOptions {
     readonly results?: number | undefined;
     /**
      * With `results`, also deletes the old answers of requests that are still open at another device.
-     * By default that happens only if their stream or the account is nearly full.
+     * By default that happens only if their stream or the account is nearly full, or the hub has no room.
      */
     readonly includeOpen?: boolean | undefined;
 }
@@ -182,6 +182,8 @@ interface PruneReport {
     readonly forgotten: number;
     /** The number of deleted results whose ID is still open at another device. Their states remain. */
     readonly summarized?: number;
+    /** The number of old results that were kept because their ID is still open. `includeOpen` deletes them. */
+    readonly spared?: number;
     /** What could not be learned, in sentences. The commands of those devices were kept. */
     readonly gaps: string[];
 }

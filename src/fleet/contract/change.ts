@@ -4,7 +4,7 @@ import { json, latin1, latin1ToUtf8 } from "../../core/index.ts";
 /** Follows `commands.NAME.` in the subject of a change. */
 export const CONFIG_SUBJECT = "frond.config";
 export const CHANGE_VERSION = 1;
-export const MAX_CHANGE_BYTES = 512 * 1024;
+const MAX_CHANGE_BYTES = 512 * 1024;
 const MAX_FILES = 32;
 
 const SEEDS = /(?<![A-Z2-7])S[OAUNCX](?:PQ[235])?[A-Z2-7]{56}(?![A-Z2-7])/g;

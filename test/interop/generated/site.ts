@@ -51,7 +51,7 @@ export class Site {
     return `frond fleet create acme --hub ${hosts} ${flags.join(" ")}`;
   }
 
-  shell(script: string) {
+  shell(script: string): { code: number | null; stdout: string; text: string } {
     const options = { cwd: this.dir, env: this.env, encoding: "utf8", timeout: 180_000 } as const;
     const { status, stdout, stderr } = spawnSync("bash", ["-ec", script], {
       ...options,
@@ -115,7 +115,7 @@ export class Site {
   }
 
   /** Calls the hub's JetStream API with the fleet's context. */
-  async api(subject: string, body: object = {}) {
+  async api(subject: string, body: object = {}): Promise<ReturnType<typeof JSON.parse>> {
     const { url, creds, ca } = JSON.parse(this.read(".config/nats/context/acme.json"));
     const authenticator = credsAuthenticator(readFileSync(creds));
     // This client compares a certificate with "localhost" when it dials an IP address.

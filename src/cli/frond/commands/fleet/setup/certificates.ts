@@ -58,7 +58,7 @@ export async function renewCertificates(folder: FleetFolder): Promise<HubCertifi
   ];
   const trusted = trustedAuthorities(folder);
   let successor = current;
-  for (const number of trusted.slice(0, -1).reverse()) {
+  for (const number of trusted.slice(0, -1).toReversed()) {
     const earlier = await ensureAuthority(folder, number);
     chain.push(await signAuthority(earlier, successor));
     successor = earlier;

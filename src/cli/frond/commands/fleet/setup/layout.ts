@@ -8,7 +8,7 @@ import {
 } from "../../../../../server/node/files/durable-folders.ts";
 import { isManaged, MANAGED } from "./archive.ts";
 
-export interface Owner {
+interface Owner {
   readonly uid: number;
   readonly gid: number;
 }
