@@ -31,8 +31,11 @@ slowTest("the second start of a server takes the code that the first one kept", 
   assert.deepEqual(kept(folder), first);
 });
 
+/** Matches neither the call nor the definition of a method named `import`. */
+const DYNAMIC_IMPORT = /(?<![.\w])import\s*\((?![\w,]*\)\{)/;
+
 test("no file of the commands uses import(), which fails in code that is loaded this way", () => {
   const folder = new URL("../../cjs/", import.meta.url);
   for (const name of readdirSync(folder).filter((file) => file.endsWith(".js")))
-    assert.doesNotMatch(readFileSync(new URL(name, folder), "utf8"), /\bimport\s*\(/, name);
+    assert.doesNotMatch(readFileSync(new URL(name, folder), "utf8"), DYNAMIC_IMPORT, name);
 });

@@ -124,10 +124,16 @@ export class Site {
     this.leaf = await this.#start(this.#leafConfig);
     this.atLeaf = new Client(this.leaf);
     const { deadAddresses: length = 0 } = this.#options;
-    this.remote.discovered(
-      Array.from({ length }, (_, i) => `10.0.0.${i}:7422`),
-      false,
-    );
+    const { remote } = this;
+    const dead = Array.from({ length }, (_, i) => `10.0.0.${i}:7422`);
+    remote.discovered(dead, false);
+    if (length === 0) return;
+    // A remote forgets the addresses that its hub does not announce on each link.
+    const ready = remote.ready.bind(remote);
+    remote.ready = (...args) => {
+      ready(...args);
+      remote.discovered(dead, false);
+    };
   }
 
   /** Starts a further leaf node with a spool below the leaf, which must have a leaf node port. */

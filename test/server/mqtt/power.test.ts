@@ -93,6 +93,8 @@ for (const client of ["stays connected", "reconnects"])
     await exchange(leaf, other, "old", 5);
     await valve.subscribe("valve", 1);
     await cut();
+    // The old connection writes the lost record again when it ends, so the store must be reachable.
+    await Client.connect(leaf, { id: "probe", resume: true });
     await exchange(
       leaf,
       client === "reconnects" ? await Client.connect(leaf, VALVE) : valve,
