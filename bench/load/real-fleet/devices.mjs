@@ -45,9 +45,16 @@ const setLink = ({ remotes }, action) => remotes[action](Number(remotes.list()[0
 /** @param {Device} device */
 const publish = (device) => device.publish("tank.level", (100 * Math.random()).toFixed(2));
 
+/** @param {Device} device */
+function reconnect(device) {
+  setLink(device, "disable");
+  setLink(device, "enable");
+  return linked(device);
+}
+
 /** Gives each device its turn, evenly over this time. @param {number} ms @param {(device: Device) => unknown} act */
-async function inTurn(ms, act) {
-  const turns = devices.map((device, i) => sleep((i * ms) / devices.length, device).then(act));
+async function inTurn(ms, act, chosen = devices) {
+  const turns = chosen.map((device, i) => sleep((i * ms) / chosen.length, device).then(act));
   await Promise.all([sleep(ms), ...turns]);
 }
 
@@ -64,13 +71,8 @@ const STEPS = {
     if (proxy.open < devices.length) throw new Error("some devices have bypassed the proxy");
   },
   bytesDown: () => proxy.bytesDown,
-  /** @param {number} ms */
-  reconnect: (ms) =>
-    inTurn(ms, async (device) => {
-      setLink(device, "disable");
-      setLink(device, "enable");
-      await linked(device);
-    }),
+  /** @param {{ ms: number, count: number }} pace */
+  reconnect: ({ ms, count }) => inTurn(ms, reconnect, devices.slice(0, count)),
   /** Each device publishes one reading. @param {number} ms */
   read: (ms) => inTurn(ms, publish),
   /** @param {number} readings */

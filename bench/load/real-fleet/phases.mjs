@@ -60,17 +60,22 @@ function startDevices(job, { processes, movers, roundTrip }) {
   );
 }
 
-/** Fails unless the hub's stream has each reading exactly once. @param {Job} job @param {number} each */
-async function checkStream({ dir, names }, each) {
+/** @param {Job} job @param {string} stream */
+async function streamState({ dir }, stream) {
   const { url, creds, ca } = JSON.parse(readFileSync(join(dir, "nats/context/acme.json"), "utf8"));
   const authenticator = credsAuthenticator(readFileSync(creds));
   const office = await connect({ servers: url, authenticator, tls: { caFile: ca } });
-  const info = await office.request("$JS.API.STREAM.INFO.READINGS", '{"subjects_filter":">"}', {
+  const info = await office.request(`$JS.API.STREAM.INFO.${stream}`, '{"subjects_filter":">"}', {
     timeout: 60_000,
   });
   await office.close();
-  const { subjects } = JSON.parse(info.string()).state;
-  for (const name of names) {
+  return JSON.parse(info.string()).state;
+}
+
+/** Fails unless the hub's stream has each reading exactly once. @param {Job} job @param {number} each */
+async function checkReadings(job, each) {
+  const { subjects } = await streamState(job, "READINGS");
+  for (const name of job.names) {
     const count = subjects[`telemetry.${name}.tank.level`];
     if (count !== each) throw new Error(`the hub has ${count} of ${each} readings of ${name}`);
   }
@@ -81,6 +86,7 @@ export async function run(job) {
   const shape = job.isQuick ? QUICK : FULL;
   const { second, movers, readings, reconnects } = shape;
   const all = await startDevices(job, shape);
+  const [moving, others] = [all.slice(0, 1), all.slice(1)];
   /** The elapsed time and the hub's CPU time, in ms. @param {() => Promise<unknown>} work */
   const timed = async (work) => {
     const [began, cpu] = [performance.now(), exactCpuSeconds(job.pid)];
@@ -91,9 +97,10 @@ export async function run(job) {
     for (let i = 0; i < readings; i++) await step(all, "read", second);
     await step(all, "drain");
   };
-  const reconnect = async () => {
-    for (let i = 0; i < reconnects; i++)
-      await step(all.slice(0, 1), "reconnect", (movers * second) / LOGINS_A_SECOND);
+  const reconnect = async (/** @type {Child[]} */ children) => {
+    const ms = (movers * second) / LOGINS_A_SECOND;
+    const count = Math.ceil(movers / children.length);
+    for (let i = 0; i < reconnects; i++) await step(children, "reconnect", { ms, count });
     // The status and the first PING follow the login.
     await sleep(2 * second);
   };
@@ -102,13 +109,18 @@ export async function run(job) {
   await step(all, "leave", shape.backlog);
   await sleep(second);
   const back = await timed(() => step(all, "comeBack").then(() => step(all, "drain")));
-  await reconnect();
-  const before = await step(all.slice(1), "bytesDown");
-  const logins = await timed(reconnect);
-  const bytes = (await step(all.slice(1), "bytesDown")) - before;
+  // Other devices do the warm-up, because a device that reconnects too often omits its status.
+  await reconnect(others);
+  const statusCount = async () => Number((await streamState(job, "FLEET_STATUS")).last_seq);
+  const before = { statuses: await statusCount(), bytes: await step(others, "bytesDown") };
+  const logins = await timed(() => reconnect(moving));
+  const bytes = (await step(others, "bytesDown")) - before.bytes;
+  const statuses = (await statusCount()) - before.statuses;
+  if (!job.isQuick && statuses < movers * reconnects)
+    throw new Error(`${movers * reconnects} reconnects stored only ${statuses} statuses`);
   const live = await timed(read);
   const peakMegabytes = memory(job.pid).peakBytes / 1e6;
-  await checkStream(job, shape.backlog + 2 * readings);
+  await checkReadings(job, shape.backlog + 2 * readings);
   for (const child of all) child.removeAllListeners("exit").kill("SIGKILL");
   await Promise.all(all.map((child) => once(child, "exit")));
   return {
@@ -118,5 +130,6 @@ export async function run(job) {
     returnMs: back.ms,
     returnCpuMs: back.cpuMs,
     peakMegabytes,
+    statuses,
   };
 }
