@@ -98,7 +98,15 @@ const [before] = await fleet.results(request.id);
 console.log(`pump-1 is asleep, and was asked to close its valve. The request is ${before?.state}.`);
 const pump = await startServer({
   serverName: "pump-1",
-  leafnodes: { remotes: [{ url, fleet: { name: "pump-1", store: "memory", requestsOnly: true } }] },
+  leafnodes: {
+    remotes: [
+      {
+        url,
+        requestIsolation: true,
+        fleet: { name: "pump-1", store: "memory", requestsOnly: true },
+      },
+    ],
+  },
 });
 pump.subscribe("commands.pump-1.valve", (message) => void message.respond("closed"));
 const [after] = await fleet.results(request.id, { wait: true });

@@ -10,9 +10,12 @@ import { connect, headers, type Subscription } from "@nats-io/transport-node";
 import { startServer } from "frond";
 import { FleetManager, type RequestRow } from "frond/fleet";
 
-// Any hub with JetStream will do.
+// Any hub with JetStream will do. Isolation keeps one device's reconnect off the other devices' lines.
 const folder = await mkdtemp(join(tmpdir(), "frond-fleet-"));
-const hub = await startServer({ jetstream: { storeDir: folder }, leafnodes: { port: -1 } });
+const hub = await startServer({
+  jetstream: { storeDir: folder },
+  leafnodes: { port: -1, isolateLeafnodeInterest: true, compression: "s2_fast" },
+});
 
 // The device's side.
 
@@ -47,7 +50,9 @@ async function startDevice(name: string): Promise<() => Promise<void>> {
   const server = await startServer({
     serverName: name,
     storeDir: join(folder, name),
-    leafnodes: { remotes: [{ url: hub.leafUrl, fleet: { name, requestsOnly: true } }] },
+    leafnodes: {
+      remotes: [{ url: hub.leafUrl, requestIsolation: true, fleet: { name, requestsOnly: true } }],
+    },
   });
   const program = await connect({ servers: server.clientUrl });
   const serving = serve(name, program.subscribe(`commands.${name}.valve`));
