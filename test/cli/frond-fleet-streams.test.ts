@@ -195,7 +195,9 @@ slowTest(
     equal(healthy.code, 0);
     doesNotMatch(healthy.out, /fleet\.result/);
     deepEqual([running.remotes.list()[0]?.flaps, (await hub.fleet.list()).length], [0, 1]);
-    match((await doctor("b")).out, /error: the hub shows no consumer b [^]*frond fleet add b/);
+    const unknown = await doctor("b");
+    match(unknown.out, /error: the hub shows no consumer b [^]*frond fleet add b/);
+    doesNotMatch(unknown.out, /electing/);
     match(
       (await doctor("mute")).out,
       /error: .* permission to publish to \$JS\.ACK\.FLEET_COMMANDS\.mute\.>[^]*publish to fleet\.status\.mute[^]*publish to fleet\.result\.mute/,

@@ -28,3 +28,7 @@ export function hasInterest(link: Link, subject: string): boolean {
 /** A consumer subscribes to its acknowledgements, and the hub announces that. */
 export const hasConsumer = (link: Link, name: string, stream?: string): boolean =>
   link.subs?.has(utf8ToLatin1(`${ackPrefix(name, stream)}*.*.*.*.*`)) === true;
+
+/** A single server may announce its own name as its cluster's. */
+export const isCluster = ({ leaf }: Link): boolean =>
+  leaf !== null && leaf.remoteCluster !== "" && leaf.remoteCluster !== leaf.remoteName;

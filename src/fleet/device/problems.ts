@@ -4,7 +4,7 @@ import type { DeviceProblem, DeviceProblemCode } from "../contract/status.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { DeviceHost } from "./host.ts";
 import type { HubLink } from "./hub-link.ts";
-import { hasConsumer } from "./link-checks.ts";
+import { hasConsumer, isCluster } from "./link-checks.ts";
 import type { CommandQueue } from "./queue.ts";
 
 /** A consumer that the hub has stopped announcing is missing after this time. */
@@ -13,10 +13,6 @@ const MISSING_TIME: Millis = 30_000;
 const ELECTION_TIME: Millis = 10_000;
 /** While the status stream sends no receipt either, an election is assumed for this long. */
 const MAX_OUTAGE: Millis = 60_000;
-
-/** A single server may announce its own name as its cluster's. */
-const isCluster = ({ link: { leaf } }: HubLink): boolean =>
-  leaf !== null && leaf.remoteCluster !== "" && leaf.remoteCluster !== leaf.remoteName;
 
 const DISCARDS = [
   ["expired command", ["discarded_max_age", "discarded_ttl"], ""],
@@ -47,7 +43,7 @@ export class Problems {
   linkUp(hub: HubLink): void {
     this.#absentSince = this.#host.now();
     this.#consumerMissingAt =
-      this.#absentSince + hub.answerTime + (isCluster(hub) ? ELECTION_TIME : 0);
+      this.#absentSince + hub.answerTime + (isCluster(hub.link) ? ELECTION_TIME : 0);
   }
 
   /** The most serious comes first. */
@@ -120,7 +116,7 @@ export class Problems {
       this.#absentSince = now;
       this.#consumerMissingAt = now + MISSING_TIME;
     } else if (
-      isCluster(hub) &&
+      isCluster(hub.link) &&
       now < this.#absentSince + MAX_OUTAGE &&
       this.#queue.state.unconfirmed_statuses > 0
     )

@@ -90,6 +90,13 @@ test(
     await site.start("pump-1");
     site.edit("acme/device.conf", "max_age: 7d", "max_age: 8d");
     match(site.run("frond fleet push acme '*'"), /1 done/);
+
+    site.run("frond fleet issue acme pump-2");
+    await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump-2");
+    site.install("pump-2");
+    const { stdout } = site.shell("cd pump-2 && frond doctor --json -c server.conf");
+    match(stdout, /no consumer pump-2[^]*electing a leader.*frond fleet add pump-2/);
+
     await stop(first);
     await site.publish("tank.level", ...Array.from({ length: 100 }, (_, i) => `${i}`));
     deepEqual(await site.stored(100), { "telemetry.pump-1.tank.level": 100 });

@@ -12,6 +12,7 @@ import { type LeafState, type Link, printable, utf8ToLatin1 } from "../../../../
 import {
   hasConsumer,
   hasInterest,
+  isCluster,
   missingPermissions,
 } from "../../../../fleet/device/link-checks.ts";
 import { configuredLogin } from "../../../../server/fleet/login.ts";
@@ -29,6 +30,12 @@ import { Examination, type Finding } from "./finding.ts";
 import { type Inspection, isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
 
 const ANY_ID = "id";
+
+/** A cluster announces no stream or consumer while that elects a leader, and one login cannot tell. */
+const unlessElecting = (link: Link, remedy: string): string =>
+  isCluster(link)
+    ? `the hub may be electing a leader, so run the doctor again in a minute; if this remains, ${remedy}`
+    : remedy;
 
 /** The other checks report a file that cannot be loaded. */
 export async function examineHubs(file: string, requiresLogin: boolean): Promise<Finding[]> {
@@ -123,7 +130,7 @@ function judgeResults(
     exam.add(severity, at, [
       `the hub shows no stream that stores ${all}`,
       `${why}; the stream is also hidden if the permission ends in * in place of >`,
-      `run "frond fleet init", which creates ${RESULTS_STREAM}`,
+      unlessElecting(link, `run "frond fleet init", which creates ${RESULTS_STREAM}`),
     ]);
 }
 
@@ -177,7 +184,10 @@ function judge(
     exam.add("error", at, [
       `the hub shows no consumer ${name} on the stream ${COMMANDS_STREAM}`,
       "the device gets no commands; a consumer is also hidden while its cluster member is down, or by isolate on a server in between",
-      `run "frond fleet add ${name}" with a login of the device's account${isolation}`,
+      unlessElecting(
+        link,
+        `run "frond fleet add ${name}" with a login of the device's account${isolation}`,
+      ),
     ]);
   }
   if (
@@ -188,7 +198,7 @@ function judge(
     exam.add("error", at, [
       problem,
       "frond fleet shows no status of the device",
-      `run "frond fleet init", which creates ${STATUS_STREAM}`,
+      unlessElecting(link, `run "frond fleet init", which creates ${STATUS_STREAM}`),
     ]);
   }
 }
