@@ -221,7 +221,7 @@ export const SLOW_LINKS = [
 /** The table of "Sizing a hub" in `docs/fleet-reference.md`. */
 export const HUBS = [
   figure(
-    "Peak memory of a hub when 1,000 devices return",
+    "A hub's peak memory when 1,000 devices return, TLS and `s2_fast`",
     "1,000 real devices: hub's peak memory",
     HEADLINE,
   ),
@@ -241,7 +241,7 @@ export const HUBS = [
     "1,000 real devices: hub's CPU for a live reading",
   ),
   figure(
-    "Bytes to each other device for a reconnect",
+    "Bytes to each other device for a reconnect, with keepalives",
     "1,000 real devices: bytes to each other device for a reconnect",
   ),
 ];
