@@ -33,9 +33,9 @@ async function run(options: StartOptions, crashIn?: string): Promise<[number, st
   const server = await startServer({ ...options, httpPort: -1, log });
   const response = await fetch(`${server.inner.ports().monitoring[0]}/linkz`);
   const { unclean_stops } = (await response.json()) as { unclean_stops: number };
-  const record = crashIn && readFileSync(join(crashIn, "running.json"));
+  const record = crashIn && readFileSync(join(crashIn, "running.lock"));
   await server.stop();
-  if (crashIn && record) writeFileSync(join(crashIn, "running.json"), record);
+  if (crashIn && record) writeFileSync(join(crashIn, "running.lock"), record);
   return [unclean_stops, lines.filter((line) => line.includes("unclean")).join()];
 }
 
@@ -51,13 +51,21 @@ for (const store of ["a spool", "streams"])
     deepEqual(await run(options), [2, ""]);
   });
 
+test("a spool directory holds only spools and lock files", async () => {
+  const dir = directory();
+  await run(withSpool(dir), dir);
+  await run(withSpool(dir), dir);
+  const files = readdirSync(dir, { withFileTypes: true }).filter((entry) => !entry.isDirectory());
+  deepEqual(files.map(({ name }) => name).toSorted(), ["running.lock", "stopped.lock"]);
+});
+
 test("the period begins one sync interval before the last write that survived", async () => {
   const dir = directory();
   await run(withSpool(dir));
   const written = new Date("2026-01-02T08:00:00Z");
   for (const name of readdirSync(dir, { recursive: true, encoding: "utf8" }))
     utimesSync(join(dir, name), written, written);
-  writeFileSync(join(dir, "running.json"), VERSION_1);
+  writeFileSync(join(dir, "running.lock"), VERSION_1);
   match(
     (await run(withSpool(dir)))[1],
     /7 so far.*last 5s may be missing, \w+ 2026-01-02T07:59:55Z/,
@@ -68,7 +76,7 @@ test("with sync always only messages in memory are lost, and a damaged record st
   const dir = directory();
   await run(withSpool(dir, "always"), dir);
   match((await run(withSpool(dir)))[1], /on disk had synced all.*in memory are lost/);
-  writeFileSync(join(dir, "running.json"), '{"vers');
+  writeFileSync(join(dir, "running.lock"), '{"vers');
   equal((await run(withSpool(dir)))[0], 2);
 });
 
@@ -84,7 +92,7 @@ test("a device's status has the count, and no problem", async (t) => {
   const { hub, device } = await fleetHub(t);
   const storeDir = directory();
   mkdirSync(join(storeDir, "fleet"));
-  writeFileSync(join(storeDir, "fleet/running.json"), VERSION_1);
+  writeFileSync(join(storeDir, "fleet/running.lock"), VERSION_1);
   const text = new Promise<string>((resolve) =>
     hub.subscribe("fleet.status.pump", (message) => resolve(message.string())),
   );
@@ -105,13 +113,13 @@ test(
   { skip: !existsSync("/dev/full") },
   async () => {
     const dir = directory();
-    writeFileSync(join(dir, "stopped.json"), VERSION_1);
+    writeFileSync(join(dir, "stopped.lock"), VERSION_1);
     for (const [crashIn, count] of [
       [dir, 6],
       [undefined, 7],
       [undefined, 7],
     ] as const) {
-      symlinkSync("/dev/full", join(dir, "running.json.part"));
+      symlinkSync("/dev/full", join(dir, "running.lock.part"));
       equal((await run(withSpool(dir), crashIn))[0], count);
     }
   },
@@ -131,7 +139,7 @@ test("a reload that moves the stores keeps the count and leaves no record behind
   const fleetIn = (dir: string): StartOptions => ({
     leafnodes: { remotes: [{ url: `nats://pump:p@127.0.0.1:${closedPort}`, fleet: { dir } }] },
   });
-  writeFileSync(join(from, "stopped.json"), VERSION_1);
+  writeFileSync(join(from, "stopped.lock"), VERSION_1);
   const server = await startServer(fleetIn(from));
   await server.reload(fleetIn(to));
   await server.stop();

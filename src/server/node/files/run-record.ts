@@ -30,7 +30,8 @@ import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 import { removeDurably, syncDescriptor, syncDirectorySync } from "./durable-folders.ts";
 
-const [RUNNING, STOPPED] = ["running.json", "stopped.json"];
+/** Users' scripts take each entry of a spool directory for a spool, unless its name says "lock". */
+const [RUNNING, STOPPED] = ["running.lock", "stopped.lock"];
 const VERSION = 1;
 const RECORD = json.record("run", {
   version: json.int,
