@@ -144,7 +144,7 @@ test("a reload that moves the stores keeps the count and leaves no record behind
   await server.reload(fleetIn(to));
   await server.stop();
   deepEqual(
-    readdirSync(from).filter((name) => name.endsWith(".json")),
+    readdirSync(from).filter((name) => name.endsWith(".lock")),
     [],
   );
   deepEqual(await run(fleetIn(to)), [6, ""]);

@@ -30,7 +30,7 @@ import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 import { removeDurably, syncDescriptor, syncDirectorySync } from "./durable-folders.ts";
 
-/** Users' scripts take each entry of a spool directory for a spool, unless its name says "lock". */
+/** Scripts may rely on a spool directory holding only spools and names with "lock". */
 const [RUNNING, STOPPED] = ["running.lock", "stopped.lock"];
 const VERSION = 1;
 const RECORD = json.record("run", {
