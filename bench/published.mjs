@@ -231,6 +231,7 @@ export const HUBS = [
     "1,000 real devices: all return with 300 readings",
   ),
   figure("CPU time for that return", "1,000 real devices: hub's CPU for the return"),
+  figure("The same for a return of 100 devices", "100 real devices: hub's CPU for the return"),
   figure(
     "CPU time for a reconnect among 1,000 devices",
     "1,000 real devices: hub's CPU for a reconnect",
@@ -240,6 +241,7 @@ export const HUBS = [
     "CPU time for a live reading, 1,000 devices",
     "1,000 real devices: hub's CPU for a live reading",
   ),
+  figure("The same for one of 100 devices", "100 real devices: hub's CPU for a live reading"),
   figure(
     "Bytes to each other device for a reconnect, with keepalives",
     "1,000 real devices: bytes to each other device for a reconnect",

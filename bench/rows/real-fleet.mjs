@@ -44,7 +44,7 @@ function realFleet(devices) {
     label: `${name}: ${label}`,
     unit,
     better: "lower",
-    // In the small fleet, Node's own memory and V8's warm-up dominate.
+    // The small fleet is the baseline for growth. Node's own memory is a large part of its hub's.
     ...(devices === LARGE && target),
   });
   return {
