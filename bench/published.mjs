@@ -241,7 +241,10 @@ export const HUBS = [
     "CPU time for a live reading, 1,000 devices",
     "1,000 real devices: hub's CPU for a live reading",
   ),
-  figure("The same for one of 100 devices", "100 real devices: hub's CPU for a live reading"),
+  figure(
+    "CPU time for a live reading, 100 devices",
+    "100 real devices: hub's CPU for a live reading",
+  ),
   figure(
     "Bytes to each other device for a reconnect, with keepalives",
     "1,000 real devices: bytes to each other device for a reconnect",

@@ -44,7 +44,7 @@ function realFleet(devices) {
     label: `${name}: ${label}`,
     unit,
     better: "lower",
-    // The small fleet is the baseline for growth. Node's own memory is a large part of its hub's.
+    // Only the large fleet has these targets. The small one is the baseline for a login's cost.
     ...(devices === LARGE && target),
   });
   return {

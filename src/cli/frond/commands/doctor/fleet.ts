@@ -31,7 +31,7 @@ import { type Inspection, isDialled, otherRefusals, tryLogin } from "./hub-login
 
 const ANY_ID = "id";
 
-/** A cluster announces no stream or consumer while that elects a leader, and one login cannot tell. */
+/** A stream or consumer that is electing a leader looks the same as a missing one. */
 const unlessElecting = (link: Link, remedy: string): string =>
   isCluster(link)
     ? `the hub may be electing a leader, so run the doctor again in a minute; if this remains, ${remedy}`
