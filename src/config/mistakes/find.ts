@@ -4,6 +4,7 @@
  */
 import { loggable } from "../../core/index.ts";
 import { placeText } from "../config-error.ts";
+import { frondSettingMistakes } from "../frond-settings.ts";
 import { type ConfigNode, quote } from "../language/value.ts";
 import type { ConfigPlaces } from "../source-positions.ts";
 import { type AnySchema, snakeCase } from "../tables/rows.ts";
@@ -58,6 +59,7 @@ export function findMistakes(places: ConfigPlaces): Mistake[] {
   if (root !== null) visit(root, top, report);
   for (const mistake of [
     ...fleetMistakes(places),
+    ...frondSettingMistakes(places),
     ...loginMistakes(places),
     ...peerSchemeMistakes(places),
   ])

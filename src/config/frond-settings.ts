@@ -1,0 +1,78 @@
+/**
+ * Settings that only Frond reads, for a file that must also start nats-server. They are the keys of
+ * `server_metadata` that start with `frond.`. Any text is valid metadata, so a wrong key or value
+ * causes a warning, and the default applies. A reload applies all of them.
+ */
+import { type Millis, parseTime } from "../core/index.ts";
+import { quote } from "./language/value.ts";
+import type { Advice, Mistake } from "./mistakes/mistake.ts";
+import { nearestName } from "./nearest-name.ts";
+import type { Options } from "./options.ts";
+import type { ConfigPlaces } from "./source-positions.ts";
+
+export interface FrondSettings {
+  /** With "always", a file stream syncs before it acknowledges or delivers a message. */
+  readonly sync: "always" | "interval";
+  /** How long old messages stay after a start which finds that more than a day has passed. */
+  readonly expiryDelay: Millis;
+}
+
+interface Row<T> {
+  readonly key: `frond.${string}`;
+  readonly fallback: T;
+  /** The valid values. It completes "write ...". */
+  readonly expected: string;
+  /** Gets the trimmed text, and returns undefined for an invalid one. */
+  parse(text: string): T | undefined;
+}
+
+const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> } = {
+  sync: {
+    key: "frond.sync",
+    fallback: "interval",
+    expected: '"always" or "interval"',
+    parse: (text) => (["always", "interval"] as const).find((word) => word === text.toLowerCase()),
+  },
+  expiryDelay: {
+    key: "frond.expiry_delay",
+    fallback: 0,
+    expected: '"0" or a duration such as "10m"',
+    parse: (text) => (text.startsWith("-") ? undefined : (parseTime(text) ?? undefined)),
+  },
+};
+
+/** Parses the settings on each call, so keep the result until the next reload. */
+export function frondSettings({ serverMetadata }: Pick<Options, "serverMetadata">): FrondSettings {
+  const given = new Map(
+    Object.entries(serverMetadata).map(([key, text]) => [key.toLowerCase(), text.trim()]),
+  );
+  const values = Object.entries(ROWS).map(([name, row]) => {
+    const text = given.get(row.key);
+    return [name, (text === undefined ? undefined : row.parse(text)) ?? row.fallback];
+  });
+  return Object.fromEntries(values) as FrondSettings;
+}
+
+export function frondSettingMistakes(places: ConfigPlaces): Mistake[] {
+  const block = places.node("serverMetadata")?.value;
+  return [...(block?.kind === "map" ? block.entries : [])].flatMap(([key, place]) => {
+    const advice = place.value.kind === "string" ? adviceFor(key, place.value.text) : null;
+    return advice === null ? [] : { ...advice, place };
+  });
+}
+
+function adviceFor(key: string, text: string): Advice | null {
+  if (!/^frond\./i.test(key)) return null;
+  const row = Object.values(ROWS).find((one) => one.key === key.toLowerCase());
+  if (row !== undefined) {
+    if (row.parse(text.trim()) !== undefined) return null;
+    const problem = `${quote(text)} is not a value of ${row.key}, so the setting is ignored`;
+    return { problem, fix: `write ${row.expected}` };
+  }
+  const keys = Object.values(ROWS).map((one) => one.key);
+  const meant = nearestName(key, keys);
+  return {
+    problem: `${quote(key)} is not a setting of this Frond version, so it is ignored`,
+    fix: meant === null ? `use one of ${keys.join(", ")}` : `write ${quote(meant)}`,
+  };
+}
