@@ -48,6 +48,7 @@ const setOf = (filter: api.StoreFilter | null = null) => filter as PatternSet | 
 export class LogMessageStore extends StoredAsset implements api.MessageStore {
   readonly kind: api.StorageKind;
   listener: api.StoreListener | null = null;
+  tally: api.SubjectTally | null = null;
   bytes = 0;
   isWaiting = false;
 
@@ -67,6 +68,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #lastNanos = 0;
   #settings: api.StoreSettings = { compress: false, isAsync: false };
   #isRestored = false;
+  #hasSubjectSizes = false;
   /** The last record that recovery found, removed or not. */
   #lastScanned = 0;
   #metaSyncs = 0;
@@ -195,7 +197,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     const id = this.#subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd);
     this.#rows.table[this.#rows.at + SUBJECT] = 2 * id + (headerLength > 0 ? 1 : 0);
     this.#index.link(log.lastSeq);
-    this.bytes += record.countedSize(this.kind, length, headerLength > 0);
+    this.#count(id, 1, record.countedSize(this.kind, length, headerLength > 0));
     this.#lastTime = m.time;
     this.#lastNanos = m.nanos;
     if (this.#first === 0) this.#first = log.lastSeq;
@@ -241,7 +243,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.bytes = this.#lastScanned = 0;
     this.#firstTime = null;
     this.#lastTime = Number.NaN;
-    this.#isRestored = false;
+    this.#isRestored = this.#hasSubjectSizes = false;
     this.#subjects = new SubjectTable(this.context.hashKey);
     this.log = new Log(this.#logOptions);
     this.#rows = this.log.index;
@@ -374,8 +376,12 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return this.#index.lastPerSubject(setOf(filter), upTo, max);
   }
 
-  *eachSubject(filter: api.StoreFilter | null, visit: (subject: Latin1, n: number) => void): Task {
-    const visitId = (id: number): void => visit(this.#subjects.nameOf(id), this.subjectCount(id));
+  *eachSubject(
+    filter: api.StoreFilter | null,
+    visit: (subject: Latin1, n: number, id: number) => void,
+  ): Task {
+    const visitId = (id: number): void =>
+      visit(this.#subjects.nameOf(id), this.subjectCount(id), id);
     for (let next = 1; next !== 0;) {
       if (next > 1) yield;
       next = this.#subjects.visit(setOf(filter), next, effort.steps + STEP_EFFORT, visitId);
@@ -389,6 +395,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   subjectCount(handle: number): number {
     return this.#subjects.counts[handle] as number;
+  }
+
+  subjectSize(handle: number): number {
+    return this.#subjects.sizes[handle] as number;
   }
 
   subjectFirstSeq(handle: number): number {
@@ -503,19 +513,29 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   /** Takes the message at the cursor out of the totals, and returns its subject. */
   #forget(seq: number): Latin1 {
-    const subject = this.#subjects.nameOf(this.#index.currentId);
-    this.bytes -= this.#currentSize();
+    const id = this.#index.currentId;
+    const size = this.#currentSize();
     this.#index.unlink(seq);
-    return subject;
+    this.#count(id, -1, -size);
+    return this.#subjects.nameOf(id);
+  }
+
+  /** Counts the bytes of messages that were linked or unlinked. */
+  #count(id: number, messages: number, bytes: number): void {
+    const subjects = this.#subjects;
+    this.bytes += bytes;
+    subjects.sizes[id] = (subjects.sizes[id] as number) + bytes;
+    this.tally?.changed(id, subjects.nameOf(id), messages, bytes);
   }
 
   #indexRecovered(): void {
     this.#first = this.#rows.next(0);
     this.#recoverLastTime();
-    if (this.#isRestored) return;
+    if (this.#hasSubjectSizes) return;
+    this.bytes = 0;
     for (let seq = this.#rows.next(0); seq !== 0; seq = this.#rows.next(seq + 1)) {
-      this.bytes += this.#currentSize();
-      this.#index.link(seq);
+      this.#count(this.#index.currentId, 1, this.#currentSize());
+      if (!this.#isRestored) this.#index.link(seq);
     }
     this.#subjects.releaseUnused();
   }
@@ -562,7 +582,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
         this.bytes = saved.varint();
         this.#lastNanos = saved.varint();
         this.#lastTime = viewOf(saved.take(8)).getFloat64(0, true);
-        this.#subjects.restore(saved);
+        this.#hasSubjectSizes = this.#subjects.restore(saved);
         this.#isRestored = true;
       },
     };

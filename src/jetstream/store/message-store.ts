@@ -57,6 +57,12 @@ export interface StoreListener {
   removed(seq: number, subject: Latin1, size: number): void;
 }
 
+/** Follows what each subject holds. It must not call the store, except to ask about the handle. */
+export interface SubjectTally {
+  /** Messages were stored, removed or purged. Both numbers are negative for a removal. */
+  changed(handle: number, subject: Latin1, messages: number, bytes: number): void;
+}
+
 export interface PurgeRequest {
   readonly filter?: StoreFilter | null;
   /** Removes only sequences below this one. */
@@ -68,6 +74,7 @@ export interface PurgeRequest {
 export interface MessageStore extends Durable {
   readonly kind: StorageKind;
   listener: StoreListener | null;
+  tally: SubjectTally | null;
 
   readonly messages: number;
   /** The sum of `sizeOf` over all messages. */
@@ -178,10 +185,15 @@ export interface MessageStore extends Durable {
    */
   lastPerSubject(filter: StoreFilter | null, upTo?: number, max?: number): Task<number[]>;
   /** Visits each matching subject that has messages, in no particular order. */
-  eachSubject(filter: StoreFilter | null, visit: (subject: Latin1, count: number) => void): Task;
-  /** A handle for the three calls below, valid until the next change. 0 if it has no messages. */
+  eachSubject(
+    filter: StoreFilter | null,
+    visit: (subject: Latin1, count: number, handle: number) => void,
+  ): Task;
+  /** A handle for the calls below, valid while the subject has messages. 0 if it has no messages. */
   findSubject(bytes: Uint8Array, start: number, end: number): number;
   subjectCount(handle: number): number;
+  /** The sum of `sizeOf` over the subject's messages. */
+  subjectSize(handle: number): number;
   subjectFirstSeq(handle: number): number;
   subjectLastSeq(handle: number): number;
 

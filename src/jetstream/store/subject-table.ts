@@ -34,6 +34,8 @@ export class SubjectTable {
   counts = new Int32Array(INITIAL_CAPACITY);
   firsts = new Float64Array(INITIAL_CAPACITY);
   lasts = new Float64Array(INITIAL_CAPACITY);
+  /** The counted bytes of each subject's messages. The store keeps them up to date. */
+  sizes = new Float64Array(INITIAL_CAPACITY);
 
   readonly #key: HashKey;
   #hashes = new Int32Array(INITIAL_CAPACITY);
@@ -166,10 +168,11 @@ export class SubjectTable {
       out.varint(this.firsts[id] as number).varint(this.lasts[id] as number);
       out.varint(this.nameOf(id).length).put(latin1Bytes(this.nameOf(id)));
     }
+    for (let id = 1; id < this.names.length; id++) out.varint(this.sizes[id] as number);
   }
 
-  /** Fills an empty table with the same ids as the saved one. */
-  restore(saved: ByteReader): void {
+  /** Fills an empty table with the same ids as the saved one. False if it lacks the sizes, as up to 0.6.0. */
+  restore(saved: ByteReader): boolean {
     for (let left = saved.varint() - 1; left > 0; left--) {
       const id = this.#newId();
       if ((this.counts[id] = saved.varint()) === 0) {
@@ -183,6 +186,9 @@ export class SubjectTable {
       this.#insert(id, saved.bytes, saved.at, (saved.at += length));
       this.size++;
     }
+    if (saved.remaining === 0) return false;
+    for (let id = 1; id < this.names.length; id++) this.sizes[id] = saved.varint();
+    return true;
   }
 
   #bucketOf(hash: number): number {
@@ -232,6 +238,7 @@ export class SubjectTable {
       this.counts = grown(this.counts, new Int32Array(capacity));
       this.firsts = grown(this.firsts, new Float64Array(capacity));
       this.lasts = grown(this.lasts, new Float64Array(capacity));
+      this.sizes = grown(this.sizes, new Float64Array(capacity));
       this.#hashes = grown(this.#hashes, new Int32Array(capacity));
       this.#chain = grown(this.#chain, new Int32Array(capacity));
       this.#buckets = new Int32Array(capacity);
