@@ -77,6 +77,11 @@ const RETRY_PAUSE = 500;
 const MAX_RETRY_TIME = 10_000;
 /** A purge by subject reads the whole stream. */
 const PURGE_TIMEOUT = 60_000;
+/**
+ * The widest safe filter of a purge, which misses subjects of one token. If a purge with `>` or without a
+ * filter empties the last block, nats-server up to 2.15.3 miscounts, and a later purge drops other messages.
+ */
+export const WIDEST_PURGE = "*.>";
 const DEFAULT_TIMEOUT = 5000;
 
 const ERROR_CODES: ReadonlyMap<number, FleetErrorCode> = new Map([
@@ -239,7 +244,7 @@ export class JetStreamApi {
   }
 
   /** Resolves with the number of deleted messages. With `below`, it keeps that sequence and later ones. */
-  async purge(stream: string, filter: string | undefined, below?: number): Promise<number> {
+  async purge(stream: string, filter: string, below?: number): Promise<number> {
     // A hub takes a sequence of 0 or 1 for no limit.
     if (below !== undefined && below <= 1) return 0;
     const asked = this.callWithRetries<{ purged: number }>(
