@@ -9,7 +9,7 @@ import type { Remote } from "../../leaf/remotes/remote.ts";
 import type { OpenDisk } from "../../leaf/spool/slot.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
 import { FleetDevice, type ManageConfig } from "./device.ts";
-import { configuredLogin, type DeviceLogin, loginOf } from "./login.ts";
+import { configuredLogin, deviceName, type DeviceLogin, loginOf } from "./login.ts";
 import { QueueFolders } from "../node/spool/queue-folders.ts";
 import type { FleetServer, FleetSlot } from "./slot.ts";
 
@@ -182,13 +182,9 @@ export class FleetDevices {
 
   /** Null while the name is not known yet. */
   #nameOf(remote: Remote): string | null {
-    const { serverName } = this.#server.options;
-    const options = remote.options.fleet as FleetOptions;
-    if (options.name !== null) return options.name;
-    const login = this.#loginOf(remote);
-    if (login !== null) return login.name || (serverName ?? "");
+    const name = deviceName(remote.options, this.#loginOf(remote), this.#server.options);
     // The commands of the last run must not wait for the hub.
-    return this.#folders.lastName(options);
+    return name ?? this.#folders.lastName(remote.options.fleet as FleetOptions);
   }
 
   #loginOf(remote: Remote): DeviceLogin | null {

@@ -1,6 +1,6 @@
 /** What a remote's login says about its device: the name, and when the JWT expires. */
 import { decoratedJwt, publicKeyOfSeed, unverifiedClaims } from "../../auth/index.ts";
-import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
+import type { LeafRemoteOptions, Options, ServerUrl } from "../../config/index.ts";
 import type { Credentials } from "../../core/index.ts";
 import type { LeafPlatform } from "../../leaf/runtime/platform.ts";
 import { credentialsInUrl } from "../../leaf/remotes/credentials.ts";
@@ -59,3 +59,10 @@ export function configuredLogin(
     return null;
   }
 }
+
+/** `fleet.name`, else the login's name, else `server_name`. "" if none is set, and null while the login is unknown. */
+export const deviceName = (
+  { fleet }: LeafRemoteOptions,
+  login: DeviceLogin | null,
+  { serverName }: Pick<Options, "serverName">,
+): string | null => fleet?.name ?? (login && (login.name || (serverName ?? "")));

@@ -11,19 +11,6 @@ import { TrialLogin } from "../../fleet/trial-login.ts";
 import type { Managed } from "./config-rules.ts";
 
 const MAX_RECEIPTS = 32;
-/** The first pause between attempts, in place of the configured `reconnect`. */
-const RECONNECT = 100;
-
-/**
- * How many failed attempts a working configuration may need. A remote lengthens its timeouts to fit a
- * slow line, and tries a token's other form and a certificate's other name.
- */
-function retriesOf({ lastFailure, state }: Remote): number {
-  if (lastFailure?.cause === "timeout") return lastFailure.hasAnswered ? 4 : 2;
-  // A host name or a balancer may lead the next attempt to another member.
-  if (["closed", "unreachable", "http"].includes(lastFailure?.cause ?? "")) return 3;
-  return Number(state !== "waiting" || lastFailure?.cause === "certificate_name");
-}
 
 /** Engines share scratch buffers, so it starts and stops in a microtask, outside the device's engine call. */
 export class AddressTrial implements Trial {
@@ -42,9 +29,9 @@ export class AddressTrial implements Trial {
 
   get failure(): string {
     if (this.#remote === null) return this.#error;
-    const { attempts, flaps, lastErrorText } = this.#remote;
-    const hasFailed = flaps > 0 || attempts > retriesOf(this.#remote);
-    return hasFailed ? lastErrorText || "the connection ended" : "";
+    const { flaps, lastErrorText } = this.#remote;
+    const reason = flaps > 0 ? lastErrorText : this.#login?.checkFailure()?.reason;
+    return reason === undefined ? "" : reason || "the connection ended";
   }
 
   hasHeard(receipt: string): boolean {
@@ -64,9 +51,7 @@ export class AddressTrial implements Trial {
     platform: ServerPlatform,
   ): Promise<void> {
     await Promise.resolve();
-    const leafnodes = { ...config.options.leafnodes, reconnect: RECONNECT };
-    const eager = { ...config, options: { ...config.options, leafnodes } };
-    this.#login = new TrialLogin(eager, {
+    this.#login = new TrialLogin(config, {
       platform,
       subject: utf8ToLatin1(`${inboxPrefix(name)}*`),
       received: (m) => {

@@ -19,7 +19,7 @@ import { ConfigFolder } from "./config-folder.ts";
 import { querySystem } from "../system-query.ts";
 import type { FrondServer } from "../../server.ts";
 import type { FleetDevice, ManageConfig, ManagedConfig } from "../../fleet/device.ts";
-import { configuredLogin, hubUrl } from "../../fleet/login.ts";
+import { configuredLogin, deviceName, hubUrl } from "../../fleet/login.ts";
 import { backlogFault, type Managed, managedOf, optionsFault } from "./config-rules.ts";
 import { AddressTrial } from "./address-trial.ts";
 
@@ -178,7 +178,7 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
         { ...remote, urls: [url, ...remote.urls] },
         this.#server.platform,
       );
-      const name = remote.fleet?.name ?? (login && (login.name || (options.serverName ?? "")));
+      const name = deviceName(remote, login, options);
       if (name !== null && name !== this.#owner.name)
         return `a change may not alter the device's name, which would be ${JSON.stringify(name)}`;
     }

@@ -15,7 +15,8 @@ import {
   isCluster,
   missingPermissions,
 } from "../../../../fleet/device/link-checks.ts";
-import { configuredLogin } from "../../../../server/fleet/login.ts";
+import type { Inspection } from "../../../../server/fleet/trial-login.ts";
+import { configuredLogin, deviceName } from "../../../../server/fleet/login.ts";
 import {
   COMMANDS_STREAM,
   inboxPrefix,
@@ -27,7 +28,7 @@ import {
 import { nodeHost } from "../../../../server/node/host.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
 import { Examination, type Finding } from "./finding.ts";
-import { type Inspection, isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
+import { isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
 
 const ANY_ID = "id";
 
@@ -81,8 +82,7 @@ function checkedName(
   options: LeafRemoteOptions,
 ): string | null {
   const login = configuredLogin(options, nodePlatform());
-  const name =
-    options.fleet?.name ?? (login && (login.name || (exam.loaded.options.serverName ?? "")));
+  const name = deviceName(options, login, exam.loaded.options);
   // Another check reports credentials that cannot be read.
   if (name === null) return null;
   const fault =

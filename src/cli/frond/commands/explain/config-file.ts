@@ -16,7 +16,7 @@ import { encodeJson, explainz } from "../../../../monitoring/index.ts";
 import { LATEST_NOTE, prefixNotes } from "../../../../monitoring/spools.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
-import { configuredLogin } from "../../../../server/fleet/login.ts";
+import { configuredLogin, deviceName } from "../../../../server/fleet/login.ts";
 import { Prefix } from "../../../../spool/index.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { Selection } from "../../../../leaf/spool/selection.ts";
@@ -106,7 +106,7 @@ function spoolNotes(options: Options, { account, subject }: Question): string[] 
 function nameOf({ serverName }: Options, { remote }: WantedSpool): string {
   if (!remote?.options.fleet) return serverName ?? "";
   const login = configuredLogin(remote.options, nodePlatform());
-  return remote.options.fleet.name ?? (login && (login.name || serverName)) ?? "";
+  return deviceName(remote.options, login, { serverName }) ?? "";
 }
 
 function subjectAtHub(options: Options, spool: WantedSpool, subject: string): Latin1 {
