@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { test } from "node:test";
 import { credsAuthenticator } from "@nats-io/transport-node";
-import { readConfigKey, signChange } from "../../src/cli/frond/commands/fleet/signing.ts";
+import { readConfigKey, signChange } from "../../src/fleet/setup/signing.ts";
 import { FleetManager } from "../../src/fleet/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";

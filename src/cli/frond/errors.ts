@@ -5,6 +5,7 @@
  * users and scripts already know.
  */
 import { errors } from "@nats-io/transport-node";
+import { SetupError } from "../../fleet/setup/errors.ts";
 import { KEY_USAGE_ADVICE } from "../../transports/node/tls/key-usage.ts";
 import { tlsAlert } from "../../transports/tls-alert.ts";
 
@@ -51,7 +52,7 @@ const clientErrors = () => [
 /** The text of an error as `nats` words it. */
 export function errorText(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error instanceof CliError) return error.message;
+  if (error instanceof CliError || error instanceof SetupError) return error.message;
   if (error instanceof errors.InvalidSubjectError) return "nats: invalid subject";
   if (error instanceof errors.TimeoutError) return "nats: timeout";
   if (error instanceof errors.AuthorizationError) {

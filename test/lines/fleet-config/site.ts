@@ -12,8 +12,7 @@ import { finished, FleetSite, type FleetSiteOptions, MINUTE, SECOND } from "../f
 import { run, settled } from "../virtual-time.ts";
 import { type Files, readFiles, writeFiles } from "./files.ts";
 
-const { ensureConfigKey, signChange } =
-  await import("../../../src/cli/frond/commands/fleet/signing.ts");
+const { ensureConfigKey, signChange } = await import("../../../src/fleet/setup/signing.ts");
 const { OptionsSource } = await import("../../../src/cli/server/options-source.ts");
 const { oneAtATime } = await import("../../../src/cli/server/reloads.ts");
 const { configSupport } = await import("../../../src/server/node/fleet/remote-config.ts");

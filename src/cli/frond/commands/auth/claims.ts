@@ -1,10 +1,11 @@
 /** Helpers that the `frond auth` commands share: creating keys and signing JWTs. */
+import { type Claims, membersOf } from "../../../../auth/claims/members.ts";
 import { encodeJwt, type WholeJwt } from "../../../../auth/index.ts";
 import { newKey, type NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { crypto, type Entry, type NscStore } from "../../client/nsc-store.ts";
 
-export type Claims = Readonly<Record<string, unknown>>;
+export { type Claims, membersOf };
 
 export const nowSeconds = (): number => Math.floor(Date.now() / 1000);
 
@@ -110,9 +111,6 @@ export function checkName(name: string): string {
 
 export const texts = (value: unknown): readonly string[] =>
   Array.isArray(value) ? value.map(String) : [];
-
-export const membersOf = (value: unknown): Claims =>
-  typeof value === "object" && value !== null ? (value as Claims) : {};
 
 /** Formats a limit as `nats auth` does. */
 export function limitText(value: unknown): string {

@@ -15,12 +15,12 @@ import {
   type Manifest,
   readArchive,
   SERVER_CONF,
-} from "./archive.ts";
-import { describe, installFiles } from "./installation.ts";
-import { Layout } from "./layout.ts";
+} from "../../../../../fleet/setup/archive.ts";
+import { describe, installFiles } from "../../../../../fleet/setup/install/installation.ts";
+import { Layout } from "../../../../../fleet/setup/install/layout.ts";
 import { printStep } from "./next-steps.ts";
-import { loadPacked, namedFiles } from "./packed-config.ts";
-import { PORTS } from "./ports.ts";
+import { loadPacked, namedFiles } from "../../../../../fleet/setup/packed-config.ts";
+import { PORTS } from "../../../../../fleet/setup/ports.ts";
 import { ServerUnit } from "./unit.ts";
 
 export interface InstallFlags {
@@ -35,7 +35,9 @@ export async function install(file: string, { dir, force = false }: InstallFlags
   const options = checkConfiguration(file, archive);
   const unit = dir === undefined ? new ServerUnit(manifest) : null;
   const layout = unit?.layout ?? new Layout(dir as string);
-  const isRepeat = installFiles(archive, layout, force);
+  const { isRepeat, copies } = installFiles(archive, layout, force, warn);
+  for (const [name, copy] of copies)
+    if (name.endsWith(".conf")) outLine(`Kept the previous ${name} as ${copy}`);
   outLine(`Installed ${describe(manifest)} in ${layout.dir}`);
   // The paths in the archive's options are relative to this folder.
   process.chdir(layout.dir);

@@ -1,7 +1,15 @@
-/** The office's access to a fleet: its operator and account in the key store, its login and its context. */
+/** The office's access to a fleet: its key store, its context and its connection to the hub. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { redactedUrl } from "../../../../../core/index.ts";
 import type { FleetManager } from "../../../../../fleet/manager/index.ts";
+import type { FleetFolder } from "../../../../../fleet/setup/folder.ts";
+import {
+  authorityFile,
+  type Office,
+  OFFICE_CREDS,
+  trustedAuthorities,
+} from "../../../../../fleet/setup/office.ts";
+import { hubUrls } from "../../../../../fleet/setup/plan.ts";
 import {
   type ContextSettings,
   ContextStore,
@@ -10,34 +18,24 @@ import {
 import { NscStore } from "../../../client/nsc-store.ts";
 import { CliError, errorText, isUnreachable } from "../../../errors.ts";
 import type { Globals } from "../../../globals.ts";
-import { addAccount } from "../../auth/account.ts";
-import { type Place, userIssuer } from "../../auth/issuer.ts";
-import { credsOf } from "../../auth/many-users.ts";
-import { addOperator } from "../../auth/operator.ts";
+import { checkName } from "../../auth/claims.ts";
 import { warn, withManager } from "../streams/manager.ts";
-import type { FleetFolder } from "./folder.ts";
-import { hubUrls } from "./plan.ts";
+import { accountOf, ensureAccount } from "./key-store.ts";
 
-export const OFFICE_USER = "office";
-export const CONFIG_KEY = "config.key";
 const RETRY_PAUSE = 500;
-const OFFICE_CREDS = "office.creds";
 
-/** For example `ca.pem`, and then `ca2.pem`. A device never overwrites a file, so each authority needs its own name. */
-export const numbered = (stem: string, number: number, ending: string): string =>
-  `${stem}${number === 1 ? "" : number}${ending}`;
-
-export const authorityFile = (number: number): string => numbered("ca", number, ".pem");
-
-/** The numbers of the authorities, oldest first. The user retires an earlier one by deleting its file. */
-export function trustedAuthorities(folder: FleetFolder): number[] {
-  const { authority } = folder.record;
-  const all = Array.from({ length: authority }, (_, i) => i + 1);
-  return all.filter((number) => number === authority || folder.has(authorityFile(number)));
-}
+export const officeOf = (dir: string): Office => ({
+  warn,
+  onWait: () => void process.stderr.write(`Waiting for another command that uses ${dir}\n`),
+  checkNameIsFree,
+  checkUserName: checkName,
+  ensureAccount,
+  accountOf,
+  saveContext,
+});
 
 /** A new fleet must not take over the logins or the context of another. Some file systems ignore letter case. */
-export function checkNameIsFree(name: string): void {
+function checkNameIsFree(name: string): void {
   const isSame = (other: string): boolean => other.toLowerCase() === name.toLowerCase();
   const operator = new NscStore().operators().find((one) => isSame(one.name))?.name;
   const context = new ContextStore().names().find(isSame);
@@ -49,42 +47,6 @@ export function checkNameIsFree(name: string): void {
     throw new CliError(
       `the name ${name} is in use. Give the folder of that fleet, or choose another name. If nothing needs them, you can instead delete ${taken.join(" and ")}`,
     );
-}
-
-export function placeOfFleet({ dir, record }: FleetFolder): Place {
-  const store = new NscStore();
-  const account = store.accounts(record.name).find(({ token }) => token.subject === record.account);
-  if (account === undefined)
-    throw new CliError(
-      `this user's key store lacks the account of ${dir}. Run the command as the user who created the fleet, or restore ${store.folders.join(" and ")} from your backup`,
-    );
-  return { store, operator: store.operator(record.name), account };
-}
-
-/** Creates what is missing of the operator, the account and the office's login. */
-export async function ensureLogins(folder: FleetFolder): Promise<Place> {
-  const { name } = folder.record;
-  if (folder.record.account === undefined) {
-    const store = new NscStore();
-    if (!store.operators().some((one) => one.name === name))
-      addOperator(store, name, { keepsSelection: true });
-    if (!store.accounts(name).some((one) => one.name === name))
-      addAccount(store, store.operator(name), name, { fleet: true, jetstream: true });
-    folder.update({ account: store.account(name, name).token.subject });
-  }
-  const place = placeOfFleet(folder);
-  const { store, account } = place;
-  if (folder.has(OFFICE_CREDS)) {
-    if (store.findUser(name, account.name, OFFICE_USER) === null)
-      warn(
-        `The account has no user ${OFFICE_USER}. For a new one, delete ${folder.path(OFFICE_CREDS)} and repeat the command`,
-      );
-    return place;
-  }
-  if (store.findUser(name, account.name, OFFICE_USER) === null)
-    await store.saveNewUsers(name, account.name, [userIssuer(place, {}).create(OFFICE_USER)]);
-  folder.write(OFFICE_CREDS, credsOf(place, store.user(name, account.name, OFFICE_USER)));
-  return place;
 }
 
 function ownSettings(folder: FleetFolder): Pick<ContextSettings, "url" | "creds" | "ca"> {
@@ -103,7 +65,7 @@ function savedContext({ record: { name } }: FleetFolder): ContextSettings | null
 }
 
 /** Keeps each value that the user has changed in the context, such as the URL of a tunnel. */
-export function saveContext(folder: FleetFolder): void {
+function saveContext(folder: FleetFolder): void {
   const { name } = folder.record;
   const saved = savedContext(folder);
   const settings = { ...(saved ?? { ...emptySettings(), description: `The fleet ${name}` }) };

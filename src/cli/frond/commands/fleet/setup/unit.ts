@@ -9,9 +9,9 @@ import { monitoringUrl, ownCertificate } from "../../../../own-address.ts";
 import { getEndpoint } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
 import { systemUser } from "../../doctor/service.ts";
-import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "./archive.ts";
-import { Layout } from "./layout.ts";
-import { NATS_SERVER_UNIT } from "./templates.ts";
+import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "../../../../../fleet/setup/archive.ts";
+import { Layout } from "../../../../../fleet/setup/install/layout.ts";
+import { NATS_SERVER_UNIT } from "../../../../../fleet/setup/templates.ts";
 
 const [POLL, RELOAD_TIME, START_TIME] = [200, 10_000, 30_000];
 const OR_FOLDER = "or install into a folder with --dir FOLDER";

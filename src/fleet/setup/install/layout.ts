@@ -1,12 +1,12 @@
 /** Where the files of an archive go on a machine, and who may read them. */
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
-import { writeAtomicallySync } from "../../../../../server/node/files/atomic-write.ts";
+import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
 import {
   makeFoldersDurably,
   syncDirectorySync,
-} from "../../../../../server/node/files/durable-folders.ts";
-import { isManaged, MANAGED } from "./archive.ts";
+} from "../../../server/node/files/durable-folders.ts";
+import { isManaged, MANAGED } from "../archive.ts";
 
 interface Owner {
   readonly uid: number;

@@ -1,6 +1,6 @@
 /** Creates the stream for a generated fleet's readings, with a size that fits the hub's disk. */
-import { READINGS_STREAM } from "../../../../../fleet/contract/readings.ts";
-import { NANOS } from "../../../../../fleet/contract/settings.ts";
+import { READINGS_STREAM } from "../contract/readings.ts";
+import { NANOS } from "../contract/settings.ts";
 import {
   absentIf,
   CODES,
@@ -8,10 +8,10 @@ import {
   type JetStreamApi,
   retrying,
   type StreamInfo,
-} from "../../../../../fleet/manager/api.ts";
-import { cannot } from "../../../../../fleet/manager/errors.ts";
-import { readAccount } from "../../../../../fleet/manager/hub-checks.ts";
-import type { StreamReport } from "../../../../../fleet/manager/index.ts";
+} from "../manager/api.ts";
+import { cannot } from "../manager/errors.ts";
+import { readAccount } from "../manager/hub-checks.ts";
+import type { StreamReport } from "../manager/index.ts";
 
 const MAX_AGE = 30 * 86_400_000;
 const SETTINGS = {

@@ -2,15 +2,14 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf, parseJson } from "../../../../../core/index.ts";
-import { writeAtomicallySync } from "../../../../../server/node/files/atomic-write.ts";
-import { nodeHost } from "../../../../../server/node/host.ts";
-import { StorageError } from "../../../../../storage/index.ts";
-import { lockFolder } from "../../../../../storage/node/lock.ts";
-import { CliError } from "../../../errors.ts";
-import { membersOf } from "../../auth/claims.ts";
-import { readChangeFile } from "../signing.ts";
-import { warn } from "../streams/manager.ts";
+import { membersOf } from "../../auth/claims/members.ts";
+import { messageOf, parseJson } from "../../core/index.ts";
+import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { nodeHost } from "../../server/node/host.ts";
+import { StorageError } from "../../storage/index.ts";
+import { lockFolder } from "../../storage/node/lock.ts";
+import { SetupError, type Warn } from "./errors.ts";
+import { readChangeFile } from "./signing.ts";
 import type { Plan } from "./plan.ts";
 
 const RECORD = "fleet.json";
@@ -43,26 +42,30 @@ export function readRecord(dir: string): FleetRecord | null {
   const parsed = parseJson(readChangeFile(path));
   const record = membersOf(parsed.ok && parsed.value);
   if (Number(record["version"]) > VERSION)
-    throw new CliError(`${path} is from a newer release: upgrade Frond`);
+    throw new SetupError(`${path} is from a newer release: upgrade Frond`);
   const isWhole =
     record["version"] === VERSION &&
     ["hubs", "formerHubs", "certificateNames", "subjects", "keys"].every((key) =>
       Array.isArray(record[key]),
     ) &&
     ["name", "ports", "authority", "generated", "packed"].every((key) => key in record);
-  if (!isWhole) throw new CliError(`${path} is damaged: restore it from your backup`);
+  if (!isWhole) throw new SetupError(`${path} is damaged: restore it from your backup`);
   return record as unknown as FleetRecord;
 }
 
 /** Two commands could otherwise give one device two keys, or two configurations one serial. */
-export async function withLock<T>(dir: string, work: () => Promise<T>): Promise<T> {
+export async function withLock<T>(
+  dir: string,
+  onWait: () => void,
+  work: () => Promise<T>,
+): Promise<T> {
   for (let tries = 0; ; tries++) {
     const release = await lockFolder(dir).catch((error: unknown) => {
       if (error instanceof StorageError && error.code === "locked") return null;
-      throw new CliError(`cannot lock ${dir}: ${messageOf(error)}`);
+      throw new SetupError(`cannot lock ${dir}: ${messageOf(error)}`);
     });
     if (release !== null) return work().finally(release);
-    if (tries === 0) process.stderr.write(`Waiting for another command that uses ${dir}\n`);
+    if (tries === 0) onWait();
     // Two commands that try at the same moment may both fail.
     await sleep(LOCK_PAUSE * (1 + Math.random()));
   }
@@ -81,11 +84,11 @@ export class FleetFolder {
   static open(dir: string): FleetFolder {
     const record = readRecord(dir);
     if (record === null)
-      throw new CliError(
+      throw new SetupError(
         `${dir} is not a fleet's folder: the first argument is the folder from "frond fleet create"`,
       );
     if (record.packed === 0)
-      throw new CliError(`${dir} is not complete: repeat "frond fleet create ${dir}"`);
+      throw new SetupError(`${dir} is not complete: repeat "frond fleet create ${dir}"`);
     return new FleetFolder(dir, record);
   }
 
@@ -125,7 +128,7 @@ export class FleetFolder {
   async ensureKey(name: string, make: () => unknown): Promise<string> {
     const { keys } = this.record;
     if (!this.has(name) && keys.includes(name))
-      throw new CliError(
+      throw new SetupError(
         `${this.path(name)} is missing, and the devices would not trust a new one: restore it from your backup`,
       );
     if (!this.has(name)) await make();
@@ -143,7 +146,7 @@ export class FleetFolder {
   }
 
   /** Writes a file that the user may edit. If it has been edited, a changed text goes to `NAME.new`. */
-  offer(name: string, text: string): void {
+  offer(name: string, text: string, warn: Warn): void {
     const current = this.has(name) ? this.read(name) : null;
     if (current === null || this.isGenerated(name, current)) {
       if (current !== text) this.write(name, text);

@@ -1,6 +1,6 @@
 /** Loads the configuration in an archive's files, without writing them anywhere. */
 import { posix } from "node:path";
-import { clusteringFault } from "../../../../../config/checks/jetstream.ts";
+import { clusteringFault } from "../../config/checks/jetstream.ts";
 import {
   ConfigError,
   type ConfigHost,
@@ -10,10 +10,10 @@ import {
   type LoadedOptions,
   type Options,
   validateOptions,
-} from "../../../../../config/index.ts";
-import { loadNatsServerConfig } from "../../../../../config/load.ts";
-import { includePaths, nodeHost } from "../../../../../server/node/host.ts";
-import { CliError } from "../../../errors.ts";
+} from "../../config/index.ts";
+import { loadNatsServerConfig } from "../../config/load.ts";
+import { includePaths, nodeHost } from "../../server/node/host.ts";
+import { SetupError } from "./errors.ts";
 import { type Files, type Manifest, SERVER_CONF } from "./archive.ts";
 
 /** By the name in the archive, the office's file from which it was made, and that file's text. */
@@ -45,11 +45,13 @@ export function loadPacked(
     const loaded = (kind === "member" ? loadNatsServerConfig : loadConfig)(host, SERVER_CONF);
     const allowed = kind === "member" && clusteringFault(loaded.options);
     const fault = validateOptions(loaded.options).find((one) => one !== allowed);
-    if (fault !== undefined) throw new CliError(`the ${kind} would not start: ${fault}`);
+    if (fault !== undefined) throw new SetupError(`the ${kind} would not start: ${fault}`);
     return loaded;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    throw new CliError(error.errors.map((problem) => formatProblem(atSource(problem))).join("\n"));
+    throw new SetupError(
+      error.errors.map((problem) => formatProblem(atSource(problem))).join("\n"),
+    );
   }
 }
 

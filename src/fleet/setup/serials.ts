@@ -1,10 +1,10 @@
 /** Compares the folder's serial with what the devices report and have answered. */
-import type { RequestRow, StreamDevice } from "../../../../../fleet/contract/rows.ts";
-import { codeOf } from "../../../../../fleet/manager/errors.ts";
-import type { FleetManager } from "../../../../../fleet/manager/index.ts";
-import { someOf } from "../../../../../fleet/manager/words.ts";
-import { printable } from "../../../../../core/index.ts";
-import { CliError } from "../../../errors.ts";
+import type { RequestRow, StreamDevice } from "../contract/rows.ts";
+import { codeOf } from "../manager/errors.ts";
+import type { FleetManager } from "../manager/index.ts";
+import { someOf } from "../manager/words.ts";
+import { printable } from "../../core/index.ts";
+import { SetupError } from "./errors.ts";
 import type { DeviceConfig } from "./device-config.ts";
 
 /** A device runs each ID once, so each repeat of a failed or expired change is a further round. */
@@ -27,7 +27,7 @@ export function checkSerialIsUnused(
   const ahead = devices.filter(({ config = 0 }) => hasChanged && config >= serial);
   if (ahead.length === 0) return;
   const highest = Math.max(...ahead.map(({ config = 0 }) => config));
-  throw new CliError(`${someOf(ahead.map(({ name }) => name))}: ${aheadText(highest)}`);
+  throw new SetupError(`${someOf(ahead.map(({ name }) => name))}: ${aheadText(highest)}`);
 }
 
 /** An installation has no proof, so it must not get a configuration whose only proofs have failed. */
@@ -41,7 +41,7 @@ export async function checkIssuable(fleet: FleetManager, config: DeviceConfig): 
     ({ state }) => state === "failed",
   );
   if (failed !== undefined)
-    throw new CliError(
+    throw new SetupError(
       printable(
         `${failed.name} has refused this device.conf, and no device runs it: ${failed.error}. Correct the file, or add --force`,
       ),

@@ -3,12 +3,11 @@ import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { packTar, unpackTar } from "modern-tar";
-import { messageOf, parseJson, printable } from "../../../../../core/index.ts";
-import { writeAtomically } from "../../../../../server/node/files/atomic-write.ts";
-import { nodeHost } from "../../../../../server/node/host.ts";
-import { CliError } from "../../../errors.ts";
-import { bytes } from "../../../text/output.ts";
-import { membersOf } from "../../auth/claims.ts";
+import { membersOf } from "../../auth/claims/members.ts";
+import { messageOf, parseJson, printable } from "../../core/index.ts";
+import { writeAtomically } from "../../server/node/files/atomic-write.ts";
+import { nodeHost } from "../../server/node/host.ts";
+import { SetupError } from "./errors.ts";
 
 export const MANIFEST = "archive.json";
 export const SERVER_CONF = "server.conf";
@@ -97,10 +96,11 @@ export async function writeArchive(path: string, archive: Archive): Promise<void
 export async function readArchive(path: string): Promise<Archive> {
   try {
     const data = await buffer(createReadStream(path, { end: MAX_BYTES }));
-    if (data.length > MAX_BYTES) throw new Error(`it is larger than ${bytes(MAX_BYTES)}`);
+    if (data.length > MAX_BYTES)
+      throw new Error(`it is larger than ${(MAX_BYTES / 2 ** 20).toFixed(1)} MiB`);
     return checked(await textsOf(data));
   } catch (error) {
-    throw new CliError(printable(`cannot use the archive ${path}: ${messageOf(error)}`));
+    throw new SetupError(printable(`cannot use the archive ${path}: ${messageOf(error)}`));
   }
 }
 

@@ -10,8 +10,8 @@ import {
 } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
-import { messageOf } from "../../../../../core/index.ts";
-import { CliError } from "../../../errors.ts";
+import { messageOf } from "../../core/index.ts";
+import { SetupError } from "./errors.ts";
 import type { FleetFolder } from "./folder.ts";
 import { authorityFile, numbered, trustedAuthorities } from "./office.ts";
 
@@ -73,7 +73,7 @@ export async function renewCertificates(folder: FleetFolder): Promise<HubCertifi
 
 async function ensureAuthority(folder: FleetFolder, number: number): Promise<Holder> {
   const [file, keyFile] = [authorityFile(number), numbered("ca", number, "-key.pem")];
-  const mismatch = new CliError(
+  const mismatch = new SetupError(
     `${folder.path(file)} is not the certificate of ${folder.path(keyFile)}`,
   );
   const key = await folder.ensureKey(keyFile, () => {
@@ -143,7 +143,7 @@ async function readKeys(folder: FleetFolder, file: string): Promise<webcrypto.Cr
       publicKey: await subtle.importKey("spki", known, ALGORITHM, true, ["verify"]),
     };
   } catch (error) {
-    throw new CliError(
+    throw new SetupError(
       `${folder.path(file)} is not a P-256 key without a password: ${messageOf(error)}`,
     );
   }

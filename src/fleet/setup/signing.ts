@@ -8,17 +8,17 @@ import {
   publicKeyOfSeed,
   signNonce,
   unverifiedClaims,
-} from "../../../../auth/index.ts";
+} from "../../auth/index.ts";
 import {
   CHANGE_VERSION,
   checkChange,
   checkChangeSize,
   isCredentialsName,
-} from "../../../../fleet/contract/change.ts";
-import { NodeCrypto } from "../../../../server/node/crypto.ts";
-import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
-import { nodeHost } from "../../../../server/node/host.ts";
-import { CliError } from "../../errors.ts";
+} from "../contract/change.ts";
+import { NodeCrypto } from "../../server/node/crypto.ts";
+import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
+import { nodeHost } from "../../server/node/host.ts";
+import { SetupError } from "./errors.ts";
 
 const CRYPTO = new NodeCrypto();
 
@@ -32,7 +32,7 @@ export interface ConfigKey {
 export function readConfigKey(path: string): ConfigKey {
   const seed = readChangeFile(path).trim();
   const publicKey = decodeSeed(seed) && publicKeyOfSeed(CRYPTO, seed);
-  if (publicKey === null) throw new CliError(`${path} is not a key from "frond fleet key"`);
+  if (publicKey === null) throw new SetupError(`${path} is not a key from "frond fleet key"`);
   return { seed, publicKey };
 }
 
@@ -63,7 +63,7 @@ export function signChange(
   const texts = new Map<string, string>();
   for (const path of new Set(paths)) {
     const [name, text] = [basename(path), readChangeFile(path)];
-    if (texts.has(name)) throw new CliError(`two files have the name ${name}`);
+    if (texts.has(name)) throw new SetupError(`two files have the name ${name}`);
     texts.set(name, isCredentialsName(name) ? withoutSeed(path, text) : text);
   }
   const files = Object.fromEntries([...texts].sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -77,6 +77,6 @@ export function signChange(
 
 function withoutSeed(path: string, credentials: string): string {
   const jwt = decoratedJwt(credentials);
-  if (unverifiedClaims(jwt) === null) throw new CliError(`${path} has no JWT`);
+  if (unverifiedClaims(jwt) === null) throw new SetupError(`${path} has no JWT`);
   return jwt;
 }

@@ -1,15 +1,11 @@
 /** The devices' configuration as it now stands in the fleet's folder, with its serial. `issue` and `push` share it. */
 import { X509Certificate } from "node:crypto";
 import { posix } from "node:path";
-import { formatProblem, mistakeWarnings, type Options } from "../../../../../config/index.ts";
-import {
-  checkChange,
-  isCredentialsName,
-  withSerial,
-} from "../../../../../fleet/contract/change.ts";
-import { nodeHost } from "../../../../../server/node/host.ts";
-import { CliError } from "../../../errors.ts";
-import { type ConfigKey, readChangeFile, readConfigKey, signChange } from "../signing.ts";
+import { formatProblem, mistakeWarnings, type Options } from "../../config/index.ts";
+import { checkChange, isCredentialsName, withSerial } from "../contract/change.ts";
+import { nodeHost } from "../../server/node/host.ts";
+import { SetupError } from "./errors.ts";
+import { type ConfigKey, readChangeFile, readConfigKey, signChange } from "./signing.ts";
 import { DEVICE_CONF, DEVICE_CREDS, type Files, MANAGED, SERVER_CONF } from "./archive.ts";
 import type { FleetFolder } from "./folder.ts";
 import { authorityFile, CONFIG_KEY, trustedAuthorities } from "./office.ts";
@@ -47,7 +43,7 @@ export class DeviceConfig {
     this.warnings = this.warnings.concat(missedChanges(folder, options));
     this.#configKeys = options.leafnodes.remotes.flatMap(({ fleet }) => fleet?.configKeys ?? []);
     if (this.#configKeys.length === 0)
-      throw new CliError(`${path} needs a remote with fleet { config_keys }`);
+      throw new SetupError(`${path} needs a remote with fleet { config_keys }`);
     // Any other path names a file that is already on the devices, such as the system's authorities.
     const names = namedFiles(options)
       .filter((file) => posix.basename(posix.dirname(file)) === MANAGED)
@@ -88,7 +84,7 @@ export class DeviceConfig {
     const folder = this.#folder;
     const key = readConfigKey(folder.path(CONFIG_KEY));
     if (this.#configKeys.includes(key.publicKey)) return key;
-    throw new CliError(
+    throw new SetupError(
       `config_keys in ${folder.path("device.conf")} must list ${key.publicKey}, the key of ${folder.path(CONFIG_KEY)}`,
     );
   }
@@ -122,15 +118,15 @@ function missedChanges(folder: FleetFolder, options: Options): string[] {
 function readNamed(folder: FleetFolder, name: string): string {
   const names = `${folder.path("device.conf")} names ${name}`;
   if (isCredentialsName(name))
-    throw new CliError(
+    throw new SetupError(
       `${names}, but all devices share that file, and each has its own login in device.creds`,
     );
-  if (!folder.has(name)) throw new CliError(`${names}, which is not in ${folder.dir}`);
+  if (!folder.has(name)) throw new SetupError(`${names}, which is not in ${folder.dir}`);
   const text = readChangeFile(folder.path(name));
   try {
     void new X509Certificate(text);
   } catch {
-    throw new CliError(`${names}, which is not a certificate`);
+    throw new SetupError(`${names}, which is not a certificate`);
   }
   return text;
 }

@@ -1,8 +1,9 @@
 /** The configuration files of a generated fleet. Its right settings are here, and nowhere else in the code. */
 import { isIP } from "node:net";
-import { hostPort } from "../../../client/connect.ts";
-import { quote } from "../../../text/output.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import { clusterName, type Hub, hubName, hubUrls, isCluster, type Plan } from "./plan.ts";
+
+const quote = (text: string): string => JSON.stringify(text);
 
 const list = (items: readonly string[]): string => `[${items.map(quote).join(", ")}]`;
 
@@ -62,9 +63,9 @@ export function hubServerConf(plan: Plan, hub: Hub, shared: string): string {
     isCluster(plan) && isIP(hub.host) === 4 && hub.host.startsWith("127.") ? hub.host : null;
   const variables = {
     INTERFACE: own ?? "0.0.0.0",
-    CLIENT_ADDRESS: hostPort(hub.host, String(ports.port)),
-    LEAF_ADDRESS: hostPort(hub.host, String(ports.leafPort)),
-    ROUTE_ADDRESS: hostPort(hub.host, String(ports.clusterPort)),
+    CLIENT_ADDRESS: joinHostPort(hub.host, ports.port),
+    LEAF_ADDRESS: joinHostPort(hub.host, ports.leafPort),
+    ROUTE_ADDRESS: joinHostPort(hub.host, ports.clusterPort),
     MONITOR_ADDRESS: `${own ?? "127.0.0.1"}:${ports.monitorPort}`,
   };
   // A server refuses a variable that nothing uses.

@@ -1,9 +1,9 @@
 /** What the flags of `frond fleet create` say about a fleet, checked and merged with the earlier ones. */
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
-import { isValidSubject, printable, utf8ToLatin1 } from "../../../../../core/index.ts";
-import { hostPort } from "../../../client/connect.ts";
-import { CliError } from "../../../errors.ts";
+import { isValidSubject, printable, utf8ToLatin1 } from "../../core/index.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
+import { SetupError } from "./errors.ts";
 import { flagOf, PORT_NAMES, PORTS, type Ports } from "./ports.ts";
 
 export interface CreateFlags extends Partial<Ports> {
@@ -40,7 +40,7 @@ export const hubName = ({ name }: Plan, { member }: Hub): string => `${name}-hub
 export const clusterName = ({ name }: Plan): string => `${name}-hub`;
 
 export const hubUrls = ({ hubs }: Plan, port: number): string[] =>
-  hubs.map(({ host }) => `tls://${hostPort(host, String(port))}`);
+  hubs.map(({ host }) => `tls://${joinHostPort(host, port)}`);
 
 export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
   if (
@@ -48,12 +48,12 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
     name.includes("..") ||
     /^system$|\.json$/i.test(name)
   )
-    throw new CliError(
+    throw new SetupError(
       `"${printable(name)}" cannot name a fleet: choose another folder name, of up to 64 letters, digits, - and _`,
     );
   const hubs = flags.hub === undefined ? before?.hubs : hubsOf(hostsOf("--hub", flags.hub), before);
   if (hubs === undefined)
-    throw new CliError(
+    throw new SetupError(
       "a new fleet needs --hub HOST: the name or IP address at which devices reach the hub",
     );
   const hosts = hubs.map(({ host }) => host);
@@ -61,7 +61,7 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
   const current = before?.authority ?? 1;
   const { authority = current } = flags;
   if (authority !== current && (before === undefined || authority !== current + 1))
-    throw new CliError(
+    throw new SetupError(
       `--authority: the fleet's authority is ${current}, and only ${current + 1} can follow it`,
     );
   return {
@@ -80,9 +80,9 @@ export function planOf(name: string, flags: CreateFlags, before?: Plan): Plan {
 /** A known host keeps its member, and new hosts take the remaining members in order. */
 function hubsOf(hosts: readonly string[], before?: Plan): Hub[] {
   const twice = hosts.find((host, i) => hosts.indexOf(host) !== i);
-  if (twice !== undefined) throw new CliError(`--hub names ${twice} twice`);
+  if (twice !== undefined) throw new SetupError(`--hub names ${twice} twice`);
   if (hosts.length === 2)
-    throw new CliError(
+    throw new SetupError(
       "a cluster of two stops when either member fails: give one --hub or three. For a second name of one hub, use --alias",
     );
   const kept = before?.hubs.filter(({ host }) => hosts.includes(host)) ?? [];
@@ -107,7 +107,7 @@ function hostsOf(flag: string, values: readonly string[]): string[] {
       const advice = /[:/]./.test(text)
         ? ". Omit a scheme, and set ports with --port and --leaf-port"
         : "";
-      throw new CliError(
+      throw new SetupError(
         `${flag}: "${printable(value)}" is not a host name or IP address that a device can dial${advice}`,
       );
     });
@@ -128,12 +128,12 @@ function portsOf(flags: CreateFlags, before: Ports | undefined, hasRoutes: boole
   const taken = new Map<string, keyof Ports>();
   const entries = PORT_NAMES.map((name) => {
     const port = flags[name] ?? before?.[name] ?? PORTS[name][0];
-    if (port < 1 || port > 65_535) throw new CliError(`${flagOf(name)} must be from 1 to 65535`);
+    if (port < 1 || port > 65_535) throw new SetupError(`${flagOf(name)} must be from 1 to 65535`);
     if (name === "clusterPort" && !hasRoutes) return [name, port];
     const socket = `${name.startsWith("device") ? "device" : "hub"}:${port}`;
     const other = taken.get(socket);
     if (other !== undefined)
-      throw new CliError(`${flagOf(other)} and ${flagOf(name)} are both ${port}`);
+      throw new SetupError(`${flagOf(other)} and ${flagOf(name)} are both ${port}`);
     taken.set(socket, name);
     return [name, port];
   });
@@ -143,7 +143,7 @@ function portsOf(flags: CreateFlags, before: Ports | undefined, hasRoutes: boole
 function checkSubject(subject: string): string {
   if (isValidSubject(utf8ToLatin1(subject)) && !/[\s\p{Cc},#+]|(?<![./])\/(?![./])/u.test(subject))
     return subject;
-  throw new CliError(
+  throw new SetupError(
     `--subjects: "${printable(subject)}" is not a subject. Write the MQTT topic tank/# as 'tank.>', and separate subjects with spaces`,
   );
 }

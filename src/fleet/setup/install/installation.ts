@@ -1,10 +1,7 @@
 /** Decides which files of an archive replace those on the machine, and writes them in a safe order. */
-import { posix } from "node:path";
-import { printable } from "../../../../../core/index.ts";
-import { serialOf } from "../../../../../fleet/contract/change.ts";
-import { CliError } from "../../../errors.ts";
-import { outLine } from "../../../text/output.ts";
-import { warn } from "../streams/manager.ts";
+import { printable } from "../../../core/index.ts";
+import { serialOf } from "../../contract/change.ts";
+import { SetupError, type Warn } from "../errors.ts";
 import {
   type Archive,
   DEVICE_CONF,
@@ -16,7 +13,7 @@ import {
   readManifest,
   SERVER_CONF,
   UNIT,
-} from "./archive.ts";
+} from "../archive.ts";
 import type { Layout } from "./layout.ts";
 
 /** Each file comes after those that it names, so the server can start after an interruption at any point. */
@@ -27,8 +24,19 @@ const RENEWED = new Set([MANIFEST, "hub.pem"]);
 export const describe = ({ kind, name, fleet }: Manifest): string =>
   printable(`the ${kind === "device" ? "device" : "hub"} ${name} of the fleet ${fleet}`);
 
-/** Returns whether the machine already was this device or hub. */
-export function installFiles(archive: Archive, layout: Layout, isForced: boolean): boolean {
+export interface InstallReport {
+  /** Whether the machine already was this device or hub. */
+  readonly isRepeat: boolean;
+  /** The replaced files, each with the path of its copy. */
+  readonly copies: ReadonlyMap<string, string>;
+}
+
+export function installFiles(
+  archive: Archive,
+  layout: Layout,
+  isForced: boolean,
+  warn: Warn,
+): InstallReport {
   const { manifest } = archive;
   const { [UNIT]: _unit, [SERVER_CONF]: conf = "", ...others } = archive.files;
   const files = {
@@ -45,11 +53,12 @@ export function installFiles(archive: Archive, layout: Layout, isForced: boolean
       : installed.name === manifest.name && installed.account === manifest.account;
   const other = isSame ? null : occupant(layout, installed);
   if (other !== null && !isForced)
-    throw new CliError(
+    throw new SetupError(
       `${layout.dir} has ${other}. To replace it with ${describe(manifest)} from this archive, add --force`,
     );
   if (other !== null) warn(`The data of ${other} stays in place, with any backlog`);
-  const isKept = isSame ? newerFiles(archive, layout, installed) : () => false;
+  const isKept = isSame ? newerFiles(archive, layout, installed, warn) : () => false;
+  const copies = new Map<string, string>();
   layout.prepare();
   for (const [name, text] of Object.entries(files).sort(
     ([a], [b]) => LAST.indexOf(a) - LAST.indexOf(b),
@@ -57,10 +66,10 @@ export function installFiles(archive: Archive, layout: Layout, isForced: boolean
     const current = layout.read(name);
     if (current !== null && isKept(name)) continue;
     if (current !== null && current.toString() !== text && !(isSame && RENEWED.has(name)))
-      keepCopy(layout, name, current);
+      copies.set(name, keepCopy(layout, name, current));
     layout.write(name, text);
   }
-  return isSame;
+  return { isRepeat: isSame, copies };
 }
 
 function installedManifest(layout: Layout): Manifest | null {
@@ -85,6 +94,7 @@ function newerFiles(
   { manifest, files }: Archive,
   layout: Layout,
   installed: Manifest | null,
+  warn: Warn,
 ): (name: string) => boolean {
   if (installed !== null && installed.packed > manifest.packed) {
     warn("A newer archive is already installed, so its files stay");
@@ -100,13 +110,11 @@ function newerFiles(
   return (name) => isManaged(name) && name !== DEVICE_CREDS;
 }
 
-function keepCopy(layout: Layout, name: string, content: Buffer): void {
+function keepCopy(layout: Layout, name: string, content: Buffer): string {
   for (let number = 1; ; number++) {
     const copy = `${name}.old-${number}`;
     if (layout.read(copy)?.equals(content) === false) continue;
     layout.write(copy, content);
-    if (posix.extname(name) === ".conf")
-      outLine(`Kept the previous ${name} as ${layout.path(copy)}`);
-    return;
+    return layout.path(copy);
   }
 }
