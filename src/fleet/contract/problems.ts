@@ -48,7 +48,8 @@ const DEVICE_REMEDIES: Readonly<Record<DeviceProblemCode | FoundProblemCode, str
   queue_full: "Start the programs that handle its commands, or raise fleet { max_bytes }",
   excluded_subject: "Allow the subject in the device's fleet { subjects } and import lists",
   failing_command: "Correct the program that handles this command",
-  unanswerable_request: "Let the client subscribe at QoS 1, or use MQTT 5",
+  unanswerable_request:
+    'Send it again with "frond fleet request --no-answer", or let the client subscribe at QoS 1',
   duplicate_device: "Keep fleet on one server of the site, and give each device its own login",
   results_denied:
     'Let it publish to fleet.result.NAME.>, as "frond auth account edit ACCOUNT --fleet" does',

@@ -4,6 +4,8 @@ import { type Millis, parseDuration } from "../../core/index.ts";
 export const REQUEST_HEADER = "Frond-Request";
 export const ATTEMPTS_HEADER = "Frond-Attempts";
 export const TIMEOUT_HEADER = "Frond-Timeout";
+/** With `true`, the request is done once a subscriber has it. Devices before 0.7.0 ignore it. */
+export const NO_ANSWER_HEADER = "Frond-No-Answer";
 export const TTL_HEADER = "Nats-TTL";
 /** Repeats the TTL, because a stream with `subject_delete_marker_ttl` raises a short `Nats-TTL`. */
 export const OWN_TTL_HEADER = "Frond-TTL";
@@ -20,6 +22,8 @@ export const TRUNCATED_HEADER = "Frond-Truncated";
 export const LATE_HEADER = "Frond-Late";
 /** Marks a result that only the acknowledgement of an MQTT 3 client confirms. */
 export const ACK_ONLY_HEADER = "Frond-Ack-Only";
+/** Marks the result of a request with `Frond-No-Answer`. */
+export const SENT_ONLY_HEADER = "Frond-Sent-Only";
 
 const DEFAULT_ATTEMPTS = 3;
 const DEFAULT_ANSWER_TIMEOUT: Millis = 600_000;
@@ -31,6 +35,7 @@ export interface RequestTerms {
   readonly id: string;
   readonly attempts: number;
   readonly timeout: Millis;
+  readonly needsAnswer: boolean;
   /** Why the request is invalid, or "". */
   readonly fault: string;
 }
@@ -54,7 +59,9 @@ export function readTtl(header: (name: string) => string | undefined): Millis {
 export function readRequest(header: (name: string) => string | undefined): RequestTerms | null {
   const id = header(REQUEST_HEADER);
   if (id === undefined) return null;
-  const [count = `${DEFAULT_ATTEMPTS}`, time] = [header(ATTEMPTS_HEADER), header(TIMEOUT_HEADER)];
+  const needsAnswer = header(NO_ANSWER_HEADER)?.toLowerCase() !== "true";
+  const count = header(ATTEMPTS_HEADER) ?? `${needsAnswer ? DEFAULT_ATTEMPTS : 1}`;
+  const time = header(TIMEOUT_HEADER);
   const attempts = /^\d{1,9}$/.test(count) ? Number(count) : 0;
   const timeout = time === undefined ? DEFAULT_ANSWER_TIMEOUT : headerDuration(time);
   const faults = [
@@ -62,5 +69,11 @@ export function readRequest(header: (name: string) => string | undefined): Reque
     attempts === 0 && `${ATTEMPTS_HEADER} must be a whole number above 0`,
     timeout === 0 && `${TIMEOUT_HEADER} must be a duration such as 30s`,
   ];
-  return { id, attempts, timeout, fault: faults.find((fault) => fault !== false) ?? "" };
+  return {
+    id,
+    attempts,
+    timeout,
+    needsAnswer,
+    fault: faults.find((fault) => fault !== false) ?? "",
+  };
 }

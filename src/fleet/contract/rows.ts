@@ -106,6 +106,10 @@ export interface RequestRow {
   readonly late?: boolean | undefined;
   /** An MQTT 3 client has acknowledged the request, which does not show that its work is done. */
   readonly ack_only?: boolean | undefined;
+  /** The request had `noAnswer`, and was sent to a subscriber. That does not show that its work is done. */
+  readonly sent_only?: boolean | undefined;
+  /** Why the request stays `queued`, if its device has reported that, and the remedy. */
+  readonly hint?: string | undefined;
   /** `prune` has deleted the result, and kept its state because the ID is open at another device. */
   readonly pruned?: boolean | undefined;
 }
@@ -117,8 +121,14 @@ export interface RequestPageRow extends RequestRow {
 }
 
 /** What qualifies a row's state, or "". */
-export const markOf = ({ late, ack_only, pruned }: RequestRow): string =>
-  [late && "late", ack_only && "only acknowledged by an MQTT 3 client", pruned && "result pruned"]
+export const markOf = ({ late, ack_only, sent_only, hint, pruned }: RequestRow): string =>
+  [
+    late && "late",
+    ack_only && "only acknowledged by an MQTT 3 client",
+    sent_only && "only sent",
+    hint,
+    pruned && "result pruned",
+  ]
     .filter(Boolean)
     .join(", ");
 

@@ -28,7 +28,7 @@ const TRIAL_TIME: Millis = 5000;
 const OVERDUE_TIME: Millis = 600_000;
 
 /**
- * - `confirmed`: a program has read a plain command, or acknowledged a request over MQTT 3.
+ * - `confirmed`: a program has read a command that needs no answer, or acknowledged a request over MQTT 3.
  * - `unread`: no program has got the command, so the attempt does not count.
  * - `ended`: every handler that got it has ended.
  */
@@ -138,9 +138,18 @@ export class Attempt {
   /** Null while it goes on. `hasHandler` tells whether the subject has a handler now. */
   check(now: Millis, hasHandler: () => boolean): Outcome | null {
     for (const handover of this.#handovers) handover.check(now);
-    return this.command.request === null
-      ? this.#checkCommand()
-      : this.#checkRequest(now, hasHandler);
+    const { request } = this.command;
+    if (request?.needsAnswer === true) return this.#checkRequest(now, hasHandler);
+    const isLate = request !== null && now >= this.deadlines.answer;
+    return this.#checkCommand() ?? (isLate ? "timeout" : null);
+  }
+
+  /** Only MQTT clients have the request, and they have let its first seconds pass without an answer. */
+  isIgnored(now: Millis): boolean {
+    return (
+      now >= this.deadlines.trial &&
+      this.#handovers.every(({ link, state }) => link.codec !== null && state === "read")
+    );
   }
 
   /** Keeps these links from being closed as stale until the attempt ends. */
@@ -177,7 +186,8 @@ export class Attempt {
       this.#handovers.some(({ state }) => states.includes(state));
     if (has("read")) return "confirmed";
     if (has("sent", "running", "draining")) return null;
-    return has("failed") ? "ended" : "unread";
+    // A request that may have been read has used its attempt.
+    return has("failed") || (this.command.request !== null && has("unknown")) ? "ended" : "unread";
   }
 
   #checkRequest(now: Millis, hasHandler: () => boolean): Outcome | null {

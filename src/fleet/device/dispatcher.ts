@@ -40,6 +40,8 @@ const MAX_RUNNING = 256;
 const MAX_RUNNING_TO_OVERTAKE = MAX_RUNNING / 2;
 /** A command that keeps ending its program leaves it this long for others. Each attempt doubles it. */
 const [MIN_HEAD_START, MAX_HEAD_START]: readonly [Millis, Millis] = [1000, 60_000];
+/** The office cannot cancel a queued request, so a forgotten flag would otherwise block its subject. */
+const REPLACED = "a later request with --no-answer has replaced it";
 
 export interface DispatcherOwner extends WaitingOwner, Pick<QueueHost, "date" | "log"> {
   readonly port: IntakePort;
@@ -153,6 +155,7 @@ export class Dispatcher {
       this.#matched = { inserts, at: now };
       this.#findSubscribers(account);
     }
+    if (this.waiting.replaced.length > 0) this.#endReplaced(account);
     for (const attempt of this.#running.values()) this.#advance(account, attempt, now);
     if (!this.#isDue || this.isPaused) return;
     this.#isDue = false;
@@ -183,6 +186,15 @@ export class Dispatcher {
     this.wake();
   }
 
+  #endReplaced(account: Account): void {
+    const replaced = this.waiting.replaced
+      .splice(0)
+      .filter((one) => this.#queue.commands.has(one.seq) && !this.#running.has(one));
+    for (const one of replaced)
+      this.#queue.finish(one, resultOf("failed", `no subscriber can answer it, and ${REPLACED}`));
+    if (replaced.length > 0) this.#findSubscribers(account);
+  }
+
   #storeAnswers(): void {
     for (const [seq, result] of this.#answers.received) {
       const command = this.#queue.commands.get(seq);
@@ -199,6 +211,10 @@ export class Dispatcher {
       return this.#end(attempt, "unread");
     const outcome = attempt.check(now, () => this.hasHandler(command));
     if (outcome !== null) return this.#end(attempt, outcome);
+    if (this.waiting.holdsUpNoAnswer(command) && attempt.isIgnored(now)) {
+      this.#release(command);
+      return this.#queue.finish(command, resultOf("timeout", `no answer, and ${REPLACED}`));
+    }
     const busyCount = attempt.busyLinks.length;
     this.#isDue ||= busyCount < attempt.busyCount;
     attempt.busyCount = busyCount;
@@ -215,7 +231,7 @@ export class Dispatcher {
     const content = this.#queue.read(command);
     if (content === null) return false;
     let reply = "";
-    if (command.request !== null) {
+    if (command.request?.needsAnswer === true) {
       for (const sub of subs) this.#answers.listen(readerOf(sub).account);
       reply = this.#answers.subjectFor(command.seq);
     }

@@ -25,6 +25,7 @@ import {
   LATE_HEADER,
   readTtl,
   type RequestTerms,
+  SENT_ONLY_HEADER,
   STATE_HEADER,
 } from "../contract/request.ts";
 import { type Delivery, isRepeat, withDelivery } from "./delivery.ts";
@@ -67,6 +68,8 @@ const RECONNECT_TIME: Millis = 7000;
 /** A device that never runs for that long must still repeat the request. */
 const MAX_PATIENT_STARTS = 3;
 const RESERVED_SUBJECT = "with strip_prefix, a subject must not start with $ or _";
+const UNCONFIRMED =
+  "its subscriber or the device ended during the handover, so it may have arrived";
 const [ID_LENGTH, SECRET_LENGTH] = [10, 22];
 
 export interface QueueHost extends StorageHost, DeviceClocks {
@@ -256,7 +259,10 @@ export class CommandQueue {
       );
     else if (request?.fault) this.finish(command, resultOf("failed", request.fault));
     else if (request !== null && used >= request.attempts)
-      this.finish(command, resultOf("failed", unanswered(used)));
+      this.finish(
+        command,
+        resultOf("failed", request.needsAnswer ? unanswered(used) : UNCONFIRMED),
+      );
     else if (this.#hasNoAttemptLeft(command)) this.#discardUnfinished(command);
     else if (age === "valid" || age === "doubtful") return age;
     else {
@@ -296,7 +302,8 @@ export class CommandQueue {
     for (const other of this.attempts.keys())
       if (other.request === null && other.subject === command.subject && other.seq < command.seq)
         this.inProcessAttempts.set(other, MAX_IN_PROCESS_ATTEMPTS + 1);
-    this.finish(command, marked(resultOf("done"), ACK_ONLY_HEADER), "delivered");
+    const mark = command.request?.needsAnswer === false ? SENT_ONLY_HEADER : ACK_ONLY_HEADER;
+    this.finish(command, marked(resultOf("done"), mark), "delivered");
   }
 
   /** Stores a program's answer to the request with this sequence, also if that has ended without one. */

@@ -21,11 +21,11 @@ export function subscribersOf(account: Account, subject: Latin1): Subscription[]
   });
 }
 
-/** A subscription that begins with a wildcard only observes requests, as does one that cannot answer. */
+/** A subscription that begins with a wildcard only observes requests, as does one that cannot give a needed answer. */
 export function isHandler({ request }: Pick<Command, "request">, sub: Subscription): boolean {
   if (!isReader(sub)) return false;
   if (request === null) return true;
-  return !beginsWithWildcard(sub) && !cannotAnswer(sub);
+  return !beginsWithWildcard(sub) && !(request.needsAnswer && cannotAnswer(sub));
 }
 
 const beginsWithWildcard = (sub: Subscription): boolean =>

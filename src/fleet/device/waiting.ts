@@ -36,6 +36,10 @@ interface Subject {
   group?: Group;
   /** One of its commands has no handler, and holds up the later ones. */
   isStuck?: true;
+  /** Its requests that no subscriber can answer. */
+  unanswerable?: Command[];
+  /** The sequence of its last request that needs no answer and has a subscriber. */
+  lastWithoutAnswer?: number;
 }
 
 interface Refusal {
@@ -49,6 +53,8 @@ export class WaitingCommands {
   readonly refused = new Set<Latin1>();
   /** A request that waits although a client has subscribed to it, because that client cannot answer. */
   unanswerable: Command | undefined;
+  /** Such requests that hold up one that needs no answer. The dispatcher takes them out. */
+  readonly replaced: Command[] = [];
   readonly #owner: WaitingOwner;
   readonly #subjects = new Map<Latin1, Subject>();
   readonly #groups = new Map<string, Group>();
@@ -74,6 +80,7 @@ export class WaitingCommands {
     this.#groups.clear();
     this.refused.clear();
     this.unanswerable = undefined;
+    this.replaced.length = 0;
     for (const command of commands) this.add(account, command);
   }
 
@@ -82,7 +89,13 @@ export class WaitingCommands {
     const links = this.handlersOf(account, command).map((sub) => readerOf(sub).link);
     if (links.length === 0) {
       subject.isStuck = true;
-      if (subject.subs.some(cannotAnswer)) this.unanswerable ??= command;
+      if (command.request?.needsAnswer === true && subject.subs.some(cannotAnswer)) {
+        this.unanswerable ??= command;
+        (subject.unanswerable ??= []).push(command);
+      }
+    } else if (command.request?.needsAnswer === false) {
+      subject.lastWithoutAnswer = command.seq;
+      this.replaced.push(...(subject.unanswerable?.splice(0) ?? []));
     }
     if (subject.isStuck) return;
     const group = (subject.group ??= this.#groupOf(links));
@@ -96,6 +109,11 @@ export class WaitingCommands {
     commands.delete(command);
     if (left > 0) subjects.set(command.subject, left);
     else subjects.delete(command.subject);
+  }
+
+  /** Whether a request that needs no answer waits behind this one. */
+  holdsUpNoAnswer({ subject, seq }: Command): boolean {
+    return seq < (this.#subjects.get(subject)?.lastWithoutAnswer ?? 0);
   }
 
   subscribersOf(account: Account, subject: Latin1): readonly Subscription[] {

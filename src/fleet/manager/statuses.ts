@@ -68,6 +68,9 @@ export async function readStatuses(
 export const isPlainOnly = (report: Report | undefined): boolean =>
   Boolean(report?.status) && report?.status?.store === undefined;
 
+export const ignoresNoAnswer = (report: Report | undefined): boolean =>
+  /^0\.[0-6]\./.test(report?.status?.frond ?? "");
+
 export const hasProblem = (report: Report | undefined, code: string): boolean =>
   report?.status?.problems?.some((problem) => problem.code === code) === true;
 

@@ -173,7 +173,7 @@ export class RequestLists {
   #open(entry: Entry | undefined): Listed[] {
     const verdict = entry && this.#history.verdicts.get(entry);
     if (entry === undefined || verdict === undefined) return [];
-    const [{ id, name, plan, copies }, { state, error }] = [entry, verdict];
+    const [{ id, name, plan, copies }, { state, error, hint }] = [entry, verdict];
     const [copy] = copies.values();
     const { subject, time = 0 } = copy ?? plan ?? {};
     return [
@@ -182,6 +182,7 @@ export class RequestLists {
         name,
         state,
         error,
+        ...(hint !== undefined && { hint }),
         answer: null,
         subject,
         sent: dateOf(time),

@@ -34,6 +34,7 @@ export interface Verdict {
   readonly error: string | null;
   /** The state is `unknown` only until the hub has recovered, or the device reports again. */
   readonly isPassing?: boolean;
+  readonly hint?: string;
 }
 
 export const unknown = (error: string, isPassing = false): Verdict => ({
@@ -44,6 +45,10 @@ export const unknown = (error: string, isPassing = false): Verdict => ({
 
 const WAITING: Verdict = { state: "waiting", error: null };
 const QUEUED: Verdict = { state: "queued", error: null };
+const UNANSWERABLE: Verdict = {
+  ...QUEUED,
+  hint: "its MQTT subscriber cannot answer: send it again with --no-answer",
+};
 export const EXPIRED: Verdict = {
   state: "expired",
   error: "it expired before the hub could send it",
@@ -114,7 +119,8 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
     );
   if (hasProblem(report, "results_not_stored"))
     return unknown("the device cannot report, because the hub does not store its results", true);
-  if (isHeld(facts)) return QUEUED;
+  const queued = isUnanswerable(facts) ? UNANSWERABLE : QUEUED;
+  if (isHeld(facts)) return queued;
   const removal = removalOf(request, config);
   const lastAck = Date.parse(consumer.ack_floor.last_active ?? "");
   const hasArrived =
@@ -125,7 +131,7 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
   if (report === undefined || !covers(report, facts, consumer)) {
     if (!isTaken(facts) && !isSameConsumer(facts, consumer))
       return unknown("the device's consumer has been replaced since");
-    if (hasArrived || now < removal) return QUEUED;
+    if (hasArrived || now < removal) return queued;
     return unknown(
       "the hub may have sent it before it expired, and the device has not reported since",
       consumer.push_bound === true,
@@ -137,6 +143,14 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
     ? unknown("the device has finished or discarded it, but the hub has no result")
     : LOST;
 }
+
+/** The device quotes the whole subject, and the sender may have given only its end. */
+const isUnanswerable = ({ request: { name, subject }, report }: Facts): boolean =>
+  (report?.status?.problems ?? []).some(
+    ({ code, text = "" }) =>
+      code === "unanswerable_request" &&
+      (text.includes(`${name}.${subject}"`) || text.includes(`"${subject}"`)),
+  );
 
 const isLastAcked = ({ delivered, ack_floor }: ConsumerInfo): boolean =>
   !(Date.parse(delivered.last_active ?? "") > Date.parse(ack_floor.last_active ?? ""));

@@ -9,6 +9,7 @@ import { deviceNameFault } from "../../../config/index.ts";
 import { COMMANDS_STREAM, RESULTS_STREAM } from "../../contract/names.ts";
 import {
   ATTEMPTS_HEADER,
+  NO_ANSWER_HEADER,
   OWN_TTL_HEADER,
   REQUEST_HEADER,
   TIMEOUT_HEADER,
@@ -19,7 +20,14 @@ import { type ConsumerInfo, type Consumers, readSomeConsumers, receiversIn } fro
 import { badArgument, cannot, codeOf, FleetError } from "../errors.ts";
 import { hasMessageTtl } from "../hub-checks.ts";
 import { readAt } from "../scan.ts";
-import { hasProblem, isPlainOnly, readStatuses, type Report, skewOf } from "../statuses.ts";
+import {
+  hasProblem,
+  ignoresNoAnswer,
+  isPlainOnly,
+  readStatuses,
+  type Report,
+  skewOf,
+} from "../statuses.ts";
 import { requestSubject } from "../subjects.ts";
 import { someOf } from "../words.ts";
 import { type Command, filterFor, scanCommands, scanSpans } from "./commands.ts";
@@ -42,6 +50,8 @@ export interface RequestOptions {
   readonly attempts?: number | undefined;
   /** Milliseconds that a program has for its answer. The default is 10 minutes. */
   readonly answerTimeout?: number | undefined;
+  /** The request is done once a subscriber has it, and `attempts` defaults to 1. Devices need 0.7.0. */
+  readonly noAnswer?: boolean | undefined;
   /** Called with the ID before anything is sent. */
   readonly onStart?: ((id: string) => void) | undefined;
 }
@@ -76,7 +86,7 @@ export async function sendRequest(
   api: JetStreamApi,
   request: Outgoing,
 ): Promise<SentRequest & { notes: Note[] }> {
-  const { id = randomBytes(6).toString("hex"), subject, data } = request;
+  const { id = randomBytes(6).toString("hex"), subject } = request;
   checkRequest(request);
   const ledger = new Ledger(api, { id });
   if (request.id !== undefined) await readLedger(api, ledger);
@@ -86,7 +96,7 @@ export async function sendRequest(
   const devices = [...consumers.keys()];
   await checkDeliverable(sending, consumers);
   const found = await findEarlier(sending, consumers);
-  const digest = createHash("sha256").update(`${subject} `).update(data).digest("hex").slice(0, 16);
+  const digest = digestOf(request);
   const earlier = devices.flatMap((name) => ledger.get(id, name) ?? []);
   const isNew = ledger.entries.length === 0;
   checkDigest(id, earlier, digest);
@@ -121,10 +131,7 @@ export async function sendRequest(
   );
   const withdrawn = await findWithdrawn(sending, earlier);
   const warnings = Object.entries({
-    "These devices run Frond 0.3.0, which treats a request as a plain command and sends no result":
-      devices.filter((name) => isPlainOnly(reports.get(name))),
-    'These devices may not publish results until you run "frond auth account edit ACCOUNT --fleet"':
-      devices.filter((name) => hasProblem(reports.get(name), "results_denied")),
+    ...unfitDevices(request, devices, reports),
     "An interrupted sender may have reached these devices, so only a new ID sends to them again":
       unsure.map(({ name }) => name),
     "The request was cancelled or has expired for these devices, so only a new ID sends it again":
@@ -138,6 +145,27 @@ export async function sendRequest(
     notes: isNew && sent.length === devices.length ? notes : [],
   };
 }
+
+const digestOf = ({ subject, data, noAnswer }: Outgoing): string =>
+  createHash("sha256")
+    .update(`${subject}${noAnswer === true ? "\n" : " "}`)
+    .update(data)
+    .digest("hex")
+    .slice(0, 16);
+
+/** By the text of their warning. */
+const unfitDevices = (
+  { noAnswer }: Outgoing,
+  devices: readonly string[],
+  reports: ReadonlyMap<string, Report>,
+): Record<string, string[]> => ({
+  "These devices run Frond 0.3.0, which treats a request as a plain command and sends no result":
+    devices.filter((name) => isPlainOnly(reports.get(name))),
+  "These devices are too old for --no-answer, and wait for an answer until they run Frond 0.7.0":
+    devices.filter((name) => noAnswer === true && ignoresNoAnswer(reports.get(name))),
+  'These devices may not publish results until you run "frond auth account edit ACCOUNT --fleet"':
+    devices.filter((name) => hasProblem(reports.get(name), "results_denied")),
+});
 
 function checkDigest(id: string, entries: readonly Entry[], digest: string): void {
   const changed = entries.filter(({ plan }) => plan?.event === "planned" && plan.digest !== digest);
@@ -355,13 +383,15 @@ function isMissing(
 }
 
 function headersFor({ id, request, ledger }: Sending, name: string, suffix = ""): MsgHdrs {
-  const { ttl, attempts, answerTimeout } = request;
+  // An older device must not repeat a request with `noAnswer` either.
+  const { ttl, noAnswer = false, attempts = noAnswer ? 1 : undefined, answerTimeout } = request;
   const head = headers();
   head.set(REQUEST_HEADER, id);
   // This covers retries and simultaneous senders. A cluster remembers the ID of a refused message too.
   head.set("Nats-Msg-Id", `${id}/${name}/${ledger.get(id, name)?.refusals ?? 0}${suffix}`);
   if (ttl !== undefined)
     for (const header of [TTL_HEADER, OWN_TTL_HEADER]) head.set(header, `${ttlSeconds(request)}s`);
+  if (noAnswer) head.set(NO_ANSWER_HEADER, "true");
   if (attempts !== undefined) head.set(ATTEMPTS_HEADER, `${attempts}`);
   if (answerTimeout !== undefined) head.set(TIMEOUT_HEADER, `${Math.ceil(answerTimeout)}ms`);
   return head;

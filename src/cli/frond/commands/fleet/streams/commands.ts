@@ -75,6 +75,7 @@ function addRequestCommands(fleet: Command): void {
     .option("--ttl <duration>", "When it expires (default: the fleet's --max-age)", duration)
     .option("--attempts <number>", "Handovers to a program that crashes (default: 3)", countOf)
     .option("--answer-timeout <duration>", "A program's time to answer (default: 10m)", duration)
+    .option("--no-answer", "Hand it once to a subscriber that never answers, such as a lamp")
     .option("--no-wait", "Print the ID, and do not wait")
     .option(...json);
   request.action(async () =>

@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { fstatSync } from "node:fs";
 import { constants } from "node:os";
 import { printable } from "../../../../../core/index.ts";
+import { CONFIG_SUBJECT } from "../../../../../fleet/contract/change.ts";
 import {
   countRequests,
   markOf,
@@ -22,12 +23,17 @@ import { readInput, readNames } from "../../../text/names.ts";
 import { bytes, commas, outLine } from "../../../text/output.ts";
 import { aligned, safeJson, stateText } from "../../../text/peer-text.ts";
 import { warn, withManager } from "./manager.ts";
+import { topicAdvice } from "../topics.ts";
 import { CLEAR_LINE, withProgress } from "./progress.ts";
 
 /** A table shows this much of each answer. */
 const MAX_SHOWN = 200;
 /** An answer that comes sooner is printed without progress. */
 const PROGRESS_INTERVAL = 500;
+/** A wait that lasts this long gets advice. */
+const ADVICE_DELAY = 2000;
+const NO_ANSWER_ADVICE =
+  "A queued request waits for a program to subscribe and answer. A program that never answers, such as Tasmota, needs --no-answer";
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export interface ResultFlags {
@@ -36,7 +42,7 @@ export interface ResultFlags {
 }
 
 export type RequestFlags = RequestOptions &
-  ResultFlags & { readonly names?: string; readonly file?: string };
+  ResultFlags & { readonly names?: string; readonly file?: string; readonly answer?: boolean };
 
 const note = (text: string): boolean => process.stderr.write(`${text}\n`);
 
@@ -62,6 +68,17 @@ export async function interruptible(
 
 const staysInPlace = (id: string): string =>
   `The request ${id} stays in place: see "frond fleet result ${id}" or "frond fleet cancel ${id}"`;
+
+/** The likely mistakes behind open requests. The device cannot tell a slow program from one that never answers. */
+function adviceFor(rows: readonly RequestRow[], needsAnswer = true): string[] {
+  const open = rows.filter(({ state }) => state === "queued" || state === "waiting");
+  const isUnexplained = ({ state, hint, subject = "" }: RequestRow): boolean =>
+    state === "queued" && hint === undefined && !subject.endsWith(CONFIG_SUBJECT);
+  return [
+    topicAdvice(open[0]?.subject ?? "") ?? [],
+    needsAnswer && open.some(isUnexplained) ? NO_ANSWER_ADVICE : [],
+  ].flat();
+}
 
 /** Standard input is read only on request, because a `while read` loop would lose its lines. */
 async function payloadOf(
@@ -90,6 +107,9 @@ export async function request(
   if (subject === undefined) throw new CliError("missing required argument 'subject'");
   if (extra !== undefined)
     throw new CliError("with --names, the arguments are only the subject and the body");
+  const topic = topicAdvice(subject);
+  if (topic !== null && /\s/.test(subject))
+    throw new CliError(printable(`a subject has no spaces. ${topic}`));
   const body = await payloadOf(text, flags);
   const names = await readNames(given, flags.names);
   if (flags.names !== undefined && names.includes(subject))
@@ -104,6 +124,7 @@ export async function request(
   const work = async (fleet: FleetManager): Promise<void> => {
     const { id, devices, sent, warnings } = await fleet.request(names, subject, body, {
       ...flags,
+      noAnswer: flags.answer === false,
       onStart,
     });
     advice = staysInPlace(id);
@@ -111,12 +132,13 @@ export async function request(
     const had = devices.length - sent.length;
     const summary = `Sent the request ${id} to ${counted(sent.length, "device")}${had === 0 ? "" : `; ${commas(had)} had it already`}`;
     if (flags.wait !== true) {
+      if (topic !== null) warn(topic);
       if (flags.json === true) return print(await fleet.results(id, { devices }), flags);
       if (process.stderr.isTTY || had > 0) note(summary);
       return outLine(id);
     }
     if (had > 0) note(summary);
-    const rows = await waitFor(fleet, id, devices);
+    const rows = await waitFor(fleet, id, devices, flags.answer);
     if (flags.json === true || !isSingle) print(rows, flags);
     else printAnswer(rows[0] as RequestRow);
     if (rows.some(({ state }) => state !== "done")) process.exitCode = 1;
@@ -133,15 +155,27 @@ export async function waitFor(
   fleet: FleetManager,
   id: string,
   devices?: readonly string[],
+  needsAnswer = true,
 ): Promise<RequestRow[]> {
   const { stderr } = process;
   let [line, shown] = ["", ""];
+  let advice: string[] = [];
+  const [given, adviseAt] = [new Set<string>(), performance.now() + ADVICE_DELAY];
   const onProgress = (rows: RequestRow[]): void => {
     fleet.api.onProgress = undefined;
     const reason = rows.find(({ state }) => state === "unknown")?.error;
+    advice = adviceFor(rows, needsAnswer);
+    const hint = rows.find((row) => row.hint !== undefined)?.hint;
+    if (needsAnswer && hint !== undefined) advice.push(`The request is queued, because ${hint}`);
     line = printable(`Request ${id}: ${requestSummary(rows)}${reason ? ` (${reason})` : ""}`);
   };
   const timer = setInterval(() => {
+    for (const text of advice) {
+      if (given.has(text) || performance.now() < adviseAt) continue;
+      given.add(text);
+      note(`${stderr.isTTY ? CLEAR_LINE : ""}${printable(text)}`);
+      if (stderr.isTTY) shown = "";
+    }
     if (line !== shown)
       stderr.write(
         stderr.isTTY ? CLEAR_LINE + line.slice(0, (stderr.columns || 80) - 1) : `${line}\n`,
@@ -166,7 +200,8 @@ function printAnswer(row: RequestRow): void {
   const { id, name, state, answer, error, truncated } = row;
   if (answer) outLine(withLineBreaks(answer));
   if (truncated !== undefined) warn(`The answer was cut: it had ${bytes(truncated)}`);
-  if (markOf(row) !== "") warn(`The request is ${state} (${markOf(row)})`);
+  if (row.sent_only === true) note(`The request is ${state} (${markOf(row)})`);
+  else if (markOf(row) !== "") warn(`The request is ${state} (${markOf(row)})`);
   if (state !== "done")
     throw new CliError(printable(`request ${id} to ${name}: ${state}${error ? `: ${error}` : ""}`));
 }
@@ -213,6 +248,7 @@ export function result(to: Target, id: string, flags: ResultFlags): Promise<void
       ? waitFor(fleet, id)
       : withProgress(fleet, fleet.results(id)));
     print(rows, flags);
+    for (const text of adviceFor(rows)) note(printable(text));
     if (rows.some(({ state }) => state !== "done")) process.exitCode = 1;
   };
   return withManager(to, (fleet) =>

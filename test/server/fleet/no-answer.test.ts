@@ -1,0 +1,96 @@
+/** Requests for subscribers that never answer, such as Tasmota and Zigbee2MQTT. */
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { describe, test, type TestContext } from "node:test";
+import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { Client as Mqtt } from "../mqtt/client.ts";
+import { fleetHub, queueHas } from "./hub.ts";
+
+const MQTT = { serverName: "pump", jetstream: { domain: "pump" }, mqtt: { port: -1 } };
+
+async function site(t: TestContext) {
+  const { hub, device } = await fleetHub(t);
+  const manager = new FleetManager(await hub.connect(), { timeout: 60_000 });
+  await manager.init();
+  const { server } = await device(MQTT);
+  return {
+    server,
+    manager,
+    send: (id: string, noAnswer = true) => manager.request("pump", "lamp", id, { id, noAnswer }),
+    outcome: async (id: string) => {
+      const [row] = await manager.results(id, { wait: true });
+      return `${row?.state}: ${row?.sent_only === true ? "only sent" : row?.error}`;
+    },
+    lamp: async (v5: boolean, qos = 0) => {
+      const client = await Mqtt.connect(server, { v5 });
+      await client.subscribe("commands/pump/#", qos);
+      return client;
+    },
+  };
+}
+
+describe("a request with noAnswer", { concurrency: true }, () => {
+  for (const v5 of [false, true])
+    test(`waits for an MQTT ${v5 ? 5 : 3} subscriber, and arrives once and in order`, async (t) => {
+      const { server, send, outcome, lamp } = await site(t);
+      server.subscribe(">", () => {});
+      for (const id of ["ON", "OFF"]) await send(id);
+      await queueHas(server, 2, 0);
+      const client = await lamp(v5);
+      for (const id of ["ON", "OFF"]) equal(await outcome(id), "done: only sent");
+      deepEqual(await client.payloads(), ["ON", "OFF"]);
+      await rejects(send("ON", false), { code: "ID_IN_USE" });
+    });
+
+  test("is not repeated after its subscriber has ended, and has no reply subject", async (t) => {
+    const { server, send, outcome, lamp } = await site(t);
+    const client = await lamp(false, 1);
+    for (const id of ["TOGGLE", "OFF"]) await send(id);
+    await client.message();
+    client.drop();
+    match(await outcome("TOGGLE"), /^failed: .*may have arrived/);
+    const got = (await server.connect()).subscribe("commands.pump.lamp", { max: 1 });
+    for await (const m of got) deepEqual([m.string(), m.reply], ["OFF", ""]);
+    equal(await outcome("OFF"), "done: only sent");
+  });
+
+  test("replaces a request that MQTT 3 cannot answer, which names the flag", async (t) => {
+    const { manager, send, outcome, lamp } = await site(t);
+    const [client, hinted] = [await lamp(false), new AbortController()];
+    await send("ON", false);
+    const [row] = await manager.results("ON", {
+      wait: true,
+      signal: hinted.signal,
+      onProgress: ([one]) => one?.hint?.includes("--no-answer") === true && hinted.abort(),
+    });
+    deepEqual([row?.state, row?.error], ["queued", null]);
+    await send("OFF");
+    equal(await outcome("OFF"), "done: only sent");
+    match(await outcome("ON"), /^failed: .*replaced/);
+    deepEqual(await client.payloads(), ["OFF"]);
+  });
+
+  test("follows a request that an MQTT 5 client ignores", async (t) => {
+    const { send, outcome, lamp } = await site(t);
+    const client = await lamp(true);
+    await send("ON", false);
+    await send("OFF");
+    equal(await outcome("OFF"), "done: only sent");
+    match(await outcome("ON"), /^timeout: .*replaced/);
+    deepEqual(await client.payloads(), ["ON", "OFF"]);
+  });
+
+  test("causes a warning for a device that is too old", async (t) => {
+    const nc = await (await fleetHub(t)).hub.connect();
+    const manager = new FleetManager(nc, { timeout: 60_000 });
+    await manager.init();
+    for (const [frond, noAnswer, count] of [
+      ["0.6.0", true, 1],
+      ["0.6.0", false, 0],
+      ["0.10.0", true, 0],
+    ] as const) {
+      const status = JSON.stringify({ version: 1, frond, store: { id: "a" } });
+      await nc.request("fleet.status.pump", status, { timeout: 60_000 });
+      equal((await manager.request("pump", "lamp", "", { noAnswer })).warnings.length, count);
+    }
+  });
+});
