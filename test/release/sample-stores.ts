@@ -11,6 +11,7 @@ import { pack } from "./releases.ts";
 import { writeSampleCommands } from "./sample-commands.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
 import { writeSampleNotes } from "./sample-notes.ts";
+import { writeKilledStore, writeSampleOffice } from "./sample-office.ts";
 import { writeSampleRequests } from "./sample-requests.ts";
 import { writeSampleResolver } from "./sample-resolver.ts";
 
@@ -55,6 +56,8 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeSampleRequests(folder);
   await writeSampleNotes(folder);
   await writeSampleResolver(folder);
+  await writeKilledStore(folder);
+  writeSampleOffice(folder);
 }
 
 /** A stream and a spool, each with a message from before and after the clock was set from 1970. */
