@@ -19,7 +19,7 @@ import { type ConfigHost, textOfBytes, type TlsOptions } from "../../config/inde
 import { buildClientTls, buildServerTls, unreadableFiles } from "../../transports/node/index.ts";
 import { NodeCrypto } from "./crypto.ts";
 import { fileErrorText } from "./os-error.ts";
-import { makeDirectory } from "./files/resolver-files.ts";
+import { tryMakeFolders } from "./files/durable-folders.ts";
 import { isError } from "../../core/bytes/error-text.ts";
 
 const CRYPTO = new NodeCrypto();
@@ -53,7 +53,7 @@ const HOST: ConfigHost = {
   sha256: (text) => createHash("sha256").update(text).digest("hex"),
   checkTls: tlsFaults,
   exists: existsSync,
-  makeDirectory,
+  makeDirectory: tryMakeFolders,
   checkOperatorJwt(jwt) {
     const operator = decodeOperator(jwt);
     return operator.ok ? null : operator.error;

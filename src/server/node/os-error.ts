@@ -42,3 +42,7 @@ export function listenErrorText(host: string, port: number, error: unknown): str
   if (syscall !== "listen" && syscall !== "bind") return messageOf(error);
   return `listen tcp ${joinHostPort(host, port)}: bind: ${osErrorText(error)}`;
 }
+
+export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
+  return isError(error) && "code" in error && codes.includes(String(error.code));
+}

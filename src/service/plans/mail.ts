@@ -5,7 +5,7 @@ import MimeNode from "nodemailer/lib/mime-node";
 import type { MailOptions } from "../options.ts";
 import { mailboxOf, oneLine, readAddress } from "./mail-address.ts";
 import { type Delivery, deliver } from "./smtp.ts";
-import { makeDirectoryDurably } from "../store/durable-files.ts";
+import { makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
 import { writeAtomically } from "../../server/node/files/atomic-write.ts";
 
 export interface Mail {
@@ -37,7 +37,7 @@ export async function sendMail(
 }
 
 async function writeMail(dir: string, message: string): Promise<void> {
-  makeDirectoryDurably(dir);
+  makeFoldersDurably(dir, { keepsOwner: false });
   const path = join(dir, `${Date.now()}-${randomUUID().slice(0, 8)}.eml`);
   await writeAtomically(path, message);
 }

@@ -6,7 +6,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { UsageState } from "./usage.ts";
-import { makeDirectoryDurably } from "../store/durable-files.ts";
+import { makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
 import { writeAtomically } from "../../server/node/files/atomic-write.ts";
 
 const DAY = /^\d{4}-\d\d-\d\d\.json$/;
@@ -35,6 +35,6 @@ function stateOf(text: string): UsageState {
 
 export async function writeUsage(dir: string, state: UsageState): Promise<void> {
   const path = join(dir, `${state.day}.json`);
-  makeDirectoryDurably(dir);
+  makeFoldersDurably(dir, { keepsOwner: false });
   await writeAtomically(path, JSON.stringify(state));
 }

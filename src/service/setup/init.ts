@@ -14,9 +14,8 @@ import {
   type KeyKind,
 } from "../../auth/index.ts";
 import { nodeHost } from "../../server/node/host.ts";
-import { makeDirectory } from "../../server/node/files/resolver-files.ts";
-import { syncDirectorySync, syncParents } from "../../server/node/files/durable-folders.ts";
-import { writeSynced } from "../store/durable-files.ts";
+import { syncDirectorySync, tryMakeFolders } from "../../server/node/files/durable-folders.ts";
+import { writeSynced } from "../../server/node/files/atomic-write.ts";
 import { credsText } from "../../auth/keys/creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";
@@ -67,13 +66,11 @@ export async function initService(
   if (options.tls !== null) checkCertificate(options.tls);
   const made = firstMissing(root);
   if (made === null && readdirSync(root).length > 0) throw new Error(`${root} is not empty`);
-  const fault = makeDirectory(root);
+  const fault = tryMakeFolders(root);
   try {
     if (fault !== null) throw new Error(fault);
     chmodSync(root, 0o700);
-    const result = writeFolder(root, { ...options, ...ports }, plans, crypto);
-    if (made !== null) syncParents(root, made);
-    return result;
+    return writeFolder(root, { ...options, ...ports }, plans, crypto);
   } catch (error) {
     if (made !== null) rmSync(made, { recursive: true, force: true });
     else for (const name of readdirSync(root)) rmSync(join(root, name), { recursive: true });
@@ -145,16 +142,15 @@ function writeFolder(
     sub: user.key,
     nats: { pub: {}, sub: {}, subs: -1, data: -1, payload: -1, type: "user", version: 2 },
   });
-  const secret = 0o600;
   const keys = join(root, FILES.keys);
   mkdirSync(keys, { mode: 0o700 });
-  writeSynced(join(keys, "operator.nk"), `${operator.seed}\n`, secret);
-  writeSynced(join(keys, "signing.nk"), `${signing.seed}\n`, secret);
-  writeSynced(join(keys, "system.nk"), `${system.seed}\n`, secret);
-  writeSynced(join(root, FILES.creds), credsText(userJwt, user.seed), secret);
-  writeSynced(join(root, FILES.operator), `${operatorJwt}\n`, 0o644);
+  writeSynced(join(keys, "operator.nk"), `${operator.seed}\n`);
+  writeSynced(join(keys, "signing.nk"), `${signing.seed}\n`);
+  writeSynced(join(keys, "system.nk"), `${system.seed}\n`);
+  writeSynced(join(root, FILES.creds), credsText(userJwt, user.seed));
+  writeSynced(join(root, FILES.operator), `${operatorJwt}\n`, { mode: 0o644 });
   const text = serviceConfText({ ...options, publicUrl: base, system: system.key }, plans);
-  writeSynced(join(root, FILES.config), text, secret);
+  writeSynced(join(root, FILES.config), text);
   syncDirectorySync(keys);
   syncDirectorySync(root);
   return { dir: root, accountServerUrl, operatorKey: operator.key };

@@ -17,8 +17,8 @@ import type { Crypto } from "../../auth/index.ts";
 import type { AccountRow } from "./account-row.ts";
 import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
-import { syncDirectorySync } from "../../server/node/files/durable-folders.ts";
-import { hasCode, makeDirectoryDurably } from "./durable-files.ts";
+import { syncDirectorySync, makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
+import { hasCode } from "../../server/node/os-error.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 /** Copies a service's folder into a new one. */
@@ -45,14 +45,14 @@ export function copyService(from: string, to: string, crypto: Crypto): void {
 function copy(from: string, to: string): void {
   const found = statSync(from, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) {
-    makeDirectoryDurably(to);
+    makeFoldersDurably(to, { keepsOwner: false });
     for (const name of readdirSync(from)) copy(join(from, name), join(to, name));
     syncDirectorySync(to);
     return;
   }
   // A `.part` file is still being written.
   if (found === undefined || from.endsWith(".part")) return;
-  makeDirectoryDurably(dirname(to));
+  makeFoldersDurably(dirname(to), { keepsOwner: false });
   try {
     copyFileSync(from, to);
   } catch (error) {

@@ -9,10 +9,9 @@ import { closeSync, fdatasync, openSync, readFileSync, writeSync } from "node:fs
 import { type FileHandle, open, readdir, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { makeDirectory } from "../../server/node/files/resolver-files.ts";
 import type { ServiceDisk } from "./disk.ts";
-import { syncDirectory } from "../../server/node/files/durable-folders.ts";
-import { hasCode } from "./durable-files.ts";
+import { syncDirectory, tryMakeFolders } from "../../server/node/files/durable-folders.ts";
+import { hasCode } from "../../server/node/os-error.ts";
 import { writeAtomically, writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 const SUFFIX = ".jwt";
@@ -36,7 +35,7 @@ export class NodeDisk implements ServiceDisk {
 
   /** Makes the folder where it is missing. */
   static async open(dir: string): Promise<NodeDisk> {
-    const fault = makeDirectory(accountsFolder(dir));
+    const fault = tryMakeFolders(accountsFolder(dir));
     if (fault !== null) throw new Error(fault);
     const disk = new NodeDisk(dir, await open(join(dir, "journal"), "a+", MODE));
     await syncDirectory(dir);

@@ -13,8 +13,7 @@ import { parseJson } from "../../../core/index.ts";
 import type { Globals } from "../globals.ts";
 import { CliError } from "../errors.ts";
 import { toJson } from "../text/output.ts";
-import { removeDurably } from "../../../server/node/files/durable-folders.ts";
-import { makeDirectoryDurably } from "../../../service/store/durable-files.ts";
+import { removeDurably, makeFoldersDurably } from "../../../server/node/files/durable-folders.ts";
 import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
 
 /** The keys of a context file, in the order they are written. */
@@ -136,7 +135,7 @@ export class ContextStore {
         "too many types of credentials. Choose only one from 'user/token', 'creds', 'nkey', 'nsc'",
       );
     }
-    makeDirectoryDurably(join(this.#root, "context"));
+    makeFoldersDurably(join(this.#root, "context"), { keepsOwner: false });
     writeAtomicallySync(this.path(name), toJson(settings), { isShared: true });
   }
 
@@ -157,7 +156,7 @@ export class ContextStore {
   /** Makes this context the default and remembers the previous one. `undefined` selects none. */
   select(name: string | undefined): void {
     if (name !== undefined) this.load(name);
-    makeDirectoryDurably(join(this.#root, "context"));
+    makeFoldersDurably(join(this.#root, "context"), { keepsOwner: false });
     const before = this.selected();
     if (before !== undefined)
       writeAtomicallySync(join(this.#root, "previous-context.txt"), before, { isShared: true });

@@ -9,9 +9,8 @@ import { decodeWhole, type WholeJwt } from "../../../auth/index.ts";
 import { NodeCrypto } from "../../../server/node/crypto.ts";
 import { credsText } from "../../../auth/keys/creds-text.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
-import { makeDirectoryDurably, replaceFiles } from "../../../service/store/durable-files.ts";
-import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
-import { removeDurably } from "../../../server/node/files/durable-folders.ts";
+import { writeAtomicallySync, replaceFiles } from "../../../server/node/files/atomic-write.ts";
+import { removeDurably, makeFoldersDurably } from "../../../server/node/files/durable-folders.ts";
 import { CliError } from "../errors.ts";
 
 export const crypto = new NodeCrypto();
@@ -240,6 +239,6 @@ function filesIn(dir: string, ending: string): readonly string[] {
 }
 
 function writeSecret(file: string, text: string): void {
-  makeDirectoryDurably(dirname(file));
+  makeFoldersDurably(dirname(file), { keepsOwner: false });
   writeAtomicallySync(file, text);
 }

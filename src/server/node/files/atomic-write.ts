@@ -4,7 +4,12 @@
  */
 import fs from "node:fs";
 import { dirname } from "node:path";
-import { syncDescriptor, syncDirectory, syncDirectorySync } from "./durable-folders.ts";
+import {
+  makeFoldersDurably,
+  syncDescriptor,
+  syncDirectory,
+  syncDirectorySync,
+} from "./durable-folders.ts";
 import { keepOwner } from "../../../storage/node/ownership.ts";
 
 export interface AtomicWriteOptions {
@@ -21,8 +26,29 @@ export interface AtomicWriteOptions {
   readonly keepsOwner?: boolean;
 }
 
+interface SyncedWriteOptions extends Omit<AtomicWriteOptions, "isShared"> {
+  readonly flag?: "w" | "wx";
+}
+
 const partOf = (path: string, isShared: boolean): string =>
   isShared ? `${path}.${process.pid}.part` : `${path}.part`;
+
+/** Writes and syncs a file in place. A new name is durable only after its folder has been synced. */
+export function writeSynced(
+  path: string,
+  data: string | Uint8Array,
+  { mode = 0o600, syncs, keepsOwner = false, flag = "w" }: SyncedWriteOptions = {},
+): void {
+  const fd = fs.openSync(path, flag, mode);
+  try {
+    fs.writeFileSync(fd, data);
+    if (keepsOwner) keepOwner(path);
+    // `writeFileSync` ignores its option `flush` for a string.
+    if (syncs !== "nothing") syncDescriptor(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
 
 export function writeAtomicallySync(
   path: string,
@@ -30,15 +56,7 @@ export function writeAtomicallySync(
   { mode = 0o600, syncs = "all", isShared = false, keepsOwner = false }: AtomicWriteOptions = {},
 ): void {
   const part = partOf(path, isShared);
-  const fd = fs.openSync(part, "w", mode);
-  try {
-    fs.writeFileSync(fd, data);
-    if (keepsOwner) keepOwner(part);
-    // `writeFileSync` ignores its option `flush` for a string.
-    if (syncs !== "nothing") syncDescriptor(fd);
-  } finally {
-    fs.closeSync(fd);
-  }
+  writeSynced(part, data, { mode, syncs, keepsOwner });
   fs.renameSync(part, path);
   if (syncs === "all") syncDirectorySync(dirname(path));
 }
@@ -52,4 +70,21 @@ export async function writeAtomically(
   await fs.promises.writeFile(part, data, { mode, flush: syncs !== "nothing" });
   await fs.promises.rename(part, path);
   if (syncs === "all") await syncDirectory(dirname(path));
+}
+
+const PARALLEL_WRITES = 16;
+
+/**
+ * As `writeAtomically` for many private files, by path, and creates their directories. The syncs overlap,
+ * and each directory is synced once.
+ */
+export async function replaceFiles(texts: ReadonlyMap<string, string>): Promise<void> {
+  const directories = new Set([...texts.keys()].map((path) => dirname(path)));
+  for (const directory of directories) makeFoldersDurably(directory, { keepsOwner: false });
+  const remaining = texts.entries();
+  const write = async (): Promise<void> => {
+    for (const [path, text] of remaining) await writeAtomically(path, text, { syncs: "content" });
+  };
+  await Promise.all(Array.from({ length: PARALLEL_WRITES }, write));
+  for (const directory of directories) await syncDirectory(directory);
 }

@@ -1,23 +1,17 @@
 /** The directory of a FULL or CACHE resolver: one `<account>.jwt` per account, with mode 0600. */
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import type { JwtFiles } from "../../../auth/index.ts";
-import { keepOwner } from "../../../storage/node/ownership.ts";
-import { fileErrorText } from "../os-error.ts";
 import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 import { BackgroundWrites, type PendingWrite } from "./background-writes.ts";
-import { removeDurably, syncDirectory, syncDirectorySync } from "./durable-folders.ts";
+import {
+  removeDurably,
+  syncDirectory,
+  syncDirectorySync,
+  tryMakeFolders,
+} from "./durable-folders.ts";
 
 const SUFFIX = ".jwt";
 const DELETED = ".deleted";
@@ -45,7 +39,7 @@ export class JwtDirectory implements JwtFiles {
     this.path = resolve(path);
     this.#writes = new BackgroundWrites(this.path);
     for (const each of [this.path, ...(shared === null ? [] : [shared])]) {
-      const fault = makeDirectory(each);
+      const fault = tryMakeFolders(each);
       if (fault !== null) throw new Error(fault);
     }
     // A configuration may name the same directory for both.
@@ -148,27 +142,5 @@ function textOf(file: string): string | null {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
     throw error;
-  }
-}
-
-/**
- * Creates a directory and its parents with mode 0700. Returns an error text, or null. Node's
- * `recursive` option is not used because it never returns below a directory such as `/proc`.
- */
-export function makeDirectory(path: string): string | null {
-  const existing = statSync(path, { throwIfNoEntry: false });
-  if (existing !== undefined) {
-    return existing.isDirectory() ? null : `mkdir ${path}: not a directory`;
-  }
-  const parent = dirname(path);
-  const fault = parent === path ? null : makeDirectory(parent);
-  if (fault !== null) return fault;
-  try {
-    mkdirSync(path, { mode: 0o700 });
-    keepOwner(path);
-    syncDirectorySync(parent);
-    return null;
-  } catch (error) {
-    return fileErrorText("mkdir", path, error);
   }
 }

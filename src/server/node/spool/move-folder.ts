@@ -1,12 +1,13 @@
 /** Moves a folder, also to another file system. After a crash, one whole copy exists. */
-import { copyFile, mkdir, open, readdir, rename, rm } from "node:fs/promises";
+import { copyFile, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { keepOwner } from "../../../storage/node/ownership.ts";
+import { syncDirectory, syncFile } from "../files/durable-folders.ts";
 
 export async function moveFolder(from: string, to: string): Promise<void> {
   try {
     await rename(from, to);
-    return await syncFolder(dirname(to));
+    return await syncDirectory(dirname(to));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
   }
@@ -18,7 +19,7 @@ export async function moveFolder(from: string, to: string): Promise<void> {
   } finally {
     await rm(partial, { recursive: true, force: true });
   }
-  await syncFolder(dirname(to));
+  await syncDirectory(dirname(to));
   // An original that remains, as on a read-only card, is reported at the next start.
   await rm(from, { recursive: true }).catch(() => {});
 }
@@ -33,20 +34,8 @@ async function copyFolder(from: string, to: string): Promise<void> {
     else if (!entry.isSocket()) {
       await copyFile(source, copy);
       keepOwner(copy);
-      await sync(copy, "r+");
+      await syncFile(copy);
     }
   }
-  await syncFolder(to);
+  await syncDirectory(to);
 }
-
-async function sync(path: string, flags: string): Promise<void> {
-  const file = await open(path, flags);
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-/** Windows and some file systems cannot sync a folder. */
-const syncFolder = (path: string): Promise<void> => sync(path, "r").catch(() => {});

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Command } from "commander";
 import { credsText } from "../../../../auth/keys/creds-text.ts";
-import { writeSynced } from "../../../../service/store/durable-files.ts";
+import { writeSynced } from "../../../../server/node/files/atomic-write.ts";
 import { syncDirectorySync } from "../../../../server/node/files/durable-folders.ts";
 import { changeAccount, ofOperator } from "./account.ts";
 import {
@@ -133,7 +133,7 @@ function writeCreds(place: Place, user: Entry, file: string, flags: Flags): Entr
   const stored = reinstates ? reissue(token.expires) : user.jwt;
   const issued = expire === undefined ? stored : reissue(Math.ceil((Date.now() + expire) / 1000));
   // Written in place, because the path may be a link, a mounted file or /dev/stdout.
-  writeSynced(file, credsText(issued, seed), 0o600, force === true ? "w" : "wx");
+  writeSynced(file, credsText(issued, seed), { flag: force === true ? "w" : "wx" });
   syncDirectorySync(dirname(file));
   outLine(`Wrote credential for ${name} to ${file}`);
   return reinstates ? save(place, name, stored, seed) : user;
