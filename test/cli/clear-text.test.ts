@@ -1,5 +1,8 @@
 /** A command that asks for TLS neither sends nor accepts anything in clear text. */
 import { deepEqual, equal } from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { test } from "node:test";
 import { connectOverTcp } from "../../src/server/node/client-transport.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
@@ -76,3 +79,44 @@ slowTest("a secure URL or a TLS flag holds for every connection of a command", a
     deepEqual([run.code, logins], [code, clearLogins], `${words}: ${run.err}`);
   }
 });
+
+slowTest(
+  "latency measures from an open local port to a TLS hub, which alone gets the login",
+  async (t) => {
+    const issuer = issue({ subject: "/CN=ca" });
+    const certificate = issue({ subject: "/CN=hub", altNames: ["IP:127.0.0.1"], issuer });
+    const { server: hub } = await start(t, {
+      tls: { ...saved(certificate), ...PATIENT },
+      leafnodes: { host: "127.0.0.1", port: -1 },
+    });
+    const { server: leaf } = await start(t, {
+      leafnodes: { remotes: [{ url: hub.leafUrl ?? "" }] },
+    });
+    let clearText = "";
+    const tap = createServer((socket) => {
+      socket.on("data", (piece) => (clearText += piece.toString()));
+      pipeline(
+        socket,
+        connect(Number(new URL(leaf.clientUrl).port), "127.0.0.1"),
+        socket,
+        () => {},
+      );
+    });
+    await once(tap.listen(0, "127.0.0.1"), "listening");
+    t.after(() => tap.close());
+    const local = `127.0.0.1:${(tap.address() as AddressInfo).port}`;
+    const secure = `tls://${new URL(hub.clientUrl).host}`;
+    const desk = new Desk(t);
+    for (const words of [
+      `-s ${local} --server-b ${secure}`,
+      `-s ${secure} --server-b ${local}`,
+      `-s ${local} --server-b ${secure} --user a --password secret`,
+      `-s ${local} --server-b ${secure.replace("//", "//a:secret@")}`,
+    ]) {
+      const args = `latency --duration 10ms --timeout 1m ${words}`.split(" ");
+      const run = await desk.run(args, { SSL_CERT_FILE: saved(issuer).certFile });
+      equal(run.code, 0, `${words}: ${run.err}`);
+    }
+    deepEqual([clearText.includes("CONNECT"), clearText.includes("secret")], [true, false]);
+  },
+);

@@ -43,6 +43,21 @@ test("devices are filtered, sorted and escaped", async (t) => {
   equal(hasProblem(linkz), false);
 });
 
+slowTest("a verb of 0.6 without its arguments is a filter", async (t) => {
+  const { server: hub } = await startHub(t);
+  const verbs = ["create", "issue", "install", "push", "readings", "key", "sign"];
+  for (const verb of verbs) await logIn(hub, { name: `${verb}-north` });
+  const desk = new Desk(t);
+  const fleet = (words: string) => desk.run(`fleet ${words} -s ${hub.monitoringUrl}`.split(" "));
+  for (const words of [...verbs, "sign north", "key --sort name"]) {
+    const { code, out, err } = await fleet(`${words} --json`);
+    deepEqual([code, err, names(JSON.parse(out))], [0, "", `${words.split(" ")[0]}-north`]);
+  }
+  for (const words of ["create --hub a", `sign ${process.execPath}`, "result"])
+    match((await fleet(words)).err, /required/, words);
+  match((await fleet("sign --help")).out, /--serial/);
+});
+
 slowTest("the system account combines a cluster's rosters, and alone may forget", async (t) => {
   const accounts = {
     SYS: { users: [{ user: "sys", password: "p" }] },

@@ -24,7 +24,7 @@ import type { Globals } from "../globals.ts";
 import { readGlobals } from "../globals.ts";
 import { log } from "../text/output.ts";
 import { reportRefusals } from "./connect-errors.ts";
-import { tlsRefusal } from "./tls-probe.ts";
+import { isOpenPort, tlsRefusal } from "./tls-probe.ts";
 import { connectOverTcp, nodeTlsOptions } from "../../../server/node/client-transport.ts";
 import { FROND_VERSION } from "../../../leaf/runtime/version.ts";
 
@@ -156,6 +156,24 @@ export async function connect(
   } catch (error) {
     throw new CliError(connectFailure(error), 1, error);
   }
+}
+
+/**
+ * Connects to one of a command's two servers. If the other one has a secure URL, this one gets a login
+ * only over TLS. A plain port that asks for no login is then used without it.
+ */
+export async function connectBeside(to: Target, servers: string, other: string): Promise<Link> {
+  const { globals } = to;
+  const [list, settings] = [serverList(servers), { ...to.settings, url: servers }];
+  const hasOwnLogin = list.some((url) => url.username !== "");
+  const hasLogin = hasOwnLogin || authenticators(settings).length > 0;
+  if (!hasLogin || requiredTls(settings, []) || !requiredTls(settings, serverList(other)))
+    return connect({ globals, settings });
+  const isOpen = async (url: URL) => url.protocol === "nats:" && isOpenPort(url, globals.timeoutMs);
+  if (hasOwnLogin || !(await Promise.all(list.map(isOpen))).includes(true))
+    return connect({ globals, settings: { ...settings, url: `${servers},${other}` } }, servers);
+  const noLogin = { user: "", creds: "", nkey: "", user_jwt: "", token: "" };
+  return connect({ globals, settings: { ...settings, ...noLogin } });
 }
 
 /** Adds a TLS probe to a slow connection attempt, so that it fails early with the real cause. */

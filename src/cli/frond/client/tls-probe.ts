@@ -17,13 +17,9 @@ export async function tlsRefusal(
   tls: TlsOptions | undefined,
   waitMs: number,
 ): Promise<string | undefined> {
-  const host = url.hostname.replace(/^\[|\]$/g, "");
-  const socket = connectTcp({ host, port: Number(url.port || "4222") });
+  const { host, socket } = dial(url, waitMs);
   let isReached = false;
   socket.once("connect", () => (isReached = true));
-  socket.setTimeout(waitMs, () => {
-    socket.destroy();
-  });
   try {
     if (tls?.handshakeFirst !== true) {
       const info = await firstLine(socket);
@@ -37,6 +33,23 @@ export async function tlsRefusal(
   } finally {
     socket.destroy();
   }
+}
+
+/** Whether the server's INFO offers no TLS, and asks for no login. */
+export async function isOpenPort(url: URL, waitMs: number): Promise<boolean> {
+  const { socket } = dial(url, waitMs);
+  const info = await firstLine(socket);
+  socket.destroy();
+  return info !== undefined && !/"(?:auth_required|tls_required|tls_available)":true/.test(info);
+}
+
+function dial(url: URL, waitMs: number): { host: string; socket: Socket } {
+  const host = url.hostname.replace(/^\[|\]$/g, "");
+  const socket = connectTcp({ host, port: Number(url.port || "4222") });
+  socket.setTimeout(waitMs, () => {
+    socket.destroy();
+  });
+  return { host, socket };
 }
 
 function firstLine(socket: Socket): Promise<string | undefined> {

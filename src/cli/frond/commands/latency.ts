@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createInbox } from "@nats-io/transport-node";
 import type { Command } from "commander";
 import type { Link } from "../client/connect.ts";
-import { connect, target } from "../client/connect.ts";
+import { connectBeside, target } from "../client/connect.ts";
 import { formatDuration } from "../../../core/index.ts";
 import { CliError, errorText } from "../errors.ts";
 import { countOf, duration } from "../flags.ts";
@@ -43,11 +43,10 @@ export function addLatency(program: Command): void {
       throw new CliError(`message Payload Size must be at least ${STAMP_BYTES} bytes`);
     }
     if (options.rate === 0) throw new CliError("--rate must be at least 1 message per second");
-    const { globals, settings } = target(command);
-    // A secure URL of either server requires TLS for both.
-    const to = { globals, settings: { ...settings, url: `${settings.url},${options.serverB}` } };
-    const publisher = await connectNamed("first", () => connect(to, settings.url));
-    const subscriber = await connectNamed("second", () => connect(to, options.serverB));
+    const to = target(command);
+    const [first, second] = [to.settings.url, options.serverB];
+    const publisher = await connectNamed("first", () => connectBeside(to, first, second));
+    const subscriber = await connectNamed("second", () => connectBeside(to, second, first));
     try {
       await measure(publisher, subscriber, options);
     } finally {

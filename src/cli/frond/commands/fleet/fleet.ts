@@ -7,6 +7,7 @@ import { CliError } from "../../errors.ts";
 import { duration } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
+import { preferFilter } from "./filter-words.ts";
 import type { ForgetFlags } from "./forget.ts";
 import { mergeReports, ORDERS, type RosterSelection, select } from "./select.ts";
 import { addSetupCommands } from "./setup/commands.ts";
@@ -46,12 +47,11 @@ An ordinary login reads the streams of frond fleet init. The roster of a Frond h
 frond links; with a user of the system account, the rosters of all cluster members are combined.
 The exit code is 1 if a listed device is offline, or if something is unknown.`,
     );
-  list.action(async (words: string[], flags: ListFlags) => {
-    // Imported lazily, so that other commands do not load the server's code.
-    const streams = await import("./streams/run.ts");
-    const to = target(list);
-    await streams.list(to, words, flags, () => listRoster(to, words, flags));
+  let note = "";
+  program.hook("preSubcommand", (_, command) => {
+    if (command === fleet) note = preferFilter(fleet, list, program.args.slice(1));
   });
+  list.action((words: string[], flags: ListFlags) => listDevices(list, words, flags, note));
   const forget = fleet
     .command("forget")
     .description("Retire a device, so that it is no longer reported")
@@ -80,6 +80,25 @@ A device that logs in again is listed again: revoke its credentials to keep it o
   });
   addStreamCommands(fleet);
   addSigningCommands(fleet);
+}
+
+/** The note is for a person. A script gets it only with an error. */
+async function listDevices(
+  list: Command,
+  words: string[],
+  flags: ListFlags,
+  note: string,
+): Promise<void> {
+  let isListed = false;
+  try {
+    // Imported lazily, so that other commands do not load the server's code.
+    const streams = await import("./streams/run.ts");
+    const to = target(list);
+    await streams.list(to, words, flags, () => listRoster(to, words, flags));
+    isListed = true;
+  } finally {
+    if (note !== "" && (!isListed || process.stderr.isTTY)) process.stderr.write(`${note}\n`);
+  }
 }
 
 async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<void> {

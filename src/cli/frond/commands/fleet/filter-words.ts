@@ -1,0 +1,22 @@
+/** `frond fleet WORD` filters the list. A word that later became a verb still does, without the verb's arguments. */
+import { existsSync } from "node:fs";
+import type { Command } from "commander";
+
+/** Scripts rely on the older verbs to fail without their arguments. */
+const FORMER_FILTERS = new Set(["create", "issue", "install", "push", "readings", "key", "sign"]);
+
+/**
+ * Removes the verb from `fleet` if the words after "fleet" are a filter, so that the default command
+ * gets them. Returns a note for a user who meant the verb, or "".
+ */
+export function preferFilter(fleet: Command, list: Command, words: readonly string[]): string {
+  const [word = "", ...rest] = words;
+  const verb = fleet.commands.find((one) => one.name() === word);
+  if (verb === undefined || !FORMER_FILTERS.has(word)) return "";
+  const { operands, unknown } = list.parseOptions(rest);
+  const lacksFlags = verb.options.some(({ mandatory }) => mandatory);
+  const [first] = operands;
+  if (unknown.length > 0 || (first !== undefined && (!lacksFlags || existsSync(first)))) return "";
+  Object.assign(fleet, { commands: fleet.commands.filter((one) => one !== verb) });
+  return `Without its arguments, "${word}" filters the list of devices. See "frond fleet ${word} --help".`;
+}
