@@ -172,6 +172,7 @@ export function linkHealth(entry: RemoteEntry | AcceptedEntry, now: string): Lin
   const sentences = [
     spool?.alarm,
     connection,
+    "state" in entry && entry.fleet?.wait,
     ...(spool === null ? [] : spoolSentences(spool, isUp)),
     dropped > 0 && `The link has dropped ${messages(dropped)}`,
     unconfirmed > 0 &&

@@ -38,6 +38,7 @@ export interface FleetSiteOptions extends LineOptions {
   readonly isUnrestricted?: boolean;
   /** The device's login may not publish results, as in a fleet of version 0.3.0. */
   readonly deniesResults?: boolean;
+  readonly deniesStatus?: boolean;
   /** Further lines of the hub's file, and of its account. */
   readonly hub?: string;
   readonly account?: string;
@@ -65,6 +66,7 @@ export class FleetSite {
   readonly statuses: { at: number; status: Record<string, unknown> }[] = [];
   /** How far the device's clock is ahead, from its next start on. */
   clockError = 0;
+  statusWatch!: { unsubscribe(): void };
   hub!: FrondServer;
   device!: FrondServer;
   office!: ProgramClient;
@@ -106,7 +108,9 @@ export class FleetSite {
     t.after(() => site.#stop());
     const { publish, subscribe } = names.devicePermissions("pump");
     const allow = publish.filter(
-      (one) => !options.deniesResults || !one.startsWith("fleet.result."),
+      (one) =>
+        !(options.deniesResults && one.startsWith("fleet.result.")) &&
+        !(options.deniesStatus && one.startsWith("fleet.status.")),
     );
     const permissions = options.isUnrestricted ? {} : { publish: allow, subscribe };
     site.hub = await site.#start(
@@ -117,7 +121,7 @@ export class FleetSite {
       0,
     );
     site.office = new ProgramClients(site.hub, () => true).of("A");
-    site.office.subscribe("fleet.status.pump", (m) =>
+    site.statusWatch = site.office.subscribe("fleet.status.pump", (m) =>
       site.statuses.push({ at: clock.now, status: m.json() }),
     );
     site.manager = new fleets.FleetManager(

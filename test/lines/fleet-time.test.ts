@@ -1,6 +1,7 @@
 /** The hub's time corrects the readings of a fleet's device, on slow lines and after many starts. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { linkHealth } from "../../src/monitoring/link-health.ts";
 import {
   DAY,
   finished,
@@ -66,6 +67,61 @@ test("a hub that sends no receipt still gets the readings", async (t) => {
   const { site, boot } = await start(t, MOBILE);
   await site.api("STREAM.DELETE.FLEET_STATUS");
   ok((await boot(0)) < 10);
+});
+
+const deleteStreams = async (site: FleetSite): Promise<void> => {
+  for (const name of ["STATUS", "COMMANDS"]) await site.api(`STREAM.DELETE.FLEET_${name}`);
+};
+const beCluster = (site: FleetSite) =>
+  Object.assign(site.hub.engine.options, { clusterName: "hubs" });
+
+const WITHOUT_RECEIPT: [string, seconds: number, (site: FleetSite) => unknown][] = [
+  ["is denied", 4, beCluster],
+  [
+    "is refused",
+    4,
+    (site) => beCluster(site) && site.editStream("FLEET_STATUS", { max_msg_size: 1 }),
+  ],
+  [
+    "is stored without a receipt",
+    8,
+    (site) => site.editStream("FLEET_STATUS", { republish: null }),
+  ],
+  [
+    "has no stream at a single hub",
+    4,
+    (site) => deleteStreams(site).then(() => site.statusWatch.unsubscribe()),
+  ],
+  ["has only a subscriber at a single hub", 8, deleteStreams],
+];
+
+for (const [what, seconds, prepare] of WITHOUT_RECEIPT)
+  test(`a device with an empty store delivers within ${seconds} s if its status ${what}`, async (t) => {
+    const { site, boot } = await start(t, { ...MOBILE, deniesStatus: what === "is denied" });
+    await prepare(site);
+    const before = clock.now;
+    await boot(0);
+    ok(clock.now - before < seconds * SECOND, `${clock.now - before} ms`);
+  });
+
+test("readings wait for a cluster that shows no status stream, and the link's health says so", async (t) => {
+  const { site } = await start(t, MOBILE);
+  beCluster(site);
+  await deleteStreams(site);
+  site.statusWatch.unsubscribe();
+  await site.wake();
+  await run(30 * SECOND);
+  const health = () => {
+    const now = new Date(0).toISOString();
+    return linkHealth({ state: "up", changed: now, out: {}, fleet: site.queue } as never, now);
+  };
+  deepEqual(
+    [health().level, health().text],
+    ["up", "Up for 0 s. Readings wait for the hub's time"],
+  );
+  await site.init();
+  await run(10 * SECOND);
+  equal(health().text, "Up for 0 s");
 });
 
 /** The status stream takes nothing until the returned function is called, as during an election. */
@@ -137,7 +193,7 @@ test("an alarm gets the hub's time, and waits at most 2 s for it", async (t) => 
 
 test("a device does not ask for frond fleet add while its hub's cluster may be electing leaders", async (t) => {
   const { site } = await start(t, MOBILE);
-  Object.assign(site.hub.engine.options, { clusterName: "hubs" });
+  beCluster(site);
   await site.api("CONSUMER.DELETE.FLEET_COMMANDS.pump");
   await withoutReceipts(site);
   const advises = (): boolean => site.log.some((line) => line.includes("frond fleet add"));

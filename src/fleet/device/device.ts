@@ -126,7 +126,8 @@ export class Device implements HubLinkOwner {
     this.#problems.linkUp(hub);
     if (this.#mayExtendWait && hub.hasInbox && this.host.needsHubTime()) {
       this.queue.missedReceipt = true;
-      this.host.timeWait()?.extend();
+      this.host.expectHubTime(true);
+      this.host.port.requestPong(link);
     }
     this.#deadlines.info = this.#deadlines.receipt = this.#timeRequests = 0;
     // The status comes first, so that its receipt tells the hub's time before a command arrives.
@@ -223,6 +224,8 @@ export class Device implements HubLinkOwner {
 
   #check(): void {
     const [{ hub, queue }, deadlines, now] = [this, this.#deadlines, this.host.now()];
+    if (this.host.isTimeWaitExtended() && hub?.mayGetReceipt === false)
+      this.host.expectHubTime(false);
     this.#askForTime();
     this.#dispatcher.check(now);
     this.#serverRequests?.check();
@@ -244,7 +247,7 @@ export class Device implements HubLinkOwner {
     const [{ clock, commands, state }, now] = [this.queue, this.host.now()];
     const { receipt } = this.#deadlines;
     // A stream without a leader loses statuses, so each overdue one is repeated while the backlog waits.
-    if (this.hub?.hasInbox && now >= receipt && this.host.timeWait()?.isExtended)
+    if (this.hub?.hasInbox && now >= receipt && this.host.isTimeWaitExtended())
       return this.#reporter.sendNow(now);
     const pause = CHECK_INTERVAL * 2 ** this.#timeRequests;
     // A hub that has never sent a receipt may have no stream for that, and is asked only once.
@@ -269,8 +272,8 @@ export class Device implements HubLinkOwner {
     const { queue, hub } = this;
     queue.state.unconfirmed_statuses++;
     queue.save();
-    // A stream that `frond fleet init` has made sends a receipt by itself.
-    const wantsAck = isRetry || queue.state.max_age === 0;
+    // A stream that `frond fleet init` has made sends a receipt by itself, but no refusal.
+    const wantsAck = isRetry || queue.state.max_age === 0 || this.host.isTimeWaitExtended();
     this.#deadlines.receipt = this.host.now() + (hub?.answerTime ?? 0);
     if (hub?.sendStatus(text, wantsAck) !== true || !hub.hasInbox) return false;
     // The next check may ask again, before a command with a TTL stops waiting.

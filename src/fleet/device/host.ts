@@ -13,7 +13,8 @@ export interface DeviceHost extends QueueHost, DispatcherOwner, SizeLimitHost {
   status(): Status;
   /** Whether the remote's spool has `timestamp`, and has not had its clock checked. */
   needsHubTime(): boolean;
-  /** That spool's wait for the hub's time. */
-  timeWait(): { readonly isExtended: boolean; extend(): void } | undefined;
+  /** Extends that spool's wait for the hub's time, or makes it short again. */
+  expectHubTime(isExpected: boolean): void;
+  isTimeWaitExtended(): boolean;
   hubTimeMeasured(hubTime: HubTime): void;
 }

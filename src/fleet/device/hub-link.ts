@@ -26,7 +26,7 @@ import { type Delivery, readDelivery } from "./delivery.ts";
 import { DeliveryState } from "./delivery-state.ts";
 import { type Content, contentOf, DELIVERED_HEADER, receiptId, termsOf } from "./headers.ts";
 import type { DeviceHost } from "./host.ts";
-import { missingPermissions } from "./link-checks.ts";
+import { missingPermissions, ReceiptOutlook } from "./link-checks.ts";
 import { noteReceipt } from "./other-stores.ts";
 import type { CommandQueue } from "./queue.ts";
 import { ReceiptTimer } from "./receipt-timer.ts";
@@ -86,6 +86,7 @@ export class HubLink implements Intake {
   readonly #owner: HubLinkOwner;
   readonly #leaf: LeafState;
   readonly #receipts: ReceiptTimer;
+  readonly #outlook: ReceiptOutlook;
   readonly #deliverSubject: Latin1;
   readonly #inbox: Latin1;
   /** All that `takes` matches, and that as bytes. */
@@ -109,6 +110,7 @@ export class HubLink implements Intake {
     this.#owner = owner;
     this.link = link;
     this.#receipts = new ReceiptTimer(owner.host);
+    this.#outlook = new ReceiptOutlook(link, name, owner.host.now());
     this.#leaf = link.leaf as LeafState;
     this.#deliverSubject = utf8ToLatin1(deliverSubject(name));
     this.#inbox = utf8ToLatin1(inboxPrefix(name));
@@ -142,6 +144,10 @@ export class HubLink implements Intake {
   /** How long the hub may take to announce a consumer, or to send a receipt. */
   get answerTime(): Millis {
     return MIN_ANSWER_TIME + 4 * (this.link.paced?.line.answerTime ?? 0);
+  }
+
+  get mayGetReceipt(): boolean {
+    return this.lastReceipt !== "" || !this.#outlook.isHopeless(this.#host.now(), this.answerTime);
   }
 
   get hasDelivered(): boolean {
@@ -246,7 +252,9 @@ export class HubLink implements Intake {
     this.#receipts.sent(size);
     this.#statusSize = Math.min(this.#statusSize || size, size);
     this.#owner.sizes.sent(size);
-    return this.#send(statusSubject(name), reply, fitted);
+    const isAllowed = this.#send(statusSubject(name), reply, fitted);
+    if (!isAllowed) this.#outlook.refused();
+    return isAllowed;
   }
 
   /** Asks for a stream's `max_age`, if the login may. */
@@ -319,8 +327,11 @@ export class HubLink implements Intake {
     }
     const read = json.readStruct(textOf(payload), ANSWER);
     if (!read.ok) return;
-    const { seq = 0, ts = "", config } = read.value;
-    if (token === STORED && seq > 0) owner.statusStored();
+    const { seq = 0, ts = "", config, error } = read.value;
+    if (token === STORED && seq > 0) {
+      owner.statusStored();
+      this.#outlook.stored(this.#host.now());
+    } else if (token === STORED && error !== undefined) this.#outlook.refused(error.err_code);
     if (!token.startsWith(this.#token)) return;
     if (token !== this.#token) {
       this.results.answered(token.slice(TOKEN_LENGTH), read.value, this.#host.now());

@@ -127,6 +127,7 @@ export class FleetDevice {
   /** Its member of `/linkz`. */
   view(): JsonObject {
     const { queue, problems } = this.#device;
+    const times = this.#server.spools.service?.ofRemote(this.remote.identity)?.spool.times;
     return {
       name: this.name,
       msgs: queue.commands.size,
@@ -135,6 +136,7 @@ export class FleetDevice {
       delivered: queue.state.delivered,
       discarded: commandLosses(queue),
       problem: problems[0]?.text,
+      wait: times?.wait.holds(false) ? "Readings wait for the hub's time" : undefined,
       path: omit(this.#path),
     };
   }
@@ -181,7 +183,11 @@ export class FleetDevice {
       isIsolated: () => this.remote.options.requestIsolation,
       twin: () => this.#twin(),
       needsHubTime: () => linked()?.spool.times?.needsHubTime === true,
-      timeWait: () => linked()?.spool.times?.wait,
+      expectHubTime(isExpected) {
+        linked()?.spool.times?.wait.expect(isExpected);
+        linked()?.wake();
+      },
+      isTimeWaitExtended: () => linked()?.spool.times?.wait.isExtended === true,
       hubTimeMeasured({ time, roundTrip }) {
         linked()?.spool.times?.clock.told(time, roundTrip);
         linked()?.wake();

@@ -28,9 +28,10 @@ export class HubTimeWait {
     if (this.#wasted < (this.#phase === "short" ? MAX_WASTED : EXTENDED_WAIT)) this.#since = now;
   }
 
-  /** The device has started, and has reason to expect the hub's time. */
-  extend(): void {
-    if (this.#phase === "short") this.#phase = "extendedForAll";
+  /** Says whether a device that has just started has reason to expect the hub's time. */
+  expect(isExpected: boolean): void {
+    if (!isExpected) this.#phase = "short";
+    else if (this.#phase === "short") this.#phase = "extendedForAll";
   }
 
   /** Ends a wait that is over. Returns its next deadline otherwise. */
