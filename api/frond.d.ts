@@ -1172,7 +1172,7 @@ interface RemoteOptionsInput {
     readonly dialTimeout?: number | string | null | undefined;
     /** Do not connect to this remote. Default: `false`. */
     readonly disabled?: boolean | undefined;
-    /** An HTTP proxy for connecting to a WebSocket remote. */
+    /** An HTTP proxy for this remote, with any kind of URL. */
     readonly proxy?: ProxyInput | null | undefined;
     /**
      * `false` sends a token only as `auth_token`. `true` also sends it as the user name, which a hub

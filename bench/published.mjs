@@ -218,7 +218,7 @@ export const SLOW_LINKS = [
   slow("A reconnect", "reconnect", "nats-server"),
 ];
 
-/** The table of "Sizing a hub" in `docs/fleet-reference.md`. */
+/** The table of "Sizing a hub" in `docs/sizing.md`. */
 export const HUBS = [
   figure(
     "A hub's peak memory when 1,000 devices return, TLS and `s2_fast`",

@@ -152,13 +152,22 @@ const LIBRARY_TYPES = [
   "FleetManager",
 ];
 
+const FLEET_TOPICS = new Set(["streams", "fleet"]);
+/** @param {(name: string) => boolean} isWanted */
+const topics = (isWanted) =>
+  Object.fromEntries(
+    topicCells
+      .filter(({ name }) => isWanted(name))
+      .map(({ name, cells }) => [name, recordedTable(cells)]),
+  );
+
 const program = createProgram();
 const PAGES = {
   "README.md": { speed: `${runText}\n\n${tableOf(headlineCells)}` },
   "docs/performance.md": {
     results: tableOf(slowLinkCells),
     run: `${runText} ${conditionsText}`,
-    ...Object.fromEntries(topicCells.map(({ name, cells }) => [name, recordedTable(cells)])),
+    ...topics((name) => !FLEET_TOPICS.has(name)),
   },
   "bench/results/README.md": {
     results: [tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
@@ -171,8 +180,11 @@ const PAGES = {
       ...eventCells("SpoolDiscardedEvent").slice(1),
     ]),
   },
-  "docs/fleet-reference.md": {
+  "docs/sizing.md": {
     hubs: recordedTable(hubCells),
+    ...topics((name) => FLEET_TOPICS.has(name)),
+  },
+  "docs/troubleshooting.md": {
     problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),
   },
   "docs/cli.md": {

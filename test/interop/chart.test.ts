@@ -92,6 +92,7 @@ test(
     const { office, device } = fleet;
     const members = await fleet.startHub();
     office.run("fleet init");
+    office.run("user add telegraf pumps");
     office.run("consumer add");
     for (const file of ["influxdb.toml", "telegraf.toml"]) office.install(file);
     await office.start(t, "influxd -config", influxd).said(/Listening for signals/);

@@ -45,6 +45,7 @@ export class Machine {
       )
       .replaceAll(/hub-\d\.example\.com/g, "localhost")
       .replaceAll("-p 8883", `-p ${portOf(this.#member, "8883")}`)
+      .replaceAll("../../var/lib/frond/", "")
       .replaceAll("0.0.0.0", "127.0.0.1")
       .replaceAll("NAME=hub-1", `NAME=hub-${MEMBERS[(this.#member - 1) % MEMBERS.length]}`)
       .replaceAll(/\/(?:etc|var\/lib)\/(?:nats|frond)/g, this.dir);

@@ -1,5 +1,5 @@
 /** Follows examples/fleet/README.md, with local addresses and folders in place of its machines. */
-import { doesNotMatch, match } from "node:assert/strict";
+import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Production } from "./fleet-example.ts";
 import { natsCli, natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
@@ -15,7 +15,8 @@ test(
     office.run("fleet init");
     office.run("fleet request");
 
-    await fleet.startDevice().said(/Connected leafnode/);
+    const server = fleet.startDevice();
+    await server.said(/Connected leafnode/);
     device.run("reply commands");
     let last = "";
     await until(
@@ -27,6 +28,20 @@ test(
       },
     );
     match(last, /closed.*\ntelemetry\.pump-1\.level +\S+Z +\d+ \w+ +(Arrived .*)?4\.2\n/s);
+
+    await t.test("the running device opts in to signed changes, and applies one", async () => {
+      office.run("fleet key");
+      device.copy(office, "config.pub");
+      device.run("config_keys");
+      server.child.kill("SIGHUP");
+      await server.said(/Reloaded server configuration/);
+      office.copy(device, "config/device.conf", "device.conf");
+      const { code, text } = office.shell(`sed -i s/7d/9d/ device.conf
+        frond fleet sign --key config.key --serial 1 device.conf > change
+        frond --context office fleet request pump-1 frond.config --file change`);
+      equal(code, 0, text);
+      match(device.shell("cat config/device.conf").text, /max_age: 9d/);
+    });
 
     await t.test("a renewed certificate keeps the names of a moved hub", () => {
       office.shell("sed -i 's/^subjectAltName=/&DNS:moved.test,/' hub.ext");

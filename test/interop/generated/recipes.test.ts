@@ -2,7 +2,7 @@
 import { deepEqual, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { frondServer, natsServer, skipWithout } from "../servers.ts";
+import { frondServer, natsCli, natsServer, skipWithout } from "../servers.ts";
 import { Site, stop } from "./site.ts";
 
 const PAGE = readFileSync(new URL("../../../../docs/fleet-recipes.md", import.meta.url), "utf8");
@@ -66,6 +66,21 @@ for (const kind of [frondServer, natsServer]) {
       site.refuses("cd pump-1; frond doctor --require-login -c server.conf", /rejected|revoked/);
       match(site.run("frond fleet install acme/devices/pump-1.tar --dir new"), /accepted/);
     });
+
+    await t.test(
+      "the database's login gets the readings from its consumer",
+      { skip: skipWithout(natsCli) },
+      () => {
+        site.run("cp acme/ca2.pem acme/ca.pem");
+        for (const words of ["user add telegraf", "consumer add READINGS telegraf"])
+          site.run(linesOf(words).join("\n"));
+        const login = "--context acme --creds telegraf.creds --tlsca ca.pem";
+        match(
+          site.run(`frond ${login} sub telegraf.readings --queue telegraf --count 3`),
+          /"value":3/,
+        );
+      },
+    );
 
     await t.test("the daily job prunes the changes that the device has taken", () => {
       match(

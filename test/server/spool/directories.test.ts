@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { loadConfig } from "../../../src/config/index.ts";
 import { nodeHost } from "../../../src/server/node/host.ts";
+import { moveFolder } from "../../../src/server/node/spool/move-folder.ts";
 import { predictSpoolStart } from "../../../src/server/node/spool/prediction.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start } from "../peers.ts";
@@ -84,6 +85,25 @@ test("a backlog is copied to another file system", async (t) => {
   mocked.mock.restore();
   syncBuiltinESMExports();
   deepEqual([msgs, renames, existsSync(path), readdirSync("data/spool").length], [3, 2, false, 1]);
+});
+
+test("a move keeps the original if the folder of its copy cannot be synced", async (t) => {
+  const [from, to] = [directory(), join(directory(), "moved")];
+  writeFileSync(join(from, "segment"), "readings");
+  t.mock
+    .method(fs.promises, "rename")
+    .mock.mockImplementationOnce(() =>
+      Promise.reject(Object.assign(new Error(), { code: "EXDEV" })),
+    );
+  t.mock.method(fs, "fsync", (fd: number, done: fs.NoParamCallback) =>
+    done(fs.fstatSync(fd).isDirectory() ? Object.assign(new Error(), { code: "EIO" }) : null),
+  );
+  syncBuiltinESMExports();
+  await rejects(moveFolder(from, to), { code: "EIO" }).finally(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  deepEqual(readdirSync(from), ["segment"]);
 });
 
 test("a backlog that cannot be adopted safely is named at every start", async (t) => {

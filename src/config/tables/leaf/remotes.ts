@@ -391,7 +391,7 @@ export const REMOTE = defineSchema<
       kind: block(PROXY),
       fallback: null,
       reload: "hot",
-      doc: "An HTTP proxy for connecting to a WebSocket remote.",
+      doc: "An HTTP proxy for this remote, with any kind of URL.",
     },
     token_as_user: {
       aliases: [],
