@@ -121,6 +121,27 @@ groups:
         annotations:
           summary: "The device {{ $labels.name }} has the problem {{ $labels.code }}"
           description: "{{ $labels.remedy }}. `frond fleet` has the details."
+      # The next three rules need `serve --readings`.
+      - alert: FrondSensorSilent
+        expr: frond_device_silent_sensors > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The device {{ $labels.name }} has {{ $value }} silent sensors"
+          description: "`frond fleet readings` names them."
+      - alert: FrondDeviceWithoutReadings
+        expr: frond_device_last_reading_age_seconds > 3600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last reading of {{ $labels.name }} is over an hour old"
+      - alert: FrondSensorsUnchecked
+        expr: frond_fleet_sensors_checked == 0 or max(frond_device_unchecked_subjects) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Some sensors cannot be checked, so their silence raises no alert"
+          description: "`frond fleet ls --silent 1h` shows the cause."
   - name: frond-jetstream
     rules:
       - alert: FrondOriginUnreachable

@@ -1,5 +1,6 @@
 /** The table and the chart on a device's page of `frond fleet serve --readings`. */
 import { deepEqual, equal, match } from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Office, startHub } from "../interop/fleet-office/office.ts";
@@ -56,6 +57,14 @@ test(
     await charted("5 readings of 230");
     await page.getByLabel("Number to chart").selectOption({ index: 1 });
     await charted("5 readings from 0 to 4");
+    await page.getByRole("button", { name: "Hour" }).click();
+    await page.getByText("No reading of this period").waitFor();
+    await page.getByRole("button", { name: "Day" }).click();
+    await charted("5 readings from 0 to 4");
+    const download = page.waitForEvent("download");
+    await page.getByRole("link", { name: "Download CSV" }).click();
+    equal(readFileSync(await (await download).path(), "utf8").match(/,device\n/g)?.length, 10);
+    await page.getByText("It has 1 silent sensor").waitFor();
     for (const [width, colorScheme] of [
       [360, "dark"],
       [1280, "light"],

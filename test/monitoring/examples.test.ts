@@ -9,7 +9,8 @@ import { samplesOf } from "../support/prometheus.ts";
 /** Prometheus adds these labels to every series. */
 const TARGET_LABELS = ["job", "instance"];
 /** Only `frond fleet serve` has these metrics. `interop/fleet-office/alerts` fires their rules. */
-const OF_FLEET_SERVE = /frond_fleet_(complete|problem)|frond_device_(problem|discarded_messages)/;
+const OF_FLEET_SERVE =
+  /frond_fleet_(complete|problem|sensors)|frond_device_(problem|discarded_messages|silent|last_reading)/;
 const SELECTOR = /\b((?:frond|gnatsd|jetstream)_\w+|up)\b(?:\{(.*?)\})?/g;
 
 const captures = (text: string, pattern: RegExp) =>

@@ -28,8 +28,9 @@ function withGaps({ times, values }: ReadingChart): uPlot.AlignedData {
   ];
 }
 
-/** It ends at the present, so that silence shows as empty space, but leaves the readings half the width. */
-function timeRange({ times, now }: ReadingChart): uPlot.Range.MinMax {
+/** It ends at the present, so that silence shows as empty space, but without a range leaves the readings half the width. */
+function timeRange({ times, now, since }: ReadingChart): uPlot.Range.MinMax {
+  if (since !== undefined) return [since, now + Math.round((now - since) / 100)];
   const [first, last] = [times[0] ?? now, times.at(-1) ?? now];
   const span = Math.max(MINUTE, last - first);
   // A fraction of a millisecond would move each tick to just before its full minute.

@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import {
+  RANGES,
   type ReadingChart,
   type ReadingPageRow,
   readingsPrefix,
@@ -41,15 +42,54 @@ const COLUMNS: readonly Column<ReadingPageRow>[] = [
   { title: "Stored", look: "number", cell: (row) => count(row.count) },
 ];
 
-function summaryOf({ values }: ReadingChart): string {
-  if (values.length === 0) return "No reading can be charted";
+function summaryOf({ values, since, isSampled }: ReadingChart): string {
+  if (values.length === 0)
+    return `No reading ${since === undefined ? "" : "of this period "}can be charted`;
   const [low, high] = [Math.min(...values), Math.max(...values)].map(numberText);
-  return `${plural(values.length, "reading")} ${low === high ? `of ${low}` : `from ${low} to ${high}`}`;
+  return `${plural(values.length, isSampled ? "sampled reading" : "reading")} ${low === high ? `of ${low}` : `from ${low} to ${high}`}`;
 }
 
-function ChartCard({ name, row }: { name: string; row: ReadingPageRow }): VNode {
+interface ChartProps {
+  readonly name: string;
+  readonly row: ReadingPageRow;
+  /** A key of `RANGES`, or "" for the latest readings. */
+  readonly range: string;
+  readonly setRange: (range: string) => void;
+}
+
+function RangeBar({ name, row, range, setRange }: ChartProps): VNode {
+  const download = (key: string, text: string): VNode => (
+    <a href={`api/readings.csv?${new URLSearchParams({ name, key, range }).toString()}`} download>
+      {text}
+    </a>
+  );
+  return (
+    <div class="card-head">
+      <div class="ranges" role="group" aria-label="Range">
+        {["", ...RANGES.keys()].map((one) => (
+          <button key={one} aria-pressed={one === range} onClick={() => setRange(one)}>
+            {one.replace(/^./, (first) => first.toUpperCase()) || "Latest"}
+          </button>
+        ))}
+      </div>
+      {download(row.key, "Download CSV")}
+      {download("", "Download all subjects")}
+    </div>
+  );
+}
+
+function ChartCard(props: ChartProps): VNode {
+  const { name, row, range } = props;
   const [field, setField] = useState("");
-  const { data, failure } = usePolled<ReadingChart>("chart", { name, key: row.key, field });
+  const { data: last, failure } = usePolled<ReadingChart>("chart", {
+    name,
+    key: row.key,
+    field,
+    range,
+  });
+  // The answer for the previous range stays until the next has arrived.
+  const data =
+    last && last.now - (last.since ?? last.now) === (RANGES.get(range) ?? 0) ? last : null;
   const { silent, age } = data?.row ?? row;
   const { fields = [], gaps = [] } = data ?? {};
   return (
@@ -72,6 +112,7 @@ function ChartCard({ name, row }: { name: string; row: ReadingPageRow }): VNode 
           </select>
         )}
       </div>
+      <RangeBar {...props} />
       {data === null && failure === null && <div class="empty">Loading…</div>}
       {data && data.values.length > 0 && <ReadingPlot chart={data} label={summaryOf(data)} />}
       <small>{[...(failure ? [failure.text] : []), ...gaps].map(sentence).join(" ")}</small>
@@ -84,6 +125,7 @@ export function Readings({ name }: { name: string }): VNode {
   const live = usePolled<ReadingsView>("readings", { ...table.query, name });
   const { data, failure } = live;
   const [charted, setCharted] = useState<ReadingPageRow | undefined>(undefined);
+  const [range, setRange] = useState("");
   const top = useRef<HTMLDivElement>(null);
   useEffect(() => setCharted((old) => old ?? data?.rows.find((row) => row.hasNumber)), [data]);
   const choose = (row: ReadingPageRow): void => {
@@ -109,7 +151,9 @@ export function Readings({ name }: { name: string }): VNode {
   ];
   return (
     <div ref={top} class="stack readings">
-      {charted && <ChartCard key={charted.key} name={name} row={charted} />}
+      {charted && (
+        <ChartCard key={charted.key} name={name} row={charted} range={range} setRange={setRange} />
+      )}
       {warnings?.map((text) => (
         <State key={text} level="warning">
           {text}

@@ -13,6 +13,18 @@ import { Alerts, linkTo, Requests, Results } from "./fleet-requests.tsx";
 
 type FleetView = Paged<StreamDeviceRow> & StateCounts & Pick<StreamFleet, "gaps" | "problems">;
 
+const HAS_READINGS = document.body.hasAttribute("data-readings");
+
+const LAST_READING: Column<StreamDeviceRow> = {
+  title: "Last reading",
+  look: "number",
+  cell: ({ last_reading_age: age, silent_sensors: silent = 0 }) => (
+    <Pair below={silent > 0 ? plural(silent, "silent sensor") : ""}>
+      {age === undefined ? NONE : age === null ? "none" : `${duration(1000 * age)} ago`}
+    </Pair>
+  ),
+};
+
 const COLUMNS: readonly Column<StreamDeviceRow>[] = [
   {
     title: "Device",
@@ -47,6 +59,7 @@ const COLUMNS: readonly Column<StreamDeviceRow>[] = [
     cell: ({ state, silence }) =>
       state === "online" ? "now" : silence === null ? NONE : `${duration(silence)} ago`,
   },
+  ...(HAS_READINGS ? [LAST_READING] : []),
   {
     title: "Waiting commands",
     look: "number",
@@ -173,7 +186,7 @@ function Device({ name }: { name: string }): VNode {
             </dl>
           </section>
         )}
-        {data && document.body.hasAttribute("data-readings") && <Readings name={name} />}
+        {data && HAS_READINGS && <Readings name={name} />}
         <Results of={{ name }} />
       </div>
     </>

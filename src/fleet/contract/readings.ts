@@ -3,6 +3,30 @@
 export const READINGS_STREAM = "READINGS";
 export const readingsPrefix = (name: string): string => `telemetry.${name}.`;
 
+/** Home Assistant's and Tasmota's discovery topics describe sensors, and are only sent when a program starts. */
+export const isDiscovery = (subject: string): boolean =>
+  /\.(?:[^.]+\.){4}config$|\.homeassistant\..+\.config$|\.tasmota\.discovery\./.test(subject);
+
+const DAY = 86_400_000;
+/** The periods of a chart and of its download, in milliseconds. */
+export const RANGES: ReadonlyMap<string, number> = new Map([
+  ["hour", DAY / 24],
+  ["day", DAY],
+  ["week", 7 * DAY],
+  ["month", 30 * DAY],
+]);
+
+/** A device's readings in the list. A sensor is a subject that has had an interval. */
+export interface SensorSummary {
+  /** In seconds. Null if the hub has no reading. */
+  readonly last_reading_age: number | null;
+  readonly silent_sensors: number;
+  /** The first few of them, without the device's prefix. */
+  readonly silent_subjects: readonly string[];
+  /** The subjects that a limit has left out. */
+  readonly unchecked_subjects: number;
+}
+
 /** The last stored reading of a subject. Dates are RFC 3339, and durations are in seconds. */
 export interface ReadingRow {
   readonly subject: string;
@@ -46,6 +70,10 @@ export interface ReadingChart {
   readonly times: readonly number[];
   readonly values: readonly number[];
   readonly now: number;
+  /** The start of the chosen range. */
+  readonly since?: number | undefined;
+  /** The range has further readings between these. */
+  readonly isSampled: boolean;
   /** What the chart leaves out, in sentences. */
   readonly gaps: readonly string[];
 }

@@ -2,6 +2,7 @@
  * The rows of a fleet's lists of devices and requests. Most texts come from devices: escape them.
  */
 import type { Problem } from "./problems.ts";
+import type { SensorSummary } from "./readings.ts";
 import type { ResultState } from "./request.ts";
 
 /** Dates are RFC 3339, and durations are in seconds. A member is absent if it is not known. */
@@ -59,8 +60,11 @@ export interface StreamFleet {
 
 export type StateCounts = Record<StreamDevice["state"], number>;
 
+/** It has the further members once its readings have been checked. */
+export type CheckedDevice = StreamDevice & Partial<SensorSummary>;
+
 /** A row of the page. */
-export interface StreamDeviceRow extends StreamDevice {
+export interface StreamDeviceRow extends CheckedDevice {
   readonly level: "up" | "warning" | "down" | "off";
   readonly status: string;
   readonly silence: number | null;

@@ -46,6 +46,8 @@ export interface Range {
   readonly mayLag?: boolean;
   /** The scan may end early if the hub can only return the messages one by one. */
   readonly isOptional?: boolean;
+  /** The scan waits for it between two batches, and ends with its rejection. */
+  readonly afterBatch?: () => Promise<void>;
 }
 
 /** Returns whether further messages are wanted. */
@@ -110,10 +112,19 @@ export async function scan(
   };
   if (next > to) return;
   for (let calls = 1; await retrying(readSome); calls++) {
+    await range.afterBatch?.();
     if (calls % CALLS_BETWEEN_CONSUMERS !== CALLS_BEFORE_CONSUMER) continue;
     const before = next;
-    await consume(api, { ...range, from: next }, hasBatches ? MIN_BATCH : 2, take).catch(
-      () => null,
+    let paused: Promise<void> | undefined;
+    const afterBatch = async (): Promise<void> => (paused = range.afterBatch?.());
+    await consume(
+      api,
+      { ...range, from: next, afterBatch },
+      hasBatches ? MIN_BATCH : 2,
+      take,
+    ).catch(
+      // Only the consumer's own failure is ignored.
+      () => paused,
     );
     if (next > to || (next === before && !hasBatches && range.isOptional === true)) return;
   }
@@ -201,7 +212,8 @@ async function consume(
   };
   try {
     if (batch < minBatch) return;
-    while (await pull(api, `${api.prefix}.CONSUMER.MSG.NEXT.${stream}.${name}`, batch, deliver));
+    while (await pull(api, `${api.prefix}.CONSUMER.MSG.NEXT.${stream}.${name}`, batch, deliver))
+      await range.afterBatch?.();
   } finally {
     await api.call(`CONSUMER.DELETE.${stream}.${name}`);
   }

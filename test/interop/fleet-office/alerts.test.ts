@@ -8,7 +8,17 @@ import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { EXAMPLES } from "../../server/monitored-site.ts";
 import { start } from "../../server/peers.ts";
-import { frondCli, installed, runCli, Running, skipWithout, until } from "../servers.ts";
+import {
+  frondCli,
+  frondServer,
+  installed,
+  runCli,
+  Running,
+  skipWithout,
+  until,
+} from "../servers.ts";
+import { Office, startHub } from "./office.ts";
+import { addReadingsStream, ago, plant, stamped } from "./readings.ts";
 
 const promtool = installed("promtool");
 
@@ -118,3 +128,26 @@ test("frond fleet warns about the hub's certificate and its authority", async (t
   );
   await list.said(/certificate "hub" expires in .*\n.*authority "root" expires in/);
 });
+
+test(
+  "a dead sensor raises an alert, and so does a failed check",
+  { skip: skipWithout(promtool) },
+  async (t) => {
+    const hub = await startHub(t, frondServer, 1, ["enabled"]);
+    const o = await Office.open(t, hub);
+    const args = `--no-context -s nats://u0:p@${hub} fleet serve --readings --port 0`.split(" ");
+    const serving = new Running(t, [...frondCli.command, ...args], directory());
+    await serving.said(/\/metrics/);
+    const fires = async (pattern: RegExp, alerts: readonly string[]): Promise<void> => {
+      const scrape = await until(`${pattern}`, async () => {
+        const text = await (await fetch(/\S+\/metrics/.exec(serving.text)?.[0] ?? "")).text();
+        return pattern.test(text) && text;
+      });
+      checkAlerts([scrape, scrape], ["FrondDeviceOffline", ...alerts]);
+    };
+    await fires(/^frond_fleet_sensors_checked 0/m, ["FrondSensorsUnchecked"]);
+    await addReadingsStream(o);
+    await plant(o, 3, (i) => ["a.level", stamped(ago(7200 - i), i)]);
+    await fires(/silent_sensors.*\} 1/, ["FrondDeviceWithoutReadings", "FrondSensorSilent"]);
+  },
+);

@@ -3,6 +3,9 @@ import type { JetStreamApi } from "../api.ts";
 import { readDirectly, readMessage } from "../scan.ts";
 import type { Stored } from "../stored.ts";
 
+/** Any reading may be as large as `max_payload`, and all that are requested must arrive within one timeout. */
+const [MAX_PARALLEL, MAX_BYTES_IN_FLIGHT] = [16, 4 * 2 ** 20];
+
 /** A message's size is unknown until it arrives, so the calls in flight can exceed the bytes. */
 export class ReadBudget {
   readonly #api: JetStreamApi;
@@ -13,6 +16,12 @@ export class ReadBudget {
     this.#api = api;
     this.#calls = calls;
     this.#bytes = bytes;
+  }
+
+  /** How many calls may run at once. */
+  get width(): number {
+    const fitting = Math.floor(MAX_BYTES_IN_FLIGHT / (this.#api.nc.info?.max_payload ?? Infinity));
+    return Math.max(1, Math.min(MAX_PARALLEL, fitting));
   }
 
   get isSpent(): boolean {

@@ -5,10 +5,12 @@ import type { Stored } from "../stored.ts";
 const MAX_TEXT = 2048;
 const [MAX_FIELDS, MAX_DEPTH, MAX_PATH] = [32, 4, 100];
 /** A time that is further ahead of its arrival is wrong. Trusting it would hide a dead sensor. */
-const MAX_LEAD = 60_000;
+export const MAX_LEAD = 60_000;
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/i;
 /** What a spool puts at the start of an object, whatever its `time_key` is. */
 const SPOOL_STAMP = /^\s*\{"([^"\\]{1,64})":"[\dT:-]{19}\.\d{6}Z",?(?:"time_uncertain":true,?)?/;
+
+const decoder = new TextDecoder();
 
 type Members = Record<string, unknown>;
 
@@ -29,12 +31,13 @@ export interface Decoded {
   readonly numbers: ReadonlyMap<string, number>;
 }
 
-const isNested = (value: unknown): value is Members => typeof value === "object" && value !== null;
+export const isNested = (value: unknown): value is Members =>
+  typeof value === "object" && value !== null;
 const isTime = (value: unknown): value is string =>
   typeof value === "string" && RFC_3339.test(value) && !Number.isNaN(Date.parse(value));
 const isControl = (byte: number): boolean => byte < 32 && byte !== 9 && byte !== 10 && byte !== 13;
 
-function parsed(text: string): unknown {
+export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -42,17 +45,27 @@ function parsed(text: string): unknown {
   }
 }
 
-export function decodeReading({ seq, size, time: stored, data, headers }: Stored): Decoded {
+export const decodeReading = (message: Stored): Decoded => decodeWhole(message)[0];
+
+/** Also returns the whole text, which is null for a binary payload, and the member that has its time. */
+export function decodeWhole({
+  seq,
+  size,
+  time: stored,
+  data,
+  headers,
+}: Stored): [reading: Decoded, payload: string | null, timeKey: string | undefined] {
+  const payload = isUtf8(data) && !data.some(isControl) ? decoder.decode(data) : null;
   const header = [headers.get("Frond-Time")].find(isTime);
   const content: Content =
-    isUtf8(data) && !data.some(isControl)
-      ? contentOf(new TextDecoder().decode(data), header === undefined)
-      : { value: null, text: `(binary, ${size.toLocaleString("en")} B)` };
+    payload === null
+      ? { value: null, text: `(binary, ${size.toLocaleString("en")} B)` }
+      : contentOf(payload, header === undefined);
   const { value, text, stamp = header } = content;
   const time = stamp === undefined ? stored : Date.parse(stamp);
   const isMarked = content.isMarked ?? headers.get("Frond-Time-Uncertain") === "true";
   const isTruncated = text.length > MAX_TEXT;
-  return {
+  const reading = {
     seq,
     size,
     stored,
@@ -65,11 +78,13 @@ export function decodeReading({ seq, size, time: stored, data, headers }: Stored
     isTruncated,
     numbers: numbersOf(isNested(value) ? value : { value }),
   };
+  return [reading, payload, content.key];
 }
 
 interface Content {
   readonly value: unknown;
   readonly text: string;
+  readonly key?: string;
   readonly stamp?: string;
   readonly isMarked?: boolean;
 }
@@ -82,7 +97,7 @@ function contentOf(payload: string, needsTime: boolean): Content {
   const key = ["published", spoolKey, "time"].find((one) => isTime(whole[one]));
   if (key === undefined) return { value: whole, text: payload.trim() };
   const { [key]: stamp, time_uncertain: mark, ...rest } = whole;
-  const time = { stamp: stamp as string, isMarked: mark === true };
+  const time = { key, stamp: stamp as string, isMarked: mark === true };
   const text = (start && key === spoolKey ? `{${payload.slice(start.length)}` : payload).trim();
   if (Object.keys(rest).join() !== "value") return { ...time, value: rest, text };
   const { value } = rest;

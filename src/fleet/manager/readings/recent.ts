@@ -20,7 +20,7 @@ interface Run {
   readonly isWhole: boolean;
 }
 
-const pointOf = ({ seq, stamp, time, isUncertain, numbers }: Decoded): Point => ({
+export const pointOf = ({ seq, stamp, time, isUncertain, numbers }: Decoded): Point => ({
   seq,
   stamp,
   time,

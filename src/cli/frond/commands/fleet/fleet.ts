@@ -18,6 +18,7 @@ import { renderFleet } from "./table.ts";
 interface ListFlags extends RosterSelection {
   readonly config?: string;
   readonly json?: boolean;
+  readonly silent?: number;
 }
 
 export function addFleet(program: Command): void {
@@ -34,6 +35,11 @@ export function addFleet(program: Command): void {
     .option("-A, --account <name>", "Only the devices of this account")
     .addOption(new Option("--offline", "Only devices that are offline").conflicts("online"))
     .option("--online", "Only devices that are online")
+    .option(
+      "--silent <duration>",
+      "Only devices with no reading, or a silent sensor, for this long",
+      duration,
+    )
     .option("--expiring <duration>", "Only devices whose credentials expire within it", duration)
     .addOption(
       new Option("--sort <column>", "The order (default: state)").choices(Object.keys(ORDERS)),
@@ -45,7 +51,7 @@ export function addFleet(program: Command): void {
       `
 An ordinary login reads the streams of frond fleet init. The roster of a Frond hub is reached as for
 frond links; with a user of the system account, the rosters of all cluster members are combined.
-The exit code is 1 if a listed device is offline, or if something is unknown.`,
+The exit code is 1 if a listed device is offline, if --silent lists any, or if something is unknown.`,
     );
   let note = "";
   program.hook("preSubcommand", (_, command) => {
@@ -102,6 +108,8 @@ async function listDevices(
 }
 
 async function listRoster(to: Target, words: readonly string[], flags: ListFlags): Promise<void> {
+  if (flags.silent !== undefined)
+    throw new CliError("--silent needs a login of a fleet's account, such as its --context");
   const { openSource } = await import("../../client/reports.ts");
   const source = await openSource<FleetzReport>(to, flags.config, "fleetz", "");
   const report = mergeReports(await source.read().finally(() => source.close()));

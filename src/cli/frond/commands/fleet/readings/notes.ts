@@ -1,15 +1,18 @@
 /** The order of readings and the remarks on them, which the terminal and the page share. */
-import type { ReadingRow } from "../../../../../fleet/contract/readings.ts";
+import { isDiscovery, type ReadingRow } from "../../../../../fleet/contract/readings.ts";
 import { compareNames } from "../../../../../monitoring/dashboard/paging.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 
 /** A reading that took longer to reach the hub has waited in a spool. */
 const LATE = 60_000;
 
-type Row = Pick<ReadingRow, "silent" | "subject">;
+type Row = Pick<ReadingRow, "silent" | "subject" | "interval">;
+
+const rankOf = ({ silent, interval, subject }: Row): number =>
+  Number(silent) + Number(interval !== undefined) - Number(isDiscovery(subject));
 
 export const silentFirst = (a: Row, b: Row): number =>
-  Number(b.silent) - Number(a.silent) || compareNames(a.subject, b.subject);
+  rankOf(b) - rankOf(a) || compareNames(a.subject, b.subject);
 
 /** For example "Silent, was every 10 s", or "". */
 export function silenceNote({ silent, interval }: ReadingRow): string {

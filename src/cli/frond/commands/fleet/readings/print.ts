@@ -1,11 +1,21 @@
 /** Runs `frond fleet readings`. Subjects and values come from a device, and are escaped. */
 import { printable } from "../../../../../core/index.ts";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
-import { type ReadingRow, readingsPrefix } from "../../../../../fleet/contract/readings.ts";
+import {
+  isDiscovery,
+  type ReadingRow,
+  readingsPrefix,
+} from "../../../../../fleet/contract/readings.ts";
 import { CODES, hasCode, type JetStreamApi } from "../../../../../fleet/manager/api.ts";
-import { cannot } from "../../../../../fleet/manager/errors.ts";
+import { cannot, codeOf } from "../../../../../fleet/manager/errors.ts";
 import { checkNames } from "../../../../../fleet/manager/members.ts";
-import { readingRow, readLatest } from "../../../../../fleet/manager/readings/latest.ts";
+import { type CsvQuery, writeCsv } from "../../../../../fleet/manager/readings/csv.ts";
+import {
+  listSubjects,
+  readingRow,
+  readLatest,
+  streamsOf,
+} from "../../../../../fleet/manager/readings/latest.ts";
 import { counted } from "../../../../../fleet/manager/words.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import type { Target } from "../../../client/connect.ts";
@@ -14,36 +24,88 @@ import { bytes, colour, outLine } from "../../../text/output.ts";
 import { aligned, safeJson } from "../../../text/peer-text.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { warn, withManager } from "../streams/manager.ts";
+import { topicSubject } from "../topics.ts";
+import { isFilter, writeTo } from "./export.ts";
 import { silenceNote, silentFirst, timeNote, withRemedy } from "./notes.ts";
 
-const [MAX_SUBJECT, MAX_VALUE] = [60, 200];
+const [MAX_SUBJECT, MAX_VALUE, MAX_DISCOVERY] = [60, 200, 20];
 
-export interface ReadingsFlags {
+export interface ReadingsFlags extends Omit<CsvQuery, "filter"> {
   readonly json?: boolean;
+  readonly csv?: boolean;
+}
+
+/** The filters that the argument can mean: first as a subject, and then as an MQTT topic. */
+function filtersOf(name: string, subject: string): [string, ...string[]] {
+  const prefix = readingsPrefix(name);
+  const topic = /[/+# ]/.test(subject) ? topicSubject(subject) : null;
+  const [first, ...others] = [subject, topic ?? []]
+    .flat()
+    .map((one) => (one.startsWith(prefix) ? one : prefix + one))
+    .filter(isFilter);
+  if (first !== undefined) return [first, ...others];
+  throw new CliError(printable(`"${subject}" is no valid subject, such as tank.level or 'tank.>'`));
+}
+
+/** A NATS program may publish on a subject with a slash, which then takes precedence. */
+async function chooseFilter(
+  api: JetStreamApi,
+  [subject, topic]: readonly [string, ...string[]],
+): Promise<string> {
+  if (topic === undefined) return subject;
+  const { total } = await listSubjects(api, await streamsOf(api, subject), subject).catch(
+    (error: unknown) =>
+      codeOf(error) === "NO_FLEET" ? { total: 0 } : cannot("read the readings")(error),
+  );
+  return total > 0 ? subject : topic;
+}
+
+export function printCsv(
+  to: Target,
+  name: string,
+  subject: string,
+  flags: ReadingsFlags,
+): Promise<void> {
+  if (name !== "*") checkNames([name]);
+  const filters = filtersOf(name, subject);
+  return withManager(to, async ({ api }) => {
+    const filter = await chooseFilter(api, filters);
+    const count = await writeCsv(api, { ...flags, filter }, (text) =>
+      writeTo(process.stdout, text),
+    ).catch(cannot("export all readings"));
+    if (count > 0) return;
+    if (name !== "*") await checkExists(to, api, name);
+    warn(`The hub has no readings of this period on ${filter}`);
+  });
 }
 
 export function printReadings(
   to: Target,
   name: string,
   subject: string,
-  { json }: ReadingsFlags,
+  { json, since, until }: ReadingsFlags,
 ): Promise<void> {
+  if ((since ?? until) !== undefined) throw new CliError("--since and --until need --csv");
   checkNames([name]);
-  const prefix = readingsPrefix(name);
-  const filter = subject.startsWith(prefix) ? subject : prefix + subject;
-  if (/\s|\.\.|\.$|\.>\./.test(filter))
-    throw new CliError(
-      printable(`"${subject}" is no valid subject, such as tank.level or 'tank.>'`),
-    );
+  const filters = filtersOf(name, subject);
   return withManager(to, async ({ api }) => {
+    const filter = await chooseFilter(api, filters);
     const { sensors, now, gaps } = await readLatest(api, filter).catch(cannot("read the readings"));
-    const rows = sensors.map((sensor) => readingRow(sensor, now())).sort(silentFirst);
-    if (rows.length === 0 && (await isUnknown(api, name)))
-      throw new CliError(`the fleet has no device ${name}: "${command(to)}" lists the devices`);
+    const all = sensors.map((sensor) => readingRow(sensor, now())).sort(silentFirst);
+    if (all.length === 0) await checkExists(to, api, name);
+    // Hundreds of discovery topics would push the sensors off the screen.
+    const others = all.filter((row) => !isDiscovery(row.subject));
+    const isFolded =
+      subject === ">" && others.length > 0 && all.length - others.length > MAX_DISCOVERY;
+    const rows = isFolded && json !== true ? others : all;
     // Indentation would multiply the size of a deeply nested value.
     if (json === true) outLine(`[${rows.map((row) => safeJson(row, 0)).join(",\n ")}]`);
     else if (rows.length > 0) outLine(table(rows));
     else outLine(printable(`The hub has no readings on ${filter}`));
+    if (rows !== all)
+      outLine(
+        "Discovery topics are not shown. Select them with a subject, such as 'homeassistant.>'",
+      );
     for (const gap of gaps) warn(withRemedy(gap, name));
     if (json !== true) outLine(`\n${nextSteps(command(to), name, rows).join("\n")}`);
   }).catch((error: unknown) => {
@@ -52,11 +114,11 @@ export function printReadings(
   });
 }
 
-const isUnknown = (api: JetStreamApi, name: string): Promise<boolean> =>
-  api.call(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`).then(
-    () => false,
-    (error: unknown) => hasCode(error, CODES.consumerNotFound),
-  );
+const checkExists = (to: Target, api: JetStreamApi, name: string): Promise<unknown> =>
+  api.call(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`).catch((error: unknown) => {
+    if (hasCode(error, CODES.consumerNotFound))
+      throw new CliError(`the fleet has no device ${name}: "${command(to)}" lists the devices`);
+  });
 
 /** It repeats only the context, because other flags can hold a password. */
 const command = ({ globals: { contextName: context } }: Target): string =>

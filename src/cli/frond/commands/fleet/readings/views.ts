@@ -11,6 +11,7 @@ import {
   readLatest,
   type Sensor,
 } from "../../../../../fleet/manager/readings/latest.ts";
+import { readRange } from "../../../../../fleet/manager/readings/range.ts";
 import { type Point, readRecent } from "../../../../../fleet/manager/readings/recent.ts";
 import { counted } from "../../../../../fleet/manager/words.ts";
 import { pageOf } from "../../../../../monitoring/dashboard/paging.ts";
@@ -18,11 +19,14 @@ import { MonitorError } from "../../../../../monitoring/index.ts";
 import { commas } from "../../../text/output.ts";
 import { Reading, type Readings } from "../streams/readings.ts";
 import { filtered, namedDevice, valueOf, type View } from "../streams/views.ts";
+import { rangeOf } from "./export.ts";
 import { silenceNote, silentFirst, timeNote, withRemedy } from "./notes.ts";
 
 const [MAX_KEPT, MAX_RUNNING, MAX_FIELDS] = [32, 4, 64];
 /** A page that stays open keeps the hub busy for about a twentieth of the time. */
 const REUSE = { factor: 20, max: 60_000 };
+/** A sample has about this many points, and is read again when it would gain one. */
+const SAMPLES = 500;
 
 /** Keeps the most recently used results, and limits the reads that run at once. */
 class Cache<T> {
@@ -87,18 +91,28 @@ export function readingViews(api: JetStreamApi): [path: string, view: View][] {
       if (found !== undefined) return found;
       throw new MonitorError(404, "the hub has no readings on this subject");
     };
+    const range = rangeOf(query);
     const latest = await latestOf(name);
     const sensor = find(latest);
     // A recreated stream uses its sequences again.
     const recent = await charts.get(
-      `${sensor.stream.created} ${sensor.subject}`,
+      `${sensor.stream.created} ${sensor.subject} ${range}`,
       async (before) => {
         const current = find(await latestOf(name));
-        return { points: await readRecent(api, current, before?.points), count: current.count };
+        const at = latest.now();
+        if (range === undefined)
+          return {
+            points: await readRecent(api, current, before?.points),
+            count: current.count,
+            at,
+          };
+        if (before?.isSampled === true && at < before.at + range / SAMPLES) return before;
+        return { ...(await readRange(api, current, at - range)), at };
       },
     );
     const now = latest.now();
-    return { ...seriesOf(recent, query.get("field")), row: pageRow(sensor, now), now };
+    const since = range === undefined ? undefined : now - range;
+    return { ...seriesOf(recent, query.get("field")), row: pageRow(sensor, now), now, since };
   }
 
   return [
@@ -109,12 +123,15 @@ export function readingViews(api: JetStreamApi): [path: string, view: View][] {
 
 interface Recent {
   readonly points: readonly Point[];
-  /** Of all stored readings of the subject. */
-  readonly count: number;
+  /** Of all stored readings of the subject. Absent for a range. */
+  readonly count?: number;
+  readonly isSampled?: boolean;
+  /** When it was read, by the hub's clock. */
+  readonly at: number;
 }
 
 function seriesOf(
-  { points, count }: Recent,
+  { points, count = 0, isSampled = false }: Recent,
   key: string | null,
 ): Omit<ReadingChart, "row" | "now"> {
   const names = new Set(points.flatMap(({ numbers }) => [...numbers.keys()]));
@@ -133,6 +150,7 @@ function seriesOf(
   const omits = (omitted: number, why: string): string | false =>
     omitted > 0 && `The chart omits ${counted(omitted, "reading")} ${why}`;
   const gaps = [
+    isSampled && "The chart is sampled, and can miss a peak. The download has every reading",
     points.length < count &&
       `Only the last ${commas(points.length)} of ${commas(count)} readings were read`,
     omits(points.length - numeric.length, "without this number"),
@@ -141,5 +159,5 @@ function seriesOf(
       "Readings without a time of their own are shown at their arrival",
   ].filter((gap) => gap !== false);
   const [times, values] = [shown.map(({ time }) => time), shown.map(({ value }) => value)];
-  return { fields, field, times, values, gaps };
+  return { fields, field, times, values, gaps, isSampled };
 }

@@ -1,5 +1,5 @@
 /** Declares the commands for a fleet that lives in a hub's streams. */
-import type { Command } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { target } from "../../../client/connect.ts";
 import { byteSize, countOf, duration } from "../../../flags.ts";
 import { NAMES_FLAG, readNames } from "../../../text/names.ts";
@@ -42,22 +42,49 @@ export function addStreamCommands(fleet: Command): void {
     (await import("./run.ts")).add(target(add), await readNames(names, flags.names), flags),
   );
   addRequestCommands(fleet);
-  const readings = fleet
-    .command("readings")
-    .description("Print the last value, time and age of each of a device's subjects")
-    .argument("<name>", "The device")
-    .argument("[subject]", "What follows telemetry.NAME., which may have wildcards", ">")
-    .option("-j, --json", "Print an array of readings");
-  readings.action(async (name: string, subject: string, flags: ReadingsFlags) =>
-    (await import("../readings/print.ts")).printReadings(target(readings), name, subject, flags),
-  );
+  addReadings(fleet);
   const serve = fleet
     .command("serve")
     .description("Serve the devices, requests and /metrics of a fleet over HTTP, without a login")
     .option("--host <host>", "The address to listen on", "127.0.0.1")
     .option("--port <port>", "The port to listen on, or 0 for any", countOf, DEFAULT_PORT)
-    .option("--readings", "Also show and chart the readings of each device");
+    .option("--readings", "Also show and chart the readings, and watch for silent sensors")
+    .option("--allow-host <name...>", "The host names under which a proxy serves the pages");
   serve.action(async (flags: ServeFlags) => (await import("./run.ts")).serve(target(serve), flags));
+}
+
+function moment(text: string): Date | number {
+  const [, day] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:|$)/i.exec(text) ?? [];
+  if (day === undefined && /^[\d.]+[a-z]|^0$/i.test(text)) return duration(text);
+  const date = new Date(text === day || /(?:Z|[+-]\d\d:?\d\d)$/i.test(text) ? text : `${text}Z`);
+  // `Date` would turn February 30 into a day of March.
+  if (day !== undefined && !Number.isNaN(date.getTime()) && new Date(day).toJSON()?.startsWith(day))
+    return date;
+  throw new InvalidArgumentError(
+    "expected an age such as 1d, or a date such as 2027-03-01 or 2027-03-01T08:00+01:00",
+  );
+}
+
+function addReadings(fleet: Command): void {
+  const readings = fleet
+    .command("readings")
+    .description("Print the last value, time and age of each of a device's subjects")
+    .argument("<name>", "The device; with --csv, '*' selects all")
+    .argument(
+      "[subject]",
+      "What follows telemetry.NAME., or an MQTT topic; may have wildcards",
+      ">",
+    )
+    .option("-j, --json", "Print an array of readings")
+    .addOption(
+      new Option("--csv", "Print all readings, with one row for each value").conflicts("json"),
+    )
+    .option("--since <time>", "With --csv: published since this age or date (UTC)", moment)
+    .option("--until <time>", "With --csv: published before this age or date (UTC)", moment);
+  readings.action(async (name: string, subject: string, flags: ReadingsFlags) => {
+    const { printCsv, printReadings } = await import("../readings/print.ts");
+    await (flags.csv === true ? printCsv : printReadings)(target(readings), name, subject, flags);
+  });
 }
 
 function addRequestCommands(fleet: Command): void {

@@ -1,5 +1,6 @@
 /** The metrics of `frond fleet serve`. Those that a Frond hub has too keep their names. */
 import { labelSet, MetricsWriter } from "../../../../../core/bytes/prometheus.ts";
+import type { SensorSummary } from "../../../../../fleet/contract/readings.ts";
 import {
   countStates,
   type RequestCounts,
@@ -48,8 +49,42 @@ const GAUGES: Readonly<Record<string, Gauge>> = {
   ],
 };
 
+type Sensors = ReadonlyMap<string, SensorSummary> | null;
+
+const SENSOR_GAUGES = [
+  [
+    "last_reading_age_seconds",
+    "last_reading_age",
+    "The age of the device's last reading. Absent if the hub has none.",
+  ],
+  ["silent_sensors", "silent_sensors", "The device's subjects whose next reading is overdue."],
+  [
+    "unchecked_subjects",
+    "unchecked_subjects",
+    "The device's subjects that a limit has left unchecked.",
+  ],
+] as const;
+
+function addSensors(out: MetricsWriter, sensors: Sensors): void {
+  out
+    .metric(
+      "frond_fleet_sensors_checked",
+      "gauge",
+      "1 if the last check for silent sensors has succeeded.",
+    )
+    .add("", sensors !== null);
+  for (const [gauge, member, help] of SENSOR_GAUGES) {
+    const metric = out.metric(`frond_device_${gauge}`, "gauge", help);
+    for (const [name, summary] of sensors ?? []) metric.add(labelSet({ name }), summary[member]);
+  }
+}
+
 /** An argument is null if it could not be read. */
-export function fleetMetrics(fleet: StreamFleet | null, requests: RequestCounts | null): string {
+export function fleetMetrics(
+  fleet: StreamFleet | null,
+  requests: RequestCounts | null,
+  sensors?: Sensors,
+): string {
   const out = new MetricsWriter();
   out
     .metric("frond_fleet_complete", "gauge", "1 if the hub has reported on all devices.")
@@ -70,6 +105,7 @@ export function fleetMetrics(fleet: StreamFleet | null, requests: RequestCounts 
     );
   }
   addProblems(out, fleet);
+  if (sensors !== undefined) addSensors(out, sensors);
   if (requests === null) return out.text();
   const states = out.metric(
     "frond_fleet_requests",

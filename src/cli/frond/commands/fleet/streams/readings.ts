@@ -1,15 +1,22 @@
 /** What `frond fleet serve` has read from the hub. However many pages and scrapers ask, each thing is read once at a time. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../../../../core/index.ts";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
+import type { SensorSummary } from "../../../../../fleet/contract/readings.ts";
 import type { RequestCounts, StreamFleet } from "../../../../../fleet/contract/rows.ts";
 import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
-import { noStream } from "../../../../../fleet/manager/errors.ts";
+import { codeOf, FleetError, noStream } from "../../../../../fleet/manager/errors.ts";
 import { readFleet } from "../../../../../fleet/manager/list.ts";
 import { RequestLists } from "../../../../../fleet/manager/history/lists.ts";
+import { SilenceCheck } from "../../../../../fleet/manager/readings/silence.ts";
 
 /** A reading is reused for this long, or for a multiple of the time that it took, up to a limit. */
 const MIN_REUSE = 1000;
 const REUSE = { factor: 4, max: 10_000 };
+/** Checking all sensors keeps the hub busy for about a tenth of the time. */
+const SENSORS_REUSE = { factor: 10, max: 900_000 };
+/** The hub logs each denied call, so a reader's login tries again only after this time. */
+const DENIAL_REUSE = 60_000;
 /** The page gives up after 8 s, and Prometheus after 10 s. */
 const PATIENCE = 4000;
 
@@ -53,14 +60,34 @@ export class Readings {
   /** Reading it brings `lists` up to date. */
   readonly requests: Reading<RequestCounts>;
   readonly lists: RequestLists;
+  /** By device. Null without `--readings`. */
+  readonly sensors: Reading<Map<string, SensorSummary>> | null;
+  #denial: { readonly until: number; readonly error: FleetError } | null = null;
 
-  constructor(api: JetStreamApi) {
+  constructor(api: JetStreamApi, withSensors = false) {
+    const check = new SilenceCheck(api);
+    const readSensors = async (): Promise<Map<string, SensorSummary>> =>
+      check.run((await this.fleet.get()).devices.map(({ name }) => name));
+    this.sensors = withSensors ? new Reading(readSensors, SENSORS_REUSE) : null;
     this.lists = new RequestLists(api);
-    this.requests = new Reading(() => this.lists.refresh());
+    this.requests = new Reading(() => this.#countRequests());
     this.fleet = new Reading(async () => {
       const stream = await api.stream(COMMANDS_STREAM, false);
       if (stream === null) throw noStream(COMMANDS_STREAM);
       return readFleet(api, stream);
+    });
+  }
+
+  async #countRequests(): Promise<RequestCounts> {
+    if (this.#denial !== null && performance.now() < this.#denial.until) throw this.#denial.error;
+    return this.lists.refresh().catch((cause: unknown) => {
+      if (codeOf(cause) !== "DENIED") throw cause;
+      const error = new FleetError(
+        "DENIED",
+        `this login may not read requests: ${messageOf(cause)}`,
+      );
+      this.#denial = { until: performance.now() + DENIAL_REUSE, error };
+      throw error;
     });
   }
 }

@@ -1,6 +1,7 @@
 /** Runs the `frond fleet` commands against a hub's streams, and tells such a hub from a roster. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { COMMANDS_STREAM, RESULTS_STREAM } from "../../../../../fleet/contract/names.ts";
+import type { CheckedDevice } from "../../../../../fleet/contract/rows.ts";
 import {
   ApiError,
   CODES,
@@ -18,7 +19,8 @@ import {
 } from "../../../../../fleet/manager/index.ts";
 import { readFleet } from "../../../../../fleet/manager/list.ts";
 import { checkNames } from "../../../../../fleet/manager/members.ts";
-import { counted } from "../../../../../fleet/manager/words.ts";
+import { SilenceCheck } from "../../../../../fleet/manager/readings/silence.ts";
+import { counted, someOf } from "../../../../../fleet/manager/words.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import type { Target } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
@@ -30,7 +32,7 @@ import type { Selection } from "../selection.ts";
 import { warn, withManager } from "./manager.ts";
 import { withProgress } from "./progress.ts";
 import type { ServeFlags } from "./serve.ts";
-import { remedyLines, renderDevices, selectDevices } from "./table.ts";
+import { remedyLines, renderDevices, selectDevices, withSensors } from "./table.ts";
 
 const SYSTEM_PROBE_DELAY = 500;
 const VERBS = { created: "Created", updated: "Updated", kept: "Kept" };
@@ -151,7 +153,30 @@ type ListFlags = Selection & {
   readonly config?: string;
   readonly account?: string;
   readonly json?: boolean;
+  readonly silent?: number;
 };
+
+/** The devices that have had no reading for `time`, or whose sensor has been silent for that long. */
+async function silentAmong(
+  manager: FleetManager,
+  devices: readonly CheckedDevice[],
+  time: number,
+): Promise<CheckedDevice[]> {
+  const check = new SilenceCheck(manager.api, time)
+    .run(devices.map(({ name }) => name))
+    .catch(cannot("check the sensors"));
+  // Cron mails whatever a command prints.
+  const checked = withSensors(
+    devices,
+    await (process.stderr.isTTY ? withProgress(manager, check) : check),
+  );
+  const partial = checked.filter((one) => one.unchecked_subjects !== 0).map(({ name }) => name);
+  if (partial.length > 0)
+    warn(`These devices have too many or too large readings to check them all: ${someOf(partial)}`);
+  return checked.filter(
+    (one) => one.silent_sensors !== 0 || 1000 * (one.last_reading_age ?? Infinity) >= time,
+  );
+}
 
 export function list(
   to: Target,
@@ -166,7 +191,11 @@ export function list(
       if (flags.json === true) outLine("[]");
       throw new CliError(`the devices are unknown: ${errorText(error)}`);
     });
-    const devices = selectDevices(fleet, words, flags);
+    let devices = selectDevices(fleet, words, flags);
+    if (flags.silent !== undefined) {
+      devices = await silentAmong(manager, devices, flags.silent);
+      if (devices.length > 0) process.exitCode = 1;
+    }
     // The array has no other place for the hub's problems, which affect every device.
     const rows = devices.map((device) => ({
       ...device,

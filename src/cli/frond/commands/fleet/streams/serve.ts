@@ -1,6 +1,6 @@
 /** `frond fleet serve`: the pages of devices and requests, and `/metrics`, read from the hub when they are asked for. */
 import { once } from "node:events";
-import { createServer, type IncomingMessage } from "node:http";
+import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { PROMETHEUS_CONTENT_TYPE } from "../../../../../core/bytes/prometheus.ts";
 import { isLoopback, messageOf, printable } from "../../../../../core/index.ts";
@@ -16,6 +16,7 @@ import { hostPort } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";
 import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
+import { Downloads } from "../readings/export.ts";
 import { readingViews } from "../readings/views.ts";
 import { fleetMetrics } from "./metrics.ts";
 import { Readings } from "./readings.ts";
@@ -25,26 +26,40 @@ export interface ServeFlags {
   readonly host: string;
   readonly port: number;
   readonly readings?: boolean;
+  readonly allowHost?: readonly string[];
+}
+
+interface Site {
+  readonly readings: Readings;
+  readonly views: ReadonlyMap<string, View>;
+  readonly downloads: Downloads | null;
+  /** The host names besides localhost and IP addresses. Null allows all. */
+  readonly hosts: readonly string[] | null;
 }
 
 /** Resolves at SIGINT or SIGTERM. */
 export async function serveFleet(api: JetStreamApi, flags: ServeFlags): Promise<void> {
   const { host, port } = flags;
   const views = new Map([...VIEWS, ...(flags.readings === true ? readingViews(api) : [])]);
-  const readings = new Readings(api);
+  const readings = new Readings(api, flags.readings);
+  const downloads = flags.readings === true ? new Downloads(api) : null;
   const server = createServer((request, response) => {
     const isLocal = isLoopback((server.address() as AddressInfo).address);
-    void route(request, readings, views, isLocal)
+    const hosts = flags.allowHost ?? (isLocal ? [] : null);
+    for (const header of Object.entries({ ...SECURITY_HEADERS, "Cache-Control": "no-store" }))
+      response.setHeader(...header);
+    void route(response, { readings, views, downloads, hosts })
       .catch((error: unknown) =>
         refusal(error instanceof MonitorError ? error : new MonitorError(500, messageOf(error))),
       )
-      .then(({ status, headers, body = "" }) => {
-        response.writeHead(status, {
-          ...SECURITY_HEADERS,
-          "Cache-Control": "no-store",
-          ...headers,
-        });
-        response.end(request.method === "HEAD" ? undefined : body);
+      .then((reply) => {
+        if (reply === null) return;
+        // A download that has failed must not look complete.
+        if (response.headersSent) response.destroy();
+        else
+          response
+            .writeHead(reply.status, reply.headers)
+            .end(request.method === "HEAD" ? undefined : reply.body);
       });
   });
   await once(server.listen(port, host), "listening").catch((error: unknown) => {
@@ -75,26 +90,32 @@ function escapeLines(member: string, value: unknown): unknown {
     : escapeText(member, value);
 }
 
+/** Null if it has sent the response itself. */
 async function route(
-  request: IncomingMessage,
-  readings: Readings,
-  views: ReadonlyMap<string, View>,
-  isLocal: boolean,
-): Promise<Reply> {
+  response: ServerResponse,
+  { readings, views, downloads, hosts }: Site,
+): Promise<Reply | null> {
+  const request = response.req;
   if (!["GET", "HEAD"].includes(request.method ?? ""))
     return { status: 405, headers: { Allow: "GET, HEAD" } };
-  if (isLocal && !isKnownHost(request, []))
-    throw new MonitorError(403, "use localhost or an IP address as the host");
+  if (hosts !== null && !isKnownHost(request, hosts))
+    throw new MonitorError(
+      403,
+      "use localhost or an IP address as the host, or name this one with --allow-host",
+    );
   const [, path = "", search] = /^([^?]*)\??(.*)$/s.exec(request.url ?? "") ?? [];
   if (path === "/" || path === "/ui") return { status: 307, headers: { Location: "ui/" } };
   if (path === "/metrics") {
-    const [fleet, requests] = await Promise.all([
+    const [fleet, requests, sensors] = await Promise.all([
       readings.fleet.get().catch(() => null),
       readings.requests.soon().catch(() => null),
+      readings.sensors?.soon().catch(() => null),
     ]);
-    const body = fleetMetrics(fleet, requests);
+    const body = fleetMetrics(fleet, requests, sensors);
     return { status: 200, headers: { "Content-Type": PROMETHEUS_CONTENT_TYPE }, body };
   }
+  if (path === "/ui/api/readings.csv" && downloads !== null)
+    return downloads.send(new URLSearchParams(search), response).then(() => null);
   const view = views.get(path);
   if (view !== undefined) {
     const body = JSON.stringify(await view(readings, new URLSearchParams(search)), escapeLines);

@@ -1,14 +1,16 @@
 /** Filters, sorts and prints the devices of a fleet that lives in streams. Every cell is escaped. */
 import { type LinkStatus, roughDuration } from "../../../../../monitoring/link-status.ts";
 import {
+  type CheckedDevice,
   countStates,
   silenceOf,
   statusAgeOf,
   type StreamDevice,
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
+import type { SensorSummary } from "../../../../../fleet/contract/readings.ts";
 import { groupBy } from "../../../../../fleet/manager/group-by.ts";
-import { someOf } from "../../../../../fleet/manager/words.ts";
+import { counted, someOf } from "../../../../../fleet/manager/words.ts";
 import { CliError } from "../../../errors.ts";
 import { bytes, commas } from "../../../text/output.ts";
 import { aligned, stateText } from "../../../text/peer-text.ts";
@@ -21,12 +23,30 @@ import {
   SHARED_ORDERS,
 } from "../selection.ts";
 
-export const STREAM_ORDERS: Readonly<Record<string, Order<StreamDevice>>> = {
+export const STREAM_ORDERS: Readonly<Record<string, Order<CheckedDevice>>> = {
   ...SHARED_ORDERS,
+  state: (a, b) => SHARED_ORDERS.state(a, b) || (b.silent_sensors ?? 0) - (a.silent_sensors ?? 0),
   waiting: mostFirst(({ waiting }) => waiting),
   spool: mostFirst(({ backlog }) => backlog?.msgs),
   discarded: mostFirst(({ discarded }) => discarded),
 };
+
+export const withSensors = (
+  devices: readonly StreamDevice[],
+  sensors: ReadonlyMap<string, SensorSummary> | null | undefined,
+): CheckedDevice[] => devices.map((device) => ({ ...device, ...sensors?.get(device.name) }));
+
+function sensorNotes({
+  silent_sensors: silent = 0,
+  silent_subjects: named = [],
+  unchecked_subjects: unchecked = 0,
+}: CheckedDevice): string[] {
+  return [
+    silent > 0 &&
+      `It has ${counted(silent, "silent sensor")}: ${named.join(", ")}${silent > named.length ? " and more" : ""}`,
+    unchecked > 0 && `A limit has left ${counted(unchecked, "subject")} unchecked`,
+  ].filter((note) => note !== false);
+}
 
 export function selectDevices(
   fleet: StreamFleet,
@@ -41,14 +61,15 @@ export function selectDevices(
 }
 
 /** For example "Offline, last seen 3 h ago. It has discarded 12 messages (12 max_age)". */
-export function streamDeviceStatus(device: StreamDevice, { now }: StreamFleet): LinkStatus {
+export function streamDeviceStatus(device: CheckedDevice, { now }: StreamFleet): LinkStatus {
   const { state, problems } = device;
   const silence = silenceOf(device, now);
   const seen = silence === null ? "never seen" : `last seen ${roughDuration(silence)} ago`;
   const head = { online: "Online", offline: `Offline, ${seen}`, unknown: "Unknown" }[state];
+  const notes = [...problems.map(({ text }) => text), ...sensorNotes(device)];
   const level =
-    state === "offline" ? "down" : state === "unknown" || problems.length > 0 ? "warning" : "up";
-  return { level, text: [head, ...problems.map(({ text }) => text)].join(". ") };
+    state === "offline" ? "down" : state === "unknown" || notes.length > 0 ? "warning" : "up";
+  return { level, text: [head, ...notes].join(". ") };
 }
 
 /** One line for each kind of problem among these devices. */
@@ -63,7 +84,7 @@ export function remedyLines(devices: readonly StreamDevice[]): string[] {
 }
 
 /** A column is left out if its cell is "" for every device. */
-const COLUMNS: Readonly<Record<string, (device: StreamDevice, now: number) => string>> = {
+const COLUMNS: Readonly<Record<string, (device: CheckedDevice, now: number) => string>> = {
   DEVICE: ({ name }) => name,
   VERSION: ({ version = "" }) => version,
   "LAST SEEN"(device, now) {
@@ -74,6 +95,8 @@ const COLUMNS: Readonly<Record<string, (device: StreamDevice, now: number) => st
         ? ""
         : `${roughDuration(silence)} ago`;
   },
+  "LAST READING": ({ last_reading_age: age }) =>
+    age === undefined ? "" : age === null ? "none" : `${roughDuration(1000 * age)} ago`,
   WAITING: ({ waiting, queued = 0 }) =>
     `${waiting === undefined ? "unknown" : commas(waiting)}${queued > 0 ? ` (+${commas(queued)} on the device)` : ""}`,
   BACKLOG({ backlog }) {

@@ -23,7 +23,7 @@ import { MonitorError } from "../../../../../monitoring/index.ts";
 import { expiryOf } from "../../../../../monitoring/roster/device-status.ts";
 import { errorText } from "../../../errors.ts";
 import type { Reading, Readings } from "./readings.ts";
-import { selectDevices, STREAM_ORDERS, streamDeviceStatus } from "./table.ts";
+import { selectDevices, STREAM_ORDERS, streamDeviceStatus, withSensors } from "./table.ts";
 
 export type View = (readings: Readings, query: URLSearchParams) => Promise<object>;
 
@@ -34,7 +34,7 @@ export const VIEWS: ReadonlyMap<string, View> = new Map([
   ["/ui/api/results", resultsView],
 ]);
 
-function unavailable(error: unknown): never {
+export function unavailable(error: unknown): never {
   throw new MonitorError(503, errorText(error));
 }
 
@@ -43,6 +43,14 @@ export const valueOf = <T>(reading: Reading<T>): Promise<T> =>
     .soon()
     .then((value) => value ?? reading.get())
     .catch(unavailable);
+
+/** A first check of the sensors that takes long does not delay the list. */
+async function checkedFleet({ fleet, sensors }: Readings): Promise<StreamFleet> {
+  const [all, found] = await Promise.all([valueOf(fleet), sensors?.soon().catch(errorText)]);
+  return typeof found === "string"
+    ? { ...all, gaps: [...all.gaps, `the silent sensors are unknown: ${found}`] }
+    : { ...all, devices: withSensors(all.devices, found) };
+}
 
 function rowOf(device: StreamDevice, fleet: StreamFleet): StreamDeviceRow {
   const { level, text } = streamDeviceStatus(device, fleet);
@@ -61,7 +69,7 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
   const sort = query.get("sort") || "state";
   if (!Object.hasOwn(STREAM_ORDERS, sort))
     throw new MonitorError(400, "devices cannot be sorted by that column");
-  const fleet = await valueOf(readings.fleet);
+  const fleet = await checkedFleet(readings);
   const words = (query.get("q") ?? "").toLowerCase().split(" ");
   const [online, offline] = ["online", "offline"].map((state) => words.includes(state)) as [
     boolean,
@@ -94,7 +102,7 @@ export function namedDevice(fleet: StreamFleet, query: URLSearchParams): StreamD
 }
 
 async function deviceView(readings: Readings, query: URLSearchParams): Promise<object> {
-  const fleet = await valueOf(readings.fleet);
+  const fleet = await checkedFleet(readings);
   const device = namedDevice(fleet, query);
   // The page shows each problem apart from the state.
   return {
