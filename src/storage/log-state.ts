@@ -20,7 +20,10 @@ export interface LogOptions {
   readonly folder: string;
   /** What log lines call this log. */
   readonly label: string;
+  /** It may change while the log is open. */
   readonly syncInterval: Millis | "always";
+  /** Called when the interval has ended. True means that the log's user will call `sync` instead. */
+  readonly takesSync?: () => boolean;
   readonly cipher?: Cipher | null;
   readonly compression?: S2Workspace | null;
   /** A new segment starts after this many bytes, counted before compression. */

@@ -32,6 +32,7 @@ export interface WriteQueueOptions {
   readonly folder: string;
   readonly syncInterval: Millis | "always";
   readonly isQueue?: boolean;
+  readonly takesSync?: () => boolean;
 }
 
 export class WriteQueue {
@@ -269,7 +270,7 @@ export class WriteQueue {
     this.#cancelInterval?.();
     this.#cancelInterval = this.#options.host.after(delay, () => {
       this.#cancelInterval = null;
-      this.#sync();
+      if (!this.#options.takesSync?.()) this.#sync();
     });
   }
 

@@ -72,7 +72,7 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
     const limit = kind === "memory" ? "maxMemory" : "maxStorage";
     const accountLimit = this.requireLimits()[limit];
     const fitsAccount = accountLimit < 0 || this.usage[kind].reserved + bytes <= accountLimit;
-    if (fitsAccount && this.server.usage[kind].reserved + bytes <= this.options[limit]) return;
+    if (fitsAccount && this.server.admits(kind, this.server.usage[kind].reserved + bytes)) return;
     throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
   }
 
@@ -119,10 +119,17 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
       if (found.store === null) this.#markOffline(found.name, found);
       else this.#recoverStream(found.name, found.store);
     }
+    this.server.diskLimit.recovered(this.server.usage.file.used);
+    let downtime = Infinity;
+    for (const { store, clock } of this.streams.values()) {
+      const time = store.lastTime()?.time ?? -Infinity;
+      downtime = Math.min(downtime, clock.date() - clock.dateOf(store.lastSeq, time));
+    }
     for (const stream of this.streams.values()) {
       // Before the consumers, because recovery may shorten a mirror.
       finish(attachSourcing(stream));
       skipSequencesOfSessions(stream);
+      stream.expiry.recovered(downtime);
       recoverConsumers(stream);
       finish(stream.start());
     }

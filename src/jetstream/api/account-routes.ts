@@ -6,6 +6,7 @@ import { apiError } from "../base/errors.ts";
 import { hasPathSeparator } from "../base/names.ts";
 import type { AccountLimits } from "../base/options.ts";
 import type { ApiCall, ApiRoute } from "./call.ts";
+import { healthOf } from "./health.ts";
 
 const ZERO_LIMITS: AccountLimits = {
   maxMemory: 0,
@@ -46,6 +47,8 @@ function accountInfo(call: ApiCall): JsonObject {
     ...tierInfo(account, flat ?? ZERO_LIMITS),
     domain: omitEmpty(call.js.options.domain),
     api: { level: API_LEVEL, total: apiStats.total, errors: apiStats.errors },
+    // nats-server ignores the body, so no body is an error.
+    frond: /^\s*\{\s*"frond"\s*:\s*true/.test(call.text) ? healthOf(account) : undefined,
     tiers:
       flat === undefined
         ? new Map(

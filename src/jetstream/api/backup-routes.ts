@@ -3,7 +3,7 @@ import type { JsonObject, Task } from "../../core/index.ts";
 import { apiError } from "../base/errors.ts";
 import { hasPathSeparator } from "../base/names.ts";
 import { withoutDeleted } from "../migration/state-text.ts";
-import { RESTORE_REQUEST, startRestore } from "../migration/restore.ts";
+import { fittedToDisk, RESTORE_REQUEST, startRestore } from "../migration/restore.ts";
 import { SNAPSHOT_REQUEST, startSnapshot } from "../migration/snapshot.ts";
 import type { ApiCall, ApiRoute } from "./call.ts";
 
@@ -27,9 +27,9 @@ function snapshot(call: ApiCall): JsonObject {
 function restore(call: ApiCall): Task<JsonObject> {
   const account = call.account();
   if (call.isEmpty) throw apiError("badRequest");
-  const given = call.decode(RESTORE_REQUEST, withoutDeleted(call.text)).config;
+  const { config: given, state } = call.decode(RESTORE_REQUEST, withoutDeleted(call.text));
   given.name ||= call.arg(0);
   if (given.name !== call.arg(0)) throw apiError("streamMismatch");
   if (hasPathSeparator(given.name)) throw apiError("streamNameContainsPathSeparators");
-  return startRestore(account, given, () => call.client());
+  return startRestore(account, fittedToDisk(account, given, state.bytes), () => call.client());
 }

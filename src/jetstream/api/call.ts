@@ -152,6 +152,14 @@ export class ApiCall {
     finish(this.respond(members));
   }
 
+  /** The result of a handler that has deleted a stream or a consumer. */
+  deleted(): JsonObject | null {
+    const response = { success: true };
+    if (!this.js.options.syncsFirst) return response;
+    this.js.storage.syncDeletions(() => this.succeed(response));
+    return null;
+  }
+
   fail(error: ApiError): void {
     finish(this.respond({ error: error.toWire(), ...this.#route.errorMembers }, true));
   }

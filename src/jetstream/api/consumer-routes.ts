@@ -237,13 +237,13 @@ function* info(call: ApiCall): Task<JsonObject> {
   return response;
 }
 
-function remove(call: ApiCall): JsonObject {
+function remove(call: ApiCall): JsonObject | null {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
   const stream = call.stream();
   stream.offlineConsumers.get(call.arg(1))?.destroy();
   if (!stream.offlineConsumers.delete(call.arg(1))) requireConsumer(call).delete();
   else if (stream.config.retention === "interest") stream.removeUnneeded();
-  return { success: true };
+  return call.deleted();
 }
 
 function pause(call: ApiCall): null {

@@ -146,12 +146,12 @@ function* update(call: ApiCall): Task<null> {
   return null;
 }
 
-function* deleteStream(call: ApiCall): Task<JsonObject> {
+function* deleteStream(call: ApiCall): Task<JsonObject | null> {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
   const { offline } = call.account();
   offline.get(call.arg(0))?.destroy();
   if (!offline.delete(call.arg(0))) yield* call.stream().delete();
-  return { success: true };
+  return call.deleted();
 }
 
 function* info(call: ApiCall): Work<JsonObject> {

@@ -2,6 +2,7 @@
 import { type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
 import { advise } from "./advisories.ts";
 import { type Decode, decode } from "./codec.ts";
+import { DiskLimit } from "./disk-limit.ts";
 import { apiError } from "./errors.ts";
 import type { Bus, Host } from "./host.ts";
 import { jsonSizeFault } from "./json-size.ts";
@@ -18,6 +19,8 @@ export class ServerContext extends Totals {
   readonly host: Host;
   /** A reload replaces it. */
   options: JetStreamOptions;
+  readonly diskLimit: DiskLimit = new DiskLimit(this);
+  readonly startedAt: Millis;
   readonly #recentWarnings = new Set<string>();
   #warningsSince: Millis = 0;
 
@@ -25,6 +28,12 @@ export class ServerContext extends Totals {
     super();
     this.host = host;
     this.options = options;
+    this.startedAt = host.now();
+  }
+
+  /** HOT PATH. Whether this many bytes are within the server's limit for a kind of storage. */
+  admits(kind: "memory" | "file", bytes: number): boolean {
+    return kind === "file" ? this.diskLimit.admits(bytes) : bytes <= this.options.maxMemory;
   }
 
   /** Logs a warning that many messages may cause, once in ten seconds. */

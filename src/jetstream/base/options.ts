@@ -13,6 +13,16 @@ export interface JetStreamOptions {
   readonly maxMemory: number;
   /** Bytes for the file streams of all accounts. */
   readonly maxStorage: number;
+  /** Measures `maxStorage` again. Null unless it derives from the disk. */
+  readonly deriveMaxStorage: (() => number) | null;
+  /** In bytes, which are infinite if they are unknown. */
+  readonly diskSpace: () => { readonly free: number; readonly size: number };
+  /** What the last run may have lost in an unclean stop, as a sentence, or "". */
+  readonly possibleLoss: () => string;
+  /** `frond.sync`: changes are synced before they are acknowledged or delivered. */
+  readonly syncsFirst: boolean;
+  /** `frond.expiry_delay`. */
+  readonly expiryDelay: Millis;
   /** For each kind of stream: whether the process has enough memory to hold `used` bytes. */
   readonly memoryGuards: {
     readonly [Kind in "memory" | "file"]?: ((used: number) => boolean) | undefined;
@@ -56,6 +66,11 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
   strict: true,
   maxMemory: 256 * 2 ** 20,
   maxStorage: 2 ** 40,
+  deriveMaxStorage: null,
+  diskSpace: () => ({ free: Infinity, size: Infinity }),
+  possibleLoss: () => "",
+  syncsFirst: false,
+  expiryDelay: 0,
   memoryGuards: {},
   maxBufferedMsgs: 100_000,
   maxBufferedSize: 128 * 2 ** 20,

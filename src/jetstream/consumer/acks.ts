@@ -58,7 +58,7 @@ export class Acks {
     this.#replies = [];
     consumer.journal.commit(() => {
       for (const reply of replies) send(bus, reply, NO_BODY);
-    });
+    }, consumer.stream.options.syncsFirst);
   }
 
   /** Acknowledges every pending message up to a stream sequence. */

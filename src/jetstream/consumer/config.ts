@@ -115,3 +115,13 @@ function requiredLevel(config: ConsumerConfig): number {
   const hasPause = config.pause_until !== undefined && config.pause_until !== ZERO_TIME;
   return hasPause || config.priority_policy !== "none" ? 1 : 0;
 }
+
+/** A durable consumer that pushes one message at a time, as a device gets its commands. */
+export function deliversCommands(config: ConsumerConfig): boolean {
+  return (
+    config.max_ack_pending === 1 &&
+    config.ack_policy === "explicit" &&
+    config.durable_name !== "" &&
+    isPush(config)
+  );
+}

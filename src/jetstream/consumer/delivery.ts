@@ -10,7 +10,7 @@ import { SLICE_EFFORT } from "../base/worker.ts";
 import { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";
 import { AckSubjectWriter } from "./ack-subject.ts";
-import { isInternal } from "./config.ts";
+import { deliversCommands, isInternal } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
 import { Deadline } from "./deadline.ts";
 import { beginExtraHeader, endExtraHeader, type StopReason } from "./outlet/outlet.ts";
@@ -23,6 +23,7 @@ const MAX_BYTES_PER_RUN = 512 * 1024;
 const STORE_RETRY_DELAY: Millis = 1000;
 const MEMORY_RETRY_DELAY: Millis = 1000;
 const PURGE_POLL_DELAY: Millis = 20;
+const EXPIRY_POLL_DELAY: Millis = 1000;
 const NO_BYTES = new Uint8Array(0);
 
 /** The views of the message that is being delivered. Runs never nest, so consumers share them. */
@@ -60,6 +61,8 @@ export class DeliveryLoop {
   #isClosed = false;
   /** The number of tasks that deliveries wait for. */
   #holds = 0;
+  /** The command whose delivery is in the state, but which has not been sent, or 0. */
+  #unsent = 0;
 
   constructor(consumer: Consumer, ackPrefix: Latin1) {
     const { config, stream } = consumer;
@@ -143,6 +146,8 @@ export class DeliveryLoop {
     const maxPending = this.#maxPending(now);
     const until = effort.steps + SLICE_EFFORT;
     if (stream.removals.isPurging) return this.#resumeAt(now + PURGE_POLL_DELAY);
+    if (this.#unsent !== 0) return this.#sendRecorded(now);
+    const isCommand = deliversCommands(config);
     let safeThrough = this.#safeThrough();
     for (let bytes = 0; outlet.isReady();) {
       if (bytes >= MAX_BYTES_PER_RUN || effort.steps >= until) return this.#resumeAt(now);
@@ -162,10 +167,12 @@ export class DeliveryLoop {
         acks.removed(pending.sequence(slot), true);
         continue;
       }
+      if (isCommand && this.#withholdsExpired(now)) return null;
       const deliveries = isNew ? 1 : pending.deliveries(slot) + 1;
       const size = this.#build(deliveries, cursor.numPending() - (isNew ? 1 : 0));
       const dueAt = this.#pacer?.isActive === true ? this.#pacer.dueAt(stored, size) : now;
       if (dueAt > now) return this.#resumeAt(dueAt);
+      if (isCommand && isNew && stream.options.syncsFirst) return this.#record(now);
       if (!outlet.send(this.#message, size, now)) return "end";
       bytes += size;
       if (this.#pacer?.isActive === true) this.#pacer.sent(stored, size, now);
@@ -179,11 +186,66 @@ export class DeliveryLoop {
     return null;
   }
 
+  /**
+   * Syncs the delivery of a command before it is sent. The consumer's position then proves, also after
+   * a power cut, that a cancelled or expired command has not run. A failing disk stops no command.
+   */
+  #record(now: Millis): null {
+    const { cursor, state, journal } = this.#consumer;
+    this.#unsent = this.#stored.seq;
+    cursor.advance(this.#unsent);
+    state.delivered(this.#unsent, true, now);
+    journal.touch();
+    journal.flush();
+    this.#holds++;
+    journal.syncConfig(() => {
+      this.#holds--;
+      this.wake();
+    });
+    return null;
+  }
+
+  #sendRecorded(now: Millis): null {
+    const { cursor, state, stream, outlet, redelivery } = this.#consumer;
+    if (!outlet.isReady()) return null;
+    const isLoaded = stream.store.load(this.#unsent, this.#stored, this.wake);
+    if (!isLoaded && stream.store.isWaiting) return null;
+    const slot = state.pending.find(this.#unsent);
+    if (isLoaded && slot !== NO_SLOT) {
+      const size = this.#build(1, cursor.numPending(), state.pending.consumerSequence(slot));
+      if (!outlet.send(this.#message, size, now)) return null;
+      if (this.#pacer?.isActive === true) this.#pacer.sent(this.#stored, size, now);
+      state.restartWait(slot, now);
+      redelivery.expect(now, 1);
+    }
+    this.#unsent = 0;
+    this.wake();
+    return null;
+  }
+
+  /**
+   * While a stream delays its expiry, an expired command waits for its deletion or for a corrected date.
+   * It is deleted at once if it would hold up a command that was published since the start.
+   */
+  #withholdsExpired(now: Millis): boolean {
+    const { stream, cursor } = this.#consumer;
+    const { expiry, store } = stream;
+    if (!expiry.isExpiredButKept(this.#stored)) return false;
+    const blocksNew =
+      expiry.heldUpTo > 0 && store.nextSeq(cursor.filter, expiry.heldUpTo + 1) !== 0;
+    if (blocksNew) expiry.expireNow(this.#stored);
+    this.wakeAt(blocksNew ? now : now + EXPIRY_POLL_DELAY);
+    return true;
+  }
+
   /** HOT PATH. Fills `#message` from `#stored` and returns its size. */
-  #build(deliveries: number, numPending: number): number {
+  #build(
+    deliveries: number,
+    numPending: number,
+    consumerSequence = this.#consumer.state.deliveredConsumer + 1,
+  ): number {
     const stored = this.#stored;
     const message = this.#message;
-    const consumerSequence = this.#consumer.state.deliveredConsumer + 1;
     this.#ackSubject ??= new AckSubjectWriter(this.#ackPrefix);
     this.#ackSubject.write(message, stored, deliveries, consumerSequence, numPending);
     message.setSubject(stored.subjectBytes, stored.subjectStart, stored.subjectEnd);

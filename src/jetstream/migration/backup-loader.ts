@@ -206,7 +206,7 @@ export class BackupLoader implements ArchiveSink {
     const accountLimit = account.requireLimits()[limit];
     const fitsAccount = accountLimit < 0 || account.usage[kind].used <= accountLimit;
     const { used } = account.server.usage[kind];
-    const fitsServer = used <= account.options[limit];
+    const fitsServer = account.server.admits(kind, used);
     if (fitsAccount && fitsServer && account.options.memoryGuards[kind]?.(used) !== false) return;
     throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
   }

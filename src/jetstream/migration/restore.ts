@@ -7,6 +7,7 @@ import {
   type JsonObject,
   LinkedQueue,
   messageOf,
+  printable,
   type RawJson,
   rfc3339,
   type Task,
@@ -58,6 +59,29 @@ export const RESTORE_REQUEST = record("JSApiStreamRestoreRequest", {
     consumer_count: int64,
   }),
 });
+
+/**
+ * A backup from a larger disk may reserve more than this disk has. If its `size` bytes of messages fit,
+ * the stream gets half of the unreserved space, or as much as they need. A configured limit still refuses it.
+ */
+export function fittedToDisk(
+  account: JetStreamAccount,
+  config: StreamConfig,
+  size: number,
+): StreamConfig {
+  const { diskLimit, usage } = account.server;
+  const { name, storage, max_bytes } = config;
+  if (storage !== "file" || !diskLimit.isDerived || account.streams.has(name)) return config;
+  if (diskLimit.admits(usage.file.reserved + max_bytes)) return config;
+  const room = diskLimit.bytes - usage.file.reserved;
+  if (size >= room) return config;
+  const fitted = Math.max(size, Math.ceil(room / 2));
+  const change = `from ${friendlyBytes(max_bytes)} to ${friendlyBytes(fitted)}`;
+  account.server.warnRarely(
+    `The restore of '${account.name} > ${printable(name)}' lowers its max_bytes ${change}, to fit the disk`,
+  );
+  return { ...config, max_bytes: fitted };
+}
 
 /** Returns the members of the response. `client` gives the requester for advisories. */
 export function* startRestore(

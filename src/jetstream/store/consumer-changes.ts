@@ -15,6 +15,7 @@ import {
   StorageError,
   textOf,
 } from "../../storage/index.ts";
+import type { Syncable } from "./background-syncs.ts";
 
 const VERSION = 1;
 const SEGMENT_BYTES = 1024 * 1024;
@@ -32,10 +33,6 @@ export interface ConsumerChange {
   readonly snapshot: Uint8Array;
   readonly journalSeq: number;
   readonly startAhead: number;
-}
-
-interface Syncable {
-  sync(done: Completion): void;
 }
 
 interface Entry {
@@ -109,6 +106,12 @@ export class ConsumerChanges {
     this.#log?.sync((error) => {
       if (error === null && this.#removing.get(folder) === entry) this.#removing.delete(folder);
     });
+  }
+
+  /** Calls back when no forgotten change can return. */
+  sync(done: Completion): void {
+    if (this.#log === null) done(null);
+    else this.#log.sync(done);
   }
 
   forgetBelow(parent: string): void {

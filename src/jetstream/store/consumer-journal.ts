@@ -30,6 +30,7 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
       label,
       host,
       syncInterval,
+      takesSync: this.#syncInBackground.bind(this),
       segmentBytes: SEGMENT_BYTES,
       vitalNotes: VITAL_NOTES,
     });
@@ -130,6 +131,13 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
     super.abandon();
   }
 
+  /** The log itself retries after a failure. */
+  #syncInBackground(): boolean {
+    if (!this.context.syncsFirst || this.failure !== null) return false;
+    this.context.backgroundSyncs.add(this);
+    return true;
+  }
+
   #add(kind: number, bytes: Uint8Array, start: number, end: number): number {
     const at = this.log.begin(1 + end - start);
     this.log.buffer.bytes[at] = kind;
@@ -163,6 +171,7 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
       if (done !== undefined) succeed(done);
     },
     whenCommitted: succeed,
+    sync: succeed,
     read: () => [],
     append() {},
     replace() {},

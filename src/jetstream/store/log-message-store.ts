@@ -84,7 +84,9 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
       ...place,
       ...(size !== undefined && { segmentBytes: size }),
       host: context.host,
-      syncInterval: context.syncInterval,
+      get syncInterval() {
+        return context.syncsFirst ? "always" : context.syncInterval;
+      },
       owner: this.#owner(),
       vitalNotes: [...VITAL_NOTES, USER_NOTE_PREFIX + DATES_NOTE],
     };

@@ -44,6 +44,8 @@ export interface Durable {
    * error the outcome is open, because the store keeps retrying.
    */
   whenCommitted(done: Completion): void;
+  /** Syncs all changes so far. Concurrent calls share one fsync. */
+  sync(done: Completion): void;
   /** The text last given to `create`, `createConsumer` or `saveMeta`. */
   readonly meta: string;
   /** Replaces the metadata atomically. `done` runs once it is committed. */
@@ -130,8 +132,6 @@ export interface MessageStore extends Durable {
   readonly syncedSeq: number;
   /** Like `whenCommitted`, but only for removals, which can also be committed on a full disk. */
   whenRemoved(done: Completion): void;
-  /** Syncs all changes so far. Concurrent calls share one fsync. */
-  sync(done: Completion): void;
   /** Bytes that wait for the disk. A stream applies backpressure when this grows. */
   readonly pendingBytes: number;
   /** The disk is nearly full and compaction is running. Publishers then pause until `whenRoom`. */
@@ -254,6 +254,10 @@ export interface StreamStorage {
   create(account: string, name: string, kind: StorageKind, meta: string): MessageStore;
   /** Like `create`, but recovery deletes the stream unless `finishDraft` was called. */
   createDraft(account: string, name: string, kind: StorageKind, meta: string): MessageStore;
+  /** While it is on, streams commit as under `sync_interval: always`, and consumers keep their interval. */
+  syncFirst(isOn: boolean): void;
+  /** Calls back when the streams and consumers that were destroyed so far cannot return after a power cut. */
+  syncDeletions(done: () => void): void;
   /** Writes and syncs everything, and closes all stores. */
   close(done: () => void): void;
 }

@@ -2,6 +2,7 @@
 import type { HashKey, Millis, S2Workspace } from "../../core/index.ts";
 import { folderName, isFolderName, nameOfFolder, StorageError } from "../../storage/index.ts";
 import type { Cipher, Completion, Copier, Disk, Log, StorageHost } from "../../storage/index.ts";
+import type { BackgroundSyncs } from "./background-syncs.ts";
 import type { ConsumerChanges } from "./consumer-changes.ts";
 import type { Durable, Recovered } from "./message-store.ts";
 
@@ -17,6 +18,10 @@ const TRASH_PREFIX = "deleted.";
 export interface StoreContext {
   readonly host: StorageHost;
   readonly syncInterval: Millis | "always";
+  syncsFirst: boolean;
+  readonly backgroundSyncs: BackgroundSyncs;
+  /** For each deletion that is not synced yet, the callbacks that wait for it. */
+  readonly deletions: Set<(() => void)[]>;
   readonly hashKey: HashKey;
   readonly copier: Copier;
   /** Folders that could not be renamed and are being removed under their own name. */
@@ -135,14 +140,32 @@ function discardFolder(context: StoreContext, disk: Disk, folder: string): void 
     if (disk.list(folder).length === 0) return;
     // A full disk may refuse the rename, and must not prevent making room.
     const removed = context.busy();
+    const synced = trackDeletion(context);
     context.removing.add(folder);
     return disk.remove(folder, () => {
       context.removing.delete(folder);
-      removed();
+      disk.syncFolder(parent, () => {
+        synced();
+        removed();
+      });
     });
   }
   const done = context.busy();
-  disk.syncFolder(parent, () => disk.remove(trash, done));
+  const synced = trackDeletion(context);
+  disk.syncFolder(parent, () => {
+    synced();
+    disk.remove(trash, done);
+  });
+}
+
+/** Returns the function to call when the deletion is synced. */
+function trackDeletion({ deletions, host }: StoreContext): () => void {
+  const waiters: (() => void)[] = [];
+  deletions.add(waiters);
+  return () => {
+    deletions.delete(waiters);
+    for (const waiter of waiters) host.defer(waiter);
+  };
 }
 
 /** Clears a folder for a new store. Throws if a pending removal would delete the new files too. */

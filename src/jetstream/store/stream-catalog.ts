@@ -2,6 +2,7 @@
 import { HASH_KEY_BYTES, hashKey, S2Workspace, type Millis } from "../../core/index.ts";
 import { Copier, folderName, isFolderName, MemoryDisk, nameOfFolder } from "../../storage/index.ts";
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
+import { BackgroundSyncs } from "./background-syncs.ts";
 import { ConsumerChanges } from "./consumer-changes.ts";
 import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
@@ -36,6 +37,9 @@ export class StreamCatalog implements StreamStorage {
     this.#context = {
       host,
       syncInterval: options.syncInterval ?? 120_000,
+      syncsFirst: false,
+      backgroundSyncs: new BackgroundSyncs(),
+      deletions: new Set(),
       hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
       copier: new Copier(),
       removing: new Set(),
@@ -77,6 +81,23 @@ export class StreamCatalog implements StreamStorage {
     store.beginDraft();
     store.initialize(name, meta);
     return store;
+  }
+
+  syncFirst(isOn: boolean): void {
+    if (isOn && !this.#context.syncsFirst)
+      for (const store of this.#stores.values()) store.sync(() => {});
+    this.#context.syncsFirst = isOn;
+  }
+
+  syncDeletions(done: () => void): void {
+    const { deletions, consumerChanges } = this.#context;
+    let left = deletions.size + 1;
+    const synced = (): void => {
+      if (--left === 0) done();
+    };
+    for (const waiters of deletions) waiters.push(synced);
+    if (consumerChanges === null) synced();
+    else consumerChanges.sync(synced);
   }
 
   #openEmpty(account: string, name: string, kind: StorageKind): LogMessageStore {

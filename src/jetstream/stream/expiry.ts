@@ -19,6 +19,7 @@ import {
 } from "../store/index.ts";
 import type { SelfWritingStream } from "./context.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
+import { LateStart } from "./late-start.ts";
 import { headerText, parseTtl, readHeaders, TTL_NEVER } from "./publish/publication.ts";
 
 /** Messages that expire within this time of each other are removed together. */
@@ -35,12 +36,16 @@ export class Expiry {
   #ttls = new DeadlineHeap();
   /** The TTLs of the messages up to this sequence are not in the heap yet. */
   #unreadUpTo = 0;
-  /** All messages below this sequence have `Nats-TTL: never`. */
+  /** All messages below this sequence have `Nats-TTL: never`, or are held. */
   #ageCursor = 0;
   /** The date that the timer is set for. Minus infinity while a run is due or in progress. */
   #dueAt = Infinity;
   #maxAge: Millis = 0;
   #isRunning = false;
+  /** Set until the messages from before a late start have expired. */
+  #lateStart: LateStart | null = null;
+  /** The number of messages that the present run has removed. */
+  #removed = 0;
   /** Called after the next run. */
   readonly #waiters: (() => void)[] = [];
 
@@ -51,6 +56,39 @@ export class Expiry {
 
   get memory(): number {
     return this.#ttls.bytes;
+  }
+
+  /** The messages up to this sequence stay for now, even if they have expired. */
+  get heldUpTo(): number {
+    return this.#lateStart?.heldUpTo ?? 0;
+  }
+
+  /** Whether messages are held because the date may be wrong. */
+  get isDelayed(): boolean {
+    return this.#lateStart?.isSuspect === true;
+  }
+
+  /** Call it before `start` for a recovered stream. `downtime` is the age of the account's newest message. */
+  recovered(downtime: Millis): void {
+    this.#lateStart = LateStart.detect(this.#stream, downtime, () => this.dateJumped());
+  }
+
+  /** Whether a message has expired, and is still stored after a late start. */
+  isExpiredButKept(view: MessageView): boolean {
+    if (this.#lateStart === null) return false;
+    const { clock, config } = this.#stream;
+    const ttl = parseTtl(readHeaders(view).ttl);
+    const ownLimit = ttl > 0 && config.allow_msg_ttl ? ttl * 1000 : Infinity;
+    const age = clock.date() - clock.dateOf(view.seq, view.time);
+    return ttl !== TTL_NEVER && age >= Math.min(ownLimit, this.#maxAge || Infinity);
+  }
+
+  /** Deletes a held message that has expired, without the delay. */
+  expireNow(view: MessageView): void {
+    this.#removeExpired(view);
+    this.#stream.warnRarely(
+      `Stream '${this.#stream.label}' has deleted an expired command that held up a new one`,
+    );
   }
 
   /** Reads the TTLs of stored messages, and removes what expired while the server was down. */
@@ -69,11 +107,13 @@ export class Expiry {
   }
 
   dateJumped(): void {
+    this.#lateStart?.dateJumped();
     this.#forgetTtls();
     this.#wakeAt(-Infinity);
   }
 
   stop(): void {
+    this.#lateStart?.stop();
     this.#forgetTtls();
     this.#timer.clear();
     for (const done of this.#waiters.splice(0)) done();
@@ -116,11 +156,18 @@ export class Expiry {
     const now = clock.date();
     const ttls = this.#ttls;
     const view = new MessageView({ isTransient: true });
+    const { heldUpTo } = this;
+    if (this.#lateStart !== null) this.#ageCursor = heldUpTo + 1;
+    this.#removed = 0;
     try {
       yield* this.#readTtls(ttls, view);
       if (this.#hasStaleTtls) yield* ttls.retain((seq) => store.has(seq));
       yield* this.#expireByTtl(ttls, now, view);
       const nextByAge = yield* this.#expireByAge(ttls, now, view);
+      if (heldUpTo === 0) {
+        this.#lateStart?.logExpiry(this.#removed);
+        this.#lateStart = null;
+      }
       const isOutdated = ttls !== this.#ttls || this.#waiters.length > 0;
       this.#wakeAt(
         isOutdated
@@ -141,7 +188,7 @@ export class Expiry {
     const meter = new StepMeter();
     this.#unreadUpTo = 0;
     for (
-      let seq = store.nextSeq(null, 0);
+      let seq = store.nextSeq(null, this.heldUpTo + 1);
       seq !== 0 && seq <= last;
       seq = store.nextSeq(null, seq + 1)
     ) {
@@ -160,7 +207,7 @@ export class Expiry {
     const meter = new StepMeter();
     while (ttls === this.#ttls && ttls.next <= now) {
       const seq = ttls.pop();
-      if (stream.config.subject_delete_marker_ttl <= 0) stream.remove(seq, "limits");
+      if (stream.config.subject_delete_marker_ttl <= 0) this.#remove(seq);
       else if (yield* loadMessage(stream.store, seq, view)) this.#removeExpired(view);
       else if (stream.store.isWaiting) ttls.push(now + RETRY_DELAY, seq);
       if (meter.isSpent()) yield;
@@ -183,11 +230,15 @@ export class Expiry {
     return Infinity;
   }
 
+  #remove(seq: number): void {
+    if (this.#stream.remove(seq, "limits")) this.#removed++;
+  }
+
   /** Removes a loaded message. The last one of its subject leaves a marker if so configured. */
   #removeExpired(view: MessageView): void {
     const stream = this.#stream;
     if (stream.isStopped) return;
-    stream.remove(view.seq, "limits");
+    this.#remove(view.seq);
     const markerTtl = stream.config.subject_delete_marker_ttl;
     if (markerTtl <= 0 || isMarker(headerText(view))) return;
     if (stream.store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd) !== 0)

@@ -10,7 +10,7 @@ import {
   rfc3339,
   type Task,
 } from "../../core/index.ts";
-import type { Completion, LogClock } from "../../storage/index.ts";
+import type { Completion } from "../../storage/index.ts";
 import { ASSET_EFFORT } from "../base/constants.ts";
 import type { AccountContext } from "../base/context.ts";
 import { apiError } from "../base/errors.ts";
@@ -34,7 +34,7 @@ import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
 import { Ingest } from "./publish/ingest.ts";
 import { Writer } from "./publish/writer.ts";
 import { type StateDetails, streamState } from "./state.ts";
-import { openClock } from "./stream-clock.ts";
+import { openClock, type StreamClock } from "./stream-clock.ts";
 
 /** Lets the server follow which messages the consumers of a stream want. */
 export interface StreamWatcher {
@@ -71,7 +71,7 @@ export class Stream implements StreamContext {
   readonly memory: AccountMemory;
   readonly store: MessageStore;
   /** Every comparison of a stored time with the date goes through this clock. */
-  readonly clock: LogClock;
+  readonly clock: StreamClock;
   readonly name: string;
   /** `account > stream`, for log lines. */
   readonly label: string;
@@ -322,6 +322,7 @@ export class Stream implements StreamContext {
       domain: omitEmpty(this.options.domain),
       cluster: options.cluster,
       ...this.sourcing?.info(),
+      expiry_delayed: omitEmpty(this.expiry.isDelayed),
       ts: rfc3339(this.host.date()),
     };
   }

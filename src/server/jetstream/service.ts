@@ -47,12 +47,12 @@ export class JetStreamService {
   /** Opens the storage and recovers the streams of all known accounts. */
   async start(usual: DefaultStore): Promise<void> {
     const { host } = this;
-    const { options, engine } = this.#server;
+    const { options } = this.#server;
     const began = host.now();
     host.log("notice", "Starting JetStream");
     const folder = await storeFolder(options, usual);
     try {
-      const settings = jetStreamOptions(options, engine.options, folder.capacity);
+      const settings = this.#settings(folder);
       this.#logSettings(folder, settings);
       const storage = await folder.open(host);
       this.#running = { js: new JetStream(host, storage, settings), folder };
@@ -145,11 +145,14 @@ export class JetStreamService {
   }
 
   #applySettings({ js, folder }: Running): void {
-    js.options = jetStreamOptions(
-      this.#server.options,
-      this.#server.engine.options,
-      folder.capacity,
-    );
+    js.options = this.#settings(folder);
+    js.diskLimit.measure();
+    this.#run(() => js.storage.syncFirst(js.options.syncsFirst));
+  }
+
+  #settings({ capacity }: StoreFolder): JetStream["options"] {
+    const { options, engine, runs } = this.#server;
+    return jetStreamOptions(options, engine.options, capacity, () => runs.possibleLoss);
   }
 
   #claimed(name: string): TieredLimits | null {

@@ -1,5 +1,5 @@
 /** Translates a server's options into JetStream's settings. */
-import type { AccountJetStreamOptions, Options } from "../../config/index.ts";
+import { type AccountJetStreamOptions, frondSettings, type Options } from "../../config/index.ts";
 import type { EngineOptions } from "../../core/index.ts";
 import {
   type AccountLimits,
@@ -15,16 +15,21 @@ const GLOBAL = "$G";
 export interface Capacity {
   readonly memory: number;
   readonly storage: number;
+  /** Null without a disk. */
+  readonly disk: Pick<JetStreamOptions, "deriveMaxStorage" | "diskSpace"> | null;
   readonly guards: JetStreamOptions["memoryGuards"];
 }
 
 export function jetStreamOptions(
-  { jetstream, featureFlags, maxPending, maxPayload, bounds }: Options,
+  { jetstream, featureFlags, maxPending, maxPayload, bounds, serverMetadata }: Options,
   { serverName, serverId, clusterName }: EngineOptions,
   capacity: Capacity,
+  possibleLoss: () => string,
 ): JetStreamOptions {
   const { limits } = jetstream;
   const usual = DEFAULT_OPTIONS.limits;
+  const { sync, expiryDelay } = frondSettings({ serverMetadata });
+  const { deriveMaxStorage, diskSpace } = capacity.disk ?? DEFAULT_OPTIONS;
   return {
     serverName,
     serverId,
@@ -33,6 +38,11 @@ export function jetStreamOptions(
     strict: jetstream.strict,
     maxMemory: sizeOr(jetstream.maxMemoryStore, capacity.memory),
     maxStorage: sizeOr(jetstream.maxFileStore, capacity.storage),
+    deriveMaxStorage: isSet(jetstream.maxFileStore) ? null : deriveMaxStorage,
+    diskSpace,
+    possibleLoss,
+    syncsFirst: sync === "always",
+    expiryDelay,
     memoryGuards: {
       memory: isSet(jetstream.maxMemoryStore) ? undefined : capacity.guards.memory,
       file: isSet(jetstream.maxFileStore) ? undefined : capacity.guards.file,

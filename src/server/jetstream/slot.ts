@@ -13,6 +13,7 @@ export interface JetStreamServer {
   readonly isStopping: boolean;
   readonly platform: { readonly clock: { now(): Millis } };
   readonly authentication: { readonly operator: OperatorMode | null };
+  readonly runs: { readonly possibleLoss: string };
   readonly streamWatcher: StreamWatcher | null;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;

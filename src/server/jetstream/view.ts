@@ -30,10 +30,10 @@ export function jetStreamView(
   return {
     config: {
       max_memory: js.options.maxMemory,
-      max_storage: js.options.maxStorage,
+      max_storage: js.diskLimit.bytes,
       store_dir: omit(path),
       sync_interval: (isAlways ? DEFAULT_SYNC_INTERVAL : syncInterval) * NANOS_PER_MILLI,
-      sync_always: omit(isAlways),
+      sync_always: omit(isAlways || js.options.syncsFirst),
       domain: omit(options.domain),
       // nats-server reports this only if both limits are configured.
       compress_ok: omit((options.maxMemoryStore ?? 0) > 0 && (options.maxFileStore ?? 0) > 0),

@@ -1,4 +1,5 @@
 /** Opens the storage of a server on Node: a locked folder, or memory alone. */
+import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type { Options } from "../../config/index.ts";
@@ -14,10 +15,13 @@ import type { Capacity } from "../jetstream/settings.ts";
 import type { DefaultStore } from "../jetstream/slot.ts";
 import { memoryGuard } from "./memory-guard.ts";
 import { memoryLimit } from "./diagnostics/memory-limit.ts";
+import { querySystem } from "./system-query.ts";
 
 /** The part of the machine's memory and disk that JetStream may use by default. */
 const DEFAULT_SHARE = 0.75;
 const UNKNOWN_DISK_SIZE = 2 ** 40;
+/** The streams may have grown by just as much as other files have shrunk. */
+const MAX_MEASUREMENT_AGE = 60_000;
 
 export interface StoreFolder {
   /** "" if nothing is written to disk. */
@@ -42,6 +46,7 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
       capacity: {
         memory,
         storage: memory,
+        disk: null,
         guards: { memory: memoryGuard(total), file: memoryGuard(total) },
       },
       open: (host) => Promise.resolve(memoryStorage(host)),
@@ -50,15 +55,18 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
   }
   const path = jetStreamFolder(options);
   const disk = await openNodeDisk(path);
-  const free = disk.freeBytes();
-  // Removed messages that still occupy files count too, so that a restart keeps the limit.
-  const room = (free === Infinity ? UNKNOWN_DISK_SIZE : free) + occupiedBytes(disk);
+  const deriveMaxStorage = storageMeter(disk);
   const { key, prevKey, cipher, syncInterval } = jetstream;
   const encryption = key === "" ? null : nodeEncryption({ key, prevKey, cipher });
   return {
     path,
     isTemporary: storeDir === null,
-    capacity: { memory, storage: share(room), guards: { memory: memoryGuard(total) } },
+    capacity: {
+      memory,
+      storage: deriveMaxStorage(),
+      disk: { deriveMaxStorage, diskSpace: () => spaceAt(path) },
+      guards: { memory: memoryGuard(total) },
+    },
     open: (host) =>
       new Promise((done, reject) => {
         openStorage({ host, disk, syncInterval, encryption }, (result) =>
@@ -67,6 +75,25 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
       }),
     close: () => disk.close(),
   };
+}
+
+/** Returns a function that measures the default limit. It visits each file, and so only after the free space has changed. */
+function storageMeter(disk: NodeDisk): () => number {
+  let last = { free: -Infinity, room: 0, at: 0 };
+  return () => {
+    const measured = disk.freeBytes();
+    const [free, at] = [measured === Infinity ? UNKNOWN_DISK_SIZE : measured, performance.now()];
+    // Removed messages that still occupy files count too, so that a restart keeps the limit.
+    if (Math.abs(free - last.free) > last.room / 200 || at - last.at > MAX_MEASUREMENT_AGE)
+      last = { free, room: free + occupiedBytes(disk), at };
+    return share(last.room);
+  };
+}
+
+function spaceAt(path: string): { free: number; size: number } {
+  const stats = querySystem(() => statfsSync(path), null);
+  if (stats === null || stats.blocks === 0) return { free: Infinity, size: Infinity };
+  return { free: stats.bavail * stats.bsize, size: stats.blocks * stats.bsize };
 }
 
 export const jetStreamFolder = ({ storeDir }: Options): string =>

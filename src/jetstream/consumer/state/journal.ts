@@ -51,9 +51,10 @@ export class Journal {
   }
 
   /** Calls back when the state is written, or when the write has failed and will be retried. */
-  commit(done: () => void): void {
+  commit(done: () => void, isSynced = false): void {
     this.flush();
     if (this.#store === null || this.#store.failure !== null) done();
+    else if (isSynced) this.#store.sync(done);
     else this.#store.whenCommitted(done);
   }
 

@@ -92,7 +92,7 @@ export function checkSingle(stream: CheckedStream, pub: Publication): ApiError |
 export function checkBatchArrival(stream: CheckedStream, pub: Publication): ApiError | null {
   return (
     checkSealed(stream) ??
-    checkServerLimit(stream) ??
+    checkServerLimit(stream, pub) ??
     checkAccountLimit(stream, pub.sizeIn(stream.store)) ??
     checkMaxMsgSize(stream, pub)
   );
@@ -107,15 +107,36 @@ export function checkBatchMember(
   return firstError(BATCH_CHECKS, stream, pub, staged);
 }
 
-export function checkServerLimit(stream: CheckedStream): ApiError | null {
+export function checkServerLimit(stream: CheckedStream, pub: Publication): ApiError | null {
   const { options, config, serverUsage } = stream;
-  const { maxMemory, maxStorage } = options;
   const { storage } = config;
-  const isWithinLimit = serverUsage.used <= (storage === "memory" ? maxMemory : maxStorage);
+  const isWithinLimit =
+    stream.account.server.admits(storage, serverUsage.used) ||
+    (storage === "file" && onlyReplaces(stream, pub));
   if (isWithinLimit && options.memoryGuards[storage]?.(serverUsage.used) !== false) return null;
   const cause = isWithinLimit ? ": the process is almost out of memory" : "";
   stream.warnRarely(`JetStream ${storage} resource limits exceeded for server${cause}`);
   return apiError("insufficientResources");
+}
+
+/** Whether the stream is full, and removes an old message for this one. */
+function onlyReplaces({ config, store, account }: CheckedStream, pub: Publication): boolean {
+  const { view, headers } = pub;
+  const size = pub.sizeIn(store);
+  const evicts = config.discard === "old";
+  const isReached = (limit: number, value: number): boolean => limit > 0 && value >= limit;
+  // The oldest message may be larger than this one, and then leaves room for several.
+  const slack = Math.max(size, config.max_bytes / 100);
+  if (evicts && isReached(config.max_bytes, store.bytes + slack)) return true;
+  const subject = store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd);
+  let replaced = evicts && isReached(config.max_msgs, store.messages) ? store.firstSeq : 0;
+  if (subject !== 0 && isReached(config.max_msgs_per_subject, store.subjectCount(subject)))
+    replaced = store.subjectFirstSeq(subject);
+  if (replaced === 0 || headers.batchId !== "") return false;
+  // Larger replacements must not take the streams far beyond the limit.
+  const { diskLimit, usage } = account.server;
+  const growth = size - store.sizeAt(replaced);
+  return growth <= 0 || usage.file.used + growth <= 1.01 * diskLimit.bytes;
 }
 
 export function checkAccountLimit(stream: CheckedStream, size: number): ApiError | null {

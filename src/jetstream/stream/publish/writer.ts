@@ -117,7 +117,7 @@ export class Writer {
   write(pub: Publication): ApiError | null {
     const stream = this.#stream;
     const error =
-      checkSingle(stream, pub) ?? checkServerLimit(stream) ?? checkSubjectMemory(stream, pub);
+      checkSingle(stream, pub) ?? checkServerLimit(stream, pub) ?? checkSubjectMemory(stream, pub);
     if (error !== null) return error;
     if (this.#skipWithoutInterest(pub)) return null;
     return checkAccountLimit(stream, pub.sizeIn(stream.store)) ?? this.#store(pub, true);

@@ -16,7 +16,12 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { type Options, queueDirectory, spoolDirectory } from "../../../config/index.ts";
+import {
+  frondSettings,
+  type Options,
+  queueDirectory,
+  spoolDirectory,
+} from "../../../config/index.ts";
 import {
   formatDuration,
   json,
@@ -50,6 +55,8 @@ interface RunServer {
 
 export class RunRecord {
   uncleanStops = 0;
+  /** What the last run may have lost although it was acknowledged, or "". */
+  possibleLoss = "";
   readonly #server: RunServer;
   /** "" while the server stores no messages. */
   #directory = "";
@@ -67,13 +74,16 @@ export class RunRecord {
     const directory = (this.#directory = directoriesOf(options).find(hasRecord) ?? "");
     this.#report = null;
     this.uncleanStops = 0;
+    this.possibleLoss = "";
     if (directory === "") return;
     const folders = storesOf(options).map(({ folder }) => folder);
     const last = readRun(join(directory, RUNNING));
     this.uncleanStops = (last ?? readRun(join(directory, STOPPED)))?.unclean_stops ?? 0;
     if (!existsSync(join(directory, RUNNING))) return;
     this.uncleanStops++;
-    this.#report = `The last run ended in an unclean stop (${this.uncleanStops} so far). ${lossOf(last, folders)}`;
+    const loss = lossOf(last, folders);
+    if (last?.sync !== 0) this.possibleLoss = loss;
+    this.#report = `The last run ended in an unclean stop (${this.uncleanStops} so far). ${loss}`;
   }
 
   /** Call it once the stores are locked, and after each reload. */
@@ -168,11 +178,15 @@ function storesOf({
   storeDir,
   jetstream,
   leafnodes,
+  serverMetadata,
 }: Options): { folder: string; sync: Millis | "always" }[] {
   const spools = [...leafnodes.remotes.map(({ spool }) => spool), ...leafnodes.spools];
   const streams = jetstream.enabled && storeDir !== null ? join(storeDir, "jetstream") : "";
   return [
-    { folder: streams, sync: jetstream.syncInterval },
+    {
+      folder: streams,
+      sync: frondSettings({ serverMetadata }).sync === "always" ? 0 : jetstream.syncInterval,
+    },
     ...spools.flatMap((spool) =>
       spool?.store === "file" ? { folder: spoolDirectory(spool, storeDir), sync: spool.sync } : [],
     ),

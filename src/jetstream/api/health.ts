@@ -1,0 +1,52 @@
+/** What only a Frond server can tell an account about its storage. `docs/protocol.md` lists the members. */
+import { friendlyBytes, type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
+import type { JetStreamAccount } from "../account/account.ts";
+import { MAX_SUBJECT_BYTES } from "../store/index.ts";
+
+/** At its limit, a server accepts a message whenever another one has expired. */
+const FULL = 0.999;
+const NEARLY_FULL = 0.8;
+/** A disk is short of space if it has less than both of these free. */
+const [MIN_FREE_SHARE, MIN_FREE_BYTES] = [0.1, 5e9];
+const LOSS_REPORT_TIME: Millis = 7 * 86_400_000;
+
+/** A member is absent while there is nothing to report. */
+export function healthOf(account: JetStreamAccount): JsonObject {
+  const { options, host, server, streams } = account;
+  const isRecent = host.now() - server.startedAt < LOSS_REPORT_TIME;
+  return {
+    refuses_writes: refusalOf(account),
+    short_of_disk: shortageOf(account),
+    unclean_stop: isRecent ? omitEmpty(options.possibleLoss()) : undefined,
+    expiry_delayed: omitEmpty([...streams.values()].some(({ expiry }) => expiry.isDelayed)),
+  };
+}
+
+function refusalOf({ server, streams, offline, memory }: JetStreamAccount): string | undefined {
+  for (const { name, store } of streams.values())
+    if (store.failure !== null) return `${name} cannot be written: ${store.failure.message}`;
+  for (const [name, { reason }] of offline) return `${name} is offline: ${reason}`;
+  const { diskLimit, usage } = server;
+  if (!diskLimit.admits(usage.file.used / FULL)) {
+    const limit = diskLimit.isDerived ? "their share of the disk" : "max_file_store";
+    return `its streams have reached ${limit} (${friendlyBytes(diskLimit.bytes)})`;
+  }
+  return memory.subjects.fits(MAX_SUBJECT_BYTES)
+    ? undefined
+    : "max_feature_memory has no room for new subjects";
+}
+
+function shortageOf({ server, options, streams }: JetStreamAccount): string | undefined {
+  const { diskLimit, usage } = server;
+  const { free, size } = options.diskSpace();
+  const left = `${friendlyBytes(free)} of ${friendlyBytes(size)} are free`;
+  if (free < Math.min(MIN_FREE_SHARE * size, MIN_FREE_BYTES)) return left;
+  for (const { name, config, store } of streams.values()) {
+    const growth = config.max_bytes - store.bytes;
+    if (config.storage === "file" && growth > free)
+      return `${left}, and ${name} may still grow by ${friendlyBytes(growth)}`;
+  }
+  return diskLimit.admits(usage.file.used / NEARLY_FULL)
+    ? undefined
+    : `its streams use ${friendlyBytes(usage.file.used)} of the ${friendlyBytes(diskLimit.bytes)} that they may`;
+}
