@@ -66,6 +66,8 @@ export class FleetSite {
   readonly statuses: { at: number; status: Record<string, unknown> }[] = [];
   /** How far the device's clock is ahead, from its next start on. */
   clockError = 0;
+  /** How far the hub's clock is ahead, from now on. */
+  hubClockError = 0;
   statusWatch!: { unsubscribe(): void };
   hub!: FrondServer;
   device!: FrondServer;
@@ -118,7 +120,7 @@ export class FleetSite {
        ${options.hub ?? ""}
        accounts { A { ${options.account ?? ""}
  jetstream: enabled, users: [{ user: office, password: p }, { user: pump, password: p, permissions: ${JSON.stringify(permissions)} }] } }`,
-      0,
+      () => site.hubClockError,
     );
     site.office = new ProgramClients(site.hub, () => true).of("A");
     site.statusWatch = site.office.subscribe("fleet.status.pump", (m) =>
@@ -223,7 +225,8 @@ export class FleetSite {
     const { remote = "", fleet = "", device = "" } = this.#options;
     const config = `${device}\nserver_name: pump, leafnodes { remotes: [{ url: "tls://pump:p@192.0.2.1:7422"\n${remote}\n fleet {\n${fleet}\n} }] }`;
     this.#power = { isOn: true };
-    this.device = await this.#start(config, this.clockError, this.#options.owner);
+    const { clockError } = this;
+    this.device = await this.#start(config, () => clockError, this.#options.owner);
     this.program = new ProgramClients(this.device, () => true).of();
   }
 
@@ -286,7 +289,7 @@ export class FleetSite {
 
   async #start(
     config: string,
-    clockError: number,
+    clockError: () => number,
     owner?: FleetSiteOptions["owner"],
   ): Promise<FrondServer> {
     const real = nodePlatform();
@@ -294,7 +297,7 @@ export class FleetSite {
       ...real,
       world(log, debug) {
         const world = real.world(log, debug);
-        return { ...world, date: (at) => (world.date(at) + clockError) as never };
+        return { ...world, date: (at) => (world.date(at) + clockError()) as never };
       },
       connector: () => ({
         connect: async (_url, { timeoutMs }) => {

@@ -10,6 +10,7 @@ import type { DeviceHost } from "./host.ts";
 import { HubLink, type HubLinkOwner, type Postponed } from "./hub-link.ts";
 import { Problems } from "./problems.ts";
 import { type Command, CommandQueue, type QueueSettings } from "./queue.ts";
+import type { HubTime } from "./receipt-timer.ts";
 import { Reporter } from "./reporter.ts";
 import { SizeLimit } from "./size-limit.ts";
 
@@ -156,6 +157,7 @@ export class Device implements HubLinkOwner {
     const { last_seq: lastSeq, complete_after: completeAfter, rewound_at: rewoundAt } = queue.state;
     this.#problems.hasSeenOversize = false;
     const command = queue.add(delivery, content);
+    if (command !== null) queue.clock.arrived(command);
     // Without this status, the manager could not tell which store has the request.
     if (
       lastSeq === 0 ||
@@ -167,7 +169,8 @@ export class Device implements HubLinkOwner {
       if (this.#serverRequests?.takes(command)) this.#serverRequests.add(command);
       else this.#dispatcher.add(command);
       this.#deadlines.info = this.#deadlines.nextInfo;
-      if (command.ttl > 0 || !this.#dispatcher.hasHandler(command)) this.#askForTime();
+      if (command.ttl > 0 || queue.clock.needsRecheck() || !this.#dispatcher.hasHandler(command))
+        this.#askForTime();
     }
     // A command that its subscriber has read is safe, even if the disk fails.
     queue.sync((error) => done(error === null || queue.commands.size + queue.results.size === 0));
@@ -175,9 +178,17 @@ export class Device implements HubLinkOwner {
 
   setHubTime(hubTime: number, maxAge: Millis | null): void {
     if (!this.host.needsHubTime()) this.#mayExtendWait = this.queue.missedReceipt = false;
+    // Only unanswered requests lengthen the pauses, because a link can outlast many corrections.
+    if (this.queue.clock.needsRecheck()) this.#timeRequests = 0;
     this.queue.clock.told(hubTime, maxAge);
     this.queue.save();
     this.#dispatcher.wake();
+  }
+
+  hubTimeMeasured(measured: HubTime): void {
+    const { host } = this;
+    host.hubTimeMeasured(measured);
+    this.#reporter.clocksCompared(measured.time - host.date(), measured.roundTrip);
   }
 
   statusStored(): void {
@@ -246,6 +257,7 @@ export class Device implements HubLinkOwner {
   #askForTime(): void {
     const [{ clock, commands, state }, now] = [this.queue, this.host.now()];
     const { receipt } = this.#deadlines;
+    const needsRecheck = clock.needsRecheck();
     // A stream without a leader loses statuses, so each overdue one is repeated while the backlog waits.
     if (this.hub?.hasInbox && now >= receipt && this.host.isTimeWaitExtended())
       return this.#reporter.sendNow(now);
@@ -263,7 +275,7 @@ export class Device implements HubLinkOwner {
           one.ttl < Infinity &&
           (one.ttl > 0 || state.untimed_seq > 0 || clock.judge(one) === "doubtful"),
       );
-    if (!isNeeded && !this.host.needsHubTime()) return;
+    if (!isNeeded && !needsRecheck && !this.host.needsHubTime()) return;
     this.#timeRequests++;
     this.#reporter.sendNow(now);
   }

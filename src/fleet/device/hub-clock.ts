@@ -14,6 +14,8 @@ import type { State } from "./records.ts";
 const HUB_CLOCK_RATE = 0.9995;
 /** After this time without word from the hub, the device believes its own dates. */
 const DOUBT_TIME: Millis = 3_600_000;
+/** A command that seems expired at its arrival waits this long for the hub's time. */
+const RECHECK_TIME: Millis = 60_000;
 
 export interface DeviceClocks {
   now(): Millis;
@@ -40,6 +42,8 @@ export class HubClock {
   readonly #clocks: DeviceClocks;
   readonly #state: State;
   readonly #startedAt: Millis;
+  /** Such commands, each with the end of its wait. */
+  readonly #rechecks = new Map<Expiring, Millis>();
   /** A time that the hub had reached at `at`. */
   #mark: { readonly time: number; readonly at: Millis };
 
@@ -61,6 +65,19 @@ export class HubClock {
     if (isSetBack || time > this.#time) this.#mark = { time, at: this.#clocks.now() };
   }
 
+  /** The hub sends no expired command, so its clock may have been set back since it told its time. */
+  arrived(command: Expiring): void {
+    if (this.#state.max_age !== 0 && this.timeLeft(command) <= 0)
+      this.#rechecks.set(command, this.#clocks.now() + RECHECK_TIME);
+  }
+
+  /** Whether such a command waits for the hub's time. */
+  needsRecheck(): boolean {
+    for (const [command, end] of this.#rechecks)
+      if (end <= this.#clocks.now()) this.#rechecks.delete(command);
+    return this.#rechecks.size > 0;
+  }
+
   /** The hub has told its time, and perhaps the `max_age` of its commands (0 for no limit). */
   told(time: number, maxAge: Millis | null): void {
     const state = this.#state;
@@ -69,6 +86,7 @@ export class HubClock {
     state.checked_downtime = state.downtime;
     state.untimed_seq = 0;
     this.isKnown = true;
+    this.#rechecks.clear();
   }
 
   /** The machine has measured a time for which its monotonic clock stood still. */
@@ -106,6 +124,7 @@ export class HubClock {
         byTtl && ttl < Infinity && !this.isKnown && (isUntimed || now < this.awaitedUntil);
       return awaitsHub ? "doubtful" : "valid";
     }
+    if (now < (this.#rechecks.get(command) ?? -Infinity)) return "doubtful";
     if (left > 0 && now < this.#startedAt + DOUBT_TIME) return "doubtful";
     return byTtl ? "ttl" : "max_age";
   }

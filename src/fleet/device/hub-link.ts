@@ -29,7 +29,7 @@ import type { DeviceHost } from "./host.ts";
 import { missingPermissions, ReceiptOutlook } from "./link-checks.ts";
 import { noteReceipt } from "./other-stores.ts";
 import type { CommandQueue } from "./queue.ts";
-import { ReceiptTimer } from "./receipt-timer.ts";
+import { type HubTime, ReceiptTimer } from "./receipt-timer.ts";
 import { ResultSender, STREAM_ACK } from "./result-sender.ts";
 import type { SizeLimit } from "./size-limit.ts";
 import { isHandler, subscribersOf } from "./subscribers.ts";
@@ -64,6 +64,7 @@ export interface HubLinkOwner {
   received(delivery: Delivery, content: Content, done: (isSafe: boolean) => void): void;
   /** `maxAge` is 0 for no limit. */
   setHubTime(hubTime: number, maxAge: Millis | null): void;
+  hubTimeMeasured(hubTime: HubTime): void;
   statusStored(): void;
 }
 
@@ -321,7 +322,7 @@ export class HubLink implements Intake {
       this.#statusSize = 0;
       noteReceipt(owner.queue.state, header, stored);
       const measured = this.#receipts.received(stored, Number(getHeader(header, "Nats-Msg-Size")));
-      if (measured !== null) this.#host.hubTimeMeasured(measured);
+      if (measured !== null) owner.hubTimeMeasured(measured);
       // Somebody may have changed the stream since `frond fleet init` wrote this token.
       return owner.setHubTime(stored, this.#hasInfo ? null : Number(token));
     }

@@ -1,4 +1,4 @@
-/** Decides when a device publishes its status: at link-up, on an important change, and hourly. */
+/** Decides when a device publishes its status: at link-up, on an important change, while its clock differs from the hub's, and hourly. */
 import { type Millis, utf8Bytes } from "../../core/index.ts";
 import type { Status } from "../contract/status.ts";
 
@@ -15,6 +15,10 @@ const MIN_PAUSE: Millis = 1000;
 const RECEIPT_TIMEOUT: Millis = 30_000;
 /** Messages that are younger than this, in seconds, are on their way and are no backlog. */
 const BACKLOG_AGE = 10;
+/** Clocks that are closer than this, plus the round trip, agree. */
+const CLOCK_TOLERANCE: Millis = 2000;
+/** The pauses between the statuses after a new difference. NTP usually corrects a hub within minutes of its start. */
+const CLOCK_PAUSES: readonly Millis[] = [20_000, 70_000, 240_000, 900_000];
 
 export interface ReporterOwner {
   readonly name: string;
@@ -35,6 +39,9 @@ export class Reporter {
   #awaitsReceipt = false;
   #isRequested = false;
   #pause = MIN_PAUSE;
+  /** The hub's time minus the device's date, and the `CLOCK_PAUSES` that are left for that difference. */
+  #clockLead: Millis = 0;
+  #clockPauses: Millis[] = [];
 
   /** The budget outlives a restart, or a device that keeps crashing would exceed it. */
   constructor(owner: ReporterOwner, now: Millis, savedDebt: number, downtime: Millis) {
@@ -53,6 +60,15 @@ export class Reporter {
 
   stored(): void {
     this.#awaitsReceipt = false;
+  }
+
+  /** The wrong clock may be the hub's, and only another receipt can show its correction. */
+  clocksCompared(lead: Millis, roundTrip: Millis): void {
+    const isNear = (other: Millis): boolean =>
+      Math.abs(lead - other) <= CLOCK_TOLERANCE + roundTrip;
+    if (isNear(0)) this.#clockPauses = [];
+    else if (!isNear(this.#clockLead)) this.#clockPauses = [...CLOCK_PAUSES];
+    this.#clockLead = lead;
   }
 
   /** The next `check` sends a status outside the budget. */
@@ -75,18 +91,21 @@ export class Reporter {
     if (this.#isRequested) return this.sendNow(now);
     const silence = now - this.#sentAt;
     const mayRepeat = silence >= this.#pause;
-    if (!mayRepeat && !this.#isLinkNew) return;
+    const needsTime = silence >= (this.#clockPauses[0] ?? Infinity);
+    if (!mayRepeat && !this.#isLinkNew && !needsTime) return;
     const status = this.#owner.status();
     const hasChanged = this.#sent === null ? hasNews(status) : differs(this.#sent, status);
-    const isLost = this.#awaitsReceipt && silence >= RECEIPT_TIMEOUT;
+    const isLost = this.#awaitsReceipt && mayRepeat && silence >= RECEIPT_TIMEOUT;
     const isImportant = (hasChanged && (mayRepeat || this.#sent === null)) || silence >= HOUR;
-    if (!isImportant && !isLost && !this.#isLinkNew) return;
+    if (!isImportant && !isLost && !this.#isLinkNew && !needsTime) return;
     const text = JSON.stringify(status);
     const size = utf8Bytes(text + this.#owner.name.repeat(3)).length;
     const debt = this.debt(now) + size + OVERHEAD_BYTES;
     if (debt > BURST_BYTES - (isImportant ? 0 : RESERVE_BYTES)) return;
+    if (needsTime) this.#clockPauses.shift();
     if (silence >= HOUR) this.#pause = MIN_PAUSE;
-    else if (!this.#isLinkNew) this.#pause = Math.min(HOUR, 2 * (isLost ? silence : this.#pause));
+    else if (!this.#isLinkNew && (isImportant || isLost))
+      this.#pause = Math.min(HOUR, 2 * (isLost ? silence : this.#pause));
     [this.#debt, this.#sentAt, this.#sent, this.#isLinkNew] = [debt, now, status, false];
     this.#awaitsReceipt = this.#owner.send(text, this.#awaitsReceipt);
   }
