@@ -2,7 +2,12 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Paged } from "../../monitoring/dashboard/views.ts";
-import type { StateCounts, StreamDeviceRow, StreamFleet } from "../../fleet/contract/rows.ts";
+import {
+  retentionText,
+  type StateCounts,
+  type StreamDeviceRow,
+  type StreamFleet,
+} from "../../fleet/contract/rows.ts";
 import { usePolled } from "../api.ts";
 import { Pair, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
@@ -11,7 +16,9 @@ import { count, dateText, duration, NONE, plural, size } from "../format.ts";
 import { Readings } from "./fleet-readings.tsx";
 import { Alerts, linkTo, Requests, Results } from "./fleet-requests.tsx";
 
-type FleetView = Paged<StreamDeviceRow> & StateCounts & Pick<StreamFleet, "gaps" | "problems">;
+type FleetView = Paged<StreamDeviceRow> &
+  StateCounts &
+  Pick<StreamFleet, "gaps" | "problems" | "retention">;
 
 const HAS_READINGS = document.body.hasAttribute("data-readings");
 
@@ -115,6 +122,7 @@ function Devices(): VNode {
     `${count(data.online)} online`,
     `${count(data.offline)} offline`,
     data.unknown > 0 && `${count(data.unknown)} unknown`,
+    data.retention && retentionText(data.retention),
   ];
   const alerts =
     failure === null ? (data?.gaps ?? []) : [`the devices are unknown: ${failure.text}`];

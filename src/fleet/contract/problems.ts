@@ -90,6 +90,13 @@ const LATER_DEVICE_REMEDIES = {
 };
 
 const LATER_HUB_REMEDIES = {
+  hub_refuses_writes:
+    "Make room, raise the limit, or repair the hub's disk. Devices keep their readings meanwhile",
+  hub_disk_low:
+    'Make room on its disk, or shrink a stream with "nats stream edit READINGS --max-bytes SIZE"',
+  hub_unclean_stop:
+    'Check the requests of that period. "frond fleet create DIR --update" makes a generated hub sync first',
+  hub_expiry_delayed: "If the hub's date is wrong, correct it now, or stop the hub",
   consumer_limit: "Remove the account's limit on consumers, or upgrade the hub, before it restarts",
   duplicate_window:
     'Shorten it with "nats stream edit STREAM --dupe-window 2m", and let readers drop repeats (see docs/spool-reference.md#repeats)',
@@ -159,8 +166,7 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   wrong_clock: "The device's spool has `timestamp`, and has found that the device's clock is wrong",
   stream_full:
     "A stream of the fleet has used 80 % of a limit. The text names the devices that use most",
-  account_full:
-    "The account has used 80 % of a limit. A server's own `max_file_store` is not checked",
+  account_full: "The account has used 80 % of a limit",
   stray_commands: "Some stored commands match no device's consumer",
   stale_max_age: "The `max_age` of `FLEET_COMMANDS` has changed since the last `init`",
   ttl_refused: "`FLEET_COMMANDS` refuses commands with `Nats-TTL`",
@@ -169,6 +175,12 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   consumer_limit:
     "A stream allows more consumers than its account, so nats-server 2.10 or 2.11 will not load it after a restart",
   duplicate_window: "A stream's duplicate window is on course to need more than 1 GB of memory",
+  hub_refuses_writes: "A Frond hub has reached a server limit, or cannot write a stream",
+  hub_disk_low:
+    "A Frond hub has used 80 % of its storage limit, has under 10 % and 5 GB free, or lacks the room for a stream's `max_bytes`",
+  hub_unclean_stop:
+    "A Frond hub may have lost unsynced messages. The warning ends after 7 days or a restart",
+  hub_expiry_delayed: "A Frond hub applies `frond.expiry_delay`",
   hub_certificate_expiring: "The certificate of a hub member expires within 30 days",
   hub_authority_expiring: "An authority in the hub's certificate chain expires within 30 days",
 };

@@ -56,6 +56,25 @@ export interface StreamFleet {
   readonly gaps: readonly string[];
   /** The problems of the hub. Each device has its own. */
   readonly problems: readonly Problem[];
+  /** Absent if the hub has no readings. */
+  readonly retention?: Retention;
+}
+
+/** How long the hub keeps readings, in seconds. */
+export interface Retention {
+  /** The age of the oldest stored reading. */
+  readonly span: number;
+  /** How far back the stream's limits will reach at the average rate so far, once that rate is known. */
+  readonly expected?: number;
+  readonly max_age?: number;
+}
+
+export function retentionText({ span, expected, max_age }: Retention): string {
+  const days = (seconds: number): string => (seconds / 86_400).toFixed(1);
+  const held = `READINGS holds ${days(span)} days of readings`;
+  if (expected === undefined) return held;
+  const planned = max_age !== undefined && expected < max_age ? `, not ${days(max_age)}` : "";
+  return `${held}, and at this rate keeps ${days(expected)} days${planned}`;
 }
 
 export type StateCounts = Record<StreamDevice["state"], number>;

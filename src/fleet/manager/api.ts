@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Msg, MsgHdrs, NatsConnection } from "@nats-io/transport-node";
 import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM } from "../contract/names.ts";
-import { cannot, FleetError, type FleetErrorCode, noStream } from "./errors.ts";
+import { cannot, FleetError, type FleetErrorCode } from "./errors.ts";
 import type { HubCertificate } from "./hub-certificates.ts";
 
 /** JetStream's error codes, and negative ones for a request that got no answer. */
@@ -162,6 +162,7 @@ export interface StreamInfo {
     readonly messages: number;
     readonly bytes: number;
     readonly first_seq: number;
+    readonly first_ts?: string;
     readonly last_seq: number;
     readonly subjects?: Readonly<Record<string, number>>;
   };
@@ -170,6 +171,8 @@ export interface StreamInfo {
     readonly replicas?: readonly { lag?: number; offline?: boolean }[];
   };
   readonly ts?: string;
+  /** A Frond hub keeps expired messages for now, because its date may be wrong. */
+  readonly expiry_delayed?: boolean;
 }
 
 /** The hub's time in milliseconds since 1970, from an answer that has just arrived. */
@@ -179,6 +182,8 @@ export function clockOf({ ts = "" }: StreamInfo): () => number {
 }
 
 export class JetStreamApi {
+  /** How the fleet gets its streams. */
+  setupAdvice = 'run "frond fleet init" first';
   readonly nc: NatsConnection;
   readonly prefix: string;
   readonly timeout: number;
@@ -268,8 +273,12 @@ export class JetStreamApi {
 
   async existingStream(name: string): Promise<StreamInfo> {
     const stream = await this.stream(name).catch(cannot(`read ${name}`));
-    if (stream === null) throw noStream(name);
+    if (stream === null) throw this.noStream(name);
     return stream;
+  }
+
+  noStream(name: string): FleetError {
+    return new FleetError("NO_FLEET", `this account has no stream ${name}: ${this.setupAdvice}`);
   }
 
   /** Null if there is no such stream. */

@@ -33,6 +33,3 @@ export const cannot =
   };
 
 export const badArgument = (message: string): FleetError => new FleetError("BAD_ARGUMENT", message);
-
-export const noStream = (name: string): FleetError =>
-  new FleetError("NO_FLEET", `this account has no stream ${name}: run "frond fleet init" first`);

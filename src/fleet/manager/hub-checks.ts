@@ -1,6 +1,7 @@
 /** What an ordinary login can learn about a hub's version and shape. */
 import { type Problem, problemOf } from "../contract/problems.ts";
 import type { JetStreamApi, StreamConfig } from "./api.ts";
+import type { HubHealth } from "./hub-health.ts";
 
 /** In the metadata of the command stream. `init` sets it, so that a list need not ask every server. */
 export const SUPER_CLUSTER_KEY = "frond.super_cluster";
@@ -47,11 +48,12 @@ export interface AccountInfo {
   readonly limits: { readonly max_storage: number; readonly max_consumers: number };
   readonly tiers?: Readonly<Record<string, AccountInfo>>;
   readonly api?: { readonly level?: number };
+  readonly frond?: HubHealth;
 }
 
 /** Null if the login may not ask. */
 export const readAccount = (api: JetStreamApi): Promise<AccountInfo | null> =>
-  api.call<AccountInfo>("INFO").catch(() => null);
+  api.call<AccountInfo>("INFO", { frond: true }).catch(() => null);
 
 /** Before 2.12, nats-server does not load a stream that allows more consumers than its account. */
 export const loadsAnyConsumerLimit = ({ nc }: JetStreamApi, account: AccountInfo | null): boolean =>

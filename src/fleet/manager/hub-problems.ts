@@ -13,6 +13,7 @@ import {
   SUPER_CLUSTER,
   SUPER_CLUSTER_KEY,
 } from "./hub-checks.ts";
+import { healthProblems } from "./hub-health.ts";
 import { scan } from "./scan.ts";
 import { accountUse, NEARLY_FULL, shareOf, streamShare } from "./storage-use.ts";
 import { nameIn } from "./subjects.ts";
@@ -81,7 +82,10 @@ async function storageProblems(
     api.stream(RESULTS_STREAM, false).catch(() => null),
     readAccount(api),
   ]);
-  const problems = consumerLimitProblems(api, account, commands.config);
+  const problems = [
+    ...healthProblems(account?.frond),
+    ...consumerLimitProblems(api, account, commands.config),
+  ];
   const add = async (code: Problem["code"], text: string, stream: StreamInfo): Promise<void> => {
     const names = stream === status ? "" : await holders(api, stream).catch(() => "");
     const problem = problemOf(

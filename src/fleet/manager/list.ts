@@ -7,6 +7,7 @@ import { NANOS } from "../contract/settings.ts";
 import { ApiError, clockOf, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { readConsumers } from "./consumers.ts";
 import { deviceRow } from "./device-row.ts";
+import { readRetention } from "./hub-health.ts";
 import { hubProblems } from "./hub-problems.ts";
 import { readStatus, type Report, senderOf } from "./statuses.ts";
 import { commas } from "./words.ts";
@@ -42,6 +43,7 @@ export async function readFleet(
     typeof statusStream === "string" ? null : statusStream,
     consumers,
   );
+  const readings = readRetention(api);
   const strangers = reported
     .map(([subject]) => senderOf(subject))
     .filter((name) => !consumers.has(name) && deviceNameFault(name) === null);
@@ -70,5 +72,13 @@ export async function readFleet(
         now,
       }),
     );
-  return { now, maxAge: config.max_age / NANOS, devices, gaps, problems: await problems };
+  const retention = await readings;
+  return {
+    now,
+    maxAge: config.max_age / NANOS,
+    devices,
+    gaps,
+    problems: await problems,
+    ...(retention && { retention }),
+  };
 }

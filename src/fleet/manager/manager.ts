@@ -3,7 +3,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { COMMANDS_STREAM } from "../contract/names.ts";
 import type { RequestRow, StreamFleet } from "../contract/rows.ts";
 import { ApiError, type FleetManagerOptions, JetStreamApi } from "./api.ts";
-import { cannot, noStream } from "./errors.ts";
+import { cannot } from "./errors.ts";
 import { initFleet, type InitOptions, type InitReport } from "./init.ts";
 import { readFleet } from "./list.ts";
 import {
@@ -52,7 +52,7 @@ export class FleetManager {
     const stream = await this.api
       .stream(COMMANDS_STREAM)
       .catch((error: unknown) => (error instanceof ApiError ? error : Promise.reject(error)));
-    if (stream === null) throw noStream(COMMANDS_STREAM);
+    if (stream === null) throw this.api.noStream(COMMANDS_STREAM);
     return readFleet(this.api, stream);
   }
 

@@ -7,6 +7,7 @@ import { ensureConfigKey } from "./signing.ts";
 import { type Files, SERVER_CONF, UNIT, writeArchive } from "./archive.ts";
 import { renewCertificates } from "./certificates.ts";
 import { FleetFolder, type FleetRecord, readRecord, withLock } from "./folder.ts";
+import { writeHubConf } from "./hub-settings.ts";
 import {
   authorityFile,
   CONFIG_KEY,
@@ -25,13 +26,7 @@ import {
   type Plan,
   planOf,
 } from "./plan.ts";
-import {
-  deviceConf,
-  devicePortsConf,
-  hubConf,
-  hubServerConf,
-  NATS_SERVER_UNIT,
-} from "./templates.ts";
+import { deviceConf, devicePortsConf, hubServerConf, NATS_SERVER_UNIT } from "./templates.ts";
 
 export interface CreateReport {
   readonly record: FleetRecord;
@@ -71,7 +66,7 @@ export function createFleet(
       ensureConfigKey(keyFile).publicKey,
     );
     const needsPush = config !== undefined && !folder.isGenerated("device.conf", forDevices);
-    folder.offer("hub.conf", hubConf(folder.record), office.warn);
+    writeHubConf(folder, flags.update === true, office.warn);
     folder.offer("device-ports.conf", devicePortsConf(folder.record), office.warn);
     folder.offer("device.conf", forDevices, office.warn);
     office.saveContext(folder);
@@ -107,7 +102,7 @@ function nextRecord(office: Office, dir: string, flags: CreateFlags): FleetRecor
   if (before === null) {
     const plan = planOf(basename(resolve(dir)), flags);
     office.checkNameIsFree(plan.name);
-    return { ...plan, keys: [], generated: {}, packed: 0 };
+    return { ...plan, keys: [], generated: {}, hasHubSettings: true, packed: 0 };
   }
   if (before.account !== undefined) checkNothingIsLost(office, new FleetFolder(dir, before));
   const plan = planOf(before.name, flags, before);

@@ -11,6 +11,7 @@ export interface CreateFlags extends Partial<Ports> {
   readonly alias?: readonly string[];
   readonly subjects?: readonly string[];
   readonly authority?: number;
+  readonly update?: boolean;
   readonly force?: boolean;
 }
 

@@ -9,12 +9,33 @@ const list = (items: readonly string[]): string => `[${items.map(quote).join(", 
 
 const CERTIFICATE = 'cert_file: "hub.pem", key_file: "hub-key.pem"';
 
-export function hubConf(plan: Plan): string {
-  const { port, leafPort, monitorPort } = plan.ports;
-  const jetstream = isCluster(plan)
-    ? "jetstream { domain: hub }"
-    : `# A power cut loses at most the messages of this interval.
+export const JETSTREAM = `# A power cut loses at most the messages of this interval.
 jetstream { domain: hub, sync_interval: 5s }`;
+export const JETSTREAM_OF_OLD_CLUSTER = "jetstream { domain: hub }";
+
+/** The lines of each key in `server_metadata`. */
+export const FROND_SETTINGS = {
+  "frond.sync": `  # A power cut loses nothing that was acknowledged. To spare an SD card, write "interval".
+  "frond.sync": "always"
+`,
+  "frond.expiry_delay": `  # After a start with a date over a day later, NTP gets this long before old messages expire.
+  "frond.expiry_delay": "10m"
+`,
+  "frond.confine": `  # No device can harm another. The * stands for a device's name.
+  "frond.confine": "telemetry.*.> fleet.status.* fleet.result.*.>"
+`,
+};
+
+export const frondBlock = (): string => `
+# Only Frond reads these settings. nats-server ignores them.
+server_metadata {
+${Object.values(FROND_SETTINGS).join("")}}
+`;
+
+/** Without `hasSettings`, the text is that of 0.6.0. */
+export function hubConf(plan: Plan, hasSettings = true): string {
+  const { port, leafPort, monitorPort } = plan.ports;
+  const jetstream = isCluster(plan) && !hasSettings ? JETSTREAM_OF_OLD_CLUSTER : JETSTREAM;
   return `# The hub. After an edit, repeat "frond fleet create", and install the new archives.
 include "accounts.conf"
 store_dir: "data"
@@ -39,7 +60,7 @@ leafnodes {
   # On a slow link, the default chooses a level that costs much more CPU time.
   compression: s2_fast
 }
-${isCluster(plan) ? clusterBlock(plan) : ""}`;
+${isCluster(plan) ? clusterBlock(plan) : hasSettings ? frondBlock() : ""}`;
 }
 
 const clusterBlock = (plan: Plan): string => `

@@ -27,6 +27,8 @@ export interface Facts {
   readonly config: Pick<StreamConfig, "max_age" | "allow_msg_ttl" | "subject_delete_marker_ttl">;
   /** Before the command stream was read. */
   readonly now: number;
+  /** The hub still sends a stored request that has expired, if its date is corrected. */
+  readonly isDateInDoubt?: boolean;
 }
 
 export interface Verdict {
@@ -96,7 +98,7 @@ export function judge(facts: Facts): Verdict {
       true,
     );
   if (consumer === undefined) return unknown("the device has not been added, or was forgotten");
-  const overdue = now - expiryOf(request, config);
+  const overdue = isStored && facts.isDateInDoubt ? 0 : now - expiryOf(request, config);
   if (isUnsent(facts)) {
     if (isStored) return overdue > DEVICE_CLOCK_ERROR ? EXPIRED : WAITING;
     return overdue > -skewOf(consumer) ? EXPIRED : CANCELLED;

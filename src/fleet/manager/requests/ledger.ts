@@ -8,7 +8,7 @@ import {
   STATE_HEADER,
 } from "../../contract/request.ts";
 import { CODES, hasCode, type JetStreamApi, type StreamInfo } from "../api.ts";
-import { badArgument, FleetError, noStream } from "../errors.ts";
+import { badArgument, FleetError } from "../errors.ts";
 import { type Range, scan } from "../scan.ts";
 import type { Stored } from "../stored.ts";
 import type { Command } from "./commands.ts";
@@ -180,7 +180,7 @@ export class Ledger {
       this.#next.set(filter, stored.seq + 1);
       visit(stored);
     }).catch((error: unknown) => {
-      throw hasCode(error, CODES.streamNotFound) ? noStream(RESULTS_STREAM) : error;
+      throw hasCode(error, CODES.streamNotFound) ? this.#api.noStream(RESULTS_STREAM) : error;
     });
     if (from <= to && to < Infinity) this.#next.set(filter, to + 1);
   }

@@ -152,6 +152,7 @@ export async function readCases(
       report: reports && reports.get(name),
       others: NO_OTHERS,
       config: stream.config,
+      isDateInDoubt: stream.expiry_delayed === true,
       now,
     };
   };

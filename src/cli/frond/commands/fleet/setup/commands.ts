@@ -75,6 +75,10 @@ function addCreate(fleet: Command): void {
       "Change to a new certificate authority: 2 follows the first",
       countOf,
     )
+    .option(
+      "--update",
+      "Add this release's settings to an older fleet's hub.conf, and keep your edits",
+    )
     .option("-f, --force", "Change between one hub and a cluster, which starts with empty streams")
     .addHelpText(
       "after",

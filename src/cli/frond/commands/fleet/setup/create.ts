@@ -23,6 +23,11 @@ export async function create(dir: string, flags: CreateFlags): Promise<void> {
     warn(
       `Installed devices dial ${formerUrls.join(", ")}. Forward that to the hub before you install it, until "frond fleet" shows the new address for every device`,
     );
+  if (report.record.hasHubSettings !== true)
+    printStep(
+      `The hub lacks the newer settings against power cuts${isCluster(report.record) ? "" : ", a wrong date and faulty devices"}. To add them before the install, run:`,
+      `frond fleet create ${shellWord(dir)} --update`,
+    );
   printInstallStep(dir, report);
   if (config === undefined)
     printStep("Then add devices:", `frond fleet issue ${shellWord(dir)} NAME...`);
@@ -51,4 +56,7 @@ function printInstallStep(dir: string, { record, archives: paths }: CreateReport
     ...commands,
   );
   outLine(`Without Frond on those machines, follow the first lines of ${UNIT} in the archive.`);
+  outLine(
+    "The members need separate power. If they lose it together, they can lose acknowledged messages.",
+  );
 }

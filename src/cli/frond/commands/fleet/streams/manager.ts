@@ -1,9 +1,12 @@
 /** Connects a fleet manager with the command's login, and prints its warnings. */
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { FleetManager } from "../../../../../fleet/manager/index.ts";
 import { type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
 import { printable } from "../../../../../core/index.ts";
+import { shellWord } from "../../../text/shell-words.ts";
 import { watchCertificates } from "./certificates.ts";
 
 export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promise<T>): Promise<T> {
@@ -15,6 +18,10 @@ export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promis
     link.logsErrors = false;
     const { jetstream_api_prefix: apiPrefix, jetstream_domain: domain } = link.target.settings;
     const fleet = new FleetManager(link.nc, { apiPrefix, domain, timeout: to.globals.timeoutMs });
+    // The login of a generated fleet is in its folder. `init` would not create the stream for its readings.
+    const { creds } = link.target.settings;
+    if (creds && existsSync(join(dirname(creds), "fleet.json")))
+      fleet.api.setupAdvice = `run "frond fleet issue ${shellWord(dirname(creds))} NAME..." with the names of all devices. If you have a backup of the hub, restore that instead`;
     watchCertificates(to, fleet.api);
     return work(fleet);
   });

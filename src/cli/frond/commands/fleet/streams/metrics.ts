@@ -106,6 +106,16 @@ export function fleetMetrics(
   }
   addProblems(out, fleet);
   if (sensors !== undefined) addSensors(out, sensors);
+  out
+    .metric("frond_fleet_readings_span_seconds", "gauge", "The age of the oldest stored reading.")
+    .add("", fleet.retention?.span ?? null);
+  out
+    .metric(
+      "frond_fleet_readings_retention_seconds",
+      "gauge",
+      "How long the hub will keep readings at their average rate.",
+    )
+    .add("", fleet.retention?.expected ?? null);
   if (requests === null) return out.text();
   const states = out.metric(
     "frond_fleet_requests",

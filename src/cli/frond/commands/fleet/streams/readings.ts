@@ -5,7 +5,7 @@ import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import type { SensorSummary } from "../../../../../fleet/contract/readings.ts";
 import type { RequestCounts, StreamFleet } from "../../../../../fleet/contract/rows.ts";
 import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
-import { codeOf, FleetError, noStream } from "../../../../../fleet/manager/errors.ts";
+import { codeOf, FleetError } from "../../../../../fleet/manager/errors.ts";
 import { readFleet } from "../../../../../fleet/manager/list.ts";
 import { RequestLists } from "../../../../../fleet/manager/history/lists.ts";
 import { SilenceCheck } from "../../../../../fleet/manager/readings/silence.ts";
@@ -73,7 +73,7 @@ export class Readings {
     this.requests = new Reading(() => this.#countRequests());
     this.fleet = new Reading(async () => {
       const stream = await api.stream(COMMANDS_STREAM, false);
-      if (stream === null) throw noStream(COMMANDS_STREAM);
+      if (stream === null) throw api.noStream(COMMANDS_STREAM);
       return readFleet(api, stream);
     });
   }

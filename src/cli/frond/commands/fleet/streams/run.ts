@@ -8,7 +8,7 @@ import {
   type JetStreamApi,
   type StreamInfo,
 } from "../../../../../fleet/manager/api.ts";
-import { cannot, noStream } from "../../../../../fleet/manager/errors.ts";
+import { cannot } from "../../../../../fleet/manager/errors.ts";
 import {
   AddError,
   type AddOptions,
@@ -17,6 +17,7 @@ import {
   type InitOptions,
   type StreamReport,
 } from "../../../../../fleet/manager/index.ts";
+import { retentionText } from "../../../../../fleet/contract/rows.ts";
 import { readFleet } from "../../../../../fleet/manager/list.ts";
 import { checkNames } from "../../../../../fleet/manager/members.ts";
 import { SilenceCheck } from "../../../../../fleet/manager/readings/silence.ts";
@@ -119,7 +120,7 @@ async function inStreamsOrRoster(
     const stream = api.stream(COMMANDS_STREAM).catch(asFault);
     const found = await Promise.race([stream, isSystemAccount(api, answered.signal)]);
     answered.abort();
-    if (found === null) throw noStream(COMMANDS_STREAM);
+    if (found === null) throw api.noStream(COMMANDS_STREAM);
     // A user of the system account gets one of these errors.
     const isOutside = found instanceof ApiError && ["NO_JETSTREAM", "DENIED"].includes(found.code);
     return isOutside ? found : inStreams(manager, found);
@@ -202,6 +203,7 @@ export function list(
       problems: [...device.problems, ...fleet.problems],
     }));
     outLine(flags.json === true ? safeJson(rows, 2) : renderDevices(fleet, devices));
+    if (flags.json !== true && fleet.retention) outLine(retentionText(fleet.retention));
     if (flags.json !== true) for (const line of remedyLines(devices)) warn(line);
     for (const { text, remedy } of fleet.problems) warn(`${text}. ${remedy}`);
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;

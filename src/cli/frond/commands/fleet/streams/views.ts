@@ -92,6 +92,7 @@ async function devicesView(readings: Readings, query: URLSearchParams): Promise<
     ...countStates(fleet.devices),
     gaps: fleet.gaps,
     problems: fleet.problems,
+    retention: fleet.retention,
   };
 }
 
