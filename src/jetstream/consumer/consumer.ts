@@ -190,15 +190,19 @@ export class Consumer implements StreamConsumer {
     this.whenConfigIsStored(saved);
   }
 
-  /** A changed config is also synced, unless the consumer would expire before its client is back. */
+  /**
+   * A changed config is also synced, unless the consumer is temporary: it would expire before its client
+   * is back, or it only reads, as an ordered consumer does, which its client creates again.
+   */
   whenConfigIsStored(saved: Completion): void {
     const store = this.#store;
     if (store === null) return saved(null);
-    const { durable_name, inactive_threshold: threshold } = this.config;
-    const isEphemeral =
-      durable_name === "" && threshold > 0 && threshold <= DEFAULT_INACTIVE_THRESHOLD;
+    const { durable_name, ack_policy, inactive_threshold: threshold } = this.config;
+    const expiresSoon = threshold > 0 && threshold <= DEFAULT_INACTIVE_THRESHOLD;
+    const isTemporary = durable_name === "" && (expiresSoon || ack_policy === "none");
     store.whenCommitted((error) => {
-      if (error !== null || store.isConfigSynced || isEphemeral) return saved(error);
+      if (error !== null || store.isConfigSynced || (isTemporary && !store.hasLoggedConfig))
+        return saved(error);
       afterSessionsAreSynced(this.stream, (failure) =>
         failure !== null || this.#isStopped ? saved(failure) : this.journal.syncConfig(saved),
       );

@@ -16,8 +16,11 @@ import {
   textOf,
 } from "../../storage/index.ts";
 import type { Syncable } from "./background-syncs.ts";
+import { Witnesses } from "./witnesses.ts";
 
-const VERSION = 1;
+const VERSION = 2;
+/** A record of version 1 names no witness. */
+const NO_WITNESS = 0;
 const SEGMENT_BYTES = 1024 * 1024;
 /** The consumers' files are synced after this delay, so that a burst of changes has the disk to itself. */
 const CHECKPOINT_DELAY: Millis = 10_000;
@@ -35,18 +38,28 @@ export interface ConsumerChange {
   readonly startAhead: number;
 }
 
+interface Replayable extends Syncable {
+  supersedes(change: ConsumerChange): boolean;
+  redo(change: ConsumerChange): void;
+}
+
+interface LoggedChange extends ConsumerChange {
+  readonly witness: number;
+}
+
 interface Entry {
   readonly seq: number;
   /** Null until the consumer of a recovered change is open. */
   journal: Syncable | null;
   /** A change of the last run that is not applied yet. */
-  recovered: ConsumerChange | null;
+  recovered: LoggedChange | null;
 }
 
 type ChangesPlace = Pick<LogOptions, "disk" | "host" | "folder" | "cipher">;
 
 export class ConsumerChanges {
   readonly #place: ChangesPlace;
+  readonly #witnesses: Witnesses;
   /** The last change of each consumer, by its folder. */
   readonly #entries = new Map<string, Entry>();
   /** Forgotten changes whose removal is not synced, by folder. */
@@ -54,17 +67,25 @@ export class ConsumerChanges {
   /** Null until it is needed, and if it cannot be opened. */
   #log: Log | null = null;
   #isUnusable = false;
+  /** The files of a consumer have shown that a later run ignored the records of version 1. */
+  #wasIgnored = false;
   /** Set from the scheduling of a checkpoint until its end. */
   #cancelCheckpoint: (() => void) | null = null;
 
   constructor(place: ChangesPlace) {
     this.#place = place;
+    this.#witnesses = new Witnesses(place.disk, place.host);
     if (place.disk.list(place.folder).length > 0) this.#open();
   }
 
   /** Whether a start could apply a change to this consumer, and so replace a newer configuration. */
   has(folder: string): boolean {
     return this.#entries.has(folder) || this.#removing.has(folder);
+  }
+
+  /** Whether recovery must keep this file. */
+  needs(path: string): boolean {
+    return this.#witnesses.paths.has(path);
   }
 
   /** Calls back when the change would survive a power cut. */
@@ -75,9 +96,15 @@ export class ConsumerChanges {
     const synced: Completion = (error) =>
       error === null || hasEarlier ? done(error) : journal.sync(done);
     if (log.failure !== null) return synced(log.failure);
-    this.#replace(change.folder, { seq: log.append(encode(change)), journal, recovered: null });
+    const outcomes: (StorageError | null)[] = [];
+    const afterBoth: Completion = (error) => {
+      if (outcomes.push(error) === 2) synced(outcomes[0] ?? error);
+    };
+    const witness = this.#witnesses.provide(change.folder, afterBoth);
+    const seq = log.append(encode({ ...change, witness }));
+    this.#replace(change.folder, { seq, journal, recovered: null });
     this.#scheduleCheckpoint();
-    log.sync(synced);
+    log.sync(afterBoth);
   }
 
   /** The names of the consumers below a folder that have a change to replay. */
@@ -86,9 +113,13 @@ export class ConsumerChanges {
   }
 
   /** Applies the last run's change of a consumer. The change of an offline consumer stays in the log. */
-  replay(folder: string, journal: Syncable & { redo(change: ConsumerChange): void }): void {
+  replay(folder: string, journal: Replayable): void {
     const entry = this.#entries.get(folder);
     if (!entry?.recovered) return;
+    if (entry.recovered.witness === NO_WITNESS) {
+      this.#wasIgnored ||= journal.supersedes(entry.recovered);
+      if (this.#wasIgnored) return this.forget(folder);
+    }
     journal.redo(entry.recovered);
     entry.recovered = null;
     entry.journal = journal;
@@ -126,8 +157,15 @@ export class ConsumerChanges {
     this.#cancelCheckpoint?.();
     this.#entries.clear();
     if (log === null) return done();
-    const { disk, folder } = this.#place;
-    log.close(() => (log.index.count === 0 ? disk.remove(folder, () => done()) : done()));
+    log.close(() => {
+      if (log.index.count > 0) done();
+      else runSteps(this.#place.host, this.#removeFiles(), () => done());
+    });
+  }
+
+  *#removeFiles(): Steps {
+    for (const path of [this.#place.folder, ...this.#witnesses.paths])
+      yield (done) => this.#place.disk.remove(path, done);
   }
 
   #open(attempt = 1): Log | null {
@@ -149,6 +187,10 @@ export class ConsumerChanges {
       const recovered = this.#read(this.#log, seq);
       if (recovered !== null) this.#replace(recovered.folder, { seq, journal: null, recovered });
     }
+    for (const [folder, { recovered }] of this.#entries) {
+      const witness = recovered?.witness ?? NO_WITNESS;
+      if (witness !== NO_WITNESS && !this.#witnesses.find(folder, witness)) this.forget(folder);
+    }
     return this.#log;
   }
 
@@ -163,7 +205,7 @@ export class ConsumerChanges {
     this.#entries.set(folder, entry);
   }
 
-  #read(log: Log, seq: number): ConsumerChange | null {
+  #read(log: Log, seq: number): LoggedChange | null {
     const record = new RecordView();
     for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++)
       if (log.read(seq, record))
@@ -201,9 +243,9 @@ export class ConsumerChanges {
   }
 }
 
-function encode(change: ConsumerChange): Uint8Array {
+function encode(change: LoggedChange): Uint8Array {
   const { folder, name, meta, journalSeq, startAhead, snapshot } = change;
-  const out = new ByteWriter().varint(VERSION).varint(journalSeq);
+  const out = new ByteWriter().varint(VERSION).varint(change.witness).varint(journalSeq);
   for (const text of [folder, name, meta]) {
     const bytes = utf8Bytes(text);
     out.varint(bytes.length).put(bytes);
@@ -212,12 +254,15 @@ function encode(change: ConsumerChange): Uint8Array {
 }
 
 /** Null for another version. */
-function decode(body: ByteReader): ConsumerChange | null {
-  if (body.varint() !== VERSION) return null;
+function decode(body: ByteReader): LoggedChange | null {
+  const version = body.varint();
+  if (version !== 1 && version !== VERSION) return null;
+  const witness = version === 1 ? NO_WITNESS : body.varint();
   const text = (): string => textOf(body.take(body.varint()));
   const head = { journalSeq: body.varint(), folder: text(), name: text(), meta: text() };
   return {
     ...head,
+    witness,
     startAhead: body.varint(),
     snapshot: Uint8Array.from(body.take(body.remaining)),
   };

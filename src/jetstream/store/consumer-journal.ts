@@ -108,6 +108,16 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
     else consumerChanges.save(change, this, synced);
   }
 
+  get hasLoggedConfig(): boolean {
+    return this.context.consumerChanges?.has(this.place.folder) === true;
+  }
+
+  /** Whether these files continue beyond a change, with another configuration. */
+  supersedes({ meta, journalSeq }: ConsumerChange): boolean {
+    const isIntact = this.meta !== "" && this.log.lost.count === 0;
+    return isIntact && this.meta !== meta && this.log.index.previous(this.lastSeq) > journalSeq;
+  }
+
   /** Restores the parts of a change that did not reach this consumer's files. */
   redo({ name, meta, journalSeq, snapshot, startAhead }: ConsumerChange): void {
     this.initialize(name, meta);
@@ -157,6 +167,7 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
     journalBytes: 0,
     hasGap: false,
     isConfigSynced: true,
+    hasLoggedConfig: false,
     startAhead: null,
     syncConfig: (_snapshot, done) => succeed(done),
     firstSeq: 0,

@@ -227,6 +227,8 @@ export interface ConsumerStore extends Durable, DatedRecords {
   readonly journalBytes: number;
   /** False from a change of the metadata until `syncConfig` has succeeded. */
   readonly isConfigSynced: boolean;
+  /** A start would restore the metadata of the last `syncConfig`, so each change needs another. */
+  readonly hasLoggedConfig: boolean;
   /** The start that a client chose beyond the stream's end, or 0. Null if it was never recorded. */
   startAhead: number | null;
   /** Makes the metadata and this snapshot of the state durable. All consumers share one fsync. */

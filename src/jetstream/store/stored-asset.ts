@@ -12,7 +12,7 @@ const NAME_NOTES = ["name", "name-copy"] as const;
 export const VITAL_NOTES = [META_NOTES[0], NAME_NOTES[0]];
 /** Marks a draft. It is a file and not a note, so that damage cannot bring it back. */
 export const DRAFT_FILE = "draft";
-const TRASH_PREFIX = "deleted.";
+export const TRASH_PREFIX = "deleted.";
 
 /** What all stores of one server share. */
 export interface StoreContext {
@@ -177,7 +177,7 @@ export function vacateFolder(context: StoreContext, disk: Disk, folder: string):
 
 /**
  * Opens the stores in the subfolders of `parent`, and removes what a crash left half done.
- * `restored` names subfolders whose files may not be written yet.
+ * `restored` names subfolders whose files may not be written yet. They are opened last.
  */
 export function recoverAssets<Store extends StoredAsset>(
   context: StoreContext,
@@ -187,9 +187,10 @@ export function recoverAssets<Store extends StoredAsset>(
   restored: readonly string[] = [],
 ): Recovered<Store>[] {
   const found: Recovered<Store>[] = [];
-  for (const entry of new Set([...disk.list(parent), ...restored].sort())) {
+  for (const entry of new Set([...disk.list(parent).sort(), ...restored])) {
     const folder = `${parent}/${entry}`;
-    if (entry.startsWith(TRASH_PREFIX)) disk.remove(folder, ignore);
+    if (entry.startsWith(TRASH_PREFIX) && context.consumerChanges?.needs(folder) !== true)
+      disk.remove(folder, ignore);
     if (!isFolderName(entry)) continue;
     const name = nameOfFolder(entry);
     const offline = (reason: string): void => {

@@ -165,15 +165,86 @@ for (const [subject, record, next] of [
     equal(f.publish("s.x").seq, next);
   });
 
-test("a change in format version 1 restores its consumer", () => {
-  const f = new Fixture().fill(3);
-  const texts = [FOLDER, "C", META].flatMap((text) => [text.length, ...Buffer.from(text)]);
+const ACCOUNT = `frond.store/streams/${folderName("A")}`;
+
+/** Logs a change of a consumer that has acknowledged two messages. `head` is the version and any witness. */
+function logChange(f: Fixture, head: number[], name = "C"): void {
+  const fields = [FOLDER.replace(folderName("C"), folderName(name)), name, META.replace("C", name)];
+  const texts = fields.flatMap((text) => [text.length, ...Buffer.from(text)]);
   const place = { disk: f.disk, host: f.clock, folder: "frond.store/consumer-changes" };
   const log = new Log({ ...place, label: "", syncInterval: "always" });
-  log.append(Uint8Array.of(1, 1, ...texts, 0, 1, 0, 2, 0, 2, 3, 0));
+  log.append(Uint8Array.of(...head, 1, ...texts, 0, 1, 0, 2, 0, 2, 3, 0));
   log.flush();
+}
+
+for (const head of [[1], [2, 77]])
+  test(`a change in format version ${head[0]} restores its consumer`, () => {
+    const f = new Fixture().fill(3);
+    logChange(f, head);
+    f.disk.write(`${ACCOUNT}/deleted.witness-77`, 0, new Uint8Array(), ignore);
+    f.restart({ kill: true });
+    equal(f.counts().left, 1);
+  });
+
+const configs = (f: Fixture): string[] =>
+  f
+    .api("CONSUMER.LIST.S")
+    .consumers.map(
+      ({ name, config }: { name: string; config: { description?: string } }) =>
+        `${name} ${config.description}`,
+    );
+
+const LATER_CHANGES: Record<string, (f: Fixture) => unknown> = {
+  "changed a consumer": (f) => f.add({ description: "later" }),
+  "deleted a consumer": (f) => f.api("CONSUMER.DELETE.S.C"),
+  "replaced a consumer": (f) => [f.api("CONSUMER.DELETE.S.C"), f.add({ description: "later" })],
+  "replaced the stream": (f) => [f.api("STREAM.DELETE.S"), f.addStream()],
+};
+
+for (const [what, change] of Object.entries(LATER_CHANGES))
+  test(`logged changes are void after a run that ignored them has ${what}`, () => {
+    const f = new Fixture().add({ description: "first" });
+    const upgrade = unsynced(f, CHANGES);
+    // Without the log, a start does what that of 0.5 does.
+    f.disk.remove("frond.store/consumer-changes", ignore);
+    f.restart({ kill: true });
+    change(f);
+    const expected = configs(f);
+    upgrade();
+    deepEqual(configs(f), expected);
+    f.advance(SYNC_INTERVAL);
+    cutPower(f.add({ description: "last" }, "D"));
+    deepEqual(configs(f), [...expected, "D last"]);
+  });
+
+test("changes in format version 1 are void once a consumer's files are newer", () => {
+  const f = new Fixture().add().add({ filter_subject: "s.a" });
+  f.add({ filter_subject: "s.b", description: "later" }).restart();
+  for (const name of ["B", "C"]) logChange(f, [1], name);
   f.restart({ kill: true });
-  equal(f.counts().left, 1);
+  deepEqual(configs(f), ["C later"]);
+});
+
+const putNamed = (f: Fixture, config: object) =>
+  f.api("CONSUMER.CREATE.S.N", {
+    stream_name: "S",
+    config: { name: "N", inactive_threshold: 300e9, ...config },
+  });
+
+test("a consumer with neither a durable name nor acknowledgements needs no sync", () => {
+  const f = new Fixture();
+  const before = f.disk.counts.syncs;
+  equal(putNamed(f, { ack_policy: "none" }).name, "N");
+  f.advance(100);
+  equal(f.disk.counts.syncs, before);
+});
+
+test("a logged change does not undo the change that made its consumer temporary", () => {
+  const f = new Fixture();
+  putNamed(f, { ack_policy: "explicit" });
+  putNamed(f, { ack_policy: "explicit", inactive_threshold: 5e9, description: "later" });
+  f.restart({ kill: true });
+  deepEqual(configs(f), ["N later"]);
 });
 
 test("a start beyond the stream's end survives the loss of the consumer's files", () => {
