@@ -49,6 +49,9 @@ import type { WantedSpool } from "./wanted.ts";
 const UNTRUSTED_HUB =
   "only a server in remotes counts as the hub. Dial the hub from here, or turn isolation off";
 
+/** Set if the permissions of the last link stopped all of MQTT's copies, as those of a fleet do. */
+const NO_COPIES_NOTE = "no-copies";
+
 const noLimits = (): LearnedLimits => ({ refusesRequests: false });
 
 export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
@@ -92,6 +95,8 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   readonly #absentLink: Link;
   #peer: SpoolLink | null = null;
   #hasWarnedOfHub = false;
+  /** The permissions from which `NO_COPIES_NOTE` was derived. */
+  #notedFilter: unknown;
   /** The inbox that a link has announced in its handshake. */
   #first: { readonly link: Link; readonly inbox: Inbox | null } | null = null;
   #receipts: Receipts | null = null;
@@ -216,7 +221,9 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     this.#absentLink.leaf = absent;
     this.#subscriptions = options.subjects.map((text, index) => {
       const subject = utf8ToLatin1(text);
-      const receive = (source: Link | null, m: Message): number => this.#take(source, m, index);
+      const maySkip = Boolean(remote?.options.fleet) && text.startsWith("$MQTT.");
+      const receive = (source: Link | null, m: Message): number =>
+        maySkip && this.spool.queue.log.getNote(NO_COPIES_NOTE) ? 0 : this.#take(source, m, index);
       return this.host.port.subscribe(this.#account, subject, {
         takesImports: true,
         isRelay: true,
@@ -284,6 +291,7 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
   }
 
   run(): void {
+    this.#notePermissions();
     this.#acknowledgements?.commit();
     (this.#peer ?? this.spool).run();
   }
@@ -320,6 +328,15 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
     if (!options.prefix) return "";
     if (!remote?.options.fleet) return server.options.serverName ?? "";
     return server.fleet?.devices?.nameOf(remote.identity) ?? "";
+  }
+
+  /** A hub may send its permissions after the handshake, and change them later. */
+  #notePermissions(): void {
+    const { link, wanted } = this;
+    if (link?.state !== "active" || link.leaf?.sendFilter === this.#notedFilter) return;
+    this.#notedFilter = link.leaf?.sendFilter;
+    const isDenied = wanted.remote?.options.fleet && wanted.policy.deniesCopies?.(link);
+    this.spool.queue.log.setNote(NO_COPIES_NOTE, isDenied ? "1" : null);
   }
 
   #take(source: Link | null, m: Message, index: number): number {

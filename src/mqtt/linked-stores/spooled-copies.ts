@@ -191,6 +191,10 @@ export class SpooledCopies {
     return prefixOf(subject) !== undefined && this.#interestOf(link)?.isExpected(subject) === false;
   }
 
+  deniesCopies({ leaf }: Link): boolean {
+    return leaf?.sendFilter?.allowsAnnouncement(ALL_COPIES) === false;
+  }
+
   /** A leaf link has announced or withdrawn interest in `subject`. */
   peerChanged(link: Link, subject: Latin1): void {
     const { leaf, subs } = link;

@@ -243,6 +243,24 @@ test("a hub's MQTT clients get stored and retained messages below the server's n
   equal((await late.message()).topic, "telemetry/box/zb/door");
 });
 
+for (const [user, count] of [
+  ["pump", 1],
+  ["office", 3],
+] as const)
+  test(`an offline device with the rights of ${user} has ${count} records of a retained message`, async (t) => {
+    const { options, readings } = await startSite(t);
+    const remote = { user, fleet: { name: "pump" } };
+    const before = await start(t, options(remote));
+    before.publish("first", "1");
+    await readings(before);
+    await before.stop();
+    const device = await start(t, options({ ...remote, disabled: true }));
+    await (await Mqtt.connect(device)).publish("door", "open", 1, true);
+    equal(device.spools[0]?.msgs, count);
+    await device.update(options(remote));
+    deepEqual(await readings(device), ["telemetry.pump.door open"]);
+  });
+
 test("a command's prefix ends with the name, or else before the first wildcard", () => {
   const templates = [
     "c.{{name()}}.lamp.>",
