@@ -49,13 +49,13 @@ import {
   readDisconnect,
   readSubscribe,
   readUnsubscribe,
-  type Subscribe,
 } from "./packets/requests.ts";
 import type { PacketHandler, Splitter } from "./packets/splitter.ts";
 import { byte, field, sendPacket, uint16, uint32, varint, varintSize } from "./packets/writer.ts";
 import type { Filter } from "./session/filter.ts";
+import { FilterRequests } from "./session/filter-requests.ts";
 import { Incoming, MAX_TOPIC_ALIAS, RECEIVE_MAXIMUM } from "./session/incoming.ts";
-import { Session } from "./session/session.ts";
+import { type Granted, Session } from "./session/session.ts";
 import { NO_MEMORY } from "./store/store.ts";
 
 /** The longest CONNECT. It has room for a will of the greatest size and for a JWT. */
@@ -94,6 +94,8 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   #oversized: OversizedPacket | null = null;
   #will: KeptWill | null = null;
   #incoming: Incoming | null = null;
+  /** Set only while a chunk is parsed. */
+  #filterRequests: FilterRequests | null = null;
   /** Closes the connection: for its keep-alive, or after an oversized packet. */
   #timeout: Timer | null = null;
   /** Why the connection is closed, if the link's closed state does not say. */
@@ -121,12 +123,14 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   parse(chunk: Uint8Array): number {
     try {
       const at = this.isDiscarding ? 0 : this.#host.splitter.split(this, chunk);
+      if (this.#filterRequests !== null) this.#changeFilters();
       const oversized = this.#oversized;
       if (oversized === null) return at;
       if (oversized.read(chunk, at)) this.#fail(oversized.error(this.link.maxPayload));
     } catch (error) {
       if (!(error instanceof PacketError)) throw error;
-      this.#fail(error);
+      if (this.#filterRequests === null) this.#fail(error);
+      else this.#changeFilters(error);
     }
     return chunk.length;
   }
@@ -159,7 +163,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     this.#host.engine.limits.preAuth.chargeLogin(link);
   }
 
-  packet(first: number, reader: PacketReader): void {
+  packet(first: number, reader: PacketReader, isRepeated: boolean): void {
     const { session, link } = this;
     const { engine } = this.#host;
     const type = first >> 4;
@@ -170,7 +174,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     if (session === null) this.#logIn(reader);
     else if (type === codes.PUBLISH) this.#incomingOf(session).publish(first & 15, reader);
     else if (type <= codes.PUBCOMP) this.#acknowledgement(session, type, reader);
-    else this.#request(session, type, reader);
+    else this.#request(session, type, reader, isRepeated);
   }
 
   /** The login has been accepted. CONNACK follows when the session is loaded. */
@@ -345,15 +349,20 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     else if (outgoing.completed(id)) session.saveSoon(() => {});
   }
 
-  #request(session: Session, type: number, reader: PacketReader): void {
+  #request(session: Session, type: number, reader: PacketReader, isRepeated: boolean): void {
     const { engine } = this.#host;
     const { link, isV5 } = this;
     link.lastActivity = engine.now;
-    if (type === codes.SUBSCRIBE)
-      this.exclusively(this.#subscribe(session, readSubscribe(reader, isV5)));
-    else if (type === codes.UNSUBSCRIBE) {
-      const id = reader.packetId();
-      this.exclusively(this.#unsubscribe(session, id, readUnsubscribe(reader, isV5)));
+    if (type === codes.SUBSCRIBE || type === codes.UNSUBSCRIBE) {
+      const requests = this.#filterRequests ?? new FilterRequests();
+      if (type === codes.SUBSCRIBE) requests.subscribes.push(readSubscribe(reader, isV5));
+      else
+        requests.unsubscribes.push({
+          packetId: reader.packetId(),
+          filters: readUnsubscribe(reader, isV5),
+        });
+      this.#filterRequests = requests;
+      if (!isRepeated || requests.isFull) this.#changeFilters();
     } else if (type === codes.PINGREQ) {
       reader.expectEnd();
       sendPacket(engine, link, codes.PINGRESP);
@@ -368,20 +377,31 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
     }
   }
 
-  *#subscribe(session: Session, request: Subscribe): Procedure {
+  /** `error` is that of the next packet, and closes the connection after the answers. */
+  #changeFilters(error?: PacketError): void {
+    const [requests, { session }] = [this.#filterRequests, this];
+    this.#filterRequests = null;
+    if (requests !== null && session !== null)
+      this.exclusively(this.#apply(session, requests, error));
+  }
+
+  *#apply(session: Session, requests: FilterRequests, error?: PacketError): Procedure {
+    yield* requests.apply(session, {
+      job: (task) => this.#host.port.awaitJob(this.link.account, task),
+      subscribed: (id, granted) => this.#subscribed(session, id, granted),
+      unsubscribed: (id, results) => this.#sendCodes(codes.UNSUBACK, id, this.isV5 ? results : []),
+    });
+    if (error !== undefined) this.#fail(error);
+  }
+
+  *#subscribed(session: Session, id: number, granted: Granted): Procedure {
     const { status, retained } = this.#account as AccountBroker;
-    const granted = yield* session.subscribe(request.filters, request.subscriptionId);
     const shown = granted.codes.map((code) =>
       this.isV5 ? code : Math.min(code, REASON.unspecified),
     );
-    this.#sendCodes(codes.SUBACK, request.packetId, shown);
+    this.#sendCodes(codes.SUBACK, id, shown);
     yield* status.sendRetained(this, granted.wantRetained);
     yield* session.sendRetained(retained, granted.wantRetained);
-  }
-
-  *#unsubscribe(session: Session, id: number, filters: readonly Latin1[]): Procedure {
-    const results = yield* session.unsubscribe(filters);
-    this.#sendCodes(codes.UNSUBACK, id, this.isV5 ? results : []);
   }
 
   #sendCodes(type: number, id: number, results: readonly number[]): void {

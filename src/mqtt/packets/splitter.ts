@@ -18,7 +18,8 @@ export interface PacketHandler {
    */
   checkHeader(first: number, length: number): void;
   readonly isDiscarding: boolean;
-  packet(first: number, reader: PacketReader): void;
+  /** With `isRepeated`, the input continues with another packet of this type and flags. */
+  packet(first: number, reader: PacketReader, isRepeated: boolean): void;
 }
 
 export class Splitter {
@@ -77,7 +78,7 @@ export class Splitter {
       reader.isPadded = body - at > 2 && bytes[body - 1] === 0;
       reader.at = body;
       reader.end = at = body + length;
-      handler.packet(first, reader);
+      handler.packet(first, reader, at < end && bytes[at] === first);
       if (--left === 0 || effort.steps > MUCH_EFFORT) {
         effort.steps = 0;
         left = CHECK_INTERVAL;

@@ -24,6 +24,7 @@ import { Range } from "../messages/frames.ts";
 import { parseFilter } from "../messages/topic.ts";
 import { MAX_PACKET_ID, REASON } from "../packets/codes.ts";
 import { NEVER } from "../packets/connect.ts";
+import type { Subscribe } from "../packets/requests.ts";
 import { deliveryInfo, Feed, type FeedReader, type Receipt } from "../store/feed.ts";
 import type { RetainedMessages } from "../store/retained.ts";
 import { RECORD_VERSION, type SessionRecord } from "../store/session-record.ts";
@@ -52,7 +53,7 @@ export interface SessionClient extends OutgoingClient {
   storeFailed(error: unknown): void;
 }
 
-export interface FilterRequest {
+interface FilterRequest {
   readonly filter: Latin1;
   readonly options: number;
 }
@@ -63,13 +64,14 @@ export interface Granted {
   readonly wantRetained: readonly Filter[];
 }
 
-/** What one SUBSCRIBE changes. */
+/** What the SUBSCRIBE packets of one group change. */
 interface Change {
-  /** The new options of each filter. */
-  readonly wanted: Map<Filter, number>;
+  /** The new options and subscription identifier of each filter. */
+  readonly wanted: Map<Filter, readonly [options: number, id: number]>;
   /** The filters that begin to get stored messages. */
   readonly added: Set<Filter>;
-  readonly wantRetained: Filter[];
+  /** Those of the packet that is being read. */
+  wantRetained: Filter[];
   altersRecord: boolean;
   isOverLimit: boolean;
 }
@@ -202,7 +204,7 @@ export class Session implements FeedReader {
   }
 
   /** Adds or replaces filters. When it returns, the store and the linked stores have them. */
-  *subscribe(requests: readonly FilterRequest[], id: number): Procedure<Granted> {
+  *subscribe(packets: readonly Subscribe[]): Procedure<Granted[]> {
     const change: Change = {
       wanted: new Map(),
       added: new Set(),
@@ -211,7 +213,12 @@ export class Session implements FeedReader {
       isOverLimit: false,
     };
     const { wanted, added } = change;
-    const results = yield* this.#job(gather(requests, (one) => this.#grant(one, id, change)));
+    const answers = [];
+    for (const { filters, subscriptionId: id } of packets) {
+      change.wantRetained = [];
+      const results = yield* this.#job(gather(filters, (one) => this.#grant(one, id, change)));
+      answers.push({ results, wantRetained: change.wantRetained });
+    }
     if (change.isOverLimit) {
       const text = `Filters are refused: the stored filters of an MQTT session are limited to ${MAX_STORED_FILTER_BYTES} bytes`;
       this.#store.context.engine.log("warn", this.#client.link, text);
@@ -220,7 +227,7 @@ export class Session implements FeedReader {
     const end = this.#feed === null || added.size === 0 ? null : yield* this.#streamEnd();
     for (const filter of added) filter.since = end?.seq ?? 0;
     if (end !== null) this.#sinceDate = end.date;
-    yield* this.#each(wanted, ([filter, options]) => this.#activate(filter, options, id));
+    yield* this.#each(wanted, ([filter, [options, id]]) => this.#activate(filter, options, id));
     try {
       // A crash would assign the unwritten sequences again, and the filter would skip them.
       const failure = added.size > 0 && this.isStored ? this.#store.writeFailure(MESSAGES) : null;
@@ -234,11 +241,13 @@ export class Session implements FeedReader {
       yield* this.#apply();
     }
     if (added.size > 0) yield* this.#store.awaitAnnouncement();
-    const codes = results.map((result) => {
-      if (typeof result === "number") return result;
-      return result.filter.isRemoved ? REASON.quota : result.qos;
-    });
-    return { codes, wantRetained: change.wantRetained.filter(({ isRemoved }) => !isRemoved) };
+    return answers.map(({ results, wantRetained }) => ({
+      codes: results.map((result) => {
+        if (typeof result === "number") return result;
+        return result.filter.isRemoved ? REASON.quota : result.qos;
+      }),
+      wantRetained: wantRetained.filter(({ isRemoved }) => !isRemoved),
+    }));
   }
 
   /** Sends the retained messages of new filters. A large set continues after it has returned. */
@@ -384,7 +393,7 @@ export class Session implements FeedReader {
     }
     const isBridged = this.#client.isBridge && filter.queue === "";
     const granted = (isBridged ? NO_LOCAL | RETAIN_AS_PUBLISHED : options & ~3) | qos;
-    change.wanted.set(filter, granted);
+    change.wanted.set(filter, [granted, id]);
     if (filter.qos === 0 && qos > 0) change.added.add(filter);
     change.altersRecord ||= known !== filter || filter.options !== granted || filter.id !== id;
     const handling = filter.queue === "" ? retainHandling(options) : 2;

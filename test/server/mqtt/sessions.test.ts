@@ -356,3 +356,36 @@ test("the account's consumer limit refuses a filter and keeps the connection", a
     [1, 0x97, 0],
   );
 });
+
+const subscribePacket = (id: number, filter: string, qos = 1): string =>
+  packet(0x82, u16(id) + bytes(2, 0x0b, id) + field(filter) + bytes(qos));
+
+test("buffered SUBSCRIBE and UNSUBSCRIBE packets change the consumer together, and each gets its answer", async (t) => {
+  const server = await start(t, MQTT);
+  const client = await Client.connect(server, { id: "s", v5: true, properties: sessionExpiry(60) });
+  const watcher = await nats(t, server, "$JS.API.CONSUMER.>");
+  const ids = Array.from({ length: 100 }, (_, i) => i + 1);
+  const alarm = packet(0x32, field("t/100") + u16(1) + bytes(0));
+  await client.process(ids.map((id) => subscribePacket(id, `t/${id}`, id % 3)).join("") + alarm);
+  for (const id of ids) assert.equal(await client.next(9), u16(id) + bytes(0, id % 3));
+  assert.equal((await client.acknowledged()).properties, bytes(0x0b, 100));
+  await client.process(
+    ids.map((id) => packet(0xa2, u16(id) + bytes(0) + field(`t/${2 * id}`))).join(""),
+  );
+  for (const id of ids) assert.equal(await client.next(11), u16(id) + bytes(0, id > 50 ? 0x11 : 0));
+  watcher.send("SUB end 2\r\nPUB end 0\r\n\r\n");
+  const changes = (await watcher.until(/MSG end/)).match(/MSG \S+CREATE/g)?.length ?? 0;
+  assert.ok(changes >= 2 && changes <= 10, `${changes} changes`);
+});
+
+test("buffered SUBSCRIBE packets keep their own options, and are answered before a malformed one", async (t) => {
+  const client = await Client.connect(await start(t, MQTT), { v5: true });
+  await client.publish("t", "kept", 1, true);
+  await client.process([0, 1, 3].map((qos, i) => subscribePacket(i + 1, "t", qos)).join(""));
+  const got = (await client.drain(false)).map(({ qos, properties }) => [qos, properties]);
+  assert.deepEqual(got, [
+    [0, bytes(0x0b, 1)],
+    [1, bytes(0x0b, 2)],
+  ]);
+  assert.ok(client.isClosed);
+});
