@@ -6,8 +6,14 @@ import type { Millis } from "../core/index.ts";
 import type { SpoolQueue } from "./queue.ts";
 import type { SpoolSettings } from "./types.ts";
 
-/** How long the delivery of a backlog stays unsynced. With `always`, this applies to any removal. */
+/** How long the delivery of a backlog stays unsynced. With `always`, this applies to most removals. */
 const REMOVAL_DELAY: Millis = 2000;
+/**
+ * With `always`, readings with longer pauses than that would each cost a second sync. The removal of
+ * a few messages that followed such a pause therefore waits this long for the sync of the next one.
+ */
+const SLOW_REMOVAL_DELAY: Millis = 120_000;
+const FEW = 16;
 /** While the link is up, a message joins the backlog after one to two times this wait. */
 const BACKLOG_AGE: Millis = 10_000;
 
@@ -25,6 +31,8 @@ export class SyncSchedule {
   /** The last sequence at an earlier time, and at the last append. */
   readonly #aging = { seq: 0, since: 0 };
   readonly #newest = { seq: 0, since: 0 };
+  /** The last sequence before the latest pause between two messages. */
+  #pausedAfter = -Infinity;
 
   constructor(queue: SpoolQueue) {
     this.#queue = queue;
@@ -63,7 +71,9 @@ export class SyncSchedule {
       return queue.count === 0 ? 0 : Math.min(forMessages, interval || Infinity, REMOVAL_DELAY);
     if (forMessages < Infinity) return forMessages;
     // With `always`, the next message's sync usually comes first.
-    return this.#hasRemovals ? interval || REMOVAL_DELAY : Infinity;
+    if (!this.#hasRemovals) return Infinity;
+    const isSlow = queue.log.lastSeq - this.#pausedAfter <= FEW;
+    return interval || (isSlow ? SLOW_REMOVAL_DELAY : REMOVAL_DELAY);
   }
 
   #ageMessages(now: Millis): void {
@@ -77,6 +87,7 @@ export class SyncSchedule {
     if (now - newest.since >= BACKLOG_AGE)
       this.#backlogEnd = Math.max(this.#backlogEnd, newest.seq);
     if (newest.seq === lastSeq) return;
+    if (newest.seq > 0 && now - newest.since >= REMOVAL_DELAY) this.#pausedAfter = newest.seq;
     newest.seq = lastSeq;
     newest.since = now;
   }

@@ -105,3 +105,29 @@ test("with sync always, the confirmations of a slow backlog share their syncs", 
   const syncs = h.disk.counts.syncs - before;
   ok(h.spool.queue.count < 160 && syncs <= 8, `${h.spool.queue.count} left after ${syncs} syncs`);
 });
+
+for (const pause of [2100, 10_000, 60_000])
+  test(`with sync always, a reading every ${pause} ms costs one sync`, () => {
+    const h = new Harness({ confirm: "hub", sync: "always" }, 1, 1 << 20);
+    let syncs = 0;
+    const sync = h.disk.sync.bind(h.disk);
+    h.disk.sync = (path, done) => {
+      if (path.endsWith(".log")) syncs++;
+      sync(path, done);
+    };
+    const deliver = (count: number, wait: number): void => {
+      for (const body of numbers(1, count)) h.publish("t.a", body);
+      h.advance(50);
+      h.confirm();
+      h.advance(wait);
+    };
+    h.connect("t.a");
+    h.confirm();
+    for (let i = 0; i < 20; i++) deliver(1, pause);
+    equal(syncs, 21);
+    h.advance(120_000);
+    equal(syncs, 22, "the last removal");
+    deliver(50, 2100);
+    h.restart("powerOff");
+    equal(h.spool.queue.count, 0, "a burst does not wait");
+  });
