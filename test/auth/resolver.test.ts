@@ -33,6 +33,7 @@ import {
 /** A directory in memory. */
 class Files implements JwtFiles {
   readonly files = new Map<string, string>();
+  readonly syncs: string[] = [];
   readonly aside = new Map<string, string>();
   full = false;
 
@@ -44,7 +45,8 @@ class Files implements JwtFiles {
     return this.files.get(account) ?? null;
   }
 
-  write(account: string, jwt: string): void {
+  write(account: string, jwt: string, sync = "now"): void {
+    this.syncs.push(sync);
     if (this.full) throw new Error("no space left on device");
     this.files.set(account, jwt);
   }
@@ -77,6 +79,19 @@ function account(top: object = {}, key = new Key("account")): [string, string] {
 }
 
 describe("the store of tokens", () => {
+  test("a preload waits for no sync, and repairs the empty file that a power cut leaves", () => {
+    const key = new Key("account");
+    const [name, jwt] = account({ iat: SECONDS - 10 }, key);
+    const { jwts, files } = store();
+    jwts.saveIfNewer(name, jwt, "preload");
+    files.files.set(name, "");
+    const restarted = store({}, files).jwts;
+    restarted.saveIfNewer(name, jwt, "preload");
+    assert.equal(restarted.load(name), jwt);
+    restarted.saveIfNewer(...account({ iat: SECONDS }, key));
+    assert.deepEqual(files.syncs, ["never", "later", "now"]);
+  });
+
   test("keeps, replaces and finds tokens, and tells of changes", () => {
     const { jwts, events, files } = store();
     const [a, jwt] = account();

@@ -11,13 +11,18 @@ import { decodeAs, type IssuerKeys, peekClaims } from "../claims/jwt.ts";
 import type { Crypto } from "../crypto.ts";
 import { isKeyId } from "../keys/nkeys.ts";
 
+/** When a written JWT is synced. The default is `now`. */
+export type JwtSync = "now" | "later" | "never";
+/** Where a JWT comes from. Peers and the preload would bring a lost one again. */
+type Source = "update" | "peer" | "preload";
+
 /** The directory of `<account>.jwt` files. Any method may throw; the store reports the message. */
 export interface JwtFiles {
   /** The accounts that have a file. */
   list(): readonly string[];
   read(account: string): string | null;
+  write(account: string, jwt: string, sync?: JwtSync): void;
   /** With `isRepeatable`, the call need not wait for the disk, because a lost change would happen again. */
-  write(account: string, jwt: string, isRepeatable?: boolean): void;
   remove(account: string, isRepeatable?: boolean): void;
   /**
    * Runs `work`, whose writes are synced in the background. Returns null if nothing waits for a
@@ -144,21 +149,21 @@ export class JwtStore {
   /**
    * Stores a JWT unconditionally. Pass `expires` (Unix seconds, 0 for never) to save parsing it.
    */
-  save(account: string, jwt: string, expires?: number, isFromPeer = false): string | null {
+  save(account: string, jwt: string, expires?: number, source: Source = "update"): string | null {
     if (!isKeyId(account)) return "invalid public key";
     if (jwt === "") return "invalid JWT";
     try {
-      return this.#write(account, jwt, isFromPeer, expires);
+      return this.#write(account, jwt, source, expires);
     } catch (cause) {
       return messageOf(cause);
     }
   }
 
   /**
-   * Stores a trusted JWT unless the stored one was issued later. With `isFromPeer`, the greater text
+   * Stores a trusted JWT unless the stored one was issued later. From a peer, the greater text
    * of two JWTs from the same second wins, so that servers which exchange them settle on one.
    */
-  saveIfNewer(account: string, jwt: string, isFromPeer = false): string | null {
+  saveIfNewer(account: string, jwt: string, source: Source = "update"): string | null {
     const stored = this.current(account);
     if ("fault" in stored) return stored.fault;
     if (stored.jwt === jwt && this.#rows.has(account)) return null;
@@ -172,10 +177,10 @@ export class JwtStore {
     if (existing !== null && this.#events.trusts?.(existing.issuer) !== false) {
       if (existing.subject !== subject) return "subject of existing and new jwt do not match";
       const isTie = existing.issuedAt === issuedAt;
-      if (isTie ? isFromPeer && (stored.jwt ?? "") > jwt : existing.issuedAt > issuedAt)
+      if (isTie ? source === "peer" && (stored.jwt ?? "") > jwt : existing.issuedAt > issuedAt)
         return null;
     }
-    return this.save(account, jwt, undefined, isFromPeer);
+    return this.save(account, jwt, undefined, source);
   }
 
   /** Whether the account was deleted at or after this date. Only a newer JWT brings it back. */
@@ -262,7 +267,7 @@ export class JwtStore {
       const account = name.replace(/^-/, "");
       if (!isKeyId(account, "account")) return "key to merge is not a valid public account key";
       return account === name
-        ? this.saveIfNewer(account, jwt, true)
+        ? this.saveIfNewer(account, jwt, "peer")
         : applyDeletion?.(account, jwt);
     });
     return faults.find((fault) => typeof fault === "string") ?? null;
@@ -349,7 +354,7 @@ export class JwtStore {
     for (let i = 0; i < EVICT_AT_ONCE; i++) trimming.next();
   }
 
-  #write(account: string, jwt: string, isFromPeer: boolean, expires?: number): string | null {
+  #write(account: string, jwt: string, source: Source, expires?: number): string | null {
     const row = this.#rows.get(account);
     const hash = this.#hashOf(jwt);
     if (row !== undefined) {
@@ -363,11 +368,17 @@ export class JwtStore {
       this.#events.full?.(account);
       return "jwt store is full";
     }
-    // A new server or a cache gets thousands of JWTs at once, which its peers still have.
-    this.#files.write(account, jwt, row === undefined && (isFromPeer || this.#options.evict));
+    this.#files.write(account, jwt, this.#syncFor(source, row === undefined));
     this.#track(account, jwt, hash, expires);
     this.#events.changed(account);
     return null;
+  }
+
+  #syncFor(source: Source, isNew: boolean): JwtSync {
+    // Each start repeats the preload, which also repairs an empty file.
+    if (source === "preload") return isNew ? "never" : "later";
+    // A new server or a cache gets thousands of JWTs at once, which its peers still have.
+    return isNew && (source === "peer" || this.#options.evict) ? "later" : "now";
   }
 
   #hashOf(jwt: string): string {

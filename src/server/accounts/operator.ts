@@ -366,7 +366,7 @@ export class OperatorMode {
     const system = ([account]: readonly [string, string]): number =>
       account === this.settings.systemAccount ? 0 : 1;
     for (const entry of preload.toSorted((a, b) => system(a) - system(b))) {
-      const fault = store.saveIfNewer(...entry);
+      const fault = store.saveIfNewer(...entry, "preload");
       if (fault !== null) this.#host.log("warn", null, `Account ${entry[0]} not stored: ${fault}`);
     }
     return new StoreResolver(resolver.type, store, (account, later) =>

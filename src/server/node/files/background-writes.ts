@@ -28,6 +28,9 @@ export class BackgroundWrites {
   readonly #pending = new Map<string, PendingWrite>();
   /** The batch that still takes writes. */
   #open: Batch | null = null;
+  /** Files that were written in place. Only the first is queued, so that no batch waits for them all. */
+  readonly #unsynced = new Set<string>();
+  /** The end of the queue, which runs one sync at a time. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(folder: string) {
@@ -48,15 +51,21 @@ export class BackgroundWrites {
     writeFileSync(partOf(path), text, { mode: 0o600 });
     keepOwner(partOf(path));
     if (this.#open === null || this.#open.writes.length === BATCH_SIZE) {
-      const done = this.#last.then(() => this.#commit(batch)).then(() => null, messageOf);
+      const done = this.#enqueue(() => this.#commit(batch));
       const batch: Batch = { writes: [], done };
       this.#open = batch;
-      this.#last = done;
     }
     const write = { text, done: this.#open.done };
     this.#open.writes.push([path, write]);
     this.#pending.set(path, write);
     return write;
+  }
+
+  /** Syncs a file that nobody waits for. Errors are ignored, because it may have been removed. */
+  syncLater(path: string): void {
+    const isIdle = this.#unsynced.size === 0;
+    this.#unsynced.add(path);
+    if (isIdle) void this.#syncUnsynced();
   }
 
   /** Completes a pending write, and blocks meanwhile. Call it before any other change of the file. */
@@ -70,6 +79,19 @@ export class BackgroundWrites {
     }
     this.#rename(path);
     syncDirectorySync(this.#folder);
+  }
+
+  /** Resolves with null or an error text. */
+  #enqueue(work: () => Promise<void>): Promise<string | null> {
+    return (this.#last = this.#last.then(work).then(() => null, messageOf));
+  }
+
+  async #syncUnsynced(): Promise<void> {
+    for (const path of this.#unsynced) {
+      await this.#enqueue(() => syncFile(path));
+      this.#unsynced.delete(path);
+    }
+    await this.#enqueue(() => syncDirectory(this.#folder));
   }
 
   async #commit(batch: Batch): Promise<void> {

@@ -1,17 +1,11 @@
 /** The directory of a FULL or CACHE resolver: one `<account>.jwt` per account, with mode 0600. */
 import { existsSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync } from "node:fs";
-import { open } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
-import type { JwtFiles } from "../../../auth/index.ts";
+import type { JwtFiles, JwtSync } from "../../../auth/index.ts";
 import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 import { BackgroundWrites, type PendingWrite } from "./background-writes.ts";
-import {
-  removeDurably,
-  syncDirectory,
-  syncDirectorySync,
-  tryMakeFolders,
-} from "./durable-folders.ts";
+import { removeDurably, syncDirectorySync, tryMakeFolders } from "./durable-folders.ts";
 
 const SUFFIX = ".jwt";
 const DELETED = ".deleted";
@@ -21,8 +15,6 @@ export class JwtDirectory implements JwtFiles {
   readonly path: string;
   /** A read-only directory of the same layout. JWTs that it already holds are not written here. */
   readonly #shared: string | null;
-  /** The files that wait for their sync in the background. */
-  readonly #unsynced = new Set<string>();
   readonly #writes: BackgroundWrites;
   /** During `deferSyncs`, the writes that its work has made or read. */
   #awaited: Set<PendingWrite> | null = null;
@@ -77,17 +69,17 @@ export class JwtDirectory implements JwtFiles {
   }
 
   /** Writes atomically: readers see either the old JWT or the new one. */
-  write(account: string, jwt: string, isRepeatable = false): void {
+  write(account: string, jwt: string, sync: JwtSync = "now"): void {
     if (this.#sharedText(account) === jwt) {
       this.remove(account);
       return;
     }
     const file = this.#file(account);
-    if (this.#awaited !== null && !isRepeatable)
+    if (this.#awaited !== null && sync === "now")
       return void this.#awaited.add(this.#writes.add(file, jwt));
     this.#writes.finish(file);
-    writeAtomicallySync(file, jwt, { keepsOwner: true, syncs: isRepeatable ? "nothing" : "all" });
-    if (isRepeatable && this.#unsynced.add(file).size === 1) void this.#syncInBackground();
+    writeAtomicallySync(file, jwt, { keepsOwner: true, syncs: sync === "now" ? "all" : "nothing" });
+    if (sync === "later") this.#writes.syncLater(file);
   }
 
   /** Never removes a file from the shared directory. */
@@ -103,17 +95,6 @@ export class JwtDirectory implements JwtFiles {
     if (this.#shared !== null && !existsSync(file)) return;
     renameSync(file, file + DELETED);
     syncDirectorySync(this.path);
-  }
-
-  /** Errors are ignored, because a file may have been evicted, and the peers have each JWT. */
-  async #syncInBackground(): Promise<void> {
-    for (const file of this.#unsynced) {
-      await open(file, "r+")
-        .then((handle) => handle.datasync().finally(() => handle.close()))
-        .catch(() => {});
-      this.#unsynced.delete(file);
-    }
-    await syncDirectory(this.path).catch(() => {});
   }
 
   #file(account: string): string {
