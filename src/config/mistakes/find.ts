@@ -10,6 +10,7 @@ import type { ConfigPlaces } from "../source-positions.ts";
 import { type AnySchema, snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
 import { fleetMistakes } from "./fleets.ts";
+import { spoolMistakes } from "./spools.ts";
 import { emptyAllowLists, loginMistakes } from "./logins.ts";
 import { type Advice, type Mistake, mistakeLines, type Setting } from "./mistake.ts";
 import { numberAdvice } from "./numbers.ts";
@@ -59,6 +60,7 @@ export function findMistakes(places: ConfigPlaces): Mistake[] {
   if (root !== null) visit(root, top, report);
   for (const mistake of [
     ...fleetMistakes(places),
+    ...spoolMistakes(places),
     ...frondSettingMistakes(places),
     ...loginMistakes(places),
     ...peerSchemeMistakes(places),

@@ -5,9 +5,9 @@ import { type ConfigNode, quote } from "../language/value.ts";
 import type { ConfigPlaces } from "../source-positions.ts";
 import type { Mistake } from "./mistake.ts";
 
-const isTrue = (node: ConfigNode | null): boolean =>
+export const isTrue = (node: ConfigNode | null): boolean =>
   node?.value.kind === "boolean" && node.value.value;
-const lengthOf = (node: ConfigNode | null): number =>
+export const lengthOf = (node: ConfigNode | null): number =>
   node?.value.kind === "array" ? node.value.items.length : 0;
 
 export function fleetMistakes(places: ConfigPlaces): Mistake[] {
@@ -55,7 +55,7 @@ function isolatedDevices(places: ConfigPlaces): Mistake[] {
   }));
 }
 
-function textsOf(node: ConfigNode | null): string[] {
+export function textsOf(node: ConfigNode | null): string[] {
   if (node?.value.kind === "array") return node.value.items.flatMap(textsOf);
   return node?.value.kind === "string" ? [node.value.text] : [];
 }

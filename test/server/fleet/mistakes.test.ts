@@ -78,3 +78,21 @@ test("a prefix or a time key that cannot work is refused", () => {
   match(faults(`server_name: "pump.local"${device(named)}`), /name "pump.local".*no dot/);
   equal(faults(device(`fleet: true, ${named}`)), "");
 });
+
+test("a spool that acknowledges every subject gets a warning", () => {
+  for (const [options, count] of [
+    ['subjects: ">", acknowledge: true', 1],
+    ['subjects: ["a", "*.>"], Acknowledge: on', 1],
+    ['subjects: "a.>", acknowledge: true', 0],
+    ['subjects: ">", acknowledge: false', 0],
+  ] as const)
+    for (const block of [
+      `remotes: [{ url: "nats://127.0.0.1:7422", spool { store: memory, ${options} } }]`,
+      `port: 7422, spools: [{ name: a, store: memory, ${options} }]`,
+    ]) {
+      const found = advice(`leafnodes { ${block} }`).filter((one) =>
+        one.includes("local requests"),
+      );
+      deepEqual(found.length, count, block);
+    }
+});
