@@ -3,7 +3,7 @@
  * `server_metadata` that start with `frond.`. Any text is valid metadata, so a wrong key or value
  * causes a warning, and the default applies. A reload applies all of them.
  */
-import { type Millis, parseTime } from "../core/index.ts";
+import { type Millis, parseTime, textsCollide } from "../core/index.ts";
 import { quote } from "./language/value.ts";
 import type { Advice, Mistake } from "./mistakes/mistake.ts";
 import { nearestName } from "./nearest-name.ts";
@@ -15,6 +15,8 @@ export interface FrondSettings {
   readonly sync: "always" | "interval";
   /** How long old messages stay after a start which finds that more than a day has passed. */
   readonly expiryDelay: Millis;
+  /** The subjects that belong to devices, with `*` for the name. With any, logins are confined too. */
+  readonly confine: readonly string[];
 }
 
 interface Row<T> {
@@ -39,7 +41,22 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     expected: '"0" or a duration such as "10m"',
     parse: (text) => (text.startsWith("-") ? undefined : (parseTime(text) ?? undefined)),
   },
+  confine: {
+    key: "frond.confine",
+    fallback: [],
+    expected: `"off", or subjects that do not overlap and have * for a device's name, such as "telemetry.*.> fleet.status.*"`,
+    parse: parseOwnerPatterns,
+  },
 };
+
+function parseOwnerPatterns(text: string): string[] | undefined {
+  if (/^(?:off|false|)$/i.test(text)) return [];
+  const patterns = [...new Set(text.split(/,?\s+/))];
+  const isValid = (pattern: string): boolean =>
+    /^(?:[^.*>]+\.)*\*(?:\.>)?$/.test(pattern) &&
+    !patterns.some((other) => other !== pattern && textsCollide(other, pattern));
+  return patterns.every(isValid) ? patterns : undefined;
+}
 
 /** Parses the settings on each call, so keep the result until the next reload. */
 export function frondSettings({ serverMetadata }: Pick<Options, "serverMetadata">): FrondSettings {

@@ -114,6 +114,7 @@ export {
   decodeUtf8,
   detached,
   goQuote,
+  hashText,
   isText,
   type Latin1,
   latin1,
@@ -158,6 +159,8 @@ export {
 } from "./subject/transform.ts";
 export { accountHash, withAccountHashes, type HashedAccounts } from "./subject/account-hash.ts";
 export type { EvictableCache, CacheBudget, CacheShare } from "./subject/cache-budget.ts";
+export { busiestSubjects, shapeOf } from "./subject/shapes.ts";
+export { mustRemoveReply } from "./routing/replies/own-replies.ts";
 export { SubjectTree } from "./subject/subject-tree.ts";
 export { nodeBytes, Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";

@@ -38,7 +38,7 @@ export class JetStream extends ServerContext implements ApiServer {
     return this.#accounts;
   }
 
-  /** Enables an account and recovers its streams, or changes the limits of an enabled one. */
+  /** Enables an account and recovers its streams, or applies the limits and options to an enabled one. */
   enableAccount(bus: Bus, limits: TieredLimits): JetStreamAccount {
     let account = this.#accounts.get(bus.accountName);
     if (account === undefined) {
@@ -47,6 +47,7 @@ export class JetStream extends ServerContext implements ApiServer {
       account.recover();
     } else {
       account.setLimits(limits);
+      for (const stream of account.streams.values()) stream.configureShares();
     }
     return account;
   }

@@ -22,6 +22,7 @@ import { type AccountBroker, type Holder, keyOf } from "./account-broker.ts";
 import type { Context } from "./host.ts";
 import { PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
 import { topicOfSubject } from "./messages/topic.ts";
+import { withOwnResponseTopic } from "./messages/responses.ts";
 import { type KeptWill, willMessage } from "./messages/wills.ts";
 import * as codes from "./packets/codes.ts";
 import {
@@ -466,7 +467,8 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
 
   /** Returns the error if the will is refused. */
   #keepWill({ publisher, wills }: AccountBroker, will: Will): PacketError | null {
-    this.#will = wills.keep(this.link, will, this.isV5);
+    const properties = withOwnResponseTopic(this.#host, this.link, will.properties);
+    this.#will = wills.keep(this.link, { ...will, properties }, this.isV5);
     if (this.#will === null) return new PacketError(REASON.quota, `Will message: ${NO_MEMORY}`);
     const message = willMessage(this.#host, this.#will);
     this.#host.frames.setSubject(will.subject);

@@ -5,7 +5,7 @@
 import type { FeatureSlot } from "../leaf/runtime/feature-slot.ts";
 import { resolve } from "node:path";
 import { encodePublicKey, encodeSeed } from "../auth/index.ts";
-import { type Options, type OptionsOrigin } from "../config/index.ts";
+import { frondSettings, type Options, type OptionsOrigin } from "../config/index.ts";
 import {
   type AcceptedUser,
   Engine,
@@ -477,7 +477,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   #engineOptions(): EngineOptions {
     const options = engineOptions(this.serverId, this.options, this.listeners.bound, this.origin);
     const xkey = this.authentication.curve.publicKey;
-    return this.gateways.amend(this.routes.amend({ ...options, xkey }));
+    const confinesLogins = frondSettings(this.options).confine.length > 0;
+    return this.gateways.amend(this.routes.amend({ ...options, xkey, confinesLogins }));
   }
 
   /** A registered route or gateway no longer counts towards `max_unauthenticated`. */

@@ -457,6 +457,7 @@ const OTHER_NOTICES = {
   "limit of the resolver": "a cache drops its oldest token, and a full resolver refuses new ones",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_roster_size: "the roster evicts offline devices of the login that has the most",
+  "frond.confine": "reply subjects that their login may not subscribe to are removed",
   server_line:
     "messages, interest and queue groups whose names do not fit into one line do not go to other servers",
 } as const;

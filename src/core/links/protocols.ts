@@ -6,6 +6,7 @@ import type { Link } from "../model/link/link.ts";
 import type { LinkPlace } from "../registry/link-origin.ts";
 import type { Protocol } from "../protocol/parser.ts";
 import { ClientProtocol } from "./client/client.ts";
+import { removeForeignReply } from "./confinement.ts";
 import { LeafAcceptor } from "./leaf/acceptor.ts";
 import { LeafProtocol } from "./leaf/leaf.ts";
 import { RouteProtocol } from "./route/route.ts";
@@ -35,10 +36,41 @@ export interface Protocols extends Readonly<Record<WireKind, LinkProtocol>> {
   readonly gateway: GatewayProtocol;
 }
 
+/** Only a server confines logins, so these two classes keep that code out of a browser. */
+class ServerClientProtocol extends ClientProtocol {
+  readonly #engine: LinksHost;
+
+  constructor(engine: LinksHost) {
+    super(engine);
+    this.#engine = engine;
+  }
+
+  override accept(link: Link): void {
+    const restore = removeForeignReply(this.#engine, link, this.message);
+    super.accept(link);
+    restore?.();
+  }
+}
+
+class ServerLeafProtocol extends LeafProtocol {
+  readonly #engine: LinksHost;
+
+  constructor(engine: LinksHost) {
+    super(engine, new LeafAcceptor(engine));
+    this.#engine = engine;
+  }
+
+  override accept(link: Link): void {
+    const restore = removeForeignReply(this.#engine, link, this.message);
+    super.accept(link);
+    restore?.();
+  }
+}
+
 export function protocolsOf(engine: LinksHost): Protocols {
   return {
-    client: new ClientProtocol(engine),
-    leaf: new LeafProtocol(engine, new LeafAcceptor(engine)),
+    client: new ServerClientProtocol(engine),
+    leaf: new ServerLeafProtocol(engine),
     route: new RouteProtocol(engine),
     gateway: new GatewayProtocol(engine),
   };

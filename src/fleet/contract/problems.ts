@@ -90,6 +90,11 @@ const LATER_DEVICE_REMEDIES = {
 };
 
 const LATER_HUB_REMEDIES = {
+  subject_flood:
+    'Give the sensor a fixed topic. Then run "frond spool purge --subject TOPIC" on the device, and "nats stream purge READINGS --subject SUBJECT"',
+  data_flood:
+    'Slow that program down, and run "nats stream purge READINGS --subject SUBJECT", or raise the stream\'s limit',
+  result_flood: 'Correct the device\'s program, and run "frond fleet prune --results AGE"',
   hub_refuses_writes:
     "Make room, raise the limit, or repair the hub's disk. Devices keep their readings meanwhile",
   hub_disk_low:
@@ -181,6 +186,9 @@ export const PROBLEM_MEANINGS: Readonly<Record<AnyCode, string>> = {
   hub_unclean_stop:
     "A Frond hub may have lost unsynced messages. The warning ends after 7 days or a restart",
   hub_expiry_delayed: "A Frond hub applies `frond.expiry_delay`",
+  subject_flood: "A device keeps adding subjects, which take the hub's memory",
+  data_flood: "A device holds over half of a nearly full stream",
+  result_flood: "A device has used up its share of `FLEET_RESULTS`",
   hub_certificate_expiring: "The certificate of a hub member expires within 30 days",
   hub_authority_expiring: "An authority in the hub's certificate chain expires within 30 days",
 };

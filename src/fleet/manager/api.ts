@@ -164,6 +164,7 @@ export interface StreamInfo {
     readonly first_seq: number;
     readonly first_ts?: string;
     readonly last_seq: number;
+    readonly num_subjects?: number;
     readonly subjects?: Readonly<Record<string, number>>;
   };
   readonly cluster?: {
@@ -263,10 +264,11 @@ export class JetStreamApi {
     return (await asked.catch(absentIf(CODES.streamNotFound)))?.purged ?? 0;
   }
 
-  /** The number of messages on each subject, for the first 100,000 subjects. */
-  async subjects(stream: string): Promise<[subject: string, count: number][]> {
+  /** The number of messages on each subject, for 100,000 subjects in sorted order. */
+  async subjects(stream: string, offset = 0): Promise<[subject: string, count: number][]> {
     const { state } = await this.call<StreamInfo>(`STREAM.INFO.${stream}`, {
       subjects_filter: ">",
+      offset,
     });
     return Object.entries(state.subjects ?? {});
   }

@@ -11,6 +11,21 @@ export interface HubHealth {
   readonly short_of_disk?: string;
   readonly unclean_stop?: string;
   readonly expiry_delayed?: boolean;
+  readonly confined?: readonly ConfinedDevice[];
+}
+
+/** A device whose messages a stream has refused or evicted within a day, because of `frond.confine`. */
+export interface ConfinedDevice {
+  readonly stream: string;
+  readonly name: string;
+  readonly resource: "subjects" | "space";
+  /** Its part of what the stream holds. */
+  readonly share: number;
+  readonly refused: number;
+  readonly evicted: number;
+  readonly subjects: readonly string[];
+  /** The number of such devices in this stream. The hub lists only the largest. */
+  readonly owners: number;
 }
 
 /** In seconds. The first readings of a fleet, or one backlog, say little about its rate. */

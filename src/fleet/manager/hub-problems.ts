@@ -14,10 +14,11 @@ import {
   SUPER_CLUSTER_KEY,
 } from "./hub-checks.ts";
 import { healthProblems } from "./hub-health.ts";
+import { floodProblems } from "./readings/floods.ts";
 import { scan } from "./scan.ts";
 import { accountUse, NEARLY_FULL, shareOf, streamShare } from "./storage-use.ts";
 import { nameIn } from "./subjects.ts";
-import { counted, someOf } from "./words.ts";
+import { counted, percent, someOf } from "./words.ts";
 
 const MAX_HOLDERS = 3;
 /** In a larger stream, the devices are ranked by their number of commands, or by the latest results. */
@@ -28,8 +29,6 @@ const OVERHEAD = 30;
 /** By stream. The holders are read again only when its size has changed by this share. */
 const knownHolders = new WeakMap<JetStreamApi, Map<string, { bytes: number; text: string }>>();
 const RECOUNT_SHARE = 0.02;
-
-const percent = (share: number): string => `${Math.floor(100 * share)} %`;
 
 /** Never rejects: a check is left out if the login may not make it, or the hub does not answer. */
 export async function hubProblems(
@@ -84,6 +83,7 @@ async function storageProblems(
   ]);
   const problems = [
     ...healthProblems(account?.frond),
+    ...(await floodProblems(api, commands.state.consumer_count, account?.frond?.confined)),
     ...consumerLimitProblems(api, account, commands.config),
   ];
   const add = async (code: Problem["code"], text: string, stream: StreamInfo): Promise<void> => {

@@ -8,6 +8,8 @@ export const commas = (count: number): string => count.toLocaleString("en");
 export const counted = (count: number, noun: string): string =>
   `${commas(count)} ${noun}${count === 1 ? "" : "s"}`;
 
+export const percent = (share: number): string => `${Math.floor(100 * share)} %`;
+
 /** For example "a, b, c, d, e and 12 more". */
 export function someOf(names: readonly string[]): string {
   const more = names.length > MAX_NAMED ? ` and ${commas(names.length - MAX_NAMED)} more` : "";

@@ -2,6 +2,7 @@
 import { friendlyBytes, type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
 import { MAX_SUBJECT_BYTES } from "../store/index.ts";
+import { confinedOwners } from "../stream/owners/report.ts";
 
 /** At its limit, a server accepts a message whenever another one has expired. */
 const FULL = 0.999;
@@ -14,8 +15,10 @@ const LOSS_REPORT_TIME: Millis = 7 * 86_400_000;
 export function healthOf(account: JetStreamAccount): JsonObject {
   const { options, host, server, streams } = account;
   const isRecent = host.now() - server.startedAt < LOSS_REPORT_TIME;
+  const confined = [...streams.values()].flatMap(confinedOwners);
   return {
     refuses_writes: refusalOf(account),
+    confined: confined.length > 0 ? confined : undefined,
     short_of_disk: shortageOf(account),
     unclean_stop: isRecent ? omitEmpty(options.possibleLoss()) : undefined,
     expiry_delayed: omitEmpty([...streams.values()].some(({ expiry }) => expiry.isDelayed)),

@@ -40,6 +40,8 @@ export interface JetStreamOptions {
   readonly ackV2: boolean;
   /** Feature flag `js_api_reply_v2`. */
   readonly replyV2: boolean;
+  /** Subjects whose `*` names the owner of a message. See `stream/owners`. */
+  readonly owners: readonly string[];
   readonly limits: ServerLimits;
   /** The server's `bounds` block. */
   readonly bounds: AdvancedLimits;
@@ -81,6 +83,7 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
   bounds: DEFAULT_ADVANCED_LIMITS,
   ackV2: false,
   replyV2: false,
+  owners: [],
   limits: {
     maxAckPending: 0,
     maxRequestBatch: 0,

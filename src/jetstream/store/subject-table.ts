@@ -7,7 +7,7 @@ import { PAGE_SIZE, TokenIndex } from "./token-index.ts";
 
 const INITIAL_CAPACITY = 8;
 /** The memory of a subject besides its text: the string's header and its row in the tables. */
-const SUBJECT_OVERHEAD = 64;
+export const SUBJECT_OVERHEAD = 64;
 /** With more patterns or candidates than this, comparing all subjects of a page is cheaper. */
 const MAX_LOOKUPS = PAGE_SIZE / 4;
 

@@ -4,9 +4,11 @@ import { StepMeter } from "../store/index.ts";
 import type { RemovalReason } from "./attachments.ts";
 import type { BulkRemovals } from "./bulk-removals.ts";
 import type { StreamContext } from "./context.ts";
+import type { Shares } from "./owners/shares.ts";
 
 export interface LimitedStream extends StreamContext {
   readonly removals: BulkRemovals;
+  readonly shares: Shares | null;
 }
 
 /** A publish removes this many messages itself, and leaves the others to a task. */
@@ -16,13 +18,16 @@ function exceeds(value: number, limit: number): boolean {
   return limit > 0 && value > limit;
 }
 
-/** HOT PATH. Removes the oldest message if the stream exceeds `max_msgs` or `max_bytes`. */
+/** HOT PATH. Takes one step of eviction if the stream exceeds `max_msgs` or `max_bytes`. */
 function removeExcess(stream: LimitedStream): boolean {
   const { store, config } = stream;
   // Such a stream refuses new messages instead, also after its limits were lowered.
   if (config.discard === "new") return false;
-  const isOver = exceeds(store.messages, config.max_msgs) || exceeds(store.bytes, config.max_bytes);
-  return isOver && stream.remove(store.firstSeq, "limits");
+  const isTooLarge = exceeds(store.bytes, config.max_bytes);
+  if (!isTooLarge && !exceeds(store.messages, config.max_msgs)) return false;
+  const limit = isTooLarge ? config.max_bytes : config.max_msgs;
+  if (stream.shares?.evict(isTooLarge ? "bytes" : "messages", limit) === true) return true;
+  return stream.remove(store.firstSeq, "limits");
 }
 
 /** HOT PATH. Removes the oldest messages until `max_msgs` and `max_bytes` hold. */

@@ -31,6 +31,8 @@ import { DirectGet } from "./direct-get.ts";
 import { Expiry } from "./expiry.ts";
 import { enforceAllLimits } from "./limits.ts";
 import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
+import { ownerPatterns } from "./owners/names.ts";
+import { Shares } from "./owners/shares.ts";
 import { Ingest } from "./publish/ingest.ts";
 import { Writer } from "./publish/writer.ts";
 import { type StateDetails, streamState } from "./state.ts";
@@ -88,6 +90,8 @@ export class Stream implements StreamContext {
   /** Consumers that are stored but cannot be served, with the reason. */
   readonly offlineConsumers = new Map<string, { readonly reason: string; destroy(): void }>();
   sourcing: StreamSourcing | null = null;
+  /** Null unless the messages have owners. */
+  shares: Shares | null = null;
   /** Whether the next new subject may not fit into the memory budget. */
   isLowOnSubjectMemory = false;
   isStarted = false;
@@ -163,6 +167,7 @@ export class Stream implements StreamContext {
   /** Applies the limits to what is stored, and subscribes. Consumers are attached by now. */
   *start(): Task {
     effort.steps += ASSET_EFFORT;
+    this.configureShares();
     yield* this.writer.start();
     if (this.#isStopped) return;
     this.removals.add(enforceAllLimits(this));
@@ -184,6 +189,7 @@ export class Stream implements StreamContext {
     this.#config = config;
     this.store.configure(settingsOf(config));
     this.writer.configure();
+    this.configureShares();
     this.removals.add(enforceAllLimits(this));
     if (config.retention === "interest" && previous.retention !== "interest") this.removeUnneeded();
     this.direct.configure();
@@ -194,6 +200,17 @@ export class Stream implements StreamContext {
     this.advise("modify");
     this.store.saveMeta(encodeStreamMeta({ config, created: this.created }));
     this.expiry.configure(() => this.removals.whenDone(() => this.store.whenCommitted(saved)));
+  }
+
+  /** Applies `options.owners` and the stream's limits to the owners of its messages. */
+  configureShares(): void {
+    const patterns = ownerPatterns(this);
+    if (patterns.join(" ") !== (this.shares?.patterns.join(" ") ?? "")) {
+      this.shares = patterns.length === 0 ? null : new Shares(this, patterns);
+      this.store.tally = this.shares?.ledger ?? null;
+      this.writer.dedupe.setOwners(this.shares?.names ?? null);
+    }
+    if (this.shares !== null) this.removals.add(this.shares.ledger.count());
   }
 
   /** Stops serving. A file stream stays on the disk. */
@@ -402,7 +419,7 @@ export class Stream implements StreamContext {
       yield;
     }
     this.#consumers = new ConsumerSet();
-    this.store.listener = null;
+    this.store.listener = this.store.tally = null;
     this.#reserve(this.#config, -1);
     this.countUsage();
   }

@@ -15,10 +15,13 @@ import {
   logViolation,
   type MemoryShare,
   type Millis,
+  mustRemoveReply,
   type UserIdentity,
 } from "../../core/index.ts";
 import type { Context } from "../host.ts";
+import { type Properties, PROPERTY } from "../packets/properties.ts";
 import { encodeValue, headerBlock, linesOf, withoutInternal } from "./headers.ts";
+import { responseSubjectOf } from "./topic.ts";
 
 const LIFETIME: Millis = 120_000;
 /** The memory for one account's open requests. Above it, the oldest are evicted. */
@@ -43,6 +46,19 @@ export const isResponseSubject = (subject: Latin1): boolean =>
 function mayAnswerOn({ leaf, publishFilter, permissions }: Link, subject: Latin1): boolean {
   const filter = leaf === null ? publishFilter : leaf.receiveFilter;
   return filter?.allows(subject) !== false || (permissions?.source.responses ?? null) !== null;
+}
+
+/** Removes a response topic that a confined login may not use. */
+export function withOwnResponseTopic(
+  { engine }: Context,
+  link: Link,
+  properties: Properties,
+): Properties {
+  const subject = engine.options.confinesLogins === true ? responseSubjectOf(properties) : "";
+  if (subject === "" || !mustRemoveReply(engine, link, subject)) return properties;
+  const texts = new Map(properties.texts);
+  texts.delete(PROPERTY.responseTopic);
+  return { ...properties, texts };
 }
 
 export class ResponseTopics {

@@ -16,6 +16,7 @@ import type { AccountBroker } from "../account-broker.ts";
 import { Range } from "../messages/frames.ts";
 import { agedLines, propertyLines } from "../messages/headers.ts";
 import { authorOf, type HeldMessage, heldSize, type Publication } from "../messages/publisher.ts";
+import { withOwnResponseTopic } from "../messages/responses.ts";
 import { responseSubjectOf, topicOfSubject } from "../messages/topic.ts";
 import {
   DUP,
@@ -157,7 +158,7 @@ export class Incoming {
     );
   }
 
-  #describe(qos: number, retain: boolean, properties: Properties): Publication {
+  #describe(qos: number, retain: boolean, given: Properties): Publication {
     const { link, isV5 } = this.#client;
     const session = this.#session;
     const message = publication;
@@ -167,7 +168,8 @@ export class Incoming {
     message.storeLines = qos > 0 && session.hasNoLocal ? `Nmqtt-From:${session.key}\r\n` : "";
     message.lines = isV5 && retain ? "Nmqtt-Retain:1\r\n" : "";
     message.reply = "";
-    if (properties === NO_PROPERTIES) return message;
+    if (given === NO_PROPERTIES) return message;
+    const properties = withOwnResponseTopic(this.#account.context, link, given);
     const { engine } = this.#account.context;
     message.lines += propertyLines(properties, engine.world.date(engine.now));
     const subject = responseSubjectOf(properties);

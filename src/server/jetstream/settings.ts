@@ -28,7 +28,7 @@ export function jetStreamOptions(
 ): JetStreamOptions {
   const { limits } = jetstream;
   const usual = DEFAULT_OPTIONS.limits;
-  const { sync, expiryDelay } = frondSettings({ serverMetadata });
+  const { sync, expiryDelay, confine } = frondSettings({ serverMetadata });
   const { deriveMaxStorage, diskSpace } = capacity.disk ?? DEFAULT_OPTIONS;
   return {
     serverName,
@@ -43,6 +43,7 @@ export function jetStreamOptions(
     possibleLoss,
     syncsFirst: sync === "always",
     expiryDelay,
+    owners: confine,
     memoryGuards: {
       memory: isSet(jetstream.maxMemoryStore) ? undefined : capacity.guards.memory,
       file: isSet(jetstream.maxFileStore) ? undefined : capacity.guards.file,

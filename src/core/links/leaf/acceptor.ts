@@ -19,6 +19,7 @@ import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import { API_LEVEL, infoLine, rulesJson } from "../../protocol/info.ts";
 import { hashedEntries } from "../../subject/account-hash.ts";
 import { readFields } from "../peer-fields.ts";
+import { replacedBy } from "../confinement.ts";
 import { makeNonce } from "../nonce.ts";
 import { needsCompression, S2_MODES, selectCompression } from "./compression.ts";
 import type { Task } from "../../contract/task.ts";
@@ -223,7 +224,7 @@ export class LeafAcceptor {
       fields.string("cluster"),
       fields.string("remote_account"),
     );
-    const replaced = account.leavesByName.get(nameKey) ?? [];
+    const replaced = replacedBy(engine, link, account.leavesByName.get(nameKey) ?? []);
     if (!this.#hasRoom(link, account, replaced.length)) return;
     const version = engine.options.leaf.minVersion;
     if (version !== "" && !atLeast(fields.string("version"), version)) {

@@ -52,6 +52,12 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   return [...new Map([...old, ...servers].map((sub) => [sub.link, sub])).values()];
 }
 
+/** Whether the link has announced the block that this reply of a service import belongs to. */
+export function hasAnnouncedBlock({ subs }: Link, reply: Latin1): boolean {
+  const block = BLOCK.exec(reply)?.[1];
+  return block !== undefined && subs?.has(`${block}>` as Latin1) === true;
+}
+
 /** The subscriptions of servers that forward prefixed replies to a gateway. */
 export function gatewaysOf(link: Link): readonly Subscription[] {
   return interestOf(link, GATEWAY_REPLIES);

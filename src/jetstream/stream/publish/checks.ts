@@ -8,6 +8,7 @@ import { OUT_OF_MEMORY } from "../../base/memory.ts";
 import type { StorageUsage } from "../../base/usage.ts";
 import { MAX_SUBJECT_BYTES, MessageView } from "../../store/index.ts";
 import type { StreamContext } from "../context.ts";
+import type { Shares } from "../owners/shares.ts";
 import { checkScheduleHeaders } from "../schedule/check.ts";
 import { applyIncrement, isInteger } from "./counter.ts";
 import type { Dedupe } from "./dedupe.ts";
@@ -16,6 +17,7 @@ import { NO_HEADERS, parseTtl, type Publication, readHeaders, TTL_INVALID } from
 export interface CheckedStream extends StreamContext {
   readonly accountUsage: StorageUsage;
   readonly serverUsage: StorageUsage;
+  readonly shares: Shares | null;
   readonly isLowOnSubjectMemory: boolean;
   readonly writer: { readonly dedupe: Dedupe };
 }
@@ -76,6 +78,7 @@ const BATCH_CHECKS: readonly Check[] = [
   checkSchedule,
   checkRollup,
   checkBatchFits,
+  checkShare,
   checkSubjectMemory,
   checkExpectedMsgId,
 ];
@@ -148,6 +151,11 @@ export function checkAccountLimit(stream: CheckedStream, size: number): ApiError
     return null;
   stream.warnRarely(`JetStream ${storage} resource limits exceeded for account: "${name}"`);
   return apiError("accountResourcesExceeded");
+}
+
+/** HOT PATH. */
+export function checkShare({ shares }: CheckedStream, pub: Publication): ApiError | null {
+  return shares === null ? null : shares.check(pub);
 }
 
 /** HOT PATH. A file stream keeps its subjects in memory too. A known subject needs no more, but a TTL does. */
@@ -329,7 +337,7 @@ function checkDuplicate(
 ): ApiError | null {
   const { msgId } = pub.headers;
   if (msgId === "") return null;
-  pub.duplicateOf = writer.dedupe.find(msgId);
+  pub.duplicateOf = writer.dedupe.find(msgId, pub.view);
   return pub.duplicateOf > 0 || (staged.count > 0 && staged.ids.has(msgId)) ? DUPLICATE : null;
 }
 

@@ -5,10 +5,14 @@ import type { Timer } from "../../base/host.ts";
 import { SLICE_EFFORT, type Work } from "../../base/worker.ts";
 import { findFirst, loadMessage, MessageView, withBlockingReads } from "../../store/index.ts";
 import type { StreamContext } from "../context.ts";
+import { OwnerWindows } from "../owners/id-windows.ts";
+import type { OwnerNames } from "../owners/names.ts";
 import { IdWindow } from "./id-window.ts";
 import { readHeaders } from "./publication.ts";
 
 const SWEEP_INTERVAL: Millis = 1000;
+/** A sweep visits each owner, so it runs only this often within the duplicate window. */
+const OWNER_SWEEPS = 16;
 /** Ids are charged in units of this size, and a stream may always keep one unit. */
 const UNIT_BYTES = 16 * 1024;
 const BYTES_PER_STEP = 128 * 1024;
@@ -16,7 +20,9 @@ const BYTES_PER_STEP = 128 * 1024;
 export class Dedupe {
   readonly #stream: StreamContext;
   readonly #timer: Timer;
-  readonly #window: IdWindow;
+  #window: IdWindow;
+  /** Replaces `#window` if the messages have owners. */
+  #owned: OwnerWindows | null = null;
   #chargedBytes = 0;
   /** Null until it is read from the store. */
   #lastId: Latin1 | null = null;
@@ -62,22 +68,32 @@ export class Dedupe {
     return withBlockingReads(this.#read());
   }
 
-  /** The sequence of the message with this id in the window, or 0. */
-  find(id: Latin1): number {
-    const window = this.#window;
-    return window.find(id) && this.#timeLeft(window) > 0 ? window.seq : 0;
+  /** Changes who owns the messages. The ids are read from the store again, as after a restart. */
+  setOwners(names: OwnerNames | null): void {
+    const stream = this.#stream;
+    this.stop();
+    this.#window = new IdWindow(() => stream.host.random());
+    this.#owned = names && new OwnerWindows(stream, names);
+    if (stream.store.messages > 0) this.#unread = 0;
+  }
+
+  /** The sequence of the message in the window that has this id and the view's owner, or 0. */
+  find(id: Latin1, view: MessageView): number {
+    const window = this.#owned === null ? this.#window : this.#owned.windowOf(view);
+    return window?.find(id) === true && this.#timeLeft(window) > 0 ? window.seq : 0;
   }
 
   /** HOT PATH. Called for every message that gets a sequence; `id` is empty if it has none. */
-  add(id: Latin1, seq: number, time: number): void {
+  add(id: Latin1, view: MessageView): void {
     this.#lastId = id;
-    if (id !== "" && this.#unread === Infinity) this.#remember(id, seq, time);
+    if (id !== "" && this.#unread === Infinity) this.#remember(id, view);
   }
 
   /** Evicts the ids that have left the window. */
   sweep(): void {
     const window = this.#window;
     const until = effort.steps + SLICE_EFFORT;
+    if (this.#owned !== null) return this.#sweepOwners(this.#owned, until);
     while (window.findOldest() && this.#timeLeft(window) <= 0 && effort.steps < until)
       window.evictOldest();
     this.#setCharge(window.bytes);
@@ -90,15 +106,24 @@ export class Dedupe {
     this.#timer.clear();
     this.#unread = Infinity;
     this.#setCharge(0);
+    this.#owned?.close();
+    this.#owned = null;
+  }
+
+  #sweepOwners(owned: OwnerWindows, until: number): void {
+    const isDone = owned.sweep((window) => this.#timeLeft(window) <= 0, until);
+    const interval = this.#stream.config.duplicate_window / NANOS_PER_MILLI / OWNER_SWEEPS;
+    if (!owned.isEmpty) this.#timer.set(isDone ? Math.max(interval, SWEEP_INTERVAL) : 0);
   }
 
   /** Without room in the memory budget, the oldest ids are evicted before their time. */
-  #remember(id: Latin1, seq: number, time: number): void {
+  #remember(id: Latin1, view: MessageView): void {
     const { config, memory, isStopped } = this.#stream;
     const window = this.#window;
     if (config.duplicate_window <= 0 || isStopped) return;
-    window.add(id, seq, time);
     if (!this.#timer.isSet) this.#timer.set(SWEEP_INTERVAL);
+    if (this.#owned !== null) return this.#owned.add(id, view);
+    window.add(id, view.seq, view.time);
     if (window.bytes < this.#chargedBytes + UNIT_BYTES) return;
     if (!memory.messageIds.admits(UNIT_BYTES)) {
       const kept = Math.max(window.bytes - 2 * UNIT_BYTES, UNIT_BYTES);
@@ -129,6 +154,8 @@ export class Dedupe {
     for (let seq = this.#nextUnread(); seq !== Infinity; seq = this.#nextUnread()) {
       if (seq === 0) yield;
       else this.#pass(seq, yield* loadMessage(store, seq, view), view);
+      // `setOwners` has discarded the ids that were read so far.
+      if (this.#unread === 0) return yield* this.#read();
     }
   }
 
@@ -137,7 +164,9 @@ export class Dedupe {
       yield* this.#read();
     } finally {
       this.#unread = Infinity;
-      for (const resume of this.#waiting?.splice(0) ?? []) resume();
+      const waiting = this.#waiting ?? [];
+      this.#waiting = null;
+      for (const resume of waiting) resume();
     }
   }
 
@@ -160,10 +189,10 @@ export class Dedupe {
   }
 
   #pass(seq: number, isLoaded: boolean, view: MessageView): void {
-    if (seq < this.#unread) return;
+    if (seq < this.#unread || this.#unread === 0) return;
     this.#unread = seq + 1;
     const msgId = isLoaded ? readHeaders(view).msgId : "";
-    if (msgId !== "") this.#remember(msgId, view.seq, view.time);
+    if (msgId !== "") this.#remember(msgId, view);
   }
 
   /** How long the id of a message stays in the window. */

@@ -15,10 +15,16 @@ const MAX_PLAIN_LENGTH = 256;
 /** An estimate for an id besides its text: the string's header, a table slot and three list slots. */
 const ID_OVERHEAD = 96;
 /** Growing one table or list of millions of ids would block the thread, so both are split. */
-const TABLE_BITS = 6;
-const CHUNK_LENGTH = 4096;
+const LARGE_WINDOW: Layout = { tableBits: 6, chunkBits: 12 };
+/** For a stream that has thousands of windows, most of them with few ids. */
+export const SMALL_WINDOW: Layout = { tableBits: 2, chunkBits: 7 };
 /** Positions wrap around, so that they stay small integers. */
 const POSITION_MASK = 2 ** 30 - 1;
+
+interface Layout {
+  readonly tableBits: number;
+  readonly chunkBits: number;
+}
 
 interface Chunk {
   readonly keys: string[];
@@ -47,6 +53,9 @@ function hashOf(hashKey: HashKey, text: string): number {
   return hash ^ (hash >>> 15);
 }
 
+export const newHashKey = (random: () => number): HashKey =>
+  Int32Array.from({ length: 256 }, () => random() * 2 ** 32);
+
 export class IdWindow {
   size = 0;
   bytes = 0;
@@ -54,9 +63,11 @@ export class IdWindow {
   seq = 0;
   time = 0;
   readonly #positions: (PositionTable | undefined)[] = [];
-  readonly #random: () => number;
-  /** Made on first use, because many streams get no ids. */
-  #hashKey: HashKey | null = null;
+  readonly #tableShift: number;
+  readonly #chunkBits: number;
+  readonly #chunkMask: number;
+  /** A source of random numbers becomes a key on first use, because many streams get no ids. */
+  #hashKey: HashKey | (() => number);
   /** The last key that was hashed. */
   #key: string | null = null;
   #hash = 0;
@@ -65,8 +76,11 @@ export class IdWindow {
   #base = 0;
   #head = 0;
 
-  constructor(random: () => number) {
-    this.#random = random;
+  constructor(hashKey: HashKey | (() => number), { tableBits, chunkBits }: Layout = LARGE_WINDOW) {
+    this.#hashKey = hashKey;
+    this.#tableShift = 32 - tableBits;
+    this.#chunkBits = chunkBits;
+    this.#chunkMask = (1 << chunkBits) - 1;
   }
 
   find(id: Latin1): boolean {
@@ -82,7 +96,7 @@ export class IdWindow {
     const key = keyOf(id);
     if (this.#indexOf(key) >= 0) this.#table.removeFound();
     const index = this.#head + this.size++;
-    const chunk = (this.#chunks[Math.floor(index / CHUNK_LENGTH)] ??= {
+    const chunk = (this.#chunks[index >> this.#chunkBits] ??= {
       keys: [],
       seqs: [],
       times: [],
@@ -104,34 +118,34 @@ export class IdWindow {
     this.bytes -= ID_OVERHEAD + key.length;
     effort.steps += 4;
     if (--this.size === 0) this.#positions.length = 0;
-    else if (this.#head < CHUNK_LENGTH) return;
+    else if (this.#head <= this.#chunkMask) return;
     this.#chunks.shift();
-    this.#base = (this.#base + CHUNK_LENGTH) & POSITION_MASK;
+    this.#base = (this.#base + this.#chunkMask + 1) & POSITION_MASK;
     this.#head = 0;
   }
 
   /** The table of the last key. */
   get #table(): PositionTable {
-    return (this.#positions[this.#hash >>> (32 - TABLE_BITS)] ??= new PositionTable());
+    return (this.#positions[this.#hash >>> this.#tableShift] ??= new PositionTable());
   }
 
   /** The index of a key in the chunks, or -1. */
   #indexOf(key: string): number {
-    this.#hashKey ??= Int32Array.from({ length: 256 }, () => this.#random() * 2 ** 32);
+    if (typeof this.#hashKey === "function") this.#hashKey = newHashKey(this.#hashKey);
     if (key !== this.#key) this.#hash = hashOf(this.#hashKey, (this.#key = key));
     const table = this.#table;
     for (let position = table.first(this.#hash); position >= 0; position = table.next(this.#hash)) {
       const index = (position - this.#base) & POSITION_MASK;
-      const { keys } = this.#chunks[Math.floor(index / CHUNK_LENGTH)] as Chunk;
-      if (keys[index % CHUNK_LENGTH] === key) return index;
+      const { keys } = this.#chunks[index >> this.#chunkBits] as Chunk;
+      if (keys[index & this.#chunkMask] === key) return index;
     }
     return -1;
   }
 
   #read(index: number): true {
-    const { seqs, times } = this.#chunks[Math.floor(index / CHUNK_LENGTH)] as Chunk;
-    this.seq = seqs[index % CHUNK_LENGTH] as number;
-    this.time = times[index % CHUNK_LENGTH] as number;
+    const { seqs, times } = this.#chunks[index >> this.#chunkBits] as Chunk;
+    this.seq = seqs[index & this.#chunkMask] as number;
+    this.time = times[index & this.#chunkMask] as number;
     return true;
   }
 }

@@ -19,6 +19,7 @@ import {
   checkAccountLimit,
   type CheckedStream,
   checkServerLimit,
+  checkShare,
   checkSingle,
   checkSubjectMemory,
   DUPLICATE,
@@ -117,7 +118,10 @@ export class Writer {
   write(pub: Publication): ApiError | null {
     const stream = this.#stream;
     const error =
-      checkSingle(stream, pub) ?? checkServerLimit(stream, pub) ?? checkSubjectMemory(stream, pub);
+      checkSingle(stream, pub) ??
+      checkServerLimit(stream, pub) ??
+      checkShare(stream, pub) ??
+      checkSubjectMemory(stream, pub);
     if (error !== null) return error;
     if (this.#skipWithoutInterest(pub)) return null;
     return checkAccountLimit(stream, pub.sizeIn(stream.store)) ?? this.#store(pub, true);
@@ -142,7 +146,7 @@ export class Writer {
     view.seq = stream.store.lastSeq + 1;
     if (pub.origin !== "mirror") this.#stamp(view);
     stream.store.skipTo(view.seq, view);
-    this.dedupe.add(pub.headers.msgId, view.seq, view.time);
+    this.dedupe.add(pub.headers.msgId, view);
     this.#rollUp(pub);
     return true;
   }
@@ -163,7 +167,7 @@ export class Writer {
     const seq = store.store(view);
     if (seq === 0) return apiError("streamStoreFailed", store.failure?.message ?? "store closed");
     view.seq = seq;
-    this.dedupe.add(pub.headers.msgId, seq, view.time);
+    this.dedupe.add(pub.headers.msgId, view);
     stream.expiry.stored(seq, view.time, ttl);
     stream.stored(seq);
     if (replaced !== 0) stream.remove(replaced, "limits");

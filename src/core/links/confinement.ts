@@ -1,0 +1,42 @@
+/** The rules of `confinesLogins` for the links that a server accepts. A browser does not load them. */
+import { quoteText } from "../bytes/ascii.ts";
+import type { Link } from "../model/link/link.ts";
+import type { Message } from "../model/message.ts";
+import { hasForeignReply } from "../routing/replies/own-replies.ts";
+import type { LinksHost } from "./host.ts";
+
+/** Unlike the identity, a JWT's name stays the same when a device gets a new key. */
+const loginName = ({ user }: Link): string => user?.nameTag || (user?.identity ?? "");
+
+/**
+ * The links with the same `server_name` that a new leaf link replaces. It stays beside those of other
+ * logins: a refusal would lock the rightful device out whenever the copy has connected first.
+ */
+export function replacedBy(engine: LinksHost, link: Link, named: readonly Link[]): readonly Link[] {
+  if (engine.options.confinesLogins !== true) return named;
+  const name = loginName(link);
+  const other = named.find((one) => loginName(one) !== name);
+  if (other === undefined) return named;
+  const logins = `The logins ${quoteText(name)} and ${quoteText(loginName(other))}`;
+  const text = `${logins} both use the server_name ${quoteText(other.name)}`;
+  engine.log("warn", link, `${text}. Give each server its own server_name`);
+  return named.filter((one) => loginName(one) === name);
+}
+
+/** HOT PATH. Removes a foreign reply subject. Returns null, or a function that puts it back. */
+export function removeForeignReply(engine: LinksHost, link: Link, m: Message): (() => void) | null {
+  if (m.replyEnd === 0 || engine.options.confinesLogins !== true) return null;
+  return hasForeignReply(engine, link, m) ? removeReply(m) : null;
+}
+
+/** The parser reuses the frame for an identical control line, which must be counted too. */
+function removeReply(m: Message): () => void {
+  const [start, end] = [m.replyStart - m.subjectStart, m.replyEnd - m.subjectStart];
+  m.replyStart = m.replyEnd = 0;
+  // Receivers now get a line that is built from the tokens, and no run can copy the original.
+  m.restStart = -1;
+  return () => {
+    m.replyStart = m.subjectStart + start;
+    m.replyEnd = m.subjectStart + end;
+  };
+}

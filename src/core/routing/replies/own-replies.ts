@@ -1,0 +1,49 @@
+/**
+ * With `confinesLogins`, a login may name only reply subjects to which it may subscribe. A stream or
+ * a service answers with its own permissions, so any other reply subject would let the login publish there.
+ */
+import { goQuote, isText, type Latin1 } from "../../bytes/ascii.ts";
+import type { Link } from "../../model/link/link.ts";
+import { parseRule, type SubjectFilter } from "../../model/link/permissions.ts";
+import { type Message, replyOf } from "../../model/message.ts";
+import type { OutputHost } from "../../runtime/host.ts";
+import { logViolation } from "../../runtime/log/violations.ts";
+import { collide } from "../../subject/subject.ts";
+import { hasAnnouncedBlock } from "./reply-prefixes.ts";
+
+const INBOX_RULE = /^_INBOX[^*>]*\.>$/;
+const inboxes = new WeakMap<SubjectFilter, Latin1 | null>();
+
+/** A prefix below which the filter allows every subject, or null. Most replies need no other check. */
+function inboxOf({ rules, hasAllow }: SubjectFilter): Latin1 | null {
+  const allowed = (hasAllow ? (rules.allow ?? []) : ["_INBOX.>"]).map(parseRule);
+  const inbox = allowed.find(({ subject, queue }) => queue === "" && INBOX_RULE.test(subject));
+  if (inbox === undefined) return null;
+  const isDenied = rules.deny.some((entry) => collide(parseRule(entry).subject, inbox.subject));
+  return isDenied ? null : (inbox.subject.slice(0, -1) as Latin1);
+}
+
+/** HOT PATH. `mustRemoveReply` for a message that has a reply subject. */
+export function hasForeignReply(engine: OutputHost, link: Link, m: Message): boolean {
+  const filter = link.permissions?.subscribe;
+  if (filter === undefined) return false;
+  let inbox = inboxes.get(filter);
+  if (inbox === undefined) inboxes.set(filter, (inbox = inboxOf(filter)));
+  if (inbox !== null) {
+    const end = m.replyStart + inbox.length;
+    if (end < m.replyEnd && isText(inbox, m.bytes, m.replyStart, end)) return false;
+  }
+  return mustRemoveReply(engine, link, replyOf(m));
+}
+
+/** If this returns true, it has also counted and logged the removal. */
+export function mustRemoveReply(engine: OutputHost, link: Link, reply: Latin1): boolean {
+  if (engine.options.confinesLogins !== true || link.leaf?.solicited === true) return false;
+  if (link.permissions?.subscribe.allows(reply) !== false) return false;
+  // The answer to a leaf node's service import crosses its link without a permission.
+  if (link.leaf !== null && hasAnnouncedBlock(link, reply)) return false;
+  engine.limits.report("frond.confine", link.account.name);
+  const text = `Removed the reply subject ${goQuote(reply)}, because the login may not subscribe to it`;
+  logViolation(engine, link, text);
+  return true;
+}
