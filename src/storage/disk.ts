@@ -25,6 +25,12 @@ export class StorageError extends Error {
 export const isUnreadable = (error: unknown): error is StorageError =>
   error instanceof StorageError && error.code === "unreadable";
 
+/** Returns `result` if the error comes from the disk, and throws it otherwise. */
+export function onDiskFailure<T>(error: unknown, result: T): T {
+  if (error instanceof StorageError) return result;
+  throw error;
+}
+
 /** Receives the outcome of an operation: null on success. */
 export type Completion = (error: StorageError | null) => void;
 export type ReadCompletion = (error: StorageError | null, count: number) => void;
@@ -51,8 +57,11 @@ export interface Disk {
   /** Whether `read` is likely to wait for the device, so that `readInBackground` should be used. */
   mayBlockOnRead(): boolean;
   readInBackground(path: string, position: number, into: Uint8Array, done: ReadCompletion): void;
-  /** Creates the file and its folders if needed. `bytes` is borrowed until `done` runs. */
-  write(path: string, position: number, bytes: Uint8Array, done: Completion): void;
+  /**
+   * Creates the file and its folders if needed. `bytes` is borrowed until `done` runs. With `mayBlock`,
+   * the caller prefers waiting to a later completion.
+   */
+  write(path: string, position: number, bytes: Uint8Array, done: Completion, mayBlock?: boolean): void;
   /** Until the file is synced, a power failure can bring the removed bytes back. */
   truncate(path: string, size: number): void;
   /** Makes the completed writes to a file durable. */

@@ -2,6 +2,7 @@
 export { ByteReader, ByteWriter, Copier, MalformedError, textOf, viewOf } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
 export {
+  onDiskFailure,
   StorageError,
   type Completion,
   type Disk,
@@ -22,3 +23,7 @@ export { RecordView } from "./read/segment-reader.ts";
 export { OWNER_COLUMN } from "./segment.ts";
 export { pause, readFile, readHint, replaceFile, runSteps, type Steps } from "./steps.ts";
 export { SimulatedDisk } from "./memory/simulated-disk.ts";
+export type { ScannedFrame } from "./read/segment-scan.ts";
+export { SavedIndex } from "./tables/saved-index.ts";
+export { TableCache } from "./tables/table-cache.ts";
+export type { RowFiller, TableOwner } from "./tables/table-owner.ts";

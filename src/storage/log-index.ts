@@ -1,5 +1,5 @@
 /** HOT PATH. The segments of a log in order, and a cursor over their live records. */
-import { LENGTH, REMOVED, Segment } from "./segment.ts";
+import { LENGTH, Segment } from "./segment.ts";
 
 export class LogIndex {
   readonly segments: Segment[] = [];
@@ -29,18 +29,26 @@ export class LogIndex {
   }
 
   moveTo(segment: Segment, row: number): void {
+    const { paged } = segment;
+    this.table = paged === null ? segment.table : paged.cellsOf(row);
+    this.at = (paged === null ? row : row & paged.rowMask) * segment.stride;
     this.segment = segment;
     this.row = row;
-    this.table = segment.table;
-    this.at = row * segment.stride;
   }
 
-  /** Whether a record exists. It loads no table, because an unloaded segment has no gaps. */
+  /** Whether a record exists. It loads nothing if the segment's sequences are consecutive. */
   has(seq: number): boolean {
     const segment = this.segments[this.#position(seq)];
     if (segment === undefined || segment.live === 0) return false;
-    if (segment.isLoaded) return this.seek(seq);
-    return seq >= segment.base && seq < segment.base + segment.count;
+    const row = segment.rowFrom(seq);
+    return row < segment.count && segment.seqOf(row) === seq && segment.isLive(row);
+  }
+
+  /** Sets an owner's cell, and may move the cursor. A fault of the disk can bring back an earlier value or 0. */
+  setHint(seq: number, column: number, value: number): void {
+    const paged = this.segments[this.#position(seq)]?.paged;
+    if (paged) paged.patch(seq, column, value);
+    else if (this.seek(seq)) this.table[this.at + column] = value;
   }
 
   /** Moves the cursor to a record. False if it does not exist. */
@@ -50,7 +58,7 @@ export class LogIndex {
     if (!segment.isLoaded) this.#reload(segment);
     const row = segment.rowFrom(seq);
     if (row === segment.count || segment.seqOf(row) !== seq) return false;
-    if (segment.lengthOf(row) === REMOVED) return false;
+    if (!segment.isLive(row)) return false;
     this.moveTo(segment, row);
     return true;
   }
@@ -62,7 +70,7 @@ export class LogIndex {
       if (segment.live === 0) continue;
       if (!segment.isLoaded) this.#reload(segment);
       let row = Math.max(segment.firstLive, segment.rowFrom(from));
-      while (row < segment.count && segment.lengthOf(row) === REMOVED) row++;
+      while (row < segment.count && !segment.isLive(row)) row++;
       if (row === segment.count) continue;
       this.moveTo(segment, row);
       return segment.seqOf(row);
@@ -77,7 +85,7 @@ export class LogIndex {
       if (segment.live === 0) continue;
       if (!segment.isLoaded) this.#reload(segment);
       let row = segment.rowFrom(from + 1) - 1;
-      while (row >= segment.firstLive && segment.lengthOf(row) === REMOVED) row--;
+      while (row >= segment.firstLive && !segment.isLive(row)) row--;
       if (row < segment.firstLive) continue;
       this.moveTo(segment, row);
       return segment.seqOf(row);
@@ -93,7 +101,7 @@ export class LogIndex {
       const start = segment.rowFrom(from);
       if (start <= segment.firstLive) total += segment.live;
       else if (segment.live === segment.count - segment.firstLive) total += segment.count - start;
-      else for (let r = start; r < segment.count; r++) if (segment.lengthOf(r) >= 0) total++;
+      else for (let r = start; r < segment.count; r++) if (segment.isLive(r)) total++;
     }
     return total;
   }
@@ -115,8 +123,8 @@ export class LogIndex {
       const isWhole = start === segment.firstLive && end === segment.count;
       if (!isWhole && !segment.isLoaded) this.#reload(segment);
       const before = segment.live;
-      if (isWhole && (start === 0 || !segment.isLoaded)) segment.removeAll();
-      else for (let r = start; r < end; r++) if (segment.lengthOf(r) >= 0) segment.remove(r);
+      if (isWhole && (start === 0 || segment.table.length === 0)) segment.removeAll();
+      else for (let r = start; r < end; r++) if (segment.isLive(r)) segment.remove(r);
       this.count -= before - segment.live;
       if (segment.live < before) changed?.(segment);
     }
@@ -129,7 +137,7 @@ export class LogIndex {
       if (segment.live === segment.count) continue;
       if (segment.base > to) break;
       for (let row = segment.rowFrom(from), end = segment.rowFrom(to + 1); row < end; row++) {
-        if (segment.live === 0 || segment.lengthOf(row) === REMOVED) visit(segment.seqOf(row));
+        if (!segment.isLive(row)) visit(segment.seqOf(row));
       }
     }
   }

@@ -1,17 +1,19 @@
 /** A log's options, and the state that its recovery, appends and compaction share. */
 import { effort, type Millis, type S2Workspace } from "../core/index.ts";
-import type { Disk, StorageHost } from "./disk.ts";
+import { type Completion, type Disk, onDiskFailure, type StorageError, type StorageHost } from "./disk.ts";
 import { LogIndex } from "./log-index.ts";
 import type { Cipher, Codec } from "./pack.ts";
+import type { RecordView } from "./read/segment-reader.ts";
 import type { ScannedFrame } from "./read/segment-scan.ts";
 import { OWNER_COLUMN, Segment } from "./segment.ts";
+import type { Steps } from "./steps.ts";
 import { packTable, unpackTable } from "./table-packing.ts";
 
 const DEFAULT_SEGMENT_BYTES = 8 * 1024 * 1024;
 /** Only whole files can be freed on a full disk, so a log's records are spread over several. */
 const SEGMENTS_PER_LOG = 8;
 const MIN_LIVE_BYTES = 1024 * 1024;
-const MAX_LISTED_LOSSES = 10_000;
+export const MAX_LISTED_LOSSES = 10_000;
 
 export interface LogOptions {
   readonly disk: Disk;
@@ -30,6 +32,8 @@ export interface LogOptions {
   readonly segmentBytes?: number;
   /** Without an owner, the log packs the index of all segments that are not in use. */
   readonly owner?: LogOwner;
+  /** Without a keeper, the whole index is in memory, and each start scans the log. */
+  readonly keeper?: (state: LogState, log: KeptLog) => IndexKeeper;
   /**
    * The log stays in use while writes fail, and its sequences may be assigned again after a crash.
    * It then drops its unused segments, written or not, and it retries a failed fsync.
@@ -49,10 +53,40 @@ export interface LogOwner {
   damaged(seq: number): void;
   /** The last sequence was skipped, or its segment is about to be closed and may be deleted. */
   noteLastRecord(): void;
-  /** The owner's state for the checkpoint. */
-  saveState(): Uint8Array;
-  /** Called instead of `recovered` if the log is opened from its checkpoint. */
-  restoreState(state: Uint8Array): void;
+}
+
+/** What a keeper needs from its log. */
+export interface KeptLog {
+  readonly failure: StorageError | null;
+  sync(done: Completion): void;
+  read(seq: number, into: RecordView): boolean;
+}
+
+/** Lets recovery skip segments. */
+export interface Shortcut {
+  /** The next segment with its index, or null if it must be scanned. */
+  adopt(name: string): Segment | null;
+  scanned(segment: Segment): void;
+  /** Called after the last segment. False if it has raised the last sequence. */
+  complete(): boolean;
+}
+
+/** Keeps a log's index in files. */
+export interface IndexKeeper {
+  /** Takes the names of all files in the folder, and those of the segments in order. */
+  open(files: readonly string[], names: readonly string[]): Shortcut;
+  /** Whether an earlier run is known to have synced the segment. */
+  isSynced(segment: Segment): boolean;
+  /** Whether a saved table belongs to a file of this name and size. */
+  describes(segment: Segment): boolean;
+  /** The log has changed. Returns an array of rows that has become free. */
+  maintain(): Int32Array | null;
+  /** Makes the next start scan all segments. */
+  invalidate(): void;
+  /** The log is synced, and does not change any more. */
+  close(): Steps;
+  /** Calls back once no write is in flight. */
+  stop(done: () => void): void;
 }
 
 export class LogState {
@@ -61,11 +95,12 @@ export class LogState {
   readonly host: StorageHost;
   readonly codec: Codec;
   readonly segmentBytes: number;
-  readonly index = new LogIndex((segment) => this.#reload(segment));
+  readonly index = new LogIndex((segment) => this.reload(segment));
   /** An empty value stands for a deleted note. */
   readonly notes = new Map<string, string>();
   readonly lost = { seqs: [] as number[], count: 0, bytes: 0 };
   lastSeq = 0;
+  keeper: IndexKeeper | undefined;
 
   constructor(options: LogOptions) {
     this.options = options;
@@ -75,9 +110,15 @@ export class LogState {
     this.segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
   }
 
+  /** While the disk fails, it may be too low. */
   get firstSeq(): number {
     const segment = this.index.segments.find(({ live }) => live > 0);
-    return segment?.seqOf(segment.firstLive) ?? this.lastSeq + 1;
+    if (segment === undefined) return this.lastSeq + 1;
+    try {
+      return segment.seqOf(segment.firstLive);
+    } catch (error) {
+      return onDiskFailure(error, segment.base);
+    }
   }
 
   pathOf(name: string): string {
@@ -128,17 +169,17 @@ export class LogState {
 
   /**
    * Gives a new segment a table for about as many rows as the one before. It takes that of an older
-   * segment, whose rows are packed until they are needed again.
+   * segment, whose rows move to a file or are packed until they are needed again.
    */
   prepareTable(segment: Segment): void {
     const rows = (this.index.segments.at(-2)?.count ?? 0) + 1;
     const older = this.index.segments.at(-3);
-    const table = older === undefined ? null : unload(older);
+    const table = this.keeper?.maintain() ?? (older === undefined ? null : unload(older));
     if (table !== null && table.length >= rows * segment.stride) segment.table = table;
     else segment.resize(rows + (rows >> 3));
   }
 
-  #reload(segment: Segment): void {
+  reload(segment: Segment): void {
     this.unloadOthers(segment);
     effort.steps += segment.count;
     segment.table = unpackTable(segment.packedTable as Uint8Array, segment.count, segment.stride);

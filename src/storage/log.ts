@@ -6,7 +6,6 @@
  */
 import { type Millis, putBytes, type S2Workspace } from "../core/index.ts";
 import { ByteWriter, NO_BYTES } from "./bytes.ts";
-import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import { Compactor, REWRITE_FILE } from "./space/compactor.ts";
 import type { Completion, StorageError } from "./disk.ts";
 import { Encoder } from "./encoder.ts";
@@ -70,17 +69,16 @@ export class Log {
     const files = disk.list(options.folder);
     const names = files.filter(isSegmentName).sort();
     this.#mark = new Mark(state);
-    const hasCheckpoint = files.includes(CHECKPOINT_FILE) && readCheckpoint(state, names);
-    const tail = hasCheckpoint ? "complete" : recover(state, names, this.#mark);
+    const keeper = (state.keeper = options.keeper?.(state, this));
+    const tail = recover(state, names, this.#mark, keeper?.open(files, names));
     const isIncomplete = tail !== "complete";
-    for (const name of [CHECKPOINT_FILE, REWRITE_FILE]) {
-      if (files.includes(name)) disk.remove(state.pathOf(name), ignore);
-    }
+    if (files.includes(REWRITE_FILE)) disk.remove(state.pathOf(REWRITE_FILE), ignore);
     this.#batchAfter = state.lastSeq;
     this.#queue = new WriteQueue(options, () => this.#mark.sync(this.#queue.writtenSeq));
     // The last sequence may be known only from the mark or a torn frame until it is written again.
     const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
-    this.#queue.adopt(this.index.segments, writtenSeq);
+    const unsynced = this.index.segments.filter((segment) => keeper?.isSynced(segment) !== true);
+    this.#queue.adopt(unsynced, writtenSeq);
     const last = this.index.segments.at(-1);
     const active =
       last === undefined || tail === "unusable" ? this.#addSegment((last?.id ?? 0) + 1) : last;
@@ -318,8 +316,11 @@ export class Log {
     this.#isClosed = true;
     this.#cancelUpkeep?.();
     this.#readerIfUsed?.stop();
+    const { keeper } = this.#state;
+    keeper?.stop(ignore);
     const afterMark = (): void => {
       if (this.#mark.isWriting) this.#mark.afterWrite(afterMark);
+      else if (keeper) keeper.stop(done);
       else done();
     };
     this.#queue.stop(() => this.#compactor().stop(afterMark));
@@ -354,7 +355,7 @@ export class Log {
     }
     if (this.#isClosed) return;
     this.#isClosed = true;
-    yield* writeCheckpoint(this.#state);
+    if (this.#state.keeper) yield* this.#state.keeper.close();
   }
 
   /** On a disk that cannot even overwrite the mark, only this keeps removed records from returning. */
@@ -542,6 +543,7 @@ export class Log {
     this.#mark.update(this.#queue.writtenSeq, isIdleWithRecords || this.failure !== null);
     if (this.index.segments.length > 1 || this.failure !== null) this.#compactor().start();
     else this.#compactorIfUsed?.start();
+    if (this.#wasUsed) this.#state.keeper?.maintain();
     const isIdle = !this.#wasUsed && this.failure === null;
     if (isIdle) {
       this.#readerIfUsed?.trim();

@@ -2,7 +2,7 @@
 import { ByteReader, MalformedError, textOf } from "./bytes.ts";
 import { type Disk, StorageError } from "./disk.ts";
 import * as frame from "./frame.ts";
-import type { LogState } from "./log-state.ts";
+import type { LogState, Shortcut } from "./log-state.ts";
 import type { Mark } from "./mark.ts";
 import { eachRange } from "./removals.ts";
 import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./read/segment-scan.ts";
@@ -23,12 +23,20 @@ interface UnreadableEnd {
 }
 
 /** Scans the named segments into `state`. */
-export function recover(state: LogState, names: readonly string[], mark: Mark): Tail {
+export function recover(state: LogState, names: readonly string[], mark: Mark, shortcut?: Shortcut): Tail {
   const scanner = new Scanner(state.disk, state.codec, true);
   let tail: Tail = "complete";
   let missingUpTo = 0;
   let unreadable: UnreadableEnd | null = null;
   for (const name of names) {
+    const adopted = shortcut?.adopt(name);
+    if (adopted) {
+      state.index.segments.push(adopted);
+      state.index.count += adopted.live;
+      state.lastSeq = adopted.last;
+      unreadable = null;
+      continue;
+    }
     const segment = state.newSegment(name);
     segment.size = Math.max(0, state.disk.size(segment.path));
     segment.last = state.lastSeq;
@@ -42,6 +50,7 @@ export function recover(state: LogState, names: readonly string[], mark: Mark): 
     unreadable = replay.unreadableEnd ?? (replay.hasFrames ? null : unreadable);
     segment.resize(segment.count);
     state.unloadOthers(null);
+    shortcut?.scanned(segment);
   }
   // No later frame tells what was there.
   if (unreadable !== null && unreadable.to > state.lastSeq) {
@@ -49,7 +58,9 @@ export function recover(state: LogState, names: readonly string[], mark: Mark): 
     state.lastSeq = unreadable.to;
   }
   checkNotesAreKnown(state, mark);
-  return completeFromMark(state, mark) && tail === "complete" ? "incomplete" : tail;
+  const hasMarkAdded = completeFromMark(state, mark);
+  const isIncomplete = shortcut?.complete() === false || hasMarkAdded;
+  return isIncomplete && tail === "complete" ? "incomplete" : tail;
 }
 
 /**
@@ -80,6 +91,7 @@ function completeFromMark(state: LogState, { seq, backup }: Mark): boolean {
 /** Truncates the files at the first frame, or damage, that follows the sequence `seq`. */
 export function cutAfter(state: LogState, seq: number): void {
   const { disk } = state;
+  state.keeper?.invalidate();
   cutFile(disk, state.pathOf(MARK_FILE), 0);
   const later = state.index.segments.filter(
     (segment, i, all) => segment.last > seq || i === all.length - 1,
@@ -163,7 +175,7 @@ class Replay implements ScanVisitor {
       if (kind !== frame.ERASED) this.#abortGroup(Infinity);
     }
     // A sequence that does not rise is left over from an interrupted merge of segments.
-    if (isRecord && seq > state.lastSeq) this.#record(current);
+    if (isNew && seq > state.lastSeq) this.#record(current);
     else this.#control(current);
     if (seq > state.lastSeq) state.lastSeq = seq;
     this.#segment.last = state.lastSeq;
@@ -231,6 +243,8 @@ class Replay implements ScanVisitor {
     const segment = this.#segment;
     const { seq, start, end } = current;
     const row = segment.add(seq, current.offset, end - start);
+    // An erased record keeps its row, so that each scan of the file gives the same rows.
+    if (current.kind === frame.ERASED) return segment.remove(row);
     index.count++;
     if (current.kind === frame.MEMBER && this.#groupStart === 0) this.#groupStart = seq;
     if (options.owner?.recovered(current, segment.table, row * segment.stride) !== false) return;

@@ -1,4 +1,4 @@
-/** One file of a log, and the in-memory index of its records. */
+/** One file of a log, and the index of its records. */
 import { HEADER_BYTES } from "./frame.ts";
 
 /** Columns of the index. The owner's columns follow these. */
@@ -21,6 +21,35 @@ export function segmentName(id: number, salt: number): string {
 
 export const isSegmentName = (name: string): boolean => FILE_NAME.test(name);
 
+/** The first position below `end` whose sequence is at least `seq`, or `end`. */
+export function lowerBound(seqs: Float64Array, end: number, seq: number): number {
+  let low = 0;
+  let high = end;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((seqs[middle] as number) < seq) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** A table that is kept in a file. A method that needs a page throws a `StorageError` if the disk fails. */
+export interface SegmentPages {
+  /** The sequences have gaps. Only then may `seqOf` and `rowFrom` be called. */
+  readonly isSparse: boolean;
+  /** Turns a row of the table into a row of its page. */
+  readonly rowMask: number;
+  /** The page with this row. It is valid until any log loads another page. */
+  cellsOf(row: number): Int32Array;
+  seqOf(row: number): number;
+  rowFrom(seq: number): number;
+  /** Only the removed rows after `firstLive` are marked. */
+  isRemoved(row: number): boolean;
+  markRemoved(row: number): void;
+  /** See `LogIndex.setHint`. */
+  patch(seq: number, column: number, value: number): void;
+}
+
 export class Segment {
   readonly name: string;
   readonly path: string;
@@ -38,6 +67,8 @@ export class Segment {
   table: Int32Array = NO_ROWS;
   /** The table in packed form while it is unloaded. */
   packedTable: Uint8Array | null = null;
+  /** Replaces `table` and `seqs` in the closed segments of a large stream. */
+  paged: SegmentPages | null = null;
   /** The sequence of each row. Null while they are consecutive from `base`. */
   seqs: Float64Array | null = null;
   base = 0;
@@ -77,7 +108,7 @@ export class Segment {
   }
 
   get isLoaded(): boolean {
-    return this.table !== NO_ROWS || this.count === 0;
+    return this.packedTable === null;
   }
 
   /** Adds a row and returns its number. */
@@ -112,7 +143,7 @@ export class Segment {
 
   /** Whether the table may be unloaded: sequences are consecutive and no record is removed. */
   get isIntact(): boolean {
-    return this.seqs === null && this.live === this.count && !this.isRewriting;
+    return this.paged === null && this.seqs === null && this.live === this.count && !this.isRewriting;
   }
 
   unload(packed: Uint8Array): void {
@@ -120,39 +151,46 @@ export class Segment {
     this.table = NO_ROWS;
   }
 
-  seqOf(row: number): number {
-    return this.seqs === null ? this.base + row : (this.seqs[row] as number);
+  usePages(pages: SegmentPages): void {
+    this.paged = pages;
+    this.table = NO_ROWS;
+    this.seqs = null;
   }
 
-  lengthOf(row: number): number {
-    return this.table[row * this.stride + LENGTH] as number;
+  seqOf(row: number): number {
+    if (this.seqs !== null) return this.seqs[row] as number;
+    return this.paged !== null && this.paged.isSparse ? this.paged.seqOf(row) : this.base + row;
+  }
+
+  /** Loads no table, because an unloaded one has no gaps. */
+  isLive(row: number): boolean {
+    if (row < this.firstLive) return false;
+    if (this.live === this.count - this.firstLive) return true;
+    if (this.paged !== null) return !this.paged.isRemoved(row);
+    return this.table[row * this.stride + LENGTH] !== REMOVED;
   }
 
   /** The first row whose sequence is at least `seq`, or `count`. */
   rowFrom(seq: number): number {
-    const seqs = this.seqs;
     if (seq <= this.base) return 0;
-    if (seqs === null) return Math.min(seq - this.base, this.count) | 0;
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((seqs[middle] as number) < seq) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    if (this.seqs !== null) return lowerBound(this.seqs, this.count, seq);
+    if (this.paged !== null && this.paged.isSparse) return this.paged.rowFrom(seq);
+    return Math.min(seq - this.base, this.count) | 0;
   }
 
   /** Marks a live row as removed. */
   remove(row: number): void {
-    const bytes = HEADER_BYTES + this.lengthOf(row);
-    this.table[row * this.stride + LENGTH] = REMOVED;
+    const { paged } = this;
+    const at = (paged === null ? row : row & paged.rowMask) * this.stride + LENGTH;
+    const bytes = HEADER_BYTES + ((paged === null ? this.table : paged.cellsOf(row))[at] as number);
+    if (paged === null) this.table[at] = REMOVED;
+    else if (row > this.firstLive) paged.markRemoved(row);
     this.live--;
     this.liveBytes -= bytes;
     this.garbageBytes += bytes;
-    while (this.firstLive < this.count && this.lengthOf(this.firstLive) === REMOVED) {
-      this.firstLive++;
-    }
+    if (row > this.firstLive) return;
+    do this.firstLive++;
+    while (this.firstLive < this.count && !this.isLive(this.firstLive));
   }
 
   /** Marks all rows as removed, without needing the table. */

@@ -23,6 +23,20 @@ export function runSteps(host: StorageHost, steps: Steps, done: Completion): voi
   runProcedure(steps, (step) => host.after(0, step), ended);
 }
 
+/** Runs steps, and abandons them before the next one once `isOver` holds. */
+export function* until(isOver: () => boolean, steps: Steps): Steps {
+  for (let failure: unknown = null; !isOver();) {
+    const step = failure === null ? steps.next() : steps.throw(failure);
+    if (step.done === true) return;
+    try {
+      failure = null;
+      yield step.value;
+    } catch (error) {
+      failure = error;
+    }
+  }
+}
+
 /** Runs steps that use only blocking operations. */
 export function runBlocking<T>(steps: Steps<T>): T {
   const step = steps.next();
@@ -30,18 +44,18 @@ export function runBlocking<T>(steps: Steps<T>): T {
   return step.value;
 }
 
-/** The content of a file, or null if it does not exist. */
-export function readFile(disk: Disk, path: string): Uint8Array | null {
+/** The content of a file up to `limit` bytes, or null if it does not exist. */
+export function readFile(disk: Disk, path: string, limit = Infinity): Uint8Array | null {
   const size = disk.size(path);
   if (size < 0) return null;
-  const bytes = new Uint8Array(size);
+  const bytes = new Uint8Array(Math.min(size, limit));
   return bytes.subarray(0, disk.read(path, 0, bytes));
 }
 
 /** Like `readFile`, for a file that is not essential. One with a bad sector counts as missing. */
-export function readHint(disk: Disk, path: string): Uint8Array | null {
+export function readHint(disk: Disk, path: string, limit = Infinity): Uint8Array | null {
   try {
-    return readFile(disk, path);
+    return readFile(disk, path, limit);
   } catch (error) {
     if (isUnreadable(error)) return null;
     throw error;

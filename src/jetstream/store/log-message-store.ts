@@ -1,26 +1,11 @@
 /** HOT PATH. The message store: one log per stream, on a disk or in memory. */
 import { effort, type Latin1, type Task, wallTime } from "../../core/index.ts";
-import {
-  ByteReader,
-  ByteWriter,
-  DATES_NOTE,
-  folderName,
-  Log,
-  RecordView,
-  runSteps,
-  viewOf,
-} from "../../storage/index.ts";
-import type {
-  Completion,
-  LogIndex,
-  LogOptions,
-  LogOwner,
-  Steps,
-  Wake,
-} from "../../storage/index.ts";
+import { DATES_NOTE, folderName, onDiskFailure, RecordView, runSteps } from "../../storage/index.ts";
+import type { Completion, Log, LogIndex, LogOptions, Steps, Wake } from "../../storage/index.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
+import { IndexedLog, LAST_TIME_NOTE } from "./indexed-log.ts";
 import { MatchCounter } from "./match-counter.ts";
-import { COLUMNS, MessageIndex, STEP_EFFORT, SUBJECT } from "./message-index.ts";
+import { type MessageIndex, STEP_EFFORT, SUBJECT } from "./message-index.ts";
 import * as record from "./message-record.ts";
 import type * as api from "./message-store.ts";
 import { MessageView } from "./message-view.ts";
@@ -34,12 +19,10 @@ import {
 import type { Place, StoreContext } from "./stored-asset.ts";
 import { PatternSet } from "./pattern-set.ts";
 import { StepMeter } from "./step-meter.ts";
-import { SubjectTable } from "./subject-table.ts";
+import type { SubjectTable } from "./subject-table.ts";
 
 /** Smaller than on a disk, because removed messages stay in memory until their segment goes. */
 const MEMORY_SEGMENT_BYTES = 2 * 1024 * 1024;
-/** The time of the last message, for when that message is gone. */
-const LAST_TIME_NOTE = "last-time";
 const USER_NOTE_PREFIX = "x:";
 
 /** Every filter comes from `LogMessageStore.filter`. */
@@ -52,11 +35,12 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   bytes = 0;
   isWaiting = false;
 
-  protected log: Log;
+  protected log!: Log;
   readonly #logOptions: LogOptions;
-  #rows: LogIndex;
-  #subjects: SubjectTable;
-  #index: MessageIndex;
+  #indexed!: IndexedLog;
+  #rows!: LogIndex;
+  #subjects!: SubjectTable;
+  #index!: MessageIndex;
   readonly #currentIndex = (): MessageIndex => this.#index;
   readonly #consumers = new Map<string, ConsumerJournal>();
   readonly #record = new RecordView();
@@ -64,13 +48,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   /** The first sequence, or 0 if the store is empty. */
   #first = 0;
   #firstTime: (api.Timestamp & { seq: number }) | null = null;
-  #lastTime = Number.NaN;
-  #lastNanos = 0;
   #settings: api.StoreSettings = { compress: false, isAsync: false };
-  #isRestored = false;
-  #hasSubjectSizes = false;
-  /** The last record that recovery found, removed or not. */
-  #lastScanned = 0;
   #metaSyncs = 0;
   /** An atomic group began without a failure, so all of it is queued even if a write fails. */
   #isGroupAccepted = false;
@@ -78,7 +56,6 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   constructor(context: StoreContext, place: Place, kind: api.StorageKind, segmentBytes?: number) {
     super(context, place);
     this.kind = kind;
-    this.#subjects = new SubjectTable(context.hashKey);
     const size = segmentBytes ?? (place.disk.isVolatile ? MEMORY_SEGMENT_BYTES : undefined);
     this.#logOptions = {
       ...place,
@@ -87,13 +64,9 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
       get syncInterval() {
         return context.syncsFirst ? "always" : context.syncInterval;
       },
-      owner: this.#owner(),
       vitalNotes: [...VITAL_NOTES, USER_NOTE_PREFIX + DATES_NOTE],
     };
-    this.log = new Log(this.#logOptions);
-    this.#rows = this.log.index;
-    this.#index = new MessageIndex(this.#rows, this.#subjects);
-    this.#indexRecovered();
+    this.#open();
   }
 
   get messages(): number {
@@ -161,8 +134,8 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   lastTime(): api.Timestamp | null {
-    if (Number.isNaN(this.#lastTime)) return null;
-    return { time: wallTime(this.#lastTime), nanos: this.#lastNanos };
+    if (Number.isNaN(this.#indexed.lastTime)) return null;
+    return { time: wallTime(this.#indexed.lastTime), nanos: this.#indexed.lastNanos };
   }
 
   *deleted(limit: number): Task<number[]> {
@@ -200,24 +173,24 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.#rows.table[this.#rows.at + SUBJECT] = 2 * id + (headerLength > 0 ? 1 : 0);
     this.#index.link(log.lastSeq);
     this.#count(id, 1, record.countedSize(this.kind, length, headerLength > 0));
-    this.#lastTime = m.time;
-    this.#lastNanos = m.nanos;
+    this.#indexed.lastTime = m.time;
+    this.#indexed.lastNanos = m.nanos;
     if (this.#first === 0) this.#first = log.lastSeq;
     return log.end();
   }
 
   skipTo(lastSeq: number, lastTime?: api.Timestamp): void {
     if (lastTime !== undefined) {
-      this.#lastTime = lastTime.time;
-      this.#lastNanos = lastTime.nanos;
+      this.#indexed.lastTime = lastTime.time;
+      this.#indexed.lastNanos = lastTime.nanos;
     }
     this.log.skipTo(lastSeq);
   }
 
   setLastTime({ time, nanos }: api.Timestamp): void {
-    this.#lastTime = time;
-    this.#lastNanos = nanos;
-    this.#saveLastTime();
+    this.#indexed.lastTime = time;
+    this.#indexed.lastNanos = nanos;
+    this.#indexed.noteLastRecord();
   }
 
   atomically(work: () => void): void {
@@ -242,15 +215,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   rewind(seq: number): void {
     const notes = this.log.rewind(seq);
     if (notes === null) return;
-    this.bytes = this.#lastScanned = 0;
-    this.#firstTime = null;
-    this.#lastTime = Number.NaN;
-    this.#isRestored = this.#hasSubjectSizes = false;
-    this.#subjects = new SubjectTable(this.context.hashKey);
-    this.log = new Log(this.#logOptions);
-    this.#rows = this.log.index;
-    this.#index = new MessageIndex(this.#rows, this.#subjects);
-    this.#indexRecovered();
+    this.#open();
     for (const [key, value] of notes) if (key !== LAST_TIME_NOTE) this.log.setNote(key, value);
     this.configure(this.#settings);
     this.log.sync(() => {});
@@ -285,15 +250,22 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   remove(seq: number, erase = false, isFinal = false): boolean {
-    if (!this.#rows.seek(seq)) return false;
-    const size = this.#currentSize();
-    const subject = this.#forget(seq);
+    let size, id;
+    try {
+      const first = seq === this.#first ? this.#rows.next(seq + 1) : this.#first;
+      if (!this.#rows.seek(seq)) return false;
+      size = this.#indexed.sizeAt(this.#rows);
+      id = this.#forget(seq);
+      this.#first = first;
+    } catch (error) {
+      return onDiskFailure(error, false);
+    }
     if (erase) {
-      this.#saveLastTime();
+      this.#indexed.noteLastRecord();
+      this.#indexed.erased(id);
       this.log.erase(seq);
     } else this.log.remove(seq, isFinal);
-    if (seq === this.#first) this.#first = this.#rows.next(seq + 1);
-    this.listener?.removed(seq, subject, size);
+    this.listener?.removed(seq, this.#subjects.nameOf(id), size);
     return true;
   }
 
@@ -337,7 +309,11 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   has(seq: number): boolean {
-    return this.#rows.seek(seq);
+    try {
+      return this.#rows.has(seq);
+    } catch (error) {
+      return onDiskFailure(error, true);
+    }
   }
 
   subjectAt(seq: number): Latin1 | null {
@@ -345,7 +321,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   sizeAt(seq: number): number {
-    return this.#rows.seek(seq) ? this.#currentSize() : 0;
+    return this.#rows.seek(seq) ? this.#indexed.sizeAt(this.#rows) : 0;
   }
 
   hasHeaders(seq: number): boolean {
@@ -508,85 +484,34 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return from;
   }
 
-  #currentSize(): number {
-    const { table, at, length } = this.#rows;
-    return record.countedSize(this.kind, length, ((table[at + SUBJECT] as number) & 1) === 1);
-  }
-
-  /** Takes the message at the cursor out of the totals, and returns its subject. */
-  #forget(seq: number): Latin1 {
+  /** Takes the message at the cursor out of the totals, and returns its subject's id. */
+  #forget(seq: number): number {
     const id = this.#index.currentId;
-    const size = this.#currentSize();
+    const size = this.#indexed.sizeAt(this.#rows);
     this.#index.unlink(seq);
-    this.#count(id, -1, -size);
-    return this.#subjects.nameOf(id);
+    if (id !== 0) this.#count(id, -1, -size);
+    return id;
   }
 
   /** Counts the bytes of messages that were linked or unlinked. */
   #count(id: number, messages: number, bytes: number): void {
     const subjects = this.#subjects;
     this.bytes += bytes;
-    subjects.sizes[id] = (subjects.sizes[id] as number) + bytes;
+    subjects.resize(id, bytes);
     this.tally?.changed(id, subjects.nameOf(id), messages, bytes);
   }
 
-  #indexRecovered(): void {
-    this.#first = this.#rows.next(0);
-    this.#recoverLastTime();
-    if (this.#hasSubjectSizes) return;
-    this.bytes = 0;
-    for (let seq = this.#rows.next(0); seq !== 0; seq = this.#rows.next(seq + 1)) {
-      this.#count(this.#index.currentId, 1, this.#currentSize());
-      if (!this.#isRestored) this.#index.link(seq);
-    }
-    this.#subjects.releaseUnused();
-  }
-
-  #saveLastTime(): void {
-    if (Number.isNaN(this.#lastTime)) return;
-    this.log.setNote(LAST_TIME_NOTE, `${this.#lastTime} ${this.#lastNanos} ${this.lastSeq}`);
-  }
-
-  #recoverLastTime(): void {
-    const [time, nanos, seq] = this.log.getNote(LAST_TIME_NOTE)?.split(" ").map(Number) ?? [];
-    if (time === undefined || nanos === undefined || this.#isRestored) return;
-    // Times can go back, so they decide only for the note of an earlier release.
-    const isOlder = time < this.#lastTime || (time === this.#lastTime && nanos < this.#lastNanos);
-    if (seq === undefined ? isOlder : seq < this.#lastScanned) return;
-    this.#lastTime = time;
-    this.#lastNanos = nanos;
-  }
-
-  #owner(): LogOwner {
-    const m = this.#scratch;
-    return {
-      columns: COLUMNS,
-      recovered: (frame, table, at) => {
-        if (!record.readRecord(frame, m)) return false;
-        const id = this.#subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd);
-        table[at + SUBJECT] = 2 * id + (m.headerStart > m.subjectEnd ? 1 : 0);
-        this.#lastTime = m.time;
-        this.#lastNanos = m.nanos;
-        this.#lastScanned = frame.seq;
-        return true;
-      },
+  #open(): void {
+    this.#indexed = new IndexedLog(this.context, this.#logOptions, this.kind, {
       damaged: (seq) => void this.remove(seq),
-      noteLastRecord: () => this.#saveLastTime(),
-      saveState: () => {
-        const out = new ByteWriter().varint(this.bytes).varint(this.#lastNanos);
-        const at = out.extend(8);
-        out.view.setFloat64(at, this.#lastTime, true);
-        this.#subjects.save(out);
-        return out.written();
-      },
-      restoreState: (state) => {
-        const saved = new ByteReader(state);
-        this.bytes = saved.varint();
-        this.#lastNanos = saved.varint();
-        this.#lastTime = viewOf(saved.take(8)).getFloat64(0, true);
-        this.#hasSubjectSizes = this.#subjects.restore(saved);
-        this.#isRestored = true;
-      },
-    };
+      vanished: (id, messages, bytes) => this.#count(id, -messages, -bytes),
+    });
+    this.log = this.#indexed.log;
+    this.#rows = this.log.index;
+    this.#subjects = this.#indexed.subjects;
+    this.#index = this.#indexed.index;
+    this.bytes = this.#subjects.sizes.reduce((sum, size) => sum + size, 0);
+    this.#first = this.messages === 0 ? 0 : this.log.firstSeq;
+    this.#firstTime = null;
   }
 }

@@ -1,6 +1,9 @@
 /**
- * HOT PATH. Answers questions about a stream's subjects from memory. Each row of the log's index
+ * HOT PATH. Answers questions about a stream's subjects. Each row of the log's index
  * holds the message's subject and links to the neighbouring messages with the same subject.
+ *
+ * A link says only that the subject has no message in between. Removals keep that true, so removing a
+ * subject's first or last message changes no row, and an outdated link costs only a search.
  */
 import { effort, sorted, type Task } from "../../core/index.ts";
 import { OWNER_COLUMN, type LogIndex } from "../../storage/index.ts";
@@ -9,7 +12,7 @@ import type { SubjectTable } from "./subject-table.ts";
 
 /** Twice the subject's id, plus 1 if the message has headers. */
 export const SUBJECT = OWNER_COLUMN;
-/** Distances in sequences: 0 if there is no such neighbour, `FAR` if it does not fit. */
+/** Distances in sequences: 0 if the neighbour is unknown, `FAR` if it does not fit. */
 const PREVIOUS = OWNER_COLUMN + 1;
 const NEXT = OWNER_COLUMN + 2;
 export const COLUMNS = 3;
@@ -21,6 +24,11 @@ const FIRST_ROUND_EFFORT = 32;
 
 const distance = (from: number, to: number): number =>
   from === 0 || to === 0 ? 0 : Math.min(to - from, FAR);
+
+/** Links two rows of one table, whose sequences are `gap` apart. */
+export function linkRows(table: Int32Array, older: number, newer: number, gap: number): void {
+  table[older + NEXT] = table[newer + PREVIOUS] = Math.min(gap, FAR);
+}
 
 export class MessageIndex {
   readonly rows: LogIndex;
@@ -48,22 +56,40 @@ export class MessageIndex {
     const gap = distance(previous, seq);
     rows.table[rows.at + PREVIOUS] = gap;
     rows.table[rows.at + NEXT] = 0;
+    const count = this.subjects.counts[id] as number;
     if (gap === 1 && rows.row > 0) rows.table[rows.at - rows.segment.stride + NEXT] = 1;
-    else if (gap > 0 && rows.seek(previous)) rows.table[rows.at + NEXT] = gap;
+    else if (count > 1) rows.setHint(previous, NEXT, gap);
+    // Two messages need no link, so replacing a key's only value changes no older row.
+    if (count === 2) {
+      const first = this.subjects.firsts[id] as number;
+      rows.setHint(first, NEXT, distance(first, previous));
+    }
     this.subjects.added(id, seq);
   }
 
-  /** Takes the message at the cursor out of its subject's list. Moves the cursor. */
-  unlink(seq: number): void {
-    const rows = this.rows;
-    const { table, at } = rows;
+  /**
+   * Takes the message at the cursor out of its subject's list, and joins its neighbours in `other` too.
+   * Moves the cursor. If the disk fails, it throws before any change.
+   */
+  unlink(seq: number, other?: MessageIndex): void {
+    const { counts, firsts, lasts } = this.subjects;
     const id = this.currentId;
-    const previous = this.#before(id, seq, table[at + PREVIOUS] as number);
-    const next = this.#after(id, seq, table[at + NEXT] as number);
-    const gap = distance(previous, next);
-    if (previous !== 0 && rows.seek(previous)) rows.table[rows.at + NEXT] = gap;
-    if (next !== 0 && rows.seek(next)) rows.table[rows.at + PREVIOUS] = gap;
-    this.subjects.removed(id, previous, next);
+    const back = this.rows.table[this.rows.at + PREVIOUS] as number;
+    const ahead = this.rows.table[this.rows.at + NEXT] as number;
+    const first = firsts[id] as number;
+    const last = lasts[id] as number;
+    if (id === 0) return;
+    if (counts[id] === 1) firsts[id] = lasts[id] = 0;
+    else if (seq === first && seq === last) this.#findBounds(id, seq);
+    else if (seq === first) firsts[id] = this.#after(id, seq, ahead);
+    else if (seq === last) lasts[id] = this.#before(id, seq, back);
+    else if (seq > first && seq < last) {
+      const previous = this.#before(id, seq, back);
+      const next = this.#after(id, seq, ahead);
+      this.#join(previous, next);
+      if (other !== undefined) other.#join(previous, next);
+    }
+    this.subjects.removed(id);
   }
 
   next(filter: PatternSet | null, from: number): number {
@@ -211,16 +237,42 @@ export class MessageIndex {
   }
 
   #before(id: number, seq: number, gap: number): number {
-    if (gap !== FAR) return gap === 0 ? 0 : seq - gap;
-    let found = this.rows.previous(seq - FAR);
-    while (found !== 0 && this.currentId !== id) found = this.rows.previous(found - 1);
-    return found;
+    const first = this.subjects.firsts[id] as number;
+    if (seq <= first) return 0;
+    if (this.subjects.counts[id] === 2 || seq - gap <= first) return first;
+    if (gap !== 0 && gap !== FAR && this.rows.has(seq - gap)) return seq - gap;
+    return this.#scan(id, seq - (gap || 1), -1) || first;
   }
 
   #after(id: number, seq: number, gap: number): number {
-    if (gap !== FAR) return gap === 0 ? 0 : seq + gap;
-    let found = this.rows.next(seq + FAR);
-    while (found !== 0 && this.currentId !== id) found = this.rows.next(found + 1);
-    return found;
+    const last = this.subjects.lasts[id] as number;
+    if (seq >= last) return 0;
+    if (this.subjects.counts[id] === 2 || seq + gap >= last) return last;
+    if (gap !== 0 && gap !== FAR && this.rows.has(seq + gap)) return seq + gap;
+    return this.#scan(id, seq + (gap || 1), 1) || last;
+  }
+
+  /** The nearest message of a subject, found without links, or 0. */
+  #scan(id: number, from: number, direction: 1 | -1): number {
+    for (let seq = from; ; seq += direction) {
+      seq = direction > 0 ? this.rows.next(seq) : this.rows.previous(seq);
+      effort.steps++;
+      if (seq === 0 || this.currentId === id) return seq;
+    }
+  }
+
+  #join(previous: number, next: number): void {
+    this.rows.setHint(previous, NEXT, distance(previous, next));
+    this.rows.setHint(next, PREVIOUS, distance(previous, next));
+  }
+
+  /** Links pass over a message that has come back because the record of its removal was damaged. */
+  #findBounds(id: number, removed: number): void {
+    const nearest = (from: number, direction: 1 | -1): number => {
+      const seq = this.#scan(id, from, direction);
+      return seq === removed ? this.#scan(id, seq + direction, direction) : seq;
+    };
+    const { firsts, lasts } = this.subjects;
+    [firsts[id], lasts[id]] = [nearest(0, 1), nearest(Number.MAX_SAFE_INTEGER, -1)];
   }
 }

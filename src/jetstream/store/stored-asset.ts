@@ -3,6 +3,7 @@ import type { HashKey, Millis, S2Workspace } from "../../core/index.ts";
 import { folderName, isFolderName, nameOfFolder, StorageError } from "../../storage/index.ts";
 import type { Cipher, Completion, Copier, Disk, Log, StorageHost } from "../../storage/index.ts";
 import type { BackgroundSyncs } from "./background-syncs.ts";
+import type { TableCache } from "../../storage/index.ts";
 import type { ConsumerChanges } from "./consumer-changes.ts";
 import type { Durable, Recovered } from "./message-store.ts";
 
@@ -24,6 +25,7 @@ export interface StoreContext {
   readonly deletions: Set<(() => void)[]>;
   readonly hashKey: HashKey;
   readonly copier: Copier;
+  readonly tables: TableCache;
   /** Folders that could not be renamed and are being removed under their own name. */
   readonly removing: Set<string>;
   /** Null without a disk. */

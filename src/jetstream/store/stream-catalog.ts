@@ -1,6 +1,6 @@
 /** The streams of one server: their folders, their creation and their recovery. */
 import { HASH_KEY_BYTES, hashKey, S2Workspace, type Millis } from "../../core/index.ts";
-import { Copier, folderName, isFolderName, MemoryDisk, nameOfFolder } from "../../storage/index.ts";
+import { Copier, folderName, isFolderName, MemoryDisk, nameOfFolder, TableCache } from "../../storage/index.ts";
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
 import { BackgroundSyncs } from "./background-syncs.ts";
 import { ConsumerChanges } from "./consumer-changes.ts";
@@ -21,6 +21,7 @@ export interface CatalogOptions {
   readonly cipher?: Cipher | null;
   /** The size of a stream's segment files. Tests make it small. */
   readonly segmentBytes?: number;
+  readonly tables?: TableCache;
 }
 
 export class StreamCatalog implements StreamStorage {
@@ -42,6 +43,7 @@ export class StreamCatalog implements StreamStorage {
       deletions: new Set(),
       hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
       copier: new Copier(),
+      tables: options.tables ?? new TableCache(),
       removing: new Set(),
       consumerChanges: disk ? new ConsumerChanges({ host, disk, cipher, folder: CHANGES }) : null,
       workspace: () => (this.#workspace ??= new S2Workspace()),

@@ -1,5 +1,5 @@
 /** HOT PATH. Interns the subjects of a stream, and keeps each one's count and sequence range. */
-import { effort, hashBytes, hashStep, latin1, latin1Bytes } from "../../core/index.ts";
+import { effort, hashBytes, hashStep, latin1 } from "../../core/index.ts";
 import type { HashKey, Latin1 } from "../../core/index.ts";
 import type { ByteReader, ByteWriter } from "../../storage/index.ts";
 import type { PatternSet } from "./pattern-set.ts";
@@ -8,6 +8,8 @@ import { PAGE_SIZE, TokenIndex } from "./token-index.ts";
 const INITIAL_CAPACITY = 8;
 /** The memory of a subject besides its text: the string's header and its row in the tables. */
 export const SUBJECT_OVERHEAD = 64;
+const SAVED_OVERHEAD = 16;
+const SAVED_BLOCK_BYTES = 256 * 1024;
 /** With more patterns or candidates than this, comparing all subjects of a page is cheaper. */
 const MAX_LOOKUPS = PAGE_SIZE / 4;
 
@@ -22,6 +24,27 @@ function isNamed(name: string, bytes: Uint8Array, start: number, end: number): b
 function grown<T extends Int32Array | Float64Array>(from: T, into: T): T {
   into.set(from);
   return into;
+}
+
+/** The first column has the counts. An unused id takes one zero. */
+function* encodeSubjects(
+  names: readonly Latin1[],
+  columns: readonly ArrayLike<number>[],
+  out: ByteWriter,
+): Generator<Uint8Array> {
+  for (let id = 1; id < names.length; id++) {
+    if (out.length >= SAVED_BLOCK_BYTES) {
+      yield out.written();
+      out.length = 0;
+    }
+    const name = names[id] as Latin1;
+    if (columns[0]?.[id] === 0) out.varint(0);
+    else {
+      for (const column of columns) out.varint(column[id] as number);
+      out.varint(name.length).text(name);
+    }
+  }
+  yield out.written();
 }
 
 /** Ids are small positive integers, and are reused. Id 0 stands for no subject. */
@@ -46,6 +69,8 @@ export class SubjectTable {
   #recent = 0;
   /** The subject that became empty last. It stays interned, because a queue refills it soon. */
   #idle = 0;
+  /** Rows that are not counted yet may use an id, so none is freed until `releaseUnused`. */
+  #isRecovering = true;
   /** Null while the ids fit into one page. */
   #tokens: TokenIndex | null = null;
 
@@ -139,12 +164,15 @@ export class SubjectTable {
     this.lasts[id] = seq;
   }
 
-  /** Uncounts a message. The neighbours are its subject's previous and next sequence, or 0. */
-  removed(id: number, previous: number, next: number): void {
-    if (previous === 0) this.firsts[id] = next;
-    if (next === 0) this.lasts[id] = previous;
+  resize(id: number, bytes: number): void {
+    if (id !== 0) this.sizes[id] = (this.sizes[id] as number) + bytes;
+  }
+
+  /** Uncounts a message. The caller corrects the subject's first and last sequence. */
+  removed(id: number): void {
     if ((this.counts[id] = (this.counts[id] as number) - 1) > 0) return;
     this.size--;
+    if (this.#isRecovering) return;
     if (this.#idle !== id && this.#idle !== 0 && this.counts[this.#idle] === 0) {
       this.#release(this.#idle);
     }
@@ -157,23 +185,24 @@ export class SubjectTable {
       if (this.counts[id] === 0 && this.names[id] !== "") this.#release(id);
     }
     this.#idle = 0;
+    this.#isRecovering = false;
   }
 
-  save(out: ByteWriter): void {
-    out.varint(this.names.length);
-    for (let id = 1; id < this.names.length; id++) {
-      const count = this.counts[id] as number;
-      out.varint(count);
-      if (count === 0) continue;
-      out.varint(this.firsts[id] as number).varint(this.lasts[id] as number);
-      out.varint(this.nameOf(id).length).put(latin1Bytes(this.nameOf(id)));
-    }
-    for (let id = 1; id < this.names.length; id++) out.varint(this.sizes[id] as number);
+  /** About how many bytes `save` produces. */
+  get savedBytes(): number {
+    return this.bytes - (SUBJECT_OVERHEAD - SAVED_OVERHEAD) * this.size + this.names.length;
   }
 
-  /** Fills an empty table with the same ids as the saved one. False if it lacks the sizes, as up to 0.6.0. */
-  restore(saved: ByteReader): boolean {
-    for (let left = saved.varint() - 1; left > 0; left--) {
+  /** Copies the table at once, and appends it to `out` in blocks. Each is valid until the next. */
+  save(out: ByteWriter): Iterable<Uint8Array> {
+    const columns = [this.counts, this.firsts, this.lasts, this.sizes];
+    const copies = columns.map((column) => column.slice(0, this.names.length));
+    return encodeSubjects(this.names.slice(), copies, out);
+  }
+
+  /** Adds the subjects of the next saved block, with the ids that they had. */
+  restore(saved: ByteReader): void {
+    while (saved.remaining > 0) {
       const id = this.#newId();
       if ((this.counts[id] = saved.varint()) === 0) {
         this.#chain[id] = this.#free;
@@ -182,13 +211,11 @@ export class SubjectTable {
       }
       this.firsts[id] = saved.varint();
       this.lasts[id] = saved.varint();
+      this.sizes[id] = saved.varint();
       const length = saved.varint();
       this.#insert(id, saved.bytes, saved.at, (saved.at += length));
       this.size++;
     }
-    if (saved.remaining === 0) return false;
-    for (let id = 1; id < this.names.length; id++) this.sizes[id] = saved.varint();
-    return true;
   }
 
   #bucketOf(hash: number): number {

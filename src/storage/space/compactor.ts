@@ -16,7 +16,7 @@ import * as frame from "../frame.ts";
 import type { LogState } from "../log-state.ts";
 import { eachRange, Removals } from "../removals.ts";
 import { Scanner, type ScannedFrame } from "../read/segment-scan.ts";
-import { MARK_FILE, OWNER_COLUMN, REMOVED, type Segment } from "../segment.ts";
+import { MARK_FILE, OWNER_COLUMN, type Segment } from "../segment.ts";
 import { runSteps, type Steps } from "../steps.ts";
 import type { UnwrittenRemovals } from "./unwritten-removals.ts";
 import type { WriteQueue } from "../write-queue.ts";
@@ -103,6 +103,7 @@ export class Compactor {
       if (group.length > 0) yield* this.#rewrite(group);
       else if (this.#obsolete.length === 0) return;
       yield* this.#deleteObsolete();
+      this.#state.keeper?.maintain();
       this.#measureRoom();
     }
   }
@@ -232,6 +233,7 @@ export class Compactor {
       yield (done) => this.#log.sync(done);
       this.#checkRunning();
       copy.eachMissing((seq, source) => this.#log.lose(seq, source));
+      copy.catchUp();
       disk.rename(temporary, copy.target.path);
     } catch (error) {
       for (const source of wasStale) source.isStale = true;
@@ -285,6 +287,10 @@ class Copy {
     this.target.lowestRemoved = this.#removals.lowest;
     if (this.#removals.lowest === Infinity) encoder.control(frame.LAST, last, NO_BYTES);
     else encoder.control(frame.REMOVE, last, this.#removals.take(0));
+    // A start recognises a rewritten file by its size.
+    const { keeper } = this.#state;
+    while (keeper && (keeper.describes(this.target) || this.target.size === this.#sources[0]?.size))
+      encoder.control(frame.LAST, last, NO_BYTES);
     yield* write();
   }
 
@@ -301,7 +307,7 @@ class Copy {
     let row = 0;
     for (const source of this.#sources) {
       for (let from = source.firstLive; from < source.count; from++) {
-        if (source.lengthOf(from) === REMOVED) continue;
+        if (!source.isLive(from)) continue;
         const seq = source.seqOf(from);
         while (row < this.target.count && this.target.seqOf(row) < seq) row++;
         if (row === this.target.count || this.target.seqOf(row) !== seq) visit(seq, source);
@@ -309,8 +315,8 @@ class Copy {
     }
   }
 
-  /** Puts the target into the index, with the changes that were made during the copy. */
-  replaceSources(): void {
+  /** Applies the changes that were made during the copy. */
+  catchUp(): void {
     const { index } = this.#state;
     const { target } = this;
     target.resize(target.count);
@@ -322,6 +328,11 @@ class Copy {
         }
       }
     }
+  }
+
+  replaceSources(): void {
+    const { index } = this.#state;
+    const { target } = this;
     target.written = target.size;
     target.isStale = this.#sources.some((source) => source.isStale);
     target.replacedByWrite = Math.max(...this.#sources.map((source) => source.replacedByWrite));
@@ -332,7 +343,7 @@ class Copy {
   #copy({ kind, seq, bytes, start, end }: ScannedFrame): void {
     if (kind === frame.REMOVE) return this.#keepRemovals(new ByteReader(bytes, start, end));
     if (kind !== frame.RECORD && kind !== frame.MEMBER) return;
-    if (seq <= Math.max(this.target.last, this.#olderUpTo) || !this.#state.index.seek(seq)) return;
+    if (seq <= Math.max(this.target.last, this.#olderUpTo) || !this.#state.index.has(seq)) return;
     const at = this.#encoder.begin(frame.RECORD, seq, end - start);
     putBytes(this.#encoder.target.bytes, at, bytes, start, end);
     this.target.add(seq, this.target.size, end - start);

@@ -19,10 +19,13 @@ interface Unwritten {
 
 /** Whether only unwritten records keep a segment with written ones. `floor` is the mark's. */
 export function isPinned({ index }: LogState, queue: WriteQueue, floor: number): boolean {
+  // This needs no page of a table, which a failing disk could not provide.
+  if (index.segments.some((one) => one.live > 0 && one.written === one.size)) return false;
   const first = index.next(0);
   const { segment, table, at } = index;
   if (first === 0 || (table[at + OFFSET] as number) < segment.written) return false;
-  if ((table[OFFSET] as number) >= segment.written) return false;
+  index.moveTo(segment, 0);
+  if ((index.table[OFFSET] as number) >= segment.written) return false;
   // A record that was replaced must stay until the new one is written.
   return floor >= first - 1 || index.segments.every((one) => one.replacedByWrite <= queue.written);
 }

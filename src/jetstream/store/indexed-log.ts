@@ -1,0 +1,180 @@
+/** Opens a stream's log, and recovers its subjects from the checkpoint and the records. */
+import { ByteReader, ByteWriter, Log, RecordView, SavedIndex, viewOf } from "../../storage/index.ts";
+import type { LogIndex, LogOptions, LogOwner, RowFiller } from "../../storage/index.ts";
+import type { ScannedFrame, TableOwner } from "../../storage/index.ts";
+import { COLUMNS, linkRows, MessageIndex, SUBJECT } from "./message-index.ts";
+import { countedSize, readRecord } from "./message-record.ts";
+import type { StorageKind } from "./message-store.ts";
+import { MessageView } from "./message-view.ts";
+import type { StoreContext } from "./stored-asset.ts";
+import { SubjectTable } from "./subject-table.ts";
+
+/** The time of the last message, for when that message is gone. */
+export const LAST_TIME_NOTE = "last-time";
+
+/** What the log reports to its store. */
+export interface DamageListener {
+  /** The store must remove this message. */
+  damaged(seq: number): void;
+  /** The store must subtract these figures of a subject, whose messages are gone already. */
+  vanished(id: number, messages: number, bytes: number): void;
+}
+
+export class IndexedLog implements LogOwner, TableOwner {
+  readonly columns = COLUMNS;
+  readonly log: Log;
+  readonly subjects: SubjectTable;
+  readonly index: MessageIndex;
+  lastTime = Number.NaN;
+  lastNanos = 0;
+
+  readonly #kind: StorageKind;
+  readonly #listener: DamageListener;
+  readonly #scratch = new MessageView();
+  #files: SavedIndex | undefined;
+  /** During recovery, the index as of the checkpoint. */
+  #saved: MessageIndex | null = null;
+  /** The last record that recovery knows, removed or not. */
+  #lastKnown = 0;
+
+  constructor(context: StoreContext, options: LogOptions, kind: StorageKind, listener: DamageListener) {
+    this.#kind = kind;
+    this.#listener = listener;
+    this.subjects = new SubjectTable(context.hashKey);
+    this.log = new Log({
+      ...options,
+      owner: this,
+      keeper: (state, log) => (this.#files = new SavedIndex(state, log, context.tables, this)),
+    });
+    this.index = new MessageIndex(this.log.index, this.subjects);
+    try {
+      this.#files?.replay();
+    } catch (error) {
+      this.log.abandon(context.busy());
+      throw error;
+    }
+    this.#saved = null;
+    this.subjects.releaseUnused();
+    this.#recoverLastTime();
+  }
+
+  get stateBytes(): number {
+    return this.subjects.savedBytes;
+  }
+
+  /** A key-value bucket reads the last message of any subject. */
+  get hotRows(): number {
+    return this.subjects.size;
+  }
+
+  /** HOT PATH. The counted size of the message at the cursor. */
+  sizeAt({ table, at, length }: LogIndex): number {
+    return countedSize(this.#kind, length, ((table[at + SUBJECT] as number) & 1) === 1);
+  }
+
+  /** A message of this subject was erased. Without other messages, its name must leave the disk. */
+  erased(id: number): void {
+    if (this.subjects.counts[id] === 0) this.#files?.outdate();
+  }
+
+  recovered(record: ScannedFrame, table: Int32Array, at: number): boolean {
+    if (!this.#fillSubject(record, table, at)) return false;
+    if (record.seq <= this.#lastKnown) return true;
+    this.lastTime = this.#scratch.time;
+    this.lastNanos = this.#scratch.nanos;
+    this.#lastKnown = record.seq;
+    return true;
+  }
+
+  damaged(seq: number): void {
+    this.#listener.damaged(seq);
+  }
+
+  noteLastRecord(): void {
+    if (Number.isNaN(this.lastTime)) return;
+    this.log.setNote(LAST_TIME_NOTE, `${this.lastTime} ${this.lastNanos} ${this.log.lastSeq}`);
+  }
+
+  saveState(): Iterable<Uint8Array> {
+    const out = new ByteWriter().varint(this.lastNanos);
+    const at = out.extend(8);
+    out.view.setFloat64(at, this.lastTime, true);
+    return this.subjects.save(out);
+  }
+
+  restoreState(blocks: readonly Uint8Array[], lastSeq: number): void {
+    const inputs = blocks.map((block) => new ByteReader(block));
+    const first = inputs[0] as ByteReader;
+    this.lastNanos = first.varint();
+    this.lastTime = viewOf(first.take(8)).getFloat64(0, true);
+    this.#lastKnown = lastSeq;
+    for (const input of inputs) this.subjects.restore(input);
+  }
+
+  subtract(seq: number, rows: LogIndex): void {
+    const saved = (this.#saved ??= new MessageIndex(rows, this.subjects));
+    const id = saved.currentId;
+    this.subjects.resize(id, -this.sizeAt(rows));
+    saved.unlink(seq, this.index);
+    // The log does not tell an erasure from a removal.
+    this.erased(id);
+  }
+
+  add(seq: number): void {
+    this.subjects.resize(this.index.currentId, this.sizeAt(this.log.index));
+    this.index.link(seq);
+  }
+
+  rowFiller(): RowFiller {
+    const lasts = new Map<number, { seq: number; at: number }>();
+    return (record, table, at) => {
+      if (!this.#fillSubject(record, table, at)) return;
+      const id = (table[at + SUBJECT] as number) >> 1;
+      const last = lasts.get(id);
+      if (last !== undefined) linkRows(table, last.at, at, record.seq - last.seq);
+      lasts.set(id, { seq: record.seq, at });
+    };
+  }
+
+  loseUnknown(seqs: readonly number[]): void {
+    if (this.log.failure?.code === "closed") return;
+    for (const seq of seqs) this.log.read(seq, new RecordView());
+    const { subjects, index } = this;
+    const { rows } = index;
+    const column = (): Float64Array => new Float64Array(subjects.names.length);
+    const [counts, sizes, firsts, lasts] = [column(), column(), column(), column()];
+    for (let seq = rows.next(0); seq !== 0; seq = rows.next(seq + 1)) {
+      const id = index.currentId;
+      counts[id] = (counts[id] as number) + 1;
+      sizes[id] = (sizes[id] as number) + this.sizeAt(rows);
+      firsts[id] ||= seq;
+      lasts[id] = seq;
+    }
+    for (const [id, count] of counts.entries()) {
+      const missing = (subjects.counts[id] as number) - count;
+      if (missing <= 0) continue;
+      for (let i = 0; i < missing; i++) subjects.removed(id);
+      subjects.firsts[id] = firsts[id] as number;
+      subjects.lasts[id] = lasts[id] as number;
+      this.#listener.vanished(id, missing, (subjects.sizes[id] as number) - (sizes[id] as number));
+    }
+  }
+
+  #fillSubject(record: ScannedFrame, table: Int32Array, at: number): boolean {
+    const m = this.#scratch;
+    if (!readRecord(record, m)) return false;
+    const id = this.subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd);
+    table[at + SUBJECT] = 2 * id + (m.headerStart > m.subjectEnd ? 1 : 0);
+    return true;
+  }
+
+  #recoverLastTime(): void {
+    const [time, nanos, seq] = this.log.getNote(LAST_TIME_NOTE)?.split(" ").map(Number) ?? [];
+    if (time === undefined || nanos === undefined) return;
+    // Times can go back, so they decide only for the note of an earlier release.
+    const isOlder = time < this.lastTime || (time === this.lastTime && nanos < this.lastNanos);
+    if (seq === undefined ? isOlder : seq < this.#lastKnown) return;
+    this.lastTime = time;
+    this.lastNanos = nanos;
+  }
+}

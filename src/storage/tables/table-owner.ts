@@ -1,0 +1,25 @@
+/** What a log with table files needs from its owner. */
+import type { LogIndex } from "../log-index.ts";
+import type { ScannedFrame } from "../read/segment-scan.ts";
+
+/** Fills the owner's columns at `table[at]`. It gets the live records of one segment in order. */
+export type RowFiller = (record: ScannedFrame, table: Int32Array, at: number) => void;
+
+export interface TableOwner {
+  /** About how many bytes `saveState` produces. */
+  readonly stateBytes: number;
+  /** The rows that are likely to be used at random. The cache grows by their size. */
+  readonly hotRows: number;
+  /** Captures the state at once. The blocks are encoded later, one in each step. */
+  saveState(): Iterable<Uint8Array>;
+  /** Called before recovery if there is a checkpoint. The state covers the records up to `lastSeq`. */
+  restoreState(blocks: readonly Uint8Array[], lastSeq: number): void;
+  /** Recovery: a record of the restored state is gone. The cursor of `saved` is at its row. */
+  subtract(seq: number, saved: LogIndex): void;
+  /** Recovery: the record at the log's cursor is not in the restored state. */
+  add(seq: number): void;
+  /** For a table that is being rebuilt. */
+  rowFiller(): RowFiller;
+  /** These records were lost together with their rows, whose columns are now 0. */
+  loseUnknown(seqs: readonly number[]): void;
+}
