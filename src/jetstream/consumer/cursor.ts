@@ -1,6 +1,6 @@
 /** A consumer's position in its stream: the next new message, and how many follow. */
 import type { Latin1, Task } from "../../core/index.ts";
-import type { Wake } from "../../storage/index.ts";
+import { onDiskFailure, type Wake } from "../../storage/index.ts";
 import type { Work } from "../base/worker.ts";
 import {
   type DatedStore,
@@ -55,7 +55,7 @@ export class ConsumerCursor {
   seekStart(start: number, initialEnd: number): void {
     const { firstSeq, lastSeq } = this.#store;
     this.seek(Math.max(start, firstSeq, 1), initialEnd);
-    if (initialEnd > 0 && this.count())
+    if (initialEnd > 0 && this.count() && this.#listing === null)
       this.next = Math.max(this.next, this.#initial[0] ?? lastSeq);
   }
 
@@ -75,11 +75,13 @@ export class ConsumerCursor {
     this.#pending.count = this.#initial.length;
   }
 
-  /** HOT PATH. Counts the pending messages for one bounded step. True if the count is complete. */
+  /** HOT PATH. Counts the pending messages for one bounded step. True if that is complete, or the disk fails. */
   count(): boolean {
-    if (this.#listing !== null && this.#listing.next().done !== true) return false;
-    this.#listing = null;
-    return this.#pending.advance(this.#store.lastSeq);
+    try {
+      return this.#count();
+    } catch (error) {
+      return onDiskFailure(error, true);
+    }
   }
 
   /** Right after this task, `numPending` takes constant time. */
@@ -89,9 +91,14 @@ export class ConsumerCursor {
 
   /** Does the work that `isBehind` asks for. */
   *catchUp(): Task {
-    let seq;
-    while ((seq = this.#findNext()) < 0) yield;
-    this.next = Math.max(this.next, seq);
+    try {
+      let seq;
+      while ((seq = this.#findNext()) < 0) yield;
+      this.next = Math.max(this.next, seq);
+    } catch (error) {
+      // The next `peek` waits for the disk.
+      onDiskFailure(error, null);
+    }
   }
 
   /**
@@ -107,7 +114,13 @@ export class ConsumerCursor {
   peek(into: MessageView, wake: Wake): boolean {
     this.isWaiting = false;
     for (;;) {
-      const seq = this.#findNext();
+      let seq = 0;
+      try {
+        seq = this.#findNext();
+      } catch (error) {
+        this.#store.whenReadable(error, wake);
+        this.isWaiting = true;
+      }
       this.isBehind = seq < 0;
       if (seq <= 0) return false;
       if (this.#store.load(seq, into, wake)) return true;
@@ -134,10 +147,16 @@ export class ConsumerCursor {
     else if (this.#isInitial(sequence)) this.#pending.count--;
   }
 
+  #count(): boolean {
+    if (this.#listing !== null && this.#listing.next().done !== true) return false;
+    this.#listing = null;
+    return this.#pending.advance(this.#store.lastSeq);
+  }
+
   /** HOT PATH. The next new message; 0 if there is none, and negative if more steps are needed. */
   #findNext(): number {
     const store = this.#store;
-    if (!this.count()) return -1;
+    if (!this.#count()) return -1;
     if (this.next <= this.#initialEnd) {
       for (; this.#initialIndex < this.#initial.length; this.#initialIndex++) {
         const seq = this.#initial[this.#initialIndex] as number;
@@ -153,7 +172,12 @@ export class ConsumerCursor {
   }
 
   *#listInitial(): Task {
-    this.#initial = yield* this.#store.lastPerSubject(this.filter, this.#initialEnd);
+    try {
+      this.#initial = yield* this.#store.lastPerSubject(this.filter, this.#initialEnd);
+    } catch (error) {
+      this.#listing = this.#listInitial();
+      throw error;
+    }
     this.recount(this.next);
   }
 

@@ -1,8 +1,9 @@
 /** HOT PATH. The message store: one log per stream, on a disk or in memory. */
 import { effort, type Latin1, type Task, wallTime } from "../../core/index.ts";
 import { DATES_NOTE, folderName, onDiskFailure, RecordView, runSteps } from "../../storage/index.ts";
-import type { Completion, Log, LogIndex, LogOptions, Steps, Wake } from "../../storage/index.ts";
+import type { Completion, Log, LogIndex, LogOptions, Steps, StorageError, Wake } from "../../storage/index.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
+import { IndexFault, nextPossible } from "./index-fault.ts";
 import { IndexedLog, LAST_TIME_NOTE } from "./indexed-log.ts";
 import { MatchCounter } from "./match-counter.ts";
 import { type MessageIndex, STEP_EFFORT, SUBJECT } from "./message-index.ts";
@@ -49,6 +50,9 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #first = 0;
   #firstTime: (api.Timestamp & { seq: number }) | null = null;
   #settings: api.StoreSettings = { compress: false, isAsync: false };
+  readonly #fault = new IndexFault(this.context.host, this.place.label);
+  /** Why the last purge has ended early. */
+  #purgeFailure: StorageError | null = null;
   #metaSyncs = 0;
   /** An atomic group began without a failure, so all of it is queued even if a write fails. */
   #isGroupAccepted = false;
@@ -116,7 +120,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   get isReadFailing(): boolean {
-    return this.log.isReadFailing;
+    return this.log.isReadFailing || this.#fault.isRecent;
   }
 
   get knowsFirstTime(): boolean {
@@ -235,7 +239,13 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.log.whenRoom(done);
   }
 
+  whenReadable(error: unknown, wake: Wake): void {
+    this.#fault.note(error, wake);
+  }
+
   whenRemoved(done: Completion): void {
+    const failure = this.#fault.isRecent ? this.#purgeFailure : null;
+    if (failure !== null) return this.context.host.defer(() => done(failure));
     this.log.whenRemoved(done);
   }
 
@@ -269,7 +279,18 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return true;
   }
 
-  *purge({ filter, below = 0, keep = 0 }: api.PurgeRequest = {}): Task<number> {
+  *purge(request: api.PurgeRequest = {}): Task<number> {
+    const removed = { count: 0 };
+    this.#purgeFailure = null;
+    try {
+      yield* this.#purge(request, removed);
+    } catch (error) {
+      this.#purgeFailure = this.#fault.note(error);
+    }
+    return removed.count;
+  }
+
+  *#purge({ filter, below = 0, keep = 0 }: api.PurgeRequest, removed: { count: number }): Task {
     const set = setOf(filter);
     const meter = new StepMeter();
     let end = below > 0 ? below : this.lastSeq + 1;
@@ -279,19 +300,22 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
       end = seq < 0 ? 1 - seq : seq;
       if (meter.isSpent()) yield;
     }
-    let count = 0;
     for (let from = 1; from < end && !this.#isClosed;) {
       if (from > 1) yield;
       const before = this.messages;
       if (!this.#isClosed) from = this.#purgeStep(set, from, end, meter);
-      count += before - this.messages;
+      removed.count += before - this.messages;
     }
-    return count;
   }
 
   load(seq: number, into: MessageView, wake?: Wake): boolean {
     this.#record.isTransient = into.isTransient;
-    const isRead = this.log.read(seq, this.#record, wake);
+    let isRead = false;
+    try {
+      isRead = this.log.read(seq, this.#record, wake);
+    } catch (error) {
+      this.#fault.note(error, wake);
+    }
     this.isWaiting = !isRead && this.has(seq) && !this.#isClosed;
     if (!isRead || !record.readRecord(this.#record, into)) return false;
     into.seq = seq;
@@ -317,21 +341,25 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   subjectAt(seq: number): Latin1 | null {
-    return this.#rows.seek(seq) ? this.#subjects.nameOf(this.#index.currentId) : null;
+    return this.#seek(seq) ? this.#subjects.nameOf(this.#index.currentId) : null;
   }
 
   sizeAt(seq: number): number {
-    return this.#rows.seek(seq) ? this.#indexed.sizeAt(this.#rows) : 0;
+    return this.#seek(seq) ? this.#indexed.sizeAt(this.#rows) : 0;
   }
 
   hasHeaders(seq: number): boolean {
     return (
-      this.#rows.seek(seq) && ((this.#rows.table[this.#rows.at + SUBJECT] as number) & 1) === 1
+      this.#seek(seq) && ((this.#rows.table[this.#rows.at + SUBJECT] as number) & 1) === 1
     );
   }
 
   nextSeq(filter: api.StoreFilter | null, from: number): number {
-    return this.#index.next(setOf(filter), from);
+    try {
+      return this.#index.next(setOf(filter), from);
+    } catch (error) {
+      return onDiskFailure(error, nextPossible(this.#rows, from));
+    }
   }
 
   previousSeq(filter: api.StoreFilter | null, from: number): number {
@@ -471,17 +499,31 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   /** Removes matches in `[start, end)` until the step is spent. Returns where to continue. */
   #purgeStep(set: PatternSet | null, start: number, end: number, meter: StepMeter): number {
     let from = start;
-    do {
-      const seq = this.#index.search(set, from, 1) || end;
-      from = Math.min(seq < 0 ? -seq : seq + 1, end);
-      if (seq < 0 || seq >= end) continue;
-      this.#rows.seek(seq);
-      this.#forget(seq);
-      if (set !== null) this.log.remove(seq);
-    } while (from < end && !meter.isSpent());
-    if (set === null) this.log.removeBelow(from);
-    this.#first = this.#rows.next(this.#first);
+    try {
+      do {
+        const seq = this.#index.search(set, from, 1) || end;
+        if (seq > 0 && seq < end) {
+          // Ending the step looks up the next row, which must not fail after the totals have changed.
+          if (set === null) this.#rows.next(seq + 1);
+          this.#rows.seek(seq);
+          this.#forget(seq);
+          if (set !== null) this.log.remove(seq);
+        }
+        from = Math.min(seq < 0 ? -seq : seq + 1, end);
+      } while (from < end && !meter.isSpent());
+    } finally {
+      if (set === null) this.log.removeBelow(from);
+      this.#first = this.nextSeq(null, this.#first);
+    }
     return from;
+  }
+
+  #seek(seq: number): boolean {
+    try {
+      return this.#rows.seek(seq);
+    } catch (error) {
+      return onDiskFailure(error, false);
+    }
   }
 
   /** Takes the message at the cursor out of the totals, and returns its subject's id. */

@@ -69,9 +69,11 @@ export class MatchCounter implements MatchCount {
     const index = this.#index();
     const began = effort.steps;
     const budget = Math.min(this.#allowance, STEP_EFFORT);
+    let found = 0;
     this.#nextId = index.subjects.visit(filter, this.#nextId, began + budget, (id) => {
-      this.#subtotal += index.countOf(id, this.#through + 1, this.#end, began + 2 * budget);
+      found += index.countOf(id, this.#through + 1, this.#end, began + 2 * budget);
     });
+    this.#subtotal += found;
     this.#allowance -= effort.steps - began;
     if (Number.isNaN(this.#subtotal)) this.#nextId = 0;
     else if (this.#nextId === 0) {
@@ -85,6 +87,7 @@ export class MatchCounter implements MatchCount {
     let seq = index.rows.next(this.#through + 1);
     for (; seq !== 0 && seq <= this.#end && effort.steps < until; seq = index.rows.next(seq + 1)) {
       if (index.isMatch(filter)) this.count++;
+      this.#through = seq;
     }
     this.#through = seq === 0 ? this.#end : Math.min(seq - 1, this.#end);
   }

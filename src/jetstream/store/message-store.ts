@@ -139,7 +139,7 @@ export interface MessageStore extends Durable {
   whenRoom(done: () => void): void;
 
   /**
-   * Removes one message. False if it does not exist. `erase` also overwrites it on the disk, and
+   * Removes one message. False if it does not exist or the disk fails. `erase` also overwrites it on the disk, and
    * `isFinal` says that no new message replaces it.
    */
   remove(seq: number, erase?: boolean, isFinal?: boolean): boolean;
@@ -158,8 +158,13 @@ export interface MessageStore extends Durable {
   /** Reads the time of a message from the disk or its cache. */
   timeAt(seq: number): Timestamp | null;
 
-  // The following queries use only the index in memory. A null filter matches every message, and
-  // a result of 0 means that there is no such message.
+  // The following queries use only the index. A null filter matches every message, and a result of 0
+  // means that there is no such message. A large stream reads its index from the disk. While that
+  // fails, `has` and `nextSeq` assume that a message exists, a message has no subject or size, and the
+  // other searches and counts throw a `StorageError`.
+
+  /** Takes what a query has thrown, and calls `wake` when it is worth trying again. */
+  whenReadable(error: unknown, wake: Wake): void;
 
   /** Compile a filter once and keep it. Returns null if the patterns are empty or include `>`. */
   filter(patterns: readonly Latin1[]): StoreFilter | null;

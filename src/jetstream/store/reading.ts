@@ -22,19 +22,24 @@ export function* withBlockingReads<T>(work: Work<T>): Task<T> {
 
 export const finishBlocking = <T>(work: Work<T>): T => finish(withBlockingReads(work));
 
-/** The nearest match from `from` on, forwards (1) or backwards (-1); 0 if there is none. */
+/** The nearest match from `from` on, forwards (1) or backwards (-1); 0 if there is none or the disk fails. */
 export function* findMessage(
   store: MessageStore,
   filter: StoreFilter | null,
   from: number,
   direction: 1 | -1,
 ): Task<number> {
-  let seq = store.search(filter, from, direction);
-  while (seq < 0) {
-    yield;
-    seq = store.search(filter, -seq, direction);
+  try {
+    let seq = store.search(filter, from, direction);
+    while (seq < 0) {
+      yield;
+      seq = store.search(filter, -seq, direction);
+    }
+    return seq;
+  } catch (error) {
+    store.whenReadable(error, ignore);
+    return 0;
   }
-  return seq;
 }
 
 const ignore = (): void => {};

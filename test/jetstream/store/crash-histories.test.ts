@@ -7,15 +7,18 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { finish, messageOf, type Latin1 } from "../../../src/core/index.ts";
 import { StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { ConsumerStore, MessageStore } from "../../../src/jetstream/store/index.ts";
-import { SimulatedDisk, type Cipher } from "../../../src/storage/index.ts";
+import { SimulatedDisk, TableCache, type Cipher } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
 import { Random, VirtualHost } from "../../storage/virtual-host.ts";
-import { contents, put, type Plain } from "./messages.ts";
+import { checkIndex, contents, put, type Plain } from "./messages.ts";
 import { slowTest } from "../../support/slow.ts";
 import { seedsOf } from "../../support/seeds.ts";
 
 const encryption = nodeEncryption({ key: "secret" });
 const CIPHER = encryption.openKey(encryption.createKey())?.cipher ?? null;
+
+/** About four small pages. */
+const TWO_TABLES = 2000;
 
 /** `stored` and `removed` are the numbers of the operations that did so. */
 interface Entry {
@@ -51,7 +54,12 @@ class History {
   /** The sequences that the store has reported as lost, in any run. */
   readonly reported = new Set<number>();
 
-  constructor(seed: number) {
+  /** The stream keeps enough messages for table files and checkpoints, and those get damaged too. */
+  readonly isLarge: boolean;
+  checkpointsFound = 0;
+
+  constructor(seed: number, isLarge: boolean) {
+    this.isLarge = isLarge;
     const random = (this.random = new Random(seed));
     this.host = new VirtualHost(random);
     this.disk = new SimulatedDisk(this.host);
@@ -73,14 +81,17 @@ class History {
   openCatalog(): StreamCatalog {
     const { host, disk, cipher } = this;
     const syncInterval = this.always ? "always" : 3000;
-    return new StreamCatalog({ host, disk, cipher, syncInterval, segmentBytes: 3000 });
+    const segmentBytes = this.isLarge ? 1000 : 3000;
+    const tables = new TableCache(TWO_TABLES);
+    return new StreamCatalog({ host, disk, cipher, syncInterval, segmentBytes, tables });
   }
 
   step(): void {
     const { random, store, disk } = this;
     const kind = random.below(100);
     this.operations++;
-    if (kind < 30) this.publish(`log.${random.below(4)}`, 0);
+    if (this.isLarge && random.chance(0.4)) this.publish(`kept.${random.below(9)}`, 0);
+    else if (kind < 30) this.publish(`log.${random.below(4)}`, 0);
     else if (kind < 45) this.replace(`kv.${random.below(5)}`);
     else if (kind < 49)
       store.atomically(() => [1, 2, 3].map(() => this.publish("batch", this.operations)));
@@ -108,7 +119,16 @@ class History {
       const path = random.pick(paths);
       disk.breakSector(path, random.below(disk.size(path)));
       this.hasBadSector = true;
-    }
+    } else if (kind > 7 && this.isLarge) this.damageIndex();
+  }
+
+  damageIndex(): void {
+    const { random, disk } = this;
+    const paths = disk.paths().filter((one) => /(\.idx|\/index)$/.test(one) && disk.size(one) > 0);
+    if (paths.length === 0) return;
+    const path = random.pick(paths);
+    if (random.chance(0.2)) disk.remove(path, () => {});
+    else disk.flipBit(path, random.below(disk.size(path)));
   }
 
   repair(): void {
@@ -138,14 +158,15 @@ class History {
 
   remove(): void {
     const from = this.random.chance(0.6) ? 0 : this.random.below(this.store.lastSeq);
-    const seq = this.store.nextSeq(this.store.filter(["log.*", "batch"] as Latin1[]), from);
+    const seq = this.store.nextSeq(this.store.filter(["log.*", "batch", "kept.*"] as Latin1[]), from);
     const erase = this.random.chance(0.05);
     this.hasErased ||= erase;
     if (this.store.remove(seq, erase)) this.noteRemoved(seq);
   }
 
   purge(): void {
-    const filter = this.store.filter([this.random.pick(["log.1", "log.*", ">"]) as Latin1]);
+    const widest = this.isLarge && this.random.chance(0.8) ? "kept.1" : ">";
+    const filter = this.store.filter([this.random.pick(["log.1", "log.*", widest]) as Latin1]);
     const before = [...this.entries.keys()].filter((seq) => this.store.has(seq));
     finish(this.store.purge({ filter, keep: this.random.below(3) }));
     for (const seq of before) if (!this.store.has(seq)) this.noteRemoved(seq);
@@ -195,6 +216,7 @@ class History {
     this.host = new VirtualHost(this.random);
     if (how === "kill") disk.kill(this.host);
     else disk.powerOff(this.host);
+    if (disk.paths().some((path) => path.endsWith("/index"))) this.checkpointsFound++;
     this.catalog = this.openCatalog();
     const [found] = this.catalog.recover("A");
     // On a full disk, the mark may hold the only copy of an emptied stream's metadata.
@@ -220,7 +242,9 @@ class History {
   checkMessages(acknowledged: number): void {
     const found = contents(this.store);
     this.noteLosses();
-    equal(found.size, this.store.messages);
+    // A message that was lost together with its row leaves its subject's figures in a deferred task.
+    if (this.isLarge) this.host.run(0, 1);
+    checkIndex(this.store, found);
     for (const [seq, message] of found)
       deepEqual(message, this.entries.get(seq)?.message, `${seq}`);
     const groups = new Map<number, boolean>();
@@ -261,14 +285,22 @@ class History {
   }
 }
 
-slowTest("an acknowledged message survives crashes and disk faults, or is counted as lost", () => {
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 12)) {
-    try {
-      const history = new History(seed);
-      for (let i = 0; i < 400 && !history.isOffline; i++) history.step();
-      if (!history.isOffline) history.restart("power");
-    } catch (cause) {
-      throw new Error(`seed ${seed}: ${messageOf(cause)}`, { cause });
-    }
+function run(seed: number, isLarge: boolean, steps: number): History {
+  try {
+    const history = new History(seed, isLarge);
+    for (let i = 0; i < steps && !history.isOffline; i++) history.step();
+    if (!history.isOffline) history.restart("power");
+    return history;
+  } catch (cause) {
+    throw new Error(`seed ${seed}: ${messageOf(cause)}`, { cause });
   }
+}
+
+slowTest("an acknowledged message survives crashes and disk faults, or is counted as lost", () => {
+  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 12)) run(seed, false, 400);
+});
+
+slowTest("the same holds with table files, checkpoints and a cache of two tables", () => {
+  const seeds = [...seedsOf("FROND_STORAGE_HISTORIES", 12)];
+  ok(seeds.map((seed) => run(seed, true, 900).checkpointsFound).some((count) => count > 0));
 });
