@@ -61,7 +61,13 @@ export interface Disk {
    * Creates the file and its folders if needed. `bytes` is borrowed until `done` runs. With `mayBlock`,
    * the caller prefers waiting to a later completion.
    */
-  write(path: string, position: number, bytes: Uint8Array, done: Completion, mayBlock?: boolean): void;
+  write(
+    path: string,
+    position: number,
+    bytes: Uint8Array,
+    done: Completion,
+    mayBlock?: boolean,
+  ): void;
   /** Until the file is synced, a power failure can bring the removed bytes back. */
   truncate(path: string, size: number): void;
   /** Makes the completed writes to a file durable. */

@@ -1,6 +1,12 @@
 /** A log's options, and the state that its recovery, appends and compaction share. */
 import { effort, type Millis, type S2Workspace } from "../core/index.ts";
-import { type Completion, type Disk, onDiskFailure, type StorageError, type StorageHost } from "./disk.ts";
+import {
+  type Completion,
+  type Disk,
+  onDiskFailure,
+  type StorageError,
+  type StorageHost,
+} from "./disk.ts";
 import { LogIndex } from "./log-index.ts";
 import type { Cipher, Codec } from "./pack.ts";
 import type { RecordView } from "./read/segment-reader.ts";

@@ -23,7 +23,12 @@ interface UnreadableEnd {
 }
 
 /** Scans the named segments into `state`. */
-export function recover(state: LogState, names: readonly string[], mark: Mark, shortcut?: Shortcut): Tail {
+export function recover(
+  state: LogState,
+  names: readonly string[],
+  mark: Mark,
+  shortcut?: Shortcut,
+): Tail {
   const scanner = new Scanner(state.disk, state.codec, true);
   let tail: Tail = "complete";
   let missingUpTo = 0;

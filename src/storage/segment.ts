@@ -143,7 +143,9 @@ export class Segment {
 
   /** Whether the table may be unloaded: sequences are consecutive and no record is removed. */
   get isIntact(): boolean {
-    return this.paged === null && this.seqs === null && this.live === this.count && !this.isRewriting;
+    return (
+      this.paged === null && this.seqs === null && this.live === this.count && !this.isRewriting
+    );
   }
 
   unload(packed: Uint8Array): void {

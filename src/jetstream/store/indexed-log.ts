@@ -1,5 +1,12 @@
 /** Opens a stream's log, and recovers its subjects from the checkpoint and the records. */
-import { ByteReader, ByteWriter, Log, RecordView, SavedIndex, viewOf } from "../../storage/index.ts";
+import {
+  ByteReader,
+  ByteWriter,
+  Log,
+  RecordView,
+  SavedIndex,
+  viewOf,
+} from "../../storage/index.ts";
 import type { LogIndex, LogOptions, LogOwner, RowFiller } from "../../storage/index.ts";
 import type { ScannedFrame, TableOwner } from "../../storage/index.ts";
 import { COLUMNS, linkRows, MessageIndex, SUBJECT } from "./message-index.ts";
@@ -37,7 +44,12 @@ export class IndexedLog implements LogOwner, TableOwner {
   /** The last record that recovery knows, removed or not. */
   #lastKnown = 0;
 
-  constructor(context: StoreContext, options: LogOptions, kind: StorageKind, listener: DamageListener) {
+  constructor(
+    context: StoreContext,
+    options: LogOptions,
+    kind: StorageKind,
+    listener: DamageListener,
+  ) {
     this.#kind = kind;
     this.#listener = listener;
     this.subjects = new SubjectTable(context.hashKey);

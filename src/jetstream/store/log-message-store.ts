@@ -1,7 +1,21 @@
 /** HOT PATH. The message store: one log per stream, on a disk or in memory. */
 import { effort, type Latin1, type Task, wallTime } from "../../core/index.ts";
-import { DATES_NOTE, folderName, onDiskFailure, RecordView, runSteps } from "../../storage/index.ts";
-import type { Completion, Log, LogIndex, LogOptions, Steps, StorageError, Wake } from "../../storage/index.ts";
+import {
+  DATES_NOTE,
+  folderName,
+  onDiskFailure,
+  RecordView,
+  runSteps,
+} from "../../storage/index.ts";
+import type {
+  Completion,
+  Log,
+  LogIndex,
+  LogOptions,
+  Steps,
+  StorageError,
+  Wake,
+} from "../../storage/index.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
 import { IndexFault, nextPossible } from "./index-fault.ts";
 import { IndexedLog, LAST_TIME_NOTE } from "./indexed-log.ts";
@@ -349,9 +363,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   hasHeaders(seq: number): boolean {
-    return (
-      this.#seek(seq) && ((this.#rows.table[this.#rows.at + SUBJECT] as number) & 1) === 1
-    );
+    return this.#seek(seq) && ((this.#rows.table[this.#rows.at + SUBJECT] as number) & 1) === 1;
   }
 
   nextSeq(filter: api.StoreFilter | null, from: number): number {

@@ -21,6 +21,8 @@ const FAR = 0x7fffffff;
 /** The effort of one step of a query: about as many messages or subjects are examined. */
 export const STEP_EFFORT = 32_768;
 const FIRST_ROUND_EFFORT = 32;
+/** A table in memory is examined in pages of this size. */
+const SCAN_ROWS = 64;
 
 const distance = (from: number, to: number): number =>
   from === 0 || to === 0 ? 0 : Math.min(to - from, FAR);
@@ -121,7 +123,12 @@ export class MessageIndex {
       }
       for (const until = effort.steps + budget; effort.steps < until; seq += direction) {
         seq = direction > 0 ? rows.next(seq) : rows.previous(seq);
-        if (seq === 0 || this.isMatch(filter)) return seq;
+        if (seq === 0) return 0;
+        const { segment, row } = rows;
+        const edge = this.#edge(direction);
+        const match = this.#findMatch(filter, row, edge, direction);
+        seq = segment.seqOf(match < 0 ? edge : match);
+        if (match >= 0) return seq;
       }
     }
     return 0 - seq;
@@ -135,7 +142,7 @@ export class MessageIndex {
     for (
       let seq = lasts[id] as number;
       isWhole ? seq > to : seq >= from;
-      seq = this.#older(id, seq)
+      seq = this.older(id, seq)
     ) {
       if (effort.steps >= until) return Number.NaN;
       if (isWhole) count--;
@@ -166,11 +173,38 @@ export class MessageIndex {
     return yield* sorted(seqs, (a, b) => a - b);
   }
 
-  /** Whether the message at the cursor matches. */
-  isMatch(filter: PatternSet): boolean {
-    const id = this.currentId;
-    effort.steps++;
-    return filter.matchesId(id, this.subjects.nameOf(id));
+  /** Counts the matches of one page from the cursor on, up to `end`. `through` is the last sequence examined. */
+  countPage(filter: PatternSet, end: number): { count: number; through: number } {
+    const { segment, row: first } = this.rows;
+    let edge = this.#edge(1);
+    while (segment.seqOf(edge) > end) edge--;
+    let count = 0;
+    for (let row = first; (row = this.#findMatch(filter, row, edge, 1)) >= 0; row++) count++;
+    return { count, through: segment.seqOf(edge) };
+  }
+
+  /** The last row of the cursor's page in this direction. */
+  #edge(direction: 1 | -1): number {
+    const { segment, row } = this.rows;
+    const mask = segment.paged?.rowMask ?? SCAN_ROWS - 1;
+    return direction > 0 ? Math.min(row | mask, segment.count - 1) : row & ~mask;
+  }
+
+  /** The first live row that matches, from `from` to `edge` in the cursor's page, or -1. */
+  #findMatch(filter: PatternSet, from: number, edge: number, direction: 1 | -1): number {
+    const { segment, table, at, row: current } = this.rows;
+    const { stride } = segment;
+    const { names } = this.subjects;
+    const origin = at - current * stride + SUBJECT;
+    const stop = edge + direction;
+    let row = from;
+    for (; row !== stop; row += direction) {
+      // The id in a removed row means nothing.
+      const id = (table[origin + row * stride] as number) >> 1;
+      if (filter.matchesId(id, names[id] ?? "") && segment.isLive(row)) break;
+    }
+    effort.steps += 1 + (Math.abs(row - from) >> 2);
+    return row === stop ? -1 : row;
   }
 
   /** NaN if the effort reaches `until` first. */
@@ -194,6 +228,7 @@ export class MessageIndex {
   /** Infinity if there is no such message, and NaN if the effort reaches `until` first. */
   #firstFrom(id: number, from: number, until: number): number {
     const { rows, subjects } = this;
+    if (Number.isNaN(this.#best)) return Number.NaN;
     let seq = subjects.lasts[id] as number;
     if (seq < from) return Infinity;
     if ((subjects.firsts[id] as number) >= from) return subjects.firsts[id] as number;
@@ -201,7 +236,7 @@ export class MessageIndex {
     if (rows.seek(from - 1) && this.currentId === id) {
       return this.#after(id, from - 1, rows.table[rows.at + NEXT] as number);
     }
-    for (let older = seq; older >= from; older = this.#older(id, seq)) {
+    for (let older = seq; older >= from; older = this.older(id, seq)) {
       if (effort.steps >= until) return Number.NaN;
       seq = older;
     }
@@ -213,7 +248,7 @@ export class MessageIndex {
     if ((this.subjects.firsts[id] as number) > upTo) return 0;
     let seq = this.subjects.lasts[id] as number;
     if (seq > upTo && this.rows.seek(upTo + 1) && this.currentId === id) seq = upTo + 1;
-    while (seq > upTo) seq = effort.steps < until ? this.#older(id, seq) : Number.NaN;
+    while (seq > upTo) seq = effort.steps < until ? this.older(id, seq) : Number.NaN;
     return seq;
   }
 
@@ -224,13 +259,13 @@ export class MessageIndex {
       yield;
       if (!this.rows.seek(seq)) seq = this.subjects.lasts[id] as number;
       const until = effort.steps + STEP_EFFORT;
-      while (seq > upTo && effort.steps < until) seq = this.#older(id, seq);
+      while (seq > upTo && effort.steps < until) seq = this.older(id, seq);
     } while (seq > upTo);
     return seq;
   }
 
   /** The previous message with the same subject, or 0. */
-  #older(id: number, seq: number): number {
+  older(id: number, seq: number): number {
     const rows = this.rows;
     effort.steps++;
     return rows.seek(seq) ? this.#before(id, seq, rows.table[rows.at + PREVIOUS] as number) : 0;

@@ -107,7 +107,7 @@ export class PatternSet implements StoreFilter {
     // The cache would keep a long subject in memory after its last message is gone.
     if (subject.length > MAX_CACHED_LENGTH) return this.matches(subject);
     const serial = this.#serial;
-    const slot = (id + 61 * serial) % MAX_CACHED;
+    const slot = (id + Math.imul(61, serial)) & (MAX_CACHED - 1);
     if (cachedNames[slot] !== subject || Math.abs(cachedVerdicts[slot] as number) !== serial) {
       cachedNames[slot] = subject;
       cachedVerdicts[slot] = this.matches(subject) ? serial : -serial;

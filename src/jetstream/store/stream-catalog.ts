@@ -1,6 +1,13 @@
 /** The streams of one server: their folders, their creation and their recovery. */
 import { HASH_KEY_BYTES, hashKey, S2Workspace, type Millis } from "../../core/index.ts";
-import { Copier, folderName, isFolderName, MemoryDisk, nameOfFolder, TableCache } from "../../storage/index.ts";
+import {
+  Copier,
+  folderName,
+  isFolderName,
+  MemoryDisk,
+  nameOfFolder,
+  TableCache,
+} from "../../storage/index.ts";
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
 import { BackgroundSyncs } from "./background-syncs.ts";
 import { ConsumerChanges } from "./consumer-changes.ts";

@@ -198,7 +198,13 @@ export class NodeDisk implements Disk {
     });
   }
 
-  write(path: string, position: number, bytes: Uint8Array, done: Completion, mayBlock = false): void {
+  write(
+    path: string,
+    position: number,
+    bytes: Uint8Array,
+    done: Completion,
+    mayBlock = false,
+  ): void {
     const began = performance.now();
     if (!mayBlock && (began < this.#poolUntil || bytes.length > MAX_INLINE_BYTES)) {
       return this.#writeInPool(path, position, bytes, done);

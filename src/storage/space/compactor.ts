@@ -289,8 +289,10 @@ class Copy {
     else encoder.control(frame.REMOVE, last, this.#removals.take(0));
     // A start recognises a rewritten file by its size.
     const { keeper } = this.#state;
-    while (keeper && (keeper.describes(this.target) || this.target.size === this.#sources[0]?.size))
-      encoder.control(frame.LAST, last, NO_BYTES);
+    const isKnown = (): boolean =>
+      keeper !== undefined &&
+      (keeper.describes(this.target) || this.target.size === this.#sources[0]?.size);
+    while (isKnown()) encoder.control(frame.LAST, last, NO_BYTES);
     yield* write();
   }
 

@@ -9,7 +9,13 @@ import type { IndexKeeper, KeptLog, LogState, Shortcut } from "../log-state.ts";
 import { RecordView } from "../read/segment-reader.ts";
 import type { Segment } from "../segment.ts";
 import { runSteps, type Steps, until } from "../steps.ts";
-import { CHECKPOINT_DRAFT, CHECKPOINT_FILE, copyOf, describeLog, writeDraft } from "./checkpoint.ts";
+import {
+  CHECKPOINT_DRAFT,
+  CHECKPOINT_FILE,
+  copyOf,
+  describeLog,
+  writeDraft,
+} from "./checkpoint.ts";
 import type { PagedTable } from "./paged-table.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
 import { Scrubber } from "./scrubber.ts";
@@ -158,17 +164,22 @@ export class SavedIndex implements IndexKeeper {
   }
 
   get #tables(): TableSet {
-    return (this.#tablesIfUsed ??= new TableSet(this.#state, this.#cache, this.#owner, (isRepaired) => {
-      this.#isOutdated = true;
-      this.#needsScan ||= !isRepaired;
-      this.#wake();
-      try {
-        // If this is a start, the log is abandoned before the background work runs.
-        if (!isRepaired) this.invalidate();
-      } catch (error) {
-        onDiskFailure(error, null);
-      }
-    }));
+    return (this.#tablesIfUsed ??= new TableSet(
+      this.#state,
+      this.#cache,
+      this.#owner,
+      (isRepaired) => {
+        this.#isOutdated = true;
+        this.#needsScan ||= !isRepaired;
+        this.#wake();
+        try {
+          // If this is a start, the log is abandoned before the background work runs.
+          if (!isRepaired) this.invalidate();
+        } catch (error) {
+          onDiskFailure(error, null);
+        }
+      },
+    ));
   }
 
   get #liveBytes(): number {
@@ -281,7 +292,10 @@ export class SavedIndex implements IndexKeeper {
     const exists = this.#saved.size > 0;
     if (!this.#isLarge || this.#needsScan) return exists ? "delete" : null;
     const size = this.#savedBytes + this.#owner.stateBytes;
-    const limit = Math.max(MAX_REPLAYED_SEGMENTS * this.#state.segmentBytes, MIN_REPLAY_RATIO * size);
+    const limit = Math.max(
+      MAX_REPLAYED_SEGMENTS * this.#state.segmentBytes,
+      MIN_REPLAY_RATIO * size,
+    );
     const mustGo = exists && this.#isOutdated;
     const isDue = isClosing
       ? mustGo || this.#version() !== this.#savedVersion
@@ -314,7 +328,11 @@ export class SavedIndex implements IndexKeeper {
     const all = [...index.segments.slice(0, -1), open].map((one) => tableOf(one) as PagedTable);
     const saved = new Map(all.map(({ file, segment }) => [file, segment.live]));
     const [blocks, ownerState] = [describeLog(state, all), this.#owner.saveState()];
-    const [patched, version, wasOutdated] = [tables.freezePatches(), this.#version(), this.#isOutdated];
+    const [patched, version, wasOutdated] = [
+      tables.freezePatches(),
+      this.#version(),
+      this.#isOutdated,
+    ];
     this.#isOutdated = false;
     try {
       yield (done) => this.#log.sync(done);

@@ -19,7 +19,12 @@ export class Scrubber {
   #isStopped = false;
 
   /** `verify` reads a record, and counts it as lost if it is damaged. */
-  constructor(state: LogState, cache: TableCache, unread: Segment[], verify: (seq: number) => void) {
+  constructor(
+    state: LogState,
+    cache: TableCache,
+    unread: Segment[],
+    verify: (seq: number) => void,
+  ) {
     this.#state = state;
     this.#cache = cache;
     this.#unread = unread;

@@ -158,7 +158,10 @@ class History {
 
   remove(): void {
     const from = this.random.chance(0.6) ? 0 : this.random.below(this.store.lastSeq);
-    const seq = this.store.nextSeq(this.store.filter(["log.*", "batch", "kept.*"] as Latin1[]), from);
+    const seq = this.store.nextSeq(
+      this.store.filter(["log.*", "batch", "kept.*"] as Latin1[]),
+      from,
+    );
     const erase = this.random.chance(0.05);
     this.hasErased ||= erase;
     if (this.store.remove(seq, erase)) this.noteRemoved(seq);

@@ -55,7 +55,12 @@ export function checkIndex(store: MessageStore, all = contents(store)): void {
   for (const [subject, { seqs, size }] of bySubject) {
     const id = store.findSubject(latin1Bytes(subject), 0, subject.length);
     deepEqual(
-      [store.subjectCount(id), store.subjectSize(id), store.subjectFirstSeq(id), store.subjectLastSeq(id)],
+      [
+        store.subjectCount(id),
+        store.subjectSize(id),
+        store.subjectFirstSeq(id),
+        store.subjectLastSeq(id),
+      ],
       [seqs.length, size, seqs[0], seqs.at(-1)],
     );
     const filter = store.filter([subject as Latin1]);
