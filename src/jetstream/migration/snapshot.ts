@@ -24,7 +24,7 @@ import { send, subjectOf } from "../base/messaging.ts";
 import { isReservedDestination } from "../base/names.ts";
 import type { Work } from "../base/worker.ts";
 import { exportConsumers } from "../consumer/index.ts";
-import { loadMessage, MessageView } from "../store/index.ts";
+import { loadCached, loadMessage, MessageView } from "../store/index.ts";
 import { STREAM_CONFIG } from "../stream/config.ts";
 import { streamState } from "../stream/state.ts";
 import type { Stream } from "../stream/stream.ts";
@@ -191,7 +191,7 @@ class Snapshot implements Closable {
   *#readBlock(): Work {
     const { store, host } = this.#stream;
     const plain = this.#plain;
-    const message = new MessageView();
+    const message = new MessageView({ isTransient: true });
     while (!this.#isRead && plain.length < BLOCK_BYTES) {
       const consumer = this.#consumers.pop();
       if (consumer !== undefined) {
@@ -208,7 +208,8 @@ class Snapshot implements Closable {
       this.#nextSeq = seq + 1;
       this.#isRead = seq === 0 || seq > this.#lastSeq;
       if (this.#isRead) archive.writeEnd(plain);
-      else if (yield* loadMessage(store, seq, message)) archive.writeEntry(plain, message);
+      else if (loadCached(store, seq, message) || (yield* loadMessage(store, seq, message)))
+        archive.writeEntry(plain, message);
       else if (store.has(seq)) {
         this.#reading = null;
         return this.#fail(`500 cannot read message ${seq}`);

@@ -53,11 +53,12 @@ export class IndexedLog implements LogOwner, TableOwner {
     this.#kind = kind;
     this.#listener = listener;
     this.subjects = new SubjectTable(context.hashKey);
-    this.log = new Log({
-      ...options,
+    const hooks: Partial<LogOptions> = {
       owner: this,
       keeper: (state, log) => (this.#files = new SavedIndex(state, log, context.tables, this)),
-    });
+    };
+    // A copy of the options would not follow a reload.
+    this.log = new Log(Object.assign(Object.create(options) as LogOptions, hooks));
     this.index = new MessageIndex(this.log.index, this.subjects);
     try {
       this.#files?.replay();

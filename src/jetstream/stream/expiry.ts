@@ -209,7 +209,7 @@ export class Expiry {
       const seq = ttls.pop();
       if (stream.config.subject_delete_marker_ttl <= 0) this.#remove(seq);
       else if (yield* loadMessage(stream.store, seq, view)) this.#removeExpired(view);
-      else if (stream.store.isWaiting) ttls.push(now + RETRY_DELAY, seq);
+      if (stream.store.has(seq)) ttls.push(now + RETRY_DELAY, seq);
       if (meter.isSpent()) yield;
     }
   }
@@ -222,7 +222,10 @@ export class Expiry {
       if (loadCached(stream.store, seq, view) || (yield* loadMessage(stream.store, seq, view))) {
         const dueAt = stream.clock.dateOf(seq, view.time) + (this.#maxAge || Infinity);
         if (dueAt > now || ttls !== this.#ttls) return dueAt;
-        if (parseTtl(readHeaders(view).ttl) !== TTL_NEVER) this.#removeExpired(view);
+        if (parseTtl(readHeaders(view).ttl) !== TTL_NEVER) {
+          this.#removeExpired(view);
+          if (stream.store.has(seq)) return now + RETRY_DELAY;
+        }
       } else if (stream.store.has(seq)) return now + RETRY_DELAY;
       this.#ageCursor = seq + 1;
       if (meter.isSpent()) yield;
