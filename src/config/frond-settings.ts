@@ -11,6 +11,8 @@ import type { Options } from "./options.ts";
 import type { ConfigPlaces } from "./source-positions.ts";
 
 export interface FrondSettings {
+  /** Whether spools keep the stored and retained copies of MQTT messages, for brokers behind their links. */
+  readonly spoolsCopies: boolean;
   /** With "always", a file stream syncs before it acknowledges or delivers a message. */
   readonly sync: "always" | "interval";
   /** How long old messages stay after a start which finds that more than a day has passed. */
@@ -34,6 +36,12 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     fallback: "interval",
     expected: '"always" or "interval"',
     parse: (text) => (["always", "interval"] as const).find((word) => word === text.toLowerCase()),
+  },
+  spoolsCopies: {
+    key: "frond.spool_mqtt_copies",
+    fallback: true,
+    expected: '"true" or "false"',
+    parse: (text) => [true, false].find((value) => String(value) === text.toLowerCase()),
   },
   expiryDelay: {
     key: "frond.expiry_delay",

@@ -113,6 +113,8 @@ store_dir: "data"
 listen: "127.0.0.1:${ports.devicePort}"
 http: "127.0.0.1:${ports.deviceMonitorPort}"
 mqtt { listen: "127.0.0.1:${ports.deviceMqttPort}" }
+# The hub is no MQTT broker, so the spool needs each message only once.
+server_metadata { "frond.spool_mqtt_copies": "false" }
 
 include "config/device.conf"
 `;

@@ -219,11 +219,14 @@ export class LinkSpool implements Relay, SpoolView, LinkOwner {
       this.server.engine.options.leaf.isolated ||
       (remote?.options.isolateLeafnodeInterest ?? before?.isolated ?? false);
     this.#absentLink.leaf = absent;
+    const isOff = wanted.policy.spoolsCopies?.() === false;
+    const skipsCopies = (): boolean =>
+      isOff || Boolean(remote?.options.fleet && this.spool.queue.log.getNote(NO_COPIES_NOTE));
     this.#subscriptions = options.subjects.map((text, index) => {
       const subject = utf8ToLatin1(text);
-      const maySkip = Boolean(remote?.options.fleet) && text.startsWith("$MQTT.");
+      const isCopy = text.startsWith("$MQTT.");
       const receive = (source: Link | null, m: Message): number =>
-        maySkip && this.spool.queue.log.getNote(NO_COPIES_NOTE) ? 0 : this.#take(source, m, index);
+        isCopy && skipsCopies() ? 0 : this.#take(source, m, index);
       return this.host.port.subscribe(this.#account, subject, {
         takesImports: true,
         isRelay: true,

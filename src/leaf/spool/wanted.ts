@@ -22,6 +22,7 @@ export interface SubjectPolicy {
   isUnneeded(link: Link, subject: Latin1): boolean;
   /** Whether a message is a copy that the peer has not asked for, and that waits only for its original. */
   awaitsOriginal?(link: Link, subject: Latin1): boolean;
+  spoolsCopies?(): boolean;
   /** Whether the permissions of a link stop all copies. */
   deniesCopies?(link: Link): boolean;
 }

@@ -163,12 +163,14 @@ class CopyInterest {
 /** The server passes this to its spools as their `SubjectPolicy`. */
 export class SpooledCopies {
   readonly withCopies = withMqttCopies;
+  readonly spoolsCopies: () => boolean;
   readonly #engine: Engine;
   readonly #port: FeaturePort;
   readonly #bySpool = new WeakMap<Relay, CopyInterest>();
   readonly #byLink = new WeakMap<Link, CopyInterest>();
 
-  constructor(engine: Engine, port: FeaturePort) {
+  constructor(engine: Engine, port: FeaturePort, spoolsCopies: () => boolean) {
+    this.spoolsCopies = spoolsCopies;
     this.#engine = engine;
     this.#port = port;
   }

@@ -1,5 +1,5 @@
 /** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
-import { type MqttOptions, withMqttDefaults } from "../../config/index.ts";
+import { frondSettings, type MqttOptions, withMqttDefaults } from "../../config/index.ts";
 import {
   type Account,
   type Engine,
@@ -44,7 +44,11 @@ export class MqttService implements MqttHost {
     this.broker = new Broker(this);
     this.engine.hooks.takesMessage = (link, m) => this.broker.takesMessage(link, m);
     this.interest = new StoreInterest(this.engine, this.broker.port);
-    this.copies = new SpooledCopies(this.engine, this.broker.port);
+    this.copies = new SpooledCopies(
+      this.engine,
+      this.broker.port,
+      () => frondSettings(server.options).spoolsCopies,
+    );
     this.engine.hooks.leafOpening = (link) => this.interest.linkOpening(link);
     this.engine.hooks.leafInterest = (link, subject) => {
       this.interest.peerChanged(link, subject);

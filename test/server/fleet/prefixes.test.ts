@@ -261,6 +261,21 @@ for (const [user, count] of [
     deepEqual(await readings(device), ["telemetry.pump.door open"]);
   });
 
+test("a setting keeps MQTT's copies out of a spool that has never had a link, until a reload", async (t) => {
+  const offline = (await startSite(t)).options({ disabled: true });
+  const spooling = (value: string) => ({
+    ...offline,
+    serverMetadata: { "frond.spool_mqtt_copies": value },
+  });
+  const device = await start(t, spooling("false"));
+  const sensor = await Mqtt.connect(device);
+  await sensor.publish("door", "open", 1, true);
+  equal(device.spools[0]?.msgs, 1);
+  await device.update(spooling("true"));
+  await sensor.publish("door", "shut", 1, true);
+  equal(device.spools[0]?.msgs, 4);
+});
+
 test("a command's prefix ends with the name, or else before the first wildcard", () => {
   const templates = [
     "c.{{name()}}.lamp.>",
