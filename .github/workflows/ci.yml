@@ -25,6 +25,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The check of counts builds the previous release.
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version: stable

@@ -1,0 +1,50 @@
+/** The check of counts measures and judges correctly. */
+import { deepEqual } from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { test } from "node:test";
+import { directory } from "../../src/testing/servers/directory.ts";
+import { reservePorts } from "../support/ports.ts";
+import { judge } from "./compare.ts";
+import { Line } from "./line.ts";
+import { ENVIRONMENT, METER } from "./site.ts";
+
+test("the meter counts each kind of write and sync once", () => {
+  const program = `
+    const fd = fs.openSync("a", "w");
+    fs.writeSync(fd, "1");
+    fs.writeSync(fd, Buffer.alloc(30), 10, 20);
+    fs.writev(fd, [Buffer.alloc(100), Buffer.alloc(200)], () => fs.fdatasync(fd, () => {}));
+    fs.writeFileSync("b", "x".repeat(4000));
+    fs.promises.writeFile("c", Buffer.alloc(50000), { flush: true });
+    fs.fsyncSync(fd);`;
+  const options = { cwd: directory(), env: ENVIRONMENT, encoding: "utf8" } as const;
+  const out = execFileSync(process.execPath, ["--import", METER, "-e", program], options);
+  deepEqual(JSON.parse(out), { syncs: 3, "bytes written": 54_321 });
+});
+
+test("the line counts the bytes and round trips of an exchange", async (t) => {
+  const [near = 0, far = 0] = await reservePorts(2);
+  const echo = createServer((socket) => socket.pipe(socket)).listen(far, "127.0.0.1");
+  const line = new Line();
+  t.after(() => [line.close(), echo.close()]);
+  await line.open(near, far);
+  const client = connect(near, "127.0.0.1");
+  for (const text of ["a", "b", "c"]) {
+    client.write(text);
+    await once(client, "data");
+  }
+  deepEqual([line.bytes, line.roundTrips], [6, 3]);
+});
+
+test("a median that rises by more than half fails, unless it stays within a listed rise", () => {
+  const before = { half: 10, more: 10, listed: 10, beyond: 10, fresh: 0 };
+  const after = { half: 15, more: 16, listed: 30, beyond: 31, fresh: 1 };
+  const rises = ["listed", "beyond"].map((count) => ({ count, upTo: 30, reason: "" }));
+  const lines = judge([before], [after, { ...before, half: 99 }, after], rises);
+  deepEqual(
+    lines.map((line) => line.split(" ")[0]),
+    ["ok", "RISE", "listed", "RISE", "RISE"],
+  );
+});
