@@ -27,7 +27,7 @@ const { values, positionals } = parseArgs({
 function buildOf(name) {
   const root = existsSync(name)
     ? resolve(name)
-    : String(commitSide(COMMITS[name] ?? name, process.execPath, []).root);
+    : commitSide(COMMITS[name] ?? name, process.execPath, []).root;
   return { root, version: JSON.parse(readFileSync(join(root, "package.json"), "utf8")).version };
 }
 

@@ -7,14 +7,14 @@ import { writeSync } from "node:fs";
 const binding = (process as unknown as { binding(name: string): object }).binding("fs");
 const counts = { syncs: 0, "bytes written": 0 };
 
-function watch<Args extends unknown[]>(
+function watch(
   name: string,
   count: keyof typeof counts,
-  amount: (...args: Args) => number,
+  amount: (...args: never[]) => number,
 ): void {
   const original: unknown = Reflect.get(binding, name);
   if (typeof original !== "function") return;
-  Reflect.set(binding, name, (target: unknown, ...args: Args): unknown => {
+  Reflect.set(binding, name, (target: unknown, ...args: never[]): unknown => {
     if (target !== 1 && target !== 2) counts[count] += amount(...args);
     return Reflect.apply(original, binding, [target, ...args]);
   });
