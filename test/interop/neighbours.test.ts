@@ -42,6 +42,9 @@ async function startHub(t: TestContext, kind: Program, confine: string) {
     max_bytes: 8e6,
     allow_direct: true,
   });
+  // A consumer answers only the acknowledgement of a message that it has sent.
+  await office.publish("commands.a.first");
+  await office.receive("a");
   const link = async (user: string, name = user) => {
     const peer = dialPlain(t, await hub.leafPort());
     peer.send(
@@ -122,6 +125,18 @@ const ROWS: Readonly<Record<string, [boolean, boolean, boolean, (hub: Hub) => Pr
         );
         await send(...calls.flatMap(withReply));
         return (await api.stream("KEPT"))?.state.messages !== 1;
+      },
+    ],
+    "make a backend purge a stream with its empty answer": [
+      false,
+      true,
+      true,
+      async ({ office, api, send, has }) => {
+        await api.call("STREAM.CREATE.OTHER", { name: "OTHER" });
+        office.nc.subscribe("telemetry.a.ask", { callback: (_, m) => void m.respond() });
+        await office.publish("OTHER");
+        await send("LMSG telemetry.a.ask $JS.API.STREAM.PURGE.OTHER 0\r\n");
+        return !(await has("OTHER", "OTHER"));
       },
     ],
     "close its link": [

@@ -99,7 +99,7 @@ async function startFleet(t: TestContext, fault: Fault, random: Random, confine:
   const office = new FleetManager(
     await finished(connectInProcess(hub.server, { user: "office", pass: "p" })),
   );
-  await finished(office.init({ resultsMaxBytes: 150_000 }));
+  await finished(office.init({ resultsMaxBytes: 600_000 }));
   await finished(office.add(NAMES));
   const readings = {
     name: "READINGS",
@@ -120,7 +120,7 @@ async function startFleet(t: TestContext, fault: Fault, random: Random, confine:
     const program = new ProgramClients(server, () => true).of();
     const device = { name, line, program, commands: 0 };
     program.subscribe("valve", (m) => m.respond(`${++device.commands}`));
-    program.subscribe("dump", (m) => m.respond(new Uint8Array(4000)));
+    program.subscribe("dump", (m) => m.respond(new Uint8Array(20_000)));
     devices.push(device);
   }
   await run(10 * SECOND);
@@ -138,8 +138,7 @@ async function play(t: TestContext, fault: Fault, seed: number, confine: string)
       // The backlog of an outage then goes in batches.
       if (random.chance(0.15)) line.reset();
       const times = name === "faulty" ? fault.times : 0;
-      for (let n = 0; n < times; n++)
-        await fault.act(program, round, n, office);
+      for (let n = 0; n < times; n++) await fault.act(program, round, n, office);
       for (let n = 0; n < 40; n++) program.publish("level", "4.2");
       for (const id of [round, 0]) program.publish("meter", "1", withId(`${name} ${id}`));
       if (name !== "faulty" || round === ROUNDS - 1)
