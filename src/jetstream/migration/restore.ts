@@ -258,7 +258,13 @@ class Restore implements Closable {
     const info = { ...stream.info(), domain: undefined };
     this.#work = null;
     this.#finish("notice", "Completed restore of", "");
-    draft.whenCommitted(() => this.#respond(info));
+    const consumers = stream.options.syncsFirst ? consumersOf(stream) : [];
+    let left = consumers.length + 1;
+    const stored = (): void => {
+      if (--left === 0) this.#respond(info);
+    };
+    for (const consumer of consumers) consumer.whenConfigIsStored(stored);
+    draft.whenCommitted(stored);
   }
 
   /** Deletes the stream unless it gets all its consumers. */

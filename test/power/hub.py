@@ -1,0 +1,240 @@
+"""A hub with the files of `frond fleet create`, on a card, and one real device that keeps its power."""
+
+import json
+import os
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+from card import Card
+from device import TIMEOUT
+from lib import Server, eq, true
+
+PORTS = ("port", "leaf-port", "monitor-port", "device-port", "device-monitor-port", "device-mqtt-port")
+MIB = 1 << 20
+# A slow machine must not let the interval's sync hide a loss.
+NO_INTERVAL = ("sync_interval: 5s", 'sync_interval: "1h"')
+DECLINE = ('"always"', '"interval"')
+
+
+class Fleet:
+    def __init__(self, env, *edits, folder="card/hub"):
+        self.env, self.card, self.folder, self.sent = env, Card(env), folder, 0
+        self.frond("fleet create acme --hub 127.0.0.1 " + " ".join(f"--{name} {env.port(name)}" for name in PORTS))
+        self.install(NO_INTERVAL, *edits)
+        self.start_hub()
+        self.frond("fleet issue acme pump")
+        self.frond("fleet install acme/devices/pump.tar --dir pump")
+
+    def run(self, command, codes=(0,)):
+        path = os.path.dirname(self.env.ref_cmd) + os.pathsep + os.environ["PATH"]
+        variables = {"PATH": path, "HOME": self.env.dir, "NATS_TIMEOUT": f"{TIMEOUT}s"}
+        result = subprocess.run(shlex.split(command), capture_output=True, text=True, cwd=self.env.dir, env=variables)
+        true(result.returncode in codes, f"{command}: {result.returncode} {result.stdout} {result.stderr}")
+        return result.stdout + result.stderr
+
+    def frond(self, words, codes=(0,)):
+        return self.run(self.env.sut_cmd.replace("frond-server.js", "frond.js") + " " + words, codes)
+
+    def manage(self, words=""):
+        """The exit code also tells of offline devices and open requests."""
+        return self.frond("--context acme fleet " + words, range(4))
+
+    def api(self, call):
+        return json.loads(self.run(f"nats --context acme request --raw $JS.API.{call} ''"))
+
+    def install(self, *edits):
+        conf = Path(self.env.dir, "acme/hub.conf")
+        for old, new in edits:
+            true(old in conf.read_text(), f"hub.conf lacks {old}")
+            conf.write_text(conf.read_text().replace(old, new))
+        self.frond("fleet create acme")
+        self.frond(f"fleet install acme/hubs/127.0.0.1.tar --dir {self.folder}")
+
+    def _start(self, folder):
+        command, name = f"env -C {folder} {self.env.sut_cmd}", f"server{len(self.env.servers)}"
+        server = Server(self.env, command, "", name, ["-c", "server.conf"], wait=False)
+        self.env.servers.append(server)
+        server.wait_log("Server is ready", TIMEOUT)
+        return server
+
+    def start_hub(self):
+        self.hub = self._start(self.folder)
+
+    def start_device(self):
+        self.device = self._start("pump")
+        self.program = self.env.client("device-port")
+        self.program.s.settimeout(TIMEOUT)
+        self.program.send("SUB job 1\r\n")
+
+    def cut(self):
+        self.card.cut(self.hub.proc)
+        self.start_hub()
+
+    def read(self, count, size=1):
+        for _ in range(count):
+            self.sent += 1
+            value = str(self.sent).ljust(size, "x")
+            self.program.send(f"PUB level.{self.sent} {len(value)}\r\n{value}\r\n")
+        self.program.sync(TIMEOUT)
+
+    def drain(self):
+        def waiting():
+            return self.env.http("device-monitor-port", "/linkz", TIMEOUT)["remotes"][0]["spool"]["msgs"]
+
+        self.env.wait("an empty spool", lambda: waiting() == 0, 2 * TIMEOUT)
+
+    def stored(self):
+        """Each reading has its own subject, so a repeat cannot hide a loss."""
+        return self.api("STREAM.INFO.READINGS")["state"].get("num_subjects", 0)
+
+    def request(self, name):
+        self.manage(f"request pump job {name} --id {name} --no-wait")
+
+    def next_job(self):
+        _, words, _, payload = self.program.next(2 * TIMEOUT)
+        self.program.send(f"PUB {words[2]} 2\r\nok\r\n")
+        return payload.decode()
+
+    def state(self, name):
+        return json.JSONDecoder().raw_decode(self.manage(f"results {name} --json"))[0][0]["state"]
+
+
+def hub_loses_readings_until_a_reload_turns_syncs_on(env, _rng):
+    """The first half is the control for the other cases of a hub."""
+    fleet = Fleet(env, DECLINE)
+    fleet.start_device()
+    fleet.read(100)
+    fleet.drain()
+    fleet.cut()
+    kept = fleet.stored()
+    true(kept < 100, "a cut has lost no unsynced reading")
+    true("has stopped uncleanly" in fleet.manage(), "no warning")
+    fleet.install((': "interval"', ': "always"'))
+    fleet.hub.reload()
+    fleet.hub.wait_log("Reloaded server configuration", TIMEOUT)
+    fleet.read(100)
+    fleet.drain()
+    fleet.cut()
+    eq(fleet.stored(), kept + 100)
+    true("uncleanly" not in fleet.manage(), "a warning without a loss")
+
+
+def hub_keeps_a_backlog(env, rng):
+    fleet = Fleet(env)
+    fleet.hub.stop()
+    fleet.start_device()
+    fleet.read(20_000)
+    fleet.start_hub()
+    part = rng.randint(1000, 15_000)
+    env.wait("a part", lambda: env.http("monitor-port", "/jsz", TIMEOUT)["messages"] > part, 2 * TIMEOUT, 0.01)
+    fleet.cut()
+    fleet.drain()
+    fleet.cut()
+    eq(fleet.stored(), fleet.sent)
+
+
+def hub_runs_a_request_once(env, _rng):
+    fleet = Fleet(env)
+    fleet.start_device()
+    fleet.request("reboot")
+    eq(fleet.next_job(), "reboot")
+    fleet.cut()
+    fleet.request("reboot")
+    fleet.request("last")
+    eq(fleet.next_job(), "last")
+    env.wait("the result", lambda: fleet.state("last") == "done", TIMEOUT)
+    fleet.device.stop()
+    fleet.cut()
+    eq([fleet.state("reboot"), fleet.state("last")], ["done", "done"])
+
+
+def hub_cancels_only_what_it_never_sends(env, _rng):
+    fleet = Fleet(env)
+    fleet.request("withdrawn")
+    fleet.request("sent")
+    fleet.manage("cancel withdrawn")
+    fleet.cut()
+    eq(fleet.state("withdrawn"), "cancelled")
+    fleet.start_device()
+    eq(fleet.next_job(), "sent")
+    fleet.request("begun")
+    eq(fleet.program.next(TIMEOUT)[3], b"begun")
+    fleet.device.kill()
+    fleet.cut()
+    fleet.manage("cancel begun")
+    true(fleet.state("begun") != "cancelled", "a request that has run is called cancelled")
+
+
+def hub_keeps_deletions(env, _rng):
+    fleet = Fleet(env)
+    fleet.start_device()
+    fleet.read(10)
+    fleet.drain()
+    fleet.device.stop()
+    fleet.request("waiting")
+    fleet.api("STREAM.PURGE.READINGS")
+    fleet.cut()
+    eq(fleet.stored(), 0)
+    fleet.manage("forget pump")
+    fleet.cut()
+    eq(fleet.api("STREAM.INFO.FLEET_COMMANDS")["state"]["messages"], 0)
+    true("pump" not in fleet.api("CONSUMER.NAMES.FLEET_COMMANDS")["consumers"], "the device is back")
+    fleet.api("STREAM.DELETE.READINGS")
+    fleet.cut()
+    true("READINGS" not in fleet.api("STREAM.NAMES")["streams"], "the stream is back")
+
+
+def hub_works_again_after_a_tight_disk(env, _rng):
+    fleet = Fleet(env)
+    fleet.start_device()
+    fleet.read(350, 100_000)
+    fleet.drain()
+    true("warning" not in fleet.manage(), "a healthy hub has a warning")
+    fleet.hub.stop()
+    other = fleet.card.path / "other"
+    other.write_bytes(bytes(shutil.disk_usage(fleet.card.path).free - 6 * MIB))
+    fleet.start_hub()
+    listing = fleet.manage()
+    for text in ("refuses writes", "short of disk", "keeps 0.0 days, not 30.0"):
+        true(text in listing, listing)
+    eq(env.http("monitor-port", "/healthz")["status"], "ok")
+    fleet.read(200, 100_000)
+    fleet.drain()
+    other.unlink()
+    env.wait("the end of the warnings", lambda: "The hub" not in fleet.manage(), TIMEOUT)
+    fleet.request("after")
+    eq(fleet.next_job(), "after")
+
+
+def hub_is_restored_on_a_smaller_disk(env, _rng):
+    fleet = Fleet(env, folder="large")
+    fleet.start_device()
+    fleet.read(100)
+    fleet.drain()
+    fleet.run("nats --context acme backup account --force backup")
+    fleet.hub.stop()
+    fleet.folder = "card/hub"
+    fleet.install()
+    fleet.start_hub()
+    advice = fleet.manage()
+    true("frond fleet issue" in advice and "fleet init" not in advice, advice)
+    fleet.run("nats --context acme backup restore account backup")
+    fleet.cut()
+    fleet.read(1)
+    fleet.drain()
+    eq(fleet.stored(), 101)
+    fleet.request("after")
+    eq(fleet.next_job(), "after")
+
+
+HUB_CASES = [
+    hub_loses_readings_until_a_reload_turns_syncs_on,
+    hub_keeps_a_backlog,
+    hub_runs_a_request_once,
+    hub_cancels_only_what_it_never_sends,
+    hub_keeps_deletions,
+    hub_works_again_after_a_tight_disk,
+    hub_is_restored_on_a_smaller_disk,
+]
