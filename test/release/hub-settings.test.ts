@@ -1,0 +1,61 @@
+/** `create --update` gives the hub of a 0.6.0 fleet the later settings, and keeps its edits. */
+import { deepEqual, doesNotMatch, equal, fail, match, ok, throws } from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { frondSettings, loadConfigText } from "../../src/config/index.ts";
+import { FleetFolder } from "../../src/fleet/setup/folder.ts";
+import { writeHubConf } from "../../src/fleet/setup/hub-settings.ts";
+import { planOf } from "../../src/fleet/setup/plan.ts";
+import { FROND_SETTINGS, hubConf } from "../../src/fleet/setup/templates.ts";
+import { nodeHost } from "../../src/server/node/host.ts";
+import { copyOf } from "./releases.ts";
+import { fleetIn } from "./sample-office.ts";
+
+const oldFolder = (): FleetFolder => FleetFolder.open(join(copyOf("0.6.0", "office"), "acme"));
+
+test("a renewal changes no setting, and prints the step that does", () => {
+  const folder = oldFolder();
+  const [home, before] = [folder.path(".."), folder.read("hub.conf")];
+  const [, step = ""] = /frond fleet (create .*--update)/.exec(fleetIn(home, "create", "acme")) ?? [];
+  equal(folder.read("hub.conf"), before);
+  doesNotMatch(fleetIn(home, ...step.split(" ")), /--update/);
+  writeHubConf(FleetFolder.open(folder.dir), false, fail);
+  equal(folder.read("hub.conf"), hubConf(folder.record));
+});
+
+for (const [text, sync, own] of [
+  ["port: 1 # server_metadata {", "always", []],
+  ['\uFEFF# a { b\r\nserver_name: "{x"\r\nServer_Metadata = { rack: "7" }\r\n', "always", ["rack"]],
+  ['M { rack: "7" }\nserver_metadata: $M', "always", ["rack"]],
+  ['jetstream {}\n"server_metadata": {\n  "frond.sync": "interval"\n}\n', "interval", []],
+] as const)
+  test(`the settings are added once to ${JSON.stringify(text)}`, () => {
+    const folder = oldFolder();
+    folder.write("hub.conf", text);
+    writeHubConf(folder, true, fail);
+    const updated = folder.read("hub.conf");
+    const { options } = loadConfigText(nodeHost(), updated);
+    deepEqual(new Set(Object.keys(options.serverMetadata)), new Set([...Object.keys(FROND_SETTINGS), ...own]));
+    equal(frondSettings(options).sync, sync);
+    for (const update of [true, false]) writeHubConf(folder, update, fail);
+    equal(folder.read("hub.conf"), updated);
+  });
+
+test("metadata in an included file is not replaced", () => {
+  const folder = oldFolder();
+  folder.write("own.conf", 'server_metadata { rack: "7" }');
+  folder.write("hub.conf", 'include "own.conf"\n');
+  throws(() => writeHubConf(folder, true, fail), /Add them there:[^]*frond\.sync/);
+});
+
+for (const block of ["{ domain: hub }", "{ domain: hub, max_file: 1G }"])
+  test(`a cluster with jetstream ${block} gets a sync interval, and the advice to restart`, () => {
+    const [folder, warnings] = [oldFolder(), [] as string[]];
+    folder.update(planOf("acme", { hub: ["a.test", "b.test", "c.test"] }));
+    writeHubConf(folder, false, fail);
+    doesNotMatch(folder.read("hub.conf"), /sync_interval/);
+    folder.write("hub.conf", folder.read("hub.conf").replace("{ domain: hub }", block));
+    writeHubConf(folder, true, (text) => void warnings.push(text));
+    match(folder.read("hub.conf"), /jetstream \{[^}]*sync_interval: 5s/);
+    ok(warnings.join().includes("Restart each member"));
+  });
