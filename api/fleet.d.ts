@@ -69,6 +69,16 @@ interface StreamFleet {
     readonly gaps: readonly string[];
     /** The problems of the hub. Each device has its own. */
     readonly problems: readonly Problem[];
+    /** Absent if the hub has no readings. */
+    readonly retention?: Retention;
+}
+/** How long the hub keeps readings, in seconds. */
+interface Retention {
+    /** The age of the oldest stored reading. */
+    readonly span: number;
+    /** How far back the stream's limits will reach at the average rate so far, once that rate is known. */
+    readonly expected?: number;
+    readonly max_age?: number;
 }
 type RequestState = ResultState | "waiting" | "queued" | "cancelled" | "lost" | "unknown";
 /** What has become of a request at one device. */
@@ -92,6 +102,10 @@ interface RequestRow {
     readonly late?: boolean | undefined;
     /** An MQTT 3 client has acknowledged the request, which does not show that its work is done. */
     readonly ack_only?: boolean | undefined;
+    /** The request had `noAnswer`, and was sent to a subscriber. That does not show that its work is done. */
+    readonly sent_only?: boolean | undefined;
+    /** Why the request stays `queued`, if its device has reported that, and the remedy. */
+    readonly hint?: string | undefined;
     /** `prune` has deleted the result, and kept its state because the ID is open at another device. */
     readonly pruned?: boolean | undefined;
 }
@@ -208,6 +222,8 @@ interface RequestOptions {
     readonly attempts?: number | undefined;
     /** Milliseconds that a program has for its answer. The default is 10 minutes. */
     readonly answerTimeout?: number | undefined;
+    /** The request is done once a subscriber has it, and `attempts` defaults to 1. Devices need 0.7.0. */
+    readonly noAnswer?: boolean | undefined;
     /** Called with the ID before anything is sent. */
     readonly onStart?: ((id: string) => void) | undefined;
 }

@@ -547,6 +547,8 @@ type Latin1 = "" | (string & {
 interface EngineOptions extends Limits {
     /** The limit of a CONNECT line. If absent, `maxControlLine` applies. */
     maxConnectLine?: number;
+    /** A login can use neither the reply subjects nor the `server_name` of another against it. */
+    confinesLogins?: boolean;
     readonly serverId: string;
     serverName: string;
     readonly version: string;

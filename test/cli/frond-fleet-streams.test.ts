@@ -178,6 +178,31 @@ slowTest("serve gives the device list and metrics on 127.0.0.1", async (t) => {
 });
 
 slowTest(
+  "the list, the page and the metrics warn about the hub, and the exit code stays",
+  async (t) => {
+    const { hub, fleet, device, desk, login, js } = await office(t);
+    await fleet("init", "a");
+    await device("a");
+    await js.ok("STREAM.CREATE.READINGS", { name: "READINGS", subjects: ["telemetry.>"] });
+    await js.nc.request("telemetry.a.level", "1");
+    hub.inner.runs.possibleLoss = "Messages may be missing";
+    const { code, out, err } = await fleet();
+    equal(code, 0);
+    match(err, /warning: The hub has stopped uncleanly\. Messages may be missing/);
+    match(out, /^READINGS holds 0\.0 days/m);
+    const serving = desk.start([...login("office"), "serve", "--port", "0", "--timeout", "10s"]);
+    await serving.says("/metrics");
+    const url = /http:\/\/127\.0\.0\.1:\d+/.exec(serving.out)?.[0];
+    const get = async (path: string) => (await fetch(url + path)).text();
+    match(
+      await get("/metrics"),
+      /frond_fleet_problem\{code="hub_unclean_stop"[^]*^frond_fleet_readings_span_seconds \d/m,
+    );
+    match(await get("/ui/api/devices"), /hub_unclean_stop.*"retention":\{"span"/);
+  },
+);
+
+slowTest(
   "the doctor names a missing consumer or permission, and leaves the device alone",
   async (t) => {
     const { hub, fleet, device, desk } = await office(t);

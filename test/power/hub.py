@@ -30,6 +30,7 @@ class Fleet:
     def run(self, command, codes=(0,)):
         path = os.path.dirname(self.env.ref_cmd) + os.pathsep + os.environ["PATH"]
         variables = {"PATH": path, "HOME": self.env.dir, "NATS_TIMEOUT": f"{TIMEOUT}s"}
+        variables["XDG_CONFIG_HOME"] = self.env.dir + "/.config"
         result = subprocess.run(shlex.split(command), capture_output=True, text=True, cwd=self.env.dir, env=variables)
         true(result.returncode in codes, f"{command}: {result.returncode} {result.stdout} {result.stderr}")
         return result.stdout + result.stderr
@@ -52,15 +53,15 @@ class Fleet:
         self.frond("fleet create acme")
         self.frond(f"fleet install acme/hubs/127.0.0.1.tar --dir {self.folder}")
 
-    def _start(self, folder):
-        command, name = f"env -C {folder} {self.env.sut_cmd}", f"server{len(self.env.servers)}"
+    def _start(self, folder, variables=""):
+        command, name = f"env -C {folder} {variables} {self.env.sut_cmd}", f"server{len(self.env.servers)}"
         server = Server(self.env, command, "", name, ["-c", "server.conf"], wait=False)
         self.env.servers.append(server)
         server.wait_log("Server is ready", TIMEOUT)
         return server
 
-    def start_hub(self):
-        self.hub = self._start(self.folder)
+    def start_hub(self, variables=""):
+        self.hub = self._start(self.folder, variables)
 
     def start_device(self):
         self.device = self._start("pump")
@@ -98,7 +99,7 @@ class Fleet:
         return payload.decode()
 
     def state(self, name):
-        return json.JSONDecoder().raw_decode(self.manage(f"results {name} --json"))[0][0]["state"]
+        return json.JSONDecoder().raw_decode(self.manage(f"result {name} --json"))[0][0]["state"]
 
 
 def hub_loses_readings_until_a_reload_turns_syncs_on(env, _rng):
@@ -229,12 +230,34 @@ def hub_is_restored_on_a_smaller_disk(env, _rng):
     eq(fleet.next_job(), "after")
 
 
+def hub_survives_a_start_with_a_wrong_date(env, _rng):
+    fleet = Fleet(env)
+    fleet.start_device()
+    fleet.read(10)
+    fleet.drain()
+    fleet.device.stop()
+    fleet.request("old")
+    fleet.hub.stop()
+    Path(env.dir, "ahead.cjs").write_text("const { now } = Date; Date.now = () => now() + 40 * 86400000;")
+    fleet.start_hub(f"NODE_OPTIONS=--require={env.dir}/ahead.cjs")
+    fleet.start_device()
+    fleet.read(1)
+    fleet.drain()
+    true("date has advanced" in fleet.manage(), "no warning")
+    eq(fleet.state("old"), "waiting")
+    fleet.install(('"10m"', '"0"'))
+    fleet.cut()
+    eq(fleet.stored(), 11)
+    eq(fleet.next_job(), "old")
+
+
 HUB_CASES = [
     hub_loses_readings_until_a_reload_turns_syncs_on,
     hub_keeps_a_backlog,
     hub_runs_a_request_once,
     hub_cancels_only_what_it_never_sends,
     hub_keeps_deletions,
+    hub_survives_a_start_with_a_wrong_date,
     hub_works_again_after_a_tight_disk,
     hub_is_restored_on_a_smaller_disk,
 ]

@@ -16,7 +16,8 @@ const oldFolder = (): FleetFolder => FleetFolder.open(join(copyOf("0.6.0", "offi
 test("a renewal changes no setting, and prints the step that does", () => {
   const folder = oldFolder();
   const [home, before] = [folder.path(".."), folder.read("hub.conf")];
-  const [, step = ""] = /frond fleet (create .*--update)/.exec(fleetIn(home, "create", "acme")) ?? [];
+  const [, step = ""] =
+    /frond fleet (create .*--update)/.exec(fleetIn(home, "create", "acme")) ?? [];
   equal(folder.read("hub.conf"), before);
   doesNotMatch(fleetIn(home, ...step.split(" ")), /--update/);
   writeHubConf(FleetFolder.open(folder.dir), false, fail);
@@ -35,7 +36,10 @@ for (const [text, sync, own] of [
     writeHubConf(folder, true, fail);
     const updated = folder.read("hub.conf");
     const { options } = loadConfigText(nodeHost(), updated);
-    deepEqual(new Set(Object.keys(options.serverMetadata)), new Set([...Object.keys(FROND_SETTINGS), ...own]));
+    deepEqual(
+      new Set(Object.keys(options.serverMetadata)),
+      new Set([...Object.keys(FROND_SETTINGS), ...own]),
+    );
     equal(frondSettings(options).sync, sync);
     for (const update of [true, false]) writeHubConf(folder, update, fail);
     equal(folder.read("hub.conf"), updated);

@@ -169,7 +169,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       record(text, unsupportedType("metadata")),
       {},
       "hot",
-      "Key-value pairs that monitoring reports for this server.",
+      "Key-value pairs that monitoring reports for this server. Keys that start with `frond.` are settings.",
     ),
     feature_flags: row(
       record(featureFlag, unsupportedType("feature flags")),

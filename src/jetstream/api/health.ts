@@ -1,4 +1,4 @@
-/** What only a Frond server can tell an account about its storage. `docs/protocol.md` lists the members. */
+/** What only a Frond server can tell an account about its storage. `frond fleet` turns it into warnings. */
 import { friendlyBytes, type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
 import { MAX_SUBJECT_BYTES } from "../store/index.ts";
