@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Msg, MsgHdrs, NatsConnection } from "@nats-io/transport-node";
 import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM } from "../contract/names.ts";
+import { AnswerDeadlines, MAX_QUEUE_TIME } from "./answer-deadlines.ts";
 import { cannot, FleetError, type FleetErrorCode } from "./errors.ts";
 import type { HubCertificate } from "./hub-certificates.ts";
 
@@ -41,10 +42,11 @@ const NO_JETSTREAM =
 const PRUNE =
   'Make room with "frond fleet prune" or its --results and --include-open, or raise the limit';
 const MEMBER_DOWN = "A member of the hub's cluster that this needs may be down";
+const BUSY = "The hub may be busy: try again, or raise --timeout";
 
 const ADVICE: ReadonlyMap<number, string> = new Map([
   [CODES.noResponders, "If JetStream runs behind a leaf link, name its domain with --js-domain"],
-  [CODES.timeout, MEMBER_DOWN],
+  [CODES.timeout, BUSY],
   [CODES.unavailable, MEMBER_DOWN],
   [CODES.noAccount, NO_JETSTREAM],
   [CODES.notEnabledForAccount, NO_JETSTREAM],
@@ -107,6 +109,17 @@ export class ApiError extends FleetError {
     );
     this.apiCode = code;
     this.reason = reason;
+  }
+}
+
+class NoAnswer extends ApiError {
+  /** When the hub last answered an earlier request. */
+  readonly progressAt: number;
+
+  constructor({ info }: NatsConnection, progressAt = -Infinity) {
+    super(CODES.timeout, "JetStream did not answer in time");
+    if (info?.cluster) this.message += `. ${MEMBER_DOWN}`;
+    this.progressAt = progressAt;
   }
 }
 
@@ -196,6 +209,7 @@ export class JetStreamApi {
   readCertificates: (() => Promise<HubCertificate[]>) | undefined;
   /** Called during long work, with the finished share of its current step. */
   onProgress: ((step: string, share: number) => void) | undefined;
+  readonly #deadlines = new AnswerDeadlines();
 
   constructor(nc: NatsConnection, { apiPrefix, domain, timeout }: FleetManagerOptions) {
     this.nc = nc;
@@ -214,10 +228,13 @@ export class JetStreamApi {
     data: string | Uint8Array,
     options: { timeout: number; headers?: MsgHdrs },
   ): Promise<Msg> {
+    const { nc } = this;
+    const timeout = Math.max(options.timeout, MAX_QUEUE_TIME);
     try {
-      return await withoutStacks(() => this.nc.request(subject, data, options));
+      const answer = withoutStacks(() => nc.request(subject, data, { ...options, timeout }));
+      return await this.#deadlines.watch(answer, options.timeout, (at) => new NoAnswer(nc, at));
     } catch (error) {
-      throw explained(error);
+      throw error instanceof NoAnswer ? error : explained(error, nc);
     }
   }
 
@@ -335,7 +352,7 @@ export function withoutStacks<T>(work: () => T): T {
 }
 
 /** Goes by names, because the connection may come from another copy of the client. */
-function explained(error: unknown): FleetError {
+function explained(error: unknown, nc: NatsConnection): FleetError {
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
   const {
     name = "",
@@ -348,8 +365,7 @@ function explained(error: unknown): FleetError {
   }
   if (name.startsWith("NoResponders"))
     return new ApiError(CODES.noResponders, "no JetStream answers this login");
-  if (name === "TimeoutError")
-    return new ApiError(CODES.timeout, "JetStream did not answer in time");
+  if (name === "TimeoutError") return new NoAnswer(nc);
   return new FleetError("UNAVAILABLE", messageOf(error), error);
 }
 
@@ -368,10 +384,15 @@ export async function retrying<T>(
   attempt: () => Promise<T>,
   ...also: readonly number[]
 ): Promise<T> {
-  for (const end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
+  let isFirst = true;
+  for (let end = performance.now() + MAX_RETRY_TIME; ; await sleep(RETRY_PAUSE)) {
     try {
       return await attempt();
     } catch (error) {
+      // The time in the hub's queue does not count. A retry extends nothing, so that retries end.
+      if (isFirst && error instanceof NoAnswer)
+        end = Math.max(end, error.progressAt + MAX_RETRY_TIME);
+      isFirst = false;
       const isPassing = hasCode(error, CODES.timeout, CODES.unavailable, CODES.noPeers, ...also);
       if (!isPassing || performance.now() > end) throw error;
     }

@@ -2,7 +2,7 @@
 import { json, type Millis } from "../../core/index.ts";
 import { STATUS_STREAM, statusSubject } from "../contract/names.ts";
 import { MAX_STATUS_BYTES, STATUS, type Status } from "../contract/status.ts";
-import { ApiError, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
+import { ApiError, inParallel, type JetStreamApi, retrying, type StreamInfo } from "./api.ts";
 import type { ConsumerInfo } from "./consumers.ts";
 import { readMessage, scan } from "./scan.ts";
 import type { Stored } from "./stored.ts";
@@ -37,7 +37,9 @@ export async function readStatus(
     const stored = await readMessage(api, STATUS_STREAM, { last_by_subj: subject });
     return stored && reportOf(stored);
   }
-  const { headers, data } = await api.request(`DIRECT.GET.${STATUS_STREAM}.${subject}`);
+  const { headers, data } = await retrying(() =>
+    api.request(`DIRECT.GET.${STATUS_STREAM}.${subject}`),
+  );
   if (headers?.code === 404) return null;
   if (headers === undefined || headers.code !== 0)
     throw new ApiError(0, `the hub answers ${headers?.code}`);
