@@ -61,9 +61,11 @@ export class Client {
   }
 
   /** `header` is one line, such as `Name: value`. */
-  publishWithHeader(subject: string, header: string, reply: string): void {
+  publishWithHeader(subject: string, header: string, reply: string, body = ""): void {
     const block = `NATS/1.0\r\n${header}\r\n\r\n`;
-    this.#send(`HPUB ${subject} ${reply} ${block.length} ${block.length}\r\n${block}\r\n`);
+    this.#send(
+      `HPUB ${subject} ${reply} ${block.length} ${block.length + body.length}\r\n${block}${body}\r\n`,
+    );
   }
 
   /** Calls the JetStream API. */

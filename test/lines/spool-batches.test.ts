@@ -111,3 +111,32 @@ for (const [up, roundTrip, count] of [
     deepEqual([[...stored.arrivals.keys()], stored.repeats], [all, 0]);
     ok(batched(site) > 0, site.describe());
   });
+
+const withHeader = (site: Site, subject: string): void =>
+  site.atLeaf.publishWithHeader(
+    subject,
+    "Nats-Expected-Stream: T",
+    "",
+    site.body(++site.published),
+  );
+
+/** How every 200th message is published, and the share of all messages that batches must confirm. */
+const EXCEPTIONS: Record<string, [(site: Site, i: number) => unknown, number]> = {
+  "a header, on its own subject": [(site) => withHeader(site, "t.event"), 0.95],
+  "a growing size, on its own subject": [(site, i) => site.publish(1, "t.log", 200 + i), 0.95],
+  "a header, on one of 20 subjects": [(site) => withHeader(site, "t.0"), 0.9],
+  "a header, on each subject in turn": [(site, i) => withHeader(site, `t.${(i / 200) % 20}`), 0],
+};
+
+for (const [name, [publish, share]] of Object.entries(EXCEPTIONS))
+  test(`a backlog stays fast at a round trip of 600 ms if one message in 200 has ${name}`, async (t) => {
+    const site = await start(t, { roundTrip: 600 });
+    for (let i = 1; i <= 6000; i++)
+      if (i % 200 === 0) publish(site, i);
+      else site.publish(1, `t.${i % 20}`);
+    await site.connect();
+    const time = await site.drain(15 * SECOND);
+    t.diagnostic(`${batched(site)} in batches, ${Math.round(time)} ms`);
+    deepEqual([await site.stored(), site.seen.repeats], [6000, 0]);
+    ok(batched(site) > share * 6000, site.describe());
+  });

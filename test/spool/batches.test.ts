@@ -2,6 +2,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { SpoolSettings } from "../../src/spool/index.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
+import { seedsOf } from "../support/seeds.ts";
 import { Harness, numbers } from "./harness.ts";
 import { FULL, SimulatedHub } from "./simulated-hub.ts";
 
@@ -265,3 +267,42 @@ test("a message that takes 20 s on the line goes alone", () => {
     [20_000, 20_000, 20_000],
   );
 });
+
+test("what a lost link has left unconfirmed joins no long batch, although the probe was new", () => {
+  const { h, hub } = start(1000);
+  hub.connect(300);
+  while (hub.stream.size === 0) hub.step();
+  // The hub has these messages, and its stream has not stored them yet.
+  hub.step(Infinity, 0, 0);
+  const delayed = new Set(hub.ingest.splice(0).map(({ body }) => body));
+  ok(delayed.size > 32);
+  hub.cut();
+  const before = hub.arrived.length;
+  hub.connect(10);
+  hub.run(30_000);
+  const members = hub.arrived.slice(before).filter(({ batch }) => batch && batch.id < 0);
+  deepEqual([members.filter(({ body }) => delayed.has(body)).length, h.spool.state.msgs], [0, 0]);
+  ok(members.length > 100);
+});
+
+for (const seed of seedsOf("FROND_BATCH_SEEDS", 12))
+  test(`messages that go alone keep their subject's order while batches fail, seed ${seed}`, () => {
+    const random = new Random(seed);
+    const { h, hub } = start(0);
+    const [subjects, odd] = [random.pick([2, 20, 300]), random.pick([1, 2, 300])];
+    for (const body of numbers(1000, 3999)) {
+      const header = random.chance(0.02) ? "NATS/1.0\r\nNats-Expected-Stream: T\r\n\r\n" : "";
+      h.publish(`t.${random.below(header ? odd : subjects)}`, body, header);
+    }
+    hub.drops = ({ batch }) => batch !== undefined && random.chance(0.002);
+    hub.connect(random.pick([10, 100, 1000]));
+    const roundTrip = random.pick([20, 600]);
+    Object.assign(hub.line ?? {}, { roundTrip });
+    for (let i = 0; i < 5000 && h.spool.state.msgs > 0; i++) hub.run(roundTrip, roundTrip);
+    equal(hub.stream.size, 3000);
+    const newest = new Map<string, string>();
+    for (const { subject, body } of hub.stream.values()) {
+      ok(body > (newest.get(subject) ?? ""), `${body} on ${subject} was overtaken`);
+      newest.set(subject, body);
+    }
+  });

@@ -1,8 +1,8 @@
 /**
  * HOT PATH. Sends a backlog in one of JetStream's fast batches, in the gap mode `fail`. The stream
- * stores nothing of such a batch after a missing message. Nothing that could overtake the batch is
- * sent until it has ended, so the backlog keeps its order. docs/spool-internals.md says what the
- * stream's answers prove.
+ * stores nothing of such a batch after a missing message. Nothing that could overtake a message of its
+ * subject in the batch is sent until that has ended, so each subject keeps its order.
+ * docs/spool-internals.md says what the stream's answers prove.
  */
 import { type Millis, quoteText } from "../../core/index.ts";
 import type { Hub } from "../hub/hub.ts";
@@ -13,6 +13,7 @@ import { type AckWindow, weightOf } from "./ack-window.ts";
 import { Batch } from "./batch.ts";
 import { BatchFilter, isPlain } from "./batch-filter.ts";
 import { BatchPlanner, type Role } from "./batch-plan.ts";
+import { BatchWaits, WAIT_PART } from "./batch-waits.ts";
 import type { Flights } from "./flights.ts";
 import { type Lane, MAX_FAILURES } from "./lane.ts";
 import { type BatchPlace, BY_ACK, type Peer } from "./peer.ts";
@@ -30,10 +31,6 @@ const FIRST_FLOW = 64;
 const MAX_FLOW = 500;
 /** A batch's flow is fixed, so a new batch follows when it is wrong by this factor. */
 const FLOW_TOLERANCE = 4;
-/** The lane waits for the ends of batches for at most this part of its time, after an allowance. */
-const WAIT_PART = 1 / 16;
-const WAIT_ALLOWANCE: Millis = 1000;
-const STORE_TIME: Millis = 20;
 /** A busy stream is probed at this interval, and each such probe counts as a part of a failure. */
 const BUSY_DELAY: Millis = 500;
 const BUSY_COST = 1 / 8;
@@ -75,6 +72,7 @@ export class Batches {
   readonly #peer: Peer;
   readonly #filter = new BatchFilter();
   readonly #planner: BatchPlanner;
+  readonly #waits: BatchWaits;
   readonly #startedAt: Millis;
   #phase: Phase = "untried";
   #batch: Batch | null = null;
@@ -83,9 +81,8 @@ export class Batches {
   #rate = 0;
   /** A failed batch has probably stored the messages up to this sequence. They go before the probe. */
   #lastTaken = 0;
-  /** The lane waits until `#probeAt`, and sends messages one by one until `#openAt`. */
+  /** The lane waits until this time. */
   #probeAt: Millis = -Infinity;
-  #openAt: Millis = -Infinity;
 
   constructor(owner: BatchOwner, lane: Lane, queue: SpoolQueue, flights: Flights, peer: Peer) {
     this.#owner = owner;
@@ -93,7 +90,11 @@ export class Batches {
     this.#queue = queue;
     this.#flights = flights;
     this.#peer = peer;
-    this.#planner = new BatchPlanner(queue, (record) => this.#roleAhead(record));
+    this.#planner = new BatchPlanner(queue, {
+      roleOf: (record) => this.#roleAhead(record),
+      maxGap: () => peer.pace * MAX_MESSAGE_TIME,
+    });
+    this.#waits = new BatchWaits(owner.hub);
     this.#startedAt = owner.hub.now;
   }
 
@@ -114,8 +115,9 @@ export class Batches {
   /** Call it before each message of a backlog that ends at `end`. Returns false if the sender must wait. */
   prepare(cursor: number, end: number, rate: number, now: Millis): boolean {
     this.#rate = rate;
-    if (this.#batch !== null) return this.#batch.isOpen && this.#planner.advance(cursor, end, rate);
-    if (this.#phase === "running" && !this.#filter.isEmpty && now >= this.#openAt)
+    if (this.#batch !== null)
+      return this.#batch.isOpen && this.#planner.advance(cursor, end, rate, this.#batch.first);
+    if (this.#phase === "running" && !this.#filter.isEmpty && !this.#waits.pausesAll)
       return this.#planner.advance(cursor, end, rate);
     this.#planner.clear();
     return now >= this.#probeAt;
@@ -133,25 +135,21 @@ export class Batches {
     if (this.#phase === "untried") return isEligible ? this.#probe(record, key, end) : null;
     // The plan holds although a new subscriber at the hub changes the key, so the batch can be closed.
     const isPlanned = this.#batch !== null && this.#planner.covers(seq);
-    if (!isEligible || !(isPlanned || this.#isProven(record, key))) {
-      this.abandon();
-      if (this.#batch !== null) return "wait";
-      if (isEligible && this.#followsRepeats(seq)) return this.#probe(record, key, end);
-      // Without a probe, a whole round trip of messages of the new size would go alone.
-      if (
-        isEligible &&
-        this.#filter.isLarger(record, key) &&
-        this.#afterWait(Infinity) <= hub.now
-      ) {
-        this.#openAt = this.#afterWait(Infinity);
-        return this.#probe(record, key, end);
+    const isAlone = this.#planner.subjects.takeAlone(seq);
+    if (isAlone || !isEligible || !(isPlanned || this.#mayJoin(record, key))) {
+      if (!isAlone && this.#batch !== null) {
+        this.abandon();
+        return "wait";
       }
+      if (isEligible && this.#batch === null && this.#takeProbe(record, key))
+        return this.#probe(record, key, end);
       this.#filter.watch(seq, isEligible ? record.size : 0, key);
       return null;
     }
     const isLast = seq >= this.#planner.last || !wantsBatches;
     const batch = this.#batch ?? (isLast ? null : this.#open(seq));
     if (batch === null) return null;
+    this.#planner.subjects.joined(record);
     batch.count++;
     batch.last = seq;
     batch.isClosed = batch.count > 1 && (isLast || batch.needsNewFlow || window.isFull);
@@ -238,12 +236,22 @@ export class Batches {
     if (record.isReserved || this.#filter.isForeign(key)) return "unrelated";
     const role = this.#owner.roleOf(record);
     if (role !== "member") return role;
-    return isPlain(record) && record.size <= this.#peer.pace * MAX_MESSAGE_TIME ? role : "single";
+    return isPlain(record) && record.size <= this.#peer.pace * MAX_MESSAGE_TIME ? role : "alone";
   }
 
   /** What a lost link has left unconfirmed may still be on its way to the stream. */
   #isProven(record: SpoolRecord, key: number): boolean {
     return record.seq > this.#lane.lastUnconfirmed && this.#filter.accepts(record, key);
+  }
+
+  #mayJoin(record: SpoolRecord, key: number): boolean {
+    return this.#isProven(record, key) && !this.#waits.pauses(record);
+  }
+
+  /** Without a probe, a whole round trip of messages of a new size would go alone. */
+  #takeProbe(record: SpoolRecord, key: number): boolean {
+    if (this.#followsRepeats(record.seq)) return true;
+    return this.#filter.isLarger(record, key) && this.#waits.takeRoundTrip();
   }
 
   /** Whether the repeats have ended without a newly stored message, so that another probe is due. */
@@ -257,13 +265,14 @@ export class Batches {
       return "unrelated";
     const key = this.#peer.interestKey;
     const role = this.#roleOf(record, key);
-    return role === "member" && !this.#isProven(record, key) ? "single" : role;
+    return role === "member" && !this.#mayJoin(record, key) ? "alone" : role;
   }
 
   #probe({ seq, size }: SpoolRecord, key: number, end: number): Batch | null {
     const isShort = seq > this.lastRepeat && Math.min(end - seq, this.#queue.count) < MIN_BACKLOG;
     if (isShort || seq <= this.#lastTaken) return null;
     this.#phase = "probing";
+    this.#planner.clear();
     this.#lastProbe = seq;
     this.#filter.watch(seq, size, key, true);
     const batch = (this.#batch = new Batch(seq, 1, seq, this.#peer.position, this.#owner.hub.now));
@@ -343,16 +352,8 @@ export class Batches {
     if (batch.isClosed && !batch.needsNewFlow) this.#chargeWait(batch);
   }
 
-  /** Without this, a backlog with many `single` messages would take a round trip for each. */
-  #chargeWait({ endedAt }: Batch): void {
-    this.#openAt = this.#afterWait(this.#owner.hub.now - endedAt);
-  }
-
-  /** When the next batch may open after such a wait. A line that is still sending loses no time. */
-  #afterWait(wait: Millis): Millis {
-    const { now, link } = this.#owner.hub;
-    const from = Math.max(this.#openAt, now - WAIT_ALLOWANCE / WAIT_PART);
-    return from + Math.min(wait, link.roundTrip + STORE_TIME) / WAIT_PART;
+  #chargeWait({ endedAt, isClosed }: Batch): void {
+    this.#waits.charge(this.#owner.hub.now - endedAt, isClosed ? this.#planner.obstacle : null);
   }
 
   #fail(batch: Batch, cause: string, cost = 1): void {
