@@ -122,3 +122,20 @@ for (const seed of seedsOf("FROND_INTEREST_SEEDS", 3)) {
     }
   });
 }
+
+test("a narrowed allow list withdraws the interest that an isolated link was told", () => {
+  const hub = new Hub([[">"]]);
+  hub.client("SUB a.1 1\r\nSUB b.1 2\r\n");
+  // The first isolated link fills the index, which later ones search.
+  hub.login(0);
+  const link = hub.remote({ hub: true, isolated: true });
+  const info = (fields: object): void => hub.send(link, `INFO ${JSON.stringify(fields)}\r\n`);
+  const toldWith = (allow: string[], isFirst: boolean): string[] => {
+    info({ connect_info: isFirst, import: { allow } });
+    hub.engine.output.announcer.finish(link);
+    return hub.known(link).filter((subject) => !subject.startsWith("$"));
+  };
+  info({ server_id: "D", client_id: 1, info_on_connect: true });
+  deepEqual(toldWith(["a.>", "b.>"], true), ["a.1", "b.1"]);
+  deepEqual(toldWith(["a.>"], false), ["a.1"]);
+});
