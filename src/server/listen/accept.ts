@@ -9,11 +9,13 @@ import {
   type Link,
   type LinkPlace,
   type LogLevel,
+  type Millis,
   type TlsState,
   type WireKind,
 } from "../../core/index.ts";
 import type { LimitName } from "../../core/contract/limits.ts";
 import {
+  awaitHello,
   parseProxyHeader,
   peek,
   peekForTls,
@@ -32,6 +34,7 @@ import type { Unauthenticated } from "./unauthenticated.ts";
 
 export interface AcceptRules {
   readonly kind: WireKind;
+  readonly acceptsLeaves: boolean;
   readonly tls: ServerTls | null;
   readonly tlsTimeout: number;
   /** The peer may be a leaf node, and `tlsTimeout` is the default. */
@@ -87,19 +90,64 @@ export function addressOf(wire: SocketWire): string {
 }
 
 /** Extends a default timeout while a leaf node's handshake makes progress on a slow line. */
-export function patientTimeout(host: AcceptHost, wire: SocketWire, first: number): Timeout {
-  const more = host.hub.engine.limits.loginPatience.of(wire.remoteHost, now(), first);
-  // The bytes of an earlier step are no progress of this one.
-  const before = wire.tcpBytes("in");
-  return { first, more: () => more(now(), wire.tcpBytes("in") - before) };
-}
-
-export function tlsTimeoutOf(
+export function patientTimeout(
   host: AcceptHost,
   wire: SocketWire,
-  { tlsTimeout, extendsTlsTimeout }: Pick<AcceptRules, "tlsTimeout" | "extendsTlsTimeout">,
+  first: number,
+  clock = now,
 ): Timeout {
-  return extendsTlsTimeout === true ? patientTimeout(host, wire, tlsTimeout) : tlsTimeout;
+  const more = host.hub.engine.limits.loginPatience.of(wire.remoteHost, clock(), first);
+  // The bytes of an earlier step are no progress of this one.
+  const before = wire.tcpBytes("in");
+  return { first, more: () => more(clock(), wire.tcpBytes("in") - before) };
+}
+
+/**
+ * Runs the TLS handshake of an accepted connection. A possible leaf node waits in the
+ * `HandshakeQueue`, and that time counts towards no timeout.
+ */
+export async function acceptTls(
+  host: AcceptHost,
+  connection: Connection,
+  wire: SocketWire,
+  tls: ServerTls,
+  rules: Pick<AcceptRules, "tlsTimeout" | "extendsTlsTimeout" | "acceptsLeaves">,
+): Promise<TlsState> {
+  if (!rules.acceptsLeaves) return upgradeServerTls(wire, tls, rules.tlsTimeout);
+  const { unauthenticated, hub } = host;
+  const began = now();
+  let waited = 0;
+  const patient =
+    rules.extendsTlsTimeout === true &&
+    patientTimeout(host, wire, rules.tlsTimeout, () => now() - waited);
+  if (!unauthenticated.isFull) unauthenticated.handshakes.accepted();
+  await awaitHello(wire, patient || rules.tlsTimeout, (start) => {
+    const queuedAt = now();
+    const resumeLogin = connection.link && suspendLogin(connection.link);
+    return unauthenticated.handshakes.add(() => {
+      waited = now() - queuedAt;
+      resumeLogin?.(waited);
+      hub.afterCall();
+      unauthenticated.renew(connection);
+      start();
+    });
+  });
+  const left = Math.max(1, began + waited + rules.tlsTimeout - now());
+  return upgradeServerTls(wire, tls, patient || left);
+}
+
+/** Stops a link's login timeout and its measurement of the line. Returns the function that resumes them. */
+function suspendLogin(link: Link): (waited: Millis) => void {
+  const { deadlines, leaf } = link;
+  const { auth, moreTime } = deadlines;
+  deadlines.auth = 0;
+  return (waited) => {
+    if (!isOpen(link)) return;
+    if (leaf !== null) leaf.step = { ...leaf.step, at: leaf.step.at + waited };
+    deadlines.auth = auth + waited;
+    deadlines.moreTime = moreTime && ((time, received) => moreTime(time - waited, received));
+    deadlines.schedule();
+  };
 }
 
 async function acceptSlowly(
@@ -117,7 +165,7 @@ async function acceptSlowly(
         wire.destroy();
         return;
       }
-      const state = await upgradeServerTls(wire, tls, tlsTimeoutOf(host, wire, rules));
+      const state = await acceptTls(host, connection, wire, tls, rules);
       if (isOpen(open(host, connection, rules, state))) wire.resume();
       return;
     }
@@ -129,7 +177,7 @@ async function acceptSlowly(
         host.throttle(link);
         return;
       }
-      const state = await upgradeServerTls(wire, tls, tlsTimeoutOf(host, wire, rules));
+      const state = await acceptTls(host, connection, wire, tls, rules);
       if (isOpen(link)) host.tlsEstablished(link, state);
     }
     if (isOpen(link)) wire.resume();

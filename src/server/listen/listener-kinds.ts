@@ -146,6 +146,7 @@ const ifEnabled = (block: Endpoint | null): Endpoint | null =>
 function rules(kind: WireKind, tls: ServerTls | null, options: TlsOptions | null): AcceptRules {
   return {
     kind,
+    acceptsLeaves: kind === "leaf",
     tls,
     tlsTimeout: options?.timeout ?? TLS_TIMEOUT,
     extendsTlsTimeout: kind === "leaf" && (options?.timeout ?? null) === null,

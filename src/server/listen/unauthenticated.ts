@@ -6,6 +6,7 @@
 import { IdMap } from "../../core/index.ts";
 import type { Connection } from "../../leaf/runtime/connection.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
+import { HandshakeQueue } from "./handshake-queue.ts";
 
 const REPORT_MS = 1000;
 
@@ -18,6 +19,7 @@ export interface UnauthenticatedHost {
 }
 
 export class Unauthenticated {
+  readonly handshakes = new HandshakeQueue();
   /** Oldest first. */
   readonly #connections = new IdMap<Connection>();
   #arrivals = 0;
@@ -33,12 +35,23 @@ export class Unauthenticated {
     return this.#connections.size;
   }
 
+  /** Whether a further connection would evict one. */
+  get isFull(): boolean {
+    const { maxUnauthenticated } = this.#host;
+    return maxUnauthenticated > 0 && this.size >= maxUnauthenticated;
+  }
+
   add(connection: Connection): void {
+    const { isFull } = this;
     connection.arrival = ++this.#arrivals;
     this.#connections.set(connection.arrival, connection);
     connection.onGone = () => this.settle(connection);
-    const { maxUnauthenticated } = this.#host;
-    if (maxUnauthenticated > 0 && this.size > maxUnauthenticated) this.#evictOldest();
+    if (isFull) this.#evictOldest();
+  }
+
+  /** Counts a connection as the newest, because it has only waited for this server so far. */
+  renew(connection: Connection): void {
+    if (this.#connections.delete(connection.arrival)) this.add(connection);
   }
 
   /** Stops tracking a connection that has authenticated or closed. */

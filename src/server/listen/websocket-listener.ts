@@ -5,7 +5,6 @@
 import type { WebSocketOptions } from "../../config/index.ts";
 import { type Cookies, detached, type Link, type LinkPlace, messageOf } from "../../core/index.ts";
 import {
-  upgradeServerTls,
   type AcceptedWebSocket,
   type ServerTls,
   type SocketWire,
@@ -14,10 +13,10 @@ import {
   WebSocketHandshakeError,
 } from "../../transports/node/index.ts";
 import {
+  acceptTls,
   addressOf,
   patientTimeout,
   reportHandshakeLimit,
-  tlsTimeoutOf,
   type AcceptHost,
 } from "./accept.ts";
 import { Connection } from "../../leaf/runtime/connection.ts";
@@ -48,7 +47,7 @@ export async function acceptWebSocket(
   host.unauthenticated.add(connection);
   if (rules.tls !== null) {
     try {
-      await upgradeServerTls(wire, rules.tls, tlsTimeoutOf(host, wire, rules));
+      await acceptTls(host, connection, wire, rules.tls, rules);
     } catch (error) {
       reportHandshakeLimit(host, error);
       const text = messageOf(error);

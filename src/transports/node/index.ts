@@ -12,6 +12,7 @@ export { poolThreads, prepareThreads } from "./threads.ts";
 export { guardTls } from "./tls/tls-guard.ts";
 export { peek } from "./tcp/peek.ts";
 export {
+  awaitHello,
   clientSocket,
   peekForTls,
   serverSocket,

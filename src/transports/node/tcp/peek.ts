@@ -4,7 +4,7 @@
  */
 import { ByteWriter } from "../../../core/bytes/byte-writer.ts";
 import type { SocketWire } from "./socket-wire.ts";
-import { clearTimeout, setTimeout } from "../../timers.ts";
+import { startTimeout, type Timeout } from "../../timers.ts";
 
 /** The length of the longest PROXY header, which is the most that any caller needs. */
 const MAX_PEEK_BYTES = 16 + 0xffff;
@@ -13,7 +13,12 @@ const MAX_PEEK_BYTES = 16 + 0xffff;
 export interface PeekResult<T> {
   readonly answer: T;
   readonly skip: number;
+  /** Delays the result, without a timeout. The peek reads on, and so notices the end of the stream. */
+  readonly wait?: Wait | undefined;
 }
+
+/** Calls `then` later. Returns the function that cancels the call. */
+export type Wait = (then: () => void) => () => void;
 
 /**
  * Calls `decide` with all bytes received so far until it returns a result. The bytes from index
@@ -22,14 +27,15 @@ export interface PeekResult<T> {
  */
 export function peek<T>(
   wire: SocketWire,
-  timeoutMs: number,
+  timeout: Timeout,
   decide: (bytes: Uint8Array, fresh: number) => PeekResult<T> | null,
 ): Promise<T | "timeout" | "closed"> {
   const socket = wire.lend();
   return new Promise((resolve) => {
     const seen = new ByteWriter();
+    let isDecided = false;
     const finish = (answer: T | "timeout" | "closed", skip: number): void => {
-      clearTimeout(timer);
+      cancel();
       socket.removeListener("readable", onReadable);
       socket.removeListener("end", onClosed);
       socket.removeListener("close", onClosed);
@@ -45,11 +51,15 @@ export function peek<T>(
       if (read === null) return;
       if (wire.isEnding) return finish("closed", 0);
       seen.put(read);
-      const result = decide(seen.written(), seen.length - read.length);
-      if (result !== null) finish(result.answer, result.skip);
+      const result = isDecided ? null : decide(seen.written(), seen.length - read.length);
+      if (result?.wait !== undefined) {
+        isDecided = true;
+        cancel();
+        cancel = result.wait(() => finish(result.answer, result.skip));
+      } else if (result !== null) finish(result.answer, result.skip);
       else if (seen.length > MAX_PEEK_BYTES) finish("closed", 0);
     };
-    const timer = setTimeout(() => finish("timeout", 0), timeoutMs);
+    let cancel = startTimeout(timeout, () => finish("timeout", 0));
     socket.on("readable", onReadable);
     socket.on("end", onClosed);
     socket.on("close", onClosed);

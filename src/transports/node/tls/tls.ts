@@ -12,7 +12,7 @@ import type { PeerCertificate, TlsState } from "../../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
 import { KEY_USAGE_ADVICE } from "./key-usage.ts";
 import { guardTls } from "./tls-guard.ts";
-import { peek } from "../tcp/peek.ts";
+import { peek, type Wait } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
 import { isPinned } from "../../certificate-pins.ts";
@@ -48,6 +48,10 @@ export class TlsHandshakeError extends Error {
   }
 }
 
+const timeoutError = (): TlsHandshakeError =>
+  new TlsHandshakeError("TLS handshake timeout", { probe: true, timedOut: true });
+const endError = (): TlsHandshakeError => new TlsHandshakeError("EOF", { probe: true });
+
 /** What a peer sent first on a port where TLS is optional. */
 export type FirstBytes = "tls" | "other" | "nothing";
 
@@ -61,6 +65,22 @@ export async function peekForTls(wire: SocketWire, timeoutMs: number): Promise<F
     return { answer: bytes[0] === TLS_HANDSHAKE ? "tls" : "other", skip: 0 };
   });
   return first === "timeout" || first === "closed" ? "nothing" : first;
+}
+
+/**
+ * Waits for the start of the client's hello, and then for `turn`. It creates no TLS state, and
+ * rejects as a handshake does. It relies on Node's way of wrapping a socket that has read ahead, so
+ * it does not wait in other runtimes.
+ */
+export async function awaitHello(wire: SocketWire, timeout: Timeout, turn: Wait): Promise<void> {
+  if (RUNTIME !== "Node") return;
+  const outcome = await peek(wire, timeout, ([first]) => ({
+    answer: null,
+    skip: 0,
+    wait: first === TLS_HANDSHAKE ? turn : undefined,
+  }));
+  if (outcome === "timeout") throw timeoutError();
+  if (outcome === "closed" || wire.isEnding) throw endError();
 }
 
 /** Runs the server side of a handshake. Earlier output, such as INFO, was sent unencrypted. */
@@ -243,9 +263,7 @@ function handshake(
   check: () => TlsState,
 ): Promise<TlsState> {
   return new Promise((resolve, reject) => {
-    const cancelTimeout = startTimeout(timeout, () =>
-      fail(new TlsHandshakeError("TLS handshake timeout", { probe: true, timedOut: true })),
-    );
+    const cancelTimeout = startTimeout(timeout, () => fail(timeoutError()));
     const fail = (error: TlsHandshakeError): void => {
       settle();
       reject(error);
@@ -254,7 +272,7 @@ function handshake(
       wire.destroy();
     };
     const onError = (error: Error): void => fail(translate(error, socket));
-    const onClose = (): void => fail(new TlsHandshakeError("EOF", { probe: true }));
+    const onClose = (): void => fail(endError());
     const settle = (): void => {
       cancelTimeout();
       socket.removeListener("error", onError);
