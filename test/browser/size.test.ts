@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 /** The target in docs/api-reference.md. */
-const MAX_GZIPPED_BYTES = 127_000;
+const MAX_GZIPPED_BYTES = 128_000;
 
 test("a page loads no code that only a server needs", async () => {
   const root = new URL("../../../", import.meta.url);

@@ -16,6 +16,8 @@ const STEP_BYTES = 3000;
 const BACKOFF = 4;
 const MAX_DIAL_TIME: Millis = 10_000;
 const MAX_STEP_TIME: Millis = 60_000;
+/** Neither progress nor a busy hub extends a handshake beyond this time. */
+export const MAX_HANDSHAKE_TIME: Millis = 300_000;
 /** A link that makes no progress is suspect after the first of these, plus up to the second. */
 const MIN_PATIENCE: Millis = 16_000;
 const MAX_EXTRA_PATIENCE: Millis = 15_000;

@@ -12,6 +12,7 @@ import {
   type RemoteSpec,
   type WireTraffic,
 } from "../../core/index.ts";
+import { MAX_HANDSHAKE_TIME } from "../../core/contract/line-estimate.ts";
 import { NO_WIRE_TRAFFIC } from "../../monitoring/link-bytes.ts";
 import { inBackground } from "../runtime/background-errors.ts";
 import { date } from "../runtime/clock.ts";
@@ -32,6 +33,8 @@ const HEAD_START: Millis = 1000;
 const QUIET_TIME: Millis = 10_000;
 /** Beside a suspect link it waits longer, because a hub that pauses must later serve them all. */
 const SPARE_QUIET_TIME: Millis = 30_000;
+/** A hub that is busy with an attempt is not dialled for this multiple of its age, up to the limit. */
+const [BUSY_FACTOR, MAX_BUSY_TIME] = [4, 60_000];
 /** What crosses the line before the first input: an INFO, or the first packets of TLS. */
 const [INFO_BYTES, HELLO_BYTES] = [500, 3000];
 
@@ -51,6 +54,8 @@ export interface AttemptEvents {
   failed(attempt: Attempt, ending: Ending, isLogged: boolean): void;
   opened(attempt: Attempt, link: Link): void;
   proceeds(attempt: Attempt, stage: "answered" | "login"): boolean;
+  /** A step has timed out. Returns whether the attempt stays open for a late answer. */
+  overdue(attempt: Attempt, ending: Ending): boolean;
   suspicionChanged(): void;
 }
 
@@ -65,6 +70,8 @@ export class Attempt {
   checkedName = "";
   /** This server has ended the attempt or its link on purpose, which is no failure. */
   isCancelled = false;
+  /** It has stayed open after a timeout, and so keeps its place in the queue of a busy hub. */
+  isKept = false;
   readonly #host: RemoteHost;
   readonly #remote: AttemptRemote;
   readonly #events: AttemptEvents;
@@ -74,6 +81,7 @@ export class Attempt {
   /** The JWT or token of the CONNECT. */
   #sentJwt = "";
   #activeAt: Millis;
+  #busyUntil: Millis = 0;
   #received = 0;
   #record = 0;
 
@@ -108,12 +116,27 @@ export class Attempt {
     return this.stage === "answered" || this.stage === "login";
   }
 
+  /** It counts as failed until the hub answers after all. */
+  get isOverdue(): boolean {
+    return this.link?.leaf?.isOverdue === true;
+  }
+
   get traffic(): WireTraffic {
     return this.#connection?.traffic() ?? NO_WIRE_TRAFFIC;
   }
 
   /** Until when this attempt holds back one at `address`. It notes new input, so call it about once a second. */
   holdsBack(address: Address, now: Millis): Millis {
+    const busyUntil = address === this.address ? this.#busyUntil : 0;
+    return Math.max(busyUntil, this.isOverdue ? 0 : this.#headStartEnd(address, now));
+  }
+
+  /** The server at which it waits has sent an INFO, here or on another connection, so it is alive. */
+  hubIsBusy(now: Millis): void {
+    this.#busyUntil = now + Math.min(BUSY_FACTOR * (now - this.began), MAX_BUSY_TIME);
+  }
+
+  #headStartEnd(address: Address, now: Millis): Millis {
     if (this.stage === "secrets" || this.stage === "login") return Infinity;
     const received = this.traffic.in.wire;
     if (received !== this.#received) [this.#activeAt, this.#received] = [now, received];
@@ -202,6 +225,17 @@ export class Attempt {
     const ending = endingOfHandshake(link, handshake, rejection, this.hasAnswered, now);
     if (ending.hasTimedOut === true) this.line.timedOut("handshake");
     return this.#dated(link, ending);
+  }
+
+  /** Returns until when the link stays open after a timeout, or 0. */
+  #overdue(): Millis {
+    const end = this.began + MAX_HANDSHAKE_TIME;
+    // TLS or an upgrade before the INFO has its own timeout.
+    const isUpgrading = !this.hasAnswered && this.traffic.out.wire > 0;
+    const isOver = this.#host.platform.clock.now() >= end;
+    if (this.options.hasInfoTimeout === true || isUpgrading || isOver) return 0;
+    const error = this.stage === "login" ? "Stale Connection" : "Read Error";
+    return this.#events.overdue(this, { cause: "timeout", error }) ? end : 0;
   }
 
   #dated(link: Link, ending: Ending): Ending {
@@ -327,6 +361,7 @@ export class Attempt {
         this.address.hasAnswered = true;
         return this.#events.proceeds(this, stage);
       },
+      overdue: () => this.#overdue(),
       isLive: (subject) => this.#host.isLiveSubject?.(this.link as Link, subject),
       suspicionChanged: () => this.#events.suspicionChanged(),
       // Read when CONNECT is sent, because the credentials may have been rotated by then.

@@ -1,6 +1,9 @@
 /**
  * Keeps one remote connected. It starts attempts while the remote has no link or a suspect one, and
  * lets only one of them log in. An attempt that stalls keeps running while the next one starts.
+ *
+ * A timeout cannot tell a dead hub from a busy one, so it counts as a failure while one connection to
+ * each server stays open. Dialling slows down only when that server shows that it is alive.
  */
 import {
   type ClosedState,
@@ -35,7 +38,7 @@ export class Dialling {
   readonly addresses: Addresses;
   /** The attempt whose link is up. */
   current: Attempt | null = null;
-  /** The attempts that are under way, oldest first. */
+  /** The attempts that may still become the link, oldest first. */
   pending: readonly Attempt[] = [];
   /** The address that was dialled last. */
   last: Address | undefined;
@@ -74,9 +77,14 @@ export class Dialling {
     });
   }
 
+  /** The pending attempts that have not timed out. */
+  get underWay(): Attempt[] {
+    return this.pending.filter(({ isOverdue }) => !isOverdue);
+  }
+
   /** When the next attempt starts, or null if none is planned or one is under way. */
   get nextRetry(): Millis | null {
-    if (!this.#wantsLink || this.pending.length > 0) return null;
+    if (!this.#wantsLink || this.underWay.length > 0) return null;
     return Math.min(...this.addresses.all.map((address) => this.#dueAt(address)));
   }
 
@@ -96,7 +104,15 @@ export class Dialling {
     if (this.#mode === "stopped") return;
     this.#mode = "paused";
     this.#cancel(this.pending.filter(({ link }) => link === null));
+    this.closeOverdue();
     this.#update();
+  }
+
+  closeOverdue(): void {
+    this.#close(
+      this.pending.filter(({ isOverdue }) => isOverdue),
+      "Client Closed",
+    );
   }
 
   /** Closes the link and stops dialling. Unless `final`, `start` can resume it. */
@@ -132,6 +148,7 @@ export class Dialling {
     this.#remove(attempt);
     this.current = attempt;
     attempt.upSince = this.#now;
+    this.#cancel(this.pending);
     this.#preferred = [];
     this.#remote.attempts = this.#replacement.at = 0;
     this.#update();
@@ -177,8 +194,8 @@ export class Dialling {
   get #state(): DialState {
     if (this.#mode === "disabled" || this.#mode === "stopped") return this.#mode;
     if (this.current !== null) return "up";
-    if (this.pending.some(({ link }) => link !== null)) return "handshake";
-    return this.pending.length > 0 ? "connecting" : "waiting";
+    if (this.underWay.some(({ link }) => link !== null)) return "handshake";
+    return this.underWay.length > 0 ? "connecting" : "waiting";
   }
 
   readonly #events: AttemptEvents = {
@@ -196,6 +213,7 @@ export class Dialling {
       this.#update();
     },
     proceeds: (attempt, stage) => {
+      this.#keptAtServerOf(attempt)?.hubIsBusy(this.#now);
       const isAllowed = this.current === null || this.#admitReplacement(attempt, this.current);
       const isBehind = (other: Attempt): boolean =>
         other !== attempt && (stage === "login" || !other.hasAnswered);
@@ -204,6 +222,14 @@ export class Dialling {
       if (isAllowed && stage === "login" && old) old.successor = attempt.link;
       this.#update();
       return isAllowed;
+    },
+    overdue: (attempt, ending) => {
+      const isFirst = (this.#keptAtServerOf(attempt) ?? attempt) === attempt;
+      if (!isFirst || this.current !== null || this.#mode !== "running") return false;
+      attempt.isKept = true;
+      attempt.line.timedOut("handshake");
+      this.#ended(attempt, ending);
+      return true;
     },
     suspicionChanged: () => {
       // An attempt that has logged in has already made the hub close the old link.
@@ -214,6 +240,14 @@ export class Dialling {
       this.#update();
     },
   };
+
+  /** The attempts without an INFO count as those of one server. */
+  #keptAtServerOf({ address, link }: Attempt): Attempt | undefined {
+    return this.pending.find(
+      (one) =>
+        one.isKept && one.address === address && one.link?.leaf?.remoteId === link?.leaf?.remoteId,
+    );
+  }
 
   /** A hub has answered a second connection. If that must wait, it is dialled again later. */
   #admitReplacement({ address, link }: Attempt, old: Attempt): boolean {
@@ -249,7 +283,7 @@ export class Dialling {
     }
     if (cause === "certificate_name") this.addresses.wrongName(attempt.url);
     // A stalled attempt that ends beside newer ones must not delay them.
-    if (this.pending.length === 0 || isRefusal(cause))
+    if (this.underWay.length === 0 || isRefusal(cause))
       this.#notBefore = now + this.#reconnect + (link?.leaf?.connectDelay ?? 0);
     this.#update();
     this.#owner.failed(attempt, ending);
@@ -291,7 +325,7 @@ export class Dialling {
     const address = this.addresses.choose(preferred.length > 0 ? preferred : due);
     if (address !== undefined) {
       // The oldest may be crossing a slow line, and the newest has had the least time.
-      const stalled = this.pending.filter((one) => one.address === address && !one.hasAnswered);
+      const stalled = this.underWay.filter((one) => one.address === address && !one.hasAnswered);
       this.#close(stalled.slice(1, -1), "Client Closed");
       const attempt = new Attempt(this.#host, this.#remote, address, this.#events);
       this.#preferred = this.#preferred.filter((one) => one !== address);

@@ -13,6 +13,7 @@ import {
   messageOf,
 } from "../../core/index.ts";
 import type { TlsState } from "../../core/index.ts";
+import { MAX_HANDSHAKE_TIME } from "../../core/contract/line-estimate.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { type TlsAlert, tlsAlert } from "../../transports/tls-alert.ts";
 import { NO_HANDLER, type Wire } from "../../transports/wire.ts";
@@ -151,8 +152,12 @@ export class Handshake {
   }
 
   async #startTls(link: Link): Promise<void> {
-    const { options, line, serverName } = this.#attempt;
-    const timeoutMs = options.tls?.timeout ?? line.stepTime(TLS_TIMEOUT, TLS_BYTES);
+    const { options, line, serverName, hasAnswered } = this.#attempt;
+    // After an INFO, the link's own deadline watches the progress of TLS.
+    const isWatched = hasAnswered && options.hasInfoTimeout !== true;
+    const timeoutMs =
+      options.tls?.timeout ??
+      (isWatched ? MAX_HANDSHAKE_TIME : line.stepTime(TLS_TIMEOUT, TLS_BYTES));
     const state = await this.#upgrade.tls({ serverName, timeoutMs });
     this.#attempt.checkedName = serverName;
     this.#ownNotAfter = state.ownNotAfter;

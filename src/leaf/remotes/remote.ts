@@ -89,8 +89,10 @@ export class Remote extends RemoteHistory {
 
   /** The link that is up, or else the newest one in its handshake. */
   get link(): Link | null {
-    const { current, pending } = this.#dialling;
-    return (current ?? pending.findLast(({ link }) => link !== null))?.link ?? null;
+    const dialling = this.#dialling;
+    return (
+      (dialling.current ?? dialling.underWay.findLast(({ link }) => link !== null))?.link ?? null
+    );
   }
 
   get account(): string {
@@ -207,6 +209,7 @@ export class Remote extends RemoteHistory {
     const before = this.options;
     this.options = this.#rotation === null ? options : this.#rotation(options);
     this.connector = this.#newConnector();
+    this.#dialling.closeOverdue();
     const texts = (of: LeafRemoteOptions): string => of.urls.map((url) => url.text).join(" ");
     const distrusts = this.#isFromClearText && this.options.tls !== null;
     if (distrusts || texts(before) !== texts(this.options)) {

@@ -7,6 +7,7 @@ import { isBeforeBlocks, peerKindOf } from "../../model/link/leaf-state.ts";
 import { messageOf } from "../../bytes/error-text.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { CompressionMode, Millis } from "../../contract/contract.ts";
+import { MAX_HANDSHAKE_TIME } from "../../contract/line-estimate.ts";
 import type { LinksHost } from "../host.ts";
 import { type Fields, LEAF_CONNECT, parseFields } from "../../protocol/connect.ts";
 
@@ -40,7 +41,6 @@ import { bind } from "../../registry/subscriptions.ts";
 /** The time for the hub's own work on a CONNECT. The line's time is added to it. */
 const LOGIN_TIME: Millis = 2000;
 const INFO_BYTES = 500;
-const MAX_HANDSHAKE_TIME: Millis = 300_000;
 const LONG_DELAY = 30_000;
 
 export class LeafSolicitor {
@@ -85,6 +85,7 @@ export class LeafSolicitor {
     const fields = link.leaf?.pendingInfo ?? null;
     if (link.leaf === null || fields === null) return;
     link.leaf.pendingInfo = null;
+    link.leaf.isOverdue = false;
     // Buffered clear text may be forged, and would now be parsed as if it had arrived inside TLS.
     const { carry, skipping } = link.parse;
     if (carry !== null || skipping !== null || this.#engine.scheduler.deferredInput.hasInput(link))
@@ -122,9 +123,11 @@ export class LeafSolicitor {
       return;
     }
     leaf.remoteId = fields.string("server_id");
+    const isSample = !leaf.isOverdue;
+    leaf.isOverdue = false;
     if (remote.proceeds?.("answered") === false) return;
-    if (leaf.agreedCompression !== null) endStep(engine, link);
-    else if (link.tls === null && !remote.websocket) {
+    if (isSample && leaf.agreedCompression !== null) endStep(engine, link);
+    else if (isSample && link.tls === null && !remote.websocket) {
       // A proxy may send this INFO early, so the send window does not rely on its time.
       const { line } = link.paced as PacedOutput;
       line.sample(engine.now - link.opened);
@@ -299,7 +302,7 @@ export class LeafSolicitor {
     if (leaf === null || remote === null) return;
     link.deadlines.handshake = 0;
     // An older hub sends no second INFO.
-    if (fields.bool("connect_info") === true) endStep(engine, link);
+    if (fields.bool("connect_info") === true && !leaf.isOverdue) endStep(engine, link);
     leaf.remoteAccount = fields.string("remote_account");
     this.#spokePermissions(link, fields, remote);
     const account = link.account;

@@ -52,6 +52,8 @@ export class LeafState extends PeerState {
   step = { at: 0, bytes: 0 };
   /** This server ended the handshake because the peer's answer was late. */
   hasTimedOut = false;
+  /** This step of the handshake has timed out. A late answer counts, but is no sample of the line. */
+  isOverdue = false;
   /** Whether the peer announced that it runs JetStream. */
   peerHasJetStream = false;
   /** The leaf node has `linger`, and asked this hub to compress whatever the round-trip time is. */

@@ -55,12 +55,7 @@ function fire(engine: OutputHost, link: Link): void {
   }
   if (link.deadlines.handshake > 0 && link.deadlines.handshake <= now) {
     link.deadlines.handshake = extended(engine, link);
-    if (link.deadlines.handshake > 0) return;
-    if (link.leaf !== null) link.leaf.hasTimedOut = true;
-    if (link.phase === "awaitingInfo") {
-      engine.log("error", link, "read error: timeout waiting for INFO");
-      engine.close(link, "Read Error");
-    } else refuse(engine, link, "staleLeaf");
+    if (link.deadlines.handshake === 0) handshakeTimedOut(engine, link);
     return;
   }
   if (link.deadlines.expire > 0 && link.deadlines.expire <= now) {
@@ -81,6 +76,20 @@ function fire(engine: OutputHost, link: Link): void {
   if (link.deadlines.line > 0 && link.deadlines.line <= now && checkLine(engine, link))
     staleLink(engine, link);
   else if (link.deadlines.ping > 0 && link.deadlines.ping <= now) pingTimer(engine, link);
+}
+
+function handshakeTimedOut(engine: OutputHost, link: Link): void {
+  const { leaf, deadlines } = link;
+  const awaitsInfo = link.phase === "awaitingInfo";
+  if (awaitsInfo) engine.log("error", link, "read error: timeout waiting for INFO");
+  if (leaf !== null) {
+    leaf.isOverdue = true;
+    deadlines.handshake = leaf.remote?.overdue?.() ?? 0;
+    if (deadlines.handshake > 0) return;
+    leaf.hasTimedOut = true;
+  }
+  if (awaitsInfo) engine.close(link, "Read Error");
+  else refuse(engine, link, "staleLeaf");
 }
 
 /** The new deadline of a leaf handshake that gets more time, or 0. */
