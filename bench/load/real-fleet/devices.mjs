@@ -3,7 +3,6 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readArchive } from "../../../dist/src/fleet/setup/archive.js";
-import { inParallel } from "../../../dist/src/fleet/manager/api.js";
 import { startServer } from "../../../dist/src/server/index.js";
 import { FaultProxy } from "../../../dist/src/testing/index.js";
 
@@ -12,9 +11,6 @@ import { FaultProxy } from "../../../dist/src/testing/index.js";
  * @typedef {{ dir: string, names: string[], leafPort: number, roundTrip: number }} Share
  * @typedef {typeof STEPS} Steps
  */
-
-/** With hundreds at once, this process would be too slow for its devices' timers, and they would dial again. */
-const HANDSHAKES_AT_ONCE = 20;
 
 /** @type {Device[]} */
 const devices = [];
@@ -84,7 +80,7 @@ const STEPS = {
     }
   },
   comeBack: () =>
-    inParallel(devices, HANDSHAKES_AT_ONCE, (device) => {
+    inTurn(0, (device) => {
       setLink(device, "enable");
       return linked(device);
     }),
