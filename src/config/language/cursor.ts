@@ -36,6 +36,8 @@ export interface Token {
   readonly text: string;
   readonly line: number;
   readonly column: number;
+  /** The offset after its text, and before a closing quote. An error has none. */
+  readonly end?: number;
   /** The string with its leading and trailing Unicode spaces. Absent if there are none. */
   readonly padded?: string;
 }
@@ -174,7 +176,7 @@ export class Cursor {
     // Reject other encodings: a permission would otherwise apply to the wrong subjects.
     if (hasBrokenBytes(text)) return this.fail("Text is not UTF-8, save the file in that encoding");
     const column = this.#bytes(this.#tokenLineStart, this.#at) - this.#size(text);
-    const token = { kind, text, line: this.#line, column };
+    const token = { kind, text, line: this.#line, column, end: this.#at };
     const padded = kind === "string" ? this.#padded(text) : null;
     this.tokens.push(padded === null ? token : { ...token, padded });
     this.#padding = null;

@@ -130,6 +130,7 @@ const UNKNOWN_RESOLVER =
 
 export const resolver: Kind<ResolverOptions> = {
   label: "`MEMORY`, `URL(…)` or `{type, dir, …}`",
+  paths: { dir: "output" },
   read(node, reading) {
     const { value } = node;
     if (value.kind === "map") return directory(node, value.entries, reading);

@@ -15,6 +15,9 @@ import { type ConfigNode, plainTypeName, quote, typeName } from "../language/val
 /** Whether a changed option takes effect in a running server. */
 export type ReloadClass = "hot" | "restart";
 
+/** An `input` is a file that must exist. The server creates an `output`, which may be a folder. */
+export type PathUse = "input" | "output";
+
 /** How a value is read, checked and typed. */
 export interface Kind<T> extends Labelled {
   /**
@@ -23,6 +26,8 @@ export interface Kind<T> extends Labelled {
   readonly keepsZero?: true;
   /** Accepts an unquoted `1.5GB` or `0.5s`, which is a syntax error in nats-server. */
   readonly takesFractions?: true;
+  /** Marks the value as a path, or these members of a block that has no table. */
+  readonly paths?: PathUse | Readonly<Record<string, PathUse>>;
   read(node: ConfigNode, reading: Reading, key: string): T | undefined;
 }
 

@@ -5,6 +5,7 @@ import {
   flag,
   integer,
   oneOf,
+  outputPath,
   port,
   readListen,
   record,
@@ -192,7 +193,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Frond only. With `json`, each line on stderr or in the log file is a JSON object.",
     ),
-    log_file: row(text, null, "hot", "Log to this file instead of stderr.", "logfile"),
+    log_file: row(outputPath, null, "hot", "Log to this file instead of stderr.", "logfile"),
     log_size_limit: row(
       size,
       0,
@@ -215,9 +216,9 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Truncate traced payloads to this many bytes. 0 means no limit.",
     ),
-    pid_file: row(text, null, "hot", "Write the process id to this file.", "pidfile"),
+    pid_file: row(outputPath, null, "hot", "Write the process id to this file.", "pidfile"),
     ports_file_dir: row(
-      text,
+      outputPath,
       null,
       "hot",
       "The directory in which to write a file that lists the ports in use.",

@@ -70,6 +70,7 @@ const PREFIX = "error parsing tls config";
 function fileName(key: string): Kind<string> {
   return {
     label: "file",
+    paths: "input",
     read: (node, reading) =>
       node.value.kind === "string"
         ? node.value.text
@@ -198,6 +199,7 @@ const rateLimit: Kind<number> = {
 
 const certificates: Kind<readonly CertificateFiles[]> = {
   label: "list of `{cert_file, key_file}`",
+  paths: { certFile: "input", keyFile: "input" },
   read(node, reading) {
     const unsupported = (at: ConfigNode): undefined =>
       reading.error(at, `error parsing certificates config: unsupported type ${typeName(at)}`);

@@ -20,12 +20,15 @@ export const text: Kind<string> = {
  */
 export const dataFolder: Kind<string> = {
   label: text.label,
+  paths: "output",
   read(node, reading, key) {
     const padded = paddedText(node);
     const isInUse = padded !== undefined && reading.host?.exists?.(padded) === true;
     return isInUse ? padded : text.read(node, reading, key);
   },
 };
+
+export const outputPath: Kind<string> = { ...text, paths: "output" };
 
 /** An encryption key. A no-break space beside it stays part of it, so that older stores open. */
 export const dataKey: Kind<string> = {

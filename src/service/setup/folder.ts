@@ -12,6 +12,7 @@ import {
 } from "../../auth/index.ts";
 import { loadConfig, type LoadedOptions } from "../../config/index.ts";
 import { decodeOperator, nodeHost } from "../../server/node/host.ts";
+import { OPTIONS } from "../../config/tables/schema.ts";
 import { hostBelow, withPathsBelow } from "./folder-paths.ts";
 import type { Certificate } from "../http/http-server.ts";
 import { ServiceBlock, type ServiceOptions } from "../options.ts";
@@ -43,7 +44,7 @@ export function readServiceFolder(dir: string, crypto: Crypto): ServiceFolder {
   const root = resolve(dir);
   const block = new ServiceBlock();
   const loaded = loadConfig(hostBelow(root, nodeHost()), join(root, FILES.config), block);
-  const hub = { ...loaded, options: withPathsBelow(root, loaded.options) };
+  const hub = { ...loaded, options: withPathsBelow(root, OPTIONS, loaded.options) };
   const { store, mail } = block.options;
   const service = {
     ...block.options,

@@ -4,28 +4,21 @@
  */
 import type { ConfigHost } from "../../config-host.ts";
 import type { ConfigNode } from "../../language/value.ts";
-
-const FILE_OPTION = /^(credentials|creds|(ca|cert|key)_file)$/i;
-const BARE_NAME = /^\w[\w.-]*$/;
+import { isBareName, mapPathNodes } from "../../path-options.ts";
+import type { AnySchema } from "../rows.ts";
 
 function member(node: ConfigNode | undefined, name: string): ConfigNode | undefined {
   if (node?.value.kind !== "map") return undefined;
   return [...node.value.entries].findLast(([key]) => key.toLowerCase() === name)?.[1];
 }
 
-export function withManagedFiles(remote: ConfigNode, host: ConfigHost | null): ConfigNode {
+export function withManagedFiles(
+  schema: AnySchema,
+  remote: ConfigNode,
+  host: ConfigHost | null,
+): ConfigNode {
   if (host === null || !member(member(remote, "fleet"), "config_keys")?.file) return remote;
-  const resolve = (node: ConfigNode, option = ""): ConfigNode => {
-    const { value, file } = node;
-    if (value.kind === "array")
-      return { ...node, value: { ...value, items: value.items.map((item) => resolve(item)) } };
-    if (value.kind === "map") {
-      const entries = new Map([...value.entries].map(([key, one]) => [key, resolve(one, key)]));
-      return { ...node, value: { ...value, entries } };
-    }
-    if (value.kind !== "string" || !FILE_OPTION.test(option) || !BARE_NAME.test(value.text))
-      return node;
-    return { ...node, value: { kind: "string", text: host.join(host.dirname(file), value.text) } };
-  };
-  return resolve(remote);
+  return mapPathNodes({ schema }, remote, ({ path, use }, { file }) =>
+    use === "input" && isBareName(path) ? host.join(host.dirname(file), path) : path,
+  );
 }

@@ -55,6 +55,7 @@ const PROXY_TLS_OPTIONS = new Set([
 
 const credentials: Kind<string> = {
   label: "file or function",
+  paths: "input",
   read(node, reading, key) {
     // `readLogin` takes a function.
     if (node.value.kind === "foreign") return undefined;
@@ -533,7 +534,7 @@ export const remotes: Kind<readonly LeafRemoteOptions[]> = {
         reading.error(item, `Expected remote leafnode entry to be a map/struct, got ${got}`);
         continue;
       }
-      const remote = readBlock(REMOTE, withManagedFiles(item, reading.host), reading);
+      const remote = readBlock(REMOTE, withManagedFiles(REMOTE, item, reading.host), reading);
       if (remote === undefined) continue;
       const identity = remoteIdentity(remote);
       if (identities.has(identity)) {

@@ -4,10 +4,11 @@
  */
 import fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { tokensOf } from "../../../config/language/tokens.ts";
 import { json } from "../../../core/index.ts";
 import { isPlainFileName, serialOf } from "../../../fleet/contract/change.ts";
-import { keepOwner } from "../../../storage/node/ownership.ts";
-import { syncDescriptor, syncDirectorySync } from "../files/durable-folders.ts";
+import { writeSynced } from "../files/atomic-write.ts";
+import { syncDirectorySync } from "../files/durable-folders.ts";
 import { nodeHost } from "../host.ts";
 
 const VERSION = 1;
@@ -63,13 +64,14 @@ export class ConfigFolder {
     const text = this.readConfig();
     if (read.ok && read.value.version === VERSION && read.value.serial > serialOf(text)) {
       // Somebody on the device may have put an added file to use.
-      const words = text.replaceAll(/(^|\s)(#|\/\/).*/g, "").split(/[^\w./-]+/);
+      const tokens = tokensOf(text);
+      const isReadable = tokens.at(-1)?.kind !== "error";
       const named = new Set(
-        words.map((one) => resolve(one.includes("/") ? "" : this.#folder, one)),
+        tokens.map(({ text: one }) => resolve(one.includes("/") ? "" : this.#folder, one)),
       );
       for (const name of read.value.files.filter(isPlainFileName)) {
         const path = join(this.#folder, name);
-        if (!named.has(path)) fs.rmSync(path, { force: true });
+        if (isReadable && !named.has(path)) fs.rmSync(path, { force: true });
       }
     }
     fs.rmSync(this.#next, { force: true });
@@ -78,13 +80,5 @@ export class ConfigFolder {
   }
 }
 
-function create(path: string, text: string, mode = 0o600): void {
-  const fd = fs.openSync(path, "wx", mode);
-  try {
-    fs.writeFileSync(fd, text);
-    keepOwner(path);
-    syncDescriptor(fd);
-  } finally {
-    fs.closeSync(fd);
-  }
-}
+const create = (path: string, text: string, mode = 0o600): void =>
+  writeSynced(path, text, { mode, flag: "wx", keepsOwner: true });
