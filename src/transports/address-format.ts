@@ -15,3 +15,6 @@ export function isWildcard(host: string): boolean {
   const url = `http://[${host}]`;
   return URL.canParse(url) && ["[::]", "[::ffff:0:0]"].includes(new URL(url).hostname);
 }
+
+export const isLocal = (host: string): boolean =>
+  /^(?:localhost|127\.[\d.]+|\[?::1\]?)$/i.test(host);

@@ -30,7 +30,7 @@ export function includePaths(platform: PlatformPath): Pick<ConfigHost, "join" | 
 }
 
 /** Decodes UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell's `>` writes. */
-function textOfFile(bytes: Buffer): string {
+export function textOfFile(bytes: Buffer): string {
   const mark = bytes.length >= 2 && bytes.length % 2 === 0 ? bytes.readUInt16BE() : 0;
   if (mark === 0xfffe) return bytes.toString("utf16le", 2);
   if (mark === 0xfeff) return bytes.swap16().toString("utf16le", 2);

@@ -54,6 +54,30 @@ export function nodePlatform(): ServerPlatform {
   };
 }
 
+/** Returns a file's content, or null if it does not exist. */
+export type FileReader = (path: string) => Buffer | null;
+
+function mustRead(read: FileReader, path: string): Buffer {
+  const content = read(path);
+  if (content === null) throw new Error(`${path} does not exist`);
+  return content;
+}
+
+export const tlsReadWith = <T extends object | null>(read: FileReader, tls: T): T =>
+  tls && { ...tls, readFile: (path: string) => mustRead(read, path) };
+
+/** Its remotes get their credentials and certificates from `read`. */
+export const platformReadingWith = (read: FileReader): ServerPlatform => ({
+  ...nodePlatform(),
+  files: { ...FILES, readCredentials: (path) => mustRead(read, path).toString("latin1") },
+  connector: ({ tls, proxy, ...others }) =>
+    connector({
+      ...others,
+      tls: tlsReadWith(read, tls),
+      proxy: proxy ? { ...proxy, tls: tlsReadWith(read, proxy.tls) } : null,
+    }),
+});
+
 const WORLD_READABLE = 0o004;
 
 const FILES: Files = {

@@ -3,7 +3,7 @@
  * request file, which the server applies at once or at its next start.
  */
 import { randomUUID } from "node:crypto";
-import { readdirSync, readFileSync, rmSync, watch, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
 import { int, readStruct, string, struct } from "../../core/bytes/json-struct.ts";
 import type { StorageHost } from "../../storage/index.ts";
@@ -11,7 +11,7 @@ import { nodeHost, openNodeDisk } from "../../storage/node/index.ts";
 import { makeFolders } from "../../storage/node/ownership.ts";
 import { RosterStore } from "../roster/store.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
-import { writeAtomicallySync } from "./files/atomic-write.ts";
+import { writeAnew, writeAtomicallySync } from "./files/atomic-write.ts";
 import { querySystem } from "./system-query.ts";
 
 const REQUESTS = "forget";
@@ -92,7 +92,11 @@ function readRequests(path: string): ForgetRequest[] {
       name,
       account,
       remove: () => removeRequest(request),
-      fail: (cause) => querySystem(() => writeFileSync(failureFile(request), cause), undefined),
+      fail: (cause) =>
+        querySystem(
+          () => writeAnew(failureFile(request), cause, { mode: 0o666, syncs: "nothing" }),
+          undefined,
+        ),
     };
   });
 }

@@ -13,6 +13,41 @@ import {
 } from "node:fs";
 import { dirname, resolve } from "node:path";
 
+/** The first group is the one that new files get. */
+export interface UserIds {
+  readonly uid: number;
+  readonly groups: readonly number[];
+}
+
+/** The ID of the user and the group that own nothing. */
+export const NOBODY = 65_534;
+
+/** Runs `work` with the user's effective IDs and no other groups, or `otherwise` if this process may not take them. */
+export function asUser<T, U>({ uid, groups }: UserIds, work: () => T, otherwise: () => U): T | U {
+  if (uid !== 0 && process.geteuid?.() === uid) return work();
+  const [ownGroup = 0, ownGroups = []] = [process.getegid?.(), process.getgroups?.()];
+  const undo: (() => void)[] = [];
+  const switches = (): boolean => {
+    try {
+      process.setgroups?.([...groups]);
+      undo.unshift(() => process.setgroups?.(ownGroups));
+      process.setegid?.(groups[0] ?? uid);
+      undo.unshift(() => process.setegid?.(ownGroup));
+      process.seteuid?.(uid);
+      undo.unshift(() => process.seteuid?.(0));
+      return process.geteuid?.() === uid;
+    } catch {
+      return false;
+    }
+  };
+  try {
+    if (switches()) return work();
+  } finally {
+    for (const step of undo) step();
+  }
+  return otherwise();
+}
+
 /** Gives what root has created to the owner of its folder. A symbolic link is not followed. */
 export function keepOwner(path: string): void {
   if (process.geteuid?.() !== 0) return;
@@ -26,7 +61,7 @@ export function keepOwner(path: string): void {
 
 /**
  * Opens a file with `O_CREAT` in `flags`. Only a file that root creates in this call goes to the
- * owner of its folder.
+ * owner of its folder. Root follows another user's link there only with that user's rights.
  */
 export function openKeepingOwner(path: string, flags: number, mode: number): number {
   const folder = process.geteuid?.() === 0 ? statSync(dirname(path)) : null;
@@ -36,7 +71,13 @@ export function openKeepingOwner(path: string, flags: number, mode: number): num
     fd = openSync(path, flags | constants.O_EXCL, mode);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
-    return openSync(path, flags, mode);
+    const found = lstatSync(path);
+    const follow = (): number => openSync(path, flags, mode);
+    const openPlain = (): number => openSync(path, flags | constants.O_NOFOLLOW, mode);
+    if (!found.isSymbolicLink()) return openPlain();
+    return found.uid === 0
+      ? follow()
+      : asUser({ uid: found.uid, groups: [found.gid || NOBODY] }, follow, openPlain);
   }
   try {
     fchownSync(fd, folder.uid, folder.gid);

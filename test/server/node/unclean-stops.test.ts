@@ -1,11 +1,10 @@
 /** A server reports and counts the runs that ended without a stop. */
 import { deepEqual, equal, match } from "node:assert/strict";
-import {
+import fs, {
   existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
-  symlinkSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
@@ -111,15 +110,18 @@ test("the record is in the spool's directory if nothing creates store_dir", asyn
 test(
   "the count stays right without room for a new file",
   { skip: !existsSync("/dev/full") },
-  async () => {
+  async (t) => {
     const dir = directory();
     writeFileSync(join(dir, "stopped.lock"), VERSION_1);
+    const { openSync } = fs;
+    t.mock.method(fs, "openSync", (...args: Parameters<typeof openSync>) =>
+      args[0] === join(dir, "running.lock.part") ? openSync("/dev/full", "w") : openSync(...args),
+    );
     for (const [crashIn, count] of [
       [dir, 6],
       [undefined, 7],
       [undefined, 7],
     ] as const) {
-      symlinkSync("/dev/full", join(dir, "running.lock.part"));
       equal((await run(withSpool(dir), crashIn))[0], count);
     }
   },

@@ -50,13 +50,23 @@ export function writeSynced(
   }
 }
 
+/** As `writeSynced`, but replaces whatever has the name, so that it never writes through a link. */
+export function writeAnew(
+  path: string,
+  data: string | Uint8Array,
+  options: SyncedWriteOptions,
+): void {
+  if (fs.lstatSync(path, { throwIfNoEntry: false })) fs.unlinkSync(path);
+  writeSynced(path, data, { ...options, flag: "wx" });
+}
+
 export function writeAtomicallySync(
   path: string,
   data: string | Uint8Array,
   { mode = 0o600, syncs = "all", isShared = false, keepsOwner = false }: AtomicWriteOptions = {},
 ): void {
   const part = partOf(path, isShared);
-  writeSynced(part, data, { mode, syncs, keepsOwner });
+  writeAnew(part, data, { mode, syncs, keepsOwner });
   fs.renameSync(part, path);
   if (syncs === "all") syncDirectorySync(dirname(path));
 }
@@ -67,7 +77,8 @@ export async function writeAtomically(
   { mode = 0o600, syncs = "all", isShared = false }: Omit<AtomicWriteOptions, "keepsOwner"> = {},
 ): Promise<void> {
   const part = partOf(path, isShared);
-  await fs.promises.writeFile(part, data, { mode, flush: syncs !== "nothing" });
+  await fs.promises.rm(part, { force: true });
+  await fs.promises.writeFile(part, data, { mode, flag: "wx", flush: syncs !== "nothing" });
   await fs.promises.rename(part, path);
   if (syncs === "all") await syncDirectory(dirname(path));
 }

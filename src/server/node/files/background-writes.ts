@@ -2,9 +2,9 @@
  * Replaces files of one folder durably without blocking on an fsync. A file keeps its old content
  * until the new one is synced, so a power cut leaves one of the two.
  */
-import { closeSync, openSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, renameSync } from "node:fs";
 import { messageOf } from "../../../core/index.ts";
-import { keepOwner } from "../../../storage/node/ownership.ts";
+import { writeAnew } from "./atomic-write.ts";
 import { syncDescriptor, syncDirectory, syncDirectorySync, syncFile } from "./durable-folders.ts";
 
 export interface PendingWrite {
@@ -48,8 +48,7 @@ export class BackgroundWrites {
   /** Throws if the text cannot be written, as on a full disk. */
   add(path: string, text: string): PendingWrite {
     this.finish(path);
-    writeFileSync(partOf(path), text, { mode: 0o600 });
-    keepOwner(partOf(path));
+    writeAnew(partOf(path), text, { syncs: "nothing", keepsOwner: true });
     if (this.#open === null || this.#open.writes.length === BATCH_SIZE) {
       const done = this.#enqueue(() => this.#commit(batch));
       const batch: Batch = { writes: [], done };

@@ -161,7 +161,7 @@ function writeRun(path: string, run: Run): void {
     rmSync(`${path}.part`, { force: true });
     const stopped = join(dirname(path), STOPPED);
     if (!existsSync(path) && existsSync(stopped)) renameSync(stopped, path);
-    const fd = openSync(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+    const fd = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_NOFOLLOW, 0o600);
     try {
       keepOwner(path);
       syncDirectorySync(dirname(path));

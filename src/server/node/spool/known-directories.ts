@@ -3,11 +3,12 @@
  * says where the old directory is. These records are only hints, so failures are ignored.
  */
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { bool, readStruct, string, struct } from "../../../core/bytes/json-struct.ts";
-import { keepOwner, makeFolders } from "../../../storage/node/ownership.ts";
+import { makeFolders } from "../../../storage/node/ownership.ts";
+import { writeAnew } from "../files/atomic-write.ts";
 
 /** Version 1 is followed by the path, and version 2 by `RECORD` as JSON. */
 const [VERSION_1, VERSION_2] = ["version 1\n", "version 2\n"];
@@ -60,8 +61,7 @@ export function rememberDirectory(configFile: string, directory: string, use: Di
       const old = parseRecord(readRecord(other));
       if (old !== null && !existsSync(old.directory)) rmSync(join(folder, other), { force: true });
     }
-    writeFileSync(join(folder, name), text);
-    keepOwner(join(folder, name));
+    writeAnew(join(folder, name), text, { mode: 0o666, syncs: "nothing", keepsOwner: true });
   } catch {
     // A server may have no writable home. Its default directories are searched regardless.
   }

@@ -27,6 +27,8 @@ export interface TlsSettings {
   readonly minVersion: "1.2" | "1.3" | null;
   /** Lower-case hex SHA-256 of SubjectPublicKeyInfo; empty: any. */
   readonly pinnedCerts: readonly string[];
+  /** Reads the files in place of the file system. */
+  readonly readFile?: (path: string) => Buffer;
 }
 
 /** One certificate with the context that presents it. */
@@ -221,7 +223,7 @@ function loadPairs(settings: TlsSettings): CertificatePair[] {
   }
   return files.map((file) => {
     try {
-      return { cert: loadChain(file.certFile), key: readFile(file.keyFile) };
+      return { cert: loadChain(settings, file.certFile), key: readFile(settings, file.keyFile) };
     } catch (error) {
       throw pairError(messageOf(error));
     }
@@ -235,17 +237,17 @@ export function unreadableFiles(settings: TlsSettings): readonly string[] {
   const pairs = [...settings.certs, { certFile: settings.certFile, keyFile: settings.keyFile }];
   const faults = pairs.flatMap(({ certFile, keyFile }, i) =>
     [certFile, keyFile].flatMap((file) => {
-      const fault = file === null || file === "" ? null : readFault(file);
+      const fault = file === null || file === "" ? null : readFault(settings, file);
       return fault === null ? [] : [pairError(fault, numberOf(settings, i)).message];
     }),
   );
-  const authority = settings.caFile === null ? null : readFault(settings.caFile);
+  const authority = settings.caFile === null ? null : readFault(settings, settings.caFile);
   return authority === null ? faults : [...faults, authority];
 }
 
-function readFault(path: string): string | null {
+function readFault(settings: TlsSettings, path: string): string | null {
   try {
-    readFile(path);
+    readFile(settings, path);
     return null;
   } catch (error) {
     return messageOf(error);
@@ -296,7 +298,7 @@ function commonOptions(settings: TlsSettings): SecureContextOptions {
     // certificate.
     ...(settings.caFile === null
       ? {}
-      : { ca: loadRoots(settings.caFile), allowPartialTrustChain: true }),
+      : { ca: loadRoots(settings, settings.caFile), allowPartialTrustChain: true }),
     ...(ciphers === "" ? {} : { ciphers }),
     ...(curves === "" ? {} : { ecdhCurve: curves }),
   };
@@ -307,15 +309,15 @@ export function trustAnchors(pem: Buffer): string[] {
   return certificatesIn(pem).map(trustAnchor);
 }
 
-function loadRoots(file: string): Buffer {
-  const roots = certificatesIn(readFile(file));
+function loadRoots(settings: TlsSettings, file: string): Buffer {
+  const roots = certificatesIn(readFile(settings, file));
   if (roots.length === 0) throw new Error("failed to parse root ca certificate");
   return Buffer.from(roots.join(""));
 }
 
 /** A file without a certificate block is returned unchanged, so that parsing reports the error. */
-function loadChain(file: string): Buffer {
-  const pem = readFile(file);
+function loadChain(settings: TlsSettings, file: string): Buffer {
+  const pem = readFile(settings, file);
   const blocks = blocksIn(pem, "chain");
   return blocks.length === 0 ? pem : Buffer.from(blocks.join(""));
 }
@@ -336,9 +338,9 @@ function makeContext(given: SecureContextOptions): SecureContext {
   }
 }
 
-function readFile(path: string): Buffer {
+function readFile(settings: TlsSettings, path: string): Buffer {
   try {
-    return readFileSync(path);
+    return settings.readFile?.(path) ?? readFileSync(path);
   } catch (error) {
     throw new Error(`open ${path}: ${fileErrorText(error)}`, { cause: error });
   }

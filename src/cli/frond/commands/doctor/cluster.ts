@@ -3,6 +3,7 @@
  * that lose messages between them.
  */
 import { type ClusterOptions, isBcryptHash, type PlaceStep } from "../../../../config/index.ts";
+import { joinHostPort } from "../../../../transports/address-format.ts";
 import type { Examination } from "./finding.ts";
 import { matchesHash } from "./leaf-login.ts";
 
@@ -46,7 +47,8 @@ function leadsTo(from: Member, to: Member): boolean {
   const { host, port, advertise } = to.cluster;
   const { serverName } = to.exam.loaded.options;
   return from.cluster.routes.some((url) => {
-    if (url.port !== port) return advertise === `${url.host}:${url.port}`;
+    if (advertise === joinHostPort(url.host, url.port)) return true;
+    if (url.port !== port) return false;
     const isOwn = url.port === from.cluster.port;
     const label = url.host.split(".")[0];
     return !isOwn || [host, advertise, serverName].includes(url.host) || label === serverName;

@@ -2,8 +2,10 @@
 import { closeSync, constants, existsSync, openSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { loadConfig, type PlaceStep } from "../../../../config/index.ts";
+import { neededFiles } from "../../../../config/named-files.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { querySystem } from "../../../../server/node/system-query.ts";
+import { asUser } from "../../../../storage/node/ownership.ts";
 import type { Examination } from "./finding.ts";
 import { hasAcl, modeBitsOf, real, type SystemUser, type Unit } from "./service.ts";
 
@@ -19,17 +21,12 @@ interface Obstacle {
   readonly isCertain: boolean;
 }
 
-const FILE_OPTIONS = new Set<PlaceStep | undefined>([
-  "certFile",
-  "keyFile",
-  "caFile",
-  "credentials",
-]);
 const [READ, SEARCH] = [0o4, 0o1];
 
 export function checkFileAccess(exam: Examination, unit: Unit): void {
   const seen = new Set<string>();
-  for (const named of [...filesIn(exam.loaded.options, []), ...sourcesOf(exam.file)]) {
+  const files = neededFiles(exam.loaded.options).map(({ path, at }) => ({ file: path, at }));
+  for (const named of [...files, ...sourcesOf(exam.file)]) {
     // Other checks report a file that is missing for the doctor too.
     if (!seen.has(named.file) && existsSync(named.file)) checkFile(exam, unit, named);
     seen.add(named.file);
@@ -64,18 +61,8 @@ function checkFile(exam: Examination, unit: Unit, { file, at }: NamedFile): void
   refuse(`the user ${user.name} cannot read ${path}`, `run "${fix}"`);
 }
 
-/** The certificates, keys and credentials in any block of the options. */
-function* filesIn(value: unknown, at: readonly PlaceStep[]): Generator<NamedFile> {
-  if (typeof value === "string" && FILE_OPTIONS.has(at.at(-1))) yield { file: value, at };
-  if (typeof value !== "object" || value === null) return;
-  const isDisabled = "disabled" in value && value.disabled === true;
-  for (const [key, inner] of Object.entries(value))
-    if (!isDisabled || key !== "credentials")
-      yield* filesIn(inner, [...at, Array.isArray(value) ? Number(key) : key]);
-}
-
 /** The files that the loader reads: the configuration, its includes and its operators' JWTs. */
-function sourcesOf(config: string): NamedFile[] {
+export function sourcesOf(config: string): NamedFile[] {
   const files: NamedFile[] = [];
   const readFile = (file: string): string => {
     files.push({ file, at: [] });
@@ -99,7 +86,11 @@ function obstacleFor(user: SystemUser, file: string): Obstacle | null {
     else statSync(`${path}/.`);
     return true;
   };
-  const tried = asUser(user, () => paths.filter((path) => !querySystem(() => isOpen(path), false)));
+  const tried = asUser(
+    user,
+    () => paths.filter((path) => !querySystem(() => isOpen(path), false)),
+    () => null,
+  );
   const denied =
     tried ??
     paths.filter(
@@ -107,24 +98,4 @@ function obstacleFor(user: SystemUser, file: string): Obstacle | null {
     );
   const obstacles = denied.map((path) => ({ path, isCertain: tried !== null || !hasAcl(path) }));
   return obstacles.find(({ isCertain }) => isCertain) ?? obstacles[0] ?? null;
-}
-
-/** Runs `work` with the user's effective IDs. Returns null if this process may not take them. */
-function asUser<T>({ uid, groups }: SystemUser, work: () => T): T | null {
-  if (process.geteuid?.() === uid) return work();
-  const [ownGroup = 0, ownGroups = []] = [process.getegid?.(), process.getgroups?.()];
-  const undo: (() => void)[] = [];
-  try {
-    process.setgroups?.([...groups]);
-    undo.unshift(() => process.setgroups?.(ownGroups));
-    process.setegid?.(groups[0] ?? uid);
-    undo.unshift(() => process.setegid?.(ownGroup));
-    process.seteuid?.(uid);
-    undo.unshift(() => process.seteuid?.(0));
-    return process.geteuid?.() === uid ? work() : null;
-  } catch {
-    return null;
-  } finally {
-    for (const step of undo) step();
-  }
 }

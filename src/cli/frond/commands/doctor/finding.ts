@@ -27,6 +27,8 @@ export class Examination {
   readonly loaded: LoadedOptions;
   readonly findings: Finding[] = [];
   readonly ports: PortRow[] = [];
+  /** The findings about ports that admit a stranger. */
+  readonly openings: Finding[] = [];
   /** The name that the Debian package gives to a server without `server_name`. */
   readonly defaultName: string | undefined;
 
@@ -45,6 +47,11 @@ export class Examination {
   ): void {
     const place = this.loaded.origin.places.of(...steps);
     this.findings.push({ severity, place: place ?? this.#top(), problem, why, fix });
+  }
+
+  /** Adds the latest finding to `openings`. */
+  markOpen(): void {
+    this.openings.push(...this.findings.slice(-1));
   }
 
   /** Whether the file itself names an option. */

@@ -1,13 +1,18 @@
 /** Logs in to a remote's hub under another server name, and reports what the hub answered. */
+import { dirname, resolve } from "node:path";
+import { hasConfigKeys } from "../../../../config/fleet-options.ts";
 import {
   type LeafRemoteOptions,
   type LoadedOptions,
   loadConfig,
   type ServerUrl,
 } from "../../../../config/index.ts";
+import { messageOf, printable } from "../../../../core/index.ts";
+import { GuardedFolder } from "../../../../server/node/files/guarded-folder.ts";
 import type { Inspection, Login } from "../../../../server/fleet/trial-login.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { joinHostPort } from "../../../../transports/address-format.ts";
+import { sourcesOf } from "./file-access.ts";
 
 /** Tries each enabled remote of a file. Throws a `ConfigError` if the file does not load. */
 export function tryLogins(file: string): Promise<Login[]> {
@@ -40,5 +45,28 @@ export async function tryLogin(
   only?: ServerUrl,
 ): Promise<Login> {
   const { TrialLogin } = await import("../../../../server/fleet/trial-login.ts");
-  return new TrialLogin(loaded).run(remoteOptions, inspection, only);
+  const folder = managedFolder(loaded);
+  if (folder === null) return new TrialLogin(loaded).run(remoteOptions, inspection, only);
+  const { platformReadingWith } = await import("../../../../server/node/platform.ts");
+  try {
+    // A login can also take its password from an include.
+    for (const { file } of sourcesOf(loaded.origin.file ?? "").slice(1)) folder.read(file);
+    const platform = platformReadingWith((path) => folder.read(resolve(path)));
+    return await new TrialLogin(loaded, { platform }).run(remoteOptions, inspection, only);
+  } catch (error) {
+    const { host = "", port = 0 } = only ?? remoteOptions.urls[0] ?? {};
+    return {
+      outcome: "refused",
+      address: joinHostPort(host, port),
+      reason: printable(messageOf(error)),
+    };
+  }
+}
+
+/** The server's user can rewrite an included file or one with `config_keys`, so root must send nothing that this user cannot read. */
+function managedFolder({ options, origin }: LoadedOptions): GuardedFolder | null {
+  const file = origin.places.of("leafnodes", "remotes")?.file;
+  const isManaged =
+    options.leafnodes.remotes.some(({ fleet }) => hasConfigKeys(fleet)) || file !== origin.file;
+  return process.geteuid?.() === 0 && file && isManaged ? new GuardedFolder(dirname(file)) : null;
 }

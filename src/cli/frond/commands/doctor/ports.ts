@@ -9,6 +9,7 @@ import {
 import type { Options, TlsOptions } from "../../../../config/index.ts";
 import { losesRight } from "../../../../core/links/leaf/lost-rights.ts";
 import { admissionTable } from "../../../../server/login/auth-options.ts";
+import { isLocal } from "../../../../transports/address-format.ts";
 import type { Examination } from "./finding.ts";
 
 interface Endpoint {
@@ -24,8 +25,7 @@ const DECIDERS = {
   sentinel: "the rights of the default_sentinel",
 };
 
-export const isLocal = (host: string): boolean =>
-  /^(?:localhost|127\.[\d.]+|\[?::1\]?)$/i.test(host);
+export { isLocal };
 
 function addressOf({ host, port }: Omit<Endpoint, "tls">): string {
   const name = host.includes(":") && !host.startsWith("[") ? `[${host}]` : host || "0.0.0.0";
@@ -89,6 +89,7 @@ function reportOpen(exam: Examination, row: Admission, endpoint: Endpoint): void
     const fix = `${remedy(row, stranger.user)}, or ${listener === "clients" ? local : `${listener} { ${local} }`}`;
     // A `no_auth_user` with permissions is a guest login that somebody has designed.
     exam.add(losesRight(null, stranger.permissions) ? "note" : "warning", at, [problem, why, fix]);
+    exam.markOpen();
   } else if (stranger.gets === "decision" && stranger.by === "sentinel")
     exam.add("note", at, [
       problem,
@@ -145,6 +146,7 @@ function checkPeerPort(
     `any server${condition} can join, and then read and publish in every account`,
     `add ${name} { authorization { user, password } }, or ${name} { tls } with the ca_file of your own authority`,
   ]);
+  exam.markOpen();
 }
 
 /** These ports always ask for a certificate, but by default accept those of all public authorities. */

@@ -1,14 +1,10 @@
 /** Finds how the server of a configuration file runs on this machine: its unit, user and name. */
-import { execFileSync } from "node:child_process";
 import { existsSync, realpathSync, type Stats } from "node:fs";
 import { join } from "node:path";
 import { querySystem } from "../../../../server/node/system-query.ts";
+import { output, systemUser, type SystemUser } from "../../../../server/node/files/system-user.ts";
 
-export interface SystemUser {
-  readonly name: string;
-  readonly uid: number;
-  readonly groups: readonly number[];
-}
+export { systemUser, type SystemUser };
 
 /** The settings of `frond.service` that decide whether a start works. */
 export interface Unit {
@@ -22,9 +18,6 @@ export interface Unit {
   /** Whether its sandbox removes a path, as `ProtectHome` does. */
   hides(path: string): boolean;
 }
-
-const output = (program: string, ...args: string[]): string =>
-  querySystem(() => execFileSync(program, args, { encoding: "utf8", stdio: "pipe" }).trim(), "");
 
 export const real = (path: string): string => querySystem(() => realpathSync(path), path);
 
@@ -42,14 +35,6 @@ function groupIds(names: readonly string[]): number[] {
 
 const isWithin = (path: string, folders: readonly string[]): boolean =>
   folders.some((folder) => `${path}/`.startsWith(join(folder.replace(/^[-+]+/, ""), "/")));
-
-/** `user` is a name or a number. */
-export function systemUser(user: string): SystemUser | null {
-  const match = /^uid=(\d+)(?:\((.*?)\))? gid=(.*)/.exec(output("id", "--", user));
-  if (match === null) return /^\d+$/.test(user) ? { name: user, uid: +user, groups: [] } : null;
-  const [, uid = "", name = uid, groups = ""] = match;
-  return { name, uid: Number(uid), groups: groups.match(/(?<=^|[=,])\d+/g)?.map(Number) ?? [] };
-}
 
 /** Null unless systemd runs `frond.service` with this file. */
 export function unitOf(file: string): Unit | null {
