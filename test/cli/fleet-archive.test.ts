@@ -62,13 +62,28 @@ test("a member that moves keeps its number, in any order of the hosts", () => {
 });
 
 test("a unit's paths replace those of the archive, however they are written", () => {
-  const layout = new Layout("/etc/x", { state: "/var/lib/x", owner: { uid: 1, gid: 1 } });
-  equal(
-    layout.withPaths(
-      `store_dir = ./data\nCERT_FILE 'hub.pem', ca_file: "/a/ca.pem"\ninclude "config/device.conf"`,
-    ),
-    `store_dir = "/var/lib/x"\nCERT_FILE "/etc/x/hub.pem", ca_file: "/a/ca.pem"\ninclude "../../var/lib/x/config/device.conf"`,
-  );
+  const state = "/var/lib/x";
+  const layout = new Layout("/etc/x", {
+    state,
+    workingDirectory: state,
+    owner: { uid: 1, groups: [1] },
+  });
+  const rewritten = (text: string, inUse?: string[]) =>
+    layout.withPaths({ "server.conf": text, "config/device.conf": "" }, inUse);
+  for (const [text, expected = text] of [
+    [
+      `store_dir = "./data"\ntls { CERT_FILE 'hub.pem', ca_file: "/a/ca.pem" }\ninclude "config/device.conf"`,
+      `store_dir = "/var/lib/x"\ntls { CERT_FILE "/etc/x/hub.pem", ca_file: "/a/ca.pem" }\ninclude "../../var/lib/x/config/device.conf"`,
+    ],
+    ['# ü\r\n"jetstream": { "store": data }', '# ü\r\n"jetstream": { "store": "/var/lib/x" }'],
+    [
+      "K: k.pem\nws { tls { certs [{ key_file: $K }] } }",
+      'K: "/etc/x/k.pem"\nws { tls { certs [{ key_file: $K }] } }',
+    ],
+    ['# store_dir: data\nserver_metadata { ca_file: a.pem, note: "store_dir: data" }'],
+  ] as [string, string?][])
+    equal(rewritten(text), expected);
+  equal(rewritten("storedir: data", ["data"]), "storedir: data");
 });
 
 test("a folder and the archives of version 1 are read", async (t) => {

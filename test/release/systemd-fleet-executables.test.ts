@@ -147,6 +147,41 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     await officeSees("frond --context acme fleet", /1 online, 1 offline/);
   });
 
+  test("an install with which the hub does not start is undone, and the unit may open port 443", async () => {
+    const pack = async (line: string): Promise<void> => {
+      await office(
+        `echo '${line}' >> acme/hub.conf; frond fleet create acme; sed -i '$d' acme/hub.conf`,
+      );
+      copy("acme/hubs/hub.example.com.tar", hub);
+    };
+    const install = "frond fleet install hub.example.com.tar";
+    const state = () =>
+      on(
+        hub,
+        "find /etc/frond /etc/systemd/system -type f | sort | xargs sha256sum; systemctl is-active frond",
+      );
+    const websocket = "websocket { port: 443, tls { cert_file: hub.pem, key_file: hub-key.pem } }";
+    const original = await state();
+    await pack(`${websocket}, log_file: /etc/frond/read-only.log`);
+    const { code, out } = await hub.run(install);
+    equal(code, 1, out);
+    match(out, /^frond: error: nothing was installed[^]*read-only.log[^]*back in place/);
+    equal(await state(), original);
+    await officeSees("frond --context acme fleet", /1 online/);
+    await pack(websocket);
+    await on(hub, install);
+    match(await on(hub, "ss --listening --tcp --numeric"), /:443 /);
+  });
+
+  test("the manual's command for debugging runs the device as the unit's user", async () => {
+    const command = /`sudo -u frond (frond-server .*?)`/.exec(textOf("docs/deployment.md"))?.[1];
+    await on(
+      device,
+      `systemctl stop frond; cd /root; setpriv --reuid=frond --regid=frond --clear-groups ${command} > log 2>&1 &
+      until grep -q 'Server is ready' log; do kill -0 $!; sleep 1; done; kill $!; wait; systemctl start frond`,
+    );
+  });
+
   const nats = referencePath("nats-server 2.15.3");
   test(
     "a cluster runs from install and from plain tar",
@@ -164,7 +199,10 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
       for (const machine of machines) {
         copyFileSync(String(nats), join(machine.root, "usr/bin/nats-server"));
         await on(machine, "systemctl disable --now frond");
-        await on(machine, machine === clone ? byHand : "frond fleet install HOST.tar");
+        await on(
+          machine,
+          machine === clone ? `umask 027; ${byHand}` : "frond fleet install HOST.tar",
+        );
       }
       await officeSees("frond fleet issue big pump-9", /Wrote 1 archive/);
       await pack();

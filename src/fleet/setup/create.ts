@@ -1,12 +1,13 @@
 /** Creates or renews a fleet's folder. Each step makes only what is missing, so the command can be repeated or interrupted. */
-import { existsSync, rmSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, resolve } from "node:path";
-import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
-import { SetupError } from "./errors.ts";
+import { makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
+import { refuse, SetupError, type Warn } from "./errors.ts";
 import { ensureConfigKey } from "./signing.ts";
-import { type Files, SERVER_CONF, UNIT, writeArchive } from "./archive.ts";
 import { renewCertificates } from "./certificates.ts";
 import { FleetFolder, type FleetRecord, readRecord, withLock } from "./folder.ts";
+import { archiveOf, checkArchives, hubArchives, packHubs } from "./hub-archives.ts";
+import type { Examine } from "./hub-checks.ts";
 import { writeHubConf } from "./hub-settings.ts";
 import {
   authorityFile,
@@ -16,17 +17,11 @@ import {
   OFFICE_CREDS,
   OFFICE_USER,
 } from "./office.ts";
-import { loadPacked } from "./packed-config.ts";
-import {
-  type CreateFlags,
-  type Hub,
-  hubName,
-  hubUrls,
-  isCluster,
-  type Plan,
-  planOf,
-} from "./plan.ts";
-import { deviceConf, devicePortsConf, hubServerConf, NATS_SERVER_UNIT } from "./templates.ts";
+import { type CreateFlags, hubUrls, isCluster, type Plan, planOf } from "./plan.ts";
+import { deviceConf, devicePortsConf } from "./templates.ts";
+
+const GITIGNORE = ".gitignore";
+const SECRETS = ["*key.pem", "*.key", "*.creds", "*.tar", "*.part"];
 
 export interface CreateReport {
   readonly record: FleetRecord;
@@ -36,13 +31,11 @@ export interface CreateReport {
   readonly secretFolders: readonly string[];
   /** The path of each hub machine's archive. */
   readonly archives: readonly string[];
-  /** The URLs that installed devices dial, and that the hub no longer has. */
-  readonly formerUrls: readonly string[];
   readonly needsPush: boolean;
 }
 
 export function createFleet(
-  office: Office,
+  office: Office & { readonly examine: Examine },
   dir: string,
   flags: CreateFlags,
 ): Promise<CreateReport> {
@@ -56,6 +49,8 @@ export function createFleet(
     const folder = new FleetFolder(dir, nextRecord(office, dir, flags));
     const { packed, authority, config } = folder.record;
     folder.update({});
+    if (before?.config !== undefined) warnOfFormerUrls(before, folder.record, office.warn);
+    ignoreSecrets(folder);
     const account = await ensureLogins(office, folder);
     const { files, expires } = await renewCertificates(folder);
     const keyFile = folder.path(CONFIG_KEY);
@@ -67,10 +62,14 @@ export function createFleet(
     );
     const needsPush = config !== undefined && !folder.isGenerated("device.conf", forDevices);
     writeHubConf(folder, flags.update === true, office.warn);
+    const archives = hubArchives(folder, account, files);
+    const { refusals, warnings } = checkArchives(folder, archives, forDevices, office.examine);
+    for (const warning of warnings) office.warn(warning);
+    refuse("no archive was written", refusals, flags.force === true, office.warn);
     folder.offer("device-ports.conf", devicePortsConf(folder.record), office.warn);
     folder.offer("device.conf", forDevices, office.warn);
     office.saveContext(folder);
-    await packHubs(folder, account, files);
+    await packHubs(folder, account, archives);
     const { record } = folder;
     return {
       record,
@@ -78,10 +77,27 @@ export function createFleet(
       expires,
       secretFolders: [resolve(dir), ...account.folders],
       archives: record.hubs.map((hub) => archiveOf(folder, hub)),
-      formerUrls: before?.config === undefined ? [] : formerUrls(before, record),
       needsPush,
     };
   });
+}
+
+/** Adds to the user's own file once, so that a line which the user has removed stays removed. */
+function ignoreSecrets(folder: FleetFolder): void {
+  const text = folder.has(GITIGNORE) ? folder.read(GITIGNORE) : null;
+  if (text !== null && folder.isGenerated(GITIGNORE, SECRETS.join())) return;
+  const missing = SECRETS.filter((pattern) => !text?.split("\n").includes(pattern));
+  // The user's lines come last, where an exception takes effect.
+  if (missing.length > 0)
+    folder.write(
+      GITIGNORE,
+      [
+        "# Keys, logins and archives are secret. Back them up elsewhere.",
+        ...missing,
+        text ?? "",
+      ].join("\n"),
+    );
+  folder.noteGenerated(GITIGNORE, SECRETS.join());
 }
 
 /** Creates what is missing of the operator, the account and the office's login. */
@@ -126,55 +142,11 @@ function checkNothingIsLost(office: Office, folder: FleetFolder): void {
     );
 }
 
-function formerUrls(before: Plan, now: Plan): string[] {
+function warnOfFormerUrls(before: Plan, now: Plan, warn: Warn): void {
   const current = hubUrls(now, now.ports.leafPort);
-  return hubUrls(before, before.ports.leafPort).filter((url) => !current.includes(url));
-}
-
-/** Windows allows no colon in a file name. */
-const archiveOf = (folder: FleetFolder, { host }: Hub): string =>
-  folder.path(`hubs/${process.platform === "win32" ? host.replaceAll(":", "-") : host}.tar`);
-
-/** A machine may still run under a former name, so that archive also gets the new certificate and revocations. */
-async function packHubs(
-  folder: FleetFolder,
-  account: FleetAccount,
-  certificates: Files,
-): Promise<void> {
-  const { record } = folder;
-  const kind = isCluster(record) ? "member" : "hub";
-  const shared = folder.read("hub.conf");
-  const former = record.formerHubs.filter((hub) => existsSync(archiveOf(folder, hub)));
-  const moved = former.filter((hub) => record.hubs.some(({ member }) => member === hub.member));
-  const archives = [...record.hubs, ...moved].map((hub) => {
-    const files = {
-      [SERVER_CONF]: hubServerConf(record, hub, shared),
-      "accounts.conf": `${account.configText()}\n`,
-      ...certificates,
-      [UNIT]: NATS_SERVER_UNIT,
-    };
-    const { cluster } = loadPacked(kind, files, {
-      [SERVER_CONF]: [folder.path("hub.conf"), shared],
-    }).options;
-    if (kind === "member" && cluster === null)
-      throw new SetupError(
-        `${folder.path("hub.conf")} has no cluster block, so its machines would be separate hubs`,
-      );
-    return { hub, files };
-  });
-  folder.update({ accountDate: account.issuedAt });
-  makeFoldersDurably(folder.path("hubs"));
-  const about = {
-    kind,
-    fleet: record.name,
-    account: account.key,
-    packed: folder.nextDate(),
-  } as const;
-  for (const { hub, files } of archives)
-    await writeArchive(archiveOf(folder, hub), {
-      manifest: { ...about, name: hubName(record, hub) },
-      files,
-    });
-  for (const hub of former) if (!moved.includes(hub)) rmSync(archiveOf(folder, hub));
-  await syncDirectory(folder.path("hubs"));
+  const formerUrls = hubUrls(before, before.ports.leafPort).filter((url) => !current.includes(url));
+  if (formerUrls.length > 0)
+    warn(
+      `Installed devices dial ${formerUrls.join(", ")}. Forward that to the hub before you install it, until "frond fleet" shows the new address for every device`,
+    );
 }

@@ -4,12 +4,14 @@ import { posix } from "node:path";
 import { formatProblem, mistakeWarnings, type Options } from "../../config/index.ts";
 import { checkChange, isCredentialsName, withSerial } from "../contract/change.ts";
 import { nodeHost } from "../../server/node/host.ts";
+import { querySystem } from "../../server/node/system-query.ts";
+import { namedFiles } from "../../config/named-files.ts";
 import { SetupError } from "./errors.ts";
 import { type ConfigKey, readChangeFile, readConfigKey, signChange } from "./signing.ts";
 import { DEVICE_CONF, DEVICE_CREDS, type Files, MANAGED, SERVER_CONF } from "./archive.ts";
 import type { FleetFolder } from "./folder.ts";
 import { authorityFile, CONFIG_KEY, trustedAuthorities } from "./office.ts";
-import { loadPacked, namedFiles } from "./packed-config.ts";
+import { loadPacked, unpackedWarnings } from "./packed-config.ts";
 import { type Hub, hubUrls } from "./plan.ts";
 import { deviceServerConf } from "./templates.ts";
 
@@ -44,12 +46,9 @@ export class DeviceConfig {
     this.#configKeys = options.leafnodes.remotes.flatMap(({ fleet }) => fleet?.configKeys ?? []);
     if (this.#configKeys.length === 0)
       throw new SetupError(`${path} needs a remote with fleet { config_keys }`);
-    // Any other path names a file that is already on the devices, such as the system's authorities.
-    const names = namedFiles(options)
-      .filter((file) => posix.basename(posix.dirname(file)) === MANAGED)
-      .map((file) => posix.basename(file))
-      .filter((name) => name !== posix.basename(DEVICE_CREDS));
-    this.#files = Object.fromEntries(names.map((name) => [name, readNamed(folder, name)]));
+    this.#files = filesToPack(folder, options);
+    const packed = [DEVICE_CREDS, ...Object.keys(this.#files).map((name) => `${MANAGED}/${name}`)];
+    this.warnings = this.warnings.concat(unpackedWarnings(options, packed, "each device"));
     checkChange({ serial: 1, key: "", config: this.#text, files: this.#files });
     this.#hash = nodeHost().sha256(JSON.stringify([this.#text, this.#files]));
   }
@@ -101,7 +100,7 @@ function missedChanges(folder: FleetFolder, options: Options): string[] {
   const path = folder.path("device.conf");
   const urls = options.leafnodes.remotes.flatMap((remote) => remote.urls);
   const dials = ({ host }: Hub): boolean => urls.some((url) => url.host === host);
-  const files = namedFiles(options).map((file) => posix.basename(file));
+  const files = namedFiles(options).map((file) => posix.basename(file.path));
   const former = trustedAuthorities(folder)
     .slice(0, -1)
     .map(authorityFile)
@@ -113,6 +112,23 @@ function missedChanges(folder: FleetFolder, options: Options): string[] {
     former !== undefined &&
       `${path} still trusts the former authority ${former}. Set ca_file: "${authorityFile(record.authority)}"`,
   ].filter((text) => text !== false);
+}
+
+/** The certificates that the remotes name without a folder. Any other file is already on the devices. */
+function filesToPack(folder: FleetFolder, options: Options): Files {
+  const files: Record<string, string> = {};
+  // Their order is part of the hash that `fleet.json` keeps, with the authority first.
+  const named = namedFiles(options).sort((a, b) => a.at.join().localeCompare(b.at.join(), "en"));
+  for (const { path, at } of named) {
+    const name = posix.basename(path);
+    const isBeside = at[1] === "remotes" && posix.basename(posix.dirname(path)) === MANAGED;
+    if (!isBeside || name === posix.basename(DEVICE_CREDS)) continue;
+    const read = (): string => readNamed(folder, name);
+    // Each site may have its own file for its proxy, and its own list of certificates.
+    if (!at.includes("proxy") && !at.includes("certs")) files[name] = read();
+    else if (querySystem(() => !read().includes("PRIVATE KEY"), false)) files[name] = read();
+  }
+  return files;
 }
 
 function readNamed(folder: FleetFolder, name: string): string {

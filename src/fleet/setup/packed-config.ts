@@ -12,12 +12,25 @@ import {
   validateOptions,
 } from "../../config/index.ts";
 import { loadNatsServerConfig } from "../../config/load.ts";
+import { neededFiles } from "../../config/named-files.ts";
+import { isBareName } from "../../config/path-options.ts";
 import { includePaths, nodeHost } from "../../server/node/host.ts";
 import { SetupError } from "./errors.ts";
-import { type Files, type Manifest, SERVER_CONF } from "./archive.ts";
+import { type Files, isManaged, type Manifest, SERVER_CONF } from "./archive.ts";
 
 /** By the name in the archive, the office's file from which it was made, and that file's text. */
 export type Sources = Readonly<Record<string, readonly [path: string, text: string]>>;
+
+export const packedHost = (files: Files): ConfigHost => ({
+  ...includePaths(posix),
+  sha256: (text) => nodeHost().sha256(text),
+  // The server's unit does not have this command's environment.
+  env: () => undefined,
+  readFile(name) {
+    if (!Object.hasOwn(files, name)) throw new Error(`an archive cannot hold ${name}`);
+    return files[name] as string;
+  },
+});
 
 /** An error names the line in the office's file, if `sources` has it. */
 export function loadPacked(
@@ -25,16 +38,7 @@ export function loadPacked(
   files: Files,
   sources: Sources = {},
 ): LoadedOptions {
-  const host: ConfigHost = {
-    ...includePaths(posix),
-    sha256: (text) => nodeHost().sha256(text),
-    // The server's unit does not have this command's environment.
-    env: () => undefined,
-    readFile(name) {
-      if (!Object.hasOwn(files, name)) throw new Error(`an archive cannot hold ${name}`);
-      return files[name] as string;
-    },
-  };
+  const host = packedHost(files);
   const atSource = (problem: ConfigProblem): ConfigProblem => {
     const [file, text] = sources[problem.file] ?? [];
     if (file === undefined || text === undefined) return problem;
@@ -55,8 +59,21 @@ export function loadPacked(
   }
 }
 
-/** The paths of the files that the remotes read. */
-export const namedFiles = ({ leafnodes }: Options): string[] =>
-  leafnodes.remotes
-    .flatMap(({ credentials, tls }) => [credentials, tls?.caFile, tls?.certFile, tls?.keyFile])
-    .filter((path) => typeof path === "string");
+/** Names each file that the options need, and that is not among the `packed` names. */
+export function unpackedWarnings(
+  options: Options,
+  packed: readonly string[],
+  machines: string,
+): string[] {
+  const paths = new Set(neededFiles(options).map(({ path }) => posix.normalize(path)));
+  return [...paths]
+    .filter((path) => !packed.includes(path))
+    .map((path) => {
+      const where = isManaged(path)
+        ? " beside device.conf"
+        : isBareName(path)
+          ? ` beside ${SERVER_CONF}`
+          : "";
+      return `${path} is not packed, so ${machines} must already have it${where}`;
+    });
+}

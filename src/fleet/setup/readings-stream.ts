@@ -28,7 +28,8 @@ const SETTINGS = {
 };
 /** The stream's description between the two steps, so that a repeat after an interruption does the second. */
 const UNFINISHED = 'Repeat "frond fleet issue" to set the size of this stream';
-const [LARGEST, SMALLEST] = [2 ** 41, 2 ** 21];
+const LARGEST = 2 ** 41;
+export const SMALLEST = 2 ** 21;
 /** The level of the JetStream API from which a stream takes batches. */
 const BATCH_LEVEL = 4;
 

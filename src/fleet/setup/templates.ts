@@ -162,10 +162,17 @@ leafnodes {
 jetstream { domain: device, sync_interval: 5s }
 `;
 
-export const NATS_SERVER_UNIT = `# Runs a fleet's hub with nats-server 2.12 or newer. To install the archive without Frond, run as root:
+/** A drop-in for either unit. */
+export const PRIVILEGED_PORTS = `# The fleet's archive has a port below 1024.
+[Service]
+CapabilityBoundingSet=CAP_NET_BIND_SERVICE
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+`;
+
+export const NATS_SERVER_UNIT = `# Runs a fleet's hub with nats-server 2.12.7 or newer. To install the archive without Frond, run as root:
 #
 #   useradd --system --user-group nats
-#   mkdir -p /etc/nats && tar -xf HOST.tar -C /etc/nats && sync
+#   install -d -m 755 /etc/nats && tar -xf HOST.tar -C /etc/nats && sync
 #   systemctl enable --now /etc/nats/nats-server.service
 #
 # For a later archive, repeat the second line, and run "systemctl reload nats-server".

@@ -1,28 +1,29 @@
 /** Where the files of an archive go on a machine, and who may read them. */
-import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
-import { dirname, join, posix } from "node:path";
-import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
-import {
-  makeFoldersDurably,
-  syncDirectorySync,
-} from "../../../server/node/files/durable-folders.ts";
-import { isManaged, MANAGED } from "../archive.ts";
-
-interface Owner {
-  readonly uid: number;
-  readonly gid: number;
-}
+import { chmodSync, chownSync, mkdirSync, statSync } from "node:fs";
+import { basename, dirname, join, posix, resolve } from "node:path";
+import { rewritePaths } from "../../../config/named-files.ts";
+import { isBareName } from "../../../config/path-options.ts";
+import { messageOf, printable } from "../../../core/index.ts";
+import { syncDirectorySync } from "../../../server/node/files/durable-folders.ts";
+import { GuardedFolder } from "../../../server/node/files/guarded-folder.ts";
+import { hasCode } from "../../../server/node/os-error.ts";
+import { asUser, type UserIds } from "../../../storage/node/ownership.ts";
+import { type Files, isManaged, MANAGED, SERVER_CONF } from "../archive.ts";
+import { SetupError } from "../errors.ts";
+import { packedHost } from "../packed-config.ts";
 
 /** An installation for a systemd unit, whose server runs as `owner`. */
 export interface System {
   readonly state: string;
-  readonly owner: Owner;
+  readonly workingDirectory: string;
+  readonly owner: UserIds;
 }
 
 export class Layout {
   /** The folder of `server.conf`. */
   readonly dir: string;
   readonly #system: System | null;
+  readonly #folders = new Map<string, GuardedFolder>();
 
   constructor(dir: string, system: System | null = null) {
     this.dir = dir;
@@ -34,65 +35,102 @@ export class Layout {
     return join((isManaged(name) && this.#system?.state) || this.dir, name);
   }
 
-  /** An archive's `server.conf` has the paths of one folder. A unit has two, and other commands run elsewhere. */
-  withPaths(text: string): string {
-    if (this.#system === null) return text;
+  /** The absolute form of a path in the server's options. */
+  resolve(path: string): string {
+    return resolve(this.#system?.workingDirectory ?? this.dir, path);
+  }
+
+  /**
+   * An archive's `server.conf` has the paths of one folder. A unit has two, and other commands run elsewhere.
+   * The relative paths that are `inUse` stay, so that the server keeps its data and the machine's own files.
+   */
+  withPaths(files: Files, inUse: readonly string[] = []): string {
+    if (this.#system === null) return files[SERVER_CONF] ?? "";
     const { state } = this.#system;
-    const replace = (option: string, value: string, path: (value: string) => string): void => {
-      const pattern = new RegExp(
-        `(?<=\\b${option}[ \\t]*[ \\t:=][ \\t]*)(["']?)(?:\\./)?(${value})\\1(?![\\w./-])`,
-        "gi",
-      );
-      text = text.replaceAll(pattern, (_all, _quote, found: string) => `"${path(found)}"`);
-    };
-    replace("store_dir", "data", () => state);
-    replace("(?:ca|cert|key)_file", "\\w[\\w.-]*", (name) => this.path(name));
-    // An include is always relative to its file.
-    replace("include", `${MANAGED}/[\\w.-]+`, (name) => posix.relative(this.dir, this.path(name)));
-    return text;
+    return rewritePaths(packedHost(files), SERVER_CONF, ({ path, use, at }) => {
+      const name = posix.normalize(path);
+      // An include is always relative to its file.
+      if (at.length === 0)
+        return isManaged(name) ? posix.relative(this.dir, this.path(name)) : path;
+      if (Object.hasOwn(files, name)) return this.path(name);
+      if (inUse.includes(path)) return path;
+      if (at.at(-1) === "storeDir" && name === "data") return state;
+      return use === "input" && isBareName(name) ? this.path(name) : path;
+    });
   }
 
   /** Null if there is no such file. */
   read(name: string): Buffer | null {
-    const path = this.path(name);
-    return this.#withAccess(name, () => (existsSync(path) ? readFileSync(path) : null));
+    return this.#with("read", name, (folder) => folder.read(basename(name)));
+  }
+
+  /** Reads a file that the installed configuration names, with the rights of the user who can rewrite that. */
+  readAsServer(path: string): Buffer | null {
+    if (this.#system !== null) return new GuardedFolder("/", this.#system.owner).read(path);
+    const [top, managed] = [this.#folderOf(SERVER_CONF), this.#folderOf(`${MANAGED}/*`)];
+    if (dirname(path) === resolve(this.dir, MANAGED)) return managed.read(path);
+    // The two folders may have different owners, and both must be able to read it.
+    const content = top.read(path);
+    return managed.read(path) ?? content;
+  }
+
+  /** The names in a folder, without its path. */
+  list(name: string): string[] {
+    return this.#with("read", `${name}/*`, (folder) => folder.list());
   }
 
   prepare(): void {
-    if (this.#system === null) return makeFoldersDurably(this.dir);
+    if (this.#system === null) return this.#with("write", SERVER_CONF, (folder) => folder.create());
     const { state, owner } = this.#system;
     if (mkdirSync(this.dir, { recursive: true }) !== undefined) chmodSync(this.dir, 0o755);
     mkdirSync(state, { recursive: true, mode: 0o700 });
-    if (statSync(state).uid === 0) chownSync(state, owner.uid, owner.gid);
+    if (statSync(state).uid === 0) chownSync(state, owner.uid, owner.groups[0] ?? -1);
     for (const folder of [this.dir, state]) syncDirectorySync(dirname(folder));
   }
 
-  /** Writes and syncs a file. Outside the state directory, the server can only read it. */
+  /** Writes and syncs a file. Outside the state directory, the server can only read it, through its group. */
   write(name: string, content: string | Uint8Array): void {
-    const path = this.path(name);
-    const mode = this.#system === null || isManaged(name) ? 0o600 : 0o640;
-    this.#withAccess(name, () => {
-      makeFoldersDurably(dirname(path));
-      writeAtomicallySync(path, content, { mode, keepsOwner: this.#system === null });
+    this.#with("write", name, (folder) => {
+      if (this.#system === null || isManaged(name)) return folder.write(basename(name), content);
+      const write = (): void => {
+        if (name.includes("/")) folder.create(0o750);
+        folder.write(basename(name), content, 0o640);
+      };
+      const mask = process.umask(0o027);
+      try {
+        return asUser({ ...this.#system.owner, uid: 0 }, write, write);
+      } finally {
+        process.umask(mask);
+      }
     });
   }
 
-  /**
-   * New files get the server's group from the start. In the state directory, root acts as the server's
-   * user, so that a link which that user has placed there gains nothing.
-   */
-  #withAccess<T>(name: string, work: () => T): T {
-    if (this.#system === null) return work();
-    const { uid, gid } = this.#system.owner;
-    const [mask, group] = [process.umask(0o027), process.getegid?.() ?? 0];
-    process.setegid?.(gid);
-    if (isManaged(name)) process.seteuid?.(uid);
+  remove(name: string): void {
+    this.#with("remove", name, (folder) => folder.remove(basename(name)));
+  }
+
+  #folderOf(name: string): GuardedFolder {
+    const path = dirname(this.path(name));
+    const folder =
+      this.#folders.get(path) ??
+      new GuardedFolder(path, isManaged(name) ? this.#system?.owner : undefined);
+    this.#folders.set(path, folder);
+    return folder;
+  }
+
+  #with<T>(verb: string, name: string, work: (folder: GuardedFolder) => T): T {
     try {
-      return work();
-    } finally {
-      process.seteuid?.(0);
-      process.setegid?.(group);
-      process.umask(mask);
+      return work(this.#folderOf(name));
+    } catch (error) {
+      const isGuarded =
+        process.geteuid?.() === 0 && (hasCode(error, "EACCES") || hasCode(error, "ELOOP"));
+      const advice = isGuarded
+        ? ". Another user can write this folder, so root has only that user's rights there. Remove the link, or give the file to that user"
+        : "";
+      throw new SetupError(
+        printable(`cannot ${verb} ${this.path(name)}: ${messageOf(error)}${advice}`),
+        { cause: error },
+      );
     }
   }
 }

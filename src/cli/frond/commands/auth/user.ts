@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Command } from "commander";
 import { credsText } from "../../../../auth/keys/creds-text.ts";
+import { isKeyId } from "../../../../auth/keys/nkeys.ts";
 import { writeSynced } from "../../../../server/node/files/atomic-write.ts";
 import { syncDirectorySync } from "../../../../server/node/files/durable-folders.ts";
 import { changeAccount, ofOperator } from "./account.ts";
@@ -11,6 +12,7 @@ import {
   keyOf,
   limitText,
   membersOf,
+  nowSeconds,
   resign,
   roleOf,
   scopeOf,
@@ -144,18 +146,26 @@ function addRevoke(user: Command): void {
     user,
     "revoke",
     "Revoke all credentials issued to a user so far",
-    "User to revoke",
+    "User to revoke, by name or public key",
   );
   revoke.action(async (name: string, account?: string) => {
     await waitForLaterDate(placeOf(revoke, account).account);
     const { store, operator, account: of } = placeOf(revoke, account);
-    const { token } = store.user(operator.name, of.name, name);
     const before = membersOf(of.token.nats["revocations"]);
-    const revocations = { ...before, [token.subject]: revocationDate(of, token) };
-    changeAccount(store, operator, of, { revocations });
-    outLine(
-      `Revoked user ${name}; give the servers the new account JWT, with nsc push or frond auth operator config`,
-    );
+    // A hub knows only the key, and a restored store may lack its user.
+    const token = isKeyId(name, "user")
+      ? store
+          .users(operator.name, of.name)
+          .find((one) => [one.token.subject, one.name].includes(name))?.token
+      : store.user(operator.name, of.name, name).token;
+    const date = token
+      ? revocationDate(of, token)
+      : Math.max(nowSeconds(), Number(before[name] ?? 0));
+    changeAccount(store, operator, of, {
+      revocations: { ...before, [token?.subject ?? name]: date },
+    });
+    const { revocationStep } = await import("../fleet/setup/revocation-step.ts");
+    outLine(`Revoked user ${name}; ${revocationStep(operator, of)}`);
   });
 }
 

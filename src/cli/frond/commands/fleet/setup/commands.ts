@@ -34,7 +34,7 @@ export function addSetupCommands(fleet: Command): void {
     .description("Install the archive of a hub or a device on this machine, and start it")
     .argument("<file>", "An archive from frond fleet create or issue")
     .option("--dir <folder>", "Install into this folder, without root, and start nothing")
-    .option("-f, --force", "Replace the configuration of another device or hub")
+    .option("-f, --force", "Replace another device or hub, and install despite a failed check")
     .action(async (file: string, flags: InstallFlags) =>
       (await import("./install.ts")).install(file, flags),
     );
@@ -79,7 +79,10 @@ function addCreate(fleet: Command): void {
       "--update",
       "Add this release's settings to an older fleet's hub.conf, and keep your edits",
     )
-    .option("-f, --force", "Change between one hub and a cluster, which starts with empty streams")
+    .option(
+      "-f, --force",
+      "Pack a refused hub.conf, or change between one hub and a cluster, which starts with empty streams",
+    )
     .addHelpText(
       "after",
       `

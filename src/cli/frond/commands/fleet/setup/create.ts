@@ -6,23 +6,19 @@ import { type CreateFlags, isCluster } from "../../../../../fleet/setup/plan.ts"
 import { outLine } from "../../../text/output.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { isLocal } from "../../doctor/ports.ts";
-import { warn } from "../streams/manager.ts";
+import { examineHubs } from "./examine-hubs.ts";
 import { printStep } from "./next-steps.ts";
 import { officeOf } from "./office.ts";
 
 export async function create(dir: string, flags: CreateFlags): Promise<void> {
-  const report = await createFleet(officeOf(dir), dir, flags);
-  const { isNew, expires, formerUrls, needsPush } = report;
+  const report = await createFleet({ ...officeOf(dir), examine: examineHubs }, dir, flags);
+  const { isNew, expires, needsPush } = report;
   const { name, config } = report.record;
   outLine(`${isNew ? "Created" : "Updated"} the fleet ${name} in ${dir}, and the context ${name}.`);
   outLine(
     `The hub's certificate expires on ${expires.toISOString().slice(0, 10)}. Repeat this command to renew it.`,
   );
   if (isNew) printStep("Back up these folders, and keep them secret:", ...report.secretFolders);
-  if (formerUrls.length > 0)
-    warn(
-      `Installed devices dial ${formerUrls.join(", ")}. Forward that to the hub before you install it, until "frond fleet" shows the new address for every device`,
-    );
   if (report.record.hasHubSettings !== true)
     printStep(
       `The hub lacks the newer settings against power cuts${isCluster(report.record) ? "" : ", a wrong date and faulty devices"}. To add them before the install, run:`,

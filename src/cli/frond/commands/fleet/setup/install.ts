@@ -1,26 +1,22 @@
 /** `frond fleet install`: checks an archive, installs it, and reports whether the hub accepts a device. */
-import { posix } from "node:path";
 import type { Options } from "../../../../../config/index.ts";
 import { printable } from "../../../../../core/index.ts";
+import type { Login } from "../../../../../server/fleet/trial-login.ts";
 import { CliError } from "../../../errors.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { outLine } from "../../../text/output.ts";
-import { tryLogins } from "../../doctor/hub-login.ts";
 import { warn } from "../streams/manager.ts";
+import { type Manifest, readArchive, SERVER_CONF } from "../../../../../fleet/setup/archive.ts";
 import {
-  type Archive,
-  DEVICE_CONF,
-  DEVICE_CREDS,
-  isManaged,
-  type Manifest,
-  readArchive,
-  SERVER_CONF,
-} from "../../../../../fleet/setup/archive.ts";
-import { describe, installFiles } from "../../../../../fleet/setup/install/installation.ts";
+  applyInstall,
+  checkInstall,
+  optionsOf,
+} from "../../../../../fleet/setup/install/install.ts";
 import { Layout } from "../../../../../fleet/setup/install/layout.ts";
-import { printStep } from "./next-steps.ts";
-import { loadPacked, namedFiles } from "../../../../../fleet/setup/packed-config.ts";
+import { tryLogins } from "../../../../../fleet/setup/install/logins.ts";
+import { describe } from "../../../../../fleet/setup/install/plan.ts";
 import { PORTS } from "../../../../../fleet/setup/ports.ts";
+import { printStep } from "./next-steps.ts";
 import { ServerUnit } from "./unit.ts";
 
 export interface InstallFlags {
@@ -32,18 +28,23 @@ export async function install(file: string, { dir, force = false }: InstallFlags
   if (dir === "") throw new CliError("--dir needs a folder");
   const archive = await readArchive(file);
   const { manifest } = archive;
-  const options = checkConfiguration(file, archive);
+  const options = optionsOf(archive, file);
   const unit = dir === undefined ? new ServerUnit(manifest) : null;
   const layout = unit?.layout ?? new Layout(dir as string);
-  const { isRepeat, copies } = installFiles(archive, layout, force, warn);
+  const machine = { layout, service: unit, tryLogins, warn };
+  const checked = await checkInstall(machine, archive, force);
+  const { copies, started } = await uninterrupted(() => applyInstall(machine, checked, force));
+  const { isDevice, logins } = checked;
+  const { isRepeat, changes, after } = checked.plan;
   for (const [name, copy] of copies)
     if (name.endsWith(".conf")) outLine(`Kept the previous ${name} as ${copy}`);
-  outLine(`Installed ${describe(manifest)} in ${layout.dir}`);
-  // The paths in the archive's options are relative to this folder.
-  process.chdir(layout.dir);
-  const isDevice = manifest.kind === "device";
-  if (unit !== null) outLine(await unit.apply(options, isRepeat && !isDevice));
-  if (isDevice) await reportLogin(manifest);
+  outLine(
+    changes.size > 0
+      ? `Installed ${describe(manifest)} in ${layout.dir}`
+      : `No file has changed: ${layout.dir} already has ${describe(manifest)}`,
+  );
+  if (started !== null) outLine(started);
+  if (isDevice) reportLogins(manifest, logins ?? (await tryLogins(after)));
   if (unit === null) {
     const again = isDevice ? ", or restart it" : ", or reload it with the signal HUP";
     printStep(
@@ -64,23 +65,20 @@ export async function install(file: string, { dir, force = false }: InstallFlags
   }
 }
 
-/** A device's archive may hold only the files that its configuration names. */
-function checkConfiguration(file: string, { manifest, files }: Archive): Options {
-  const { options } = loadPacked(manifest.kind, files);
-  const named = [DEVICE_CONF, DEVICE_CREDS, ...namedFiles(options)].map((path) =>
-    posix.basename(path),
-  );
-  const extra = Object.keys(files).find(
-    (name) => isManaged(name) && !named.includes(posix.basename(name)),
-  );
-  if (extra === undefined) return options;
-  throw new CliError(
-    printable(`cannot use the archive ${file}: it has the unexpected file ${extra}`),
-  );
+/** A lost SSH session must not end the command between a failed start and its undoing. */
+async function uninterrupted<T>(work: () => Promise<T>): Promise<T> {
+  const ignore = (): void => undefined;
+  const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+  for (const signal of signals) process.on(signal, ignore);
+  try {
+    return await work();
+  } finally {
+    for (const signal of signals) process.off(signal, ignore);
+  }
 }
 
-async function reportLogin({ name }: Manifest): Promise<void> {
-  for (const { outcome, address, reason } of await tryLogins(SERVER_CONF)) {
+function reportLogins({ name }: Manifest, logins: readonly Login[]): void {
+  for (const { outcome, address, reason } of logins) {
     if (outcome === "accepted") outLine(printable(`The hub at ${address} accepted ${name}`));
     else if (outcome === "unanswered")
       warn(

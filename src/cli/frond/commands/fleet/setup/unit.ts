@@ -1,19 +1,24 @@
 /** The systemd unit that runs an installed archive: Frond's own, or one for nats-server. */
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Options } from "../../../../../config/index.ts";
 import { printable } from "../../../../../core/index.ts";
 import { writeAtomicallySync } from "../../../../../server/node/files/atomic-write.ts";
+import { removeDurably } from "../../../../../server/node/files/durable-folders.ts";
 import { monitoringUrl, ownCertificate } from "../../../../own-address.ts";
 import { getEndpoint } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
+import { warn } from "../streams/manager.ts";
 import { systemUser } from "../../doctor/service.ts";
 import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "../../../../../fleet/setup/archive.ts";
+import type { Service } from "../../../../../fleet/setup/install/install.ts";
+import { hasPrivilegedPort } from "../../../../../fleet/setup/install/listeners.ts";
 import { Layout } from "../../../../../fleet/setup/install/layout.ts";
-import { NATS_SERVER_UNIT } from "../../../../../fleet/setup/templates.ts";
+import { NATS_SERVER_UNIT, PRIVILEGED_PORTS } from "../../../../../fleet/setup/templates.ts";
 
-const [POLL, RELOAD_TIME, START_TIME] = [200, 10_000, 30_000];
+const [POLL, RELOAD_TIME, START_TIME, SETTLE_TIME] = [200, 10_000, 30_000, 2000];
 const OR_FOLDER = "or install into a folder with --dir FOLDER";
 
 function run(program: string, ...args: string[]): { isOk: boolean; text: string } {
@@ -28,9 +33,13 @@ function must(program: string, ...args: string[]): void {
 
 const isActive = (unit: string): boolean => run("systemctl", "is-active", unit).isOk;
 
-export class ServerUnit {
+export class ServerUnit implements Service {
   readonly name: "frond" | "nats-server";
   readonly layout: Layout;
+  readonly state: Service["state"];
+  readonly #wasStarting: boolean;
+  /** The earlier texts of the unit's files. Null until `start` has run. */
+  #replaced: Map<string, string | null> | null = null;
 
   /** Throws if the machine lacks something. A single hub stays with nats-server if it was unpacked for it. */
   constructor({ kind }: Manifest) {
@@ -40,28 +49,31 @@ export class ServerUnit {
     if (usesNats) prepareNatsServer();
     const name = usesNats ? "nats" : "frond";
     const user = systemUser(name);
-    const gid = user?.groups[0];
-    if (user === null || gid === undefined)
+    if (user === null)
       throw new CliError(
         `this machine has no user ${name}. Install Frond's Debian package or its unit first (see docs/deployment.md), ${OR_FOLDER}`,
       );
     this.name = usesNats ? "nats-server" : "frond";
-    this.layout = new Layout(`/etc/${name}`, {
-      state: `/var/lib/${name}`,
-      owner: { uid: user.uid, gid },
-    });
+    const [dir, state] = [`/etc/${name}`, `/var/lib/${name}`];
+    this.layout = new Layout(dir, { state, workingDirectory: usesNats ? dir : state, owner: user });
+    const { isOk, text } = run("systemctl", "is-active", this.name);
+    this.state = existsSync("/run/systemd/system") ? (isOk ? "running" : "stopped") : "offline";
+    this.#wasStarting = text === "activating";
   }
 
-  /** Makes the server use the installed files, and says how. A reload keeps a hub's links. */
-  async apply(options: Options, mayReload: boolean): Promise<string> {
+  /** A reload keeps a hub's links. */
+  async start(options: Options, mayReload: boolean): Promise<string> {
     const { name } = this;
+    this.#replaced = new Map();
     // The archive's copy of the unit is never used, because a unit can run anything as root.
-    if (name === "nats-server")
-      writeAtomicallySync(`/etc/systemd/system/${UNIT}`, NATS_SERVER_UNIT, { mode: 0o644 });
-    must("systemctl", "enable", name);
-    run("sync", "--file-system", "/etc/systemd");
-    if (!existsSync("/run/systemd/system"))
+    if (name === "nats-server") this.#replace(UNIT, NATS_SERVER_UNIT);
+    this.#replace(
+      `${name}.service.d/fleet-ports.conf`,
+      hasPrivilegedPort(options) ? PRIVILEGED_PORTS : null,
+    );
+    if (this.state === "offline")
       return `systemd is not running, so ${name} starts at the next boot`;
+    must("systemctl", "daemon-reload");
     const before = mayReload && isActive(name) ? await loadTime(options) : null;
     if (
       before !== null &&
@@ -69,18 +81,60 @@ export class ServerUnit {
       (await hasLoaded(options, before, RELOAD_TIME))
     )
       return `Reloaded ${name}`;
+    await this.#restart(options);
+    return `Restarted ${name}`;
+  }
+
+  enable(): void {
+    must("systemctl", "enable", this.name);
+    run("sync", "--file-system", "/etc/systemd");
+  }
+
+  async undo(options: Options | null, mustRun: boolean): Promise<void> {
+    if (this.#replaced === null) return;
+    // A unit that kept trying would take another program's port as soon as that is free.
+    if (this.state !== "offline") run("systemctl", "stop", this.name);
+    for (const [path, text] of this.#replaced) setUnitFile(path, text);
+    if (this.state === "offline") return;
+    run("systemctl", "daemon-reload");
+    if (mustRun || this.state === "running") await this.#restart(options);
+    else if (this.#wasStarting) run("systemctl", "start", "--no-block", this.name);
+  }
+
+  #replace(name: string, text: string | null): void {
+    const path = `/etc/systemd/system/${name}`;
+    this.#replaced?.set(path, existsSync(path) ? readFileSync(path, "utf8") : null);
+    setUnitFile(path, text);
+  }
+
+  async #restart(options: Options | null): Promise<void> {
+    const { name } = this;
     // Frond tells systemd when it is ready, and nats-server does not.
-    const isWatched = name === "nats-server" && monitoringUrl(options) !== null;
     if (
       run("systemctl", "restart", name).isOk &&
-      (!isWatched || (await hasLoaded(options, null, START_TIME)))
+      (name === "frond" || (await natsServerStarts(options)))
     )
-      return `Restarted ${name}`;
+      return;
     const log = run("journalctl", "--unit", name, "--lines=8", "--output=cat", "--no-pager").text;
     throw new CliError(
-      `the files are installed, but ${name} does not start. Its log ends with:\n${log.replaceAll(/.+/g, (line) => `  ${printable(line)}`)}`,
+      `${name} does not start. Its log ends with:\n${log.replaceAll(/.+/g, (line) => `  ${printable(line)}`)}`,
     );
   }
+}
+
+function setUnitFile(path: string, text: string | null): void {
+  if (text === null) return removeDurably(path, { force: true });
+  mkdirSync(dirname(path), { recursive: true });
+  writeAtomicallySync(path, text, { mode: 0o644 });
+}
+
+/** It opens its monitoring port first, and can still fail at its store or another port. */
+async function natsServerStarts(options: Options | null): Promise<boolean> {
+  const isWatched = options !== null && monitoringUrl(options) !== null;
+  if (isWatched && !(await hasLoaded(options, null, START_TIME))) return false;
+  for (const end = performance.now() + SETTLE_TIME; isActive("nats-server"); await sleep(POLL))
+    if (performance.now() > end) return true;
+  return false;
 }
 
 function prepareNatsServer(): void {
@@ -89,6 +143,8 @@ function prepareNatsServer(): void {
     throw new CliError(
       `this hub needs nats-server 2.12 or newer on the PATH, and found ${isOk ? text : "none"}`,
     );
+  if (/v2\.12\.[0-6]\b/.test(text))
+    warn(`${text} has security faults: upgrade it to 2.12.7 or newer`);
   if (isActive("frond") && !existsSync(`/var/lib/frond/${DEVICE_CONF}`) && !isActive("nats-server"))
     throw new CliError(
       'Frond\'s own server runs on this machine, and may hold the ports of nats-server. Run "systemctl disable --now frond" first',
@@ -101,7 +157,7 @@ function prepareNatsServer(): void {
 async function loadTime(options: Options): Promise<string | null> {
   const url = monitoringUrl(options);
   if (url === null) return null;
-  const monitor = { url, tls: ownCertificate(options) };
+  const monitor = { url, tls: url.startsWith("https") ? ownCertificate(options) : {} };
   const varz = await getEndpoint<Record<string, string>>(monitor, "varz", {}, RELOAD_TIME).catch(
     () => null,
   );

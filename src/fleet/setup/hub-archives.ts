@@ -1,0 +1,145 @@
+/** Makes, checks and writes the archive of each hub machine. */
+import { existsSync, rmSync } from "node:fs";
+import { posix } from "node:path";
+import type { LoadedOptions } from "../../config/index.ts";
+import { printable } from "../../core/index.ts";
+import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
+import { nodeHost } from "../../server/node/host.ts";
+import { tlsReadWith } from "../../server/node/platform.ts";
+import { querySystem } from "../../server/node/system-query.ts";
+import { DEVICE_CONF, type Files, SERVER_CONF, UNIT, writeArchive } from "./archive.ts";
+import { SetupError } from "./errors.ts";
+import type { FleetFolder } from "./folder.ts";
+import { checkHub, type Examine, type Verdict } from "./hub-checks.ts";
+import { hasPrivilegedPort } from "./install/listeners.ts";
+import type { FleetAccount } from "./office.ts";
+import { loadPacked, unpackedWarnings } from "./packed-config.ts";
+import { type Hub, hubName, isCluster } from "./plan.ts";
+import {
+  devicePortsConf,
+  deviceServerConf,
+  hubServerConf,
+  NATS_SERVER_UNIT,
+  PRIVILEGED_PORTS,
+} from "./templates.ts";
+
+export interface HubArchive {
+  readonly hub: Hub;
+  readonly files: Files;
+  readonly loaded: LoadedOptions;
+}
+
+/** Windows allows no colon in a file name. */
+export const archiveOf = (folder: FleetFolder, { host }: Hub): string =>
+  folder.path(`hubs/${process.platform === "win32" ? host.replaceAll(":", "-") : host}.tar`);
+
+/** A machine may still run under a former name, so that archive also gets the new certificate and revocations. */
+export function hubArchives(
+  folder: FleetFolder,
+  account: FleetAccount,
+  certificates: Files,
+): HubArchive[] {
+  const { record } = folder;
+  const kind = isCluster(record) ? "member" : "hub";
+  const shared = folder.read("hub.conf");
+  const former = record.formerHubs.filter((hub) => existsSync(archiveOf(folder, hub)));
+  const moved = former.filter((hub) => record.hubs.some(({ member }) => member === hub.member));
+  return [...record.hubs, ...moved].map((hub) => {
+    const files = {
+      [SERVER_CONF]: hubServerConf(record, hub, shared),
+      "accounts.conf": `${account.configText()}\n`,
+      ...certificates,
+    };
+    const loaded = loadPacked(kind, files, {
+      [SERVER_CONF]: [folder.path("hub.conf"), shared],
+    });
+    if (kind === "member" && loaded.options.cluster === null)
+      throw new SetupError(
+        `${folder.path("hub.conf")} has no cluster block, so its machines would be separate hubs`,
+      );
+    const unit =
+      NATS_SERVER_UNIT + (hasPrivilegedPort(loaded.options) ? `\n${PRIVILEGED_PORTS}` : "");
+    return { hub, files: { ...files, [UNIT]: unit }, loaded };
+  });
+}
+
+/** `generated` is the text that an unedited `device.conf` is about to get. */
+export function checkArchives(
+  folder: FleetFolder,
+  archives: readonly HubArchive[],
+  generated: string,
+  examine: Examine,
+): Verdict {
+  const { record } = folder;
+  const device = deviceOf(folder, generated);
+  const current = archives.filter(({ hub }) => record.hubs.includes(hub));
+  const verdicts = [
+    ...current.map(({ hub, loaded }) => checkHub(record, hub, loaded.options, device.options)),
+    ...current.map(checkFiles),
+    examine(
+      current.map(({ loaded }) => loaded),
+      device,
+    ),
+  ];
+  const all = (kind: keyof Verdict): string[] =>
+    [...new Set(verdicts.flatMap((one) => one[kind]))].map((text) =>
+      printable(`${folder.path("hub.conf")}: ${text}`),
+    );
+  return { refusals: all("refusals"), warnings: all("warnings") };
+}
+
+/** A mistake in the devices' files must not delay a revocation, so the generated texts then stand in. */
+function deviceOf(folder: FleetFolder, generated: string): LoadedOptions {
+  const load = (textOf: (name: string, fresh: string) => string): LoadedOptions =>
+    loadPacked("device", {
+      [SERVER_CONF]: deviceServerConf(
+        folder.record,
+        "device",
+        textOf("device-ports.conf", devicePortsConf(folder.record)),
+      ),
+      [DEVICE_CONF]: textOf("device.conf", generated),
+    });
+  const edited = (name: string, fresh: string): string =>
+    folder.isGenerated(name, folder.read(name)) ? fresh : folder.read(name);
+  return querySystem(() => load(edited), null) ?? load((_, fresh) => fresh);
+}
+
+function checkFiles({ files, loaded: { options } }: HubArchive): Verdict {
+  const warnings = unpackedWarnings(options, Object.keys(files), "each hub machine");
+  const read = (path: string): Buffer => Buffer.from(files[posix.normalize(path)] ?? "");
+  // `install` checks the certificates that only the machines have.
+  const blocks =
+    warnings.length > 0
+      ? []
+      : [options, options.leafnodes, options.websocket, options.mqtt, options.cluster];
+  return {
+    refusals: blocks.flatMap(
+      (one) => (one?.tls && nodeHost().checkTls?.(tlsReadWith(read, one.tls), true)) ?? [],
+    ),
+    warnings,
+  };
+}
+
+export async function packHubs(
+  folder: FleetFolder,
+  account: FleetAccount,
+  archives: readonly HubArchive[],
+): Promise<void> {
+  const { record } = folder;
+  folder.update({ accountDate: account.issuedAt });
+  makeFoldersDurably(folder.path("hubs"));
+  const about = {
+    kind: isCluster(record) ? "member" : "hub",
+    fleet: record.name,
+    account: account.key,
+    packed: folder.nextDate(),
+  } as const;
+  for (const { hub, files } of archives)
+    await writeArchive(archiveOf(folder, hub), {
+      manifest: { ...about, name: hubName(record, hub) },
+      files,
+    });
+  for (const hub of record.formerHubs)
+    if (!archives.some((one) => one.hub === hub)) rmSync(archiveOf(folder, hub), { force: true });
+  await syncDirectory(folder.path("hubs"));
+}

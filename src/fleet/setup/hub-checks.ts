@@ -1,0 +1,190 @@
+/** Finds the edits of `hub.conf` with which the fleet's own devices or its office could not use the hub. */
+import { posix } from "node:path";
+import type {
+  LeafRemoteOptions,
+  LoadedOptions,
+  Options,
+  ServerUrl,
+  TlsOptions,
+} from "../../config/index.ts";
+import { atLeast } from "../../core/links/leaf/versions.ts";
+import { NATS_VERSION } from "../../leaf/runtime/version.ts";
+import { isLocal, joinHostPort } from "../../transports/address-format.ts";
+import type { FleetRecord } from "./folder.ts";
+import type { Hub } from "./plan.ts";
+import { SMALLEST } from "./readings-stream.ts";
+
+/** A login's JWT and signature need about this much of a protocol line, and a status this much payload. */
+const [LOGIN_BYTES, STATUS_BYTES] = [1024, 1024];
+/** A handshake over a satellite or 9.6 kbit/s takes several seconds. */
+const SLOW_HANDSHAKE = 10_000;
+
+export interface Verdict {
+  readonly refusals: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** The doctor's checks of the hub's machines, beside a device. */
+export type Examine = (hubs: readonly LoadedOptions[], device: LoadedOptions) => Verdict;
+
+const texts = (found: readonly (string | false)[]): string[] =>
+  found.filter((text) => text !== false);
+
+export function checkHub(
+  record: FleetRecord,
+  hub: Hub,
+  options: Options,
+  device: Options,
+): Verdict {
+  const remote = device.leafnodes.remotes.find(({ fleet }) => fleet);
+  const ofUrls = remote?.urls.map((url) => urlFaults(record, hub, options, remote, url)) ?? [];
+  const ofLink = ofUrls.flat();
+  const isReachable = ofUrls.some((faults) => faults.length === 0);
+  return {
+    refusals: [
+      ...loginFaults(record, options),
+      ...streamFaults(options),
+      ...(isReachable ? [] : ofLink),
+    ],
+    warnings: [...(isReachable ? ofLink : []), ...doubts(record, hub, options)],
+  };
+}
+
+function loginFaults({ account = "" }: FleetRecord, options: Options): string[] {
+  const {
+    operator,
+    resolver,
+    resolverPreload,
+    resolverPinnedAccounts: pinned,
+    leafnodes,
+  } = options;
+  const lacksAccount =
+    operator.length === 0 || (resolver?.type === "memory" && !resolverPreload?.[account]);
+  return texts([
+    lacksAccount &&
+      `the hub lacks the fleet's account. Keep the line include "accounts.conf", and do not replace its settings`,
+    pinned.length > 0 &&
+      !pinned.includes(account) &&
+      `resolver_pinned_accounts lacks the fleet's account ${account}`,
+    options.systemAccount === account &&
+      "system_account is the fleet's account, which then cannot have streams",
+    options.maxConnections < 0 && "a negative max_connections refuses every client",
+    options.maxControlLine < LOGIN_BYTES && "max_control_line is too small for a login",
+    leafnodes.minVersion !== null &&
+      !atLeast(NATS_VERSION, leafnodes.minVersion) &&
+      `min_version refuses the devices, which announce ${NATS_VERSION}`,
+  ]);
+}
+
+function streamFaults({ jetstream, storeDir, noHeaderSupport, maxPayload }: Options): string[] {
+  if (!jetstream.enabled)
+    return ["JetStream is off, so the hub can store no reading. Add jetstream { domain: hub }"];
+  const size = jetstream.maxFileStore ?? -1;
+  return texts([
+    storeDir === null &&
+      'the hub would keep its streams in a temporary folder. Add store_dir: "data"',
+    size >= 0 &&
+      size < SMALLEST &&
+      `max_file_store is ${size} bytes, which is too small for the fleet's streams`,
+    noHeaderSupport && "no_header_support: the fleet's messages need headers",
+    maxPayload < STATUS_BYTES &&
+      `max_payload is ${maxPayload} bytes, which is too small for a device's status`,
+  ]);
+}
+
+/** A URL with another port may lead to a proxy, about which the files say nothing. */
+function urlFaults(
+  { ports, keys }: FleetRecord,
+  hub: Hub,
+  { leafnodes, websocket }: Options,
+  remote: LeafRemoteOptions,
+  url: ServerUrl,
+): string[] {
+  if (leafnodes.port === 0)
+    return [`the hub has no port for devices. Add leafnodes { port: ${ports.leafPort} }`];
+  const [block, listener] = url.scheme.startsWith("ws")
+    ? ["websocket", websocket]
+    : ["leafnodes", leafnodes];
+  if (listener === null)
+    return [`the devices dial ${url.scheme}://, but the hub has no websocket block`];
+  if (listener.port !== url.port)
+    return texts([
+      listener === leafnodes &&
+        url.port === ports.leafPort &&
+        `the devices dial port ${url.port}, but the leafnodes port is ${listener.port}. Use the same port there and in --leaf-port`,
+    ]);
+  const trustsOnlyFleet =
+    keys.includes(posix.basename(remote.tls?.caFile ?? "")) && remote.tls?.insecure !== true;
+  return [
+    ...texts([
+      isLocal(listener.host) &&
+        !isLocal(hub.host) &&
+        !isLocal(url.host) &&
+        `listens only on ${listener.host}, which devices cannot reach`,
+    ]),
+    ...tlsFaults(listener.tls, remote.tls, trustsOnlyFleet, listener === leafnodes),
+  ].map((text) => `the ${block} block ${text}`);
+}
+
+const presentsOwnCertificate = (tls: TlsOptions): boolean =>
+  [tls, ...tls.certs].some(({ certFile }) => posix.basename(certFile ?? "") === "hub.pem");
+
+const needsCertificate = ({ verify, pinnedCerts }: TlsOptions): boolean =>
+  verify === true || pinnedCerts.length > 0;
+
+function tlsFaults(
+  tls: TlsOptions | null,
+  device: TlsOptions | null,
+  trustsOnlyFleet: boolean,
+  isPlainTcp: boolean,
+): string[] {
+  if (tls === null) return texts([device !== null && "has no tls, which the devices require"]);
+  const { enabled, fallback } = tls.handshakeFirst;
+  const isOrderWrong = device?.handshakeFirst.enabled ? !enabled : enabled && fallback === null;
+  return texts([
+    needsCertificate(tls) &&
+      !device?.certFile &&
+      !device?.certs.length &&
+      "requires a client certificate (verify or pinned_certs), and the devices have none",
+    isPlainTcp && isOrderWrong && "differs from device.conf in handshake_first",
+    trustsOnlyFleet &&
+      !presentsOwnCertificate(tls) &&
+      `presents ${tls.certFile ?? "another certificate"} in place of hub.pem, but the devices trust only the fleet's authority`,
+  ]);
+}
+
+/** Each of these can be intended, for example with a tunnel or a firewall. */
+function doubts({ ports, certificateNames }: FleetRecord, hub: Hub, options: Options): string[] {
+  const { leafnodes, tls, storeDir, host, port } = options;
+  const { advertise } = leafnodes;
+  const isCertified = (address: string): boolean =>
+    certificateNames.some((name) =>
+      `${address.toLowerCase()}:`.startsWith(joinHostPort(name, 0).slice(0, -1)),
+    );
+  const timeout = Math.min(leafnodes.authorization?.timeout ?? 0, leafnodes.tls?.timeout ?? 0);
+  return texts([
+    port !== ports.port &&
+      `the office dials port ${ports.port}, but the hub's is ${port}. Set it with --port too`,
+    isLocal(host) &&
+      !isLocal(hub.host) &&
+      `the office cannot reach a hub that listens only on ${host}`,
+    (tls === null ||
+      !presentsOwnCertificate(tls) ||
+      needsCertificate(tls) ||
+      (tls.handshakeFirst.enabled && tls.handshakeFirst.fallback === null)) &&
+      "the office's context needs tls with hub.pem on the client port, without verify or handshake_first",
+    options.allowNonTls && "allow_non_tls lets the office's messages travel unencrypted",
+    (options.httpPort || options.httpsPort) !== 0 &&
+      !isLocal(options.httpHost ?? host) &&
+      "the monitoring port has no login, and is open to the network. Bind it to 127.0.0.1",
+    options.defaultSentinel !== null && "default_sentinel admits connections without a login",
+    advertise !== null &&
+      !isCertified(advertise) &&
+      `the hub advertises ${advertise}, which is not in its certificate. Add it with --alias`,
+    leafnodes.tls !== null &&
+      timeout < SLOW_HANDSHAKE &&
+      "devices on slow lines need timeout: 60 in the authorization and tls blocks of leafnodes",
+    /^\/(var\/)?(tmp|run)(\/|$)/.test(storeDir ?? "") &&
+      `a restart can empty the store_dir ${storeDir}`,
+  ]);
+}

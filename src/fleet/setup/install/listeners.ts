@@ -1,0 +1,76 @@
+/** The ports that a configuration opens, and whether other programs hold them. */
+import { createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Options } from "../../../config/index.ts";
+import { hasCode } from "../../../server/node/os-error.ts";
+import { isWildcard } from "../../../transports/address-format.ts";
+import { flagOf, type Ports } from "../ports.ts";
+
+/** A server that waits for one port opens its others for a moment at each attempt. */
+const SECOND_TRY = 300;
+
+export interface Listener {
+  readonly purpose: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+const FLAGS: Readonly<Record<"device" | "hub", Readonly<Record<string, keyof Ports>>>> = {
+  device: { client: "devicePort", MQTT: "deviceMqttPort", monitoring: "deviceMonitorPort" },
+  hub: { client: "port", leaf: "leafPort", cluster: "clusterPort", monitoring: "monitorPort" },
+};
+
+export function listenersOf(options: Options): Listener[] {
+  const { leafnodes: leaf, mqtt, websocket, cluster, gateway } = options;
+  const monitoring = {
+    host: options.httpHost ?? options.host,
+    port: options.httpPort || options.httpsPort,
+  };
+  const all = {
+    client: options,
+    leaf,
+    MQTT: mqtt,
+    WebSocket: websocket,
+    cluster,
+    gateway,
+    monitoring,
+  };
+  return Object.entries(all).flatMap(([purpose, one]) =>
+    one !== null && one.port > 0 ? { purpose, host: one.host, port: one.port } : [],
+  );
+}
+
+export const hasPrivilegedPort = (options: Options): boolean =>
+  listenersOf(options).some(({ port }) => port < 1024);
+
+/** Other errors do not count, because the machine may get the address or the server the right later. */
+const isTaken = ({ host, port }: Listener): Promise<boolean> =>
+  new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy());
+    server.on("error", (error) => resolve(hasCode(error, "EADDRINUSE")));
+    server.listen({ port, ...(!isWildcard(host) && { host }) }, () =>
+      server.close(() => resolve(false)),
+    );
+  });
+
+async function takenNow(listeners: readonly Listener[]): Promise<Listener[]> {
+  const results = await Promise.all(listeners.map(isTaken));
+  return listeners.filter((_, i) => results[i]);
+}
+
+export async function takenAmong(listeners: readonly Listener[]): Promise<Listener[]> {
+  const taken = await takenNow(listeners);
+  return taken.length === 0 ? [] : sleep(SECOND_TRY, taken).then(takenNow);
+}
+
+export function takenText({ purpose, port }: Listener, isDevice: boolean): string {
+  const name = FLAGS[isDevice ? "device" : "hub"][purpose];
+  const how = name
+    ? `with "frond fleet create ${flagOf(name)}"`
+    : `in ${isDevice ? "device-ports" : "hub"}.conf`;
+  const recipe =
+    name === "deviceMqttPort"
+      ? '. To keep an existing broker, see "Beside Mosquitto" in docs/fleet-recipes.md'
+      : "";
+  return `The ${purpose} port ${port} is in use. Stop the program that has it, or choose another port at the office ${how}${isDevice ? ', and repeat "frond fleet issue"' : ""}${recipe}`;
+}

@@ -1,0 +1,99 @@
+/** A machine's configuration as it is, or as it would be with some files replaced. Nothing is written. */
+import { dirname, resolve } from "node:path";
+import {
+  ConfigError,
+  type ConfigHost,
+  loadConfig,
+  type LoadedOptions,
+  type TlsOptions,
+} from "../../../config/index.ts";
+import { loadNatsServerConfig } from "../../../config/load.ts";
+import { neededFiles } from "../../../config/named-files.ts";
+import { printable } from "../../../core/index.ts";
+import { GuardedFolder } from "../../../server/node/files/guarded-folder.ts";
+import { nodeHost, textOfFile } from "../../../server/node/host.ts";
+import { type FileReader, tlsReadWith } from "../../../server/node/platform.ts";
+import { querySystem } from "../../../server/node/system-query.ts";
+import { SERVER_CONF } from "../archive.ts";
+import type { Layout } from "./layout.ts";
+
+export class MachineConfig {
+  readonly file: string;
+  readonly host: ConfigHost;
+  /** Null if the configuration is missing or does not load. */
+  readonly loaded: LoadedOptions | null = null;
+  readonly #layout: Layout;
+  readonly #replaced: ReadonlyMap<string, string | Buffer>;
+  readonly #tlsBlocks: TlsOptions[] = [];
+  /** Whether some of the text comes from the machine, where the server's user may have written it. */
+  #hasInstalledText = false;
+
+  constructor(layout: Layout, replaced: ReadonlyMap<string, string | Buffer> = new Map()) {
+    this.#layout = layout;
+    this.#replaced = new Map(
+      [...replaced].map(([name, text]) => [resolve(layout.path(name)), text]),
+    );
+    this.file = resolve(layout.path(SERVER_CONF));
+    this.host = {
+      ...nodeHost(),
+      // The server does not have this command's environment.
+      env: () => undefined,
+      makeDirectory: () => null,
+      readFile: (path) => this.#readText(path),
+      checkTls: (tls) => {
+        this.#tlsBlocks.push(tls);
+        return [];
+      },
+    };
+    for (const load of [loadConfig, loadNatsServerConfig]) {
+      try {
+        this.loaded ??= load(this.host, this.file);
+      } catch (error) {
+        if (!(error instanceof ConfigError)) throw error;
+      }
+    }
+  }
+
+  readonly read: FileReader = (named) => {
+    const path = this.#layout.resolve(named);
+    const text = this.#replaced.get(path);
+    if (text !== undefined) return Buffer.from(text);
+    if (path === this.file) return this.#layout.read(SERVER_CONF);
+    return this.#hasInstalledText
+      ? this.#layout.readAsServer(path)
+      : new GuardedFolder(dirname(path)).read(path);
+  };
+
+  /** The absolute paths of the certificates, keys and logins that it names. */
+  namedPaths(): string[] {
+    const named = this.loaded === null ? [] : neededFiles(this.loaded.options);
+    return [...new Set(named.map(({ path }) => this.#layout.resolve(path)))];
+  }
+
+  /** Why a server could not use the named files. A unit may be able to read a file that this command cannot. */
+  fileFaults(): string[] {
+    const paths = this.namedPaths();
+    const contents = paths.map((path) => querySystem(() => this.read(path), undefined));
+    const missing = paths.filter((_, i) => contents[i] === null);
+    if (missing.length > 0)
+      return [
+        printable(
+          `The configuration needs ${missing.join(" and ")}, which neither the archive nor this machine has. Copy each file there first`,
+        ),
+      ];
+    if (contents.includes(undefined)) return [];
+    return this.#tlsBlocks.flatMap((tls) => {
+      const names =
+        [tls.certFile, tls.keyFile, tls.caFile].filter(Boolean).join(", ") || "a tls block";
+      const faults = nodeHost().checkTls?.(tlsReadWith(this.read, tls), true) ?? [];
+      return faults.map((fault) => printable(`The server cannot use ${names}: ${fault}`));
+    });
+  }
+
+  #readText(path: string): string {
+    this.#hasInstalledText ||= !this.#replaced.has(path);
+    const content = this.read(path);
+    if (content === null) throw new Error(`${path} does not exist`);
+    return textOfFile(content);
+  }
+}
