@@ -150,3 +150,15 @@ test("a damaged or foreign archive is refused before anything is written", async
     deepEqual(readdirSync(dir), ["bad.tar"]);
   }
 });
+
+test("a reader's archive of version 2 installs a context, and keeps one of another login", async (t) => {
+  const desk = new Desk(t);
+  const command = ["fleet", "install", fixture("reader.tar")];
+  await desk.run(["context", "add", "acme-backend"]);
+  match((await desk.run(command)).err, /another login/);
+  for (const flags of [["--force"], []]) equal((await desk.run([...command, ...flags])).code, 0);
+  match(
+    (await desk.run(["context", "info", "acme-backend", "--json"])).out,
+    /tls:\/\/localhost:4222[^]*_INBOX\.backend/,
+  );
+});

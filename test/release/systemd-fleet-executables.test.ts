@@ -134,6 +134,21 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     equal(await on(clone, "ls /boot/firmware"), "");
   });
 
+  test("the unit of the pages starts while the hub is down, and serves once it is back", async () => {
+    const unit = "frond-pages.service";
+    writeFileSync(join(hub.root, "etc/systemd/system", unit), textOf(`examples/fleet/${unit}`));
+    await office("frond fleet issue acme --reader pages");
+    copy("acme/readers/pages.tar", hub, "etc/frond/pages.tar");
+    await on(hub, "systemctl stop frond; systemctl start frond-pages");
+    await officeSees("systemctl show frond-pages --property NRestarts", /=[1-9]/);
+    await on(hub, "systemctl start frond");
+    await officeSees(
+      String.raw`exec 3<>/dev/tcp/127.0.0.1/8223; printf 'GET /metrics HTTP/1.0\r\nHost: fleet.example.com\r\n\r\n' >&3; cat <&3`,
+      /frond_device_silent_sensors\{/,
+    );
+    await on(hub, "systemctl stop frond-pages");
+  });
+
   test("a hub is reloaded for a revocation, and restarted for a new port", async () => {
     const renew = async (flags: string): Promise<string> => {
       await office(`frond fleet create acme ${flags}`);

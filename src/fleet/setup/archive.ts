@@ -1,4 +1,4 @@
-/** Writes and checks the archive of a hub or a device. `docs/formats.md` describes it. */
+/** Writes and checks the archive of a hub, a device or a reader. `docs/formats.md` describes it. */
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
@@ -16,8 +16,11 @@ export const MANAGED = "config";
 export const DEVICE_CONF = `${MANAGED}/device.conf`;
 export const DEVICE_CREDS = `${MANAGED}/device.creds`;
 export const UNIT = "nats-server.service";
+export const READER_CREDS = "reader.creds";
+export const READER_URLS = "urls.txt";
 
-const VERSION = 1;
+/** Releases before 0.7.0 know no reader, and ask for an upgrade when they see its version. */
+const versionOf = (kind: unknown): number => (kind === "reader" ? 2 : 1);
 const MAX_BYTES = 8 * 2 ** 20;
 const MANAGED_FILE = /^config\/\w[\w.-]{0,99}$/;
 const HUB_FILES = [SERVER_CONF, "accounts.conf", "ca.pem", "hub.pem", "hub-key.pem", UNIT];
@@ -25,6 +28,7 @@ const REQUIRED = {
   device: [SERVER_CONF, DEVICE_CONF, DEVICE_CREDS],
   hub: HUB_FILES,
   member: HUB_FILES,
+  reader: [READER_CREDS, READER_URLS, "ca.pem"],
 };
 
 export type Files = Readonly<Record<string, string>>;
@@ -49,7 +53,7 @@ export const isManaged = (name: string): boolean => name.startsWith(`${MANAGED}/
 
 export function manifestText({ manifest, files }: Archive): string {
   const hashes = Object.entries(files).map(([name, text]) => [name, nodeHost().sha256(text)]);
-  return `${JSON.stringify({ version: VERSION, ...manifest, files: Object.fromEntries(hashes) }, null, 2)}\n`;
+  return `${JSON.stringify({ version: versionOf(manifest.kind), ...manifest, files: Object.fromEntries(hashes) }, null, 2)}\n`;
 }
 
 /** Throws the reason why the text is no manifest. */
@@ -61,9 +65,9 @@ export function readManifest(text: string): {
   const { version, kind, name, fleet, account, packed, files } = membersOf(
     parsed.ok && parsed.value,
   );
-  if (Number(version) > VERSION) throw new Error("it needs a newer release of Frond");
+  if (Number(version) > versionOf(kind)) throw new Error("it needs a newer release of Frond");
   const isWhole =
-    version === VERSION &&
+    version === versionOf(kind) &&
     [kind, name, fleet, account].every((value) => typeof value === "string") &&
     Object.hasOwn(REQUIRED, kind as string) &&
     Number.isSafeInteger(packed);
@@ -77,7 +81,7 @@ export async function writeArchive(path: string, archive: Archive): Promise<void
   const before = await readArchive(path).catch(() => null);
   if (isDeepStrictEqual(before?.files, files)) return;
   // `tar` gives a hub's files to this group, if root runs it.
-  const access = manifest.kind === "device" ? { mode: 0o600 } : { mode: 0o640, gname: "nats" };
+  const access = UNIT in files ? { mode: 0o640, gname: "nats" } : { mode: 0o600 };
   const mtime = new Date(manifest.packed);
   const entries = Object.entries({ ...files, [MANIFEST]: manifestText(archive) }).map(
     ([name, body]) => ({

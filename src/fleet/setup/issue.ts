@@ -91,9 +91,13 @@ function checkDeviceNames(office: Office, plan: Plan, names: readonly string[]):
 }
 
 /** A login that the key store lacks cannot be revoked by its name, and its archive may be its last record. */
-async function checkNoKeyIsLost(path: string, account: FleetAccount): Promise<void> {
+export async function checkNoKeyIsLost(
+  path: string,
+  account: FleetAccount,
+  file = DEVICE_CREDS,
+): Promise<void> {
   if (!existsSync(path)) return;
-  if (account.admits((await readArchive(path)).files[DEVICE_CREDS] ?? ""))
+  if (account.admits((await readArchive(path)).files[file] ?? ""))
     throw new SetupError(
       `${path} has a valid login that the key store lacks. Restore a newer backup of the key store. Or move the archive away to get a second key, while the first stays valid`,
     );

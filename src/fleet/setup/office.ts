@@ -6,6 +6,8 @@ export const OFFICE_USER = "office";
 export const OFFICE_CREDS = "office.creds";
 export const CONFIG_KEY = "config.key";
 
+export type Permissions = Record<"publish" | "subscribe", string[]>;
+
 export interface Office {
   readonly warn: Warn;
   /** Runs when another command holds the lock of the fleet's folder. */
@@ -33,6 +35,8 @@ export interface FleetAccount {
   hasUser(name: string): boolean;
   /** The login of a user with all rights, which is created if it is missing. */
   ensureUser(name: string): Promise<string>;
+  /** The same for a user with these permissions. Throws if the user exists and has others. */
+  ensureLimitedUser(name: string, permissions: Permissions): Promise<string>;
   /** Whether the login is readable and not revoked. */
   admits(login: string): boolean;
   /** Throws for a name that a device cannot have. */

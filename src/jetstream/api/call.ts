@@ -43,6 +43,8 @@ export interface ApiRequest {
   readonly size: number;
   /** The requester as JSON (the `client` of advisories). */
   client(): string;
+  /** False if the server confines logins, and the requester may not subscribe to this subject. */
+  mayDeliverTo?(subject: string, queue: string): boolean;
   /** Sends the response. `header` is a complete block, or empty. */
   respond(body: Uint8Array, header: string): void;
 }

@@ -103,6 +103,9 @@ function* create(call: ApiCall, form: CreateForm): Work<null> {
   call.account();
   if (request.stream_name !== call.arg(0)) throw apiError("streamMismatch");
   const named = namedAsInSubject(request.config, form, call.arg(1), call.arg(2));
+  const { deliver_subject: target, deliver_group: group } = named;
+  if (target !== "" && call.request.mayDeliverTo?.(target, group) === false)
+    throw apiError("consumerCreate", "the login may not subscribe to the deliver subject");
   if (named.num_replicas > 1) throw apiError("streamReplicasNotSupported");
   const stream = call.stream();
   const config =

@@ -8,6 +8,7 @@ import {
   type Origin,
   SERVED_IN_ACCOUNT,
   utf8Bytes,
+  utf8ToLatin1,
 } from "../../core/index.ts";
 import {
   type ApiRequest,
@@ -75,6 +76,7 @@ function hasPrefix({ bytes, subjectStart, subjectEnd }: Message, prefix: Uint8Ar
 function requestOf(bus: AccountBus, message: Inbound, source: Origin | null): ApiRequest {
   const { bytes, payloadStart, headerLength, size } = message;
   const reply = replyOf(message);
+  const permissions = source !== null && "permissions" in source ? source.permissions : null;
   return {
     bus,
     subject: subjectOf(message),
@@ -82,6 +84,12 @@ function requestOf(bus: AccountBus, message: Inbound, source: Origin | null): Ap
     header: headerOf(message),
     body: new Uint8Array(bytes.subarray(payloadStart + headerLength, payloadStart + size)),
     client: () => requester(bus, source),
+    mayDeliverTo: (subject, queue) =>
+      bus.context.engine.options.confinesLogins !== true ||
+      // The subject has another name in an account that imports the API.
+      source?.account !== bus.account ||
+      permissions?.subscribe.allowsSubscription(utf8ToLatin1(subject), utf8ToLatin1(queue)) !==
+        false,
     respond(body, header) {
       if (reply !== "") send(bus, reply, body, { header });
     },

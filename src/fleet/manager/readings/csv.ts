@@ -31,6 +31,7 @@ export interface CsvQuery {
 }
 
 function cell(text: string): string {
+  if (/^\w[\w ./-]*$/.test(text)) return text;
   const safe = text.replaceAll(/[^\t\r\n]+/g, (part) => printable(part)).replaceAll(FORMULA, "'");
   return /[",;\t\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }

@@ -88,7 +88,12 @@ async function sample(
       .filter(({ before, high }) => before.seq < high)
       .sort((a, b) => lengthOf(b) - lengthOf(a));
     if (gaps.length === 0 || budget.isSpent || performance.now() > end)
-      return { readings, isSampled: gaps.length > 0 };
+      return {
+        readings,
+        isSampled: gaps.some(
+          ({ before, after }) => Math.max(timeOf(before), timeOf(after)) > since,
+        ),
+      };
     gaps.push(...(await Promise.all(gaps.splice(0, budget.width).map(split))).flat());
   }
 }

@@ -93,7 +93,7 @@ async function addUsers(place: Place, names: readonly string[], flags: Flags): P
 }
 
 /** On macOS and Windows, the files of one such user would replace those of the other. */
-function checkLetterCase(stored: readonly string[], added: readonly string[]): void {
+export function checkLetterCase(stored: readonly string[], added: readonly string[]): void {
   const spellings = new Map(stored.map((name) => [name.toLowerCase(), name]));
   for (const name of added) {
     const other = spellings.get(name.toLowerCase());

@@ -1,5 +1,6 @@
 /** Declares the commands that set up a fleet and change its devices. Each loads its code when it runs. */
 import type { Command } from "commander";
+import { CliError } from "../../../errors.ts";
 import { countOf } from "../../../flags.ts";
 import { readGlobals } from "../../../globals.ts";
 import { NAMES_FLAG, readNames } from "../../../text/names.ts";
@@ -20,18 +21,34 @@ export function addSetupCommands(fleet: Command): void {
     .argument(...FOLDER)
     .argument("[names...]", "The devices' names")
     .option(...NAMES_FLAG)
+    .option(
+      "--reader <name>",
+      "Write the archive of a login that can only read; can be repeated",
+      repeated,
+    )
     .option("-f, --force", "Pack device.conf even if devices have refused it");
-  issue.action(async (dir: string, names: string[], flags: { names?: string; force?: boolean }) =>
-    (await import("./issue.ts")).issue(
-      readGlobals(issue),
-      dir,
-      await readNames(names, flags.names),
-      flags.force === true,
-    ),
+  issue.action(
+    async (
+      dir: string,
+      names: string[],
+      flags: { names?: string; reader?: string[]; force?: boolean },
+    ) => {
+      if (flags.reader !== undefined) {
+        if (names.length > 0 || flags.names !== undefined)
+          throw new CliError("issue either devices or readers: each reader needs its own --reader");
+        return (await import("./reader.ts")).issueReaders(dir, flags.reader);
+      }
+      return (await import("./issue.ts")).issue(
+        readGlobals(issue),
+        dir,
+        await readNames(names, flags.names),
+        flags.force === true,
+      );
+    },
   );
   fleet
     .command("install")
-    .description("Install the archive of a hub or a device on this machine, and start it")
+    .description("Install the archive of a hub or a device and start it, or that of a reader")
     .argument("<file>", "An archive from frond fleet create or issue")
     .option("--dir <folder>", "Install into this folder, without root, and start nothing")
     .option("-f, --force", "Replace another device or hub, and install despite a failed check")
@@ -64,7 +81,10 @@ function addCreate(fleet: Command): void {
     .argument("<dir>", "A folder for them, which gives the fleet its name")
     .option("--hub <host...>", "The hub's host name or IP address; three make a cluster")
     .option("--alias <host>", "A further name in the hub's certificate; can be repeated", repeated)
-    .option("--subjects <subject...>", "The local subjects that devices send (default: all)");
+    .option(
+      "--subjects <subject...>",
+      "The local subjects that devices send (default: all, even commands with PINs or passwords)",
+    );
   for (const name of PORT_NAMES) {
     const [port, text] = PORTS[name];
     create.option(`${flagOf(name)} <port>`, `${text} (default: ${port})`, countOf);

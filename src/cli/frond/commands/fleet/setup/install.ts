@@ -17,6 +17,7 @@ import { tryLogins } from "../../../../../fleet/setup/install/logins.ts";
 import { describe } from "../../../../../fleet/setup/install/plan.ts";
 import { PORTS } from "../../../../../fleet/setup/ports.ts";
 import { printStep } from "./next-steps.ts";
+import { installReader } from "./reader.ts";
 import { ServerUnit } from "./unit.ts";
 
 export interface InstallFlags {
@@ -27,6 +28,7 @@ export interface InstallFlags {
 export async function install(file: string, { dir, force = false }: InstallFlags): Promise<void> {
   if (dir === "") throw new CliError("--dir needs a folder");
   const archive = await readArchive(file);
+  if (archive.manifest.kind === "reader") return installReader(archive, dir, force);
   const { manifest } = archive;
   const options = optionsOf(archive, file);
   const unit = dir === undefined ? new ServerUnit(manifest) : null;

@@ -1,13 +1,15 @@
 /** Gives a fleet's set-up its account and users in nsc's store. */
+import { isDeepStrictEqual } from "node:util";
 import { decodeWhole, decoratedJwt } from "../../../../../auth/index.ts";
+import { membersOf } from "../../../../../auth/claims/members.ts";
 import { credsText } from "../../../../../auth/keys/creds-text.ts";
 import type { FleetFolder } from "../../../../../fleet/setup/folder.ts";
-import type { FleetAccount, Users } from "../../../../../fleet/setup/office.ts";
+import type { FleetAccount, Permissions, Users } from "../../../../../fleet/setup/office.ts";
 import { crypto, NscStore } from "../../../client/nsc-store.ts";
 import { CliError } from "../../../errors.ts";
 import { addAccount, DEVICE_ROLE } from "../../auth/account.ts";
 import { type Place, userIssuer } from "../../auth/issuer.ts";
-import { credsOf, sortUsers } from "../../auth/many-users.ts";
+import { checkLetterCase, credsOf, sortUsers } from "../../auth/many-users.ts";
 import { addOperator, configText } from "../../auth/operator.ts";
 import { revokedAt } from "../../auth/revocation.ts";
 
@@ -48,12 +50,31 @@ export function accountOf(folder: FleetFolder): FleetAccount {
         await store.saveNewUsers(operator.name, account.name, [userIssuer(place, {}).create(name)]);
       return credsOf(place, store.user(operator.name, account.name, name));
     },
+    ensureLimitedUser: (name, permissions) => ensureLimitedUser(place, name, permissions),
     admits(login) {
       const jwt = decodeWhole(crypto, decoratedJwt(login));
       return jwt.ok && revokedAt(account, jwt.claims) === null;
     },
     devices: (names) => usersOf(place, names, DEVICE_ROLE),
   };
+}
+
+async function ensureLimitedUser(
+  place: Place,
+  name: string,
+  { publish, subscribe }: Permissions,
+): Promise<string> {
+  const { store, operator, account } = place;
+  const names = store.users(operator.name, account.name).map((one) => one.name);
+  if (!names.includes(name)) {
+    checkLetterCase(names, [name]);
+    const issuer = userIssuer(place, { pubAllow: publish, subAllow: subscribe });
+    await store.saveNewUsers(operator.name, account.name, [issuer.create(name)]);
+  }
+  const user = store.user(operator.name, account.name, name);
+  const allowed = ["pub", "sub"].map((side) => membersOf(user.token.nats[side])["allow"]);
+  if (isDeepStrictEqual(allowed, [publish, subscribe])) return credsOf(place, user);
+  throw new CliError(`the user ${name} exists with other permissions: choose another name`);
 }
 
 function usersOf(place: Place, names: readonly string[], role: string): Users {
