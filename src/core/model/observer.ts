@@ -55,6 +55,8 @@ export interface EngineHooks {
   holdsPong: ((link: Link, send: () => void) => boolean) | null;
   /** A permitted message has headers. If this returns true, the feature has routed it. */
   takesMessage: ((link: Link, m: Message) => boolean) | null;
+  /** HOT PATH. A client publishes this message, which no mapping or permission has seen yet. */
+  published?: ((link: Link, m: Message) => void) | null;
   /** A new leaf link is about to get the account's interest. */
   leafOpening?: (link: Link) => void;
   /** A subject to announce to a new leaf link alone, before all other interest. */

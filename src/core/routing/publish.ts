@@ -31,6 +31,7 @@ const UPPER_K = 75;
 
 /** Applies the account's subject mappings. Permissions are checked against the mapped subject. */
 export function map(engine: RoutingHost, link: Link, m: Message): void {
+  engine.hooks.published?.(link, m);
   const { mappings } = link.account;
   if (mappings === null || !mappings.take(link, m)) admit(engine, link, m);
 }

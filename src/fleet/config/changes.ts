@@ -1,6 +1,6 @@
 /** Takes a device's `frond.config` requests from its queue in order, and proves, commits and answers each. */
 import { messageOf, type Millis, printable, type Timer, utf8Bytes } from "../../core/index.ts";
-import { CONFIG_SUBJECT, withoutSeeds } from "../contract/change.ts";
+import { CONFIG_SUBJECT, someSubjects, withoutSeeds } from "../contract/change.ts";
 import type { Device, ServerRequests } from "../device/device.ts";
 import { resultOf } from "../device/headers.ts";
 import type { Command } from "../device/queue.ts";
@@ -66,7 +66,7 @@ export class ConfigChanges implements ServerRequests {
     if (state.name === "idle") return this.#beginNext();
     if (state.name !== "proving") return;
     const { command, candidate, proof } = state;
-    const verdict = proof.advance();
+    const verdict = this.#device.host.now() < candidate.notBefore ? null : proof.advance();
     if (verdict === null) return this.#checkSoon();
     proof.close();
     if (verdict.kind !== "passed") return this.#end(command, verdict);
@@ -79,6 +79,7 @@ export class ConfigChanges implements ServerRequests {
     const state = this.#state;
     this.#state = { name: "closed" };
     this.#timer.cancel();
+    this.#config.close();
     if (state.name !== "counting" && state.name !== "proving") return;
     if (state.name === "proving") state.proof.close();
     this.#config.cleanUp();
@@ -128,7 +129,7 @@ export class ConfigChanges implements ServerRequests {
     if (!this.#device.queue.commands.has(command.seq)) return;
     if (verdict.kind === "undecided") this.#postpone(command, verdict.reason);
     else if (verdict.kind === "failed") this.#answer(command, verdict.reason);
-    else if (isSynced) this.#answer(command, null);
+    else if (isSynced) this.#answer(command, null, "dropped" in verdict ? verdict.dropped : []);
     else this.#postpone(command, "the new file is in use but could not be synced");
   }
 
@@ -150,11 +151,13 @@ export class ConfigChanges implements ServerRequests {
   }
 
   /** `failure` is null for a change that is in use. */
-  #answer(command: Command, failure: string | null): void {
+  #answer(command: Command, failure: string | null, dropped: readonly string[] = []): void {
+    const note =
+      dropped.length > 0 ? printable(`, and no longer sends ${someSubjects(dropped)}`) : "";
     const isDone = failure === null;
     // A syntax error can quote any local file that the new text includes.
     const text = isDone
-      ? `serial ${this.#config.serial} is in use`
+      ? `serial ${this.#config.serial} is in use${note}`
       : printable(withoutSeeds(failure).trim().replaceAll("\n", "; ")).slice(0, MAX_REASON);
     const { header } = isDone ? resultOf("done") : resultOf("failed", "change refused");
     const hasNewStatus = isDone || this.delay !== "";

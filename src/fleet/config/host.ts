@@ -1,5 +1,5 @@
 /** What the handling of configuration changes needs from its server. */
-import type { Link } from "../../core/index.ts";
+import type { Link, Millis } from "../../core/index.ts";
 
 /** A second connection to one address, with the new configuration. */
 export interface Trial {
@@ -20,14 +20,16 @@ export interface Address {
   logIn(): Trial;
 }
 
-/** How an attempt ends. `undecided` says nothing about the change, which is tried again. */
+/** How an attempt ends. `undecided` says nothing about the change, which is tried again. `dropped` are subjects. */
 export type Verdict =
-  | { readonly kind: "passed" }
+  | { readonly kind: "passed"; readonly dropped?: readonly string[] }
   | { readonly kind: "failed" | "undecided"; readonly reason: string };
 
 /** A valid change whose files are written, and which is not in use yet. */
 export interface Candidate {
   readonly addresses: readonly Address[];
+  /** The proof waits until then. */
+  readonly notBefore: Millis;
   /** Reloads the server and replaces the file. It calls `done` inside an engine call. */
   commit(done: (verdict: Verdict) => void): void;
 }
@@ -42,4 +44,6 @@ export interface ConfigHost {
   prepare(payload: Uint8Array): Candidate;
   /** Removes what a change has written, unless it is committed, and syncs the folder. False if that fails. */
   cleanUp(): boolean;
+  /** No further change follows. */
+  close(): void;
 }

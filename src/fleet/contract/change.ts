@@ -6,6 +6,8 @@ export const CONFIG_SUBJECT = "frond.config";
 export const CHANGE_VERSION = 1;
 const MAX_CHANGE_BYTES = 512 * 1024;
 const MAX_FILES = 32;
+const HASH_LENGTH = 10;
+const [MAX_NAMED_SUBJECTS, MAX_NAMED_LENGTH] = [10, 80];
 
 const SEEDS = /(?<![A-Z2-7])S[OAUNCX](?:PQ[235])?[A-Z2-7]{56}(?![A-Z2-7])/g;
 const PRIVATE_KEY = /-BEGIN [A-Z\d ]{0,20}PRIVATE KEY/;
@@ -17,6 +19,7 @@ const CHANGE = json.record("change", {
   key: json.string,
   config: json.string,
   files: json.mapOf(json.string),
+  guard: json.bool,
 });
 
 export interface Change {
@@ -26,6 +29,8 @@ export interface Change {
   readonly config: string;
   /** The text of each file, by its name. */
   readonly files: Readonly<Record<string, string>>;
+  /** The device refuses it if it would stop all readings, or lock a program out. Version 0.6.0 ignores this. */
+  readonly guard?: boolean;
 }
 
 export const isPlainFileName = (name: string): boolean => /^[a-z\d][\w.-]{0,99}$/i.test(name);
@@ -78,8 +83,9 @@ export function readChange(
     throw new Error(`this release cannot read a change of version ${header.value.version}`);
   if (!header.ok || !read.ok || read.value.key !== signer)
     throw new Error("the change is malformed");
-  checkChange(read.value);
-  return read.value;
+  const { guard, ...change } = read.value;
+  checkChange(change);
+  return guard ? { ...change, guard } : change;
 }
 
 /** 0 without a serial. Lines that somebody has appended on the device do not hide it. */
@@ -90,4 +96,24 @@ export const serialOf = (text: string): number =>
 export function withSerial(text: string, serial: number): string {
   const body = text.replaceAll(SERIAL_LINES, "");
   return `${body}${body.endsWith("\n") ? "" : "\n"}# serial: ${serial}\n`;
+}
+
+/** For the office, which does not know each device's keys. Null if the payload is no change. */
+export function unverifiedChange(payload: string): Change | null {
+  const read = json.readStruct(payload.trim().split("\n", 1)[0] ?? "", CHANGE);
+  return read.ok && read.value.serial > 0 ? read.value : null;
+}
+
+/** The `config_hash` of a status. The serial, line endings and a byte order mark do not count. */
+export const configHash = (text: string, sha256: (text: string) => string): string =>
+  sha256(text.replaceAll("\r\n", "\n").replaceAll(SERIAL_LINES, "").trim()).slice(0, HASH_LENGTH);
+
+/** Names the subjects that a change affects, within the size of an answer. */
+export function someSubjects(subjects: readonly string[]): string {
+  const named = [...new Set(subjects)].sort();
+  const more = named.splice(MAX_NAMED_SUBJECTS).length;
+  return (
+    named.map((one) => one.slice(0, MAX_NAMED_LENGTH)).join(", ") +
+    (more > 0 ? ` and ${more} more` : "")
+  );
 }

@@ -7,6 +7,8 @@ export const RESULTS_STREAM = "FLEET_RESULTS";
 export const DEFAULT_MAX_AGE: Millis = 7 * 86_400_000;
 /** A consumer sends a command again after this time, unless the device postpones that. */
 export const ACK_WAIT: Millis = 15_000;
+/** A device with a full queue postpones a stored delivery by exactly this time, by which the office recognises it. */
+export const FULL_DELAY: Millis = 600_000;
 
 export const deliverSubject = (name: string): string => `fleet.deliver.${name}`;
 export const statusSubject = (name: string): string => `fleet.status.${name}`;

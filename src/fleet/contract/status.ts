@@ -73,6 +73,8 @@ export const STATUS = struct("status", {
   unclean_stops: int,
   /** The serial of the configuration from the office: 0 at first, and absent without `config_keys`. */
   config: int,
+  /** Identifies that configuration's text. Absent in version 0.6.0. */
+  config_hash: string,
   /** The URL that the link uses, without credentials. */
   hub_url: string,
   jwt_expires: int,

@@ -4,8 +4,8 @@
  * until another delivery shows that the consumer has gone on.
  */
 import type { Millis } from "../../core/index.ts";
-import { ACK_WAIT } from "../contract/names.ts";
-import { FULL_DELAY, type HubLink } from "./hub-link.ts";
+import { ACK_WAIT, FULL_DELAY } from "../contract/names.ts";
+import type { HubLink } from "./hub-link.ts";
 import type { CommandQueue } from "./queue.ts";
 
 const ASK_INTERVAL: Millis = 2 * ACK_WAIT;

@@ -20,7 +20,13 @@ import {
   utf8ToLatin1,
 } from "../../core/index.ts";
 import { textOf } from "../../storage/index.ts";
-import { ACK_WAIT, deliverSubject, inboxPrefix, statusSubject } from "../contract/names.ts";
+import {
+  ACK_WAIT,
+  deliverSubject,
+  FULL_DELAY,
+  inboxPrefix,
+  statusSubject,
+} from "../contract/names.ts";
 import { answerInbox } from "./answers.ts";
 import { type Delivery, readDelivery } from "./delivery.ts";
 import { DeliveryState } from "./delivery-state.ts";
@@ -40,8 +46,6 @@ const MAX_BLOCK_TIME: Millis = 0.4 * ACK_WAIT;
 const MIN_BLOCK_BYTES = 1000;
 const ARRIVAL_DELAY: Millis = 2 * ACK_WAIT;
 const HUB_DELAY: Millis = 50;
-/** While the queue is full, the hub is asked to keep the next command back for this time. */
-export const FULL_DELAY: Millis = 600_000;
 const MIN_ANSWER_TIME: Millis = 5000;
 const TOKEN_LENGTH = 6;
 /** The positions in the list of taken subjects. The subjects of commands come last. */

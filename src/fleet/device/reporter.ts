@@ -123,8 +123,17 @@ function differs(sent: Status, status: Status): boolean {
     jwt_expires,
     cert_expires,
     config,
+    config_hash,
   }: Status): string =>
-    JSON.stringify([discards, problems, store?.missed_at, jwt_expires, cert_expires, config]);
+    JSON.stringify([
+      discards,
+      problems,
+      store?.missed_at,
+      jwt_expires,
+      cert_expires,
+      config,
+      config_hash,
+    ]);
   const hasMoved = (part: "backlog" | "commands"): boolean => {
     const [had, { oldest_age: age = 0, msgs = 0 } = {}] = [sent[part]?.msgs ?? 0, status[part]];
     const hadAge = sent[part]?.oldest_age ?? 0;

@@ -20,6 +20,7 @@ const OPTIONAL = [
   "backlog",
   "uptime",
   "hub_url",
+  "config_hash",
   "jwt_expires",
   "cert_expires",
   "frond",

@@ -158,6 +158,7 @@ function reportOf({ time, status }: Report): Partial<StreamDevice> {
       last_error_age === undefined ? undefined : dateOf(time - 1000 * amount(last_error_age)),
     unclean_stops: status.unclean_stops && amount(status.unclean_stops),
     config: status.config && amount(status.config),
+    config_hash: text(status.config_hash),
     hub_url: text(status.hub_url),
     jwt_expires: dateOf(1000 * jwt_expires),
     cert_expires: dateOf(1000 * cert_expires),

@@ -2,20 +2,42 @@
 import { X509Certificate } from "node:crypto";
 import { posix } from "node:path";
 import { formatProblem, mistakeWarnings, type Options } from "../../config/index.ts";
-import { checkChange, isCredentialsName, withSerial } from "../contract/change.ts";
+import {
+  checkChange,
+  configHash,
+  serialOf,
+  isCredentialsName,
+  withSerial,
+} from "../contract/change.ts";
+import type { StreamDevice } from "../contract/rows.ts";
+import { makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
+import { type Managed, managedOf } from "../../server/node/fleet/config-rules.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { querySystem } from "../../server/node/system-query.ts";
 import { namedFiles } from "../../config/named-files.ts";
 import { SetupError } from "./errors.ts";
 import { type ConfigKey, readChangeFile, readConfigKey, signChange } from "./signing.ts";
-import { DEVICE_CONF, DEVICE_CREDS, type Files, MANAGED, SERVER_CONF } from "./archive.ts";
+import {
+  DEVICE_CONF,
+  DEVICE_CREDS,
+  type Files,
+  MANAGED,
+  readArchive,
+  SERVER_CONF,
+} from "./archive.ts";
 import type { FleetFolder } from "./folder.ts";
 import { authorityFile, CONFIG_KEY, trustedAuthorities } from "./office.ts";
 import { loadPacked, unpackedWarnings } from "./packed-config.ts";
 import { type Hub, hubUrls } from "./plan.ts";
 import { deviceServerConf } from "./templates.ts";
 
+/** Keeps each text that was issued or pushed, as `SERIAL.conf`. */
+const HISTORY = "history";
+
+const hashOf = (text: string): string => configHash(text, (one) => nodeHost().sha256(one));
+
 export class DeviceConfig {
+  readonly managed: Managed;
   readonly warnings: readonly string[];
   readonly #folder: FleetFolder;
   readonly #text: string;
@@ -24,6 +46,8 @@ export class DeviceConfig {
   /** The other files that `device.conf` names, except the device's own login. */
   readonly #files: Files;
   readonly #hash: string;
+  /** The earlier texts that have been loaded. */
+  readonly #earlier = new Map<string, Managed>();
 
   /** Throws if a device could not use the files. */
   constructor(folder: FleetFolder) {
@@ -46,6 +70,7 @@ export class DeviceConfig {
     this.#configKeys = options.leafnodes.remotes.flatMap(({ fleet }) => fleet?.configKeys ?? []);
     if (this.#configKeys.length === 0)
       throw new SetupError(`${path} needs a remote with fleet { config_keys }`);
+    this.managed = managedOf({ options, origin });
     this.#files = filesToPack(folder, options);
     const packed = [DEVICE_CREDS, ...Object.keys(this.#files).map((name) => `${MANAGED}/${name}`)];
     this.warnings = this.warnings.concat(unpackedWarnings(options, packed, "each device"));
@@ -63,8 +88,34 @@ export class DeviceConfig {
     return (this.#folder.record.config?.serial ?? 0) + Number(this.hasChanged);
   }
 
+  get textHash(): string {
+    return hashOf(this.#text);
+  }
+
+  /** The configuration that a device runs, if the folder has its text and that still loads. */
+  async runningOn({ name, config = 0, config_hash: hash }: StreamDevice): Promise<Managed | null> {
+    const [folder, file] = [this.#folder, `${HISTORY}/${config}.conf`];
+    try {
+      const text = folder.has(file)
+        ? folder.read(file)
+        : ((await readArchive(folder.path(`devices/${name}.tar`))).files[DEVICE_CONF] ?? "");
+      if (hash === undefined ? serialOf(text) !== config : hashOf(text) !== hash) return null;
+      const files = {
+        [SERVER_CONF]: deviceServerConf(folder.record, "device", this.#ports),
+        [DEVICE_CONF]: text,
+      };
+      const managed = this.#earlier.get(text) ?? managedOf(loadPacked("device", files));
+      this.#earlier.set(text, managed);
+      return managed;
+    } catch {
+      return null;
+    }
+  }
+
   /** Call this before the content leaves the folder, so that no serial ever stands for two contents. */
   commit(serial = this.serial): void {
+    makeFoldersDurably(this.#folder.path(HISTORY));
+    this.#folder.write(`${HISTORY}/${serial}.conf`, withSerial(this.#text, serial));
     this.#folder.update({ config: { serial, hash: this.#hash, files: Object.keys(this.#files) } });
   }
 
@@ -88,9 +139,9 @@ export class DeviceConfig {
     );
   }
 
-  sign(key: ConfigKey): string {
+  sign(serial: number, guard: boolean): string {
     const paths = Object.keys(this.#files).map((name) => this.#folder.path(name));
-    return signChange(key, this.serial, this.#text, paths);
+    return signChange(this.signingKey(), serial, this.#text, paths, guard);
   }
 }
 

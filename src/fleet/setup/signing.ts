@@ -59,6 +59,7 @@ export function signChange(
   serial: number,
   config: string,
   paths: readonly string[],
+  guard = false,
 ): string {
   const texts = new Map<string, string>();
   for (const path of new Set(paths)) {
@@ -67,7 +68,7 @@ export function signChange(
     texts.set(name, isCredentialsName(name) ? withoutSeed(path, text) : text);
   }
   const files = Object.fromEntries([...texts].sort(([a], [b]) => (a < b ? -1 : 1)));
-  const change = { version: CHANGE_VERSION, serial, key, config, files };
+  const change = { version: CHANGE_VERSION, serial, key, config, files, ...(guard && { guard }) };
   checkChange(change);
   const line = JSON.stringify(change);
   const payload = `${line}\n${signNonce(CRYPTO, seed, line)}\n`;

@@ -85,6 +85,7 @@ export class Publisher {
   publish(origin: Origin, message: Publication, payload: Range, waiter: Waiter): boolean {
     const { port, frames } = this.#context;
     let m = this.layOutLive(message, payload);
+    if (origin instanceof Link) this.#context.engine.hooks.published?.(origin, m);
     // The subject of a will was mapped by `admit`.
     const { mappings } = this.#account;
     const mapped = mappings !== null && origin instanceof Link ? mappings.choose(m) : null;

@@ -33,6 +33,7 @@ import { deviceStatus, type Expiries } from "./summary.ts";
 /** The configuration of a device with `config_keys`. */
 export interface ManagedConfig {
   readonly serial: number;
+  readonly hash: string;
   readonly requests: ServerRequests;
   reloaded(): void;
 }
@@ -194,7 +195,7 @@ export class FleetDevice {
       },
       status: () => ({
         ...deviceStatus(server, this.remote, this.#device, this.#expiries),
-        ...(this.#config && { config: this.#config.serial }),
+        ...(this.#config && { config: this.#config.serial, config_hash: this.#config.hash }),
       }),
     };
   }

@@ -127,3 +127,40 @@ for (const kind of [frondServer, natsServer]) {
     },
   );
 }
+
+for (const kind of [frondServer, natsServer])
+  test(
+    `pruning keeps waiting commands below ${kind.name}`,
+    { skip: skipWithout(kind) },
+    async (t) => {
+      const hub = await startHub(t, kind, 1, ["enabled", "enabled"]);
+
+      await t.test("after a cancel during an earlier run", async (one) => {
+        const office = await Office.open(one, hub);
+        const day = async (id: string): Promise<void> => {
+          await office.fleet.request("a", "report", "");
+          await office.take("a");
+          await office.fleet.request("b", "valve", "", { id });
+        };
+        await day("mistake");
+        await office
+          .hooked((subject) => subject.includes("PURGE") && office.fleet.cancel("mistake"))
+          .prune();
+        await day("shut");
+        await office.fleet.prune();
+        await office.has("shut", { b: "waiting" });
+        equal(await office.stored(), 1);
+      });
+
+      await t.test("on a subject of one token", async (one) => {
+        const office = await Office.open(one, hub, 1, {
+          subjects: ["commands.{{name()}}.>", "all"],
+        });
+        for (const subject of ["all", "commands.a.first", "all", "commands.a.last"])
+          await office.publish(subject);
+        for (const name of "abca") await office.take(name);
+        equal((await office.fleet.prune()).deleted, 2);
+        equal((await office.take("a")).subject, "all");
+      });
+    },
+  );

@@ -113,7 +113,7 @@ export class ClientLogin {
       engine.flush();
     };
     const verdict = engine.authenticator.authenticate(
-      { ...this.#request(link), isAgain: true },
+      { ...clientAuthRequest(this.#engine, link), isAgain: true },
       later,
     );
     if (verdict !== null) this.#reauthorized(link, verdict);
@@ -241,7 +241,7 @@ export class ClientLogin {
     }
     link.login.credentials = credentialsOf(fields, link.login.cookies, link.login.credentials);
     const verdict = authenticator.required(link.connectionType)
-      ? authenticator.authenticate(this.#request(link), (later) =>
+      ? authenticator.authenticate(clientAuthRequest(this.#engine, link), (later) =>
           engine.authenticated(link, later),
         )
       : anonymousUser(link.login.credentials);
@@ -250,25 +250,6 @@ export class ClientLogin {
       awaitVerdict(engine, link);
       this.#relabel(link);
     }
-  }
-
-  #request(link: Link): AuthRequest {
-    return {
-      link: link.id,
-      kind: "client",
-      connectionType: link.connectionType,
-      credentials: link.login.credentials ?? credentialsOf(null),
-      name: link.peer?.name ?? "",
-      lang: link.peer?.lang ?? "",
-      version: link.peer?.version ?? "",
-      protocol: link.login.protocol,
-      mqttId: link.codec?.id ?? "",
-      nonce: link.login.nonce,
-      host: link.host,
-      isWaiting: () => isOpen(link),
-      tls: link.tls,
-      now: this.#engine.world.date(this.#engine.now),
-    };
   }
 
   /** After CONNECT, log lines name the client's library and user. */
@@ -304,4 +285,23 @@ function checksDelivery({ permissions, reconsidering }: Link): boolean {
   return (
     reconsidering > 0 || permissions.subscribe.hasDeny || permissions.source.responses !== null
   );
+}
+
+export function clientAuthRequest(engine: LinksHost, link: Link): AuthRequest {
+  return {
+    link: link.id,
+    kind: "client",
+    connectionType: link.connectionType,
+    credentials: link.login.credentials ?? credentialsOf(null),
+    name: link.peer?.name ?? "",
+    lang: link.peer?.lang ?? "",
+    version: link.peer?.version ?? "",
+    protocol: link.login.protocol,
+    mqttId: link.codec?.id ?? "",
+    nonce: link.login.nonce,
+    host: link.host,
+    isWaiting: () => isOpen(link),
+    tls: link.tls,
+    now: engine.world.date(engine.now),
+  };
 }

@@ -1,4 +1,4 @@
-/** Withdraws requests that the hub has not sent. */
+/** Withdraws requests that the hub has not sent, or that their device cannot receive. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { COMMANDS_STREAM } from "../../contract/names.ts";
 import type { RequestRow } from "../../contract/rows.ts";
@@ -6,7 +6,8 @@ import { CODES, hasCode, inParallel, isFull, type JetStreamApi } from "../api.ts
 import { cannot, FleetError } from "../errors.ts";
 import { nameIn } from "../subjects.ts";
 import { someOf } from "../words.ts";
-import { isAheadOfConsumer, isUnsent } from "./judge.ts";
+import { isOversized } from "./blocked.ts";
+import { isAheadOfConsumer, isTaken, isUnsent } from "./judge.ts";
 import { Ledger } from "./ledger.ts";
 import { baselineOf, type Note, writeNotes } from "./records.ts";
 import { noRequest } from "./results.ts";
@@ -14,6 +15,7 @@ import { rowsOf } from "./rows.ts";
 import { type Case, casesOf, findings, survey, type Survey } from "./survey.ts";
 
 const PARALLEL_DELETES = 64;
+const PARALLEL_READS = 4;
 const REPLICA_POLL = 100;
 
 /** Resolves with the number of those that were still there. */
@@ -68,16 +70,27 @@ async function awaitReplicas(api: JetStreamApi): Promise<void> {
 const isStray = ({ consumer, report }: Case): boolean =>
   consumer === undefined && report === undefined;
 
-async function withdraw(api: JetStreamApi, ledger: Ledger): Promise<Survey> {
+/** With `force`, it also deletes the requests that were sent and not acknowledged, and that may still run. */
+async function withdraw(api: JetStreamApi, ledger: Ledger, force = false): Promise<Survey> {
   const before = await survey(api, ledger);
   const stored = casesOf(before).filter(({ isStored }) => isStored);
   // A request on a shared subject is one message, which only all of its devices can give up.
   const isShared = ({ request }: Case): boolean =>
     ledger.scope.names !== undefined && nameIn(before.stream.config, request.subject) === undefined;
+  const unacknowledged = new Set(
+    stored.filter((one) => one.consumer && !isAheadOfConsumer(one) && !isTaken(one)),
+  );
+  const oversized = new Set<string>();
+  const keyOf = ({ note }: Case): string => `${note.seq} ${note.name}`;
+  await inParallel([...unacknowledged], PARALLEL_READS, async (one) => {
+    if (await isOversized(api, one.report, one.note.seq)) oversized.add(keyOf(one));
+  });
+  const isStuck = (one: Case): boolean =>
+    oversized.has(keyOf(one)) || (force && unacknowledged.has(one));
   // After a restore, it can be in doubt whether a request was sent before. It must still not be sent now.
   const kept = new Set(
     stored
-      .filter((one) => isShared(one) || !(isAheadOfConsumer(one) || isStray(one)))
+      .filter((one) => isShared(one) || !(isAheadOfConsumer(one) || isStray(one) || isStuck(one)))
       .map(({ note }) => note.seq),
   );
   const chosen = stored.filter(({ note }) => !kept.has(note.seq));
@@ -97,7 +110,7 @@ async function withdraw(api: JetStreamApi, ledger: Ledger): Promise<Survey> {
     .filter((one) => seqs.has(one.note.seq) && !one.isStored && one.note.event === "sent")
     .map((one): Note => ({
       ...one.note,
-      event: isUnsent(one) || isStray(one) ? "cancelled" : "sent",
+      event: isUnsent(one) || isStray(one) || oversized.has(keyOf(one)) ? "cancelled" : "sent",
     }));
   for (const note of notes) ledger.apply(note);
   // If a full stream refuses these, a reader still sees that the commands are gone and were not sent.
@@ -105,9 +118,13 @@ async function withdraw(api: JetStreamApi, ledger: Ledger): Promise<Survey> {
   return survey(api, ledger, true);
 }
 
-export async function cancelRequest(api: JetStreamApi, id: string): Promise<RequestRow[]> {
+export async function cancelRequest(
+  api: JetStreamApi,
+  id: string,
+  force = false,
+): Promise<RequestRow[]> {
   const ledger = new Ledger(api, { id, withAnswers: true });
-  const found = await withdraw(api, ledger);
+  const found = await withdraw(api, ledger, force);
   if (ledger.entries.length === 0) throw noRequest(id);
   const left = casesOf(found).filter(({ isStored, consumer }) => isStored && consumer === null);
   if (left.length === 0) return rowsOf(ledger, found);
@@ -120,4 +137,15 @@ export async function cancelRequest(api: JetStreamApi, id: string): Promise<Requ
 /** Gives the requests of a device their last state, before its commands and its consumer are deleted. */
 export async function cancelAllOf(api: JetStreamApi, name: string): Promise<void> {
   await withdraw(api, new Ledger(api, { names: [name] }));
+}
+
+/** Keeps the hub from sending a request to these devices, also if it has tried before. Returns those without a result. */
+export async function cancelAt(
+  api: JetStreamApi,
+  id: string,
+  names: readonly string[],
+): Promise<Set<string>> {
+  const ledger = new Ledger(api, { id, names });
+  await withdraw(api, ledger, true);
+  return new Set(ledger.open.map(({ name }) => name));
 }

@@ -146,7 +146,7 @@ export async function sendRequest(
   };
 }
 
-const digestOf = ({ subject, data, noAnswer }: Outgoing): string =>
+export const digestOf = ({ subject, data, noAnswer }: Omit<Outgoing, "patterns">): string =>
   createHash("sha256")
     .update(`${subject}${noAnswer === true ? "\n" : " "}`)
     .update(data)

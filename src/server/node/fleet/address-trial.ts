@@ -9,11 +9,14 @@ import { queueMicrotask } from "../../../transports/timers.ts";
 import type { ServerPlatform } from "../platform.ts";
 import { TrialLogin } from "../../fleet/trial-login.ts";
 import type { Managed } from "./config-rules.ts";
+import { type LinkRights, linkRights } from "./program-check.ts";
 
 const MAX_RECEIPTS = 32;
 
 /** Engines share scratch buffers, so it starts and stops in a microtask, outside the device's engine call. */
 export class AddressTrial implements Trial {
+  /** Those of its link, once that has heard a receipt. */
+  rights: LinkRights | null = null;
   #login: TrialLogin | null = null;
   #remote: Remote | null = null;
   #error = "";
@@ -55,6 +58,7 @@ export class AddressTrial implements Trial {
       platform,
       subject: utf8ToLatin1(`${inboxPrefix(name)}*`),
       received: (m) => {
+        this.rights ??= this.link && linkRights(this.link);
         const receipt = receiptId(contentOf(m).header);
         if (receipt !== "") this.#receipts = [...this.#receipts, receipt].slice(-MAX_RECEIPTS);
       },

@@ -3,11 +3,12 @@ import { basename } from "node:path";
 import { decoratedJwt, parseCredentials, signatureFault } from "../../../auth/index.ts";
 import { credsText } from "../../../auth/keys/creds-text.ts";
 import type { LoadedOptions, OptionsOrigin, ServerUrl } from "../../../config/index.ts";
-import { messageOf } from "../../../core/index.ts";
+import { messageOf, type Millis } from "../../../core/index.ts";
 import { ConfigChanges } from "../../../fleet/config/changes.ts";
 import type { Address, Candidate, ConfigHost, Verdict } from "../../../fleet/config/host.ts";
 import {
   type Change,
+  configHash,
   isCredentialsName,
   readChange,
   serialOf,
@@ -22,6 +23,12 @@ import type { FleetDevice, ManageConfig, ManagedConfig } from "../../fleet/devic
 import { configuredLogin, deviceName, hubUrl } from "../../fleet/login.ts";
 import { backlogFault, type Managed, managedOf, optionsFault } from "./config-rules.ts";
 import { AddressTrial } from "./address-trial.ts";
+import { loginsDiffer } from "../../login/auth-options.ts";
+import { checkPrograms, linkRights } from "./program-check.ts";
+import { RecentSubjects } from "./recent-subjects.ts";
+
+/** After a start, programs have this long to connect before new logins are checked against them. */
+const CONNECT_TIME: Millis = 10_000;
 
 /** The process that has loaded the server's configuration. */
 export interface ConfigProcess {
@@ -40,11 +47,13 @@ export const configSupport =
 
 class RemoteConfig implements ConfigHost, ManagedConfig {
   serial = 0;
+  hash = "";
   readonly requests: ConfigChanges;
   readonly #server: FrondServer;
   readonly #process: ConfigProcess;
   readonly #owner: FleetDevice;
   readonly #device: Device;
+  readonly #recent: RecentSubjects;
   /** The folder of the last change. A reload may since have moved `config_keys` to another file. */
   #staged: ConfigFolder;
 
@@ -54,12 +63,20 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
     this.#owner = owner;
     this.#device = device;
     this.#staged = this.#folder;
+    this.#recent = new RecentSubjects(server.engine, owner.remote.account);
+    server.engine.hooks.published = this.#recent.published;
     this.reloaded();
     this.requests = new ConfigChanges(device, this);
   }
 
   reloaded(): void {
-    this.serial = querySystem(() => serialOf(this.#folder.readConfig()), this.serial);
+    const text = querySystem(() => this.#folder.readConfig(), null);
+    if (text !== null) this.#noteRunning(text);
+  }
+
+  close(): void {
+    const { hooks } = this.#server.engine;
+    if (hooks.published === this.#recent.published) hooks.published = null;
   }
 
   digestOf(payload: Uint8Array): string {
@@ -88,13 +105,22 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
     this.#staged = this.#folder;
     this.#staged.stage(withSerial(change.config, change.serial), this.#missingFiles(change));
     const next = managedOf(this.#load(change));
+    const trials: AddressTrial[] = [];
     const commit = async (done: (verdict: Verdict) => void): Promise<void> => {
       const verdict = await this.#process
-        .betweenReloads(() => this.#commit(payload, next))
+        .betweenReloads(() => this.#commit(payload, next, trials.at(-1)))
         .catch((error: unknown): Verdict => ({ kind: "failed", reason: messageOf(error) }));
       this.#server.drive(() => done(verdict));
     };
-    return { addresses: this.#addressesOf(next), commit: (done) => void commit(done) };
+    const needsPrograms =
+      change.guard === true &&
+      next.options.authorization !== null &&
+      loginsDiffer(this.#server.options, next.options);
+    return {
+      addresses: this.#addressesOf(next, trials),
+      notBefore: needsPrograms ? this.#server.started + CONNECT_TIME : 0,
+      commit: (done) => void commit(done),
+    };
   }
 
   cleanUp(): boolean {
@@ -115,6 +141,11 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
   get #folder(): ConfigFolder {
     const { options, origin } = this.#server;
     return new ConfigFolder(managedOf({ options, origin: origin as OptionsOrigin }).path);
+  }
+
+  #noteRunning(text: string): void {
+    this.serial = serialOf(text);
+    this.hash = configHash(text, (one) => this.#server.platform.files.config.sha256(one));
   }
 
   #read(payload: Uint8Array): Change {
@@ -186,7 +217,7 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
   }
 
   /** The address in use comes first, because it is the likeliest to answer. */
-  #addressesOf(next: Managed): Address[] {
+  #addressesOf(next: Managed, trials: AddressTrial[]): Address[] {
     const { remote, name } = this.#owner;
     const placeOf = (url: ServerUrl): string => hubUrl(url) + url.path;
     const rank = (url: ServerUrl): number => Number(placeOf(url) !== placeOf(remote.currentUrl));
@@ -195,13 +226,19 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
       .map((url) => ({
         text: hubUrl(url),
         isNew: !remote.options.urls.map(placeOf).includes(placeOf(url)),
-        logIn: () => new AddressTrial(next, url, name, this.#server.platform),
+        logIn: () => {
+          const trial = new AddressTrial(next, url, name, this.#server.platform);
+          trials.push(trial);
+          return trial;
+        },
       }));
   }
 
   /** All checks are repeated, because the backlog may have grown and the files may have been edited. */
-  async #commit(payload: Uint8Array, proven: Managed): Promise<Verdict> {
+  async #commit(payload: Uint8Array, proven: Managed, trial?: AddressTrial): Promise<Verdict> {
     const change = this.#readNewer(payload);
+    const dropped = change.guard === true ? await this.#checkPrograms(proven, trial) : [];
+    if (dropped === null) return { kind: "undecided", reason: "the link ended" };
     const next = this.#load(change);
     const isProven =
       next.origin.digest === proven.origin.digest && managedOf(next).path === proven.path;
@@ -211,8 +248,24 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
     const { advertised } = this.#server;
     advertised.isReadOnly = true;
     await this.#switchTo(next).finally(() => (advertised.isReadOnly = false));
-    this.serial = change.serial;
-    return { kind: "passed" };
+    this.#noteRunning(withSerial(change.config, change.serial));
+    return { kind: "passed", dropped };
+  }
+
+  /** Null without a link. */
+  #checkPrograms(next: Managed, trial?: AddressTrial): Promise<string[]> | null {
+    const { link: hub, name } = this.#owner;
+    return (
+      hub &&
+      checkPrograms({
+        server: this.#server,
+        name,
+        hub,
+        recent: this.#recent,
+        before: { config: managedOf(this.#process.running()), ...linkRights(hub) },
+        after: { config: next, ...(trial?.rights ?? linkRights(hub)) },
+      })
+    );
   }
 
   async #switchTo(next: LoadedOptions): Promise<void> {

@@ -62,6 +62,10 @@ export function addSetupCommands(fleet: Command): void {
     .argument("[names...]", "Devices, or patterns such as '*'")
     .option(...NAMES_FLAG)
     .option("--serial <number>", "Use this serial, if devices are ahead of the folder", countOf)
+    .option(
+      "--force",
+      "Send it even if it stops readings, locks programs out or replaces other content",
+    )
     .option("--no-wait", "Do not wait for the devices")
     .option("-j, --json", "Print an array with each device's outcome");
   push.action(async (dir: string, names: string[], flags: PushFlags & { names?: string }) =>

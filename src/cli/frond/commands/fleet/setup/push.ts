@@ -2,12 +2,13 @@
 import type { FleetManager } from "../../../../../fleet/manager/index.ts";
 import { counted } from "../../../../../fleet/manager/words.ts";
 import { FleetFolder } from "../../../../../fleet/setup/folder.ts";
+import { pastFullQueues } from "../../../../../fleet/setup/push/clearance.ts";
+import { isOpen } from "../../../../../fleet/setup/push/plan.ts";
 import {
   checkPushable,
-  isOpen,
   pushConfig,
   type PushOptions,
-} from "../../../../../fleet/setup/push.ts";
+} from "../../../../../fleet/setup/push/push.ts";
 import type { Globals } from "../../../globals.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { interruptible, print, type ResultFlags, waitFor } from "../streams/requests.ts";
@@ -25,9 +26,10 @@ export function push(
   patterns: readonly string[],
   flags: PushFlags,
 ): Promise<void> {
+  const office = officeOf(dir);
   const work = async (fleet: FleetManager): Promise<void> => {
     const { serial, sent, known, rounds, others } = await pushConfig(
-      officeOf(dir),
+      office,
       fleet,
       dir,
       patterns,
@@ -35,19 +37,30 @@ export function push(
     );
     process.stderr.write(`Sent the serial ${serial} to ${counted(sent, "device")}\n`);
     const rows = [...known];
-    for (const { id, devices } of rounds)
-      rows.push(
-        ...(await (flags.wait === true
-          ? waitFor(fleet, id, devices)
-          : fleet.results(id, { devices }))),
-      );
+    await pastFullQueues(
+      { api: fleet.api, warn: office.warn, force: flags.force === true },
+      rounds,
+      async () => {
+        for (const { id, devices } of rounds)
+          rows.push(
+            ...(await (flags.wait === true
+              ? waitFor(fleet, id, devices)
+              : fleet.results(id, { devices }))),
+          );
+      },
+    );
     print(rows, flags);
     const hasFailed = rows.some((row) => row.state !== "done" && !isOpen(row));
     if (hasFailed) process.exitCode = 1;
     if (flags.json === true) return;
     const command = (...names: readonly string[]): string =>
       ["frond fleet push", ...[dir, ...names].map(shellWord)].join(" ");
-    if (hasFailed)
+    // Version 0.6.0 reports other content under the same serial only in this way.
+    if (rows.some(({ answer }) => answer?.startsWith(`the device has serial ${serial},`) === true))
+      printStep(
+        `A device has other content under the serial ${serial}. To replace that, add --force.`,
+      );
+    else if (hasFailed)
       printStep(
         "A device that refuses a change keeps its configuration. Correct the cause, and repeat the command.",
       );

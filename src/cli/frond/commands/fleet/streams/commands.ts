@@ -125,6 +125,7 @@ function addRequestCommands(fleet: Command): void {
     .command("cancel")
     .description("Withdraw a request where the hub has not sent it")
     .argument("<id>", "The request's ID")
+    .option("--force", "Also stop repeating it to devices that have not acknowledged it")
     .option(...json);
   cancel.action(async (id: string, flags: ResultFlags) =>
     (await import("./requests.ts")).cancel(target(cancel), id, flags),

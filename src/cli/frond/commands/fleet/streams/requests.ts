@@ -18,6 +18,8 @@ import type {
 } from "../../../../../fleet/manager/index.ts";
 import { counted } from "../../../../../fleet/manager/words.ts";
 import type { Target } from "../../../client/connect.ts";
+import { cancelRequest } from "../../../../../fleet/manager/requests/cancel.ts";
+import { pastFullQueues } from "../../../../../fleet/setup/push/clearance.ts";
 import { CliError } from "../../../errors.ts";
 import { readInput, readNames } from "../../../text/names.ts";
 import { bytes, commas, outLine } from "../../../text/output.ts";
@@ -138,7 +140,10 @@ export async function request(
       return outLine(id);
     }
     if (had > 0) note(summary);
-    const rows = await waitFor(fleet, id, devices, flags.answer);
+    const changes = `.${subject}`.endsWith(`.${CONFIG_SUBJECT}`) ? [{ id, devices }] : [];
+    const rows = await pastFullQueues({ api: fleet.api, warn, force: false }, changes, () =>
+      waitFor(fleet, id, devices, flags.answer),
+    );
     if (flags.json === true || !isSingle) print(rows, flags);
     else printAnswer(rows[0] as RequestRow);
     if (rows.some(({ state }) => state !== "done")) process.exitCode = 1;
@@ -262,9 +267,13 @@ export function result(to: Target, id: string, flags: ResultFlags): Promise<void
   });
 }
 
-export function cancel(to: Target, id: string, flags: ResultFlags): Promise<void> {
+export function cancel(
+  to: Target,
+  id: string,
+  flags: ResultFlags & { readonly force?: boolean },
+): Promise<void> {
   return withManager(to, async (fleet) => {
-    const rows = await withProgress(fleet, fleet.cancel(id));
+    const rows = await withProgress(fleet, cancelRequest(fleet.api, id, flags.force));
     print(rows, flags);
     const { cancelled, expired, waiting, queued, unknown } = countRequests(rows);
     if (waiting + queued > 0)
@@ -272,7 +281,9 @@ export function cancel(to: Target, id: string, flags: ResultFlags): Promise<void
         `The hub had sent the request to ${counted(waiting + queued, "device")}, where it can still run`,
       );
     if (unknown > 0) warn(`The request may already have reached ${counted(unknown, "device")}`);
-    if (cancelled === 0 && expired < rows.length)
+    if (waiting > 0 && flags.force !== true) warn("With --force, the hub stops repeating it");
+    const isStopped = flags.force === true && waiting === 0 && queued + unknown > 0;
+    if (cancelled === 0 && expired < rows.length && !isStopped)
       throw new CliError(`it is too late to cancel ${id}`);
   });
 }
