@@ -1,6 +1,6 @@
 /**
  * Measures the costs of `frond.confine` for docs/sizing.md: `node bench/confinement.mjs [reading|camera]`.
- * A hub without the setting and one with it get the same bursts in turn, so the machine need not be quiet.
+ * A hub without the setting and one with it get the same bursts at the same time, so the machine need not be quiet.
  * The links have neither TLS nor compression, which makes a reading as cheap as it can be.
  */
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
@@ -15,7 +15,7 @@ import { summarize } from "./lib/statistics.mjs";
 
 const NAMES = Array.from({ length: 50 }, (_, i) => `pump-${i}`);
 const READING = '{"published":"2027-01-01T00:00:00.000Z","value":4.2}';
-const [SENSORS, STREAM_BYTES] = [20, 2 ** 27];
+const [SENSORS, STREAM_BYTES] = [20, 2 ** 26];
 
 /**
  * A leaf link. Its function publishes a burst, and resolves when the stream has acknowledged all of it.
@@ -50,7 +50,11 @@ function openLink(port, name) {
 /** @param {string} confine */
 async function startHub(confine) {
   const [dir, port] = [mkdtempSync(join(tmpdir(), "frond-bench-confine-")), await freePort()];
-  const users = NAMES.map((user) => ({ user, password: "p", permissions: devicePermissions(user) }));
+  const users = NAMES.map((user) => ({
+    user,
+    password: "p",
+    permissions: devicePermissions(user),
+  }));
   const server = await startServer(
     frondSide(process.execPath, []),
     `jetstream { store_dir: ${JSON.stringify(dir)} }, server_metadata { "frond.confine": "${confine}" }
@@ -68,7 +72,9 @@ async function startHub(confine) {
     usage: () => ({ cpu: exactCpuSeconds(server.pid), written: bytesWritten(server.pid) }),
     disk: () =>
       readdirSync(dir, { recursive: true, encoding: "utf8" }).reduce(
-        (sum, path) => sum + (statSync(join(dir, path), { throwIfNoEntry: false })?.size ?? 0), 0),
+        (sum, path) => sum + (statSync(join(dir, path), { throwIfNoEntry: false })?.size ?? 0),
+        0,
+      ),
     stop: () => server.stop().then(() => rmSync(dir, { recursive: true })),
   };
 }
@@ -79,14 +85,14 @@ async function startHub(confine) {
 const TRIALS = {
   reading: {
     rounds: 7,
-    before: [150, (hub) => hub.readings(SENSORS)],
-    measured: [400, (hub) => hub.readings(SENSORS)],
+    before: [100, (hub) => hub.readings(SENSORS)],
+    measured: [200, (hub) => hub.readings(SENSORS)],
   },
   // The stream is full of readings. Then a camera sends four times its size, among further readings.
   camera: {
     rounds: 3,
-    before: [95, (hub) => hub.readings(200)],
-    measured: [540, (hub) => hub.readings(6).then(() => hub.links[0]?.(10, "x".repeat(100_000)))],
+    before: [46, (hub) => hub.readings(200)],
+    measured: [270, (hub) => hub.readings(6).then(() => hub.links[0]?.(10, "x".repeat(100_000)))],
   },
 };
 
@@ -96,10 +102,8 @@ async function round({ before, measured }) {
   const run = async (/** @type {Phase} */ [turns, turn]) => {
     const sides = hubs.map((hub) => ({ hub, start: hub.usage(), disk: 0 }));
     for (let n = 0; n < turns; n++) {
-      for (const side of n % 2 === 0 ? sides : sides.toReversed()) {
-        await turn(side.hub);
-        side.disk = Math.max(side.disk, side.hub.disk());
-      }
+      await Promise.all((n % 2 === 0 ? hubs : hubs.toReversed()).map(turn));
+      for (const side of sides) side.disk = Math.max(side.disk, side.hub.disk());
     }
     return sides.map(({ hub, start, disk }) => ({
       "CPU seconds": hub.usage().cpu - start.cpu,
@@ -125,7 +129,10 @@ for (const [name, trial] of Object.entries(TRIALS)) {
   if (!name.includes(process.argv[2] ?? "")) continue;
   /** @type {Record<string, number>[][]} */
   const rounds = [];
-  while (rounds.length < trial.rounds) rounds.push(await round(trial));
+  while (rounds.length < trial.rounds) {
+    rounds.push(await round(trial));
+    console.error(name, JSON.stringify(rounds.at(-1)));
+  }
   for (const key of Object.keys(rounds[0]?.[0] ?? {})) {
     const [off = [], on = []] = [0, 1].map((side) => rounds.map((one) => Number(one[side]?.[key])));
     const ratios = on.map((value, i) => value / Number(off[i]));

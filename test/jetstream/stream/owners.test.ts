@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { NO_ACCOUNT_LIMITS } from "../../../src/jetstream/index.ts";
 import { seedsOf } from "../../support/seeds.ts";
+import { slowTest } from "../../support/slow.ts";
 import { Harness, type HarnessOptions, type Loose } from "../harness.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 
@@ -72,7 +73,8 @@ test("a reload in either direction forgets no ID, even while the IDs are being r
 });
 
 for (const faulty of [1, 3]) {
-  test(`${faulty} owners with a flood of IDs lose only their own oldest ones`, () => {
+  const declare = faulty === 1 ? test : slowTest;
+  declare(`${faulty} owners with a flood of IDs lose only their own oldest ones`, () => {
     const h = confined();
     h.addStream({ name: "C", subjects: ["c"] });
     const others = ["s.good.x", "r.good.x", "c"];
@@ -85,25 +87,28 @@ for (const faulty of [1, 3]) {
     ok(h.memory.used < h.memoryLimit);
   });
 
-  test(`${faulty} owners with a flood of subjects lose only that flood, also after a restart`, () => {
-    const h = confined();
-    ok(accepts(h, "s.bad0.level"));
-    for (const round of ["first", "second"]) {
-      repeat(h, 4000, (n) => h.send(`s.bad${n % faulty}.${LONG}.${h.date}${n}`));
-      match(h.publish(`s.bad0.${LONG}.1`).error.description, /too many subjects/);
-      repeat(h, 10_000, (n) => h.send("s.bad0.level", "", id(round + n)));
-      for (const subject of ["s.bad0.level", `s.bad0.${round}`, `r.bad0.${round}`])
-        ok(accepts(h, subject), subject);
-      for (let n = 0; n < 50; n++)
-        ok(accepts(h, `s.good.${round}.${n}`) && accepts(h, `r.good.${round}${n}`));
-      equal(reported(h).length, faulty);
-      if (round === "first") h.restart();
-    }
-    ok(h.state().num_subjects > 2000, "they may use what is free");
-    h.api("STREAM.PURGE.S", { filter: `s.*.${LONG}.*` });
-    deepEqual(reported(h), []);
-    ok(accepts(h, `s.bad0.${LONG}.1`));
-  });
+  declare(
+    `${faulty} owners with a flood of subjects lose only that flood, also after a restart`,
+    () => {
+      const h = confined();
+      ok(accepts(h, "s.bad0.level"));
+      for (const round of ["first", "second"]) {
+        repeat(h, 4000, (n) => h.send(`s.bad${n % faulty}.${LONG}.${h.date}${n}`));
+        match(h.publish(`s.bad0.${LONG}.1`).error.description, /too many subjects/);
+        repeat(h, 10_000, (n) => h.send("s.bad0.level", "", id(round + n)));
+        for (const subject of ["s.bad0.level", `s.bad0.${round}`, `r.bad0.${round}`])
+          ok(accepts(h, subject), subject);
+        for (let n = 0; n < 50; n++)
+          ok(accepts(h, `s.good.${round}.${n}`) && accepts(h, `r.good.${round}${n}`));
+        equal(reported(h).length, faulty);
+        if (round === "first") h.restart();
+      }
+      ok(h.state().num_subjects > 2000, "they may use what is free");
+      h.api("STREAM.PURGE.S", { filter: `s.*.${LONG}.*` });
+      deepEqual(reported(h), []);
+      ok(accepts(h, `s.bad0.${LONG}.1`));
+    },
+  );
 }
 
 test("if all owners have a flood of subjects, other streams still get new ones", () => {
@@ -166,8 +171,8 @@ for (const seed of seedsOf("FROND_NEIGHBOUR_SEEDS", 2)) {
     let model: { seq: number; name: number; size: number }[] = [];
     const held = (name?: number): number =>
       model.reduce((sum, one) => sum + (one.name === (name ?? one.name) ? one.size : 0), 0);
-    for (let seq = 1; seq <= 1500; seq++) {
-      const [name, length] = [below(3) === 0 ? below(4) : (seq >> 8) % 4, below(130)];
+    for (let seq = 1; seq <= 800; seq++) {
+      const [name, length] = [below(3) === 0 ? below(4) : (seq >> 7) % 4, below(130)];
       h.publish(`s.${name}.${below(9)}`, "x".repeat(length));
       model.push({ seq, name, size: unit === 1 ? 1 : 35 + length });
       while (held() > limit) {

@@ -2,7 +2,10 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { frondSettings } from "../../../src/config/index.ts";
+import { Key } from "../../auth/fixtures.ts";
+import { userToken } from "../../auth/tokens.ts";
 import { bytes, Client, field, packet, sized } from "../mqtt/client.ts";
+import { Operator } from "../operators.ts";
 import { dialPlain, dialWebSocket, logged, type Peer, start, until } from "../peers.ts";
 
 const LOCAL = { host: "127.0.0.1", port: -1 };
@@ -116,6 +119,29 @@ test("a leaf link replaces only the link of its own login", async (t) => {
   match(old.received, /Duplicate Remote LeafNode Connection/);
   await exchange(copy);
   await logged(log, /"user:a" and "user:b" both use the server_name "pump"/);
+});
+
+test("a device with a new key replaces the link of its old key", async (t) => {
+  const operator = new Operator();
+  const account = operator.account();
+  const { server } = await operator.start(t, { leafnodes: LOCAL, serverMetadata });
+  const open = async (name: string): Promise<Peer> => {
+    const [key, peer] = [new Key("user"), dialPlain(t, server.inner.leafPort)];
+    await peer.until(/INFO .*\r\n/);
+    const [jwt, sig] = [
+      userToken(account, key.public, {}, { name }),
+      key.sign(String(peer.info["nonce"])),
+    ];
+    await exchange(
+      peer,
+      `CONNECT ${JSON.stringify({ jwt, sig, name: "pump", remote_account: "$G" })}\r\n`,
+    );
+    return peer;
+  };
+  const [copy, old] = [await open("other"), await open("pump")];
+  await open("pump");
+  await old.until(/Duplicate Remote LeafNode Connection/);
+  equal((await exchange(copy)).includes("-ERR"), false);
 });
 
 test("the setting takes only subjects that name one owner", () => {
