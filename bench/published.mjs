@@ -58,6 +58,16 @@ export const TOPICS = {
       HEADLINE,
     ),
   ],
+  "full-hub": [
+    ...[
+      ["Peak memory while storing 5 million readings", "peak memory"],
+      ["Their disk space", "disk space"],
+      ["A start after `kill -9`", "start after kill -9"],
+      ["Read at that start", "read at that start"],
+      ["Memory after that start", "memory after that start"],
+    ].map(([title = "", line = ""]) => figure(title, `Full hub, 5 million readings: ${line}`)),
+    figure("Synced readings, 100 in flight", "Full hub, synced ingest"),
+  ],
   timestamps: ["numbers", "objects"].flatMap((kind) => [
     figure(
       `CPU time for a backlog of ${kind}, as a share of that without times`,

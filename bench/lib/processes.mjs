@@ -36,9 +36,15 @@ export function exactCpuSeconds(pid) {
 }
 
 /** The bytes that a process has written to sockets and files. @param {number} pid */
-export function bytesWritten(pid) {
+export const bytesWritten = (pid) => ioCounter(pid, /wchar: (\d+)/);
+
+/** The bytes that it has read from them. @param {number} pid */
+export const bytesRead = (pid) => ioCounter(pid, /rchar: (\d+)/);
+
+/** @param {number} pid @param {RegExp} line */
+function ioCounter(pid, line) {
   try {
-    return Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, "latin1"))?.[1]);
+    return Number(line.exec(readFileSync(`/proc/${pid}/io`, "latin1"))?.[1]);
   } catch {
     return Number.NaN;
   }

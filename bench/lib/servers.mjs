@@ -27,7 +27,7 @@ import { reservePorts } from "../../dist/test/support/ports.js";
  * @typedef {{ pid: number, port: number, msToInfo: number, stop: () => Promise<void> }} Server
  */
 
-const START_TIMEOUT_MS = 15_000;
+const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 5_000;
 const root = fileURLToPath(new URL("../..", import.meta.url));
 

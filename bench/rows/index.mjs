@@ -6,6 +6,7 @@ import { deviceRows } from "./device.mjs";
 import { fleetRows } from "./fleet.mjs";
 import { fleetHistoryRows } from "./fleet-history.mjs";
 import { fleetStreamRows } from "./fleet-streams.mjs";
+import { fullHubRows } from "./full-hub.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { hardeningRows } from "./hardening.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
@@ -42,6 +43,7 @@ export const rows = [
   ...latencyRows,
   ...burstRows,
   ...jetStreamRows,
+  ...fullHubRows,
   ...mqttRows,
   ...processRows,
   ...deviceRows,

@@ -21,12 +21,13 @@ const MAX_MEGABYTES_PER_MILLION = 30;
 /**
  * Gives `use` a way to start servers on one store folder, which is removed afterwards.
  * @param {Context} context
- * @param {(start: () => Promise<Server>) => Promise<Result>} use
+ * @param {(start: () => Promise<Server>, folder: string) => Promise<Result>} use
+ * @param {string} [settings] more lines for the `jetstream` block
  * @returns {Promise<Result>}
  */
-async function withStore(context, use) {
+export async function withStore(context, use, settings = "") {
   const folder = mkdtempSync(join(tmpdir(), "frond-bench-store-"));
-  const config = `jetstream { store_dir: ${JSON.stringify(folder)}, max_mem: 4GB, max_file: 8GB }`;
+  const config = `jetstream { store_dir: ${JSON.stringify(folder)}, max_mem: 4GB, max_file: 8GB\n${settings} }`;
   /** @type {Server[]} */
   const servers = [];
   try {
@@ -34,7 +35,7 @@ async function withStore(context, use) {
       const server = await context.start(config);
       servers.push(server);
       return server;
-    });
+    }, folder);
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
     rmSync(folder, { recursive: true, force: true });
@@ -46,7 +47,7 @@ async function withStore(context, use) {
  * @param {Server} server
  * @param {{ messages: number } & Record<string, unknown>} job
  */
-function work({ load, quick }, { port, pid }, job) {
+export function work({ load, quick }, { port, pid }, job) {
   const messages = quick ? Math.min(job.messages, QUICK_MESSAGES) : job.messages;
   return load("jetstream/work", { port, pid, ...job, messages });
 }

@@ -87,8 +87,8 @@ export interface IndexKeeper {
   describes(segment: Segment): boolean;
   /** The log has changed. Returns an array of rows that has become free. */
   maintain(): Int32Array | null;
-  /** Makes the next start scan all segments. */
-  invalidate(): void;
+  /** The log is cut back to `seq`, so a checkpoint with later records must not be used. */
+  invalidate(seq: number): void;
   /** The log is synced, and does not change any more. */
   close(): Steps;
   /** Calls back once no write is in flight. */

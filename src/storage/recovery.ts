@@ -96,7 +96,7 @@ function completeFromMark(state: LogState, { seq, backup }: Mark): boolean {
 /** Truncates the files at the first frame, or damage, that follows the sequence `seq`. */
 export function cutAfter(state: LogState, seq: number): void {
   const { disk } = state;
-  state.keeper?.invalidate();
+  state.keeper?.invalidate(seq);
   cutFile(disk, state.pathOf(MARK_FILE), 0);
   const later = state.index.segments.filter(
     (segment, i, all) => segment.last > seq || i === all.length - 1,

@@ -6,6 +6,7 @@ import os
 import shlex
 import subprocess
 import time
+from pathlib import Path
 
 from card import Card
 from device import TIMEOUT, Device
@@ -114,6 +115,41 @@ def consumers_get_all_new_messages(env, rng):
                 client.ack2(message)
 
 
+def large_stream_keeps_what_was_synced(env, rng):
+    """The program checks its index against the messages at each start."""
+    program = Path(__file__).resolve().parents[2] / "dist/test/jetstream/store/power-program.js"
+    card, kept, gone, checkpoints = Card(env), set(), set(), 0
+    for cut in range(CUTS + 1):
+        log = Path(env.dir, f"events{cut}")
+        with open(log, "wb") as output:
+            process = subprocess.Popen(["node", program, card.path, str(rng.randrange(1 << 30))], stdout=output)
+        try:
+            wait_for_syncs(env, process, log, rng.randint(20, 150))
+            for path in card.files():
+                if rng.random() < 0.1:
+                    card.flush(path)
+            card.cut(process)
+        finally:
+            process.kill()
+        checkpoints += any(path.name == "index" for path in card.files())
+        removing = set()
+        for event, seqs in map(json.loads, log.read_text().splitlines()):
+            if event == "found":
+                eq((kept - set(seqs), gone & set(seqs)), (set(), set()), "lost, and back again:")
+            elif event == "removing":
+                removing.update(seqs)
+            else:
+                kept.update(seqs)
+                gone |= removing
+        kept -= removing
+    true(checkpoints > 0, "no cut has left a checkpoint")
+
+
+def wait_for_syncs(env, process, log, count):
+    env.wait("the syncs", lambda: process.poll() is not None or log.read_text().count("synced") >= count, 120)
+    eq(process.poll(), None, "the program's exit code:")
+
+
 def frond(env, card, words):
     command = shlex.split(env.sut_cmd.replace("frond-server.js", "frond.js") + " " + words)
     variables = {"PATH": os.environ["PATH"], "HOME": str(card.path)}
@@ -161,5 +197,6 @@ CASES = [
     delivered_backlog_is_not_repeated,
     sessions_get_all_new_messages,
     consumers_get_all_new_messages,
+    large_stream_keeps_what_was_synced,
     reported_files_survive,
 ]

@@ -18,6 +18,7 @@ const DEFAULTS = { payloadBytes: 120, window: 4000, warmUp: true };
 /** The share of the measured messages that a warm-up moves through a stream of its own. */
 const WARM_UP_SHARE = 0.3;
 const KEYS = 10_000;
+const [DEVICES, SENSORS] = [100, 20];
 const BATCH = 1000;
 const OPEN_PULLS = 4;
 /** The payloads that a publisher sends before it repeats them. */
@@ -37,6 +38,20 @@ const WORK = {
     return async () => {
       await publish();
       await expectMessages(run, run.count);
+    };
+  },
+  async readings(run) {
+    const { client, name, count, job } = run;
+    await createStream(run, {});
+    const frames = Array.from({ length: DEVICES * SENSORS }, (_, i) =>
+      client.frame(
+        `${name}.pump-${i % DEVICES}.sensor.s${Math.floor(i / DEVICES)}`,
+        `{"value":${i}}`.padEnd(job.payloadBytes),
+      ),
+    );
+    return async () => {
+      await requests(client, frames, count, job.window, () => isStored(client))();
+      await expectMessages(run, count);
     };
   },
   async pull(run) {

@@ -100,6 +100,8 @@ export class IndexedLog implements LogOwner, TableOwner {
   }
 
   damaged(seq: number): void {
+    // No later start reads the damage again, so only the checkpoint can keep its count.
+    this.#files?.outdate();
     this.#listener.damaged(seq);
   }
 

@@ -49,9 +49,10 @@ export class SavedIndex implements IndexKeeper {
   #saved = NO_FILES;
   /** The log's `#version` at the checkpoint. */
   #savedVersion = "";
+  #savedSeq = 0;
   /** The size of the checkpoint without the owner's state. */
   #savedBytes = 0;
-  /** The checkpoint has erased data or names a damaged file, so it must be replaced or deleted. */
+  /** The checkpoint has erased data, lacks a loss or names a damaged file, so it must be replaced or deleted. */
   #isOutdated = false;
   /** Only a scan of all segments repairs the index. */
   #needsScan = false;
@@ -131,15 +132,15 @@ export class SavedIndex implements IndexKeeper {
     return spare;
   }
 
-  /** The owner has erased something that its saved state may have. The next upkeep removes it. */
+  /** Makes the next upkeep replace or delete the checkpoint. */
   outdate(): void {
     this.#isOutdated = true;
   }
 
-  invalidate(): void {
+  invalidate(seq: number): void {
     const { disk } = this.#state;
     const path = this.#state.pathOf(CHECKPOINT_FILE);
-    if (disk.size(path) <= 0) return;
+    if (seq >= this.#savedSeq || disk.size(path) <= 0) return;
     disk.truncate(path, 0);
     disk.syncBlocking(path);
   }
@@ -174,7 +175,7 @@ export class SavedIndex implements IndexKeeper {
         this.#wake();
         try {
           // If this is a start, the log is abandoned before the background work runs.
-          if (!isRepaired) this.invalidate();
+          if (!isRepaired) this.invalidate(0);
         } catch (error) {
           onDiskFailure(error, null);
         }
@@ -206,6 +207,7 @@ export class SavedIndex implements IndexKeeper {
       const { ownerState, lastSeq, segments } = resumption.checkpoint;
       this.#owner.restoreState(ownerState, lastSeq);
       this.#setSaved(resumption.liveRows);
+      this.#savedSeq = lastSeq;
       this.#savedVersion = this.#version(segments.map(({ segment }) => segment));
     } else if (hasFile) this.#tables.discard(state.pathOf(CHECKPOINT_FILE));
     const kept = new Set([...this.#saved.keys()].map(({ name }) => name));
@@ -320,7 +322,7 @@ export class SavedIndex implements IndexKeeper {
   /** Captures the log at once, and publishes that when the log and the tables are synced. */
   *#save(): Steps {
     const state = this.#state;
-    const { disk, index } = state;
+    const { disk, index, lastSeq } = state;
     const tables = this.#tables;
     this.#pageOutClosed();
     const open = copyOf(state, index.segments.at(-1) as Segment);
@@ -351,6 +353,7 @@ export class SavedIndex implements IndexKeeper {
     }
     this.#setSaved(saved);
     this.#savedVersion = version;
+    this.#savedSeq = lastSeq;
     this.#savedBytes = blocks.reduce((sum, { length }) => sum + length, 0);
     yield (done) => disk.syncFolder(state.options.folder, done);
   }

@@ -1,5 +1,5 @@
 /** Files of format version 1 must always open. Never change the fixture; add one for a new version. */
-import { deepEqual } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -8,7 +8,8 @@ import type { StreamStorage } from "../../../src/jetstream/store/index.ts";
 import { SimulatedDisk } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
 import { VirtualHost } from "../../storage/virtual-host.ts";
-import { contents } from "./messages.ts";
+import { LargeStream } from "./large-stream.ts";
+import { checkIndex, contents } from "./messages.ts";
 
 const PATH = new URL("../../../../test/jetstream/store/format-1.json.gz", import.meta.url);
 
@@ -39,4 +40,24 @@ for (const [name, { key, files, expected }] of Object.entries(STORES)) {
       deepEqual([found, host.lines], [expected, []]);
     });
   }
+}
+
+/** A checkpoint of version 2 with its tables, which have gaps and removed rows, and later records. */
+const INDEXED: Record<string, { key?: string; files: Record<string, string>; expected: unknown }> =
+  JSON.parse(gunzipSync(readFileSync(new URL("index-2.json.gz", PATH))).toString());
+
+for (const [name, { key, files, expected }] of Object.entries(INDEXED)) {
+  test(`a store opens from a checkpoint of version 2: ${name}`, () => {
+    const it = new LargeStream();
+    const wrapped = Buffer.from(key ?? "", "base64");
+    it.cipher = nodeEncryption({ key: "secret" }).openKey(wrapped)?.cipher ?? null;
+    it.restart("stop", () => {
+      it.disk.remove("frond.store", () => {});
+      for (const [path, data] of Object.entries(files))
+        it.disk.write(path, 0, Buffer.from(data, "base64"), () => {});
+    });
+    equal(it.disk.pathsRead.has(it.files(".log")[0] ?? ""), false);
+    deepEqual([[...contents(it.store)], it.host.lines], [expected, []]);
+    checkIndex(it.store);
+  });
 }
