@@ -28,12 +28,18 @@ const full = {
     disk: { label: `${FULL}: disk space`, unit: "MB", better: "lower" },
     start: { label: `${FULL}: start after kill -9`, unit: "ms", better: "lower" },
     read: { label: `${FULL}: read at that start`, unit: "MB", better: "lower", below: 300 },
-    resident: { label: `${FULL}: memory after that start`, unit: "MB", better: "lower", below: 250 },
+    resident: {
+      label: `${FULL}: memory after that start`,
+      unit: "MB",
+      better: "lower",
+      below: 250,
+    },
   },
   run: (context) =>
     withStore(context, async (start, folder) => {
       /** @param {{ port: number }} server */
-      const count = async ({ port }) => (await context.load("jetstream/count", { port }))["messages"];
+      const count = async ({ port }) =>
+        (await context.load("jetstream/count", { port }))["messages"];
       const filled = await start();
       await work(context, filled, { ...JOB, messages: READINGS, warmUp: false });
       const stored = await count(filled);
@@ -56,7 +62,8 @@ const synced = {
   run: (context) =>
     withStore(
       context,
-      async (start) => work(context, await start(), { ...JOB, messages: SYNCED_READINGS, window: 100 }),
+      async (start) =>
+        work(context, await start(), { ...JOB, messages: SYNCED_READINGS, window: 100 }),
       "sync_interval: always",
     ),
 };

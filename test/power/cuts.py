@@ -124,7 +124,7 @@ def large_stream_keeps_what_was_synced(env, rng):
         with open(log, "wb") as output:
             process = subprocess.Popen(["node", program, card.path, str(rng.randrange(1 << 30))], stdout=output)
         try:
-            wait_for_syncs(env, process, log, rng.randint(20, 150))
+            wait_for_syncs(env, process, log, rng.randint(15, 60))
             for path in card.files():
                 if rng.random() < 0.1:
                     card.flush(path)

@@ -66,7 +66,10 @@ export class LargeStream {
   }
 
   files(ending: string): string[] {
-    return this.disk.paths().filter((path) => path.endsWith(ending)).sort();
+    return this.disk
+      .paths()
+      .filter((path) => path.endsWith(ending))
+      .sort();
   }
 
   bytesOf(path: string): Buffer {

@@ -59,7 +59,10 @@ test("a consumer of one device's newest messages reads no older file", () => {
   for (const view = new MessageView(); cursor.peek(view, ignore);) cursor.advance(view.seq);
   equal(cursor.numPending(), 0);
   const older = [...it.files(".log").slice(0, -6), ...it.files(".idx").slice(0, -6)];
-  deepEqual(older.filter((path) => it.disk.pathsRead.has(path)), []);
+  deepEqual(
+    older.filter((path) => it.disk.pathsRead.has(path)),
+    [],
+  );
 });
 
 test("a missing or damaged index file is rebuilt", () => {
@@ -83,7 +86,10 @@ test("a missing or damaged index file is rebuilt", () => {
 
 test("index files of an earlier time do not hide later changes", () => {
   const it = new LargeStream().fill(600).restart("stop");
-  const old = [...it.files(".idx"), ...it.files("index")].map((path) => ({ path, bytes: it.bytesOf(path) }));
+  const old = [...it.files(".idx"), ...it.files("index")].map((path) => ({
+    path,
+    bytes: it.bytesOf(path),
+  }));
   purge(it, [], 70);
   purge(it, ["d1.>", "d2.>", "d3.>"], 200);
   purge(it, ["d4.s0"]);
@@ -123,7 +129,8 @@ for (const hasGaps of [false, true]) {
     const expected = contents(it.store);
     it.restart("stop", () => {
       const prefix = it.damageMessage(100).slice(0, -12);
-      for (const path of it.files(".idx")) if (path.startsWith(prefix)) it.disk.breakSector(path, 0);
+      for (const path of it.files(".idx"))
+        if (path.startsWith(prefix)) it.disk.breakSector(path, 0);
     });
     expected.delete(100);
     deepEqual(contents(it.store), expected);
@@ -211,7 +218,10 @@ test("a mirror rewinds before or after the checkpoint, and scans only in the fir
   for (const seq of [300, 510]) {
     const it = new LargeStream().fill(500).restart("stop").fill(80).restart("kill");
     it.store.rewind(seq);
-    deepEqual([it.store.messages, it.disk.pathsRead.has(it.files(".log")[0] ?? "")], [seq, seq < 500]);
+    deepEqual(
+      [it.store.messages, it.disk.pathsRead.has(it.files(".log")[0] ?? "")],
+      [seq, seq < 500],
+    );
     equal(it.fill(300).store.messages, seq + 300);
     it.survives("kill");
   }
