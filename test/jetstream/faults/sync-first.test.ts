@@ -144,3 +144,28 @@ test("200 devices share the syncs of a command, and their own files are synced i
   h.restart({ kill: true });
   for (let n = 0; n < 200; n++) equal(h.api(`CONSUMER.INFO.S.C${n}`).ack_floor.stream_seq, 1);
 });
+
+test("at 50 ms for each sync, 1,000 returning publishers take less than a quarter longer", (t) => {
+  const [publishers, loginTime, roundTrip, rounds] = [1000, 10, 120, 5];
+  const [plain = 0, synced = 0] = [false, true].map((syncsFirst) => {
+    const h = start(syncsFirst);
+    const sync = t.mock.method(h.disk, "sync", (_: string, done: (error: null) => void) => {
+      h.clock.after(50, () => done(null));
+    });
+    const began = h.clock.now;
+    let finished = 0;
+    const send = (left: number): void => void h.send("s.a", "x", "", `ack.${left}`);
+    h.bus().listen("ack.*", ({ subject }) => {
+      const left = Number(subject.slice("ack.".length)) - 1;
+      if (left === 0) finished++;
+      else h.clock.after(roundTrip, () => send(left));
+    });
+    for (let n = 0; n < publishers; n++) h.clock.after(n * loginTime, () => send(rounds));
+    const isDone = (): boolean => finished === publishers || h.clock.now > began + 60_000;
+    while (!isDone()) h.advance(10);
+    equal(finished, publishers);
+    t.diagnostic(`${h.clock.now - began} ms, ${sync.mock.callCount()} syncs`);
+    return h.clock.now - began;
+  });
+  ok(synced < 1.25 * plain, `${synced} ms against ${plain} ms`);
+});
