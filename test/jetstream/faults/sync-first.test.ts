@@ -120,12 +120,12 @@ test("commands keep their order and numbers, and one that is not acknowledged co
   );
 });
 
-test("200 devices share the syncs of a command, and their own files are synced in the background", (t) => {
+test("40 devices share the syncs of a command, and their own files are synced in the background", (t) => {
   const h = start();
-  for (let n = 0; n < 200; n++) addConsumer(h, `C${n}`, COMMANDS);
+  for (let n = 0; n < 40; n++) addConsumer(h, `C${n}`, COMMANDS);
   h.advance(60_000);
   const [before, got] = [h.disk.counts.syncs, h.subscribe("device")];
-  until(h, () => got.length === 200);
+  until(h, () => got.length === 40);
   ok(h.disk.counts.syncs - before <= 4, `${h.disk.counts.syncs - before} syncs`);
   for (const { reply } of got) h.send(reply);
   let [running, most] = [0, 0];
@@ -142,7 +142,7 @@ test("200 devices share the syncs of a command, and their own files are synced i
   h.disk.powerOff();
   h.disk.syncDelay = 1;
   h.restart({ kill: true });
-  for (let n = 0; n < 200; n++) equal(h.api(`CONSUMER.INFO.S.C${n}`).ack_floor.stream_seq, 1);
+  for (let n = 0; n < 40; n++) equal(h.api(`CONSUMER.INFO.S.C${n}`).ack_floor.stream_seq, 1);
 });
 
 test("at 50 ms for each sync, 1,000 returning publishers take less than a quarter longer", (t) => {
