@@ -27,8 +27,8 @@ const INTENDED_RISES: readonly Rise[] = [
     since: "0.5.0",
     workload: "50 durable consumers",
     count: "hub syncs before the stop",
-    upTo: 70,
-    reason: "A confirmed consumer survives a power cut.",
+    upTo: 230,
+    reason: "A confirmed consumer survives a power cut. Its own files are synced after 10 s.",
   },
 ];
 
