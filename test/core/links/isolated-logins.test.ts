@@ -139,3 +139,17 @@ test("a narrowed allow list withdraws the interest that an isolated link was tol
   deepEqual(toldWith(["a.>", "b.>"], true), ["a.1", "b.1"]);
   deepEqual(toldWith(["a.>"], false), ["a.1"]);
 });
+
+test("ending one subscription for each device, as a stopping hub does, takes linear work", (t) => {
+  const subjects = Array.from({ length: 100 }, (_, i) => `$JS.ACK.C.d${i}.>`);
+  const hub = new Hub(subjects.map((subject) => [subject]));
+  const office = hub.client(subjects.map((subject, i) => `SUB ${subject} ${i}\r\n`).join(""));
+  hub.takeTurns();
+  const links = subjects.map((_, i) => hub.login(i));
+  const told = () =>
+    links.flatMap((link) => hub.known(link)).filter((one) => one.startsWith("$JS"));
+  deepEqual(told(), subjects);
+  const checks = t.mock.method(office.account.interest, "wanted");
+  hub.logout(office);
+  deepEqual([told(), checks.mock.callCount()], [[], subjects.length]);
+});

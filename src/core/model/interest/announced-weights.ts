@@ -21,6 +21,16 @@ export function weightOf(list: AnnouncedWeights | null, slot: number): number {
   return 0;
 }
 
+/** The slots that were told any weight. */
+export function slotsOf(list: AnnouncedWeights | null): number[] {
+  const slots: number[] = [];
+  for (let node = list; node !== null; node = node.next)
+    for (let word = 0; word < node.bits.length; word++)
+      for (let rest = node.bits[word] as number; rest !== 0; rest &= rest - 1)
+        slots.push(word * BITS + 31 - Math.clz32(rest & -rest));
+  return slots;
+}
+
 /** Records the weight announced to `slot`. Returns the new head of the list. */
 export function withWeight(
   list: AnnouncedWeights | null,

@@ -23,6 +23,7 @@ import { TextMap } from "../../subject/text-map.ts";
 import { KeyedSums } from "../keyed-sums.ts";
 import {
   maskOf,
+  slotsOf,
   type AnnouncedWeights,
   weightOf,
   withoutAll,
@@ -428,7 +429,11 @@ export class InterestTable {
     for (let i = 0; i < dirty.length; i++) {
       const entry = dirty[i] as InterestEntry;
       entry.dirty = false;
-      if (this.#forIsolated === null || this.#noteForIsolated(entry)) {
+      if (isEmpty(entry)) {
+        // A stopping hub withdraws subjects for each device, which only that device was told.
+        for (const slot of slotsOf(entry.announced))
+          this.#announceAt(slot, entry, announce, failed);
+      } else if (this.#forIsolated === null || this.#noteForIsolated(entry)) {
         for (let slot = 0; slot < this.#slots.length; slot++)
           this.#announceAt(slot, entry, announce, failed);
       } else for (const slot of this.#unisolated) this.#announceAt(slot, entry, announce, failed);
@@ -531,18 +536,15 @@ export class InterestTable {
   }
 
   #dropIfEmpty(entry: InterestEntry): void {
-    if (
-      entry.dirty ||
-      entry.local > 0 ||
-      entry.near > 0 ||
-      entry.imported > 0 ||
-      entry.routed?.isEmpty === false ||
-      entry.leaves?.isEmpty === false
-    )
-      return;
+    if (entry.dirty || !isEmpty(entry)) return;
     this.#entries.delete(entry.key);
     this.#forIsolated?.delete(entry);
   }
+}
+
+function isEmpty({ local, near, imported, routed, leaves }: InterestEntry): boolean {
+  if (local > 0 || near > 0 || imported > 0) return false;
+  return routed?.isEmpty !== false && leaves?.isEmpty !== false;
 }
 
 /** Adds interest announced by another cluster member. */
