@@ -120,7 +120,6 @@ export async function acceptTls(
   const patient =
     rules.extendsTlsTimeout === true &&
     patientTimeout(host, wire, rules.tlsTimeout, () => now() - waited);
-  if (!unauthenticated.isFull) unauthenticated.handshakes.accepted();
   await awaitHello(wire, patient || rules.tlsTimeout, (start) => {
     const queuedAt = now();
     const resumeLogin = connection.link && suspendLogin(connection.link);

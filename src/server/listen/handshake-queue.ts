@@ -2,54 +2,36 @@
  * Orders a hub's work when many leaf nodes connect at once. A login is cheap until its TLS handshake,
  * so connections wait here before that step, where those that their peer abandons cost little.
  *
- * - Each iteration of the event loop starts a few handshakes, after the input of all begun logins.
- *   The queue has no rate and no limit on concurrency, so a slow or silent peer delays no other.
- * - Accepting comes first, because a leaf node without an INFO soon opens further connections.
- *   libuv accepts only one connection in an iteration, so those iterations must be short.
+ * Each iteration of the event loop reads the input of all begun logins, starts a few handshakes, and
+ * accepts one connection. The others stay in the kernel's queue, whose overflow costs the hub nothing.
+ * There is no rate and no limit on concurrency, so a slow or silent peer delays no other.
  */
 import { Timer } from "../../leaf/runtime/timer.ts";
 
 const STARTS_PER_TURN = 4;
-/** Handshakes continue during a flood of connections. */
-const MAX_SKIPPED_TURNS = 64;
 
 export class HandshakeQueue {
-  /** Oldest first. */
-  readonly #waiting = new Set<() => void>();
-  readonly #timer = new Timer(() => this.#turn());
-  #skipsTurn = false;
-  #skipped = 0;
-
-  /** A connection was accepted, so the kernel may hold more. */
-  accepted(): void {
-    this.#skipsTurn = true;
-  }
+  /** The turn before which each was added, oldest first. */
+  readonly #waiting = new Map<() => void, number>();
+  readonly #timer = new Timer(() => this.#startSome());
+  #turn = 0;
 
   /** Calls `start` in its turn. Returns the function that withdraws it. */
   add(start: () => void): () => void {
-    this.#waiting.add(start);
-    if (!this.#timer.isSet) {
-      // The end of a stream is read one iteration after its last bytes.
-      this.#skipsTurn = true;
-      this.#skipped = 0;
-      this.#timer.soon();
-    }
+    this.#waiting.set(start, this.#turn);
+    if (!this.#timer.isSet) this.#timer.soon();
     return () => void this.#waiting.delete(start);
   }
 
-  #turn(): void {
-    if (!this.#skipsTurn || ++this.#skipped > MAX_SKIPPED_TURNS) this.#startSome();
-    this.#skipsTurn = false;
-    if (this.#waiting.size > 0) this.#timer.soon();
-  }
-
   #startSome(): void {
-    this.#skipped = 0;
     let left = STARTS_PER_TURN;
-    for (const start of this.#waiting) {
+    for (const [start, turn] of this.#waiting) {
+      // The end of a stream is read one iteration after its last bytes, so a new entry waits for that.
+      if (turn === this.#turn || left-- === 0) break;
       this.#waiting.delete(start);
       start();
-      if (--left === 0) return;
     }
+    this.#turn++;
+    if (this.#waiting.size > 0) this.#timer.soon();
   }
 }

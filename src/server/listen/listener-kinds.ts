@@ -3,8 +3,14 @@ import type { Options, TlsOptions } from "../../config/index.ts";
 import type { LinkPlace, WireKind } from "../../core/index.ts";
 import type { ListenerView } from "../../monitoring/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
-import { type ServerTls, type SocketWire, WebSocketAcceptor } from "../../transports/node/index.ts";
+import {
+  isAbandoned,
+  type ServerTls,
+  type SocketWire,
+  WebSocketAcceptor,
+} from "../../transports/node/index.ts";
 import { inBackground } from "../../leaf/runtime/background-errors.ts";
+import { now } from "../../leaf/runtime/clock.ts";
 import { TLS_TIMEOUT } from "../../leaf/runtime/engine-options.ts";
 import type { ServerPlatform } from "../node/platform.ts";
 import { accept, type AcceptHost, type AcceptRules } from "./accept.ts";
@@ -51,6 +57,8 @@ export type ListenerName = keyof typeof LISTENERS;
 
 const NATS_SCHEMES = { plain: "nats", tls: "nats" };
 const TLS_FIRST = { enabled: true, fallback: null };
+/** So many abandoned connections a second still get an INFO, because a health check may only half-close. */
+const ANSWERED_ABANDONED = 2;
 
 /** In the order of opening. Routes come last, because other servers then send clients here. */
 export const LISTENERS = {
@@ -91,9 +99,7 @@ export const LISTENERS = {
     listenError: ({ port }, reason) => `Error listening on leafnode port: ${port} - ${reason}`,
     announce: (host, address) =>
       host.log("notice", "", `Listening for leafnode connections on ${address}`),
-    acceptor: (host) => ({
-      accept: (wire, tls) => accept(host, wire, rules("leaf", tls, host.options.leafnodes.tls)),
-    }),
+    acceptor: leafAcceptor,
   },
   mqtt: {
     endpoint: ({ options }) => ifEnabled(options.mqtt),
@@ -154,6 +160,23 @@ function rules(kind: WireKind, tls: ServerTls | null, options: TlsOptions | null
     handshakeFirst: options?.handshakeFirst ?? { enabled: false, fallback: null },
     proxyProtocol: false,
     handshakes: null,
+  };
+}
+
+/** A busy hub finds many connections in the kernel's queue that their leaf nodes have given up. */
+function leafAcceptor(host: ListenersHost): Acceptor {
+  const abandoned = new RateLimit(ANSWERED_ABANDONED, (count) =>
+    host.log("notice", "", `Skipped ${count} leafnode connections that their peers had closed`),
+  );
+  return {
+    accept(wire, tls) {
+      const usual = rules("leaf", tls, host.options.leafnodes.tls);
+      // Without TLS, a peer may send messages before it has read the INFO.
+      const awaitsInfo = tls !== null && !usual.handshakeFirst.enabled;
+      if (awaitsInfo && isAbandoned(wire) && !abandoned.allow(now())) wire.destroy();
+      else accept(host, wire, usual);
+    },
+    close: () => abandoned.close(),
   };
 }
 

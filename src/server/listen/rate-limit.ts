@@ -1,4 +1,4 @@
-/** Implements `connection_rate_limit`: the number of TLS handshakes that may start per second. */
+/** Limits how many connections are served per second, as for `connection_rate_limit`. */
 import type { Millis } from "../../core/index.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 

@@ -35,18 +35,12 @@ export class Unauthenticated {
     return this.#connections.size;
   }
 
-  /** Whether a further connection would evict one. */
-  get isFull(): boolean {
-    const { maxUnauthenticated } = this.#host;
-    return maxUnauthenticated > 0 && this.size >= maxUnauthenticated;
-  }
-
   add(connection: Connection): void {
-    const { isFull } = this;
     connection.arrival = ++this.#arrivals;
     this.#connections.set(connection.arrival, connection);
     connection.onGone = () => this.settle(connection);
-    if (isFull) this.#evictOldest();
+    const { maxUnauthenticated } = this.#host;
+    if (maxUnauthenticated > 0 && this.size > maxUnauthenticated) this.#evictOldest();
   }
 
   /** Counts a connection as the newest, because it has only waited for this server so far. */

@@ -10,7 +10,7 @@ export { fetchWithSystemRoots } from "./http/fetch.ts";
 export { systemRoots } from "./tls/system-roots.ts";
 export { poolThreads, prepareThreads } from "./threads.ts";
 export { guardTls } from "./tls/tls-guard.ts";
-export { peek } from "./tcp/peek.ts";
+export { isAbandoned, peek } from "./tcp/peek.ts";
 export {
   awaitHello,
   clientSocket,

@@ -1,5 +1,6 @@
 /** The order of a hub's work when many leaf nodes connect at once. */
 import { deepEqual, equal, ok } from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
@@ -7,7 +8,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { connect as connectTls, TLSSocket } from "node:tls";
 import { HandshakeQueue } from "../../../src/server/listen/handshake-queue.ts";
 import { slowTest } from "../../support/slow.ts";
-import { dialPlain, makeCertificate, start, until } from "../peers.ts";
+import { dialPlain, logged, makeCertificate, start, until } from "../peers.ts";
 
 test("handshakes start in order, a few in each iteration, and without withdrawn ones", async () => {
   const queue = new HandshakeQueue();
@@ -20,12 +21,13 @@ test("handshakes start in order, a few in each iteration, and without withdrawn 
   equal(started.length, 8);
 });
 
-test("accepting comes first, but does not stop the handshakes", async () => {
-  const queue = new HandshakeQueue();
-  let [accepted, startedAfter] = [0, 0];
-  queue.add(() => (startedAfter = accepted));
-  for (; accepted < 100; accepted++, await turn()) queue.accepted();
-  ok(startedAfter > 50, `after ${startedAfter} connections`);
+test("a handshake that is withdrawn one iteration after its arrival does not start", async () => {
+  let starts = 0;
+  const withdraw = new HandshakeQueue().add(() => starts++);
+  await turn();
+  withdraw();
+  await turn();
+  equal(starts, 0);
 });
 
 /** A hub whose queue does not move until the test calls what is `waiting`. */
@@ -88,3 +90,21 @@ test("max_unauthenticated evicts a waiting connection before a begun login", asy
   await until("the eviction", () => waiting.size === 0 || begun.destroyed);
   await logIn(begun);
 });
+
+test(
+  "connections that were closed in the kernel's queue get no link, and a health check gets its INFO",
+  { skip: process.platform === "win32" },
+  async (t) => {
+    const { server, log } = await start(t, { leafnodes: { port: -1, tls: makeCertificate() } });
+    const port = Number(new URL(server.leafUrl).port);
+    const [info] = await once(connect(port, "127.0.0.1").end(), "data");
+    ok(String(info).startsWith("INFO "));
+    // The hub cannot accept while this thread waits for the child.
+    const dial = `const s = net.connect(${port}, "127.0.0.1", () => s.destroy())`;
+    execFileSync(process.execPath, ["-e", `for (let i = 0; i < 100; i++) { ${dial} }`]);
+    const last = dialPlain(t, port);
+    await until("the INFO", () => last.received !== "");
+    await logged(log, /Skipped \d+ leafnode connections/);
+    ok(log.filter((line) => line.includes("connection created")).length < 50);
+  },
+);

@@ -2,7 +2,9 @@
  * Reads the first bytes of a wire that has not started, and puts them back. This detects TLS or a
  * PROXY header before a protocol is chosen.
  */
+import { readSync } from "node:fs";
 import { ByteWriter } from "../../../core/bytes/byte-writer.ts";
+import { RUNTIME } from "../runtime.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { startTimeout, type Timeout } from "../../timers.ts";
 
@@ -64,4 +66,22 @@ export function peek<T>(
     socket.on("end", onClosed);
     socket.on("close", onClosed);
   });
+}
+
+/**
+ * Whether the peer of a newly accepted wire has closed it without sending anything. It asks the kernel
+ * at once, and returns false on a platform that cannot tell.
+ */
+export function isAbandoned(wire: SocketWire): boolean {
+  if (RUNTIME !== "Node") return false;
+  const first = Buffer.alloc(1);
+  try {
+    if (readSync(wire.descriptor, first) === 0) return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ECONNRESET";
+  }
+  const socket = wire.lend();
+  socket.unshift(first);
+  wire.giveBack(socket);
+  return false;
 }
