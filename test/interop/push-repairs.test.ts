@@ -3,6 +3,8 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { connectAsync } from "mqtt";
+import { cancelRequest } from "../../src/fleet/manager/requests/cancel.ts";
+import { Office, startHub } from "./fleet-office/office.ts";
 import { Site, stop } from "./generated/site.ts";
 import { frondServer, natsServer, type Program, skipWithout, until } from "./servers.ts";
 
@@ -90,6 +92,18 @@ async function obstacles(t: TestContext, hub: Program): Promise<void> {
 
 for (const hub of [frondServer, natsServer]) {
   const options = { skip: skipWithout(hub) };
+  test(
+    `a forced cancel stops the repeats of a sent request below ${hub.name}`,
+    options,
+    async (t) => {
+      const office = await Office.open(t, await startHub(t, hub, 1, ["enabled"]));
+      for (const id of ["stuck", "next"]) await office.fleet.request("a", id, "", { id });
+      await office.receive("a");
+      equal((await office.fleet.cancel("stuck"))[0]?.state, "waiting");
+      equal((await cancelRequest(office.fleet.api, "stuck", true))[0]?.state, "queued");
+      equal((await office.take("a")).subject, "commands.a.next");
+    },
+  );
   test(`no mistake or other copy passes unnoticed below ${hub.name}`, options, (t) =>
     mistakes(t, hub),
   );

@@ -42,7 +42,8 @@ const PRUNE =
 
 const DEVICE_REMEDIES: Readonly<Record<DeviceProblemCode | FoundProblemCode, string>> = {
   missing_permission: "Grant its login the subjects in docs/fleet-reference.md#permissions",
-  oversized_command: "Raise the device's max_payload to that of the hub",
+  oversized_command:
+    'Raise the device\'s max_payload, or delete the command with "frond fleet cancel ID" or "frond fleet push --force"',
   not_added: 'Run "frond fleet add NAME", or revoke its login and run "frond fleet forget NAME"',
   store_failed: DISK,
   queue_full: "Start the programs that handle its commands, or raise fleet { max_bytes }",
