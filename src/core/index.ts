@@ -232,3 +232,4 @@ export {
   withoutRequestInfo,
 } from "./protocol/header-block.ts";
 export { Replacement } from "./links/leaf/replacement.ts";
+export { atLeast } from "./links/leaf/versions.ts";

@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 import { nkeys } from "@nats-io/transport-node";
 import { checkFileAccess } from "../../src/cli/frond/commands/doctor/file-access.ts";
 import { Examination } from "../../src/cli/frond/commands/doctor/finding.ts";
-import { tryLogins } from "../../src/cli/frond/commands/doctor/hub-login.ts";
+import { tryLogins } from "./doctor-logins.ts";
 import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import type { Unit } from "../../src/cli/frond/commands/doctor/service.ts";
 import { checkManagedFolder } from "../../src/cli/frond/commands/doctor/stores.ts";

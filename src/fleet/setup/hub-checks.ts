@@ -7,7 +7,7 @@ import type {
   ServerUrl,
   TlsOptions,
 } from "../../config/index.ts";
-import { atLeast } from "../../core/links/leaf/versions.ts";
+import { atLeast } from "../../core/index.ts";
 import { NATS_VERSION } from "../../leaf/runtime/version.ts";
 import { isLocal, joinHostPort } from "../../transports/address-format.ts";
 import type { FleetRecord } from "./folder.ts";

@@ -4,12 +4,12 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { tryLogins } from "../../../src/cli/frond/commands/doctor/hub-login.ts";
 import { DEVICE_CONF, DEVICE_CREDS } from "../../../src/fleet/setup/archive.ts";
 import { Layout } from "../../../src/fleet/setup/install/layout.ts";
 import { MachineConfig } from "../../../src/fleet/setup/install/machine-config.ts";
 import { asUser, openKeepingOwner } from "../../../src/storage/node/ownership.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
+import { tryLogins } from "../doctor-logins.ts";
 import { filesIn, install, later, TestOffice } from "./office.ts";
 
 const USER = 61_234;

@@ -1,25 +1,12 @@
 /** Logs in to a remote's hub under another server name, and reports what the hub answered. */
 import { dirname, resolve } from "node:path";
 import { hasConfigKeys } from "../../../../config/fleet-options.ts";
-import {
-  type LeafRemoteOptions,
-  type LoadedOptions,
-  loadConfig,
-  type ServerUrl,
-} from "../../../../config/index.ts";
+import type { LeafRemoteOptions, LoadedOptions, ServerUrl } from "../../../../config/index.ts";
 import { messageOf, printable } from "../../../../core/index.ts";
 import { GuardedFolder } from "../../../../server/node/files/guarded-folder.ts";
 import type { Inspection, Login } from "../../../../server/fleet/trial-login.ts";
-import { nodeHost } from "../../../../server/node/host.ts";
 import { joinHostPort } from "../../../../transports/address-format.ts";
 import { sourcesOf } from "./file-access.ts";
-
-/** Tries each enabled remote of a file. Throws a `ConfigError` if the file does not load. */
-export function tryLogins(file: string): Promise<Login[]> {
-  const loaded = loadConfig(nodeHost(), file);
-  const remotes = loaded.options.leafnodes.remotes.filter(isDialled);
-  return Promise.all(remotes.map((remote) => tryLogin(loaded, remote)));
-}
 
 export const isDialled = ({ disabled, urls }: LeafRemoteOptions): boolean =>
   !disabled && urls.length > 0;
