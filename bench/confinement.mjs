@@ -15,6 +15,7 @@ import { summarize } from "./lib/statistics.mjs";
 
 const NAMES = Array.from({ length: 50 }, (_, i) => `pump-${i}`);
 const READING = '{"published":"2027-01-01T00:00:00.000Z","value":4.2}';
+const LONG_READING = READING.padEnd(1000);
 const [SENSORS, STREAM_BYTES] = [20, 2 ** 26];
 
 /**
@@ -32,7 +33,7 @@ function openLink(port, name) {
   socket.on("data", (chunk) => {
     const text = tail + String(chunk);
     tail = text.slice(text.lastIndexOf("\n") + 1);
-    if (text.includes('"error"')) throw new Error(text);
+    if (/"error"|-ERR/.test(text)) throw new Error(text);
     socket.write("PONG\r\n".repeat(text.split("PING\r\n").length - 1));
     if (text.includes(`~0123456789.${seq} `)) done?.();
   });
@@ -58,7 +59,7 @@ async function startHub(confine) {
   const server = await startServer(
     frondSide(process.execPath, []),
     `jetstream { store_dir: ${JSON.stringify(dir)} }, server_metadata { "frond.confine": "${confine}" }
-    leafnodes { listen: "127.0.0.1:${port}", compression: off, isolate: true }
+    leafnodes { listen: "127.0.0.1:${port}", compression: off, isolate: true, authorization { timeout: 120 } }
     authorization { timeout: 60, users: ${JSON.stringify([...users, { user: "office", password: "p" }])} }`,
   );
   const nc = await connect({ servers: `127.0.0.1:${server.port}`, user: "office", pass: "p" });
@@ -68,7 +69,7 @@ async function startHub(confine) {
   const links = NAMES.map((name) => openLink(port, name));
   return {
     links,
-    readings: (/** @type {number} */ count) => Promise.all(links.map((send) => send(count))),
+    readings: (/** @type {number} */ count, payload = READING) => Promise.all(links.map((send) => send(count, payload))),
     usage: () => ({ cpu: exactCpuSeconds(server.pid), written: bytesWritten(server.pid) }),
     disk: () =>
       readdirSync(dir, { recursive: true, encoding: "utf8" }).reduce(
@@ -84,15 +85,15 @@ async function startHub(confine) {
 /** @type {Record<string, { rounds: number, before: Phase, measured: Phase }>} */
 const TRIALS = {
   reading: {
-    rounds: 7,
-    before: [100, (hub) => hub.readings(SENSORS)],
-    measured: [200, (hub) => hub.readings(SENSORS)],
+    rounds: 3,
+    before: [10, (hub) => hub.readings(100)],
+    measured: [16, (hub) => hub.readings(100)],
   },
-  // The stream is full of readings. Then a camera sends four times its size, among further readings.
+  // The stream is full of readings. Then a camera sends three times its size, among further readings.
   camera: {
     rounds: 3,
-    before: [46, (hub) => hub.readings(200)],
-    measured: [270, (hub) => hub.readings(6).then(() => hub.links[0]?.(10, "x".repeat(100_000)))],
+    before: [15, (hub) => hub.readings(80, LONG_READING)],
+    measured: [200, (hub) => hub.readings(1, LONG_READING).then(() => hub.links[0]?.(10, "x".repeat(100_000)))],
   },
 };
 
@@ -112,6 +113,7 @@ async function round({ before, measured }) {
     }));
   };
   try {
+    await run([1, (hub) => hub.readings(1)]);
     await run(before);
     return await run(measured);
   } finally {
