@@ -69,7 +69,8 @@ async function startHub(confine) {
   const links = NAMES.map((name) => openLink(port, name));
   return {
     links,
-    readings: (/** @type {number} */ count, payload = READING) => Promise.all(links.map((send) => send(count, payload))),
+    readings: (/** @type {number} */ count, payload = READING) =>
+      Promise.all(links.map((send) => send(count, payload))),
     usage: () => ({ cpu: exactCpuSeconds(server.pid), written: bytesWritten(server.pid) }),
     disk: () =>
       readdirSync(dir, { recursive: true, encoding: "utf8" }).reduce(
@@ -93,7 +94,10 @@ const TRIALS = {
   camera: {
     rounds: 3,
     before: [15, (hub) => hub.readings(80, LONG_READING)],
-    measured: [200, (hub) => hub.readings(1, LONG_READING).then(() => hub.links[0]?.(10, "x".repeat(100_000)))],
+    measured: [
+      200,
+      (hub) => hub.readings(1, LONG_READING).then(() => hub.links[0]?.(10, "x".repeat(100_000))),
+    ],
   },
 };
 
