@@ -12,7 +12,7 @@ export class Line {
   readonly #sockets: Socket[] = [];
   readonly #server = createServer({ noDelay: true });
 
-  /** It comes from the order of events, so a slow machine does not raise it. Nor does a silent wait. */
+  /** It comes from the order of events. Any exchange counts, such as a PING, but a silent wait does not. */
   get roundTrips(): number {
     return Math.max(this.#chains.near, this.#chains.far) / 2;
   }
