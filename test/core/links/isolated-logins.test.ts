@@ -126,7 +126,8 @@ for (const seed of seedsOf("FROND_INTEREST_SEEDS", 3)) {
 test("a narrowed allow list withdraws the interest that an isolated link was told", () => {
   const hub = new Hub([[">"]]);
   hub.client("SUB a.1 1\r\nSUB b.1 2\r\n");
-  // The first isolated link fills the index, which later ones search.
+  // With this many entries, the first isolated link fills the index that later ones search.
+  hub.client(Array.from({ length: 100 }, (_, i) => `SUB c.${i} ${i}\r\n`).join(""));
   hub.login(0);
   const link = hub.remote({ hub: true, isolated: true });
   const info = (fields: object): void => hub.send(link, `INFO ${JSON.stringify(fields)}\r\n`);
