@@ -22,7 +22,7 @@ export function segmentName(id: number, salt: number): string {
 export const isSegmentName = (name: string): boolean => FILE_NAME.test(name);
 
 /** The first position below `end` whose sequence is at least `seq`, or `end`. */
-export function lowerBound(seqs: Float64Array, end: number, seq: number): number {
+function lowerBound(seqs: Float64Array, end: number, seq: number): number {
   let low = 0;
   let high = end;
   while (low < high) {

@@ -6,7 +6,8 @@
 import { effort } from "../../core/index.ts";
 import { NO_BYTES } from "../bytes.ts";
 import { type Disk, onDiskFailure } from "../disk.ts";
-import { lowerBound, type Segment, type SegmentPages } from "../segment.ts";
+import type { Segment, SegmentPages } from "../segment.ts";
+import { Patches } from "./patches.ts";
 import { RemovedRows } from "./removed-rows.ts";
 import type { CacheEntry, TableCache } from "./table-cache.ts";
 import type { PageRows, TableFile } from "./table-file.ts";
@@ -14,9 +15,6 @@ import type { PageRows, TableFile } from "./table-file.ts";
 /** The effort of reading a page from the system's cache, and from the device. */
 const READ_EFFORT = 128;
 const SLOW_READ_EFFORT = 4096;
-
-/** For each page, pairs of a cell's position and its value, oldest first. */
-type Patches = Map<number, number[]>;
 
 export interface TableHome {
   readonly cache: TableCache;
@@ -61,6 +59,9 @@ export class PagedTable implements SegmentPages {
   #loaded = 0;
   /** The first sequence of each page of a sparse table, or 0 if it was not needed yet. */
   #firstSeqs: Float64Array | null = null;
+  /** The last record that `rowFrom` has found. One operation looks it up several times. */
+  #foundSeq = -1;
+  #foundRow = -1;
   #removed: RemovedRows | null = null;
   #patches: Patches | null = null;
   /** Older patches, which may be written once the log is synced. */
@@ -85,10 +86,12 @@ export class PagedTable implements SegmentPages {
   }
 
   seqOf(row: number): number {
+    if (row === this.#foundRow) return this.#foundSeq;
     return (this.#page(row >> this.#shift).seqs as Float64Array)[row & this.rowMask] as number;
   }
 
   rowFrom(seq: number): number {
+    if (seq === this.#foundSeq) return this.#foundRow;
     if (seq > this.segment.last) return this.segment.count;
     const firsts = (this.#firstSeqs ??= new Float64Array(this.file.pages));
     let low = 0;
@@ -98,7 +101,16 @@ export class PagedTable implements SegmentPages {
       else high = middle - 1;
     }
     const seqs = this.#page(low).seqs as Float64Array;
-    return (low << this.#shift) + lowerBound(seqs, seqs.length, seq);
+    // Gaps are usually spread evenly, so this touches less memory than a binary search.
+    const start = firsts[low] || this.segment.base;
+    const end = low + 1 < firsts.length ? (firsts[low + 1] as number) : this.segment.last + 1;
+    let at = Math.floor(((seq - start) / (end - start)) * seqs.length) | 0;
+    while (at > 0 && (seqs[at - 1] as number) >= seq) at--;
+    while (at < seqs.length && (seqs[at] as number) < seq) at++;
+    const row = (low << this.#shift) + at;
+    if (at === seqs.length || seqs[at] !== seq) return row;
+    this.#foundSeq = seq;
+    return (this.#foundRow = row);
   }
 
   isRemoved(row: number): boolean {
@@ -117,21 +129,16 @@ export class PagedTable implements SegmentPages {
     const at = (row & this.rowMask) * segment.stride + column;
     const page = this.#loaded === 0 ? null : this.#pages[number];
     if (page) page.cells[at] = value;
-    addPatch((this.#patches ??= new Map()), number, at, value);
+    (this.#patches ??= new Patches(this.file)).add(row, at, value);
     this.#home.cache.patches++;
   }
 
   /** Selects the present patches of live rows for `applyFrozen`. Returns whether there are any. */
   freezePatches(): boolean {
-    const { segment } = this;
-    for (const [number, pairs] of this.#patches ?? []) {
-      for (let i = 0; i < pairs.length; i += 2) {
-        const at = pairs[i] as number;
-        if (segment.isLive((number << this.#shift) + Math.floor(at / segment.stride)))
-          addPatch((this.#frozen ??= new Map()), number, at, pairs[i + 1] as number);
-        else this.#home.cache.patches--;
-      }
-    }
+    this.#patches?.each((row, at, value) => {
+      if (this.segment.isLive(row)) (this.#frozen ??= new Patches(this.file)).add(row, at, value);
+      else this.#home.cache.patches--;
+    });
     this.#patches = null;
     return this.#frozen !== null;
   }
@@ -139,12 +146,12 @@ export class PagedTable implements SegmentPages {
   /** Moves the frozen patches into the file's next write. No write may be in flight. */
   applyFrozen(): void {
     const buffer = new ArrayBuffer(this.file.pageBytes);
-    for (const [number, pairs] of this.#frozen ?? []) {
+    for (const number of this.#frozen?.pages ?? []) {
       const rows = this.#read(number, buffer);
+      // Reading may have rebuilt the file.
       this.file.replace(number, rows);
-      this.#frozen?.delete(number);
-      this.#home.cache.patches -= pairs.length / 2;
     }
+    this.#home.cache.patches -= this.#frozen?.count ?? 0;
     this.#frozen = null;
   }
 
@@ -153,8 +160,7 @@ export class PagedTable implements SegmentPages {
     const { cache } = this.#home;
     for (const page of this.#pages) if (page !== null) cache.evict(page);
     if (this.#removed !== null) cache.evict(this.#removed);
-    for (const patches of [this.#patches, this.#frozen])
-      for (const pairs of patches?.values() ?? []) cache.patches -= pairs.length / 2;
+    cache.patches -= (this.#patches?.count ?? 0) + (this.#frozen?.count ?? 0);
     this.#patches = this.#frozen = null;
   }
 
@@ -185,7 +191,7 @@ export class PagedTable implements SegmentPages {
     const { cache, disk } = this.#home;
     const page = new Page(this, number, this.#read(number, cache.takeBuffer(this.file.pageBytes)));
     effort.steps += disk.mayBlockOnRead() ? SLOW_READ_EFFORT : READ_EFFORT;
-    applyPatches(this.#patches?.get(number), page.cells);
+    this.#patches?.applyTo(number, page.cells);
     cache.add(page);
     if (this.#loaded++ === 0) this.#pages = Array<Page | null>(this.file.pages).fill(null);
     return (this.#pages[number] = page);
@@ -198,18 +204,7 @@ export class PagedTable implements SegmentPages {
       this.file = this.#home.rebuild(this);
       rows = this.file.read(number, buffer) as PageRows;
     }
-    applyPatches(this.#frozen?.get(number), rows.cells);
+    this.#frozen?.applyTo(number, rows.cells);
     return rows;
   }
-}
-
-function addPatch(patches: Patches, page: number, at: number, value: number): void {
-  const pairs = patches.get(page);
-  if (pairs === undefined) patches.set(page, [at, value]);
-  else pairs.push(at, value);
-}
-
-function applyPatches(pairs: readonly number[] | undefined, cells: Int32Array): void {
-  if (pairs === undefined) return;
-  for (let i = 0; i < pairs.length; i += 2) cells[pairs[i] as number] = pairs[i + 1] as number;
 }
