@@ -40,7 +40,11 @@ export class Patches {
   each(visit: (row: number, cell: number, value: number) => void): void {
     const entries = this.#entries;
     for (let at = FIELDS; at <= this.count * FIELDS; at += FIELDS)
-      visit(entries[at + ROW] as number, entries[at + CELL] as number, entries[at + VALUE] as number);
+      visit(
+        entries[at + ROW] as number,
+        entries[at + CELL] as number,
+        entries[at + VALUE] as number,
+      );
   }
 
   applyTo(page: number, cells: Int32Array): void {

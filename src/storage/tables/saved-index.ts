@@ -8,7 +8,7 @@ import { onDiskFailure, type StorageError } from "../disk.ts";
 import type { IndexKeeper, KeptLog, LogState, Shortcut } from "../log-state.ts";
 import { RecordView } from "../read/segment-reader.ts";
 import type { Segment } from "../segment.ts";
-import { runSteps, type Steps, until } from "../steps.ts";
+import { pause, runSteps, type Steps, until } from "../steps.ts";
 import {
   CHECKPOINT_DRAFT,
   CHECKPOINT_FILE,
@@ -126,7 +126,6 @@ export class SavedIndex implements IndexKeeper {
     if (this.#isStopped) return null;
     const spare = this.#pageOutClosed();
     if (this.#tablesIfUsed === null) return null;
-    this.#setCacheShare(HOT_ROW_BYTES * this.#owner.hotRows);
     this.#cache.logs.add(this.#wake);
     for (const wake of this.#cache.hasTooManyPatches ? this.#cache.logs : [this.#wake]) wake();
     return spare;
@@ -224,17 +223,35 @@ export class SavedIndex implements IndexKeeper {
   }
 
   #setCacheShare(bytes: number): void {
-    this.#cache.limit += bytes - this.#cacheShare;
+    this.#cache.room += bytes - this.#cacheShare;
     this.#cacheShare = bytes;
   }
 
-  /** Returns an array of rows that has become free. */
+  /**
+   * Returns an array of rows that has become free. A log with removals in its middle, such as a
+   * bucket, uses its rows at random and replaces them soon. It keeps its newest tables whole while they fit.
+   */
   #pageOutClosed(): Int32Array | null {
-    let spare = null;
+    this.#setCacheShare(0);
     if (!this.#isLarge) return null;
-    for (const segment of this.#state.index.segments.slice(0, -1))
-      if (segment.paged === null) spare = this.#tables.pageOut(segment);
+    const tables = this.#tables;
+    const { segments } = this.#state.index;
+    const hasChurn = segments.some(
+      ({ live, count, firstLive }) => 8 * live < 7 * (count - firstLive),
+    );
+    let share = HOT_ROW_BYTES * this.#owner.hotRows;
+    let spare = null;
+    for (const segment of this.#unpaged().toReversed()) {
+      const bytes = segment.count * (4 * segment.stride + 8);
+      if (hasChurn && bytes <= share + this.#cache.room) share -= bytes;
+      else spare = tables.pageOut(segment);
+    }
+    this.#setCacheShare(share);
     return spare;
+  }
+
+  #unpaged(): Segment[] {
+    return this.#state.index.segments.slice(0, -1).filter(({ paged }) => paged === null);
   }
 
   readonly #wake = (): void => {
@@ -322,9 +339,14 @@ export class SavedIndex implements IndexKeeper {
   /** Captures the log at once, and publishes that when the log and the tables are synced. */
   *#save(): Steps {
     const state = this.#state;
-    const { disk, index, lastSeq } = state;
     const tables = this.#tables;
-    this.#pageOutClosed();
+    for (let left = this.#unpaged().length; left > 0; left--) {
+      for (const segment of this.#unpaged().slice(0, 1)) tables.pageOut(segment);
+      yield pause;
+    }
+    for (const segment of this.#unpaged()) tables.pageOut(segment);
+    this.#setCacheShare(HOT_ROW_BYTES * this.#owner.hotRows);
+    const { disk, index, lastSeq } = state;
     const open = copyOf(state, index.segments.at(-1) as Segment);
     tables.pageOut(open);
     const all = [...index.segments.slice(0, -1), open].map((one) => tableOf(one) as PagedTable);

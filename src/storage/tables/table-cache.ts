@@ -18,7 +18,10 @@ export interface CacheEntry {
 }
 
 export class TableCache {
-  limit: number;
+  /** Logs add their shares to this, and subtract the tables that they keep whole. */
+  room: number;
+  /** Half of the cache is always left for pages. */
+  readonly #reserved: number;
   bytes = 0;
   /** The number of changed cells that no table file has yet. */
   patches = 0;
@@ -30,7 +33,11 @@ export class TableCache {
   #hand = 0;
 
   constructor(limit = DEFAULT_BYTES) {
-    this.limit = limit;
+    this.room = this.#reserved = limit / 2;
+  }
+
+  get limit(): number {
+    return this.#reserved + Math.max(0, this.room);
   }
 
   get hasTooManyPatches(): boolean {
