@@ -1,5 +1,5 @@
 /**
- * Measures the costs of `frond.confine` for docs/sizing.md: `node bench/confinement.mjs [reading|camera]`.
+ * Measures the costs of `frond.confine`: `node bench/confinement.mjs [reading|camera]`.
  * A hub without the setting and one with it get the same bursts at the same time, so the machine need not be quiet.
  * The links have neither TLS nor compression, which makes a reading as cheap as it can be.
  */
