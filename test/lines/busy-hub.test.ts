@@ -15,7 +15,7 @@ async function start(t: TestContext, step: string, delayOf: (n: number) => numbe
   seedMathRandom(1);
   const line = new Line({ up: 10_000, roundTrip: 20 }, new Random(1));
   const log: string[] = [];
-  const open = new Set<object>();
+  const open = new Set<Parameters<Accept>[0]>();
   let accept: Accept | undefined;
   const slowly: Accept = (wire) => {
     open.add(wire);
@@ -67,6 +67,16 @@ test("a late answer to the login counts, unless another connection has logged in
   const { dials, linksWithin } = await start(t, "answer to the login", () => 2800);
   await linksWithin(3 * SECOND);
   equal(dials.length, 1);
+});
+
+test("a dead connection does not delay the retry after the hub has closed a newer one", async (t) => {
+  let delay = NEVER;
+  const { dials, open, linksWithin } = await start(t, "answer on compression", () => delay);
+  ok(await runUntil(() => dials.length === 3, MINUTE));
+  await run(200);
+  delay = 0;
+  [...open].at(-1)?.destroy();
+  await linksWithin(5 * SECOND);
 });
 
 for (const step of STEPS) {

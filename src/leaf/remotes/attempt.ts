@@ -72,6 +72,8 @@ export class Attempt {
   isCancelled = false;
   /** It has stayed open after a timeout, and so keeps its place in the queue of a busy hub. */
   isKept = false;
+  /** Its hub is busy, so its address is not dialled before this time. */
+  busyUntil: Millis = 0;
   readonly #host: RemoteHost;
   readonly #remote: AttemptRemote;
   readonly #events: AttemptEvents;
@@ -81,7 +83,6 @@ export class Attempt {
   /** The JWT or token of the CONNECT. */
   #sentJwt = "";
   #activeAt: Millis;
-  #busyUntil: Millis = 0;
   #received = 0;
   #record = 0;
 
@@ -127,13 +128,13 @@ export class Attempt {
 
   /** Until when this attempt holds back one at `address`. It notes new input, so call it about once a second. */
   holdsBack(address: Address, now: Millis): Millis {
-    const busyUntil = address === this.address ? this.#busyUntil : 0;
+    const busyUntil = address === this.address ? this.busyUntil : 0;
     return Math.max(busyUntil, this.isOverdue ? 0 : this.#headStartEnd(address, now));
   }
 
   /** The server at which it waits has sent an INFO, here or on another connection, so it is alive. */
   hubIsBusy(now: Millis): void {
-    this.#busyUntil = now + Math.min(BUSY_FACTOR * (now - this.began), MAX_BUSY_TIME);
+    this.busyUntil = now + Math.min(BUSY_FACTOR * (now - this.began), MAX_BUSY_TIME);
   }
 
   #headStartEnd(address: Address, now: Millis): Millis {

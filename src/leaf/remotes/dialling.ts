@@ -276,6 +276,9 @@ export class Dialling {
       this.#failedAt = now;
     } else if (isOneSided(link)) this.#preferred = [attempt.retrace()];
     this.#wasUnanswered = link !== null && cause === "timeout";
+    // Only a timeout suggests a busy hub. After another failure, the kept connection may be dead.
+    const kept = this.#keptAtServerOf(attempt);
+    if (kept && cause !== "timeout") kept.busyUntil = 0;
     if (cause === "lost") this.addresses.forgetFailures();
     else {
       const bytes = traffic.in.wire + traffic.out.wire;
