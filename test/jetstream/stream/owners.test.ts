@@ -111,6 +111,25 @@ for (const faulty of [1, 3]) {
   );
 }
 
+const letters = (n: number): string =>
+  String(10_000 + n).replaceAll(/\d/g, (digit) => "abcdefghij".charAt(Number(digit)));
+
+for (const [kind, tokenOf, pattern] of [
+  ["an ISO time", (n: number) => new Date(1.8e12 + 37 * n).toISOString(), "s.bad.motor.*.>"],
+  ["an ID without digits", letters, "s.bad.motor.>"],
+] as const) {
+  test(`a flood of subjects with ${kind} is named, and its owner's other sensors pass`, () => {
+    const h = confined();
+    repeat(h, 4000, (n) => h.send(`s.bad.motor.${tokenOf(n)}.${LONG}`));
+    ok(!accepts(h, `s.bad.motor.${tokenOf(4000)}.${LONG}`));
+    deepEqual(reported(h)[0].subjects, [pattern]);
+    for (let n = 0; n < 20; n++) {
+      ok(accepts(h, "s.bad.motor.alarm"), `alarm ${n}`);
+      h.api("STREAM.PURGE.S", { filter: "s.bad.motor.alarm" });
+    }
+  });
+}
+
 test("if all owners have a flood of subjects, other streams still get new ones", () => {
   const h = confined();
   h.addStream({ name: "C", subjects: ["c.>"] });

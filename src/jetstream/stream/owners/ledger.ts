@@ -2,6 +2,7 @@
 import { effort, type Latin1, type Millis, type Task } from "../../../core/index.ts";
 import { type StoreFilter, SUBJECT_OVERHEAD, type SubjectTally } from "../../store/index.ts";
 import type { StreamContext } from "../context.ts";
+import type { ExtraSubjects } from "./extra-subjects.ts";
 import type { OwnerNames } from "./names.ts";
 
 export type Resource = "subjects" | "space";
@@ -27,8 +28,7 @@ export class Owner {
   isLarge = false;
   /** Matches its messages. It is compiled on first use. */
   filter: StoreFilter | null = null;
-  /** By the hash of their shape, the subjects that it has added beyond its share. */
-  extraSubjects: Map<number, number> | null = null;
+  extraSubjects: ExtraSubjects | null = null;
   losses: Partial<Record<Resource, Losses>> | null = null;
 
   constructor(name: Latin1) {

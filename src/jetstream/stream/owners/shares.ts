@@ -3,12 +3,13 @@
  * grow only while a part of what it holds stays free. The largest owner therefore stops first, and
  * small ones can still grow, however many large ones there are.
  */
-import { goQuote, hashText, type Latin1, type Millis, shapeOf } from "../../../core/index.ts";
+import { goQuote, type Latin1, type Millis } from "../../../core/index.ts";
 import { type ApiError, apiError } from "../../base/errors.ts";
 import type { StorageUsage } from "../../base/usage.ts";
 import { type StoreFilter, SUBJECT_OVERHEAD } from "../../store/index.ts";
 import type { StreamContext } from "../context.ts";
 import type { Publication } from "../publish/publication.ts";
+import { ExtraSubjects } from "./extra-subjects.ts";
 import { Ledger, type Losses, Owner, type Resource } from "./ledger.ts";
 import { OwnerNames } from "./names.ts";
 
@@ -16,8 +17,6 @@ import { OwnerNames } from "./names.ts";
 const [OWNER_RESERVE, STREAM_RESERVE, LAST_RESERVE] = [1 / 4, 1 / 9, 1 / 32];
 /** An owner with less than this part of the average holds too little to matter. */
 const SMALL_OWNER = 1 / 16;
-/** One sensor's flood must not keep out the first message of the same owner's other sensors. */
-const [MAX_EXTRA_SHAPES, EXTRA_PER_SHAPE] = [64, 8];
 /** Large messages stop first, so that their owner can still confirm its repair. */
 const SMALL_MESSAGE = 1024;
 /** An owner with less than this part of the storage limit has not caused its shortage. */
@@ -110,12 +109,7 @@ export class Shares {
     if (subjects.fits(size + reserve)) return true;
     if (!subjects.fits(size + all * LAST_RESERVE)) return false;
     if (own * this.ledger.owners.size <= all * SMALL_OWNER) return true;
-    const extra = (owner.extraSubjects ??= new Map<number, number>());
-    const shape = hashText(shapeOf(subject, 0));
-    const count = extra.get(shape) ?? 0;
-    if (count === 0 ? extra.size >= MAX_EXTRA_SHAPES : count >= EXTRA_PER_SHAPE) return false;
-    extra.set(shape, count + 1);
-    return true;
+    return (owner.extraSubjects ??= new ExtraSubjects()).admit(subject);
   }
 
   /** For the limits at which a message is refused. */
