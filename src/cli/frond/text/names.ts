@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { messageOf, printable } from "../../../core/index.ts";
 import { CliError } from "../errors.ts";
+import { warn } from "./output.ts";
 
 export const NAMES_FLAG = [
   "--names <file>",
@@ -49,10 +50,6 @@ export function namesInFile(bytes: Buffer, path: string): string[] {
       ),
     );
   });
-}
-
-function warn(text: string): void {
-  process.stderr.write(`frond: warning: ${printable(text)}\n`);
 }
 
 /**

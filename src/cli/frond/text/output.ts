@@ -3,7 +3,7 @@
  * messages to standard error. Colours are used only on a terminal.
  */
 import Table from "cli-table3";
-import { goJson, loggableLines } from "../../../core/index.ts";
+import { goJson, loggableLines, printable } from "../../../core/index.ts";
 import { styleText } from "node:util";
 
 /** Writes a result to standard output, as it is. */
@@ -19,6 +19,11 @@ export function outLine(text = ""): void {
 /** Writes a progress message to standard error, with the time and without secrets. */
 export function log(text: string): void {
   process.stderr.write(`${clock(new Date())} ${loggableLines(text)}\n`);
+}
+
+/** Writes a warning to standard error, with control characters escaped. */
+export function warn(text: string): void {
+  process.stderr.write(`frond: warning: ${printable(text)}\n`);
 }
 
 /**

@@ -11,7 +11,7 @@ import { replaceFiles } from "../../../../server/node/files/atomic-write.ts";
 import type { Entry } from "../../client/nsc-store.ts";
 import { CliError } from "../../errors.ts";
 import { NAMES_FLAG, readNames } from "../../text/names.ts";
-import { outLine } from "../../text/output.ts";
+import { outLine, warn } from "../../text/output.ts";
 import { ofOperator } from "./account.ts";
 import { checkName } from "./claims.ts";
 import { KEY_FLAG, type Place, placeOf, type UserIssuer, userIssuer } from "./issuer.ts";
@@ -77,8 +77,7 @@ async function addUsers(place: Place, names: readonly string[], flags: Flags): P
   const fileOf = (name: string): string => join(flags.dir, `${name}.creds`);
   for (const name of missing)
     if (existsSync(fileOf(name))) throw new CliError(`${fileOf(name)} already exists`);
-  for (const { name } of revoked)
-    process.stderr.write(`frond: warning: skipped ${printable(name)}, which is revoked\n`);
+  for (const { name } of revoked) warn(`skipped ${name}, which is revoked`);
   const files = new Map<string, string>();
   for (const user of existing)
     if (!existsSync(fileOf(user.name))) files.set(fileOf(user.name), credsOf(place, user));

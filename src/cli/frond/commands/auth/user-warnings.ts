@@ -1,6 +1,6 @@
 /** Warnings about a login that will not do what its issuer probably expects. */
-import { printable } from "../../../../core/index.ts";
 import type { Entry } from "../../client/nsc-store.ts";
+import { warn } from "../../text/output.ts";
 import { membersOf, scopeOf, texts } from "./claims.ts";
 import { revokedAt } from "./revocation.ts";
 
@@ -9,7 +9,7 @@ const NAME = /\{\{\s*name\(\)\s*\}\}/gi;
 /** Writes the warnings to standard error. They never change the exit code. */
 export function warnAboutUser(account: Entry, user: Entry): void {
   for (const text of [nameWarning(account, user.token), revocationWarning(account, user)])
-    if (text !== null) process.stderr.write(`frond: warning: ${printable(text)}\n`);
+    if (text !== null) warn(text);
 }
 
 /** Servers put a name into a template as it is, so it can add tokens or wildcards to a subject. */

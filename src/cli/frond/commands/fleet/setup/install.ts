@@ -4,8 +4,7 @@ import { printable } from "../../../../../core/index.ts";
 import type { Login } from "../../../../../server/fleet/trial-login.ts";
 import { CliError } from "../../../errors.ts";
 import { shellWord } from "../../../text/shell-words.ts";
-import { outLine } from "../../../text/output.ts";
-import { warn } from "../streams/manager.ts";
+import { outLine, warn } from "../../../text/output.ts";
 import { type Manifest, readArchive, SERVER_CONF } from "../../../../../fleet/setup/archive.ts";
 import {
   applyInstall,

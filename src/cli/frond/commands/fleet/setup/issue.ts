@@ -12,10 +12,9 @@ import {
 } from "../../../../../fleet/setup/issue.ts";
 import { CliError } from "../../../errors.ts";
 import type { Globals } from "../../../globals.ts";
-import { outLine } from "../../../text/output.ts";
+import { outLine, warn } from "../../../text/output.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { isLocal } from "../../doctor/ports.ts";
-import { warn } from "../streams/manager.ts";
 import { withProgress } from "../streams/progress.ts";
 import { printAdded, streamLine } from "../streams/run.ts";
 import { printStep } from "./next-steps.ts";

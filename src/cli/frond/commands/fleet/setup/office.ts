@@ -17,9 +17,10 @@ import {
 } from "../../../client/context-store.ts";
 import { NscStore } from "../../../client/nsc-store.ts";
 import { CliError, errorText, isUnreachable } from "../../../errors.ts";
+import { warn } from "../../../text/output.ts";
 import type { Globals } from "../../../globals.ts";
 import { checkName } from "../../auth/claims.ts";
-import { warn, withManager } from "../streams/manager.ts";
+import { withManager } from "../streams/manager.ts";
 import { accountOf, ensureAccount } from "./key-store.ts";
 
 const RETRY_PAUSE = 500;

@@ -10,7 +10,7 @@ import { removeDurably } from "../../../../../server/node/files/durable-folders.
 import { monitoringUrl, ownCertificate } from "../../../../own-address.ts";
 import { getEndpoint } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
-import { warn } from "../streams/manager.ts";
+import { warn } from "../../../text/output.ts";
 import { systemUser } from "../../doctor/service.ts";
 import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "../../../../../fleet/setup/archive.ts";
 import type { Service } from "../../../../../fleet/setup/install/install.ts";

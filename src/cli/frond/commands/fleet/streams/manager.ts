@@ -1,11 +1,10 @@
-/** Connects a fleet manager with the command's login, and prints its warnings. */
+/** Connects a fleet manager with the command's login. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { FleetManager } from "../../../../../fleet/manager/index.ts";
 import { type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
-import { printable } from "../../../../../core/index.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { watchCertificates } from "./certificates.ts";
 
@@ -25,8 +24,4 @@ export function withManager<T>(to: Target, work: (fleet: FleetManager) => Promis
     watchCertificates(to, fleet.api);
     return work(fleet);
   });
-}
-
-export function warn(text: string): void {
-  process.stderr.write(`frond: warning: ${printable(text)}\n`);
 }

@@ -22,9 +22,9 @@ import { cancelRequest } from "../../../../../fleet/manager/requests/cancel.ts";
 import { pastFullQueues } from "../../../../../fleet/setup/push/clearance.ts";
 import { CliError } from "../../../errors.ts";
 import { readInput, readNames } from "../../../text/names.ts";
-import { bytes, commas, outLine } from "../../../text/output.ts";
+import { bytes, commas, outLine, warn } from "../../../text/output.ts";
 import { aligned, safeJson, stateText } from "../../../text/peer-text.ts";
-import { warn, withManager } from "./manager.ts";
+import { withManager } from "./manager.ts";
 import { topicAdvice } from "../topics.ts";
 import { CLEAR_LINE, withProgress } from "./progress.ts";
 
