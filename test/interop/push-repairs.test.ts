@@ -83,6 +83,7 @@ async function obstacles(t: TestContext, hub: Program): Promise<void> {
     callback: (_, m) => void m.respond(`${got.push(m.string().charAt(0))}`),
   });
   await nc.flush();
+  site.refuses(`${FLEET} result large`, /cancelled/);
   for (const id of ids) request(id, 3000);
   site.edit(CONF, "strip_prefix: false", "strip_prefix: true");
   match(site.run(PUSH), /1 done/);
@@ -100,8 +101,13 @@ for (const hub of [frondServer, natsServer]) {
       for (const id of ["stuck", "next"]) await office.fleet.request("a", id, "", { id });
       await office.receive("a");
       equal((await office.fleet.cancel("stuck"))[0]?.state, "waiting");
-      equal((await cancelRequest(office.fleet.api, "stuck", true))[0]?.state, "queued");
+      equal((await cancelRequest(office.fleet.api, "stuck", true))[0]?.state, "unknown");
       equal((await office.take("a")).subject, "commands.a.next");
+      await office.status("a", { store: { seq: 2, consumer_seq: 2, complete_after: 1 } });
+      const [row] = await office.has("stuck", { a: "unknown" });
+      match(row?.error ?? "", /withdrawn after the hub had sent it/);
+      await office.answer("a", "stuck");
+      await office.has("stuck", { a: "done" });
     },
   );
   test(`no mistake or other copy passes unnoticed below ${hub.name}`, options, (t) =>

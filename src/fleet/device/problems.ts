@@ -1,5 +1,6 @@
 /** Finds the lasting faults of a device's link, queue and programs, and logs each when it begins. */
 import { goQuote, type Millis } from "../../core/index.ts";
+import { ACK_WAIT } from "../contract/names.ts";
 import type { DeviceProblem, DeviceProblemCode } from "../contract/status.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { DeviceHost } from "./host.ts";
@@ -13,6 +14,8 @@ const MISSING_TIME: Millis = 30_000;
 const ELECTION_TIME: Millis = 10_000;
 /** While the status stream sends no receipt either, an election is assumed for this long. */
 const MAX_OUTAGE: Millis = 60_000;
+/** The hub repeats an oversized command within this time, unless the command was deleted or has expired. */
+const OVERSIZE_TIME: Millis = 3 * ACK_WAIT;
 
 const DISCARDS = [
   ["expired command", ["discarded_max_age", "discarded_ttl"], ""],
@@ -22,8 +25,9 @@ const DISCARDS = [
 ] as const;
 
 export class Problems {
-  /** A message above `max_payload` has closed a link, and no command has arrived since. */
+  /** A message above `max_payload` has closed a link, and the hub may still repeat it. */
   hasSeenOversize = false;
+  #linkUpAt: Millis = 0;
   #consumerMissingAt: Millis = Infinity;
   /** When the link came up, or last showed the consumer. */
   #absentSince: Millis = 0;
@@ -41,7 +45,7 @@ export class Problems {
   }
 
   linkUp(hub: HubLink): void {
-    this.#absentSince = this.#host.now();
+    this.#linkUpAt = this.#absentSince = this.#host.now();
     this.#consumerMissingAt =
       this.#absentSince + hub.answerTime + (isCluster(hub.link) ? ELECTION_TIME : 0);
   }
@@ -99,6 +103,7 @@ export class Problems {
   check(hub: HubLink | null): void {
     const [host, logged, discards] = [this.#host, this.#logged, this.#discards];
     if (hub !== null) this.#lookForConsumer(hub);
+    if (hub !== null && host.now() > this.#linkUpAt + OVERSIZE_TIME) this.hasSeenOversize = false;
     const warn = (text: string): void => host.log("warn", `The device ${host.name} ${text}`);
     const texts = this.list(hub).map(({ text }) => text);
     for (const text of texts) if (!logged.texts.includes(text)) warn(text);

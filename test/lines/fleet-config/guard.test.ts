@@ -1,7 +1,7 @@
 /** A guarded change may neither stop all readings nor lock a program out. */
-import { equal, match } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { finished, SECOND } from "../fleet-site.ts";
+import { finished, MINUTE, SECOND } from "../fleet-site.ts";
 import { run } from "../virtual-time.ts";
 import { configText, KEY, ManagedSite, type Parts, sign } from "./site.ts";
 
@@ -68,4 +68,17 @@ test("more subjects than the device remembers do not stop a change that drops th
   sensor.publish("tank.level");
   const id = await managed.send(guarded(1, { spool: spoolOf("tank.>") }));
   match(await managed.outcome(id), /^done: .*no longer sends trace.0, .* more$/);
+});
+
+test("a cancelled oversized request stays cancelled, and its problem ends", async (t) => {
+  const managed = await ManagedSite.online(t, {}, { top: "max_payload: 4KB" });
+  const { site } = managed;
+  await finished(site.manager.request("pump", "valve", "x".repeat(5000), { id: "large" }));
+  await run(2 * MINUTE);
+  match(site.problems.join(), /oversized_command/);
+  await finished(site.manager.cancel("large"));
+  await run(MINUTE);
+  deepEqual(site.problems, []);
+  await managed.accepts(sign(1, { top: "max_payload: 4KB" }));
+  deepEqual(await site.states("large"), ["cancelled"]);
 });

@@ -97,6 +97,7 @@ async function withdraw(api: JetStreamApi, ledger: Ledger, force = false): Promi
   const marks = chosen.map((one): Note =>
     one.consumer && isUnsent(one) ? { ...one.note, consumer: baselineOf(one.consumer) } : one.note,
   );
+  const stuck = new Set(chosen.filter(isStuck).map(keyOf));
   const seqs = new Set(marks.map(({ seq }) => seq));
   const needed = findings(ledger, before);
   const deletion = (): Promise<number> => deleteCommands(api, [...seqs]);
@@ -111,6 +112,7 @@ async function withdraw(api: JetStreamApi, ledger: Ledger, force = false): Promi
     .map((one): Note => ({
       ...one.note,
       event: isUnsent(one) || isStray(one) || oversized.has(keyOf(one)) ? "cancelled" : "sent",
+      withdrawn: stuck.has(keyOf(one)) || undefined,
     }));
   for (const note of notes) ledger.apply(note);
   // If a full stream refuses these, a reader still sees that the commands are gone and were not sent.

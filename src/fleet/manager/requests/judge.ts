@@ -63,6 +63,9 @@ const LOST: Verdict = {
   state: "lost",
   error: "it went to a store that the device no longer has, such as a replaced disk or a clone",
 };
+const WITHDRAWN = unknown(
+  "it was withdrawn after the hub had sent it, and runs only if the device received it",
+);
 const PLAIN = unknown(
   "Frond 0.3.0 on the device treats a request as a plain command, and sends no result",
 );
@@ -107,6 +110,7 @@ export function judge(facts: Facts): Verdict {
     return overdue > DEVICE_CLOCK_ERROR
       ? unknown("it has expired, and the device has not acknowledged its delivery")
       : WAITING;
+  if (request.withdrawn === true && !isStored && !isHeld(facts)) return WITHDRAWN;
   return judgeSent(facts, consumer);
 }
 

@@ -42,6 +42,8 @@ export interface Note {
   readonly digest?: string | undefined;
   /** The device ran Frond 0.3.0. */
   readonly plain?: boolean | undefined;
+  /** It was deleted after a delivery that the device had not acknowledged. */
+  readonly withdrawn?: boolean | undefined;
   readonly error?: string | undefined;
   /** The state of a result that `prune` has deleted. */
   readonly state?: string | undefined;
@@ -92,6 +94,7 @@ export function notesOf({ id, text }: RecordText): Note[] {
       consumer: own.consumer ?? shared.consumer,
       digest: own.digest ?? shared.digest,
       plain: own.plain ?? shared.plain,
+      withdrawn: own.withdrawn ?? shared.withdrawn,
       error: own.error ?? shared.error,
       state: own.state ?? shared.state,
     });

@@ -141,12 +141,12 @@ export async function readCases(
     const { id, name, plan } = entry;
     const command = stored.get(note.seq)?.id === id ? stored.get(note.seq) : undefined;
     const { seq, time, ttl, subject } = command ?? note;
-    const { event, consumer = plan?.consumer, plain = plan?.plain } = note;
+    const { event, consumer = plan?.consumer, plain = plan?.plain, withdrawn } = note;
     // The facts say nothing about a request that was recorded after they were read.
     const isCovered = i < (before.get(entry) ?? 0);
     return {
       note,
-      request: { id, name, event, seq, time, ttl, subject, consumer, plain },
+      request: { id, name, event, seq, time, ttl, subject, consumer, plain, withdrawn },
       isStored: command !== undefined,
       consumer: isCovered ? consumers.get(name) : null,
       report: reports && reports.get(name),
