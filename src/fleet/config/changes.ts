@@ -23,6 +23,8 @@ type State =
       readonly command: Command;
       readonly candidate: Candidate;
       readonly proof: Proof;
+      /** The later requests that have been compared with it. */
+      readonly compared: Set<Command>;
     };
 
 export class ConfigChanges implements ServerRequests {
@@ -32,6 +34,8 @@ export class ConfigChanges implements ServerRequests {
   readonly #timer: Timer;
   /** The open requests, each with the digest of its change. */
   readonly #waiting = new Map<Command, string>();
+  /** The requests that were in the queue at the start. */
+  readonly #resumed: WeakSet<Command>;
   #state: State = { name: "idle" };
   #retry = { at: 0, pause: MIN_PAUSE };
 
@@ -48,6 +52,7 @@ export class ConfigChanges implements ServerRequests {
       if (begun && isSynced && config.isRunning(begun.payload)) this.#answer(command, null);
       else this.add(command);
     }
+    this.#resumed = new WeakSet(this.#waiting.keys());
   }
 
   /** It does not depend on `fleet.subjects`, which a change can get wrong. */
@@ -66,7 +71,9 @@ export class ConfigChanges implements ServerRequests {
     if (state.name === "idle") return this.#beginNext();
     if (state.name !== "proving") return;
     const { command, candidate, proof } = state;
-    const verdict = this.#device.host.now() < candidate.notBefore ? null : proof.advance();
+    const verdict = candidate.awaitsPrograms(this.#resumed.has(command))
+      ? this.#replacement(state)
+      : proof.advance();
     if (verdict === null) return this.#checkSoon();
     proof.close();
     if (verdict.kind !== "passed") return this.#end(command, verdict);
@@ -84,6 +91,20 @@ export class ConfigChanges implements ServerRequests {
     if (state.name === "proving") state.proof.close();
     this.#config.cleanUp();
     this.#device.queue.countAttempt(state.command, -1, false);
+  }
+
+  /** A change that waits for programs must not block its correction on a device that is awake only briefly. */
+  #replacement({ command, candidate, compared }: State & { name: "proving" }): Verdict | null {
+    const own = this.#waiting.get(command);
+    for (const [later, digest] of this.#waiting) {
+      if (digest === "" || digest === own || compared.has(later)) continue;
+      compared.add(later);
+      const { queue } = this.#device;
+      const content = queue.commands.has(later.seq) ? queue.read(later) : null;
+      if (content !== null && candidate.isReplacedBy(content.payload))
+        return { kind: "failed", reason: `the later change ${later.request?.id} replaces it` };
+    }
+    return null;
   }
 
   #beginNext(): void {
@@ -114,7 +135,7 @@ export class ConfigChanges implements ServerRequests {
     try {
       const candidate = this.#config.prepare(Uint8Array.from(payload));
       const proof = new Proof(this.#device, hub, candidate.addresses);
-      this.#state = { name: "proving", command, candidate, proof };
+      this.#state = { name: "proving", command, candidate, proof, compared: new Set() };
       this.#checkSoon();
     } catch (error) {
       this.#end(command, { kind: "failed", reason: messageOf(error) });

@@ -1,5 +1,5 @@
 /** What the handling of configuration changes needs from its server. */
-import type { Link, Millis } from "../../core/index.ts";
+import type { Link } from "../../core/index.ts";
 
 /** A second connection to one address, with the new configuration. */
 export interface Trial {
@@ -28,8 +28,10 @@ export type Verdict =
 /** A valid change whose files are written, and which is not in use yet. */
 export interface Candidate {
   readonly addresses: readonly Address[];
-  /** The proof waits until then. */
-  readonly notBefore: Millis;
+  /** Whether the proof must wait for programs to connect. `isResumed`: the change arrived before the last start. */
+  awaitsPrograms(isResumed: boolean): boolean;
+  /** Whether a later request has a valid change that makes this one unnecessary. */
+  isReplacedBy(payload: Uint8Array): boolean;
   /** Reloads the server and replaces the file. It calls `done` inside an engine call. */
   commit(done: (verdict: Verdict) => void): void;
 }

@@ -117,3 +117,10 @@ export function someSubjects(subjects: readonly string[]): string {
     (more > 0 ? ` and ${more} more` : "")
   );
 }
+
+/** Whether a change may need a key or a file that an earlier one brings. */
+export const dependsOn = (later: Change, earlier: Change): boolean =>
+  (earlier.key !== later.key && earlier.config.includes(later.key)) ||
+  Object.keys(earlier.files).some(
+    (name) => !Object.hasOwn(later.files, name) && later.config.includes(name),
+  );

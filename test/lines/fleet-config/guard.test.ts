@@ -61,6 +61,40 @@ test("after a start, new logins wait for the programs to connect", async (t) => 
   match(await managed.outcome(id), /^failed: .*locked out/);
 });
 
+/** Wakes the device for 5 s. */
+async function shortContact({ site }: ManagedSite, login?: object): Promise<void> {
+  await site.wake();
+  const sensor = login && (await site.connect(login));
+  sensor?.publish("tank.level", "1");
+  await run(5 * SECOND);
+  await site.stopDevice();
+  await run(MINUTE);
+}
+
+for (const [login, state] of [
+  [LOGIN, "done"],
+  [{}, "failed"],
+] as const)
+  test(`new logins are ${state} at the second short contact`, async (t) => {
+    const managed = await ManagedSite.online(t, {}, START);
+    await managed.site.stopDevice();
+    const id = await managed.send(guarded(1, users()));
+    for (const expected of ["queued", state]) {
+      await shortContact(managed, login);
+      deepEqual(await managed.site.states(id), [expected]);
+    }
+  });
+
+test("a change that waits for programs does not block a later one", async (t) => {
+  const managed = await ManagedSite.online(t, {}, START);
+  await managed.site.stopDevice();
+  const first = await managed.send(guarded(1, users()));
+  await shortContact(managed);
+  const forced = await managed.send(sign(1, { ...START, ...users() }));
+  await shortContact(managed);
+  deepEqual(await managed.site.states(first, forced), ["failed", "done"]);
+});
+
 test("more subjects than the device remembers do not stop a change that drops them", async (t) => {
   const managed = await ManagedSite.online(t, {}, START);
   const sensor = await managed.site.connect();

@@ -1,5 +1,5 @@
 /** Decides what a push does for each device, from facts that have been read before. */
-import type { Change } from "../../contract/change.ts";
+import { type Change, dependsOn } from "../../contract/change.ts";
 import type { RequestRow, RequestState, StreamDevice } from "../../contract/rows.ts";
 import { aheadText, changeId } from "../serials.ts";
 
@@ -82,14 +82,8 @@ export function replacedBy<T extends { readonly change: Change }>(
 ): T[] {
   const kept = [latest];
   return waiting.toReversed().filter(({ change }) => {
-    const stays = change.serial > latest.serial || kept.some((later) => needs(later, change));
+    const stays = change.serial > latest.serial || kept.some((later) => dependsOn(later, change));
     if (stays) kept.push(change);
     return !stays;
   });
 }
-
-const needs = (later: Change, earlier: Change): boolean =>
-  (earlier.key !== later.key && earlier.config.includes(later.key)) ||
-  Object.keys(earlier.files).some(
-    (name) => !Object.hasOwn(later.files, name) && later.config.includes(name),
-  );

@@ -9,6 +9,7 @@ import type { Address, Candidate, ConfigHost, Verdict } from "../../../fleet/con
 import {
   type Change,
   configHash,
+  dependsOn,
   isCredentialsName,
   readChange,
   serialOf,
@@ -118,7 +119,15 @@ class RemoteConfig implements ConfigHost, ManagedConfig {
       loginsDiffer(this.#server.options, next.options);
     return {
       addresses: this.#addressesOf(next, trials),
-      notBefore: needsPrograms ? this.#server.started + CONNECT_TIME : 0,
+      // A device may never be awake for the whole time, so a resumed change waits only for a first reading.
+      awaitsPrograms: (isResumed) =>
+        needsPrograms &&
+        this.#device.host.now() < this.#server.started + CONNECT_TIME &&
+        !(isResumed && this.#recent.list.length > 0),
+      isReplacedBy: (other) => {
+        const later = querySystem(() => this.#read(other), null);
+        return later !== null && later.serial >= change.serial && !dependsOn(later, change);
+      },
       commit: (done) => void commit(done),
     };
   }
