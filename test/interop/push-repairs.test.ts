@@ -3,7 +3,11 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { connectAsync } from "mqtt";
+import { FleetManager } from "../../src/fleet/manager/index.ts";
 import { cancelRequest } from "../../src/fleet/manager/requests/cancel.ts";
+import { DeviceConfig } from "../../src/fleet/setup/device-config.ts";
+import { FleetFolder } from "../../src/fleet/setup/folder.ts";
+import { checkReadings } from "../../src/fleet/setup/push/readings.ts";
 import { Office, startHub } from "./fleet-office/office.ts";
 import { Site, stop } from "./generated/site.ts";
 import { frondServer, natsServer, type Program, skipWithout, until } from "./servers.ts";
@@ -26,6 +30,22 @@ async function online(t: TestContext, hub: Program) {
   return { site, device };
 }
 
+/** How many readings the office fetches to check the present `device.conf`. */
+async function fetchesOfCheck(site: Site): Promise<number> {
+  const nc = await site.connect();
+  try {
+    const fleet = new FleetManager(nc);
+    const { devices } = await fleet.list();
+    const fetches = nc.subscribe("$JS.API.DIRECT.GET.READINGS");
+    const config = new DeviceConfig(FleetFolder.open(`${site.dir}/acme`));
+    deepEqual((await checkReadings(fleet.api, config, devices)).warnings, []);
+    await nc.flush();
+    return fetches.getReceived();
+  } finally {
+    await nc.close();
+  }
+}
+
 async function mistakes(t: TestContext, hub: Program): Promise<void> {
   const { site, device } = await online(t, hub);
   const original = site.read(CONF);
@@ -39,7 +59,10 @@ async function mistakes(t: TestContext, hub: Program): Promise<void> {
   t.after(() => sensor.end(true));
   for (const topic of ["tank/level", "door"]) await sensor.publishAsync(topic, "1", { qos: 1 });
   await site.stored(2);
+  site.write(CONF, original.replace('[">"]', '["tank.*", door]'));
+  equal(await fetchesOfCheck(site), 0, "a harmless change needs only the subjects' names");
   site.write(CONF, original.replace('[">"]', '["tank/#"]'));
+  equal(await fetchesOfCheck(site), 2);
   site.refuses(PUSH, /nothing was sent:\n.*would be sent: door, tank.level/);
   site.write(CONF, `${original}authorization { user: a, password: b }`);
   site.refuses(PUSH, /MQTT client "gauge" would be locked out/);
@@ -86,7 +109,10 @@ async function obstacles(t: TestContext, hub: Program): Promise<void> {
   site.refuses(`${FLEET} result large`, /cancelled/);
   for (const id of ids) request(id, 3000);
   site.edit(CONF, "strip_prefix: false", "strip_prefix: true");
-  match(site.run(PUSH), /1 done/);
+  await reports("queue_full");
+  // The test covers each form of the command below one kind of hub.
+  if (hub === frondServer) site.run(`${PUSH} --no-wait`);
+  else match(site.run(PUSH), /1 done/);
   await until("all requests", () => got.length >= ids.length);
   deepEqual(got, ids);
 }

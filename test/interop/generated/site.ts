@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
-import { connect, credsAuthenticator } from "@nats-io/transport-node";
+import { connect, credsAuthenticator, type NatsConnection } from "@nats-io/transport-node";
 import { flagOf, PORT_NAMES, type Ports } from "../../../src/fleet/setup/ports.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
@@ -110,13 +110,18 @@ export class Site {
     await nc.drain();
   }
 
-  /** Calls the hub's JetStream API with the fleet's context. */
-  async api(subject: string, body: object = {}): Promise<ReturnType<typeof JSON.parse>> {
+  /** Connects to the hub with the fleet's context. */
+  connect(): Promise<NatsConnection> {
     const { url, creds, ca } = JSON.parse(this.read(".config/nats/context/acme.json"));
     const authenticator = credsAuthenticator(readFileSync(creds));
     // This client compares a certificate with "localhost" when it dials an IP address.
     const tls = { caFile: ca, checkServerIdentity: () => undefined };
-    const nc = await connect({ servers: url.split(","), authenticator, tls });
+    return connect({ servers: url.split(","), authenticator, tls });
+  }
+
+  /** Calls the hub's JetStream API with the fleet's context. */
+  async api(subject: string, body: object = {}): Promise<ReturnType<typeof JSON.parse>> {
+    const nc = await this.connect();
     const reply = await nc
       .request(`$JS.API.${subject}`, JSON.stringify(body), { timeout: 10_000 })
       .finally(() => nc.close());

@@ -167,7 +167,7 @@ export async function pastFullQueues<T>(
     while (isPassing()) await sleep(POLL_INTERVAL);
     tell(
       [...blocked],
-      "the change waits behind a full command queue. Repeat the command without --no-wait to let it pass",
+      "the change waits behind a full command queue. It passes only while this command runs and the device is online, so repeat the command then",
     );
     if (stops.length > 0) await api.nc.flush().catch(() => null);
     return result;

@@ -14,12 +14,19 @@ import { someSubjects } from "../../contract/change.ts";
 import type { StreamDevice } from "../../contract/rows.ts";
 import { inParallel, type JetStreamApi, type StreamInfo } from "../../manager/api.ts";
 import { groupBy } from "../../manager/group-by.ts";
-import { readLatest } from "../../manager/readings/latest.ts";
+import { ReadBudget } from "../../manager/readings/budget.ts";
+import {
+  listSubjects,
+  MAX_SUBJECTS,
+  readSensors,
+  streamsOf,
+} from "../../manager/readings/latest.ts";
 import { someOf } from "../../manager/words.ts";
 import type { DeviceConfig } from "../device-config.ts";
 
 const PARALLEL_DEVICES = 8;
 const MAX_LINES = 10;
+const MAX_BYTES_PER_DEVICE = 16 * 2 ** 20;
 
 export interface ReadingFacts {
   readonly name: string;
@@ -181,7 +188,15 @@ async function readForecast(
 ): Promise<Forecast> {
   const { name, config_hash: hash, status_time: reported = "", uptime = 0 } = device;
   const filter = `telemetry.${name}.>`;
-  const { sensors, gaps } = await readLatest(api, filter);
+  const { listed, total } = await listSubjects(api, await streamsOf(api, filter), filter);
+  // Most changes keep every stored subject, and then no reading has to be fetched for its date.
+  const ofAll = forecast(
+    { ...known, checksItself: false, subjects: listed.map(({ subject }) => subject) },
+    next,
+  );
+  if (ofAll.dropped.length === 0) return ofAll;
+  const budget = new ReadBudget(api, MAX_SUBJECTS, MAX_BYTES_PER_DEVICE);
+  const sensors = await readSensors(budget, listed.slice(0, MAX_SUBJECTS));
   const latest = Math.max(...sensors.map(({ last }) => last.stored));
   const recent = sensors.filter(({ last }) => last.stored >= latest - RECENT_TIME);
   const started = Date.parse(reported) - 1000 * uptime;
@@ -193,7 +208,7 @@ async function readForecast(
     { ...known, checksItself, subjects: recent.map(({ subject }) => subject) },
     next,
   );
-  if (found.kept.length > 0 || gaps.length === 0 || sensors[0] === undefined) return found;
+  if (found.kept.length > 0 || sensors.length === total || sensors[0] === undefined) return found;
   // A limit has cut the list, so any of the device's stored subjects may be a recent one.
   const { state } = await api.callWithRetries<StreamInfo>(
     `STREAM.INFO.${sensors[0].stream.config.name}`,
