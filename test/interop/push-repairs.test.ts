@@ -109,7 +109,6 @@ async function obstacles(t: TestContext, hub: Program): Promise<void> {
   site.refuses(`${FLEET} result large`, /cancelled/);
   for (const id of ids) request(id, 3000);
   site.edit(CONF, "strip_prefix: false", "strip_prefix: true");
-  await reports("queue_full");
   // The test covers each form of the command below one kind of hub.
   if (hub === frondServer) site.run(`${PUSH} --no-wait`);
   else match(site.run(PUSH), /1 done/);

@@ -86,6 +86,7 @@ const ownHeaderBytes = (text: string): number =>
 export function passFullQueue(
   { nc }: JetStreamApi,
   { name, consumer, report, commands }: Waiting,
+  force: boolean,
   onPassed: (isLast: boolean) => void,
 ): () => void {
   const last = commands.at(-1)?.seq ?? 0;
@@ -104,7 +105,7 @@ export function passFullQueue(
   const { stream_seq: seq, consumer_seq: deliveries } = consumer.delivered;
   const held = commands.find((one) => one.seq === seq);
   // The device renews its postponement only every few minutes, but it answers a repeat at once.
-  if (held !== undefined && (hasProblem(report, "queue_full") || held.size <= SMALL_BYTES))
+  if (held !== undefined && (force || hasProblem(report, "queue_full") || held.size <= SMALL_BYTES))
     nc.publish(`${ackPrefix(name)}1.${seq}.${deliveries}.0.0`, "-NAK");
   return () => {
     for (const sub of subs) sub.unsubscribe();

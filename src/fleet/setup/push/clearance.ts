@@ -24,6 +24,8 @@ const PARALLEL_DEVICES = 16;
 /** Without `force`, a full queue gets at most this much more. */
 const [MAX_EXTRA_MIB, MAX_EXTRA_COMMANDS] = [64, 10_000];
 const POLL_INTERVAL = 100;
+/** A status can report a full queue late, so a device has this long to show it by postponing a repeated delivery. */
+const ANSWER_TIME = 3000;
 
 /** The devices of one request's ID. */
 export interface Round {
@@ -127,6 +129,8 @@ async function changesIn(
   return changes;
 }
 
+const isOnline = ({ consumer }: Waiting): boolean => consumer.push_bound === true;
+
 /** Lets the requests pass full queues during `work`, and afterwards for as long as that makes progress. */
 export async function pastFullQueues<T>(
   { api, warn, force }: Clearing,
@@ -148,9 +152,17 @@ export async function pastFullQueues<T>(
     'the command queue is full, and too many commands are ahead of the change. Cancel them, or let "frond fleet push --force" add them to the queue',
   );
   const blocked = new Set(full.filter(fits));
-  let passedAt = performance.now();
+  const unreported = new Set(
+    ahead.filter(
+      (one) =>
+        !full.includes(one) && fits(one) && isOnline(one) && one.consumer.num_ack_pending > 0,
+    ),
+  );
+  const started = performance.now();
+  let passedAt = started;
   const stops = ahead.filter(fits).map((device) =>
-    passFullQueue(api, device, (isLast) => {
+    passFullQueue(api, device, force, (isLast) => {
+      unreported.delete(device);
       passedAt = performance.now();
       if (isLast) blocked.delete(device);
       else blocked.add(device);
@@ -159,11 +171,14 @@ export async function pastFullQueues<T>(
   try {
     const result = await work();
     // A program may have made room meanwhile.
-    const left = blocked.size === 0 ? [] : await readAhead(api, rounds).catch(() => []);
-    for (const one of blocked) if (!left.some(({ name }) => name === one.name)) blocked.delete(one);
+    const left =
+      blocked.size + unreported.size === 0 ? [] : await readAhead(api, rounds).catch(() => []);
+    const names = new Set(left.map(({ name }) => name));
+    for (const devices of [blocked, unreported])
+      for (const one of devices) if (!names.has(one.name)) devices.delete(one);
     const isPassing = (): boolean =>
-      performance.now() < passedAt + api.timeout &&
-      [...blocked].some(({ consumer }) => consumer.push_bound === true);
+      (unreported.size > 0 && performance.now() < started + ANSWER_TIME) ||
+      (performance.now() < passedAt + api.timeout && [...blocked].some(isOnline));
     while (isPassing()) await sleep(POLL_INTERVAL);
     tell(
       [...blocked],
