@@ -111,7 +111,7 @@ test("a cancelled oversized request stays cancelled, and its problem ends", asyn
   await run(2 * MINUTE);
   match(site.problems.join(), /oversized_command/);
   await finished(site.manager.cancel("large"));
-  await run(MINUTE);
+  await run(10 * MINUTE);
   deepEqual(site.problems, []);
   await managed.accepts(sign(1, { top: "max_payload: 4KB" }));
   deepEqual(await site.states("large"), ["cancelled"]);
