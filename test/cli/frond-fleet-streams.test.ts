@@ -189,7 +189,8 @@ slowTest(
     const { code, out, err } = await fleet();
     equal(code, 0);
     match(err, /warning: The hub has stopped uncleanly\. Messages may be missing/);
-    match(out, /^READINGS holds 0\.0 days/m);
+    match(err, /^READINGS holds 0\.0 days/m);
+    match(out, /\na .*\n$/);
     const serving = desk.start([...login("office"), "serve", "--port", "0", "--timeout", "10s"]);
     await serving.says("/metrics");
     const url = /http:\/\/127\.0\.0\.1:\d+/.exec(serving.out)?.[0];

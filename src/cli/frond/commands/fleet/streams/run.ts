@@ -203,7 +203,9 @@ export function list(
       problems: [...device.problems, ...fleet.problems],
     }));
     outLine(flags.json === true ? safeJson(rows, 2) : renderDevices(fleet, devices));
-    if (flags.json !== true && fleet.retention) outLine(retentionText(fleet.retention));
+    // Scripts take each line of stdout after the heading for a device.
+    if (flags.json !== true && fleet.retention)
+      process.stderr.write(`${retentionText(fleet.retention)}\n`);
     if (flags.json !== true) for (const line of remedyLines(devices)) warn(line);
     for (const { text, remedy } of fleet.problems) warn(`${text}. ${remedy}`);
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
