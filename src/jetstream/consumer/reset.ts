@@ -1,17 +1,12 @@
 /** Serves `CONSUMER.RESET`, which a consumer subscribes to in its own account. */
-import {
-  appendHeader,
-  getHeader,
-  type JsonObject,
-  type Task,
-  writeJson,
-} from "../../core/index.ts";
+import { appendHeader, getHeader, type JsonObject, writeJson } from "../../core/index.ts";
 import { record, uint64 } from "../base/codec.ts";
 import { ApiError, apiError } from "../base/errors.ts";
 import { headerOf, needsHigherLevel } from "../base/headers.ts";
 import type { Inbound } from "../base/host.ts";
 import { requireMemory } from "../base/memory.ts";
 import { bodyTextOf, replyOf, send, waitingSize } from "../base/messaging.ts";
+import type { Work } from "../base/worker.ts";
 import { findByTime, finishBlocking } from "../store/index.ts";
 import type { Consumer } from "./consumer.ts";
 
@@ -34,7 +29,7 @@ export function serveReset(consumer: Consumer, message: Inbound): void {
       consumer,
       body === "" ? 0 : consumer.stream.account.decode(body, RESET_REQUEST).seq,
     );
-    const { memory, worker } = consumer.stream;
+    const { memory, options, worker } = consumer.stream;
     const size = waitingSize(message);
     requireMemory(memory.requests, size);
     if (consumer.config.deliver_policy === "last_per_subject") requireMemory(memory.deliveries, 1);
@@ -45,7 +40,8 @@ export function serveReset(consumer: Consumer, message: Inbound): void {
       : "";
     // The response must precede the deliveries.
     const counted = consumer.delivery.after(consumer.cursor.counted());
-    function* answer(): Task {
+    function* answer(): Work {
+      if (options.syncsFirst) yield (resume) => consumer.journal.commit(resume, true);
       yield* counted;
       memory.requests.release(size);
       respond({ ...consumer.info(), reset_seq: start }, identity);

@@ -4,6 +4,8 @@
  * write. A failing or stalled disk does not block reads.
  */
 import { LinkedQueue, type Millis } from "../../core/index.ts";
+import type { Outbound } from "../base/host.ts";
+import { copyOfOutbound } from "../base/messaging.ts";
 import type { Work } from "../base/worker.ts";
 import type { StreamContext } from "./context.ts";
 
@@ -45,6 +47,25 @@ export class CommitGate {
     this.#bytes += held.bytes;
     this.#stream.memory.responses.charge(held.bytes);
     if (this.#commit === "none") this.#awaitCommit();
+  }
+
+  /** Sends a message that shows the stream up to `seq`, or holds a copy of it. */
+  publish(message: Outbound, seq: number): void {
+    const { bus } = this.#stream;
+    if (!this.holds(seq)) return bus.publish(message);
+    const copy = copyOfOutbound(message);
+    this.hold(seq, copy.subjectEnd + copy.headerEnd + copy.bodyEnd, () => bus.publish(copy));
+  }
+
+  /** Like `publish`, for the writer. It cannot pause, so a full gate sends its messages early. */
+  republish(message: Outbound, seq: number): void {
+    if (this.#commit === "none" && this.holds(seq)) {
+      this.#commit = "awaited";
+      // A commit that starts inside an atomic batch would not cover that batch.
+      this.#stream.host.defer(() => this.#awaitCommit());
+    }
+    this.publish(message, seq);
+    if (this.isFull) this.#sendUpTo(Infinity);
   }
 
   get isFull(): boolean {

@@ -16,7 +16,7 @@ import { ApiError } from "../base/errors.ts";
 import { headerOf, needsHigherLevel } from "../base/headers.ts";
 import { type Closable, type Inbound, Outbound } from "../base/host.ts";
 import { jsonSizeFault } from "../base/json-size.ts";
-import { bodyTextOf, copyOfOutbound, waitingSize } from "../base/messaging.ts";
+import { bodyTextOf, waitingSize } from "../base/messaging.ts";
 import type { Work } from "../base/worker.ts";
 import {
   findByTime,
@@ -236,7 +236,7 @@ export class DirectGet {
       const last = yield* work;
       this.#response.setSubject(to.reply);
       if (last !== null)
-        this.#send(this.#response.setHeader(last).setBody(), this.#stream.store.lastSeq);
+        this.#gate.publish(this.#response.setHeader(last).setBody(), this.#stream.store.lastSeq);
     } finally {
       progress.isDone = true;
       progress.ended();
@@ -379,7 +379,10 @@ export class DirectGet {
   /** Returns the size that counts towards `max_bytes`. */
   #sendBody(view: MessageView, shownSeq: number): number {
     const { payloadStart, payloadEnd } = view;
-    this.#send(this.#response.setBody(view.payloadBytes, payloadStart, payloadEnd), shownSeq);
+    this.#gate.publish(
+      this.#response.setBody(view.payloadBytes, payloadStart, payloadEnd),
+      shownSeq,
+    );
     const envelope = view.subjectEnd - view.subjectStart + view.headerEnd - view.headerStart;
     effort.steps += 16 + ((envelope + payloadEnd - payloadStart) >> 6);
     return envelope + payloadEnd - payloadStart;
@@ -389,16 +392,7 @@ export class DirectGet {
   #sendStatus(header: Uint8Array): void {
     const response = this.#response.setHeader(header).setBody();
     if (this.#gate.isFull) this.#stream.bus.publish(response);
-    else this.#send(response, 0);
-  }
-
-  /** Sends a response that shows the stream up to `shownSeq`. */
-  #send(response: Outbound, shownSeq: number): void {
-    const { bus } = this.#stream;
-    if (!this.#gate.holds(shownSeq)) return bus.publish(response);
-    const copy = copyOfOutbound(response);
-    const bytes = copy.subjectEnd + copy.headerEnd + copy.bodyEnd;
-    this.#gate.hold(shownSeq, bytes, () => bus.publish(copy));
+    else this.#gate.publish(response, 0);
   }
 }
 

@@ -34,6 +34,12 @@ function ask(h: Harness, subject: string, body = ""): void {
   until(h, () => responses.length > 0);
 }
 
+function republish(h: Harness): ReturnType<Harness["subscribe"]> {
+  h.updateStream({ allow_atomic: true, republish: { src: "s.>", dest: "copy.>" } });
+  h.disk.syncDelay = 50;
+  return h.subscribe("copy.>");
+}
+
 /** Each case acts until a client has seen the outcome, and returns a test of that outcome. */
 const CASES: Record<string, (h: Harness) => () => boolean> = {
   "an acknowledged message"(h) {
@@ -64,6 +70,24 @@ const CASES: Record<string, (h: Harness) => () => boolean> = {
     addConsumer(h, "C", { ack_policy: "explicit" });
     ask(h, h.request("$JS.API.CONSUMER.MSG.NEXT.S.C", "1").reply);
     return () => h.api("CONSUMER.INFO.S.C").ack_floor.stream_seq === 1;
+  },
+  "the reset of a consumer"(h) {
+    addConsumer(h, "C", { ack_policy: "explicit" });
+    ask(h, "$JS.API.CONSUMER.RESET.S.C", '{"seq":2}');
+    return () => h.api("CONSUMER.INFO.S.C").num_pending === 0;
+  },
+  "a republished message"(h) {
+    const copies = republish(h);
+    h.send("s.a", "second");
+    until(h, () => copies.length > 0);
+    return () => h.state().messages === 2;
+  },
+  "a republished atomic batch"(h) {
+    const copies = republish(h);
+    h.send("s.a", "x", { "Nats-Batch-Id": "a", "Nats-Batch-Sequence": 1 });
+    h.send("s.a", "y", { "Nats-Batch-Id": "a", "Nats-Batch-Sequence": 2, "Nats-Batch-Commit": 1 });
+    until(h, () => copies.length > 0);
+    return () => h.state().messages === 3;
   },
   "the deletion of a message"(h) {
     ask(h, "$JS.API.STREAM.MSG.DELETE.S", '{"seq":1,"no_erase":true}');
@@ -105,6 +129,29 @@ for (const [name, act] of Object.entries(CASES))
       "the control loses nothing",
     );
   });
+
+test("a burst that is too large to hold is republished whole and in order", () => {
+  const h = start();
+  const copies = republish(h);
+  const bodies = Array.from({ length: 5000 }, (_, n) => String(n));
+  for (const body of bodies) h.send("s.a", body);
+  h.advance(5000);
+  deepEqual(
+    copies.map(({ body }) => body),
+    bodies,
+  );
+});
+
+test("40 consumers share the syncs of their confirmed acknowledgements", () => {
+  const h = start();
+  const [got, answers] = [h.subscribe("device"), h.subscribe("answer")];
+  for (let n = 0; n < 40; n++) addConsumer(h, `C${n}`, COMMANDS);
+  h.advance(20_000);
+  const before = h.disk.counts.syncs;
+  for (const { reply } of got) h.send(reply, "", "", "answer");
+  until(h, () => answers.length === 40);
+  ok(h.disk.counts.syncs - before <= 4, `${h.disk.counts.syncs - before} syncs`);
+});
 
 test("commands keep their order and numbers, and one that is not acknowledged comes again", () => {
   const h = start();

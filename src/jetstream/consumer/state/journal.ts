@@ -17,6 +17,8 @@ const RETRY_DELAY: Millis = 250;
 /** A journal is replaced by a snapshot when it exceeds both of these sizes. */
 const MIN_COMPACTED_SIZE = 256 * 1024;
 const COMPACTED_SIZE_PER_ENTRY = 128;
+/** A state with at most this many entries is synced in the log that all consumers share. */
+const MAX_SHARED_ENTRIES = 256;
 
 export class Journal {
   /** Saved with the next write. See `ConsumerStore`. */
@@ -52,10 +54,12 @@ export class Journal {
 
   /** Calls back when the state is written, or when the write has failed and will be retried. */
   commit(done: () => void, isSynced = false): void {
+    const { pending, exhausted } = this.#state;
     this.flush();
     if (this.#store === null || this.#store.failure !== null) done();
-    else if (isSynced) this.#store.sync(done);
-    else this.#store.whenCommitted(done);
+    else if (!isSynced) this.#store.whenCommitted(done);
+    else if (pending.size + exhausted.size > MAX_SHARED_ENTRIES) this.#store.sync(done);
+    else this.syncConfig(done);
   }
 
   /** Replaces the journal with the whole state. */

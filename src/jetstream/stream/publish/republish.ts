@@ -3,19 +3,24 @@ import { isValidLiteral, latin1Bytes } from "../../../core/index.ts";
 import { Outbound } from "../../base/host.ts";
 import { isReservedDestination } from "../../base/names.ts";
 import type { MessageView } from "../../store/index.ts";
+import type { CommitGate } from "../commit-gate.ts";
 import type { StreamConfig } from "../config.ts";
 import type { StreamContext } from "../context.ts";
 import { OriginHeaders } from "../location-headers.ts";
 import { Transform } from "../transform.ts";
 
+export interface RepublishingStream extends StreamContext {
+  readonly gate: CommitGate;
+}
+
 export class Republisher {
-  readonly #stream: StreamContext;
+  readonly #stream: RepublishingStream;
   readonly #transform: Transform;
   readonly #headersOnly: boolean;
   readonly #headers: OriginHeaders;
   readonly #message = new Outbound();
 
-  constructor(stream: StreamContext, rule: NonNullable<StreamConfig["republish"]>) {
+  constructor(stream: RepublishingStream, rule: NonNullable<StreamConfig["republish"]>) {
     this.#stream = stream;
     this.#transform = new Transform(rule, stream.host);
     this.#headersOnly = rule.headers_only;
@@ -26,7 +31,7 @@ export class Republisher {
   publish(view: MessageView, previousSeq: number): void {
     const subject = this.#transform.apply(view.subject());
     if (subject === null) return;
-    const { bus, label } = this.#stream;
+    const { bus, gate, label, options } = this.#stream;
     if (!isValidLiteral(subject) || isReservedDestination(subject)) {
       this.#stream.warnRarely(
         `Stream '${label}' suppressing republish with an invalid or reserved subject`,
@@ -38,6 +43,7 @@ export class Republisher {
     if (this.#headersOnly) headers.add("Nats-Msg-Size", view.payloadEnd - view.payloadStart);
     else message.setBody(view.payloadBytes, view.payloadStart, view.payloadEnd);
     headers.finish(message);
-    bus.publish(message);
+    if (options.syncsFirst) gate.republish(message, view.seq);
+    else bus.publish(message);
   }
 }

@@ -28,9 +28,9 @@ import {
 } from "./checks.ts";
 import { Dedupe } from "./dedupe.ts";
 import { NO_HEADERS, type Origin, parseTtl, Publication, TTL_INVALID } from "./publication.ts";
-import { Republisher } from "./republish.ts";
+import { Republisher, type RepublishingStream } from "./republish.ts";
 
-export interface WrittenStream extends CheckedStream, LimitedStream {
+export interface WrittenStream extends CheckedStream, LimitedStream, RepublishingStream {
   readonly writer: Writer;
   readonly expiry: Expiry;
   hasConsumerFor(subject: Latin1): boolean;
