@@ -277,7 +277,10 @@ interface OptionsInput {
     readonly serverName?: string | null | undefined;
     /** The server's tags, by convention `key:value`. */
     readonly serverTags?: string | readonly string[] | undefined;
-    /** Key-value pairs that monitoring reports for this server. */
+    /**
+     * Key-value pairs that monitoring reports for this server. Keys that start with `frond.` are
+     * settings.
+     */
     readonly serverMetadata?: Readonly<Record<string, string>> | undefined;
     /**
      * Feature flags of nats-server. After a reload they apply to new consumers, mirrors and sources.

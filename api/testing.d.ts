@@ -771,6 +771,8 @@ interface RemoteSpec {
      * false, the remote has closed the link.
      */
     readonly proceeds?: ((stage: "answered" | "login") => boolean) | undefined;
+    /** Called when a step of the handshake times out. Returns until when the link stays open, or 0. */
+    readonly overdue?: (() => Millis) | undefined;
     /** Called when the link becomes suspect, and when it is heard again. */
     readonly suspicionChanged?: (() => void) | undefined;
     /** False for interest whose messages need not outlast the link. */
