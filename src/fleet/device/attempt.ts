@@ -45,6 +45,8 @@ export class Attempt {
   busyCount = 0;
   /** It was counted as an attempt at a handler in this process. */
   isInProcess = false;
+  /** A later command of the subject has begun while this request was unanswered. */
+  isOvertaken = false;
   readonly deadlines = { answer: Infinity, withdrawal: Infinity, trial: Infinity };
   readonly #isLastInProcess: boolean;
   #handovers: readonly Handover[] = [];
@@ -74,6 +76,7 @@ export class Attempt {
    */
   avoids(other: Attempt, now: Millis): boolean {
     if (this.command.request === null && this.number === 1) return false;
+    if (this.command.request?.needsAnswer === false && other.isIgnored(now)) return false;
     const pair = [this, other];
     const areCarefulRequests = pair.every((one) => one.#isCareful && one.command.request !== null);
     if (areCarefulRequests && pair.some(({ number }) => number > 1)) return true;

@@ -1,7 +1,7 @@
 /**
  * Decides which waiting command is handed over next. Each subject has one attempt at a time, unless
- * the handler of a plain command runs for long. A connection gets no command before it has read the
- * last, so a program that leaves takes no second.
+ * the handler of a plain command runs for long, or an unanswered request holds up one that needs no answer.
+ * A connection gets no command before it has read the last, so a program that leaves takes no second.
  */
 import {
   type Account,
@@ -42,6 +42,7 @@ const MAX_RUNNING_TO_OVERTAKE = MAX_RUNNING / 2;
 const [MIN_HEAD_START, MAX_HEAD_START]: readonly [Millis, Millis] = [1000, 60_000];
 /** The office cannot cancel a queued request, so a forgotten flag would otherwise block its subject. */
 const REPLACED = "a later request with --no-answer has replaced it";
+const OVERTAKEN = "its handler ended without an answer, after a later request had overtaken it";
 
 export interface DispatcherOwner extends WaitingOwner, Pick<QueueHost, "date" | "log"> {
   readonly port: IntakePort;
@@ -211,10 +212,8 @@ export class Dispatcher {
       return this.#end(attempt, "unread");
     const outcome = attempt.check(now, () => this.hasHandler(command));
     if (outcome !== null) return this.#end(attempt, outcome);
-    if (this.waiting.holdsUpNoAnswer(command) && attempt.isIgnored(now)) {
-      this.#release(command);
-      return this.#queue.finish(command, resultOf("timeout", `no answer, and ${REPLACED}`));
-    }
+    if (now < attempt.deadlines.trial && this.waiting.leadsToNoAnswer(command))
+      this.#wakeAt(attempt.deadlines.trial);
     const busyCount = attempt.busyLinks.length;
     this.#isDue ||= busyCount < attempt.busyCount;
     attempt.busyCount = busyCount;
@@ -285,7 +284,7 @@ export class Dispatcher {
     );
   }
 
-  #end({ command, isInProcess, cause }: Attempt, outcome: Outcome): void {
+  #end({ command, isInProcess, isOvertaken, cause }: Attempt, outcome: Outcome): void {
     const queue = this.#queue;
     this.#release(command);
     if (!queue.commands.has(command.seq)) return;
@@ -294,6 +293,7 @@ export class Dispatcher {
       const error = `no answer within ${formatDuration(Math.ceil(command.request?.timeout ?? 0))}`;
       return queue.finish(command, resultOf("timeout", error));
     }
+    if (isOvertaken) return queue.finish(command, resultOf("failed", OVERTAKEN));
     if (outcome === "unread") queue.countAttempt(command, -1, isInProcess);
     else this.#causes.set(command, cause);
     if (outcome === "ended" && isInProcess && command.request === null) queue.countThrow(command);
@@ -352,10 +352,22 @@ export class Dispatcher {
     yield* failing.filter((command) => this.#isHeadStartOver(account, command, now));
   }
 
-  #mayOvertake({ request }: Command, running: Attempt, now: Millis): boolean {
-    return (
-      request === null && now >= running.successorAt && this.#running.size < MAX_RUNNING_TO_OVERTAKE
-    );
+  #mayOvertake(command: Command, running: Attempt, now: Millis): boolean {
+    if (this.#running.size >= MAX_RUNNING_TO_OVERTAKE) return false;
+    if (command.request === null && now >= running.successorAt) return true;
+    return this.waiting.leadsToNoAnswer(command) && running.isIgnored(now);
+  }
+
+  /**
+   * An overtaken request keeps its time to answer, because its program may only be slow. It loses its
+   * remaining attempts, so that "on" is never repeated after "off", even after a restart.
+   */
+  #overtakeRequests(subject: Latin1): void {
+    for (const [command, attempt] of this.#running) {
+      if (command.request === null || command.subject !== subject) continue;
+      attempt.isOvertaken = true;
+      this.#queue.attempts.set(command, command.request.attempts);
+    }
   }
 
   /** A plain command needs its count only against a crash of this process, and goes out even if the disk fails. */
@@ -363,6 +375,7 @@ export class Dispatcher {
     const [queue, { command }] = [this.#queue, attempt];
     attempt.links = subs.filter((sub) => isHandler(command, sub)).map((sub) => readerOf(sub).link);
     attempt.busyCount = attempt.links.length;
+    this.#overtakeRequests(command.subject);
     this.#running.set(command, attempt);
     attempt.isInProcess = attempt.links.some(({ handlers }) => handlers !== null);
     queue.countAttempt(command, 1, attempt.isInProcess);

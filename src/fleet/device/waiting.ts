@@ -111,9 +111,9 @@ export class WaitingCommands {
     else subjects.delete(command.subject);
   }
 
-  /** Whether a request that needs no answer waits behind this one. */
-  holdsUpNoAnswer({ subject, seq }: Command): boolean {
-    return seq < (this.#subjects.get(subject)?.lastWithoutAnswer ?? 0);
+  /** Whether this command or a later one of its subject is a request that needs no answer. */
+  leadsToNoAnswer({ subject, seq }: Command): boolean {
+    return seq <= (this.#subjects.get(subject)?.lastWithoutAnswer ?? 0);
   }
 
   subscribersOf(account: Account, subject: Latin1): readonly Subscription[] {

@@ -5,7 +5,11 @@ import { FleetManager } from "../../../src/fleet/manager/index.ts";
 import { Client as Mqtt } from "../mqtt/client.ts";
 import { fleetHub, queueHas } from "./hub.ts";
 
-const MQTT = { serverName: "pump", jetstream: { domain: "pump" }, mqtt: { port: -1 } };
+const MQTT = {
+  serverName: "pump",
+  jetstream: { domain: "pump" },
+  mqtt: { port: -1, jsApiTimeout: 60_000 },
+};
 
 async function site(t: TestContext) {
   const { hub, device } = await fleetHub(t);
@@ -69,14 +73,30 @@ describe("a request with noAnswer", { concurrency: true }, () => {
     deepEqual(await client.payloads(), ["OFF"]);
   });
 
-  test("follows a request that an MQTT 5 client ignores", async (t) => {
+  test("overtakes requests that an MQTT 5 client ignores, which are then not repeated", async (t) => {
     const { send, outcome, lamp } = await site(t);
     const client = await lamp(true);
-    await send("ON", false);
+    for (const id of ["ON", "DIM"]) await send(id, false);
     await send("OFF");
     equal(await outcome("OFF"), "done: only sent");
-    match(await outcome("ON"), /^timeout: .*replaced/);
-    deepEqual(await client.payloads(), ["ON", "OFF"]);
+    deepEqual(await client.payloads(), ["ON", "DIM", "OFF"]);
+    client.drop();
+    const next = await lamp(true);
+    for (const id of ["ON", "DIM"]) match(await outcome(id), /^failed: .*overtaken/);
+    deepEqual(await next.payloads(), []);
+  });
+
+  test("leaves a slow MQTT 5 program its time to answer", async (t) => {
+    const { manager, send, outcome, lamp } = await site(t);
+    const client = await lamp(true);
+    await send("SLOW", false);
+    await send("OFF");
+    equal(await outcome("OFF"), "done: only sent");
+    const { properties } = await client.message();
+    const at = properties.indexOf("\x08\x00") + 3;
+    await client.publish(properties.slice(at, at + properties.charCodeAt(at - 1)), "finished");
+    const [row] = await manager.results("SLOW", { wait: true });
+    deepEqual([row?.state, row?.answer, row?.late], ["done", "finished", undefined]);
   });
 
   test("causes a warning for a device that is too old", async (t) => {
