@@ -11,6 +11,7 @@ import { NANOS } from "../contract/settings.ts";
 import {
   absentIf,
   CODES,
+  hasCode,
   type JetStreamApi,
   READER_PREFIX,
   retrying,
@@ -31,6 +32,11 @@ const BATCH = 2000;
 /** If a hub limits a consumer's batches to less, direct gets need fewer calls. */
 const MIN_BATCH = 200;
 const [DIRECT_BYTES, BATCH_BYTES] = [2 ** 18, 16 * 2 ** 20];
+/**
+ * For each direct batch, the hub counts all later matches. A login that may create no consumer therefore
+ * gets batches of up to this many times the size, while each arrives within an eighth of the timeout.
+ */
+const MAX_GROWTH = 16;
 const PROGRESS_STEP = 100;
 const READER_IDLE_TIME = 30_000;
 /** After a failure, a stream gets no direct gets for this long. */
@@ -86,9 +92,11 @@ export async function scan(
 ): Promise<void> {
   const { stream, filter = ">", to = Infinity, mayLag = false } = range;
   let next = range.from ?? 1;
-  let hasBatches = false;
+  let [hasBatches, isDenied, growth] = [false, false, 1];
+  let batchBegan: number | undefined;
   const progress = progressOf(api, range);
   const take: Take = (message) => {
+    batchBegan ??= performance.now();
     progress(message);
     if (message.seq >= next && message.seq <= to) visit(message);
     next = Math.max(next, message.seq + 1);
@@ -96,8 +104,16 @@ export async function scan(
   };
   const readSome = async (): Promise<boolean> => {
     const query = { seq: next, next_by_subj: filter };
-    const batch = next < to && { batch: Math.min(BATCH, to - next + 1), max_bytes: DIRECT_BYTES };
+    const batch = next < to && {
+      batch: Math.min(growth * BATCH, to - next + 1),
+      max_bytes: growth * DIRECT_BYTES,
+    };
+    batchBegan = undefined;
     const outcome = await readDirectly(api, stream, { ...query, ...batch }, take);
+    growth =
+      isDenied && isRecent(batchBegan, api.timeout / 8)
+        ? Math.min(MAX_GROWTH, 2 * growth)
+        : Math.ceil(growth / 2);
     hasBatches ||= outcome === "batch";
     if (next > to || (outcome === "end" && (mayLag || !api.isReplicated(stream)))) return false;
     if (outcome === "batch" || outcome === "single") return true;
@@ -122,13 +138,17 @@ export async function scan(
       { ...range, from: next, afterBatch },
       hasBatches ? MIN_BATCH : 2,
       take,
-    ).catch(
+    ).catch((error: unknown) => {
+      isDenied = hasCode(error, CODES.denied);
       // Only the consumer's own failure is ignored.
-      () => paused,
-    );
+      return paused;
+    });
     if (next > to || (next === before && !hasBatches && range.isOptional === true)) return;
   }
 }
+
+const isRecent = (time: number | undefined, limit: number): boolean =>
+  time !== undefined && performance.now() - time < limit;
 
 function progressOf(
   api: JetStreamApi,

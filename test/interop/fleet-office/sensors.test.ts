@@ -3,6 +3,7 @@ import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { test, type TestContext } from "node:test";
+import { ApiError, CODES, JetStreamApi } from "../../../src/fleet/manager/api.ts";
 import { type CsvQuery, writeCsv } from "../../../src/fleet/manager/readings/csv.ts";
 import { readLatest, type Sensor } from "../../../src/fleet/manager/readings/latest.ts";
 import { readRange } from "../../../src/fleet/manager/readings/range.ts";
@@ -127,6 +128,20 @@ async function periods(o: Office): Promise<void> {
   deepEqual([few.points.length, few.isSampled], [2, false]);
 }
 
+async function withoutConsumer(t: TestContext, o: Office): Promise<void> {
+  const api = new JetStreamApi(o.nc, { timeout: 600_000 });
+  const call = api.call.bind(api);
+  t.mock.method(api, "call", (...args: Parameters<typeof call>) =>
+    args[0].startsWith("CONSUMER.")
+      ? Promise.reject(new ApiError(CODES.denied, "denied"))
+      : call(...args),
+  );
+  await plant(o, 2000, () => ["wide.x", "x".repeat(4000)]);
+  const before = o.nc.stats().outMsgs;
+  equal(await writeCsv(api, { filter: "telemetry.wide.>" }, () => Promise.resolve()), 2000);
+  ok(o.nc.stats().outMsgs - before <= 10, "batches of the first size would need over 30 calls");
+}
+
 async function commands(t: TestContext, o: Office, hub: string): Promise<void> {
   const start = (args: string): Running =>
     new Running(
@@ -188,6 +203,10 @@ for (const kind of [frondServer, natsServer, natsServer210])
     await t.test("discovery topics neither hide a dead sensor nor cost a read", () => silence(o));
     await t.test("CSV has each value once, and no formula", () => cells(o));
     await t.test("CSV and charts select by publish time, within their limits", () => periods(o));
+    if (kind !== natsServer210)
+      await t.test("CSV needs few batches if the login may create no consumer", (sub) =>
+        withoutConsumer(sub, o),
+      );
     if (kind === frondServer)
       await t.test("the commands and pages show them", () => commands(t, o, hub));
   });
