@@ -14,11 +14,11 @@ import {
   trustedKeys,
   type AccountResolver,
   type Fetched,
-  type JwtFiles,
   type JwtStoreOptions,
   type RemoteLookup,
 } from "../../src/auth/index.ts";
 import { Key, NOW, TestCrypto, login, outcome, recorder } from "./fixtures.ts";
+import { Files } from "./jwt-files.ts";
 import {
   SECONDS,
   TestOperator,
@@ -29,37 +29,6 @@ import {
   userToken,
   TEMPLATES,
 } from "./tokens.ts";
-
-/** A directory in memory. */
-class Files implements JwtFiles {
-  readonly files = new Map<string, string>();
-  readonly syncs: string[] = [];
-  readonly aside = new Map<string, string>();
-  full = false;
-
-  list(): readonly string[] {
-    return [...this.files.keys()];
-  }
-
-  read(account: string): string | null {
-    return this.files.get(account) ?? null;
-  }
-
-  write(account: string, jwt: string, sync = "now"): void {
-    this.syncs.push(sync);
-    if (this.full) throw new Error("no space left on device");
-    this.files.set(account, jwt);
-  }
-
-  remove(account: string): void {
-    this.files.delete(account);
-  }
-
-  setAside(account: string): void {
-    this.aside.set(account, this.files.get(account) ?? "");
-    this.files.delete(account);
-  }
-}
 
 const operator = new Key("operator");
 const FULL: JwtStoreOptions = { limit: -1, evict: false, deleting: "rename", ttl: 0 };

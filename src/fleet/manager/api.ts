@@ -5,7 +5,7 @@ import { messageOf, printable } from "../../core/index.ts";
 import { COMMANDS_STREAM } from "../contract/names.ts";
 import { AnswerDeadlines, MAX_QUEUE_TIME } from "./answer-deadlines.ts";
 import { cannot, FleetError, type FleetErrorCode } from "./errors.ts";
-import type { HubCertificate } from "./hub-certificates.ts";
+import type { HubCertificate } from "./health/hub-certificates.ts";
 
 /** JetStream's error codes, and negative ones for a request that got no answer. */
 export const CODES = {

@@ -1,7 +1,7 @@
 /** What an ordinary login can learn about a hub's version and shape. */
 import { type Problem, problemOf } from "../contract/problems.ts";
 import type { JetStreamApi, StreamConfig } from "./api.ts";
-import type { HubHealth } from "./hub-health.ts";
+import type { HubHealth } from "./health/hub-health.ts";
 
 /** In the metadata of the command stream. `init` sets it, so that a list need not ask every server. */
 export const SUPER_CLUSTER_KEY = "frond.super_cluster";

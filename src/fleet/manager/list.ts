@@ -7,8 +7,8 @@ import { NANOS } from "../contract/settings.ts";
 import { ApiError, clockOf, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
 import { readConsumers } from "./consumers.ts";
 import { deviceRow } from "./device-row.ts";
-import { readRetention } from "./hub-health.ts";
-import { hubProblems } from "./hub-problems.ts";
+import { readRetention } from "./health/hub-health.ts";
+import { hubProblems } from "./health/hub-problems.ts";
 import { readStatus, type Report, senderOf } from "./statuses.ts";
 import { commas } from "./words.ts";
 

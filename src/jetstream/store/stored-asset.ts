@@ -6,6 +6,7 @@ import type { BackgroundSyncs } from "./background-syncs.ts";
 import type { TableCache } from "../../storage/index.ts";
 import type { ConsumerChanges } from "./consumer-changes.ts";
 import type { Durable, Recovered } from "./message-store.ts";
+import { TRASH_PREFIX } from "./witnesses.ts";
 
 /** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
 const META_NOTES = ["meta", "meta-copy"] as const;
@@ -13,7 +14,6 @@ const NAME_NOTES = ["name", "name-copy"] as const;
 export const VITAL_NOTES = [META_NOTES[0], NAME_NOTES[0]];
 /** Marks a draft. It is a file and not a note, so that damage cannot bring it back. */
 export const DRAFT_FILE = "draft";
-export const TRASH_PREFIX = "deleted.";
 
 /** What all stores of one server share. */
 export interface StoreContext {

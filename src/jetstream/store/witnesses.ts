@@ -4,7 +4,9 @@
  * at its start, so an empty file with that prefix exists only until then.
  */
 import { type Completion, type Disk, StorageError, type StorageHost } from "../../storage/index.ts";
-import { TRASH_PREFIX } from "./stored-asset.ts";
+
+/** A deleted store's folder has this prefix until it is removed. */
+export const TRASH_PREFIX = "deleted.";
 
 interface Witness {
   readonly id: number;

@@ -11,6 +11,7 @@ import {
 } from "../../jetstream/index.ts";
 import { type Completion, readOnly, type StorageHost } from "../../storage/index.ts";
 import { NodeDisk, nodeEncryption, nodeHost, openNodeDisk } from "../../storage/node/index.ts";
+import { performanceNow } from "../../transports/timers.ts";
 import type { Capacity } from "../jetstream/settings.ts";
 import type { DefaultStore } from "../jetstream/slot.ts";
 import { memoryGuard } from "./memory-guard.ts";
@@ -82,7 +83,7 @@ function storageMeter(disk: NodeDisk): () => number {
   let last = { free: -Infinity, room: 0, at: 0 };
   return () => {
     const measured = disk.freeBytes();
-    const [free, at] = [measured === Infinity ? UNKNOWN_DISK_SIZE : measured, performance.now()];
+    const [free, at] = [measured === Infinity ? UNKNOWN_DISK_SIZE : measured, performanceNow()];
     // Removed messages that still occupy files count too, so that a restart keeps the limit.
     if (Math.abs(free - last.free) > last.room / 200 || at - last.at > MAX_MEASUREMENT_AGE)
       last = { free, room: free + occupiedBytes(disk), at };

@@ -3,7 +3,7 @@ import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { FleetManager } from "../../../src/fleet/manager/index.ts";
-import { windowProblems } from "../../../src/fleet/manager/duplicate-windows.ts";
+import { windowProblems } from "../../../src/fleet/manager/health/duplicate-windows.ts";
 import {
   frondServer,
   natsServer,

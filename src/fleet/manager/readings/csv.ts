@@ -21,7 +21,7 @@ const FORMULA =
   /^(?![+-]\d+(?:\.\d+)?(?:e[+-]?\d+)?$)(?=[\t\r]|[\s"]*[=+@＝＋－＠-])|(?<=[;\t\r\n])(?![+-][\d.]+(?:[;\t\r\n]|$))(?=[ "]*[=+@-])/gi;
 
 /** A date, or the milliseconds before the hub's present time. */
-export type Moment = Date | number;
+type Moment = Date | number;
 
 export interface CsvQuery {
   readonly filter: string;

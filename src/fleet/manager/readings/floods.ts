@@ -8,7 +8,7 @@ import { type Problem, problemOf } from "../../contract/problems.ts";
 import { READINGS_STREAM } from "../../contract/readings.ts";
 import type { JetStreamApi, StreamInfo } from "../api.ts";
 import { groupBy } from "../group-by.ts";
-import type { ConfinedDevice } from "../hub-health.ts";
+import type { ConfinedDevice } from "../health/hub-health.ts";
 import { readDirectly } from "../scan.ts";
 import { NEARLY_FULL, shareOf, streamShare } from "../storage-use.ts";
 import { commas, counted, percent, someOf } from "../words.ts";

@@ -52,7 +52,7 @@ export async function readWaiting(api: JetStreamApi, names: readonly string[]): 
 }
 
 /** The device's `max_payload`, if it reports that a larger message closes its link. Only the text has that number. */
-export function exceededLimit(report: Report | null | undefined): number {
+function exceededLimit(report: Report | null | undefined): number {
   const problem = report?.status?.problems?.find(({ code }) => code === "oversized_command");
   return Number(/max_payload of (\d+)/.exec(problem?.text ?? "")?.[1] ?? Infinity);
 }

@@ -3,7 +3,7 @@ import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
 import {
   certificatesOf,
   type HubCertificate,
-} from "../../../../../fleet/manager/hub-certificates.ts";
+} from "../../../../../fleet/manager/health/hub-certificates.ts";
 import { connect, serverList, type Target } from "../../../client/connect.ts";
 
 /** An open connection does not show a renewed certificate, so `serve` connects anew at this interval. */

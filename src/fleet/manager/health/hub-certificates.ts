@@ -1,8 +1,8 @@
 /** Warns before the hub's certificate or its authority expires, after which no device can connect. */
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { roughDuration } from "../../monitoring/link-status.ts";
-import { type Problem, problemOf } from "../contract/problems.ts";
+import { roughDuration } from "../../../monitoring/link-status.ts";
+import { type Problem, problemOf } from "../../contract/problems.ts";
 
 const WARNING_TIME = 30 * 86_400_000;
 

@@ -1,9 +1,9 @@
 /** The state of the hub's storage: what a Frond hub reports about it, and how long it keeps readings. */
-import { type Problem, problemOf } from "../contract/problems.ts";
-import { READINGS_STREAM } from "../contract/readings.ts";
-import type { Retention } from "../contract/rows.ts";
-import { NANOS } from "../contract/settings.ts";
-import { clockOf, type JetStreamApi } from "./api.ts";
+import { type Problem, problemOf } from "../../contract/problems.ts";
+import { READINGS_STREAM } from "../../contract/readings.ts";
+import type { Retention } from "../../contract/rows.ts";
+import { NANOS } from "../../contract/settings.ts";
+import { clockOf, type JetStreamApi } from "../api.ts";
 
 /** The member `frond` of the account's info. nats-server has none. */
 export interface HubHealth {

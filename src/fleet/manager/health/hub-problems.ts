@@ -1,9 +1,9 @@
 /** Finds the problems of a fleet that belong to no single device. */
-import { COMMANDS_STREAM, RESULTS_STREAM } from "../contract/names.ts";
-import { type Problem, problemOf } from "../contract/problems.ts";
-import { NANOS, receiptSettings } from "../contract/settings.ts";
-import { clockOf, type JetStreamApi, type StreamInfo } from "./api.ts";
-import { type Consumers, receiversIn } from "./consumers.ts";
+import { COMMANDS_STREAM, RESULTS_STREAM } from "../../contract/names.ts";
+import { type Problem, problemOf } from "../../contract/problems.ts";
+import { NANOS, receiptSettings } from "../../contract/settings.ts";
+import { clockOf, type JetStreamApi, type StreamInfo } from "../api.ts";
+import { type Consumers, receiversIn } from "../consumers.ts";
 import { windowProblems } from "./duplicate-windows.ts";
 import { certificateProblems, certificatesOf } from "./hub-certificates.ts";
 import {
@@ -12,13 +12,13 @@ import {
   readAccount,
   SUPER_CLUSTER,
   SUPER_CLUSTER_KEY,
-} from "./hub-checks.ts";
+} from "../hub-checks.ts";
 import { healthProblems } from "./hub-health.ts";
-import { floodProblems } from "./readings/floods.ts";
-import { scan } from "./scan.ts";
-import { accountUse, NEARLY_FULL, shareOf, streamShare } from "./storage-use.ts";
-import { nameIn } from "./subjects.ts";
-import { counted, percent, someOf } from "./words.ts";
+import { floodProblems } from "../readings/floods.ts";
+import { scan } from "../scan.ts";
+import { accountUse, NEARLY_FULL, shareOf, streamShare } from "../storage-use.ts";
+import { nameIn } from "../subjects.ts";
+import { counted, percent, someOf } from "../words.ts";
 
 const MAX_HOLDERS = 3;
 /** In a larger stream, the devices are ranked by their number of commands, or by the latest results. */

@@ -1,9 +1,9 @@
 /** Finds the streams whose duplicate window is on course to need too much of the hub's memory. */
-import { formatDuration, type Millis, printable } from "../../core/index.ts";
-import { type Problem, problemOf } from "../contract/problems.ts";
-import { READINGS_STREAM } from "../contract/readings.ts";
-import { NANOS } from "../contract/settings.ts";
-import { clockOf, CODES, hasCode, type JetStreamApi, type StreamInfo } from "./api.ts";
+import { formatDuration, type Millis, printable } from "../../../core/index.ts";
+import { type Problem, problemOf } from "../../contract/problems.ts";
+import { READINGS_STREAM } from "../../contract/readings.ts";
+import { NANOS } from "../../contract/settings.ts";
+import { clockOf, CODES, hasCode, type JetStreamApi, type StreamInfo } from "../api.ts";
 
 /** The approximate heap that nats-server needs for one ID of a spool. `bench/hub-size.mjs` measures it. */
 const BYTES_PER_ID = 115;
