@@ -125,9 +125,8 @@ export class MessageIndex {
         seq = direction > 0 ? rows.next(seq) : rows.previous(seq);
         if (seq === 0) return 0;
         const { segment, row } = rows;
-        const edge = this.#edge(direction);
-        const match = this.#findMatch(filter, row, edge, direction);
-        seq = segment.seqOf(match < 0 ? edge : match);
+        const match = this.#findMatch(filter, row, this.#edge(direction), direction, stop);
+        seq = segment.seqOf(match < 0 ? ~match : match);
         if (match >= 0) return seq;
       }
     }
@@ -178,9 +177,15 @@ export class MessageIndex {
     const { segment, row: first } = this.rows;
     let edge = this.#edge(1);
     while (segment.seqOf(edge) > end) edge--;
+    const until = effort.steps + STEP_EFFORT;
     let count = 0;
-    for (let row = first; (row = this.#findMatch(filter, row, edge, 1)) >= 0; row++) count++;
-    return { count, through: segment.seqOf(edge) };
+    let row = first - 1;
+    while (row < edge && effort.steps < until) {
+      row = this.#findMatch(filter, row + 1, edge, 1, until);
+      if (row < 0) row = ~row;
+      else count++;
+    }
+    return { count, through: segment.seqOf(row) };
   }
 
   /** The last row of the cursor's page in this direction. */
@@ -190,21 +195,29 @@ export class MessageIndex {
     return direction > 0 ? Math.min(row | mask, segment.count - 1) : row & ~mask;
   }
 
-  /** The first live row that matches, from `from` to `edge` in the cursor's page, or -1. */
-  #findMatch(filter: PatternSet, from: number, edge: number, direction: 1 | -1): number {
+  /**
+   * The first live row that matches, from `from` to `edge` in the cursor's page. Without a match by then,
+   * or when the effort reaches `until`, it returns the complement (`~`) of the last row examined.
+   */
+  #findMatch(
+    filter: PatternSet,
+    from: number,
+    edge: number,
+    direction: 1 | -1,
+    until: number,
+  ): number {
     const { segment, table, at, row: current } = this.rows;
     const { stride } = segment;
     const { names } = this.subjects;
     const origin = at - current * stride + SUBJECT;
-    const stop = edge + direction;
-    let row = from;
-    for (; row !== stop; row += direction) {
+    for (let row = from; ; row += direction) {
       // The id in a removed row means nothing.
       const id = (table[origin + row * stride] as number) >> 1;
-      if (filter.matchesId(id, names[id] ?? "") && segment.isLive(row)) break;
+      const isMatch = filter.matchesId(id, names[id] ?? "") && segment.isLive(row);
+      if (!isMatch && row !== edge && effort.steps < until) continue;
+      effort.steps += 1 + (Math.abs(row - from) >> 2);
+      return isMatch ? row : ~row;
     }
-    effort.steps += 1 + (Math.abs(row - from) >> 2);
-    return row === stop ? -1 : row;
   }
 
   /** NaN if the effort reaches `until` first. */
