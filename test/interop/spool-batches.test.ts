@@ -92,6 +92,7 @@ for (const confirm of ["auto", "stream"]) {
     await site.server.flush();
     match((await replay(site)).problem ?? "", /only to stream "T"/);
     deepEqual([await stored(nc), await stored(nc, "U")], [all, all]);
+    equal(spoolOf(site.server).resent, 0);
   });
 }
 

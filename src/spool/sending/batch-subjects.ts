@@ -23,10 +23,15 @@ export class BatchSubjects {
     if (record.seq > (this.#newest.get(subject) ?? 0)) this.#newest.set(subject, record.seq);
   }
 
+  /** Whether a member from the sequence `from` on has this subject. */
+  hasMember(subject: number, from: number): boolean {
+    return (this.#newest.get(subject) ?? 0) >= from;
+  }
+
   /** Returns false if a member from `unconfirmed` on has the message's subject. */
   planAlone(record: SpoolRecord, unconfirmed: number): boolean {
     const subject = subjectOf(record);
-    if ((this.#newest.get(subject) ?? 0) >= unconfirmed) return false;
+    if (this.hasMember(subject, unconfirmed)) return false;
     this.#alone.set(record.seq, subject);
     return true;
   }

@@ -13,6 +13,7 @@ import { type AckWindow, weightOf } from "./ack-window.ts";
 import { Batch } from "./batch.ts";
 import { BatchFilter, isPlain } from "./batch-filter.ts";
 import { BatchPlanner, type Role } from "./batch-plan.ts";
+import { subjectOf } from "./batch-subjects.ts";
 import { BatchWaits, WAIT_PART } from "./batch-waits.ts";
 import type { Flights } from "./flights.ts";
 import { type Lane, MAX_FAILURES } from "./lane.ts";
@@ -135,7 +136,11 @@ export class Batches {
     if (this.#phase === "untried") return isEligible ? this.#probe(record, key, end) : null;
     // The plan holds although a new subscriber at the hub changes the key, so the batch can be closed.
     const isPlanned = this.#batch !== null && this.#planner.covers(seq);
-    const isAlone = this.#planner.subjects.takeAlone(seq);
+    const { subjects } = this.#planner;
+    // The plan skips a subject whose stream is not known yet, and that may be another stream.
+    const wasSkipped =
+      isPlanned && !subjects.hasMember(subjectOf(record), this.#batch?.first ?? seq);
+    const isAlone = subjects.takeAlone(seq) || wasSkipped;
     if (isAlone || !isEligible || !(isPlanned || this.#mayJoin(record, key))) {
       if (!isAlone && this.#batch !== null) {
         this.abandon();
@@ -149,7 +154,7 @@ export class Batches {
     const isLast = seq >= this.#planner.last || !wantsBatches;
     const batch = this.#batch ?? (isLast ? null : this.#open(seq));
     if (batch === null) return null;
-    this.#planner.subjects.joined(record);
+    subjects.joined(record);
     batch.count++;
     batch.last = seq;
     batch.isClosed = batch.count > 1 && (isLast || batch.needsNewFlow || window.isFull);
@@ -211,10 +216,9 @@ export class Batches {
 
   /** Takes the answer to a message that went alone, or that the other end has taken for such a one. */
   answerOne(seq: number, bytes: Uint8Array, start: number, end: number): void {
-    const filter = this.#filter;
-    const answer = filter.isWatching(seq) ? readBatchAnswer(bytes, start, end) : null;
+    const answer = this.#filter.isWatching(seq) ? readBatchAnswer(bytes, start, end) : null;
     if (answer === null) return;
-    const { outcome, stream } = answer;
+    const { outcome } = answer;
     if (this.#batch?.id === seq) {
       this.#batch = null;
       this.#phase = "running";
@@ -222,13 +226,18 @@ export class Batches {
       if (outcome === null || typeof outcome === "string") return this.#stop(NO_BATCHES);
       if (this.confirmed === 0) return this.#stop(outcome.text);
     }
-    filter.answered(seq, answer);
-    if (outcome === "stream" && stream !== filter.stream)
-      this.problem ||= `batches go only to stream ${quoteText(filter.stream)}, and not to ${quoteText(stream)}`;
+    this.#learnFrom(seq, answer);
   }
 
   timedOut(): void {
     if (this.#batch !== null) this.#fail(this.#batch, "no stream has answered");
+  }
+
+  #learnFrom(seq: number, answer: BatchAnswer): void {
+    const [filter, { outcome, stream }] = [this.#filter, answer];
+    filter.answered(seq, answer);
+    if (outcome === "stream" && stream !== filter.stream)
+      this.problem ||= `batches go only to stream ${quoteText(filter.stream)}, and not to ${quoteText(stream)}`;
   }
 
   /** The role of a message that goes to a stream, before `#isProven`. */
@@ -294,7 +303,7 @@ export class Batches {
     this.#phase = "running";
     this.#batch = null;
     this.#filter.stream ||= answer.stream;
-    this.#filter.answered(batch.id, answer);
+    this.#learnFrom(batch.id, answer);
     this.#confirm(batch, 1);
     return true;
   }
