@@ -85,7 +85,8 @@ for (const kind of [frondServer, natsServer]) {
     await t.test("the daily job prunes the changes that the device has taken", () => {
       match(
         site.run(String(linesOf("fleet prune").at(-1)).replace(/^.*\* /, "")),
-        /Deleted 2 commands/,
+        // The second push has withdrawn the first change.
+        /Deleted 1 command /,
       );
     });
   });
