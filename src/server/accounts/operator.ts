@@ -38,6 +38,9 @@ import type { Slices } from "../sliced-tasks.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 
+/** A start syncs a preload of up to this many accounts. The next start repairs what a larger one has lost. */
+const MAX_SYNCED_PRELOAD = 4;
+
 /** The directory in which a FULL or CACHE resolver stores its JWTs. */
 interface JwtFolder extends JwtFiles {
   /** The absolute path, for logs. */
@@ -365,8 +368,9 @@ export class OperatorMode {
     // Store the system account first: if the store fills up, it is needed to fetch the others.
     const system = ([account]: readonly [string, string]): number =>
       account === this.settings.systemAccount ? 0 : 1;
+    const source = preload.length > MAX_SYNCED_PRELOAD ? "preload" : "update";
     for (const entry of preload.toSorted((a, b) => system(a) - system(b))) {
-      const fault = store.saveIfNewer(...entry, "preload");
+      const fault = store.saveIfNewer(...entry, source);
       if (fault !== null) this.#host.log("warn", null, `Account ${entry[0]} not stored: ${fault}`);
     }
     return new StoreResolver(resolver.type, store, (account, later) =>
