@@ -1,4 +1,4 @@
-/** A leaf node waits for a hub that is busy, and leaves one that has died in the middle of a handshake. */
+/** A fleet's device waits for a hub that is busy, and leaves one that has died in the middle of a handshake. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { Random } from "../../src/testing/simulator/random.ts";
@@ -11,7 +11,13 @@ const { Line } = await import("./line.ts");
 const STEPS = ["first INFO", "answer on compression", "answer to the login"];
 
 /** `delayOf` says how long the hub delays `step` on the leaf's nth connection. */
-async function start(t: TestContext, step: string, delayOf: (n: number) => number, hosts = [1]) {
+async function start(
+  t: TestContext,
+  step: string,
+  delayOf: (n: number) => number,
+  hosts = [1],
+  fleet = "fleet { name: pump, store: memory }",
+) {
   seedMathRandom(1);
   const line = new Line({ up: 10_000, roundTrip: 20 }, new Random(1));
   const log: string[] = [];
@@ -41,7 +47,10 @@ async function start(t: TestContext, step: string, delayOf: (n: number) => numbe
     around,
   );
   const urls = hosts.map((host) => `"tls://192.0.2.${host}:7422"`).join();
-  const leaf = await startSimulated(`leafnodes { remotes: [{ urls: [${urls}] }] }`, around);
+  const leaf = await startSimulated(
+    `leafnodes { remotes: [{ urls: [${urls}], ${fleet} }] }`,
+    around,
+  );
   t.after(() => stopAll([leaf, hub], log));
   const [remote] = leaf.remotes.all;
   ok(remote);
@@ -87,6 +96,13 @@ for (const step of STEPS) {
       await run(5 * SECOND);
       equal(open.size, 1);
     });
+
+  test(`without fleet, a missing ${step} closes the connection`, async (t) => {
+    const { open, remote } = await start(t, step, () => NEVER, [1], "");
+    ok(await runUntil(() => remote.attempts === 1, 3 * SECOND));
+    await run(100);
+    equal(open.size, 0);
+  });
 
   test(`a missing ${step} is reported as a timeout, and a reload closes that connection`, async (t) => {
     const { open, remote } = await start(t, step, () => NEVER);

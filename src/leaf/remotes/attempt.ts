@@ -117,6 +117,11 @@ export class Attempt {
     return this.stage === "answered" || this.stage === "login";
   }
 
+  /** A fleet's device may wait for a busy hub. Other remotes close at a timeout, as nats-server does. */
+  get isPatient(): boolean {
+    return Boolean(this.options.fleet) && this.options.hasInfoTimeout !== true;
+  }
+
   /** It counts as failed until the hub answers after all. */
   get isOverdue(): boolean {
     return this.link?.leaf?.isOverdue === true;
@@ -234,7 +239,7 @@ export class Attempt {
     // TLS or an upgrade before the INFO has its own timeout.
     const isUpgrading = !this.hasAnswered && this.traffic.out.wire > 0;
     const isOver = this.#host.platform.clock.now() >= end;
-    if (this.options.hasInfoTimeout === true || isUpgrading || isOver) return 0;
+    if (!this.isPatient || isUpgrading || isOver) return 0;
     const error = this.stage === "login" ? "Stale Connection" : "Read Error";
     return this.#events.overdue(this, { cause: "timeout", error }) ? end : 0;
   }

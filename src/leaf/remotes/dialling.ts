@@ -2,8 +2,8 @@
  * Keeps one remote connected. It starts attempts while the remote has no link or a suspect one, and
  * lets only one of them log in. An attempt that stalls keeps running while the next one starts.
  *
- * A timeout cannot tell a dead hub from a busy one, so it counts as a failure while one connection to
- * each server stays open. Dialling slows down only when that server shows that it is alive.
+ * A timeout cannot tell a dead hub from a busy one, so it counts as a failure while a fleet's device
+ * keeps one connection to each server open. Dialling slows down only when that server shows that it is alive.
  */
 import {
   type ClosedState,

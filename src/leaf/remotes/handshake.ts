@@ -52,6 +52,7 @@ interface HandshakeAttempt {
   checkedName: string;
   /** A hub has sent its INFO, so the peer is no balancer without a hub. */
   readonly hasAnswered: boolean;
+  readonly isPatient: boolean;
 }
 
 export function isWebSocketUrl(url: ServerUrl): boolean {
@@ -152,9 +153,9 @@ export class Handshake {
   }
 
   async #startTls(link: Link): Promise<void> {
-    const { options, line, serverName, hasAnswered } = this.#attempt;
+    const { options, line, serverName, hasAnswered, isPatient } = this.#attempt;
     // After an INFO, the link's own deadline watches the progress of TLS.
-    const isWatched = hasAnswered && options.hasInfoTimeout !== true;
+    const isWatched = hasAnswered && isPatient;
     const timeoutMs =
       options.tls?.timeout ??
       (isWatched ? MAX_HANDSHAKE_TIME : line.stepTime(TLS_TIMEOUT, TLS_BYTES));
