@@ -68,6 +68,10 @@ for (const kind of [natsServer, frondServer]) {
       frond("auth account edit pumps --fleet");
       configure();
       hub.child.kill("SIGHUP");
+      // Each command blocks this process, and with it the handshake of the device.
+      await until("the new link", () =>
+        server.remotes.list().some(({ state, flaps }) => state === "up" && flaps > 0),
+      );
       await until("the result", () => attempt(`${fleet} result shut`).code === 0);
       deepEqual(done, ["close"]);
     },
