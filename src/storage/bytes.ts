@@ -5,7 +5,7 @@ export { ByteWriter };
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-const MIN_WORD_COPY = 16;
+const STEP_BYTES = 16;
 const MAX_WORD_COPY = 256;
 
 export const viewOf = (bytes: Uint8Array): DataView =>
@@ -27,15 +27,20 @@ export class Copier {
   /** Copies `from[start, end)` to `to.bytes[at]` and returns the position after it. */
   copy(from: Uint8Array, start: number, end: number, to: ByteWriter, at: number): number {
     const length = end - start;
-    if (length < MIN_WORD_COPY || length > MAX_WORD_COPY || !this.#select(from)) {
+    if (length < STEP_BYTES || length > MAX_WORD_COPY || !this.#select(from)) {
       return putBytes(to.bytes, at, from, start, end);
     }
     const source = this.#view;
     const target = to.view;
-    for (let i = 0; i < length - 4; i += 4) {
-      target.setInt32(at + i, source.getInt32(start + i, true), true);
+    const shift = at - start;
+    // The last step overlaps the one before.
+    for (let i = start, last = end - STEP_BYTES; i < end; i += STEP_BYTES) {
+      if (i > last) i = last;
+      target.setInt32(i + shift, source.getInt32(i, true), true);
+      target.setInt32(i + shift + 4, source.getInt32(i + 4, true), true);
+      target.setInt32(i + shift + 8, source.getInt32(i + 8, true), true);
+      target.setInt32(i + shift + 12, source.getInt32(i + 12, true), true);
     }
-    target.setInt32(at + length - 4, source.getInt32(end - 4, true), true);
     return at + length;
   }
 

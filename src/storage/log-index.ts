@@ -1,6 +1,11 @@
 /** HOT PATH. The segments of a log in order, and a cursor over their live records. */
 import { LENGTH, Segment } from "./segment.ts";
 
+interface TableLoader {
+  /** Rebuilds the table of an unloaded segment. */
+  reload(segment: Segment): void;
+}
+
 export class LogIndex {
   readonly segments: Segment[] = [];
   /** The number of live records. */
@@ -14,11 +19,10 @@ export class LogIndex {
 
   /** The position of the last segment found, which is tried first. */
   #hint = 0;
-  readonly #reload: (segment: Segment) => void;
+  readonly #loader: TableLoader;
 
-  /** `reload` rebuilds the table of an unloaded segment. */
-  constructor(reload: (segment: Segment) => void) {
-    this.#reload = reload;
+  constructor(loader: TableLoader) {
+    this.#loader = loader;
     this.segment = new Segment("", "", 0);
     this.table = this.segment.table;
   }
@@ -55,7 +59,7 @@ export class LogIndex {
   seek(seq: number): boolean {
     const segment = this.segments[this.#position(seq)];
     if (segment === undefined || segment.live === 0) return false;
-    if (!segment.isLoaded) this.#reload(segment);
+    if (!segment.isLoaded) this.#loader.reload(segment);
     const row = segment.rowFrom(seq);
     if (row === segment.count || segment.seqOf(row) !== seq) return false;
     if (!segment.isLive(row)) return false;
@@ -68,7 +72,7 @@ export class LogIndex {
     for (let i = this.#position(from); i < this.segments.length; i++) {
       const segment = this.segments[i] as Segment;
       if (segment.live === 0) continue;
-      if (!segment.isLoaded) this.#reload(segment);
+      if (!segment.isLoaded) this.#loader.reload(segment);
       let row = Math.max(segment.firstLive, segment.rowFrom(from));
       while (row < segment.count && !segment.isLive(row)) row++;
       if (row === segment.count) continue;
@@ -83,7 +87,7 @@ export class LogIndex {
     for (let i = Math.min(this.#position(from), this.segments.length - 1); i >= 0; i--) {
       const segment = this.segments[i] as Segment;
       if (segment.live === 0) continue;
-      if (!segment.isLoaded) this.#reload(segment);
+      if (!segment.isLoaded) this.#loader.reload(segment);
       let row = segment.rowFrom(from + 1) - 1;
       while (row >= segment.firstLive && !segment.isLive(row)) row--;
       if (row < segment.firstLive) continue;
@@ -121,7 +125,7 @@ export class LogIndex {
       const start = Math.max(segment.firstLive, segment.rowFrom(from));
       const end = segment.rowFrom(to + 1);
       const isWhole = start === segment.firstLive && end === segment.count;
-      if (!isWhole && !segment.isLoaded) this.#reload(segment);
+      if (!isWhole && !segment.isLoaded) this.#loader.reload(segment);
       const before = segment.live;
       if (isWhole && (start === 0 || segment.table.length === 0)) segment.removeAll();
       else for (let r = start; r < end; r++) if (segment.isLive(r)) segment.remove(r);

@@ -101,7 +101,7 @@ export class LogState {
   readonly host: StorageHost;
   readonly codec: Codec;
   readonly segmentBytes: number;
-  readonly index = new LogIndex((segment) => this.reload(segment));
+  readonly index: LogIndex = new LogIndex(this);
   /** An empty value stands for a deleted note. */
   readonly notes = new Map<string, string>();
   readonly lost = { seqs: [] as number[], count: 0, bytes: 0 };

@@ -121,6 +121,8 @@ export interface Inbound {
   readonly bytes: Uint8Array;
   readonly subjectStart: number;
   readonly subjectEnd: number;
+  /** The subject's hash under the router's key, if it is known. */
+  readonly hash?: number;
   /** Equal to `replyEnd` without a reply subject. */
   readonly replyStart: number;
   readonly replyEnd: number;

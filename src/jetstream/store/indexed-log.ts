@@ -46,19 +46,21 @@ export class IndexedLog implements LogOwner, TableOwner {
 
   constructor(
     context: StoreContext,
-    options: LogOptions,
+    options: Omit<LogOptions, "syncInterval">,
     kind: StorageKind,
     listener: DamageListener,
   ) {
     this.#kind = kind;
     this.#listener = listener;
     this.subjects = new SubjectTable(context.hashKey);
-    const hooks: Partial<LogOptions> = {
+    this.log = new Log({
+      ...options,
+      get syncInterval() {
+        return context.syncsFirst ? "always" : context.syncInterval;
+      },
       owner: this,
       keeper: (state, log) => (this.#files = new SavedIndex(state, log, context.tables, this)),
-    };
-    // A copy of the options would not follow a reload.
-    this.log = new Log(Object.assign(Object.create(options) as LogOptions, hooks));
+    });
     this.index = new MessageIndex(this.log.index, this.subjects);
     try {
       this.#files?.replay();

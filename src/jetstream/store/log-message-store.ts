@@ -51,7 +51,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   isWaiting = false;
 
   protected log!: Log;
-  readonly #logOptions: LogOptions;
+  readonly #logOptions: Omit<LogOptions, "syncInterval">;
   #indexed!: IndexedLog;
   #rows!: LogIndex;
   #subjects!: SubjectTable;
@@ -79,9 +79,6 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
       ...place,
       ...(size !== undefined && { segmentBytes: size }),
       host: context.host,
-      get syncInterval() {
-        return context.syncsFirst ? "always" : context.syncInterval;
-      },
       vitalNotes: [...VITAL_NOTES, USER_NOTE_PREFIX + DATES_NOTE],
     };
     this.#open();
@@ -187,7 +184,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     const length = record.recordLength(subjectLength, headerLength, m.payloadEnd - m.payloadStart);
     const at = log.begin(length);
     record.writeRecord(m, log.buffer, at, this.context.copier);
-    const id = this.#subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd);
+    const id = this.#subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd, m.likelyHash);
     this.#rows.table[this.#rows.at + SUBJECT] = 2 * id + (headerLength > 0 ? 1 : 0);
     this.#index.link(log.lastSeq);
     this.#count(id, 1, record.countedSize(this.kind, length, headerLength > 0));
@@ -406,8 +403,8 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     }
   }
 
-  findSubject(bytes: Uint8Array, start: number, end: number): number {
-    const id = this.#subjects.find(bytes, start, end);
+  findSubject(bytes: Uint8Array, start: number, end: number, likelyHash = 0): number {
+    const id = this.#subjects.find(bytes, start, end, likelyHash);
     return this.subjectCount(id) === 0 ? 0 : id;
   }
 

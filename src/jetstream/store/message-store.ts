@@ -195,7 +195,7 @@ export interface MessageStore extends Durable {
     visit: (subject: Latin1, count: number, handle: number) => void,
   ): Task;
   /** A handle for the calls below, valid while the subject has messages. 0 if it has no messages. */
-  findSubject(bytes: Uint8Array, start: number, end: number): number;
+  findSubject(bytes: Uint8Array, start: number, end: number, likelyHash?: number): number;
   subjectCount(handle: number): number;
   /** The sum of `sizeOf` over the subject's messages. */
   subjectSize(handle: number): number;

@@ -19,6 +19,8 @@ export class MessageView {
   subjectBytes = NO_BYTES;
   subjectStart = 0;
   subjectEnd = 0;
+  /** The router's hash of the subject, or 0. The store verifies it, so it may be outdated. */
+  likelyHash = 0;
   /** The whole header block from `NATS/1.0`. The range is empty if there are no headers. */
   headerBytes = NO_BYTES;
   headerStart = 0;

@@ -1,5 +1,11 @@
 /** The streams of one server: their folders, their creation and their recovery. */
-import { HASH_KEY_BYTES, hashKey, S2Workspace, type Millis } from "../../core/index.ts";
+import {
+  HASH_KEY_BYTES,
+  hashKey,
+  type HashKey,
+  S2Workspace,
+  type Millis,
+} from "../../core/index.ts";
 import {
   Copier,
   folderName,
@@ -21,7 +27,8 @@ const STREAMS = `${ROOT}/streams`;
 const CHANGES = `${ROOT}/consumer-changes`;
 
 export interface CatalogOptions {
-  readonly host: StorageHost;
+  /** With the router's `hashKey`, a published subject is not hashed again. */
+  readonly host: StorageHost & { readonly hashKey?: HashKey };
   /** The `jetstream` folder. Without a disk, file streams are kept in memory too. */
   readonly disk?: Disk | null;
   readonly syncInterval?: Millis | "always";
@@ -48,7 +55,9 @@ export class StreamCatalog implements StreamStorage {
       syncsFirst: false,
       backgroundSyncs: new BackgroundSyncs(),
       deletions: new Set(),
-      hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
+      hashKey:
+        host.hashKey ??
+        hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
       copier: new Copier(),
       tables: options.tables ?? new TableCache(),
       removing: new Set(),

@@ -78,19 +78,13 @@ export class SubjectTable {
     this.#key = key;
   }
 
-  /** May return an id whose count is 0. */
-  find(bytes: Uint8Array, start: number, end: number): number {
-    if (this.#recent !== 0 && isNamed(this.nameOf(this.#recent), bytes, start, end)) {
-      return this.#recent;
-    }
+  /** May return an id whose count is 0. A wrong `likelyHash` costs only time. */
+  find(bytes: Uint8Array, start: number, end: number, likelyHash = 0): number {
+    let id = likelyHash === 0 ? this.#recent : this.#nextWith(likelyHash, 0);
+    if (id !== 0 && isNamed(this.nameOf(id), bytes, start, end)) return (this.#recent = id);
     const hash = hashBytes(this.#key, bytes, start, end);
-    let id = this.#buckets[this.#bucketOf(hash)] as number;
-    while (
-      id !== 0 &&
-      !(this.#hashes[id] === hash && isNamed(this.nameOf(id), bytes, start, end))
-    ) {
-      id = this.#chain[id] as number;
-    }
+    id = this.#nextWith(hash, 0);
+    while (id !== 0 && !isNamed(this.nameOf(id), bytes, start, end)) id = this.#nextWith(hash, id);
     return (this.#recent = id);
   }
 
@@ -104,8 +98,8 @@ export class SubjectTable {
     return id;
   }
 
-  intern(bytes: Uint8Array, start: number, end: number): number {
-    const known = this.find(bytes, start, end);
+  intern(bytes: Uint8Array, start: number, end: number, likelyHash = 0): number {
+    const known = this.find(bytes, start, end, likelyHash);
     if (known !== 0) return known;
     const id = this.#free !== 0 ? this.#free : this.#newId();
     this.#free = this.#chain[id] as number;
@@ -220,6 +214,13 @@ export class SubjectTable {
 
   #bucketOf(hash: number): number {
     return (hash ^ (hash >>> 15)) & (this.#buckets.length - 1);
+  }
+
+  /** The next id with this hash, or the first one if `after` is 0. */
+  #nextWith(hash: number, after: number): number {
+    let id = (after === 0 ? this.#buckets[this.#bucketOf(hash)] : this.#chain[after]) as number;
+    while (id !== 0 && this.#hashes[id] !== hash) id = this.#chain[id] as number;
+    return id;
   }
 
   #insert(id: number, bytes: Uint8Array, start: number, end: number): void {

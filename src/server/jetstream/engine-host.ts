@@ -4,6 +4,7 @@ import {
   type Engine,
   FeaturePort,
   type LogLevel,
+  type HashKey,
   type Millis,
   Sender,
   type WallTime,
@@ -28,6 +29,10 @@ export class EngineHost implements Host, StorageHost, BusContext {
     this.scheduler = new HandlerScheduler(engine, this.port, clock);
     this.sender = new Sender(engine, this.port);
     this.congestion = new Congestion(this.port, this.scheduler, () => engine.options.maxPending);
+  }
+
+  get hashKey(): HashKey {
+    return this.engine.accounts.hashKey;
   }
 
   get systemBus(): Bus | null {

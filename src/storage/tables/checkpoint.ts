@@ -48,8 +48,13 @@ export interface Checkpoint extends Summary {
 }
 
 /** A segment with the same figures and rows. */
-export const copyOf = (state: LogState, segment: Segment): Segment =>
-  Object.assign(state.newSegment(segment.name), segment);
+export function copyOf(state: LogState, segment: Segment): Segment {
+  const copy = state.newSegment(segment.name);
+  // Assigning a field that has been constant would make V8 discard the optimized code of appends.
+  for (const [field, value] of Object.entries(segment))
+    if (Reflect.get(copy, field) !== value) Reflect.set(copy, field, value);
+  return copy;
+}
 
 /** A file of another version, byte order or encryption setting has another signature. */
 function signatureOf(state: LogState): Uint8Array {

@@ -53,12 +53,13 @@ export class Resumption {
   readonly #tables: TableSet;
   readonly #entries: ReadonlyMap<string, Entry>;
   /** The index as of the checkpoint. */
-  readonly #saved = new LogIndex(() => {});
+  readonly #saved: LogIndex;
   #followsScan = false;
 
   constructor(state: LogState, tables: TableSet, checkpoint: Checkpoint, entries: Entry[]) {
     this.#state = state;
     this.#tables = tables;
+    this.#saved = new LogIndex(state);
     this.checkpoint = checkpoint;
     this.#entries = new Map(entries.map((entry) => [entry.segment.name, entry]));
     for (const { segment, file, removedRows } of entries) {

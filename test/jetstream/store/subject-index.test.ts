@@ -1,12 +1,23 @@
 /** Queries on a store with many subjects: their results, and their cost in counted steps. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { effort, finish, isSubset, type Latin1 } from "../../../src/core/index.ts";
-import { type MessageStore, StreamCatalog } from "../../../src/jetstream/store/index.ts";
+import {
+  effort,
+  finish,
+  hashBytes,
+  isSubset,
+  type Latin1,
+  latin1Bytes,
+} from "../../../src/core/index.ts";
+import {
+  type MessageStore,
+  MessageView,
+  StreamCatalog,
+} from "../../../src/jetstream/store/index.ts";
 import { SimulatedDisk } from "../../../src/storage/index.ts";
 import { Random, VirtualHost } from "../../storage/virtual-host.ts";
 import { FIRST_SEED } from "../../support/seeds.ts";
-import { put } from "./messages.ts";
+import { checkIndex, put } from "./messages.ts";
 
 const FIELDS = ["name", "site", "seen", "fw"];
 
@@ -98,4 +109,22 @@ test("a count that takes several steps stays exact while messages come and go", 
   const upTo = busy[10] as number;
   store.remove(upTo + 1);
   deepEqual(finish(store.lastPerSubject(store.filter(["kv.busy.*" as Latin1]), upTo)), [upTo]);
+});
+
+test("a message is counted under its own subject, whatever hash comes with it", () => {
+  const random = new Random(FIRST_SEED);
+  // Under the second key, all subjects have the same hash.
+  for (const word of [() => random.below(2 ** 31), () => 12_345]) {
+    const hashKey = Int32Array.from({ length: 256 }, word);
+    const host = Object.assign(new VirtualHost(), { hashKey });
+    const store = new StreamCatalog({ host }).create("A", "S", "memory", "{}");
+    const anySubject = () => latin1Bytes(`s.${10 + random.below(40)}`);
+    for (let i = 0; i < 500; i++) {
+      const subject = anySubject();
+      const view = new MessageView().set(subject, null, subject);
+      view.likelyHash = hashBytes(hashKey, random.chance(0.5) ? subject : anySubject(), 0, 4);
+      store.remove(random.below(store.store(view)));
+    }
+    checkIndex(store);
+  }
 });

@@ -21,6 +21,18 @@ test("a no_ack stream stores without a response", () => {
   deepEqual(h.seqs(), [1]);
 });
 
+test("a header is found behind lines of any length, and a lone CR or LF ends no line", () => {
+  const h = new Harness();
+  h.addStream({});
+  for (const padding of ["", "a", "ab", "abc"]) {
+    for (const end of ["", "\r", "\n"]) {
+      const Other = `${padding}${end}Nats-Expected-Stream: T${end}`;
+      match(h.request("s.a", "x", { Other, "Nats-Msg-Id": "same" }).body, /"seq":1\b/);
+    }
+  }
+  deepEqual(h.seqs(), [1]);
+});
+
 const REFUSED: readonly (readonly [Headers, number, string?])[] = [
   [{ "Nats-Expected-Last-Sequence": 1 }, 10071, "wrong last sequence: 2"],
   [{ "Nats-Expected-Last-Sequence": "0x2" }, 10071],

@@ -183,6 +183,7 @@ export class Ingest {
     view.subjectBytes = view.headerBytes = view.payloadBytes = message.bytes;
     view.subjectStart = message.subjectStart;
     view.subjectEnd = message.subjectEnd;
+    view.likelyHash = message.hash ?? 0;
     view.headerStart = message.payloadStart;
     view.headerEnd = view.payloadStart = message.payloadStart + message.headerLength;
     view.payloadEnd = message.payloadStart + message.size;

@@ -74,7 +74,13 @@ export function readHeaders(view: MessageView): Readonly<PublishHeaders> {
 }
 
 function lineEnd(bytes: Uint8Array, from: number, end: number): number {
-  for (let at = from; at < end - 1; at++) if (bytes[at] === CR && bytes[at + 1] === LF) return at;
+  // A line end has two bytes, so examining every second byte finds it.
+  for (let at = from + 1; at < end; at += 2) {
+    const byte = bytes[at] as number;
+    if (byte > CR) continue;
+    if (byte === LF && bytes[at - 1] === CR) return at - 1;
+    if (byte === CR && at + 1 < end && bytes[at + 1] === LF) return at;
+  }
   return end;
 }
 

@@ -181,10 +181,10 @@ export class Writer {
   }
 
   /** The oldest message of the subject if the subject is at its limit; otherwise 0. */
-  #replacedBy(view: MessageView): number {
+  #replacedBy({ subjectBytes, subjectStart, subjectEnd, likelyHash }: MessageView): number {
     const { store, config } = this.#stream;
     if (config.max_msgs_per_subject <= 0) return 0;
-    const handle = store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd);
+    const handle = store.findSubject(subjectBytes, subjectStart, subjectEnd, likelyHash);
     const isFull = handle !== 0 && store.subjectCount(handle) >= config.max_msgs_per_subject;
     return isFull ? store.subjectFirstSeq(handle) : 0;
   }
