@@ -1,0 +1,57 @@
+/**
+ * Rollbacks and upgrades of a large stream. An earlier release and this one take turns on one simulated
+ * disk, so this one finds index files that the other has left outdated. `scripts/rollback.mjs` runs it.
+ */
+import { deepEqual, ok } from "node:assert/strict";
+import { finish, type Latin1 } from "../../src/core/index.ts";
+import { type MessageStore, StreamCatalog } from "../../src/jetstream/store/index.ts";
+import { SimulatedDisk, TableCache } from "../../src/storage/index.ts";
+import { checkIndex, contents, type Plain, put } from "../jetstream/store/messages.ts";
+import { Random, VirtualHost } from "../storage/virtual-host.ts";
+import { seedsOf } from "../support/seeds.ts";
+
+const RUNS = 14;
+
+function change(store: MessageStore, host: VirtualHost, random: Random): void {
+  const kind = random.below(100);
+  if (kind < 60) put(store, `s.${random.below(random.pick([3, 40]))}`, "x".repeat(60));
+  else if (kind < 88) {
+    const from = random.chance(0.3) ? 0 : random.below(store.lastSeq);
+    store.remove(store.nextSeq(null, from), random.chance(0.1));
+  } else if (kind < 89)
+    finish(store.purge({ filter: store.filter([`s.${random.below(3)}` as Latin1]) }));
+  else host.run(random.pick([0, 5, 1100]), random.between(1, 80));
+}
+
+/** Returns how often the earlier release has started beside table files. */
+function runHistory(seed: number, Earlier: typeof StreamCatalog): number {
+  const random = new Random(seed);
+  let host = new VirtualHost(random);
+  const disk = new SimulatedDisk(host);
+  let expected = new Map<number, Plain>();
+  let rollbacks = 0;
+  for (let run = 0; run < RUNS; run++) {
+    const Catalog = random.chance(0.3) ? Earlier : StreamCatalog;
+    const catalog = new Catalog({ host, disk, segmentBytes: 1500, tables: new TableCache(2000) });
+    const store = catalog.recover("A")[0]?.store ?? catalog.create("A", "S", "file", "{}");
+    const where = `seed ${seed}, run ${run}`;
+    deepEqual([contents(store), store.lost, host.lines], [expected, null, []], where);
+    if (Catalog === StreamCatalog) checkIndex(store, expected);
+    else if (disk.paths().some((path) => path.endsWith(".idx"))) rollbacks++;
+    for (let left = random.below(250); left > 0; left--) change(store, host, random);
+    expected = contents(store);
+    if (random.chance(0.4)) host.wait((done) => catalog.close(done));
+    else store.flush();
+    host = new VirtualHost(random);
+    disk.kill(host);
+  }
+  return rollbacks;
+}
+
+/** Returns the number of rollbacks. */
+export function alternate(Earlier: typeof StreamCatalog): number {
+  let rollbacks = 0;
+  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 40)) rollbacks += runHistory(seed, Earlier);
+  ok(rollbacks > 0, "no stream became large enough for table files");
+  return rollbacks;
+}
