@@ -142,10 +142,12 @@ describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200
     await on(hub, "systemctl stop frond; systemctl start frond-pages");
     await officeSees("systemctl show frond-pages --property NRestarts", /=[1-9]/);
     await on(hub, "systemctl start frond");
-    await officeSees(
+    // The machine has no HTTP client, and the office's shell has no /dev/tcp.
+    writeFileSync(
+      join(hub.root, "opt/scrape.bash"),
       String.raw`exec 3<>/dev/tcp/127.0.0.1/8223; printf 'GET /metrics HTTP/1.0\r\nHost: fleet.example.com\r\n\r\n' >&3; cat <&3`,
-      /frond_device_silent_sensors\{/,
     );
+    await officeSees("bash /opt/scrape.bash", /frond_device_silent_sensors\{/);
     await on(hub, "systemctl stop frond-pages");
   });
 
