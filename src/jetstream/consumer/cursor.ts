@@ -166,9 +166,16 @@ export class ConsumerCursor {
       this.next = this.#initialEnd + 1;
     }
     if (this.next > store.lastSeq) return 0;
-    const seq = this.#pending.count > 0 ? store.search(this.filter, this.next, 1) : 0;
+    const seq = this.#pending.count > 0 ? this.#search() : 0;
     if (seq <= 0) this.next = seq < 0 ? -seq : store.lastSeq + 1;
     return seq;
+  }
+
+  /** HOT PATH. Without a filter or gaps, a delivery uses the index only to load its message. */
+  #search(): number {
+    const store = this.#store;
+    const isNext = this.filter === null && store.numDeleted === 0 && this.next >= store.firstSeq;
+    return isNext ? this.next : store.search(this.filter, this.next, 1);
   }
 
   *#listInitial(): Task {
