@@ -11,7 +11,8 @@ import { findPrefix, type PrefixEntries, withPrefix } from "./prefix-entries.ts"
 
 /** Longer prefixes are not kept. */
 const MAX_PREFIX_LENGTH = 1024;
-const [DOT, ZERO, NINE] = [46, 48, 57];
+const DOT = 46;
+const ZERO = 48;
 
 /** The owner calls `clear` whenever its sublist changes. */
 export class AckCache<V> {
@@ -39,9 +40,7 @@ function prefixLength({ bytes, subjectStart, subjectEnd }: SubjectBytes): number
   let at = subjectEnd - 1;
   for (let numbers = 0; numbers < ACK_NUMBERS; numbers++, at--) {
     const last = at;
-    for (let byte = bytes[at] as number; byte >= ZERO && byte <= NINE; byte = bytes[at] as number) {
-      at--;
-    }
+    while (((bytes[at] as number) - ZERO) >>> 0 <= 9) at--;
     if (at === last || bytes[at] !== DOT) return -1;
   }
   return at + 2 - subjectStart;

@@ -52,6 +52,9 @@ export function domainSubjects(domain: string): { remote: string; local: string 
 }
 
 export const ACK_PREFIX = "$JS.ACK.";
+/** The halves of `ACK_PREFIX`, as big-endian words. */
+const JS_WORD = 0x24_4a_53_2e;
+const ACK_WORD = 0x41_43_4b_2e;
 /** The tokens at the end of an acknowledgement subject that differ from message to message. */
 export const ACK_NUMBERS = 5;
 const DOT = 46;
@@ -62,10 +65,12 @@ const DOTS_BEFORE_STORED = 8;
 /** HOT PATH. Whether the bytes are the subject that acknowledges a delivery. */
 export function isAckSubject(bytes: Uint8Array, start: number, end: number): boolean {
   if (end - start < ACK_PREFIX.length) return false;
-  for (let i = 0; i < ACK_PREFIX.length; i++) {
-    if (bytes[start + i] !== ACK_PREFIX.charCodeAt(i)) return false;
-  }
-  return true;
+  return wordAt(bytes, start) === JS_WORD && wordAt(bytes, start + 4) === ACK_WORD;
+}
+
+function wordAt(bytes: Uint8Array, at: number): number {
+  const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16);
+  return high | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number);
 }
 
 /**

@@ -3,6 +3,7 @@ import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { latin1Bytes, type Latin1 } from "../../../src/core/bytes/ascii.ts";
 import { AckCache } from "../../../src/core/subject/ack-cache.ts";
+import { ACK_PREFIX, isAckSubject } from "../../../src/core/subject/jetstream-subjects.ts";
 import { Sublist } from "../../../src/core/subject/sublist.ts";
 
 const ACK = "$JS.ACK.S.C.1.2.3.4.5";
@@ -24,13 +25,16 @@ test("one cache entry serves exactly the acknowledgements of one consumer", () =
     sublist.insert(pattern as Latin1, 1);
   }
   const cache = offered(sublist);
-  equal(cache.get(bytesOf("$JS.ACK.S.C.10.200.3000.40000.0")), "kept");
+  equal(cache.get(bytesOf("$JS.ACK.S.C.19.200.3000.40000.0")), "kept");
   for (const rest of [
     "S.D.1.2.3.4.5",
     "S.C.1.2.3.4",
     "S.C.1.2.3.4.5.6",
     "S.C.1..3.4.5",
     "S.C.1.x.3.4.5",
+    "S.C.1./.3.4.5",
+    "S.C.1.:.3.4.5",
+    "1.2.3.4",
     "1",
   ]) {
     equal(cache.get(bytesOf(`$JS.ACK.${rest}`)), null, rest);
@@ -46,5 +50,16 @@ test("nothing is cached while a subscription names a numeric token of the ack su
     equal(offered(sublist).get(bytesOf(ACK)), null, subject);
     sublist.remove(subject as Latin1, 1);
     equal(offered(sublist).get(bytesOf(ACK)), "kept", subject);
+  }
+});
+
+test("every byte of the prefix decides whether a subject is an acknowledgement", () => {
+  for (let at = 0; at < ACK_PREFIX.length; at++) {
+    const { bytes, subjectStart, subjectEnd } = bytesOf(ACK);
+    equal(isAckSubject(bytes, subjectStart, subjectStart + at), false);
+    for (let byte = 0; byte < 256; byte++) {
+      bytes[subjectStart + at] = byte;
+      equal(isAckSubject(bytes, subjectStart, subjectEnd), byte === ACK_PREFIX.charCodeAt(at));
+    }
   }
 });
