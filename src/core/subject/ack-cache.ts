@@ -40,6 +40,7 @@ function prefixLength({ bytes, subjectStart, subjectEnd }: SubjectBytes): number
   let at = subjectEnd - 1;
   for (let numbers = 0; numbers < ACK_NUMBERS; numbers++, at--) {
     const last = at;
+    // Skips digits: as an unsigned number, every other byte gives more than 9. `$JS.ACK.` ends the loop.
     while (((bytes[at] as number) - ZERO) >>> 0 <= 9) at--;
     if (at === last || bytes[at] !== DOT) return -1;
   }

@@ -171,11 +171,11 @@ export class ConsumerCursor {
     return seq;
   }
 
-  /** HOT PATH. Without a filter or gaps, a delivery uses the index only to load its message. */
+  /** HOT PATH. Skips the search if every sequence from `next` on exists and matches. */
   #search(): number {
     const store = this.#store;
-    const isNext = this.filter === null && store.numDeleted === 0 && this.next >= store.firstSeq;
-    return isNext ? this.next : store.search(this.filter, this.next, 1);
+    const allMatch = this.filter === null && store.numDeleted === 0 && this.next >= store.firstSeq;
+    return allMatch ? this.next : store.search(this.filter, this.next, 1);
   }
 
   *#listInitial(): Task {
