@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers } from "@nats-io/transport-node";
 import { devicePermissions } from "../dist/src/fleet/contract/names.js";
-import { FleetManager } from "../dist/src/fleet/manager/index.js";
+import { FleetManager } from "../dist/src/office/manager/index.js";
 import { startServer as startDevice } from "../dist/src/server/index.js";
 import { newToken } from "../dist/src/spool/index.js";
 import { memory as memoryOf } from "./lib/processes.mjs";

@@ -15,7 +15,7 @@ const ENTRIES = {
   browser: BROWSER,
   config: `${root}dist/src/compat/config.d.ts`,
   core: `${root}dist/src/compat/core.d.ts`,
-  fleet: `${root}dist/src/fleet/manager/index.d.ts`,
+  fleet: `${root}dist/src/office/manager/index.d.ts`,
   service: `${root}dist/src/service/index.d.ts`,
   testing: `${root}dist/src/compat/testing.d.ts`,
 };

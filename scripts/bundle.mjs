@@ -27,7 +27,7 @@ const LIBRARY = {
   frond: "server/index",
   config: "compat/config",
   core: "compat/core",
-  fleet: "fleet/manager/index",
+  fleet: "office/manager/index",
   service: "service/index",
   testing: "compat/testing",
 };

@@ -13,14 +13,14 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers } from "@nats-io/transport-node";
 import { consumerSettings } from "../../dist/src/fleet/contract/settings.js";
-import { inParallel } from "../../dist/src/fleet/manager/api.js";
-import { FleetManager } from "../../dist/src/fleet/manager/index.js";
-import { writeNotes } from "../../dist/src/fleet/manager/requests/records.js";
+import { inParallel } from "../../dist/src/office/manager/api.js";
+import { FleetManager } from "../../dist/src/office/manager/index.js";
+import { writeNotes } from "../../dist/src/office/manager/requests/records.js";
 import { freePort, natsSide } from "../lib/servers.mjs";
 
 /**
  * @typedef {import("./row.mjs").Context} Context
- * @typedef {import("../../dist/src/fleet/manager/api.js").JetStreamApi} Api
+ * @typedef {import("../../dist/src/office/manager/api.js").JetStreamApi} Api
  * @typedef {{ context: Context, port: number, api: Api, names: string[], rounds: number }} Site
  */
 

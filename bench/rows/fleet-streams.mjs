@@ -10,8 +10,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers } from "@nats-io/transport-node";
 import { devicePermissions } from "../../dist/src/fleet/contract/names.js";
-import { inParallel } from "../../dist/src/fleet/manager/api.js";
-import { FleetManager } from "../../dist/src/fleet/manager/index.js";
+import { inParallel } from "../../dist/src/office/manager/api.js";
+import { FleetManager } from "../../dist/src/office/manager/index.js";
 import { freePort, natsSide } from "../lib/servers.mjs";
 
 /** @typedef {import("./row.mjs").Context} Context */

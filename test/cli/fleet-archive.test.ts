@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { packTar, type TarHeader } from "modern-tar";
-import { type Files, manifestText, readArchive } from "../../src/fleet/setup/archive.ts";
-import { FleetFolder } from "../../src/fleet/setup/folder.ts";
+import { type Files, manifestText, readArchive } from "../../src/office/setup/archive.ts";
+import { FleetFolder } from "../../src/office/setup/folder.ts";
 import { install } from "../../src/cli/frond/commands/fleet/setup/install.ts";
-import { Layout } from "../../src/fleet/setup/install/layout.ts";
-import { hubUrls, planOf } from "../../src/fleet/setup/plan.ts";
+import { Layout } from "../../src/office/setup/install/layout.ts";
+import { hubUrls, planOf } from "../../src/office/setup/plan.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Desk } from "./frond-helpers.ts";
 

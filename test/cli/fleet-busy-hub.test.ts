@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { JetStreamApi } from "../../src/fleet/manager/api.ts";
+import { JetStreamApi } from "../../src/office/manager/api.ts";
 
 /** Sends requests at once, which the hub answers after these seconds. Returns when and how each ended. */
 async function outcomes(t: TestContext, seconds: readonly number[], cluster = "") {

@@ -2,15 +2,15 @@
 import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import { test } from "node:test";
 import type { Change } from "../../src/fleet/contract/change.ts";
-import { loadPacked } from "../../src/fleet/setup/packed-config.ts";
+import { loadPacked } from "../../src/office/setup/packed-config.ts";
 import {
   type Attempt,
   type DeviceFacts,
   replacedBy,
   stepFor,
-} from "../../src/fleet/setup/push/plan.ts";
-import { forecast, mappingHarm, type ReadingFacts } from "../../src/fleet/setup/push/readings.ts";
-import { ensureConfigKey } from "../../src/fleet/setup/signing.ts";
+} from "../../src/office/setup/push/plan.ts";
+import { forecast, mappingHarm, type ReadingFacts } from "../../src/office/setup/push/readings.ts";
+import { ensureConfigKey } from "../../src/office/setup/signing.ts";
 import { managedOf } from "../../src/server/node/fleet/config-rules.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 

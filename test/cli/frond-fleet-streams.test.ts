@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { namesInFile } from "../../src/cli/frond/text/names.ts";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
-import { FleetManager } from "../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../src/office/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Client } from "../server/jetstream/client.ts";
 import { start, until } from "../server/peers.ts";

@@ -4,8 +4,8 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { test } from "node:test";
 import { credsAuthenticator } from "@nats-io/transport-node";
-import { readConfigKey, signChange } from "../../src/fleet/setup/signing.ts";
-import { FleetManager } from "../../src/fleet/manager/index.ts";
+import { readConfigKey, signChange } from "../../src/office/setup/signing.ts";
+import { FleetManager } from "../../src/office/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
 import { PATIENT } from "../support/until.ts";

@@ -3,7 +3,7 @@ import { deepEqual, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { FleetManager } from "../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../src/office/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { DEVICES, haproxy, KILLS, startFleet, Victim } from "./fleet-cluster.ts";

@@ -3,7 +3,7 @@ import { deepEqual, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
-import { FleetManager } from "../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../src/office/manager/index.ts";
 import { dialPlain } from "../server/peers.ts";
 import { Office } from "./fleet-office/office.ts";
 import {

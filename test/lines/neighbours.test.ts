@@ -11,7 +11,7 @@ import { type Accept, connectOver, MINUTE, SECOND, startSimulated, stopAll } fro
 import { run, seedMathRandom } from "./virtual-time.ts";
 
 const { devicePermissions } = await import("../../src/fleet/contract/names.ts");
-const { FleetManager } = await import("../../src/fleet/manager/index.ts");
+const { FleetManager } = await import("../../src/office/manager/index.ts");
 const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
 const { connectInProcess } = await import("../../src/server/node/connect.ts");
 const { Line } = await import("./line.ts");

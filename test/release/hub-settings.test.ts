@@ -3,10 +3,10 @@ import { deepEqual, doesNotMatch, equal, fail, match, ok, throws } from "node:as
 import { join } from "node:path";
 import { test } from "node:test";
 import { frondSettings, loadConfigText } from "../../src/config/index.ts";
-import { FleetFolder } from "../../src/fleet/setup/folder.ts";
-import { writeHubConf } from "../../src/fleet/setup/hub-settings.ts";
-import { planOf } from "../../src/fleet/setup/plan.ts";
-import { FROND_SETTINGS, hubConf } from "../../src/fleet/setup/templates.ts";
+import { FleetFolder } from "../../src/office/setup/folder.ts";
+import { writeHubConf } from "../../src/office/setup/hub-settings.ts";
+import { planOf } from "../../src/office/setup/plan.ts";
+import { FROND_SETTINGS, hubConf } from "../../src/office/setup/templates.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
 import { copyOf } from "./releases.ts";
 import { fleetIn } from "./sample-office.ts";

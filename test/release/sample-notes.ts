@@ -3,7 +3,7 @@ import { rejects } from "node:assert/strict";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { headers } from "@nats-io/nats-core";
-import type { FleetManager } from "../../src/fleet/manager/index.ts";
+import type { FleetManager } from "../../src/office/manager/index.ts";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { PATIENT, until } from "../support/until.ts";

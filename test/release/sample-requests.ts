@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { headers } from "@nats-io/nats-core";
-import { FleetManager } from "../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../src/office/manager/index.ts";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { PATIENT, until } from "../support/until.ts";
 import { pack } from "./releases.ts";

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { journalOf } from "../../src/fleet/manager/requests/records.ts";
+import { journalOf } from "../../src/office/manager/requests/records.ts";
 import { startServer } from "../../src/server/index.ts";
 import { PATIENT, until } from "../support/until.ts";
 import { copyOf, releasesWith } from "./releases.ts";

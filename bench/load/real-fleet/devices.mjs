@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readArchive } from "../../../dist/src/fleet/setup/archive.js";
+import { readArchive } from "../../../dist/src/office/setup/archive.js";
 import { startServer } from "../../../dist/src/server/index.js";
 import { FaultProxy } from "../../../dist/src/testing/index.js";
 

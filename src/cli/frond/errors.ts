@@ -5,7 +5,7 @@
  * users and scripts already know.
  */
 import { errors } from "@nats-io/transport-node";
-import { SetupError } from "../../fleet/setup/errors.ts";
+import { SetupError } from "../../office/setup/errors.ts";
 import { KEY_USAGE_ADVICE } from "../../transports/node/tls/key-usage.ts";
 import { tlsAlert } from "../../transports/tls-alert.ts";
 

@@ -13,13 +13,13 @@ import {
   DEVICE_CONF,
   DEVICE_CREDS,
   SERVER_CONF,
-} from "../../../src/fleet/setup/archive.ts";
-import type { Service } from "../../../src/fleet/setup/install/install.ts";
-import { Layout } from "../../../src/fleet/setup/install/layout.ts";
-import type { LoginTrial } from "../../../src/fleet/setup/install/logins.ts";
-import { MachineConfig } from "../../../src/fleet/setup/install/machine-config.ts";
-import { planInstall } from "../../../src/fleet/setup/install/plan.ts";
-import { recover } from "../../../src/fleet/setup/install/replacement.ts";
+} from "../../../src/office/setup/archive.ts";
+import type { Service } from "../../../src/office/setup/install/install.ts";
+import { Layout } from "../../../src/office/setup/install/layout.ts";
+import type { LoginTrial } from "../../../src/office/setup/install/logins.ts";
+import { MachineConfig } from "../../../src/office/setup/install/machine-config.ts";
+import { planInstall } from "../../../src/office/setup/install/plan.ts";
+import { recover } from "../../../src/office/setup/install/replacement.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Desk } from "../frond-helpers.ts";
 import { filesIn, install, later, PORTS, TestOffice } from "./office.ts";

@@ -3,18 +3,18 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { examineHubs } from "../../../src/cli/frond/commands/fleet/setup/examine-hubs.ts";
 import { officeOf } from "../../../src/cli/frond/commands/fleet/setup/office.ts";
-import { type Archive, readArchive } from "../../../src/fleet/setup/archive.ts";
-import { createFleet } from "../../../src/fleet/setup/create.ts";
-import { DeviceConfig } from "../../../src/fleet/setup/device-config.ts";
-import { FleetFolder } from "../../../src/fleet/setup/folder.ts";
+import { type Archive, readArchive } from "../../../src/office/setup/archive.ts";
+import { createFleet } from "../../../src/office/setup/create.ts";
+import { DeviceConfig } from "../../../src/office/setup/device-config.ts";
+import { FleetFolder } from "../../../src/office/setup/folder.ts";
 import {
   applyInstall,
   checkInstall,
   type Machine,
-} from "../../../src/fleet/setup/install/install.ts";
-import { Layout } from "../../../src/fleet/setup/install/layout.ts";
-import type { CreateFlags } from "../../../src/fleet/setup/plan.ts";
-import { PORT_NAMES, type Ports } from "../../../src/fleet/setup/ports.ts";
+} from "../../../src/office/setup/install/install.ts";
+import { Layout } from "../../../src/office/setup/install/layout.ts";
+import type { CreateFlags } from "../../../src/office/setup/plan.ts";
+import { PORT_NAMES, type Ports } from "../../../src/office/setup/ports.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 

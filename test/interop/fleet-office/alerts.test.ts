@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { EXAMPLES } from "../../server/monitored-site.ts";
 import { start } from "../../server/peers.ts";

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
 import { connect } from "@nats-io/transport-node";
-import { readMessage } from "../../../src/fleet/manager/scan.ts";
+import { readMessage } from "../../../src/office/manager/scan.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import {

@@ -2,8 +2,8 @@
 import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
-import { windowProblems } from "../../../src/fleet/manager/health/duplicate-windows.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
+import { windowProblems } from "../../../src/office/manager/health/duplicate-windows.ts";
 import {
   frondServer,
   natsServer,

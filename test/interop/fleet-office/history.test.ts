@@ -2,10 +2,10 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { countsSummary } from "../../../src/fleet/contract/rows.ts";
-import { inParallel } from "../../../src/fleet/manager/api.ts";
-import { RequestLists } from "../../../src/fleet/manager/history/lists.ts";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
-import { journalOf } from "../../../src/fleet/manager/requests/records.ts";
+import { inParallel } from "../../../src/office/manager/api.ts";
+import { RequestLists } from "../../../src/office/manager/history/lists.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
+import { journalOf } from "../../../src/office/manager/requests/records.ts";
 import {
   frondServer,
   natsServer,

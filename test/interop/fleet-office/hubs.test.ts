@@ -1,7 +1,7 @@
 /** The fleet manager below each kind of hub: the states of requests, `cancel`, `prune`, `add` and the hub's problems. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { readMessage } from "../../../src/fleet/manager/scan.ts";
+import { readMessage } from "../../../src/office/manager/scan.ts";
 import { frondServer, natsServer, natsServer210, skipWithout, until } from "../servers.ts";
 import { Office, startHub, statesOf } from "./office.ts";
 

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { natsServer, natsServer210, ServerUnderTest, skipWithout, until } from "../servers.ts";

@@ -4,12 +4,12 @@ import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import type { Status } from "../../../src/fleet/contract/status.ts";
-import type { ConsumerInfo } from "../../../src/fleet/manager/consumers.ts";
+import type { ConsumerInfo } from "../../../src/office/manager/consumers.ts";
 import {
   FleetManager,
   type InitOptions,
   type RequestRow,
-} from "../../../src/fleet/manager/index.ts";
+} from "../../../src/office/manager/index.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { natsServer210, type Program, ServerUnderTest, until } from "../servers.ts";
 

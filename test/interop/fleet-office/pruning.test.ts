@@ -1,8 +1,8 @@
 /** Random histories of requests, pruned at a time within the history. `FROND_PRUNE_SEEDS` sets their number. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { RequestLists } from "../../../src/fleet/manager/history/lists.ts";
-import { FleetError, type RequestRow } from "../../../src/fleet/manager/index.ts";
+import { RequestLists } from "../../../src/office/manager/history/lists.ts";
+import { FleetError, type RequestRow } from "../../../src/office/manager/index.ts";
 import { Random } from "../../../src/testing/index.ts";
 import { seedsOf } from "../../support/seeds.ts";
 import { frondServer, natsServer, skipWithout } from "../servers.ts";

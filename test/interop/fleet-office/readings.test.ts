@@ -2,9 +2,13 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { ReadingRow } from "../../../src/fleet/contract/readings.ts";
-import { JetStreamApi } from "../../../src/fleet/manager/api.ts";
-import { readingRow, readLatest, type Sensor } from "../../../src/fleet/manager/readings/latest.ts";
-import { type Point, readRecent } from "../../../src/fleet/manager/readings/recent.ts";
+import { JetStreamApi } from "../../../src/office/manager/api.ts";
+import {
+  readingRow,
+  readLatest,
+  type Sensor,
+} from "../../../src/office/manager/readings/latest.ts";
+import { type Point, readRecent } from "../../../src/office/manager/readings/recent.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import {
   frondCli,

@@ -3,11 +3,11 @@ import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { test, type TestContext } from "node:test";
-import { ApiError, CODES, JetStreamApi } from "../../../src/fleet/manager/api.ts";
-import { type CsvQuery, writeCsv } from "../../../src/fleet/manager/readings/csv.ts";
-import { readLatest, type Sensor } from "../../../src/fleet/manager/readings/latest.ts";
-import { readRange } from "../../../src/fleet/manager/readings/range.ts";
-import { SilenceCheck } from "../../../src/fleet/manager/readings/silence.ts";
+import { ApiError, CODES, JetStreamApi } from "../../../src/office/manager/api.ts";
+import { type CsvQuery, writeCsv } from "../../../src/office/manager/readings/csv.ts";
+import { readLatest, type Sensor } from "../../../src/office/manager/readings/latest.ts";
+import { readRange } from "../../../src/office/manager/readings/range.ts";
+import { SilenceCheck } from "../../../src/office/manager/readings/silence.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import {
   frondCli,

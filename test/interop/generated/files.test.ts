@@ -4,9 +4,9 @@ import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { loadPacked } from "../../../src/fleet/setup/packed-config.ts";
-import { planOf } from "../../../src/fleet/setup/plan.ts";
-import * as templates from "../../../src/fleet/setup/templates.ts";
+import { loadPacked } from "../../../src/office/setup/packed-config.ts";
+import { planOf } from "../../../src/office/setup/plan.ts";
+import * as templates from "../../../src/office/setup/templates.ts";
 import { Site, stop } from "./site.ts";
 
 const SEEDS = /\bS[UAO][A-Z2-7]{56}\b/g;

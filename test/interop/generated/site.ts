@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { connect, credsAuthenticator, type NatsConnection } from "@nats-io/transport-node";
-import { flagOf, PORT_NAMES, type Ports } from "../../../src/fleet/setup/ports.ts";
+import { flagOf, PORT_NAMES, type Ports } from "../../../src/office/setup/ports.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { frondCli, frondServer, natsCli, Running, until } from "../servers.ts";

@@ -5,7 +5,7 @@ import { finished, MINUTE, SECOND } from "../fleet-site.ts";
 import { run } from "../virtual-time.ts";
 import { configText, KEY, ManagedSite, type Parts, sign } from "./site.ts";
 
-const { signChange } = await import("../../../src/fleet/setup/signing.ts");
+const { signChange } = await import("../../../src/office/setup/signing.ts");
 
 const spoolOf = (subject: string, prefix = "telemetry.{{name()}}"): string =>
   `subjects: ["${subject}"], prefix: "${prefix}", confirm: stream, store: memory`;

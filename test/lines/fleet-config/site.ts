@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { LoadedOptions } from "../../../src/config/index.ts";
-import type { RequestOptions } from "../../../src/fleet/manager/index.ts";
+import type { RequestOptions } from "../../../src/office/manager/index.ts";
 import type { Connector } from "../../../src/leaf/runtime/platform.ts";
 import type { FrondServer } from "../../../src/server/server.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
@@ -12,7 +12,7 @@ import { finished, FleetSite, type FleetSiteOptions, MINUTE, SECOND } from "../f
 import { run, settled } from "../virtual-time.ts";
 import { type Files, readFiles, writeFiles } from "./files.ts";
 
-const { ensureConfigKey, signChange } = await import("../../../src/fleet/setup/signing.ts");
+const { ensureConfigKey, signChange } = await import("../../../src/office/setup/signing.ts");
 const { OptionsSource } = await import("../../../src/cli/server/options-source.ts");
 const { oneAtATime } = await import("../../../src/cli/server/reloads.ts");
 const { configSupport } = await import("../../../src/server/node/fleet/remote-config.ts");

@@ -8,7 +8,7 @@ import { isRepeat, readDelivery, withDelivery } from "../../../src/fleet/device/
 import { CommandQueue } from "../../../src/fleet/device/queue.ts";
 import { emptyState } from "../../../src/fleet/device/records.ts";
 import { Unanswered } from "../../../src/fleet/device/unanswered.ts";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
 import { Log } from "../../../src/storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";

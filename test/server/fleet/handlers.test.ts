@@ -1,7 +1,7 @@
 /** Which subscribers of a device handle a request, and how each kind answers or ends. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { runWatched } from "../../../src/leaf/program/handler-watch.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";

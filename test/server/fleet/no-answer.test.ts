@@ -1,7 +1,7 @@
 /** Requests for subscribers that never answer, such as Tasmota and Zigbee2MQTT. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
 import { Client as Mqtt } from "../mqtt/client.ts";
 import { fleetHub, queueHas } from "./hub.ts";
 

@@ -3,10 +3,10 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Status } from "../../../src/fleet/contract/status.ts";
 import { consumerSettings } from "../../../src/fleet/contract/settings.ts";
-import type { ConsumerInfo } from "../../../src/fleet/manager/consumers.ts";
-import { deviceRow } from "../../../src/fleet/manager/device-row.ts";
-import { checksLeafPermissions } from "../../../src/fleet/manager/hub-checks.ts";
-import { type Facts, isUnsent, judge } from "../../../src/fleet/manager/requests/judge.ts";
+import type { ConsumerInfo } from "../../../src/office/manager/consumers.ts";
+import { deviceRow } from "../../../src/office/manager/device-row.ts";
+import { checksLeafPermissions } from "../../../src/office/manager/hub-checks.ts";
+import { type Facts, isUnsent, judge } from "../../../src/office/manager/requests/judge.ts";
 
 const DAY = 86_400;
 const at = (seconds: number): number => Date.UTC(2026, 0, 1) + 1000 * seconds;

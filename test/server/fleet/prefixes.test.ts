@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { RemoteOptionsInput } from "../../../src/config/index.ts";
-import { FleetManager } from "../../../src/fleet/manager/index.ts";
+import { FleetManager } from "../../../src/office/manager/index.ts";
 import { commandPrefixes, localSubject } from "../../../src/fleet/contract/local-subject.ts";
 import { devicePermissions } from "../../../src/fleet/contract/names.ts";
 import { utf8ToLatin1 } from "../../../src/core/index.ts";

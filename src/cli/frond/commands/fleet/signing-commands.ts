@@ -9,7 +9,9 @@ export function addSigningCommands(fleet: Command): void {
     .description("Create the key that signs configurations, and print it for config_keys")
     .argument("<file>", "The secret key's file; an existing one is only read")
     .action(async (file: string) =>
-      outLine((await import("../../../../fleet/setup/signing.ts")).ensureConfigKey(file).publicKey),
+      outLine(
+        (await import("../../../../office/setup/signing.ts")).ensureConfigKey(file).publicKey,
+      ),
     );
   fleet
     .command("sign")
@@ -20,7 +22,7 @@ export function addSigningCommands(fleet: Command): void {
     .requiredOption("--serial <number>", "A number above the devices' current serial", countOf)
     .action(async (config: string, files: string[], flags: { key: string; serial: number }) => {
       const { readChangeFile, readConfigKey, signChange } =
-        await import("../../../../fleet/setup/signing.ts");
+        await import("../../../../office/setup/signing.ts");
       out(signChange(readConfigKey(flags.key), flags.serial, readChangeFile(config), files));
     });
 }

@@ -3,8 +3,8 @@ import type { ServerResponse } from "node:http";
 import type { Writable } from "node:stream";
 import { deviceNameFault } from "../../../../../config/index.ts";
 import { RANGES, readingsPrefix } from "../../../../../fleet/contract/readings.ts";
-import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
-import { writeCsv } from "../../../../../fleet/manager/readings/csv.ts";
+import type { JetStreamApi } from "../../../../../office/manager/api.ts";
+import { writeCsv } from "../../../../../office/manager/readings/csv.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import { unavailable } from "../streams/views.ts";
 

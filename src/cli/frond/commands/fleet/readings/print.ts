@@ -6,17 +6,17 @@ import {
   type ReadingRow,
   readingsPrefix,
 } from "../../../../../fleet/contract/readings.ts";
-import { CODES, hasCode, type JetStreamApi } from "../../../../../fleet/manager/api.ts";
-import { cannot, codeOf } from "../../../../../fleet/manager/errors.ts";
-import { checkNames } from "../../../../../fleet/manager/members.ts";
-import { type CsvQuery, writeCsv } from "../../../../../fleet/manager/readings/csv.ts";
+import { CODES, hasCode, type JetStreamApi } from "../../../../../office/manager/api.ts";
+import { cannot, codeOf } from "../../../../../office/manager/errors.ts";
+import { checkNames } from "../../../../../office/manager/members.ts";
+import { type CsvQuery, writeCsv } from "../../../../../office/manager/readings/csv.ts";
 import {
   listSubjects,
   readingRow,
   readLatest,
   streamsOf,
-} from "../../../../../fleet/manager/readings/latest.ts";
-import { counted } from "../../../../../fleet/manager/words.ts";
+} from "../../../../../office/manager/readings/latest.ts";
+import { counted } from "../../../../../office/manager/words.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import type { Target } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";

@@ -4,16 +4,16 @@ import {
   type ReadingPageRow,
   readingsPrefix,
 } from "../../../../../fleet/contract/readings.ts";
-import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
+import type { JetStreamApi } from "../../../../../office/manager/api.ts";
 import {
   type Latest,
   readingRow,
   readLatest,
   type Sensor,
-} from "../../../../../fleet/manager/readings/latest.ts";
-import { readRange } from "../../../../../fleet/manager/readings/range.ts";
-import { type Point, readRecent } from "../../../../../fleet/manager/readings/recent.ts";
-import { counted } from "../../../../../fleet/manager/words.ts";
+} from "../../../../../office/manager/readings/latest.ts";
+import { readRange } from "../../../../../office/manager/readings/range.ts";
+import { type Point, readRecent } from "../../../../../office/manager/readings/recent.ts";
+import { counted } from "../../../../../office/manager/words.ts";
 import { pageOf } from "../../../../../monitoring/dashboard/paging.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import { commas } from "../../../text/output.ts";

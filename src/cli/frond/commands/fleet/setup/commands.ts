@@ -5,8 +5,8 @@ import { countOf } from "../../../flags.ts";
 import { readGlobals } from "../../../globals.ts";
 import { NAMES_FLAG, readNames } from "../../../text/names.ts";
 import type { InstallFlags } from "./install.ts";
-import type { CreateFlags } from "../../../../../fleet/setup/plan.ts";
-import { flagOf, PORT_NAMES, PORTS } from "../../../../../fleet/setup/ports.ts";
+import type { CreateFlags } from "../../../../../office/setup/plan.ts";
+import { flagOf, PORT_NAMES, PORTS } from "../../../../../office/setup/ports.ts";
 import type { PushFlags } from "./push.ts";
 
 const FOLDER = ["<dir>", "The folder from frond fleet create"] as const;

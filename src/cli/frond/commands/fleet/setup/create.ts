@@ -1,8 +1,8 @@
 /** `frond fleet create`: prints what was made, and the next steps. */
 import { basename, join } from "node:path";
-import { UNIT } from "../../../../../fleet/setup/archive.ts";
-import { createFleet, type CreateReport } from "../../../../../fleet/setup/create.ts";
-import { type CreateFlags, isCluster } from "../../../../../fleet/setup/plan.ts";
+import { UNIT } from "../../../../../office/setup/archive.ts";
+import { createFleet, type CreateReport } from "../../../../../office/setup/create.ts";
+import { type CreateFlags, isCluster } from "../../../../../office/setup/plan.ts";
 import { outLine } from "../../../text/output.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { isLocal } from "../../doctor/ports.ts";

@@ -1,6 +1,6 @@
 /** Runs those checks of the doctor on a fleet's hub that need no file of its machines. */
 import { findMistakes } from "../../../../../config/index.ts";
-import type { Examine } from "../../../../../fleet/setup/hub-checks.ts";
+import type { Examine } from "../../../../../office/setup/hub-checks.ts";
 import { checkCluster } from "../../doctor/cluster.ts";
 import { Examination, type Finding } from "../../doctor/finding.ts";
 import { checkFleetSettings } from "../../doctor/fleet-settings.ts";

@@ -5,16 +5,16 @@ import type { Login } from "../../../../../server/fleet/trial-login.ts";
 import { CliError } from "../../../errors.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { outLine, warn } from "../../../text/output.ts";
-import { type Manifest, readArchive, SERVER_CONF } from "../../../../../fleet/setup/archive.ts";
+import { type Manifest, readArchive, SERVER_CONF } from "../../../../../office/setup/archive.ts";
 import {
   applyInstall,
   checkInstall,
   optionsOf,
-} from "../../../../../fleet/setup/install/install.ts";
-import { Layout } from "../../../../../fleet/setup/install/layout.ts";
-import { tryLogins } from "../../../../../fleet/setup/install/logins.ts";
-import { describe } from "../../../../../fleet/setup/install/plan.ts";
-import { PORTS } from "../../../../../fleet/setup/ports.ts";
+} from "../../../../../office/setup/install/install.ts";
+import { Layout } from "../../../../../office/setup/install/layout.ts";
+import { tryLogins } from "../../../../../office/setup/install/logins.ts";
+import { describe } from "../../../../../office/setup/install/plan.ts";
+import { PORTS } from "../../../../../office/setup/ports.ts";
 import { printStep } from "./next-steps.ts";
 import { installReader } from "./reader.ts";
 import { ServerUnit } from "./unit.ts";

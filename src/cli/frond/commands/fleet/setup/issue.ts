@@ -1,7 +1,7 @@
 /** `frond fleet issue`: connects to the hub, and prints what was added. */
-import type { InitReport } from "../../../../../fleet/manager/index.ts";
-import { counted, someOf } from "../../../../../fleet/manager/words.ts";
-import type { FleetFolder } from "../../../../../fleet/setup/folder.ts";
+import type { InitReport } from "../../../../../office/manager/index.ts";
+import { counted, someOf } from "../../../../../office/manager/words.ts";
+import type { FleetFolder } from "../../../../../office/setup/folder.ts";
 import {
   archiveOf,
   ensureStreams,
@@ -9,7 +9,7 @@ import {
   type IssuePlan,
   type IssueReport,
   withIssuePlan,
-} from "../../../../../fleet/setup/issue.ts";
+} from "../../../../../office/setup/issue.ts";
 import { CliError } from "../../../errors.ts";
 import type { Globals } from "../../../globals.ts";
 import { outLine, warn } from "../../../text/output.ts";

@@ -1,15 +1,15 @@
 /** The office's access to a fleet: its key store, its context and its connection to the hub. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { redactedUrl } from "../../../../../core/index.ts";
-import type { FleetManager } from "../../../../../fleet/manager/index.ts";
-import type { FleetFolder } from "../../../../../fleet/setup/folder.ts";
+import type { FleetManager } from "../../../../../office/manager/index.ts";
+import type { FleetFolder } from "../../../../../office/setup/folder.ts";
 import {
   authorityFile,
   type Office,
   OFFICE_CREDS,
   trustedAuthorities,
-} from "../../../../../fleet/setup/office.ts";
-import { hubUrls } from "../../../../../fleet/setup/plan.ts";
+} from "../../../../../office/setup/office.ts";
+import { hubUrls } from "../../../../../office/setup/plan.ts";
 import {
   type ContextSettings,
   ContextStore,

@@ -1,14 +1,14 @@
 /** `frond fleet push`: connects to the hub, waits for the devices, and prints their outcomes. */
-import type { FleetManager } from "../../../../../fleet/manager/index.ts";
-import { counted } from "../../../../../fleet/manager/words.ts";
-import { FleetFolder } from "../../../../../fleet/setup/folder.ts";
-import { pastFullQueues } from "../../../../../fleet/setup/push/clearance.ts";
-import { isOpen } from "../../../../../fleet/setup/push/plan.ts";
+import type { FleetManager } from "../../../../../office/manager/index.ts";
+import { counted } from "../../../../../office/manager/words.ts";
+import { FleetFolder } from "../../../../../office/setup/folder.ts";
+import { pastFullQueues } from "../../../../../office/setup/push/clearance.ts";
+import { isOpen } from "../../../../../office/setup/push/plan.ts";
 import {
   checkPushable,
   pushConfig,
   type PushOptions,
-} from "../../../../../fleet/setup/push/push.ts";
+} from "../../../../../office/setup/push/push.ts";
 import type { Globals } from "../../../globals.ts";
 import { shellWord } from "../../../text/shell-words.ts";
 import { interruptible, print, type ResultFlags, waitFor } from "../streams/requests.ts";

@@ -1,7 +1,7 @@
 /** `frond fleet issue --reader`, and `install` for such an archive, which creates a context. */
 import { resolve } from "node:path";
-import type { Archive } from "../../../../../fleet/setup/archive.ts";
-import { contextOf, issueReader, unpackReader } from "../../../../../fleet/setup/reader.ts";
+import type { Archive } from "../../../../../office/setup/archive.ts";
+import { contextOf, issueReader, unpackReader } from "../../../../../office/setup/reader.ts";
 import { ContextStore, emptySettings } from "../../../client/context-store.ts";
 import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";

@@ -1,6 +1,6 @@
 /** Says how a revocation reaches the servers, which differs for a generated fleet. */
 import { dirname } from "node:path";
-import { readRecord } from "../../../../../fleet/setup/folder.ts";
+import { readRecord } from "../../../../../office/setup/folder.ts";
 import { querySystem } from "../../../../../server/node/system-query.ts";
 import { ContextStore } from "../../../client/context-store.ts";
 import type { Entry } from "../../../client/nsc-store.ts";

@@ -12,11 +12,11 @@ import { getEndpoint } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";
 import { warn } from "../../../text/output.ts";
 import { systemUser } from "../../doctor/service.ts";
-import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "../../../../../fleet/setup/archive.ts";
-import type { Service } from "../../../../../fleet/setup/install/install.ts";
-import { hasPrivilegedPort } from "../../../../../fleet/setup/install/listeners.ts";
-import { Layout } from "../../../../../fleet/setup/install/layout.ts";
-import { NATS_SERVER_UNIT, PRIVILEGED_PORTS } from "../../../../../fleet/setup/templates.ts";
+import { DEVICE_CONF, MANIFEST, type Manifest, UNIT } from "../../../../../office/setup/archive.ts";
+import type { Service } from "../../../../../office/setup/install/install.ts";
+import { hasPrivilegedPort } from "../../../../../office/setup/install/listeners.ts";
+import { Layout } from "../../../../../office/setup/install/layout.ts";
+import { NATS_SERVER_UNIT, PRIVILEGED_PORTS } from "../../../../../office/setup/templates.ts";
 
 const [POLL, RELOAD_TIME, START_TIME, SETTLE_TIME] = [200, 10_000, 30_000, 2000];
 const OR_FOLDER = "or install into a folder with --dir FOLDER";

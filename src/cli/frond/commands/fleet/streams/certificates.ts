@@ -1,9 +1,9 @@
 /** Reads the certificates of all members that the command's `--server` or context names. */
-import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
+import type { JetStreamApi } from "../../../../../office/manager/api.ts";
 import {
   certificatesOf,
   type HubCertificate,
-} from "../../../../../fleet/manager/health/hub-certificates.ts";
+} from "../../../../../office/manager/health/hub-certificates.ts";
 import { connect, serverList, type Target } from "../../../client/connect.ts";
 
 /** An open connection does not show a renewed certificate, so `serve` connects anew at this interval. */

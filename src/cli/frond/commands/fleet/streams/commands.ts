@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { target } from "../../../client/connect.ts";
 import { byteSize, countOf, duration } from "../../../flags.ts";
 import { NAMES_FLAG, readNames } from "../../../text/names.ts";
-import type { AddOptions, InitOptions, PruneOptions } from "../../../../../fleet/manager/index.ts";
+import type { AddOptions, InitOptions, PruneOptions } from "../../../../../office/manager/index.ts";
 import type { ReadingsFlags } from "../readings/print.ts";
 import type { RequestFlags, ResultFlags } from "./requests.ts";
 import type { ServeFlags } from "./serve.ts";

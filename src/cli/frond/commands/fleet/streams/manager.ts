@@ -1,7 +1,7 @@
 /** Connects a fleet manager with the command's login. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { FleetManager } from "../../../../../fleet/manager/index.ts";
+import { FleetManager } from "../../../../../office/manager/index.ts";
 import { type Target, withLink } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";
 import { CliError } from "../../../errors.ts";

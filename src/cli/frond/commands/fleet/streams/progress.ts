@@ -1,5 +1,5 @@
 /** Shows the progress of a long command on standard error. */
-import type { FleetManager } from "../../../../../fleet/manager/index.ts";
+import type { FleetManager } from "../../../../../office/manager/index.ts";
 
 export const CLEAR_LINE = "\r\u001b[K";
 /** A terminal's line is rewritten. A log gets few lines, and none from a command of the usual length. */

@@ -4,11 +4,11 @@ import { messageOf } from "../../../../../core/index.ts";
 import { COMMANDS_STREAM } from "../../../../../fleet/contract/names.ts";
 import type { SensorSummary } from "../../../../../fleet/contract/readings.ts";
 import type { RequestCounts, StreamFleet } from "../../../../../fleet/contract/rows.ts";
-import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
-import { codeOf, FleetError } from "../../../../../fleet/manager/errors.ts";
-import { readFleet } from "../../../../../fleet/manager/list.ts";
-import { RequestLists } from "../../../../../fleet/manager/history/lists.ts";
-import { SilenceCheck } from "../../../../../fleet/manager/readings/silence.ts";
+import type { JetStreamApi } from "../../../../../office/manager/api.ts";
+import { codeOf, FleetError } from "../../../../../office/manager/errors.ts";
+import { readFleet } from "../../../../../office/manager/list.ts";
+import { RequestLists } from "../../../../../office/manager/history/lists.ts";
+import { SilenceCheck } from "../../../../../office/manager/readings/silence.ts";
 
 /** A reading is reused for this long, or for a multiple of the time that it took, up to a limit. */
 const MIN_REUSE = 1000;

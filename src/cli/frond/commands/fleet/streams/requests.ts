@@ -15,11 +15,11 @@ import type {
   PruneOptions,
   RequestOptions,
   RequestRow,
-} from "../../../../../fleet/manager/index.ts";
-import { counted } from "../../../../../fleet/manager/words.ts";
+} from "../../../../../office/manager/index.ts";
+import { counted } from "../../../../../office/manager/words.ts";
 import type { Target } from "../../../client/connect.ts";
-import { cancelRequest } from "../../../../../fleet/manager/requests/cancel.ts";
-import { pastFullQueues } from "../../../../../fleet/setup/push/clearance.ts";
+import { cancelRequest } from "../../../../../office/manager/requests/cancel.ts";
+import { pastFullQueues } from "../../../../../office/setup/push/clearance.ts";
 import { CliError } from "../../../errors.ts";
 import { readInput, readNames } from "../../../text/names.ts";
 import { bytes, commas, outLine, warn } from "../../../text/output.ts";

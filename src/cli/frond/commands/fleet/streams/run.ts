@@ -7,8 +7,8 @@ import {
   CODES,
   type JetStreamApi,
   type StreamInfo,
-} from "../../../../../fleet/manager/api.ts";
-import { cannot } from "../../../../../fleet/manager/errors.ts";
+} from "../../../../../office/manager/api.ts";
+import { cannot } from "../../../../../office/manager/errors.ts";
 import {
   AddError,
   type AddOptions,
@@ -16,12 +16,12 @@ import {
   type FleetManager,
   type InitOptions,
   type StreamReport,
-} from "../../../../../fleet/manager/index.ts";
+} from "../../../../../office/manager/index.ts";
 import { retentionText } from "../../../../../fleet/contract/rows.ts";
-import { readFleet } from "../../../../../fleet/manager/list.ts";
-import { checkNames } from "../../../../../fleet/manager/members.ts";
-import { SilenceCheck } from "../../../../../fleet/manager/readings/silence.ts";
-import { counted, someOf } from "../../../../../fleet/manager/words.ts";
+import { readFleet } from "../../../../../office/manager/list.ts";
+import { checkNames } from "../../../../../office/manager/members.ts";
+import { SilenceCheck } from "../../../../../office/manager/readings/silence.ts";
+import { counted, someOf } from "../../../../../office/manager/words.ts";
 import { roughDuration } from "../../../../../monitoring/link-status.ts";
 import type { Target } from "../../../client/connect.ts";
 import { givenMonitor } from "../../../client/monitoring.ts";

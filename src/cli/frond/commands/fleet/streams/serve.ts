@@ -15,7 +15,7 @@ import { isKnownHost, SECURITY_HEADERS } from "../../../../../server/node/dashbo
 import { hostPort } from "../../../client/connect.ts";
 import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";
-import type { JetStreamApi } from "../../../../../fleet/manager/api.ts";
+import type { JetStreamApi } from "../../../../../office/manager/api.ts";
 import { Downloads } from "../readings/export.ts";
 import { readingViews } from "../readings/views.ts";
 import { fleetMetrics } from "./metrics.ts";

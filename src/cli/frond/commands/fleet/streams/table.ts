@@ -9,8 +9,8 @@ import {
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
 import type { SensorSummary } from "../../../../../fleet/contract/readings.ts";
-import { groupBy } from "../../../../../fleet/manager/group-by.ts";
-import { counted, someOf } from "../../../../../fleet/manager/words.ts";
+import { groupBy } from "../../../../../office/manager/group-by.ts";
+import { counted, someOf } from "../../../../../office/manager/words.ts";
 import { CliError } from "../../../errors.ts";
 import { bytes, commas } from "../../../text/output.ts";
 import { aligned, stateText } from "../../../text/peer-text.ts";

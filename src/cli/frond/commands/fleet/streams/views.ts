@@ -16,8 +16,8 @@ import {
   type StreamDeviceRow,
   type StreamFleet,
 } from "../../../../../fleet/contract/rows.ts";
-import { dateOf } from "../../../../../fleet/manager/device-row.ts";
-import type { Overview, RequestLists } from "../../../../../fleet/manager/history/lists.ts";
+import { dateOf } from "../../../../../office/manager/device-row.ts";
+import type { Overview, RequestLists } from "../../../../../office/manager/history/lists.ts";
 import { compareNames, pageOf, SEVERITY } from "../../../../../monitoring/dashboard/paging.ts";
 import { MonitorError } from "../../../../../monitoring/index.ts";
 import { expiryOf } from "../../../../../monitoring/roster/device-status.ts";

@@ -1,0 +1,184 @@
+/** Reads the consumers that stand for devices, and says which commands each gets and has taken. */
+import { messageOf, Sublist, utf8ToLatin1 } from "../../core/index.ts";
+import { COMMANDS_STREAM, deliverSubject } from "../../fleet/contract/names.ts";
+import {
+  CODES,
+  hasCode,
+  inParallel,
+  type JetStreamApi,
+  READER_PREFIX,
+  type StreamConfig,
+  type StreamInfo,
+} from "./api.ts";
+import { commandSubjects } from "./subjects.ts";
+import { commas } from "./words.ts";
+
+const PAGE_SIZE = 256;
+const MAX_CACHED_SUBJECTS = 50_000;
+const PARALLEL_PAGES = 48;
+/** A cluster waits 4 s for the consumers of a dead member before it sends a page without them. */
+const PAGE_TIMEOUT = 10_000;
+
+interface Position {
+  /** Counts deliveries, also repeated ones. */
+  readonly consumer_seq: number;
+  /** Also moves past commands that have expired or were deleted. */
+  readonly stream_seq: number;
+  /** Absent after a restart or an election. */
+  readonly last_active?: string;
+}
+
+export interface ConsumerInfo {
+  readonly name?: string;
+  readonly config: {
+    readonly deliver_subject?: string;
+    readonly filter_subject?: string;
+    readonly filter_subjects?: readonly string[];
+    readonly ack_policy?: string;
+    readonly num_replicas?: number;
+    readonly max_ack_pending?: number;
+  };
+  readonly created: string;
+  readonly delivered: Position;
+  readonly ack_floor: Position;
+  readonly num_pending: number;
+  readonly num_ack_pending: number;
+  readonly push_bound?: boolean;
+  readonly cluster?: { readonly name?: string; readonly leader?: string };
+}
+
+interface Page {
+  readonly total: number;
+  readonly consumers: readonly ConsumerInfo[] | null;
+  readonly missing?: readonly string[];
+}
+
+export type Consumers = ReadonlyMap<string, ConsumerInfo | null>;
+
+const isLeaderless = ({ cluster }: ConsumerInfo): boolean =>
+  Boolean(cluster?.name) && !cluster?.leader;
+const isDevice = ({ config }: ConsumerInfo): boolean =>
+  config.deliver_subject?.startsWith(deliverSubject("")) === true;
+
+/** A consumer is null if its cluster cannot report on it. */
+export async function readConsumers(
+  api: JetStreamApi,
+  count: number,
+  gaps: string[],
+): Promise<Map<string, ConsumerInfo | null>> {
+  const found = new Map<string, ConsumerInfo | null>();
+  /** Somebody who reads the commands has a consumer too. */
+  const others = new Set<string>();
+  let [total, cause] = [
+    count,
+    "the hub has no leader for their consumers, as when a member is down",
+  ];
+  const readPage = async (offset: number): Promise<void> => {
+    const page = await api.callWithRetries<Page>(
+      `CONSUMER.LIST.${COMMANDS_STREAM}`,
+      { offset },
+      PAGE_TIMEOUT,
+    );
+    total = Math.max(total, page.total);
+    for (const info of page.consumers ?? []) {
+      if (!info.name) continue;
+      found.set(info.name, isLeaderless(info) ? null : info);
+      if (!isDevice(info)) others.add(info.name);
+    }
+    for (const name of page.missing ?? [])
+      if (!name.startsWith(READER_PREFIX)) found.set(name, null);
+  };
+  // The stream's count can be too low, because in a cluster it may be that of one member.
+  for (let next = 0; next === 0 || next < total;) {
+    const offsets: number[] = [];
+    for (; next === 0 || next < total; next += PAGE_SIZE) offsets.push(next);
+    await inParallel(offsets, PARALLEL_PAGES, readPage).catch((error: unknown) => {
+      cause = messageOf(error);
+      [total, next] = [Infinity, Infinity];
+    });
+  }
+  if (found.size < total)
+    for (const name of await api.consumerNames()) found.set(name, found.get(name) ?? null);
+  for (const name of others) found.delete(name);
+  const unknown = [...found.values()].filter((info) => info === null).length;
+  if (unknown > 0)
+    gaps.push(
+      `the state of ${commas(unknown)} of ${commas(found.size)} devices is unknown: ${cause}`,
+    );
+  return found;
+}
+
+/** Reads at least the consumers with these names. */
+export async function readSomeConsumers(
+  api: JetStreamApi,
+  stream: StreamInfo,
+  names: readonly string[],
+): Promise<Consumers> {
+  if (names.length > PAGE_SIZE) return readConsumers(api, stream.state.consumer_count, []);
+  const found = new Map<string, ConsumerInfo | null>();
+  const blank: string[] = [];
+  await inParallel(names, PAGE_SIZE, async (name) => {
+    try {
+      const info = await api.call<ConsumerInfo>(`CONSUMER.INFO.${COMMANDS_STREAM}.${name}`);
+      if (!isDevice(info)) return;
+      found.set(name, isLeaderless(info) ? null : info);
+      if (info.cluster === undefined && info.delivered.stream_seq + info.num_pending === 0)
+        blank.push(name);
+    } catch (error) {
+      if (hasCode(error, CODES.denied)) throw error;
+      if (!hasCode(error, CODES.consumerNotFound)) found.set(name, null);
+    }
+  });
+  if (blank.length === 0 || !stream.cluster?.name) return found;
+  // A member gives a blank answer for a consumer that it has not started yet. A single server with an
+  // uplink or a cluster name gives the same for one without commands. Only the list tells them apart.
+  if (stream.cluster.replicas === undefined)
+    return readConsumers(api, stream.state.consumer_count, []);
+  for (const name of blank) found.set(name, null);
+  return found;
+}
+
+/** With several commands under way, a device would take a late one for a repeat. */
+export function hasExpectedConfig(
+  name: string,
+  { config }: ConsumerInfo,
+  stream: StreamConfig,
+): boolean {
+  const filters = config.filter_subjects ?? [config.filter_subject];
+  return (
+    config.deliver_subject === deliverSubject(name) &&
+    config.max_ack_pending === 1 &&
+    config.ack_policy !== "none" &&
+    commandSubjects(stream, name).every((subject) => filters.includes(subject))
+  );
+}
+
+export const filtersOf = ({ config }: ConsumerInfo): readonly string[] =>
+  config.filter_subjects ?? [config.filter_subject || ">"];
+
+/** The consumer will not deliver this sequence or a lower one again. */
+export function takenUpTo({ delivered, ack_floor, num_ack_pending }: ConsumerInfo): number {
+  const isIdle = num_ack_pending === 0 && delivered.consumer_seq === ack_floor.consumer_seq;
+  return isIdle ? delivered.stream_seq : ack_floor.stream_seq;
+}
+
+/** Returns a function that names the devices that get the commands of a subject. */
+export function receiversIn(
+  stream: StreamConfig,
+  consumers: Consumers,
+): (subject: string) => readonly string[] {
+  const names = [...consumers.keys()];
+  const filters = new Sublist<number>();
+  for (const [i, [name, info]] of [...consumers].entries())
+    for (const filter of info === null ? commandSubjects(stream, name) : filtersOf(info))
+      filters.insert(utf8ToLatin1(filter), i);
+  const cache = new Map<string, string[]>();
+  return (subject) => {
+    let found = cache.get(subject);
+    if (found !== undefined) return found;
+    if (cache.size >= MAX_CACHED_SUBJECTS) cache.clear();
+    found = [...new Set(filters.match(utf8ToLatin1(subject), []))].map((i) => names[i] as string);
+    cache.set(subject, found);
+    return found;
+  };
+}

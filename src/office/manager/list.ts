@@ -1,0 +1,84 @@
+/** Reads a fleet from its hub: the consumers say who exists and is online, and the statuses the rest. */
+import { deviceNameFault } from "../../config/index.ts";
+import { messageOf } from "../../core/index.ts";
+import { COMMANDS_STREAM, STATUS_STREAM } from "../../fleet/contract/names.ts";
+import type { StreamFleet } from "../../fleet/contract/rows.ts";
+import { NANOS } from "../../fleet/contract/settings.ts";
+import { ApiError, clockOf, inParallel, type JetStreamApi, type StreamInfo } from "./api.ts";
+import { readConsumers } from "./consumers.ts";
+import { deviceRow } from "./device-row.ts";
+import { readRetention } from "./health/hub-health.ts";
+import { hubProblems } from "./health/hub-problems.ts";
+import { readStatus, type Report, senderOf } from "./statuses.ts";
+import { commas } from "./words.ts";
+
+const PARALLEL_STATUSES = 1024;
+
+/**
+ * Rejects only if not even the names of the devices can be learned. A cluster may know them while
+ * the stream itself cannot answer, and `stream` is then that error.
+ */
+export async function readFleet(
+  api: JetStreamApi,
+  stream: StreamInfo | ApiError,
+): Promise<StreamFleet> {
+  if (stream instanceof ApiError) {
+    const names = await api.consumerNames().catch(() => Promise.reject(stream));
+    const devices = names.map((name) => ({ name, state: "unknown" as const, problems: [] }));
+    const gaps = [
+      `the state of all devices is unknown: cannot read ${COMMANDS_STREAM}: ${stream.message}`,
+    ];
+    return { now: Date.now(), maxAge: 0, devices, gaps, problems: [] };
+  }
+  const gaps: string[] = [];
+  const clock = clockOf(stream);
+  const [consumers, statusStream, reported] = await Promise.all([
+    readConsumers(api, stream.state.consumer_count, gaps),
+    api.stream(STATUS_STREAM).catch((error: unknown) => messageOf(error)),
+    api.subjects(STATUS_STREAM).catch(() => []),
+  ]);
+  const problems = hubProblems(
+    api,
+    stream,
+    typeof statusStream === "string" ? null : statusStream,
+    consumers,
+  );
+  const readings = readRetention(api);
+  const strangers = reported
+    .map(([subject]) => senderOf(subject))
+    .filter((name) => !consumers.has(name) && deviceNameFault(name) === null);
+  const names = [...consumers.keys(), ...strangers];
+  const statuses = new Map<string, Report | null>();
+  const statusFault =
+    statusStream === null || typeof statusStream === "string"
+      ? (statusStream ?? `there is no stream ${STATUS_STREAM}: run "frond fleet init"`)
+      : await inParallel(names, PARALLEL_STATUSES, async (name) => {
+          statuses.set(name, await readStatus(api, name, statusStream.config.allow_direct));
+        }).catch((error: unknown) => messageOf(error));
+  if (statusFault !== undefined)
+    gaps.push(
+      `the status of ${commas(names.length - statuses.size)} devices is unknown: ${statusFault}`,
+    );
+  const { config } = stream;
+  const now = clock();
+  const devices = names
+    // A message that another device has planted through a reply subject is no valid status.
+    .filter((name) => consumers.has(name) || statuses.get(name)?.status)
+    .map((name) =>
+      deviceRow(name, {
+        consumer: consumers.get(name),
+        report: statuses.get(name) ?? null,
+        config,
+        now,
+      }),
+    );
+  const retention = await readings;
+  return {
+    now,
+    maxAge: config.max_age / NANOS,
+    devices,
+    gaps,
+    problems: await problems,
+    ...(retention && { retention }),
+  };
+}

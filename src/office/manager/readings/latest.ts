@@ -1,0 +1,164 @@
+/** Reads the last reading of each of a device's subjects, and judges whether the next is overdue. */
+import type { Millis } from "../../../core/index.ts";
+import { isDiscovery, type ReadingRow, READINGS_STREAM } from "../../../fleet/contract/readings.ts";
+import {
+  absentIf,
+  clockOf,
+  CODES,
+  inParallel,
+  type JetStreamApi,
+  type StreamInfo,
+} from "../api.ts";
+import { FleetError } from "../errors.ts";
+import { ReadBudget } from "./budget.ts";
+import { type Decoded, decodeReading } from "./decode.ts";
+
+export const MAX_SUBJECTS = 500;
+const [MAX_STREAMS, MAX_NAMES, MAX_MIB] = [8, 5000, 16];
+const MAX_BYTES = MAX_MIB * 2 ** 20;
+/** A subject is silent after this many of its mean intervals, but not within the first minute. */
+export const SILENT_INTERVALS = 5;
+export const MIN_SILENCE: Millis = 60_000;
+/** A subject with fewer readings has no interval, and is silent after a day. */
+const MIN_COUNT = 3;
+const DEFAULT_SILENCE: Millis = 86_400_000;
+
+interface Listed {
+  readonly stream: StreamInfo;
+  readonly subject: string;
+  readonly count: number;
+}
+
+export interface Sensor extends Listed {
+  readonly last: Decoded;
+  /** It is only read for a subject that may be silent. */
+  interval?: Millis;
+}
+
+export interface Latest {
+  readonly sensors: readonly Sensor[];
+  /** The hub's current time. */
+  readonly now: () => number;
+  /** What a limit has cut, in sentences. */
+  readonly gaps: readonly string[];
+}
+
+const commas = (value: number): string => value.toLocaleString("en");
+export const mayHaveInterval = ({ subject, count }: Pick<Listed, "subject" | "count">): boolean =>
+  count >= MIN_COUNT && !isDiscovery(subject);
+export const trustedTime = ({ time, stored, isUncertain }: Decoded): number =>
+  isUncertain ? stored : Math.min(time, stored);
+
+export function readingRow({ subject, count, last, interval }: Sensor, now: number): ReadingRow {
+  const age = Math.max(0, now - trustedTime(last));
+  const patience = interval === undefined ? DEFAULT_SILENCE : SILENT_INTERVALS * interval;
+  const silent = age > Math.max(MIN_SILENCE, patience) && !isDiscovery(subject);
+  return {
+    subject,
+    value: last.value,
+    text: last.text,
+    truncated: last.isTruncated || undefined,
+    size: last.size,
+    time: new Date(last.time).toISOString(),
+    time_source: last.stamp === undefined ? "hub" : "device",
+    time_uncertain: last.isUncertain || undefined,
+    stored: new Date(last.stored).toISOString(),
+    age: Math.floor(age / 1000),
+    count,
+    silent,
+    interval: silent && interval !== undefined ? Math.round(interval) / 1000 : undefined,
+  };
+}
+
+export async function readLatest(api: JetStreamApi, filter: string): Promise<Latest> {
+  const names = await streamsOf(api, filter);
+  const { listed: all, total, now } = await listSubjects(api, names, filter);
+  const listed = all.slice(0, MAX_SUBJECTS);
+  const budget = new ReadBudget(api, 2 * MAX_SUBJECTS, MAX_BYTES);
+  const sensors = await readSensors(budget, listed);
+  await readIntervals(
+    budget,
+    sensors.filter(({ last }) => now() - trustedTime(last) > MIN_SILENCE),
+  );
+  const cause = budget.isSpent
+    ? `their readings exceed ${MAX_MIB} MiB`
+    : "the hub lacks the others";
+  const gaps = [
+    names.length > MAX_STREAMS && `Only ${MAX_STREAMS} of ${names.length} streams were read`,
+    total > MAX_SUBJECTS && `Only ${MAX_SUBJECTS} of ${commas(total)} subjects were listed`,
+    sensors.length < listed.length &&
+      `Only ${sensors.length} of ${listed.length} subjects were read, because ${cause}`,
+  ].filter((gap) => gap !== false);
+  return { sensors, now, gaps };
+}
+
+export async function readSensors(
+  budget: ReadBudget,
+  listed: readonly Listed[],
+): Promise<Sensor[]> {
+  const sensors: Sensor[] = [];
+  await inParallel(listed, budget.width, async (one) => {
+    const message = await budget.one(one.stream.config.name, { last_by_subj: one.subject });
+    if (message?.subject === one.subject) sensors.push({ ...one, last: decodeReading(message) });
+  });
+  return sensors;
+}
+
+export function readIntervals(budget: ReadBudget, sensors: readonly Sensor[]): Promise<void> {
+  const regular = sensors.filter(mayHaveInterval).sort((a, b) => a.last.size - b.last.size);
+  return inParallel(regular, budget.width, async (sensor) => {
+    const { stream, subject, count, last } = sensor;
+    const first = await budget.one(stream.config.name, { seq: 1, next_by_subj: subject });
+    const span = first === null ? 0 : trustedTime(last) - trustedTime(decodeReading(first));
+    if (span > 0) sensor.interval = span / (count - 1);
+  });
+}
+
+export async function streamsOf(api: JetStreamApi, filter: string): Promise<string[]> {
+  const found = await api
+    .callWithRetries<{ streams: string[] | null }>("STREAM.NAMES", { subject: filter })
+    .catch(absentIf(CODES.denied));
+  // A mirror, or a stream with sources, has no subjects by which the hub could find it.
+  return found?.streams?.length ? found.streams : [READINGS_STREAM];
+}
+
+/** The busiest subjects come first, so that neither photos nor discovery topics can displace them. */
+export async function listSubjects(
+  api: JetStreamApi,
+  names: readonly string[],
+  filter: string,
+): Promise<{ listed: Listed[]; total: number; now: () => number }> {
+  const listed: Listed[] = [];
+  let [total, now] = [0, Date.now];
+  for (const name of names.slice(0, MAX_STREAMS)) {
+    const room = MAX_NAMES - listed.length;
+    const stream = await withSubjects(api, name, filter, room);
+    for (const [subject, count] of Object.entries(stream.state.subjects ?? {}).slice(0, room))
+      listed.push({ stream, subject, count });
+    total += stream.total;
+    now = clockOf(stream);
+  }
+  const rank = ({ subject, count }: Listed): number => (isDiscovery(subject) ? 0 : count);
+  return { listed: listed.toReversed().sort((a, b) => rank(b) - rank(a)), total, now };
+}
+
+export const noReadingsStream = (filter: string): FleetError =>
+  new FleetError(
+    "NO_FLEET",
+    `no stream stores ${filter}. "frond fleet issue" creates ${READINGS_STREAM}; for a fleet that was set up by hand, add a stream with the subject telemetry.>`,
+  );
+
+/** A page has up to 100,000 subjects, and only its offset can shorten it. The first call therefore only counts. */
+async function withSubjects(
+  api: JetStreamApi,
+  name: string,
+  filter: string,
+  limit: number,
+): Promise<StreamInfo & { total: number }> {
+  const page = (offset: number): Promise<StreamInfo & { total: number }> =>
+    api.callWithRetries(`STREAM.INFO.${name}`, { subjects_filter: filter, offset });
+  const counted = await page(2 ** 30).catch(absentIf(CODES.streamNotFound));
+  if (counted === null) throw noReadingsStream(filter);
+  api.configs.set(name, counted.config);
+  return counted.total > 0 && limit > 0 ? page(Math.max(0, counted.total - limit)) : counted;
+}

@@ -1,0 +1,85 @@
+/** Reads the last status of devices. Anybody with a device's credentials can write its status. */
+import { json, type Millis } from "../../core/index.ts";
+import { STATUS_STREAM, statusSubject } from "../../fleet/contract/names.ts";
+import { MAX_STATUS_BYTES, STATUS, type Status } from "../../fleet/contract/status.ts";
+import { ApiError, inParallel, type JetStreamApi, retrying, type StreamInfo } from "./api.ts";
+import type { ConsumerInfo } from "./consumers.ts";
+import { readMessage, scan } from "./scan.ts";
+import type { Stored } from "./stored.ts";
+
+const MAX_SINGLE_READS = 256;
+
+export interface Report {
+  /** When the hub stored it. */
+  readonly time: number;
+  /** Null if it cannot be read. */
+  readonly status: Status | null;
+}
+
+function reportOf({ time, data }: Pick<Stored, "time" | "data">): Report {
+  const read = json.readStruct(
+    data.length > MAX_STATUS_BYTES ? "" : Buffer.from(data).toString(),
+    STATUS,
+  );
+  return { time, status: read.ok && read.value.version ? read.value : null };
+}
+
+export const senderOf = (subject: string): string => subject.slice(statusSubject("").length);
+
+/** Null if the device has sent none. With `isDirect`, any replica answers. */
+export async function readStatus(
+  api: JetStreamApi,
+  name: string,
+  isDirect = false,
+): Promise<Report | null> {
+  const subject = statusSubject(name);
+  if (!isDirect) {
+    const stored = await readMessage(api, STATUS_STREAM, { last_by_subj: subject });
+    return stored && reportOf(stored);
+  }
+  const { headers, data } = await retrying(() =>
+    api.request(`DIRECT.GET.${STATUS_STREAM}.${subject}`),
+  );
+  if (headers?.code === 404) return null;
+  if (headers === undefined || headers.code !== 0)
+    throw new ApiError(0, `the hub answers ${headers?.code}`);
+  // The device may have sent a header of this name too. The hub's comes last.
+  return reportOf({ time: Date.parse(headers.values("Nats-Time-Stamp").at(-1) ?? ""), data });
+}
+
+/** Reads at least the statuses of these devices, as the stream's leader has them. */
+export async function readStatuses(
+  api: JetStreamApi,
+  names: readonly string[],
+): Promise<Map<string, Report>> {
+  const found = new Map<string, Report>();
+  if (names.length > MAX_SINGLE_READS) {
+    await scan(api, { stream: STATUS_STREAM, withPayloads: true }, (stored) =>
+      found.set(senderOf(stored.subject), reportOf(stored)),
+    );
+    return found;
+  }
+  await inParallel(names, MAX_SINGLE_READS, async (name) => {
+    const report = await readStatus(api, name);
+    if (report !== null) found.set(name, report);
+  });
+  return found;
+}
+
+/** Frond 0.3.0 treats a request as a plain command. */
+export const isPlainOnly = (report: Report | undefined): boolean =>
+  Boolean(report?.status) && report?.status?.store === undefined;
+
+export const ignoresNoAnswer = (report: Report | undefined): boolean =>
+  /^0\.[0-6]\./.test(report?.status?.frond ?? "");
+
+export const hasProblem = (report: Report | undefined, code: string): boolean =>
+  report?.status?.problems?.some((problem) => problem.code === code) === true;
+
+/** Two of the hub's timestamps that differ by less than this say nothing about the order of their events. */
+export const skewOf = ({ cluster }: Pick<StreamInfo, "cluster">): Millis =>
+  cluster?.name ? 2000 : 200;
+
+/** Whether the device wrote this status after the last acknowledgement of its consumer. */
+export const isAfterLastAck = (report: Report, consumer: ConsumerInfo): boolean =>
+  report.time > Date.parse(consumer.ack_floor.last_active ?? "") + skewOf(consumer);

@@ -1,0 +1,138 @@
+/** Adds devices to a fleet. A device's archive is written last, so every archive belongs to a device that the hub knows. */
+import { existsSync, rmSync } from "node:fs";
+import { printable } from "../../core/index.ts";
+import { COMMANDS_STREAM } from "../../fleet/contract/names.ts";
+import { inParallel } from "../manager/api.ts";
+import { cannot } from "../manager/errors.ts";
+import type { AddReport, FleetManager, InitReport } from "../manager/index.ts";
+import { checkNames } from "../manager/members.ts";
+import { makeFoldersDurably, syncDirectory } from "../../server/node/files/durable-folders.ts";
+import { SetupError } from "./errors.ts";
+import { DEVICE_CREDS, readArchive, writeArchive } from "./archive.ts";
+import { DeviceConfig } from "./device-config.ts";
+import { FleetFolder, withLock } from "./folder.ts";
+import { type FleetAccount, type Office, OFFICE_USER, type Users } from "./office.ts";
+import { clusterName, hubName, isCluster, type Plan } from "./plan.ts";
+import { ensureReadings } from "./readings-stream.ts";
+import { checkIssuable } from "./serials.ts";
+
+const CLUSTER_REPLICAS = 3;
+const PARALLEL_WRITES = 16;
+
+export interface IssuePlan {
+  readonly folder: FleetFolder;
+  readonly config: DeviceConfig;
+  readonly users: Users;
+  /** The names without the revoked ones. */
+  readonly wanted: readonly string[];
+}
+
+export interface IssueReport {
+  readonly added: AddReport;
+  /** Whether `device.conf` differs from the one that installed devices have. */
+  readonly needsPush: boolean;
+}
+
+/** Checks what needs no hub, and deletes the archives of revoked devices. The folder is locked until `work` ends. */
+export function withIssuePlan<T>(
+  office: Office,
+  dir: string,
+  names: readonly string[],
+  work: (plan: IssuePlan) => Promise<T>,
+): Promise<T> {
+  checkDeviceNames(office, FleetFolder.open(dir).record, names);
+  return withLock(dir, office.onWait, async () => {
+    const folder = FleetFolder.open(dir);
+    const config = new DeviceConfig(folder);
+    for (const warning of config.warnings) office.warn(warning);
+    const account = office.accountOf(folder);
+    const users = account.devices(names);
+    for (const name of users.missing) await checkNoKeyIsLost(archiveOf(folder, name), account);
+    const revoked = new Set(users.revoked);
+    for (const name of revoked) rmSync(archiveOf(folder, name), { force: true });
+    return work({ folder, config, users, wanted: names.filter((name) => !revoked.has(name)) });
+  });
+}
+
+/** The hub must have the streams of `ensureStreams`. */
+export async function issueDevices(
+  fleet: FleetManager,
+  { folder, config, users, wanted }: IssuePlan,
+  isForced: boolean,
+): Promise<IssueReport> {
+  if (!isForced) await checkIssuable(fleet, config);
+  const added = await fleet.add(wanted);
+  const logins = await users.ensureLogins((share) =>
+    fleet.api.onProgress?.("Creating logins", share),
+  );
+  const needsPush = config.hasChanged;
+  config.commit();
+  await packDevices(fleet, folder, config, logins);
+  return { added, needsPush };
+}
+
+function checkDeviceNames(office: Office, plan: Plan, names: readonly string[]): void {
+  checkNames(names);
+  const reserved = new Set([
+    OFFICE_USER,
+    clusterName(plan),
+    ...plan.hubs.map((hub) => hubName(plan, hub)),
+  ]);
+  for (const name of names) {
+    // A spool marks its reply subjects with "~".
+    if (name.includes("~"))
+      throw new SetupError(`"${printable(name)}" cannot name a device: omit the ~`);
+    office.checkUserName(name);
+    if (reserved.has(name))
+      throw new SetupError(
+        `"${printable(name)}" cannot name a device, because the fleet's office or hub has that name`,
+      );
+  }
+}
+
+/** A login that the key store lacks cannot be revoked by its name, and its archive may be its last record. */
+export async function checkNoKeyIsLost(
+  path: string,
+  account: FleetAccount,
+  file = DEVICE_CREDS,
+): Promise<void> {
+  if (!existsSync(path)) return;
+  if (account.admits((await readArchive(path)).files[file] ?? ""))
+    throw new SetupError(
+      `${path} has a valid login that the key store lacks. Restore a newer backup of the key store. Or move the archive away to get a second key, while the first stays valid`,
+    );
+}
+
+export async function ensureStreams(fleet: FleetManager, plan: Plan): Promise<InitReport> {
+  const isNew =
+    (await fleet.api.stream(COMMANDS_STREAM).catch(cannot(`read ${COMMANDS_STREAM}`))) === null;
+  // Otherwise a cluster whose third member is not installed yet would get single copies for good.
+  const options = isNew && isCluster(plan) ? { replicas: CLUSTER_REPLICAS } : {};
+  const report = await fleet.init(options);
+  const readings = await ensureReadings(fleet.api, report.streams[0]?.replicas ?? 1);
+  return { ...report, streams: report.streams.concat(readings ?? []) };
+}
+
+export const archiveOf = (folder: FleetFolder, name: string): string =>
+  folder.path(`devices/${name}.tar`);
+
+async function packDevices(
+  { api }: FleetManager,
+  folder: FleetFolder,
+  config: DeviceConfig,
+  logins: ReadonlyMap<string, string>,
+): Promise<void> {
+  const { name: fleet, account = "" } = folder.record;
+  const packed = folder.nextDate();
+  makeFoldersDurably(folder.path("devices"));
+  let done = 0;
+  await inParallel([...logins], PARALLEL_WRITES, async ([name, credentials]) => {
+    const manifest = { kind: "device", name, fleet, account, packed } as const;
+    await writeArchive(archiveOf(folder, name), {
+      manifest,
+      files: config.filesOf(name, credentials),
+    });
+    api.onProgress?.("Writing archives", ++done / logins.size);
+  });
+  await syncDirectory(folder.path("devices"));
+}
