@@ -15,47 +15,87 @@ export interface FrondSettings {
   readonly spoolsCopies: boolean;
   /** With "always", a file stream syncs before it acknowledges or delivers a message. */
   readonly sync: "always" | "interval";
+  /** With `sync`, how long the live readings of spools may wait for a shared sync. */
+  readonly syncDelay: Millis;
   /** How long old messages stay after a start which finds that more than a day has passed. */
   readonly expiryDelay: Millis;
   /** The subjects that belong to devices, with `*` for the name. With any, logins are confined too. */
   readonly confine: readonly string[];
 }
 
-interface Row<T> {
+/** What the manual says about a key. The values are written as in a file, without their quotes. */
+export interface FrondSettingDoc {
   readonly key: `frond.${string}`;
-  readonly fallback: T;
+  readonly description: string;
+  readonly default: string;
+  readonly example: string;
   /** The valid values. It completes "write ...". */
   readonly expected: string;
+}
+
+interface Row<T> extends FrondSettingDoc {
   /** Gets the trimmed text, and returns undefined for an invalid one. */
   parse(text: string): T | undefined;
 }
 
+/** A spool asks whether its line is alive when an acknowledgement is a second late. */
+const MAX_SYNC_DELAY: Millis = 1000;
+
 const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> } = {
   sync: {
     key: "frond.sync",
-    fallback: "interval",
+    description:
+      'With "always", a file stream syncs each message before it acknowledges or delivers it, so a power cut loses nothing that was acknowledged. With "interval", `sync_interval` decides.',
+    default: "interval",
+    example: "always",
     expected: '"always" or "interval"',
     parse: (text) => (["always", "interval"] as const).find((word) => word === text.toLowerCase()),
   },
+  syncDelay: {
+    key: "frond.sync_delay",
+    description:
+      'With `frond.sync: "always"`, the live readings from the spools of leaf nodes wait up to this long, so that they share one sync. Their acknowledgements and their delivery to the stream\'s consumers wait too. Backlogs, requests, other publishers and plain subscribers do not wait.',
+    default: "0",
+    example: "250ms",
+    expected: '"0" or a duration of at most "1s", such as "250ms"',
+    parse: (text) => parseDelay(text, MAX_SYNC_DELAY),
+  },
   spoolsCopies: {
     key: "frond.spool_mqtt_copies",
-    fallback: true,
+    description:
+      'Whether spools also keep the stored and retained copies of MQTT messages. Only an MQTT broker behind the link needs them, so "false" saves disk space and traffic elsewhere.',
+    default: "true",
+    example: "false",
     expected: '"true" or "false"',
     parse: (text) => [true, false].find((value) => String(value) === text.toLowerCase()),
   },
   expiryDelay: {
     key: "frond.expiry_delay",
-    fallback: 0,
+    description:
+      "If the date at a start is more than a day after an account's last message, its old messages stay this long before they expire. NTP can correct a wrong date in that time.",
+    default: "0",
+    example: "10m",
     expected: '"0" or a duration such as "10m"',
-    parse: (text) => (text.startsWith("-") ? undefined : (parseTime(text) ?? undefined)),
+    parse: (text) => parseDelay(text, Infinity),
   },
   confine: {
     key: "frond.confine",
-    fallback: [],
+    description:
+      "The subjects that belong to devices, with `*` for a device's name. The server then limits each device's share of a stream, and what its login may do to other devices.",
+    default: "off",
+    example: "telemetry.*.> fleet.status.*",
     expected: `"off", or subjects that do not overlap and have * for a device's name, such as "telemetry.*.> fleet.status.*"`,
     parse: parseOwnerPatterns,
   },
 };
+
+/** The rows for the manual and the doctor. */
+export const FROND_SETTING_DOCS: readonly FrondSettingDoc[] = Object.values(ROWS);
+
+function parseDelay(text: string, max: Millis): Millis | undefined {
+  const delay = text.startsWith("-") ? null : parseTime(text);
+  return delay !== null && delay <= max ? delay : undefined;
+}
 
 function parseOwnerPatterns(text: string): string[] | undefined {
   if (/^(?:off|false|)$/i.test(text)) return [];
@@ -73,7 +113,7 @@ export function frondSettings({ serverMetadata }: Pick<Options, "serverMetadata"
   );
   const values = Object.entries(ROWS).map(([name, row]) => {
     const text = given.get(row.key);
-    return [name, (text === undefined ? undefined : row.parse(text)) ?? row.fallback];
+    return [name, (text === undefined ? undefined : row.parse(text)) ?? row.parse(row.default)];
   });
   return Object.fromEntries(values) as FrondSettings;
 }

@@ -59,4 +59,4 @@ export {
   type FleetOptions,
 } from "./fleet-options.ts";
 export { maxConnectLineOf, mlDsaKeysOf } from "./tables/algorithms.ts";
-export { frondSettings } from "./frond-settings.ts";
+export { FROND_SETTING_DOCS, frondSettings } from "./frond-settings.ts";

@@ -1,7 +1,12 @@
 /** The `frond.` keys of `server_metadata`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { frondSettings, mistakeWarnings, optionsFromObject } from "../../src/config/index.ts";
+import {
+  FROND_SETTING_DOCS,
+  frondSettings,
+  mistakeWarnings,
+  optionsFromObject,
+} from "../../src/config/index.ts";
 import { load } from "./host.ts";
 
 const DEFAULTS = frondSettings({ serverMetadata: {} });
@@ -19,10 +24,19 @@ test("a file and a program set them in any letter case", () => {
   assert.deepEqual([DEFAULTS.sync, DEFAULTS.expiryDelay], ["interval", 0]);
 });
 
+test("each documented example is valid, and differs from the default", () => {
+  for (const row of FROND_SETTING_DOCS) {
+    const settingsWith = (text: string) => frondSettings({ serverMetadata: { [row.key]: text } });
+    assert.notDeepEqual(settingsWith(row.example), DEFAULTS, row.key);
+  }
+  assert.ok(Object.values(DEFAULTS).every((value) => value !== undefined));
+});
+
 for (const [entry, warning] of [
   ['"frond.sync": "yes"', /^t\.conf:2:.*"yes" is not a value of frond\.sync.*"always"/],
   ['"frond.expiry_delay": "10"', /not a value of frond\.expiry_delay.*"10m"/],
   ['"frond.expiry_delay": "-1m"', /not a value of frond\.expiry_delay/],
+  ['"frond.sync_delay": "5s"', /not a value of frond\.sync_delay.*at most "1s"/],
   ['"frond.snyc": "always"', /"frond\.snyc" is not a setting.*write "frond\.sync"/],
   ['"frond.location": "cellar"', /not a setting.*use one of frond\.sync, /],
 ] as const) {

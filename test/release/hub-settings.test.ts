@@ -11,6 +11,18 @@ import { nodeHost } from "../../src/server/node/host.ts";
 import { copyOf } from "./releases.ts";
 import { fleetIn } from "./sample-office.ts";
 
+const BLOCK_OF_0_7_0 = `
+# Only Frond reads these settings. nats-server ignores them.
+server_metadata {
+  # A power cut loses nothing that was acknowledged. To spare an SD card, write "interval".
+  "frond.sync": "always"
+  # After a start with a date over a day later, NTP gets this long before old messages expire.
+  "frond.expiry_delay": "10m"
+  # No device can harm another. The * stands for a device's name.
+  "frond.confine": "telemetry.*.> fleet.status.* fleet.result.*.>"
+}
+`;
+
 const oldFolder = (): FleetFolder => FleetFolder.open(join(copyOf("0.6.0", "office"), "acme"));
 
 test("a renewal changes no setting, and prints the step that does", () => {
@@ -23,6 +35,27 @@ test("a renewal changes no setting, and prints the step that does", () => {
   writeHubConf(FleetFolder.open(folder.dir), false, fail);
   equal(folder.read("hub.conf"), hubConf(folder.record));
 });
+
+for (const edit of ["", "max_payload: 2MB\n"])
+  test(`${edit ? "an edited" : "a"} hub.conf of 0.7.0 gets the sync delay only with --update`, () => {
+    const folder = oldFolder();
+    const released = `${hubConf(folder.record, false)}${BLOCK_OF_0_7_0}`;
+    folder.update({ hasHubSettings: true });
+    folder.noteGenerated("hub.conf", released);
+    folder.write("hub.conf", released + edit);
+    const delayAfter = (update: boolean) => {
+      writeHubConf(folder, update, fail);
+      return /"frond.sync_delay": "(.*)"/.exec(folder.read("hub.conf"))?.[1];
+    };
+    deepEqual([false, false, true, false].map(delayAfter), [
+      undefined,
+      undefined,
+      "250ms",
+      "250ms",
+    ]);
+    if (edit) ok(folder.read("hub.conf").endsWith(edit));
+    else equal(folder.read("hub.conf"), hubConf(folder.record));
+  });
 
 for (const [text, sync, own] of [
   ["port: 1 # server_metadata {", "always", []],

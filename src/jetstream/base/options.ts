@@ -21,6 +21,8 @@ export interface JetStreamOptions {
   readonly possibleLoss: () => string;
   /** `frond.sync`: changes are synced before they are acknowledged or delivered. */
   readonly syncsFirst: boolean;
+  /** `frond.sync_delay`: with `syncsFirst`, how long live readings may wait for a shared sync. */
+  readonly syncDelay: Millis;
   /** `frond.expiry_delay`. */
   readonly expiryDelay: Millis;
   /** For each kind of stream: whether the process has enough memory to hold `used` bytes. */
@@ -72,6 +74,7 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
   diskSpace: () => ({ free: Infinity, size: Infinity }),
   possibleLoss: () => "",
   syncsFirst: false,
+  syncDelay: 0,
   expiryDelay: 0,
   memoryGuards: {},
   maxBufferedMsgs: 100_000,

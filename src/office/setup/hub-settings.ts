@@ -1,6 +1,6 @@
 /**
- * Writes `hub.conf`. A fleet of 0.6.0 gets the later settings only on request, because they change how
- * its hub behaves, and `create` is also repeated for each renewal and revocation.
+ * Writes `hub.conf`. A fleet of an earlier release gets the later settings only on request, because they
+ * change how its hub behaves, and `create` is also repeated for each renewal and revocation.
  */
 import { parseFile } from "../../config/language/parser.ts";
 import { messageOf } from "../../core/index.ts";
@@ -21,15 +21,33 @@ const FILE = "hub.conf";
 /** With `update`, the settings that the file lacks are added to it. Its edits and values stay. */
 export function writeHubConf(folder: FleetFolder, update: boolean, warn: Warn): void {
   const { record } = folder;
-  folder.offer(FILE, hubConf(record, record.hasHubSettings === true), warn);
+  const newest = hubConf(record, record.hasHubSettings === true);
+  folder.offer(FILE, lacksSyncDelay(folder, newest) ? asIn070(folder, newest) : newest, warn);
   if (!update) return;
   const text = folder.read(FILE);
   const updated = isCluster(record)
     ? withSyncInterval(folder, text, warn)
-    : withFrondSettings(folder, text);
+    : folder.isGenerated(FILE, text)
+      ? hubConf(record)
+      : withFrondSettings(folder, text);
   if (updated !== text) folder.write(FILE, updated);
   folder.update({ hasHubSettings: true });
   folder.noteGenerated(FILE, hubConf(record));
+}
+
+/** Whether the file is from 0.7.0, which had the other settings. */
+function lacksSyncDelay(folder: FleetFolder, newest: string): boolean {
+  if (!folder.has(FILE) || folder.isGenerated(FILE, newest)) return false;
+  const text = folder.read(FILE);
+  return text.includes("frond.") && !text.includes("frond.sync_delay");
+}
+
+/** The text without the delay. It keeps 0.7.0's comment, whose change would offer an edited file a new one. */
+function asIn070(folder: FleetFolder, newest: string): string {
+  const text = newest.replace(FROND_SETTINGS["frond.sync_delay"], "");
+  const released = text.replace(/# Limits what a faulty .*?\./, "# No device can harm another.");
+  const isEdited = !folder.isGenerated(FILE, folder.read(FILE));
+  return isEdited && folder.isGenerated(FILE, released) ? released : text;
 }
 
 function withSyncInterval(folder: FleetFolder, text: string, warn: Warn): string {

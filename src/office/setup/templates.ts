@@ -18,10 +18,13 @@ export const FROND_SETTINGS = {
   "frond.sync": `  # A power cut loses nothing that was acknowledged. To spare an SD card, write "interval".
   "frond.sync": "always"
 `,
+  "frond.sync_delay": `  # Readings share one sync for this long, which spares the disk. Consumers get them that much later.
+  "frond.sync_delay": "250ms"
+`,
   "frond.expiry_delay": `  # After a start with a date over a day later, NTP gets this long before old messages expire.
   "frond.expiry_delay": "10m"
 `,
-  "frond.confine": `  # No device can harm another. The * stands for a device's name.
+  "frond.confine": `  # Limits what a faulty device can do to the others. The * stands for a device's name.
   "frond.confine": "telemetry.*.> fleet.status.* fleet.result.*.>"
 `,
 };

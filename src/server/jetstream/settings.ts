@@ -28,7 +28,7 @@ export function jetStreamOptions(
 ): JetStreamOptions {
   const { limits } = jetstream;
   const usual = DEFAULT_OPTIONS.limits;
-  const { sync, expiryDelay, confine } = frondSettings({ serverMetadata });
+  const { sync, syncDelay, expiryDelay, confine } = frondSettings({ serverMetadata });
   const { deriveMaxStorage, diskSpace } = capacity.disk ?? DEFAULT_OPTIONS;
   return {
     serverName,
@@ -42,6 +42,7 @@ export function jetStreamOptions(
     diskSpace,
     possibleLoss,
     syncsFirst: sync === "always",
+    syncDelay,
     expiryDelay,
     owners: confine,
     memoryGuards: {
