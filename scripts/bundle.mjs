@@ -16,12 +16,7 @@ import { rolldown } from "rolldown";
 import { buildDashboard } from "./dashboard.mjs";
 import { licences } from "./licences.mjs";
 import { COMMANDS, launcher } from "./launchers.mjs";
-import { buildServicePage } from "./service-page.mjs";
 import { whenUsed } from "./when-used.mjs";
-
-// npm 10 runs `prepare` for `npm pack --ignore-scripts`, which would delete the bundles while tests use them.
-const { npm_command: npmCommand, npm_config_ignore_scripts: ignoreScripts } = process.env;
-if (npmCommand === "pack" && ignoreScripts === "true") process.exit();
 
 const LIBRARY = {
   frond: "server/index",
@@ -40,6 +35,12 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 /** @type {{ version: string, dependencies: Record<string, string> }} */
 const manifest = JSON.parse(readFileSync(`${root}/package.json`, "utf8"));
 const installed = Object.keys(manifest.dependencies);
+/** The files that the bundles are made from. `build.mjs` runs this script again when one of them changes. */
+export const inputs = [
+  "package.json",
+  ...["bundle", "launchers", "licences", "when-used"].map((name) => `scripts/${name}.mjs`),
+  ...[...Object.keys(LIBRARY), "browser"].map((name) => `api/${name}.d.ts`),
+];
 
 /** `leaf/runtime/version.ts` imports package.json, of which a bundle needs only the version. */
 const onlyVersion = {
@@ -93,12 +94,12 @@ async function bundle(entries, external, output, input = {}) {
   });
   rmSync(`${output.dir}`, { recursive: true, force: true });
   const { output: files } = await bundled.write(output);
+  inputs.push(...(await bundled.watchFiles));
   await bundled.close();
   return files.filter((file) => file.type === "chunk");
 }
 
 const dashboardFiles = await buildDashboard();
-await buildServicePage();
 /** @type {import("rolldown").OutputOptions} */
 const ESM = { format: "esm", comments: false };
 await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {

@@ -1,5 +1,7 @@
-/** A reporter for node:test that prints only the failures, the reasons for skipped tests and the totals. */
+/** A reporter for node:test that prints the progress, the failures, the reasons for skipped tests and the totals. */
 import { inspect } from "node:util";
+
+const PROGRESS_INTERVAL = 5000;
 
 /** @param {AsyncIterable<import("node:test/reporters").TestEvent>} events */
 export default async function* summary(events) {
@@ -9,7 +11,16 @@ export default async function* summary(events) {
   const skips = new Map();
   // Node 20 reports the tests that `--test-only` leaves out as skipped.
   let unselected = 0;
+  let finished = 0;
+  const started = performance.now();
+  let printed = started;
   for await (const { type, data } of events) {
+    // Unlike `test:pass`, this event does not wait for the files before its own.
+    if (type === "test:complete") finished++;
+    if (performance.now() - printed >= PROGRESS_INTERVAL) {
+      printed = performance.now();
+      yield `… ${finished} tests after ${Math.round((printed - started) / 1000)} s\n`;
+    }
     if (type === "test:stderr") stderr.set(data.file, (stderr.get(data.file) ?? "") + data.message);
     if (type === "test:pass" && data.skip === "'only' option not set") unselected++;
     else if (type === "test:pass" && typeof data.skip === "string")

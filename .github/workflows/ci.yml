@@ -33,4 +33,4 @@ jobs:
           cache: false
       - run: apt-get update && apt-get install -y --no-install-recommends python3-pip
       - run: git config --global --add safe.directory "*"
-      - run: bash .ci/run --full
+      - run: bash .ci/run ${{ github.event_name != 'pull_request' && '--full' || '' }}

@@ -13,6 +13,7 @@ import { WebSocket } from "ws";
 import * as sources from "../../src/browser/index.ts";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { repoUrl } from "../support/root.ts";
 
 type Frond = typeof sources;
 
@@ -131,7 +132,7 @@ class Run {
 /** Runs `scenario` on the sources and on the bundle. `check` proves that it did its work. */
 function compare(name: string, scenario: (run: Run) => Promise<void>, check: RegExp[]): void {
   test(name, { timeout: 120_000 }, async (t) => {
-    const url = new URL("../../esm/browser/index.js", import.meta.url);
+    const url = repoUrl("dist/esm/browser/index.js");
     const [expected, actual] = [new Run(t, sources), new Run(t, await import(url.href))];
     await scenario(expected);
     await scenario(actual);
@@ -335,6 +336,6 @@ compare(
 
 test("require loads the same module as import", async () => {
   const { startLeaf } = createRequire(import.meta.url)("frond/browser") as Frond;
-  const url = new URL("../../esm/browser/index.js", import.meta.url);
+  const url = repoUrl("dist/esm/browser/index.js");
   equal(startLeaf, ((await import(url.href)) as Frond).startLeaf);
 });

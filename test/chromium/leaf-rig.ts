@@ -5,13 +5,13 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { connect, type ConnectionOptions, type NatsConnection } from "@nats-io/transport-node";
 import { build } from "esbuild";
 import type { Page } from "playwright-core";
 import type * as Frond from "../../src/browser/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { type Program, ServerUnderTest } from "../interop/servers.ts";
+import { ROOT } from "../support/root.ts";
 
 declare global {
   var frond: typeof Frond;
@@ -19,7 +19,7 @@ declare global {
   var leaf: Frond.Leaf;
 }
 
-export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+export { ROOT };
 const TYPES: Record<string, string> = {
   ".html": "text/html",
   ".css": "text/css",

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { run, ServerProcess } from "./server-process.ts";
+import { repoUrl } from "../support/root.ts";
 
 const LISTEN = 'listen: "127.0.0.1:-1"\n';
 const urgent = (subject: string) => `${LISTEN}leafnodes { urgent: "${subject}" }\n`;
@@ -54,7 +55,7 @@ test("a store whose folder name ends in a no-break space stays in use", async (t
   assert.ok(!readdirSync(dir).includes("data"));
 });
 
-const textOf = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
+const textOf = (path: string) => readFileSync(repoUrl(`${path}`), "utf8");
 
 /** The Debian package's file plus `lines`, on free ports and in the working directory. */
 const debianWith = (lines: string) =>

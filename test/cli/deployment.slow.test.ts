@@ -5,16 +5,15 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { healthcheck } from "../../src/cli/server/healthcheck.ts";
 import { startServer } from "../../src/server/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { run, ServerProcess, until } from "./server-process.ts";
 import { reservePorts } from "../support/ports.ts";
+import { repoPath } from "../support/root.ts";
 
-const example = (name: string): string =>
-  fileURLToPath(new URL(`../../../examples/deploy/${name}`, import.meta.url));
+const example = (name: string): string => repoPath(`examples/deploy/${name}`);
 const check = (server: ServerProcess, flag = "--healthcheck") =>
   run([flag, "-c", "server.conf"], server.dir);
 

@@ -4,15 +4,13 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { OptionsSource } from "../../src/cli/server/options-source.ts";
 import { startServer } from "../../src/server/index.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { repoPath } from "../support/root.ts";
 
-const SCRIPT = fileURLToPath(
-  new URL("../../../scripts/package/debian/name-device", import.meta.url),
-);
+const SCRIPT = repoPath("scripts/package/debian/name-device");
 const SERIAL = "sys/firmware/devicetree/base/serial-number";
 const MACHINE_ID = "etc/machine-id";
 const LINUX = { skip: process.platform !== "linux" && "the package is for Linux" };

@@ -3,7 +3,6 @@ import { deepEqual, equal, match, rejects, throws } from "node:assert/strict";
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { packTar, type TarHeader } from "modern-tar";
 import { type Files, manifestText, readArchive } from "../../src/office/setup/archive.ts";
 import { FleetFolder } from "../../src/office/setup/folder.ts";
@@ -12,9 +11,9 @@ import { Layout } from "../../src/office/setup/install/layout.ts";
 import { hubUrls, planOf } from "../../src/office/setup/plan.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Desk } from "./frond-helpers.ts";
+import { repoPath } from "../support/root.ts";
 
-const fixture = (name: string) =>
-  fileURLToPath(new URL(`../../../test/cli/fleet-format-1/${name}`, import.meta.url));
+const fixture = (name: string) => repoPath(`test/cli/fleet-format-1/${name}`);
 
 test("hosts are accepted as people type them", () => {
   const plan = planOf("acme", { hub: ["HUB.Example.com., [2001:DB8:0::1]", "bücher.example"] });

@@ -3,11 +3,11 @@ import type { TestContext } from "node:test";
 import type { ChildProcess } from "node:child_process";
 import { spawn, spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
+import { repoPath } from "../support/root.ts";
 
-export const FROND = fileURLToPath(new URL("../../bin/frond.js", import.meta.url));
+export const FROND = repoPath("dist/bin/frond.js");
 
 export interface Ended {
   readonly code: number | null;

@@ -2,11 +2,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { startServer } from "../../src/server/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { repoPath } from "../support/root.ts";
 
-const FROND = fileURLToPath(new URL("../../bin/frond.js", import.meta.url));
+const FROND = repoPath("dist/bin/frond.js");
 
 const frond = (...args: string[]): Promise<string> =>
   new Promise((resolve) => {

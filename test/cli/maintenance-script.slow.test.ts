@@ -11,11 +11,9 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { start, until } from "../server/peers.ts";
 import { reservePorts } from "../support/ports.ts";
 import { Desk, Running } from "./frond-helpers.ts";
+import { repoUrl } from "../support/root.ts";
 
-const SCRIPT = readFileSync(
-  new URL("../../../examples/fleet/maintenance.sh", import.meta.url),
-  "utf8",
-);
+const SCRIPT = readFileSync(repoUrl("examples/fleet/maintenance.sh"), "utf8");
 const WITH_DPKG = {
   skip: spawnSync("/usr/bin/dpkg", ["--version"]).status !== 0 && "it needs dpkg",
 };

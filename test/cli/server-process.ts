@@ -5,13 +5,13 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { until } from "../support/until.ts";
+import { repoPath } from "../support/root.ts";
 
 export { until };
 
-const PROGRAM = fileURLToPath(new URL("../../bin/frond-server.js", import.meta.url));
+const PROGRAM = repoPath("dist/bin/frond-server.js");
 
 /** How long anything may take before a test fails. */
 const PATIENCE = 180_000;

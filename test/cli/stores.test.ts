@@ -16,6 +16,7 @@ import { examineWithStores } from "../../src/cli/frond/commands/doctor/run-check
 import { isLastingFault } from "../../src/cli/server/systemd.ts";
 import { startServer } from "../../src/server/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { repoUrl } from "../support/root.ts";
 
 const SPOOL =
   'leafnodes { remotes = [{ url: "nats://127.0.0.1:1", disabled: true, spool { subjects: [t] } }] }';
@@ -89,10 +90,7 @@ test("the doctor predicts a missing or wrong key of JetStream", async () => {
 
 test("the doctor predicts whether the streams of a nats-server can be imported", async () => {
   const site = new Site();
-  const recorded = new URL(
-    "../../../test/jetstream/migration/nats-server.json.gz",
-    import.meta.url,
-  );
+  const recorded = repoUrl("test/jetstream/migration/nats-server.json.gz");
   const { files } = JSON.parse(String(gunzipSync(readFileSync(recorded))));
   for (const [name, data] of Object.entries<string>(files)) {
     const path = join(site.store, "jetstream", name);

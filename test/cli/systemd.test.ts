@@ -11,10 +11,11 @@ import { fileFailure } from "../../src/cli/server/systemd.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
+import { repoPath, repoUrl } from "../support/root.ts";
 
-const PROGRAM = fileURLToPath(new URL("../../bin/frond-server.js", import.meta.url));
-const OPERATOR = new URL("../../../test/release/0.1.0/resolver/operator.jwt", import.meta.url);
-const UNIT = new URL("../../../examples/deploy/frond.service", import.meta.url);
+const PROGRAM = repoPath("dist/bin/frond-server.js");
+const OPERATOR = repoUrl("test/release/0.1.0/resolver/operator.jwt");
+const UNIT = repoUrl("examples/deploy/frond.service");
 const LINUX = { skip: process.platform !== "linux" && "systemd is for Linux" };
 const SOUND = 'listen: "127.0.0.1:-1"\n';
 

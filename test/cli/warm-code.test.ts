@@ -6,6 +6,7 @@ import test, { type TestContext } from "node:test";
 import { ServerProcess, until } from "./server-process.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { slowTest } from "../support/slow.ts";
+import { repoUrl } from "../support/root.ts";
 
 /** The files that are kept, with the time when each was written. */
 function kept(folder: string): string[] {
@@ -35,7 +36,7 @@ slowTest("the second start of a server takes the code that the first one kept", 
 const DYNAMIC_IMPORT = /(?<![.\w])import\s*\((?![\w,]*\)\{)/;
 
 test("no file of the commands uses import(), which fails in code that is loaded this way", () => {
-  const folder = new URL("../../cjs/", import.meta.url);
+  const folder = repoUrl("dist/cjs/");
   for (const name of readdirSync(folder).filter((file) => file.endsWith(".js")))
     assert.doesNotMatch(readFileSync(new URL(name, folder), "utf8"), DYNAMIC_IMPORT, name);
 });

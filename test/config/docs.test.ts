@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { describeOptions } from "../../src/config/index.ts";
 import { slowTest } from "../support/slow.ts";
+import { repoPath } from "../support/root.ts";
 
 slowTest("docs/config.md is current", () => {
   // Tests run from `dist`, three folders below the root.
-  const script = fileURLToPath(new URL("../../../scripts/docs.mjs", import.meta.url));
+  const script = repoPath("scripts/docs.mjs");
   assert.ok(existsSync(script));
   execFileSync(process.execPath, [script, "--check"], { stdio: "pipe" });
 });

@@ -7,12 +7,12 @@ import type { TestContext } from "node:test";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { reservePorts } from "../support/ports.ts";
 import { frondCli, frondServer, natsCli, natsServer, type Program, Running } from "./servers.ts";
+import { repoUrl } from "../support/root.ts";
 
 const PORTS = ["4222", "6222", "7422", "8222", "4111", "8111", "8883", "8086", "8088"];
 const MEMBERS = [1, 2, 3];
 
-const example = (name: string): string =>
-  readFileSync(new URL(`../../../examples/fleet/${name}`, import.meta.url), "utf8");
+const example = (name: string): string => readFileSync(repoUrl(`examples/fleet/${name}`), "utf8");
 
 /** The page's commands as shell functions. The server replaces its shell, so that it can be killed. */
 const COMMANDS = Object.entries({

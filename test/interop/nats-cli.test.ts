@@ -16,6 +16,7 @@ import {
   skipWithout,
   until,
 } from "./servers.ts";
+import { repoUrl } from "../support/root.ts";
 
 const ALL = [/\bhub\b/, /\bedge\b/, /\bdeep\b/];
 
@@ -111,10 +112,7 @@ const LIVE_VIEWS: readonly (readonly [string, RegExp])[] = [
   ["server watch api requests", /stream_names_request +│ APP +│/],
   ["server graph deep", /Messages In\+Out/],
 ];
-const SERVICE_CREDENTIALS = new URL(
-  "../../../test/release/0.1.0/service/sys.creds",
-  import.meta.url,
-);
+const SERVICE_CREDENTIALS = repoUrl("test/release/0.1.0/service/sys.creds");
 const SIDE_BY_SIDE = 4;
 /** The `script` of util-linux gives a command a terminal. */
 const hasScript = spawnSync("script", ["-qec", "true", "/dev/null"]).status === 0;

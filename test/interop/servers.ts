@@ -3,19 +3,18 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { type ReferenceName, referencePath } from "../support/reference.ts";
 import { until } from "../support/until.ts";
+import { repoPath } from "../support/root.ts";
 
 export { until };
 
 /** How long anything may take before a test fails. */
 const PATIENCE = 180_000;
 
-const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const FROND_SERVER = here("../../bin/frond-server.js");
-const FROND = here("../../bin/frond.js");
+const FROND_SERVER = repoPath("dist/bin/frond-server.js");
+const FROND = repoPath("dist/bin/frond.js");
 
 const required = process.env["FROND_REQUIRE_REFERENCE"] === "1";
 
@@ -54,7 +53,7 @@ export const oldNatsServer = reference("nats-server 2.9.10");
 export const natsServer210 = reference("nats-server 2.10.29");
 export const frondCli: Program = { name: "frond", command: [process.execPath, FROND], missing: "" };
 export const natsCli = reference("nats");
-const NATS_PY = here("../../../.reference/nats-py");
+const NATS_PY = repoPath(".reference/nats-py");
 export const natsPython: Program = {
   ...program("nats.py", existsSync(NATS_PY) ? NATS_PY : null),
   command: ["env", `PYTHONPATH=${NATS_PY}`, "python3", "-B"],

@@ -1,7 +1,6 @@
 /** Unmodified JetStream clients publish through a spool, below a nats-server with a fleet's permissions. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
@@ -14,11 +13,10 @@ import {
   ServerUnderTest,
   skipWithout,
 } from "./servers.ts";
+import { repoPath } from "../support/root.ts";
 
 const [SUBJECT, timeout] = ["telemetry.pump.level", 60_000];
-const PUBLISHER = fileURLToPath(
-  new URL("../../../test/interop/handlers/jetstream_publisher.py", import.meta.url),
-);
+const PUBLISHER = repoPath("test/interop/handlers/jetstream_publisher.py");
 const HUB = `listen: "127.0.0.1:-1", leafnodes { listen: "127.0.0.1:-1" }, jetstream { store_dir: js }
   accounts { A { jetstream: enabled, users: [
     { user: office, password: p }

@@ -1,9 +1,9 @@
 /** The project's own files, for the tests that read them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { ROOT } from "../support/root.ts";
 
-export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+export { ROOT };
 
 /** Paths below `dirs` with one of these endings, relative to the root. */
 export function filesBelow(dirs: readonly string[], endings: readonly string[]): string[] {

@@ -3,8 +3,9 @@ import { deepEqual, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { build } from "rolldown";
+import { repoUrl } from "../support/root.ts";
 
-const { whenUsed } = await import(new URL("../../../scripts/when-used.mjs", import.meta.url).href);
+const { whenUsed } = await import(repoUrl("scripts/when-used.mjs").href);
 
 const SOURCE = `
   import { gzipSync } from "node:zlib";

@@ -13,10 +13,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { ROOT } from "../support/root.ts";
 
-export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+export { ROOT };
 const RECORDS = join(ROOT, "test/release");
 /** A packed folder is a JSON object of paths and their content in base64. */
 const PACKED = ".files.json";

@@ -10,6 +10,7 @@ import { SinkLogger } from "../../src/leaf/runtime/logger.ts";
 import { FrondServer } from "../../src/server/server.ts";
 import { dialPlain, start } from "./peers.ts";
 import { slowTest } from "../support/slow.ts";
+import { moduleUrl } from "../support/root.ts";
 
 test("a reload waits until the start is complete", async (t) => {
   const log: string[] = [];
@@ -36,7 +37,7 @@ test("a client that comes while the server is leaving is closed", async (t) => {
 /** Stops when a line comes, and says what its process holds then. */
 const HOLDING = `
 import { createInterface } from "node:readline";
-import { startServer } from "${new URL("../../src/server/index.js", import.meta.url).href}";
+import { startServer } from "${moduleUrl("src/server/index").href}";
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const server = await startServer({
   http: -1,

@@ -1,15 +1,15 @@
 /** The files of examples/monitoring, and servers that have every metric which those files use. */
 import { readFileSync } from "node:fs";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { type Server, startServer } from "../../src/server/index.ts";
+import { repoPath } from "../support/root.ts";
 
 interface Dashboard {
   readonly templating: { readonly list: readonly { type: string; query: string }[] };
   readonly panels: readonly { targets: readonly { expr: string; legendFormat: string }[] }[];
 }
 
-export const EXAMPLES = fileURLToPath(new URL("../../../examples/monitoring", import.meta.url));
+export const EXAMPLES = repoPath("examples/monitoring");
 
 export const example = (name: string): string => readFileSync(`${EXAMPLES}/${name}`, "utf8");
 

@@ -5,11 +5,11 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { frondCli, type Output, type Program, Running, until } from "../interop/servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { repoPath } from "../support/root.ts";
 
-const REFERENCE = fileURLToPath(new URL("../../../.reference/bin/nsc", import.meta.url));
+const REFERENCE = repoPath(".reference/bin/nsc");
 
 /** nsc from where the reference binaries are, or from the path. */
 export const nsc: Program = findNsc();

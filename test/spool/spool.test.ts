@@ -7,6 +7,7 @@ import { assign, readFolders, type SpoolOwner, SpoolQueue } from "../../src/spoo
 import { folderName, MemoryDisk, SimulatedDisk } from "../../src/storage/index.ts";
 import { VirtualHost } from "../storage/virtual-host.ts";
 import { Harness, numbers } from "./harness.ts";
+import { repoUrl } from "../support/root.ts";
 
 const HOUR = 3_600_000;
 
@@ -303,7 +304,7 @@ test("a folder of a newer version is refused", () => {
 });
 
 test("files of format version 1 open", () => {
-  const fixture = new URL("../../../test/spool/format-1.json", import.meta.url);
+  const fixture = repoUrl("test/spool/format-1.json");
   const clock = new VirtualHost();
   const disk = new SimulatedDisk(clock);
   for (const [path, data] of Object.entries<string>(JSON.parse(readFileSync(fixture, "utf8")))) {

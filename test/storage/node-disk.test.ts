@@ -13,6 +13,7 @@ import { Log, RecordView, type Disk } from "../../src/storage/index.ts";
 import { nodeHost, openNodeDisk } from "../../src/storage/node/index.ts";
 import { ReadLatency } from "../../src/storage/node/read-latency.ts";
 import { slowTest } from "../support/slow.ts";
+import { moduleUrl } from "../support/root.ts";
 
 function folder(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "frond-storage-"));
@@ -93,7 +94,7 @@ test("a folder has one user at a time, however long its path is", async (t) => {
 
 slowTest("the lock of a killed process is taken over", async (t) => {
   const root = folder(t);
-  const module = JSON.stringify(new URL("../../src/storage/node/index.js", import.meta.url));
+  const module = JSON.stringify(moduleUrl("src/storage/node/index"));
   const program = `import(${module}).then((m) => m.openNodeDisk(process.argv[1]))
     .then(() => setInterval(() => console.log("locked"), 10))`;
   const child = spawn(process.execPath, ["-e", program, root]);
@@ -177,7 +178,7 @@ slowTest("a sync fails as busy if no file descriptor becomes free", async (t) =>
 
 slowTest("a disk stays within its share of a low limit on open files", async (t) => {
   if (onUnix.skip) return;
-  const module = JSON.stringify(new URL("../../src/storage/node/index.js", import.meta.url));
+  const module = JSON.stringify(moduleUrl("src/storage/node/index"));
   const program = `import(${module}).then(async (m) => {
     const disk = await m.openNodeDisk(process.argv[1]);
     const write = (i) => new Promise((done) => disk.write("f" + i, 0, Buffer.from("x"), done));

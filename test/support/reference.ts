@@ -1,4 +1,5 @@
 /** The paths of the reference binaries that `scripts/reference.mjs` installs. A missing binary is null. */
+import { repoUrl } from "./root.ts";
 type Find = (options: { install: boolean }) => string | null;
 
 interface ReferenceScript {
@@ -12,7 +13,7 @@ interface ReferenceScript {
   readonly debianServer: () => string | null;
 }
 
-const url = new URL("../../../scripts/reference.mjs", import.meta.url);
+const url = repoUrl("scripts/reference.mjs");
 const script = (await import(url.href)) as ReferenceScript;
 
 const FINDERS = {

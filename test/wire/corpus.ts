@@ -1,10 +1,10 @@
 /** The corpus of wire scripts in `test/wire`. */
 import { readdirSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { parseWireScript, type WireScript } from "./script.ts";
+import { repoPath } from "../support/root.ts";
 
 // Compiled tests run from dist/test/sim; the scripts stay where they are written.
-const FOLDER = fileURLToPath(new URL("../../../test/wire/", import.meta.url));
+const FOLDER = repoPath("test/wire/");
 
 export function wireScripts(): readonly WireScript[] {
   return readdirSync(FOLDER)

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LISTENERS } from "./config.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { repoUrl } from "../support/root.ts";
 
 export interface Reference {
   readonly client: number;
@@ -18,7 +19,7 @@ interface ReferenceScript {
 
 /** The command, or why there is none. Throws instead where `FROND_REQUIRE_REFERENCE=1`. */
 export async function findReference(): Promise<{ command: string } | { missing: string }> {
-  const script = new URL("../../../scripts/reference.mjs", import.meta.url).href;
+  const script = repoUrl("scripts/reference.mjs").href;
   const { referenceServer } = (await import(script)) as ReferenceScript;
   const command = referenceServer({ install: false });
   if (command !== null) return { command };

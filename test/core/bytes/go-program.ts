@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { repoPath } from "../../support/root.ts";
 
 export type GoProgram = { readonly path: string } | { readonly missing: string };
 
@@ -12,7 +12,7 @@ export type GoProgram = { readonly path: string } | { readonly missing: string }
  * Throws where it must not be missing.
  */
 export function goProgram(name: string, source: string, modules: string): GoProgram {
-  const kept = fileURLToPath(new URL(`../../../../.reference/${name}`, import.meta.url));
+  const kept = repoPath(`.reference/${name}`);
   const version = createHash("sha256").update(source).update(modules).digest("hex");
   const path = join(kept, version.slice(0, 16));
   if (existsSync(path)) return { path };

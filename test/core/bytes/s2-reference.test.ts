@@ -12,6 +12,7 @@ import { S2Encoder } from "../../../src/core/bytes/s2/encode.ts";
 import { FIRST_SEED } from "../../support/seeds.ts";
 import { goProgram } from "./go-program.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
+import { repoUrl } from "../../support/root.ts";
 
 /** Requests and answers: one byte (operation, success), four of length, the bytes. */
 const GO_PROGRAM = `package main
@@ -148,7 +149,7 @@ test("varied messages take at most 3 % more bytes than in Go", { skip: missing }
   assert.ok("path" in reference);
   const go = new Reference(reference.path);
   t.after(() => go.stop());
-  const generator = new URL("../../../../bench/load/traffic.mjs", import.meta.url);
+  const generator = repoUrl("bench/load/traffic.mjs");
   const { frameOf, Traffic } = await import(generator.href);
   for (const payloadBytes of [120, 3500]) {
     const traffic = new Traffic({ payloadBytes });

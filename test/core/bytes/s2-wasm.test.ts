@@ -10,6 +10,7 @@ import { portableCodec } from "../../../src/core/bytes/s2/portable-codec.ts";
 import { wasmCodec } from "../../../src/core/bytes/s2/wasm-codec.ts";
 import { FIRST_SEED } from "../../support/seeds.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
+import { moduleUrl } from "../../support/root.ts";
 
 const RUNS = Number(process.env["FROND_S2_CASES"] ?? 20_000);
 const wasm = wasmCodec() ?? assert.fail("the WebAssembly module did not load");
@@ -148,7 +149,7 @@ test("blocks at and over the format's limit come back as they were", () => {
 });
 
 test("a Node without WebAssembly writes and reads S2 streams", () => {
-  const core = new URL("../../../src/core/index.js", import.meta.url);
+  const core = moduleUrl("src/core/index");
   const script = `import("${core.href}").then(({ S2Decoder, S2Encoder }) => {
     const pieces = [];
     new S2Encoder("s2_best").encode([Buffer.alloc(50_000, "frond")], pieces);

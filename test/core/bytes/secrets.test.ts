@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { loggable, printable, redactedUrl } from "../../../src/core/index.ts";
 import { slowTest } from "../../support/slow.ts";
+import { moduleUrl } from "../../support/root.ts";
 
 const URLS: readonly [url: string, shown: string][] = [
   ["nats://hub:4222", "nats://hub:4222"],
@@ -86,7 +87,7 @@ const BEGINNINGS = [
 ];
 
 slowTest("untrusted text is sanitised in linear time", () => {
-  const core = new URL("../../../src/core/index.js", import.meta.url).href;
+  const core = moduleUrl("src/core/index").href;
   const program = `import { loggable } from ${JSON.stringify(core)};
     for (const text of ${JSON.stringify(BEGINNINGS)}) loggable(text.repeat(1e6 / text.length));`;
   // A second or two; with one look at the rest for each beginning, half an hour.

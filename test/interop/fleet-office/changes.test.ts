@@ -16,9 +16,10 @@ import {
   until,
 } from "../servers.ts";
 import { Office, startHub, statesOf } from "./office.ts";
+import { repoUrl } from "../../support/root.ts";
 
 const ACCOUNTS = "accounts { APP { jetstream: enabled, users: [{ user: u0, password: p }] } }";
-const RECORDS = new URL("../../../../test/interop/fleet-office/records-1.jsonl", import.meta.url);
+const RECORDS = repoUrl("test/interop/fleet-office/records-1.jsonl");
 
 const problemsOf = async ({ fleet }: Office): Promise<string[]> =>
   (await fleet.list()).problems.map(({ code }) => code);

@@ -8,6 +8,7 @@ import { loadPacked } from "../../../src/office/setup/packed-config.ts";
 import { planOf } from "../../../src/office/setup/plan.ts";
 import * as templates from "../../../src/office/setup/templates.ts";
 import { Site, stop } from "./site.ts";
+import { repoUrl } from "../../support/root.ts";
 
 const SEEDS = /\bS[UAO][A-Z2-7]{56}\b/g;
 const KEYS = "cat acme/{ca.pem,ca-key.pem,hub-key.pem,config.key,office.creds}";
@@ -115,8 +116,7 @@ const withoutPlaces = (options: unknown, ...others: string[]) =>
     ),
   );
 
-const example = (name: string) =>
-  readFileSync(new URL(`../../../../examples/fleet/${name}`, import.meta.url), "utf8");
+const example = (name: string) => readFileSync(repoUrl(`examples/fleet/${name}`), "utf8");
 
 test("examples/fleet has the settings of the generated files", () => {
   const plan = planOf("acme", { hub: ["a", "b", "c"] });

@@ -1,9 +1,9 @@
 /** Reads the blocks of the manual and the example files that tests follow. */
 import { ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { repoUrl } from "../../support/root.ts";
 
-export const projectFile = (path: string): string =>
-  readFileSync(new URL(`../../../../${path}`, import.meta.url), "utf8");
+export const projectFile = (path: string): string => readFileSync(repoUrl(`${path}`), "utf8");
 
 /** The page's first code block that has these words. */
 export function blockOf(page: string, words: string): string {

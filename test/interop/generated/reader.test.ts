@@ -3,11 +3,11 @@ import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { connect, credsAuthenticator, headers, type NatsConnection } from "@nats-io/transport-node";
 import { frondServer, natsServer, skipWithout, until } from "../servers.ts";
 import { blockOf } from "./manual.ts";
 import { Site, stop } from "./site.ts";
+import { repoPath } from "../../support/root.ts";
 
 const PATIENT = { timeout: 60_000 };
 const DENIED = [
@@ -70,10 +70,7 @@ async function reads(site: Site, office: NatsConnection): Promise<void> {
     /^0 online, 1 offline\nNo device matches\n(?![^]*warning)/,
   );
   equal(site.run(`${fleet} readings pump-1 --csv`).match(/,pump-1,/g)?.length, 5000);
-  symlinkSync(
-    fileURLToPath(new URL("../../../../node_modules", import.meta.url)),
-    join(site.dir, "node_modules"),
-  );
+  symlinkSync(repoPath("node_modules"), join(site.dir, "node_modules"));
   site.write(
     "backend.mjs",
     blockOf("fleet-recipes", "consumers.add").replace(

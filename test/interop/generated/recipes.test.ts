@@ -4,8 +4,9 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { frondServer, natsCli, natsServer, skipWithout } from "../servers.ts";
 import { Site, stop } from "./site.ts";
+import { repoUrl } from "../../support/root.ts";
 
-const PAGE = readFileSync(new URL("../../../../docs/fleet-recipes.md", import.meta.url), "utf8");
+const PAGE = readFileSync(repoUrl("docs/fleet-recipes.md"), "utf8");
 const [OLD, NEW] = ["127.0.0.1", "127.0.0.2"];
 
 function linesOf(words: string): string[] {

@@ -3,11 +3,12 @@ import { deepEqual } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import type { Harness, Loose } from "../harness.ts";
+import { repoPath } from "../../support/root.ts";
 
-const PATH = "../../../../test/jetstream/migration/nats-server.json.gz";
+const PATH = repoPath("test/jetstream/migration/nats-server.json.gz");
 
 export const RECORDED: { files: Record<string, string>; backup: string; streams: Loose } =
-  JSON.parse(gunzipSync(readFileSync(new URL(PATH, import.meta.url))).toString());
+  JSON.parse(gunzipSync(readFileSync(PATH)).toString());
 
 const progress = (consumer: Loose): unknown[] => [
   consumer.name,

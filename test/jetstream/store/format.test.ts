@@ -10,8 +10,9 @@ import { nodeEncryption } from "../../../src/storage/node/index.ts";
 import { VirtualHost } from "../../storage/virtual-host.ts";
 import { LargeStream } from "./large-stream.ts";
 import { checkIndex, contents } from "./messages.ts";
+import { repoUrl } from "../../support/root.ts";
 
-const PATH = new URL("../../../../test/jetstream/store/format-1.json.gz", import.meta.url);
+const PATH = repoUrl("test/jetstream/store/format-1.json.gz");
 
 /** Each store has several segments, with every kind of frame, and a consumer. */
 const STORES: Record<string, { key?: string; files: Record<string, string>; expected: unknown }> =

@@ -3,8 +3,9 @@ import { deepEqual, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Harness } from "../harness.ts";
+import { repoUrl } from "../../support/root.ts";
 
-const PATH = new URL("../../../../test/jetstream/stream/meta-1.json", import.meta.url);
+const PATH = repoUrl("test/jetstream/stream/meta-1.json");
 /** Together, these use every member of a config that a stream can store. */
 const METAS: { created: string; config: { name: string } }[] = JSON.parse(
   readFileSync(PATH, "utf8"),

@@ -16,11 +16,10 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { seedsOf } from "../../support/seeds.ts";
 import { type Files, readFiles, watchWrites, writeFiles } from "./files.ts";
+import { repoUrl } from "../../support/root.ts";
 
 const CRYPTO = new NodeCrypto();
-const FIXTURE = readFileSync(
-  new URL("../../../../test/lines/fleet-config/change-1.txt", import.meta.url),
-);
+const FIXTURE = readFileSync(repoUrl("test/lines/fleet-config/change-1.txt"));
 const CHANGE = {
   serial: 7,
   key: "UBOQ5IS6GXX6WVYHETZHWQYQP6SO2C467WYFRYAE6XDEQX7JAX4MBMYK",

@@ -4,13 +4,13 @@ import fs, { cpSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { resolve } from "node:path";
 import { test, type TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start } from "../peers.ts";
 import { queueOf } from "./hub.ts";
+import { repoPath } from "../../support/root.ts";
 
-const FIXTURE = fileURLToPath(new URL("../../../../test/server/fleet/format-1", import.meta.url));
+const FIXTURE = repoPath("test/server/fleet/format-1");
 const MOVED = { msgs: 2, warnings: "" };
 
 /** Enters a working directory in which Frond 0.3 has left two commands for `pump`. */

@@ -3,7 +3,6 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { isRepeat, readDelivery, withDelivery } from "../../../src/fleet/device/delivery.ts";
 import { CommandQueue } from "../../../src/fleet/device/queue.ts";
 import { emptyState } from "../../../src/fleet/device/records.ts";
@@ -14,8 +13,9 @@ import { nodeHost, openNodeDisk } from "../../../src/storage/node/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start, until } from "../peers.ts";
 import { fleetHub, queueHas } from "./hub.ts";
+import { repoPath } from "../../support/root.ts";
 
-const FIXTURE = fileURLToPath(new URL("../../../../test/server/fleet/format-1", import.meta.url));
+const FIXTURE = repoPath("test/server/fleet/format-1");
 const remotes = [{ url: "nats://pump:p@127.0.0.1:1", disabled: true, fleet: true }];
 
 function copyOfFixture(): string {

@@ -10,11 +10,9 @@ import { test, type TestContext } from "node:test";
 import { slowTest } from "../../support/slow.ts";
 import { dialPlain } from "../peers.ts";
 import { start, bytes, Client, connectPacket, PUBCOMP, PUBREL, u16 } from "./client.ts";
+import { moduleUrl, repoUrl } from "../../support/root.ts";
 
-const RECORD = readFileSync(
-  new URL("../../../../test/server/mqtt/session-v1.json", import.meta.url),
-  "utf8",
-);
+const RECORD = readFileSync(repoUrl("test/server/mqtt/session-v1.json"), "utf8");
 /** The subject of the session `pump`. */
 const SUBJECT = "$MQTT.sess.0b203c464bb32a27e8621a5c";
 const HELD = "NATS/1.0\r\nVersion:1\r\nSubject:cmd.a\r\nRetain:0\r\nStored:Nats-Msg-Id:abc\r\n\r\n";
@@ -70,7 +68,7 @@ test("a stop stores the wills of connected clients", async (t) => {
 
 slowTest("acknowledged messages survive kill -9", async (t) => {
   const options = { mqtt: { port: -1 }, jetstream: { storeDir: folder(t) } };
-  const entry = new URL("../../../src/server/index.js", import.meta.url).href;
+  const entry = moduleUrl("src/server/index").href;
   const program = `const { startServer } = await import(${JSON.stringify(entry)});
     console.log((await startServer(${JSON.stringify(options)})).mqttUrl);`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", program], {

@@ -8,8 +8,9 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { dialPlain, until } from "../peers.ts";
 import { reservePorts } from "../../support/ports.ts";
 import { slowTest } from "../../support/slow.ts";
+import { moduleUrl } from "../../support/root.ts";
 
-const LIBRARY = new URL("../../../src/server/index.js", import.meta.url).href;
+const LIBRARY = moduleUrl("src/server/index").href;
 
 function run(t: TestContext, script: string, limit = ""): { text: string } {
   const file = join(directory(), "main.mjs");

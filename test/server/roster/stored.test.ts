@@ -4,14 +4,14 @@ import { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import type { Server } from "../../../src/server/index.ts";
 import { openRosterFolder, writeRequest } from "../../../src/server/node/roster-folder.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { start, until } from "../peers.ts";
 import { LEAFNODES, logIn, startHub, states, visit } from "./devices.ts";
+import { repoPath } from "../../support/root.ts";
 
-const FORMAT_1 = fileURLToPath(new URL("../../../../test/server/roster/format-1", import.meta.url));
+const FORMAT_1 = repoPath("test/server/roster/format-1");
 
 test("the roster survives a restart, and so does a removal", async (t) => {
   const storeDir = directory();

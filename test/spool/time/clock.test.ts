@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { copyOldest } from "../../../src/spool/index.ts";
 import { StorageError } from "../../../src/storage/index.ts";
 import { DAY, HOUR, Plant, readingOf, SECOND } from "./plant.ts";
+import { repoUrl } from "../../support/root.ts";
 
 const timesOf = ({ hub }: Plant): string[] => hub.arrived.map((one) => readingOf(one).time);
 
@@ -230,7 +231,7 @@ test("the saved clock does not grow with reboots, nor with corrections of delive
 });
 
 test("a spool with publish times of format version 1 sends the times that it was saved with", () => {
-  const fixture = new URL("../../../../test/spool/time/format-1.json", import.meta.url);
+  const fixture = repoUrl("test/spool/time/format-1.json");
   const { files, sent } = JSON.parse(readFileSync(fixture, "utf8")) as {
     files: Record<string, string>;
     sent: string[];

@@ -1,0 +1,33 @@
+/**
+ * Brings `dist` up to date. Each step skips the output that is current.
+ *
+ *     node scripts/build.mjs [PROJECT…]                compiles these TypeScript projects, or all, and bundles the package
+ *     node scripts/build.mjs --no-package [PROJECT…]   leaves the package's bundles as they are
+ */
+import { spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { ifOutdated } from "./outdated.mjs";
+
+const root = fileURLToPath(new URL("..", import.meta.url));
+const projects = process.argv.slice(2).filter((word) => !word.startsWith("--"));
+const withPackage = !process.argv.includes("--no-package");
+
+await import("./wasm.mjs");
+
+// These projects contain all that the package ships.
+if (withPackage && projects.length > 0) projects.push("src/cli", "src/compat", "src/browser");
+const tsc = ["node_modules/typescript/bin/tsc", "-b", ...projects];
+const { status } = spawnSync(process.execPath, tsc, { cwd: root, stdio: "inherit" });
+if (status !== 0) process.exit(status ?? 1);
+
+await ifOutdated("dashboard", ["dist/src/server/node/dashboard/assets.js"], async () =>
+  (await import("./dashboard.mjs")).buildDashboard(),
+);
+await ifOutdated("service-page", ["dist/src/service/http/page-script.js"], async () =>
+  (await import("./service-page.mjs")).buildServicePage(),
+);
+if (withPackage) {
+  await ifOutdated("package", ["dist/esm", "dist/cjs", "dist/bin"], async () => {
+    return (await import("./bundle.mjs")).inputs;
+  });
+}
