@@ -2,7 +2,7 @@
 // tables in the source. With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { describeOptions } from "../dist/src/config/index.js";
+import { describeOptions, FROND_SETTING_DOCS } from "../dist/src/config/index.js";
 import {
   LINK_STATES,
   LINK_PHASES,
@@ -127,6 +127,36 @@ it is refused.
 Frond's own options take sizes and durations with or without quotes, such as \`100MB\`, \`1.5GB\`, \`2m\`, \`7d\` or
 \`"2 weeks"\`. \`K\` is 1,000 bytes, and \`KB\` and \`KiB\` are 1,024. In the options of \`nats-server\`, sizes
 have no quotes, minutes need them, and the longest unit is \`h\`.
+
+[Frond's keys in \`server_metadata\`](#fronds-keys-in-server_metadata) are at the end of this page.
+`;
+
+const keysTable = table(
+  ["key", "default", "values", "meaning"],
+  FROND_SETTING_DOCS.map((row) => [
+    code(row.key),
+    code(`"${row.default}"`),
+    cell(row.expected).replaceAll(/"[^"]*"|\*/g, (value) => `\`${value}\``),
+    cell(row.description),
+  ]),
+);
+
+const frondKeys = `## Frond's keys in \`server_metadata\`
+
+\`nats-server\` refuses an unknown option, but accepts any metadata. Frond therefore reads these settings from
+\`server_metadata\`, so that one file can start both servers:
+
+\`\`\`
+server_metadata {
+${FROND_SETTING_DOCS.map(({ key, example }) => `  "${key}": "${example}"`).join("\n")}
+}
+\`\`\`
+
+Keys and values need quotes, and a reload applies them. An unknown \`frond.\` key or an invalid value causes a warning,
+and the default applies. \`frond fleet create\` [writes the keys](fleet-setup.md#the-hubs-settings) that a fleet needs, and
+[\`frond doctor\`](troubleshooting.md#the-doctor) names those that a fleet's hub lacks.
+
+${keysTable}
 `;
 
 /** Each block follows its parent: `leafnodes`, `leafnodes.remotes`, `leafnodes.spool`. */
@@ -138,7 +168,7 @@ const blocks = describeOptions()
       .toSorted((a, b) => a.name.localeCompare(b.name, "en")),
   );
 if (blocks.length !== describeOptions().length) throw new Error("a block of options has no parent");
-const text = `${intro}\n${blocks.map((block, i) => blockText(block, blocks.slice(0, i))).join("\n")}`;
+const text = `${intro}\n${blocks.map((block, i) => blockText(block, blocks.slice(0, i))).join("\n")}\n${frondKeys}`;
 
 /**
  * A table of transitions as a drawing that GitHub shows.

@@ -1,6 +1,6 @@
 /** Advises the settings that keep one device from costing the other devices and their hub. */
 import { unverifiedClaims } from "../../../../auth/index.ts";
-import type { Options } from "../../../../config/index.ts";
+import type { Options, PlaceStep } from "../../../../config/index.ts";
 import { statusSubject } from "../../../../fleet/contract/names.ts";
 import type { Examination, Severity } from "./finding.ts";
 import { hubsAt } from "./leaf-login.ts";
@@ -11,22 +11,44 @@ const COSTLY_MODES: readonly string[] = ["s2_auto", "s2_better", "s2_best"];
 
 /** An isolation option that is written as `false` is a decision, and gets no advice. */
 export function checkFleetSettings(exams: readonly Examination[]): void {
-  const hubsOfDevices = new Set(exams.flatMap((exam) => checkDevice(exam, exams)));
+  const hubs = fleetHubs(exams);
   for (const exam of exams) {
-    const { options } = exam.loaded;
-    if (hubsOfDevices.has(exam)) checkHub(exam, "warning");
-    else if (options.leafnodes.port !== 0 && options.jetstream.enabled)
-      checkHub(exam, hasDeviceLogins(options) ? "warning" : "note");
+    checkDevice(exam, exams);
+    if (hubs.includes(exam)) checkHub(exam, "warning");
+    else if (mayBeHub(exam) && !hasUplink(exam)) checkHub(exam, "note");
   }
 }
 
-/** Returns the device's hubs among the examined files. */
-function checkDevice(exam: Examination, exams: readonly Examination[]): Examination[] {
+/** The servers that the files show to be a fleet's hub: a device dials them, or they have a device's login. */
+export function fleetHubs(exams: readonly Examination[]): Examination[] {
+  const dialled = new Set(
+    exams.flatMap((exam) => fleetRemotes(exam, exams).flatMap(({ hubs }) => hubs)),
+  );
+  return exams.filter(
+    (exam) =>
+      !hasUplink(exam) &&
+      (dialled.has(exam) || (mayBeHub(exam) && hasDeviceLogins(exam.loaded.options))),
+  );
+}
+
+const mayBeHub = ({ loaded: { options } }: Examination): boolean =>
+  options.leafnodes.port !== 0 && options.jetstream.enabled;
+
+/** The place of each remote with `fleet`, and its hubs among the examined files. */
+function fleetRemotes(
+  exam: Examination,
+  exams: readonly Examination[],
+): { at: PlaceStep[]; hubs: Examination[] }[] {
   const others = exams.filter((other) => other !== exam);
   return exam.loaded.options.leafnodes.remotes.flatMap((remote, i) => {
     if (!remote.fleet || remote.disabled) return [];
-    const at = ["leafnodes", "remotes", i];
     const hubs = remote.urls.flatMap((url) => hubsAt(url, exam, others));
+    return { at: ["leafnodes", "remotes", i], hubs };
+  });
+}
+
+function checkDevice(exam: Examination, exams: readonly Examination[]): void {
+  for (const { at, hubs } of fleetRemotes(exam, exams))
     if (!exam.has(...at, "requestIsolation") && !hubs.some(hasUplink))
       exam.add(
         "warning",
@@ -37,8 +59,6 @@ function checkDevice(exam: Examination, exams: readonly Examination[]): Examinat
           "add request_isolation: true, or false if devices talk to each other or reach the hub through another leaf node. The hub's leafnodes block should have isolate: true and compression: s2_fast",
         ],
       );
-    return hubs;
-  });
 }
 
 /** On a server between the devices and their hub, isolation would separate the two. */
@@ -52,7 +72,6 @@ function hasDeviceLogins({ accounts, authorization, resolverPreload }: Options):
 
 /** The severity is `note` if the files do not show that the leaf nodes are a fleet. */
 function checkHub(exam: Examination, severity: Severity): void {
-  if (hasUplink(exam)) return;
   if (!exam.has("leafnodes", "isolateLeafnodeInterest"))
     exam.add(
       severity,

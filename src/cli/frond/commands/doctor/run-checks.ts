@@ -22,6 +22,7 @@ import { checkStores } from "./stores.ts";
 import { checkSpoolInboxes } from "./spool-inbox.ts";
 import { CliError } from "../../errors.ts";
 import { checkFleetSettings } from "./fleet-settings.ts";
+import { checkFrondKeys } from "./frond-keys.ts";
 import { checkGateways } from "./gateways.ts";
 
 /** Common wrong option names, with the correct ones. */
@@ -88,6 +89,7 @@ function checkFiles(
   checkLeafLogins(sound);
   checkSpoolInboxes(sound);
   checkFleetSettings(sound);
+  checkFrondKeys(sound, ofNats);
   return sound;
 }
 
