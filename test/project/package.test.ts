@@ -123,5 +123,5 @@ test("the built library and the changelog have the version of the package", asyn
   const entry = "frond";
   const builds = [await import(entry), createRequire(import.meta.url)(entry)];
   for (const { FROND_VERSION } of builds) deepEqual(FROND_VERSION, manifest.version);
-  match(textOf("CHANGELOG.md"), RegExp(`^## ${manifest.version}$`, "m"));
+  match(textOf("CHANGELOG.md"), RegExp(`^## ${manifest.version}( \\(.*\\))?$`, "m"));
 });
