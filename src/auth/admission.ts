@@ -1,10 +1,10 @@
 /**
- * The admission table. For each listener and connection type, it says which login applies and what
- * a stranger gets: a peer without credentials or a certificate. The authenticators, the reload
- * guard, the dashboard and the doctor all read it.
+ * The admission table. For each listener and connection type, it decides whether a login is
+ * required, which one applies, and what a stranger gets: a peer without credentials or a certificate.
+ * The authenticators, the reload guard, the dashboard and the doctor all read it.
  */
 import type { ConnectionType, Permissions } from "../core/index.ts";
-import { calloutExemption, type CalloutScope } from "./callout/callout-scope.ts";
+import { calloutExemption } from "./callout/callout-scope.ts";
 import {
   admits,
   collectUsers,
@@ -29,7 +29,6 @@ export interface ListenerTls {
 export interface AdmissionContext {
   readonly hasHook?: boolean;
   readonly operator?: { readonly hasSentinel: boolean } | null;
-  readonly callout?: CalloutScope | null;
   readonly tls?: Readonly<Partial<Record<ListenerName, ListenerTls | null>>>;
 }
 
@@ -51,8 +50,11 @@ export type Stranger =
     };
 
 interface Login {
-  /** What the configuration checks. A hook is asked if that is nothing, or if the check fails. */
-  readonly checks: "nothing" | "users" | "leaf users" | "jwt";
+  /**
+   * What the configuration checks. `callout` means that it lists nobody, so only the callout can
+   * accept a login. A hook is asked first if nobody is listed, and otherwise if the check fails.
+   */
+  readonly checks: "nothing" | "callout" | "users" | "leaf users" | "jwt";
   readonly rules: LoginRules;
   /** The account of a login that names none. */
   readonly account: string;
@@ -64,6 +66,8 @@ export interface Admission extends Login {
   readonly listener: ListenerName;
   readonly type: ConnectionType;
   readonly tls: ListenerTls | null;
+  /** Whether a connection must be authenticated. This is true even if the login lists nobody. */
+  readonly isRequired: boolean;
   /** Whether a login is set up, other than for the system account. It may have a `no_auth_user`. */
   readonly hasLogin: boolean;
   readonly stranger: Stranger;
@@ -87,6 +91,10 @@ const hasSingleLogin = ({ user, token }: SingleCredentials): boolean => user + t
 /** Whether the `leafnodes` block has its own logins. A timeout or an account alone is not one. */
 export const hasLeafLogins = ({ user, nkey, users }: LeafAuthOptions): boolean =>
   user + nkey !== "" || users.length > 0;
+
+/** Whether the configuration itself knows no user, token or operator for this login. */
+export const listsNobody = ({ checks }: Pick<Admission, "checks">): boolean =>
+  checks === "nothing" || checks === "callout";
 
 export class AdmissionTable {
   readonly users: UserTable;
@@ -137,12 +145,13 @@ export class AdmissionTable {
     const tls = this.#context.tls?.[listener] ?? null;
     const isForSystemOnly =
       login.checks === "users" && this.#hasOnlySystemAccount && !hasSingleLogin(login.rules);
-    const hasLogin = this.hasHook || (login.checks !== "nothing" && !isForSystemOnly);
+    const isRequired = this.hasHook || login.checks !== "nothing";
+    const hasLogin = isRequired && (this.hasHook || !isForSystemOnly);
     const stranger: Stranger =
       checksCertificates(tls) && tls?.isOptional === false
         ? { gets: "nothing", lacks: "certificate" }
         : this.#stranger(type, login);
-    return { ...login, listener, type, tls, hasLogin, stranger };
+    return { ...login, listener, type, tls, isRequired, hasLogin, stranger };
   }
 
   #login(type: ConnectionType): Login {
@@ -164,7 +173,7 @@ export class AdmissionTable {
     const hasUsers = this.generatesUser || this.users.users.size + this.users.nkeys.size > 0;
     if (!hasUsers && own === null && !hasSingleLogin(rules)) {
       const account = (isLeaf && leafnodes.account) || GLOBAL_ACCOUNT;
-      return { ...login, checks: "nothing", account };
+      return { ...login, checks: authorization.callout ? "callout" : "nothing", account };
     }
     // With a hook, only the program's own clients may use the generated user.
     const isAllowed = this.generatesUser && (!this.hasHook || type === "IN_PROCESS");
@@ -186,17 +195,17 @@ export class AdmissionTable {
   }
 
   #stranger(type: ConnectionType, login: Login): Stranger {
-    const { callout, operator } = this.#context;
+    const { operator } = this.#context;
+    const { callout } = this.#options.authorization;
     const unknown: Stranger = this.hasHook
       ? { gets: "decision", by: "hook" }
       : { gets: "nothing", lacks: "login" };
     if (login.checks === "leaf users") return this.#namelessLeafUser() ?? unknown;
     if (operator) return operator.hasSentinel ? { gets: "decision", by: "sentinel" } : unknown;
-    if (login.checks === "nothing" && this.hasHook) return unknown;
+    if (listsNobody(login) && this.hasHook) return unknown;
     const assumed = this.#assumedUser(type, login);
     const kind = isLeafType(type) ? "leaf" : "client";
-    // The engine authenticates every leaf node, but a client only if a login is required.
-    if (!callout || (login.checks === "nothing" && kind === "client")) return assumed ?? unknown;
+    if (!callout) return assumed ?? unknown;
     const peer = { kind, userId: assumed?.user ?? "", account: assumed?.account ?? null } as const;
     const isExempt = calloutExemption(callout, peer, this.#options.systemAccount) !== null;
     return isExempt ? (assumed ?? unknown) : { gets: "decision", by: "callout" };

@@ -95,7 +95,8 @@ export function dialWebSocket(
   const open = new Promise<void>((resolve) => {
     socket.once("open", resolve);
   });
-  const peer = new Peer((text) => void open.then(() => socket.send(Buffer.from(text))));
+  const encoding = protocols.includes("mqtt") ? "latin1" : "utf8";
+  const peer = new Peer((text) => void open.then(() => socket.send(Buffer.from(text, encoding))));
   socket.on("message", (data) => {
     if (Buffer.isBuffer(data)) peer.received += data.toString("latin1");
   });

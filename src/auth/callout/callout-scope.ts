@@ -1,10 +1,5 @@
 /** Decides which logins bypass a configured auth callout. */
-import { GLOBAL_ACCOUNT } from "../users/users.ts";
-
-export interface CalloutScope {
-  readonly authUsers: readonly string[];
-  readonly allowedAccounts: readonly string[];
-}
+import { type CalloutScope, GLOBAL_ACCOUNT } from "../users/users.ts";
 
 interface CheckedLogin {
   readonly kind: "client" | "leaf";

@@ -61,7 +61,7 @@ export class ConfigAuthenticator implements Authenticator {
   }
 
   required(type: ConnectionType): boolean {
-    return isLeafType(type) || this.#table.of(type).checks !== "nothing";
+    return isLeafType(type) || this.#table.of(type).isRequired;
   }
 
   advertised(type: ConnectionType): boolean {

@@ -33,6 +33,12 @@ export interface SingleCredentials {
   readonly token: string;
 }
 
+/** The part of `auth_callout {}` that says which logins it decides. */
+export interface CalloutScope {
+  readonly authUsers: readonly string[];
+  readonly allowedAccounts: readonly string[];
+}
+
 /** `authorization {}`. */
 interface AuthorizationOptions extends SingleCredentials {
   /** Whether the configuration has this block. */
@@ -40,6 +46,7 @@ interface AuthorizationOptions extends SingleCredentials {
   readonly users: readonly UserEntry[];
   readonly defaultPermissions: Permissions | null;
   readonly proxyRequired: boolean;
+  readonly callout: CalloutScope | null;
 }
 
 /** The websocket block's overrides. They apply if it sets a user, a token or `no_auth_user`. */
@@ -104,6 +111,7 @@ export const OPEN_SERVER: ConfigAuthOptions = {
     users: [],
     defaultPermissions: null,
     proxyRequired: false,
+    callout: null,
   },
   accounts: [],
   systemAccount: "",

@@ -1,4 +1,4 @@
-/** Finds logins and permissions that restrict nothing, because a value is unset or empty. */
+/** Finds logins and permissions that restrict nothing, because a value is missing or empty. */
 import type { Permissions } from "../../core/index.ts";
 import { type ConfigNode, nodeFromPlain, quote } from "../language/value.ts";
 import type { ConfigPlaces } from "../source-positions.ts";
@@ -20,6 +20,9 @@ const textOf = (node: ConfigNode | null): string | null =>
 const isEmpty = (node: ConfigNode): boolean => textOf(node) === "" || itemsOf(node).length === 0;
 const isOn = (node: ConfigNode | null): boolean =>
   node !== null && (!("value" in node.value) || Boolean(node.value.value));
+const isSet = (node: ConfigNode | null): boolean => node !== null && isOn(node) && !isEmpty(node);
+const hasValue = (block: ConfigNode | null, key: RegExp): boolean =>
+  entriesOf(block).some(([name, node]) => key.test(name) && isSet(node));
 
 const mistake = (place: ConfigNode, problem: string, fix: string): Mistake[] => [
   { place, problem, fix, isOmittedBesideErrors: true },
@@ -27,18 +30,28 @@ const mistake = (place: ConfigNode, problem: string, fix: string): Mistake[] => 
 
 export function loginMistakes(places: ConfigPlaces): Mistake[] {
   const blocks = LISTENERS.flatMap((path) => places.node(...path, "authorization") ?? []);
+  const accounts = entriesOf(places.node("accounts")).map(([, account]) => account);
+  const hasOtherUsers =
+    accounts.some((one) => hasValue(one, /^users$/i)) ||
+    [places.node("operator"), places.node("trustedKeys")].some(isSet);
   // `--cluster` clears the user of the file with an empty name.
   const cleared = places.node("cluster", "authorization");
-  const open = blocks
-    .filter((one) => one !== cleared || one.path === null || one.unset !== undefined)
-    .flatMap(missingLogin);
+  const top = places.node("authorization");
+  const open = [
+    ...blocks.flatMap((one) => {
+      const isCleared = one === cleared && one.path !== null && one.unset === undefined;
+      return (
+        (isCleared ? null : missingLogin(one)) ?? idleSetting(one, one === top && hasOtherUsers)
+      );
+    }),
+    ...(hasOtherUsers || hasValue(top, LOGIN) ? [] : websocketGaps(places)),
+  ];
   // A user that a certificate identifies, or that stands for anonymous clients, needs no password.
   if (LISTENERS.some((path) => isOn(places.node(...path, "tls", "verifyAndMap")))) return open;
   const anonymous = LISTENERS.map((path) => textOf(places.node(...path, "noAuthUser")));
-  const accounts = entriesOf(places.node("accounts")).map(([, account]) => account);
   const listed = [...blocks, ...accounts].flatMap((one) => itemsOf(memberOf(one, /^users$/i)));
   const nameless = itemsOf(places.node("leafnodes", "authorization", "users")).flatMap(
-    missingLogin,
+    (one) => missingLogin(one) ?? namelessUser(one),
   );
   return [
     ...open,
@@ -47,16 +60,60 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
   ];
 }
 
+/** A password or `proxy_required` in a block without a login. As in nats-server, it has no effect. */
+function idleSetting(block: ConfigNode, hasOtherUsers: boolean): Mistake[] {
+  if (hasValue(block, LOGIN)) return [];
+  if (hasValue(block, PASSWORD))
+    return mistake(
+      block,
+      "the password has no user, so this block requires no login",
+      "add a user, or remove the password",
+    );
+  if (hasOtherUsers || !hasValue(block, /^proxy_?required$/i)) return [];
+  return mistake(
+    block,
+    "proxy_required has no effect without a user, so this block requires no login",
+    "add a user and a password",
+  );
+}
+
+function namelessUser(entry: ConfigNode): Mistake[] {
+  if (hasValue(entry, USER) || hasValue(entry, PASSWORD) || entry.value.kind !== "map") return [];
+  return mistake(
+    entry,
+    "this entry has no user, so a leaf node needs no login",
+    "add a user and a password",
+  );
+}
+
+/** The WebSocket port also serves leaf nodes and MQTT clients, but its login does not check them. */
+function websocketGaps(places: ConfigPlaces): Mistake[] {
+  const login = places.node("websocket", "authorization");
+  if (login === null || !hasValue(login, LOGIN) || !listens(places.node("websocket"))) return [];
+  if (isOn(places.node("websocket", "tls", "verify"))) return [];
+  return Object.entries({ leafnodes: "leaf nodes", mqtt: "MQTT clients" }).flatMap(([name, who]) =>
+    listens(places.node(name)) && !hasValue(places.node(name, "authorization"), LOGIN)
+      ? mistake(
+          login,
+          `this login does not apply to ${who}, so they need no login at the WebSocket port`,
+          `add ${name} { authorization { … } }`,
+        )
+      : [],
+  );
+}
+
+const listens = (block: ConfigNode | null): boolean => hasValue(block, /^(?:port|listen)$/i);
+
 /** The key that is `undefined`, "" or `[]`, if no other key of this kind has a value. */
 function unsetKey(block: ConfigNode, kind: RegExp): string | undefined {
+  if (hasValue(block, kind)) return undefined;
   const given = entriesOf(block).filter(([key]) => kind.test(key));
-  if (given.some(([, node]) => isOn(node) && !isEmpty(node))) return undefined;
   return given.find(([, node]) => isEmpty(node))?.[0] ?? block.unset?.find((key) => kind.test(key));
 }
 
-function missingLogin(block: ConfigNode): Mistake[] {
+function missingLogin(block: ConfigNode): Mistake[] | null {
   const key = unsetKey(block, LOGIN);
-  if (key === undefined) return [];
+  if (key === undefined) return null;
   return mistake(
     block,
     `${key} is unset or empty, so this block requires no login`,

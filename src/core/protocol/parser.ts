@@ -357,7 +357,9 @@ function slowUnit(
   at: number,
   end: number,
 ): number {
-  if (!protocol.mayComeFirst(link, bytes[at] as number)) return end;
+  // The unit may have started a login without CONNECT. It is parsed again after the verdict.
+  if (!protocol.mayComeFirst(link, bytes[at] as number))
+    return link.state === "authenticating" ? at : end;
   const index = matchVerb(protocol.verbs, bytes, at, end);
   if (index === VERB_UNKNOWN) {
     protocol.unknownOperation(link, bytes, at, end);

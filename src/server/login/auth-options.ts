@@ -19,6 +19,7 @@ export function authOptions(options: Options, inventedUser: string): ConfigAuthO
       users: entries(authorization?.users, authorization?.nkeys),
       defaultPermissions: authorization?.defaultPermissions ?? null,
       proxyRequired: authorization?.proxyRequired === true,
+      callout: authorization?.authCallout ?? null,
     },
     accounts: (options.accounts ?? []).map((account) => ({
       name: account.name,
@@ -98,7 +99,6 @@ export function admissionTable(options: Options, hasHook: boolean): AdmissionTab
   return new AdmissionTable(authOptions(options, ""), {
     hasHook,
     operator: hasOperator ? { hasSentinel: Boolean(options.defaultSentinel) } : null,
-    callout: options.authorization?.authCallout ?? null,
     tls: {
       clients: listenerTls(options.tls, options.allowNonTls),
       leafnodes: listenerTls(options.leafnodes.tls),

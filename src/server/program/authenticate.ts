@@ -8,6 +8,7 @@ import {
   type AuthLog,
   checkSignature,
   decodeAs,
+  listsNobody,
   readUser,
   type Crypto,
 } from "../../auth/index.ts";
@@ -228,7 +229,7 @@ class ProgramAuthenticator implements Authenticator {
   }
 
   required(type: ConnectionType): boolean {
-    return this.#decides(type) || this.#inner.required(type);
+    return this.#isIdentifiable(type) || this.#inner.required(type);
   }
 
   advertised(type: ConnectionType): boolean {
@@ -247,16 +248,23 @@ class ProgramAuthenticator implements Authenticator {
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const known = this.#users.identities.get(request.link);
     if (known !== undefined) return known;
-    const { checks, account } = this.#table.of(request.connectionType, request.isAttached);
-    if (!this.#table.hasHook) {
-      const isOpen = checks === "nothing" && request.kind === "client";
-      return isOpen ? anonymousUser(request.credentials) : this.#inner.authenticate(request, later);
-    }
-    const ask = (): null => {
-      void this.#users.ask(request, account).then(later);
+    const admission = this.#table.of(request.connectionType, request.isAttached);
+    if (!admission.isRequired && request.kind === "client")
+      return anonymousUser(request.credentials);
+    if (!this.#table.hasHook) return this.#inner.authenticate(request, later);
+    const ask = (then = later): null => {
+      void this.#users.ask(request, admission.account).then(then);
       return null;
     };
-    if (checks === "nothing") return ask();
+    if (listsNobody(admission)) {
+      // The hook comes first, so that its users do not wait for a callout service that is down.
+      return ask((verdict) => {
+        const isFinal =
+          verdict.ok || admission.checks === "nothing" || request.isWaiting?.() === false;
+        const answer = isFinal ? verdict : this.#inner.authenticate(request, later);
+        if (answer !== null) later(answer);
+      });
+    }
     const orAsk = (verdict: AuthVerdict): AuthVerdict | null => (verdict.ok ? verdict : ask());
     const verdict = this.#inner.authenticate(request, (late) => {
       const answer = orAsk(late);
@@ -265,15 +273,8 @@ class ProgramAuthenticator implements Authenticator {
     return verdict === null ? null : orAsk(verdict);
   }
 
-  /**
-   * Whether the program may identify this type of connection: through its hook, as its own
-   * in-process client, or at a WebSocket upgrade.
-   */
-  #decides(type: ConnectionType): boolean {
-    return (
-      this.#table.hasHook ||
-      type === "IN_PROCESS" ||
-      (type === "WEBSOCKET" && this.#users.knowsUpgrades)
-    );
+  /** Whether the program may name the user itself: for its own client, or at a WebSocket upgrade. */
+  #isIdentifiable(type: ConnectionType): boolean {
+    return type === "IN_PROCESS" || (type === "WEBSOCKET" && this.#users.knowsUpgrades);
   }
 }

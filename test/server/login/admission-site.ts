@@ -22,14 +22,28 @@ export type Way = keyof typeof WAYS;
 
 export const ALL_WAYS = Object.keys(WAYS) as Way[];
 
-/** MQTT 3.1.1, with a clean session and no client identifier. */
-const MQTT_CONNECT = "\u0010\u000C\0\u0004MQTT\u0004\u0002\0\0\0\0";
+const field = (text: string): string =>
+  String.fromCodePoint(text.length >> 8, text.length & 255) + text;
+
+/** MQTT 3.1.1, with a clean session and no client identifier. A token or a JWT is the password. */
+export function mqttConnect(credentials: object = {}): string {
+  const { user = "any", pass, auth_token: token, jwt } = credentials as Record<string, string>;
+  const secret = pass ?? token ?? jwt;
+  const [flags, login] =
+    secret === undefined ? ["\u0002", ""] : ["\u00C2", field(user) + field(secret)];
+  const body = `${field("MQTT")}\u0004${flags}\0\0${field("")}${login}`;
+  const size = body.length < 128 ? [body.length] : [128 | (body.length & 127), body.length >> 7];
+  return String.fromCodePoint(0x10, ...size) + body;
+}
 
 export interface Site {
   readonly server: Server;
   readonly log: string[];
-  /** `account` is "refused" if the login fails. MQTT clients send no credentials. */
-  logIn(way: Way, credentials?: object): Promise<{ peer: Peer; account: string }>;
+  /** `account` is "refused" if the login fails. A function gets the server's nonce. */
+  logIn(
+    way: Way,
+    credentials?: object | ((nonce: string) => object),
+  ): Promise<{ peer: Peer; account: string }>;
 }
 
 export const withListeners = (options: StartOptions): StartOptions => ({
@@ -70,8 +84,11 @@ export async function startSite(
   const logIn: Site["logIn"] = async (way, credentials = {}) => {
     account = "";
     const peer = dial[way]();
-    const fields = JSON.stringify({ name: `n${++count}`, verbose: false, ...credentials });
-    peer.send(WAYS[way][0].startsWith("MQTT") ? MQTT_CONNECT : `CONNECT ${fields}\r\n`);
+    if (typeof credentials === "function") await peer.until(/INFO .*\r\n/);
+    const sent =
+      typeof credentials === "function" ? credentials(String(peer.info["nonce"])) : credentials;
+    const fields = JSON.stringify({ name: `n${++count}`, verbose: false, ...sent });
+    peer.send(WAYS[way][0].startsWith("MQTT") ? mqttConnect(credentials) : `CONNECT ${fields}\r\n`);
     await until(`the login of ${way}`, () => account !== "" || peer.closed);
     return { peer, account: account || "refused" };
   };

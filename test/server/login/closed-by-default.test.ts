@@ -1,0 +1,273 @@
+/**
+ * With any way to log in configured, a stranger gets in only through an option that explicitly allows
+ * it. The rule below reads only the generated choices, and never the server's admission table.
+ */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import type { Server, StartOptions } from "../../../src/server/index.ts";
+import { Key } from "../../auth/fixtures.ts";
+import { Operator } from "../operators.ts";
+import { dialPlain, type Peer, start, until } from "../peers.ts";
+import {
+  ALL_WAYS,
+  isConnected,
+  type Site,
+  startSite,
+  type Way,
+  withListeners,
+} from "./admission-site.ts";
+import { seedsOf } from "../../support/seeds.ts";
+
+const ANN = { user: "ann", password: "pw" };
+const ISSUER = new Key("account").public;
+const callout = (more: object = {}) => ({
+  timeout: 50_000,
+  authCallout: { issuer: ISSUER, authUsers: ["service"], ...more },
+});
+
+type Entrance = Way | "library" | "silent";
+const ENTRANCES: Entrance[] = [...ALL_WAYS, "library", "silent"];
+const LEAVES: Entrance[] = ["leaf", "wsLeaf", "attachedLeaf"];
+const WEBSOCKET: Entrance[] = ["ws", "attached"];
+const MQTT: Entrance[] = ["mqtt", "wsMqtt"];
+
+interface Choice {
+  readonly options: StartOptions;
+  /** The entrances for which this choice configures a way to log in. */
+  readonly guards?: Entrance[];
+  /** The entrances at which it explicitly allows strangers. */
+  readonly allows?: Entrance[];
+}
+
+const everywhere = (options: StartOptions): Choice => ({ options, guards: ENTRANCES });
+
+const LOGINS: Record<string, Choice> = {
+  none: { options: {} },
+  token: everywhere({ authorization: { token: "t" } }),
+  user: everywhere({ authorization: ANN }),
+  users: everywhere({ authorization: { users: [ANN] } }),
+  nkey: everywhere({ authorization: { users: [{ nkey: new Key("user").public }] } }),
+  operator: everywhere({ ...new Operator().options(), mqtt: null }),
+  callout: everywhere({ authorization: callout() }),
+  "callout, empty list": everywhere({ authorization: { ...callout(), users: [] } }),
+  "callout, a user": everywhere({ authorization: { ...callout(), users: [ANN] } }),
+  "callout, a password alone": everywhere({ authorization: { ...callout(), password: "pw" } }),
+  "callout for one account": everywhere({
+    accounts: { A: {} },
+    authorization: callout({ allowedAccounts: ["A"] }),
+  }),
+};
+
+const EXTRAS: Record<string, Choice>[] = [
+  {
+    "empty accounts": { options: { accounts: { A: { users: [] }, B: {} } } },
+    "an empty system account": { options: { accounts: { S: {} }, systemAccount: "S" } },
+    "an account's user": everywhere({ accounts: { A: { users: [{ ...ANN, user: "al" }] } } }),
+    "a guest": {
+      options: {
+        accounts: { A: { jetstream: true, users: [{ user: "guest" }] } },
+        noAuthUser: "guest",
+      },
+      guards: ENTRANCES,
+      allows: ENTRANCES,
+    },
+  },
+  {
+    "a leaf user": { options: { leafnodes: { authorization: ANN } }, guards: LEAVES },
+    "leaves in the system account": {
+      options: {
+        accounts: { S: {} },
+        systemAccount: "S",
+        leafnodes: { authorization: { account: "S" } },
+      },
+    },
+    "no leaf users": { options: { leafnodes: { authorization: { users: [] } } } },
+  },
+  {
+    "a WebSocket token": {
+      options: { websocket: { authorization: { token: "t" } } },
+      guards: WEBSOCKET,
+    },
+  },
+  { "an MQTT user": { options: { mqtt: { authorization: ANN } }, guards: MQTT } },
+  { "a hook": everywhere({ authenticate: () => false }) },
+];
+
+/** Every login with each single extra, and with a random extra of each group. */
+function* generate(): Generator<[name: string, choices: Choice[]]> {
+  for (const [login, choice] of Object.entries(LOGINS)) {
+    const sets = [[], ...EXTRAS.flatMap((group) => Object.entries(group).map((one) => [one]))];
+    for (const seed of seedsOf("FROND_LOGIN_SEEDS", 2)) {
+      let state = seed * 7919 + login.length * 104_729;
+      const draw = (size: number): number => (state = (state * 48_271) % 0x7f_ff_ff_ff) % size;
+      sets.push(
+        EXTRAS.map(Object.entries).flatMap((group) =>
+          group.slice(draw(group.length + 1)).slice(0, 1),
+        ),
+      );
+    }
+    for (const extras of sets)
+      yield [
+        [login, ...extras.map(([name]) => name)].join(" + "),
+        [choice, ...extras.map(([, one]) => one)],
+      ];
+  }
+}
+
+function merged(choices: Choice[]): StartOptions {
+  return choices.reduce((all, { options }) => ({ ...all, ...options }), {});
+}
+
+/** The entrances that the rule closes. A later choice replaces the blocks of an earlier one. */
+function closed(choices: Choice[]): Entrance[] {
+  const options = merged(choices);
+  const kept = choices.filter((one) =>
+    Object.entries(one.options).some(([key, value]) => Reflect.get(options, key) === value),
+  );
+  const allowed = choices.flatMap(({ allows }) => allows ?? []);
+  // A system account alone leaves `$G` to the program's own clients, even beside a hook.
+  if (options.systemAccount && !options.authorization && !options.operator) allowed.push("library");
+  return ENTRANCES.filter(
+    (way) =>
+      kept.some(({ guards }) => guards?.includes(way)) &&
+      !allowed.includes(way) &&
+      !(options.mqtt === null && MQTT.includes(way)),
+  );
+}
+
+/** Answers every callout request with a refusal, and counts them. */
+function refuseAll(server: Server): () => number {
+  let count = 0;
+  server.subscribe("$SYS.REQ.USER.AUTH", (message) => {
+    count++;
+    message.respond("");
+  });
+  return () => count;
+}
+
+async function getsIn(t: TestContext, site: Site, way: Entrance): Promise<boolean> {
+  if (way === "library")
+    return site.server.connect({ reconnect: false }).then(
+      (nc) => nc.close().then(() => true),
+      () => false,
+    );
+  if (way === "silent") return isConnected(dialPlain(t, site.server.inner.clientPort));
+  return (await site.logIn(way)).account !== "refused";
+}
+
+async function admitted(t: TestContext, site: Site, ways: Entrance[]): Promise<Entrance[]> {
+  const found: Entrance[] = [];
+  for (const way of ways) if (await getsIn(t, site, way)) found.push(way);
+  return found;
+}
+
+test("the probes get in at every entrance of a server without a login", async (t) => {
+  deepEqual(await admitted(t, await startSite(t, {}), ENTRANCES), ENTRANCES);
+});
+
+test("no generated configuration admits a stranger where it has a login", async (t) => {
+  let checked = 0;
+  for (const [name, choices] of generate()) {
+    const options = merged(choices);
+    const ways = closed(choices);
+    if (ways.length === 0) continue;
+    const site = await startSite(t, options).catch((error: unknown) => {
+      if (/^(?:CONFIG|BAD_OPTIONS)$/.test((error as { code: string }).code)) return null;
+      throw error;
+    });
+    if (site === null) continue;
+    if (options.authorization?.authCallout) refuseAll(site.server);
+    deepEqual([name, await admitted(t, site, ways)], [name, []]);
+    await site.server.stop();
+    checked++;
+  }
+  ok(checked >= 70, `only ${checked} configurations were valid`);
+});
+
+for (const [name, choice] of Object.entries(LOGINS)) {
+  if (name === "none" || name === "operator") continue;
+  // A reload cannot add a callout, so those servers start with it and lose their last user.
+  const authCallout = choice.options.authorization?.authCallout;
+  const before = authCallout
+    ? { ...choice.options, authorization: { ...callout(), authCallout, users: [ANN] } }
+    : {};
+
+  test(`a reload to "${name}" leaves no stranger inside, and admits no new one`, async (t) => {
+    const site = await startSite(t, before);
+    const requests = refuseAll(site.server);
+    const peers: Peer[] = [];
+    for (const way of ALL_WAYS) peers.push((await site.logIn(way)).peer);
+    await site.server.reload(withListeners(choice.options));
+    await until("the strangers' connections to close", () => peers.every((peer) => peer.closed));
+    const asked = requests();
+    deepEqual(await admitted(t, site, ENTRANCES), []);
+    // A client that sends no CONNECT is refused without a request.
+    equal(requests() - asked, authCallout ? ENTRANCES.length - 1 : 0);
+  });
+}
+
+test("with a hook and a callout but no users, the hook's users do not wait for the service", async (t) => {
+  const site = await startSite(t, {
+    authorization: callout(),
+    authenticate: ({ token }) => token === "t",
+  });
+  const requests = refuseAll(site.server);
+  deepEqual([(await site.logIn("client", { auth_token: "t" })).account, requests()], ["$G", 0]);
+  deepEqual([(await site.logIn("client")).account, requests()], ["refused", 1]);
+});
+
+test("a callout without users announces that a login is required", async (t) => {
+  const { server } = await start(t, { authorization: callout() });
+  const peer = dialPlain(t, server.inner.clientPort);
+  await peer.until(/INFO.*\r\n/);
+  equal(peer.info["auth_required"], true);
+});
+
+const PASSWORD = { authorization: { password: "pw" } };
+const PROXY = { authorization: { proxyRequired: true } };
+const WEB_TOKEN = { websocket: { port: -1, noTls: true, authorization: { token: "t" } } };
+
+for (const [name, options, warning] of [
+  ["a password alone", PASSWORD, /password has no user/],
+  ...(["websocket", "mqtt", "leafnodes", "cluster"] as const).map(
+    (block): [string, StartOptions, RegExp] => [
+      `a password alone in ${block}`,
+      { [block]: PASSWORD },
+      /password has no user/,
+    ],
+  ),
+  ["proxy_required alone", PROXY, /proxy_required has no effect/],
+  ["proxy_required alone in leafnodes", { leafnodes: PROXY }, /proxy_required has no effect/],
+  [
+    "a leaf entry without a user",
+    { leafnodes: { authorization: { users: [{ account: "$G" }] } } },
+    /needs no login/,
+  ],
+  [
+    "a WebSocket login beside an open leaf port",
+    { ...WEB_TOKEN, leafnodes: { port: -1 } },
+    /apply to leaf nodes/,
+  ],
+  [
+    "a WebSocket login beside an open MQTT port",
+    { ...WEB_TOKEN, mqtt: { port: -1 } },
+    /apply to MQTT/,
+  ],
+  [
+    "a WebSocket login beside a leaf login",
+    { ...WEB_TOKEN, leafnodes: { port: -1, authorization: ANN } },
+    null,
+  ],
+  [
+    "a WebSocket login beside a token",
+    { ...WEB_TOKEN, leafnodes: { port: -1 }, authorization: { token: "t" } },
+    null,
+  ],
+  ["proxy_required with a user", { authorization: { ...ANN, proxyRequired: true } }, null],
+  ["a callout with an empty list", { authorization: { ...callout(), users: [] } }, null],
+] satisfies [string, StartOptions, RegExp | null][])
+  test(`${name} causes ${warning ? "a" : "no"} warning`, async (t) => {
+    const { log } = await start(t, options);
+    const warnings = log.filter((line) => /^warn.*login/.test(line));
+    match(warnings.join("\n"), warning ?? /^$/);
+  });
