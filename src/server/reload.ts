@@ -16,7 +16,7 @@ import { KIND_CLIENT, type Link, type Engine, type LogLevel, type Task } from ".
 import { serverSubscriptions } from "../core/registry/link-limits.ts";
 import { checkReloadedAdvertise } from "../leaf/runtime/advertise.ts";
 import { type HookRecheck, recheckLogins } from "./login/recheck.ts";
-import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
+import type { PinnedCerts } from "./listen/pinned-certs.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import { StartError } from "../leaf/runtime/start-error.ts";
 import { reshapeLinks } from "../leaf/remotes/shaping.ts";
@@ -39,6 +39,7 @@ interface ReloadHost {
   readonly slices: Slices;
   readonly authentication: Authentication;
   readonly listeners: Listeners;
+  readonly pinnedCerts: PinnedCerts;
   readonly remotes: LeafRemotes;
   readonly routes: Routes;
   readonly system: System;
@@ -78,9 +79,12 @@ export async function applyReload(
       before.tls !== null && options.tls !== null && certificates !== fingerprints(server);
     if (isRenewed && !lines.includes(renewed)) lines.unshift(renewed);
     for (const line of lines) server.log("notice", "", line);
-    recheckPinnedCerts(server.engine, before, options, (text) => server.log("notice", "", text));
     // `update` passes the same list, so that remotes which a program disabled or removed stay so.
     if (options.leafnodes.remotes !== before.leafnodes.remotes) reloadRemotes(server, options);
+    // Every remote dials with the listener's pins, including those that a program has added.
+    if (String(before.leafnodes.tls?.pinnedCerts) !== String(options.leafnodes.tls?.pinnedCerts))
+      for (const remote of server.remotes.all) remote.replaceOptions(remote.options);
+    server.drive(() => server.pinnedCerts.reloaded(before));
     server.drive(() => reshapeLinks(server));
     for (const remote of server.remotes.all) remote.retryIfRefused();
   });

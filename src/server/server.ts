@@ -39,6 +39,7 @@ import { JetStreamSlot } from "./jetstream/slot.ts";
 import { LameDuck } from "./lame-duck.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import type { ListenersHost } from "./listen/listener-kinds.ts";
+import { PinnedCerts } from "./listen/pinned-certs.ts";
 import { Listeners } from "./listen/listeners.ts";
 import { PrintableLogger, type Logger } from "../leaf/runtime/logger.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
@@ -99,6 +100,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly authentication: Authentication;
   readonly unauthenticated = new Unauthenticated(this);
   readonly listeners = new Listeners(this);
+  readonly pinnedCerts: PinnedCerts = new PinnedCerts(this);
   readonly routes: Routes;
   readonly gateways = new Gateways(this);
   readonly system: System;
@@ -178,13 +180,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       ...this.routes.observer,
       ...this.gateways.observer,
       gatewayUp: (link) => {
-        this.#settle(link);
         this.gateways.observer.gatewayUp?.(link);
+        this.#settle(link);
       },
       routeUp: (link, isFirst) => {
-        this.#settle(link);
         this.routes.observer.routeUp?.(link, isFirst);
         this.roster.routeUp();
+        this.#settle(link);
       },
       routeDown: (link, isLast) => {
         this.routes.observer.routeDown?.(link, isLast);
@@ -346,6 +348,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     if (kind === "client" && place.connectionType !== "IN_PROCESS") warmUpSoon(this.engine);
     // The connection was accepted before the listeners closed, or is in-process.
     if (this.isLameDuck) this.closeLink(link, "Server Shutdown");
+    if (place.isAttached === true) this.pinnedCerts.exempt(link);
+    if (this.pinnedCerts.excludes(link)) this.closeLink(link, "TLS Handshake Failure");
     // The link is active at once if it needs no authentication.
     if (link.state === "active") this.unauthenticated.settle(connection);
     return link;
@@ -485,6 +489,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   #settle(link: Link): void {
     const connection = this.hub.get(link.id);
     if (connection !== undefined) this.unauthenticated.settle(connection);
+    this.#checkPins(link);
   }
 
   #ready(link: Link): void {
@@ -501,6 +506,12 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     }
     this.system.events.connected(link);
     this.events.connected(link);
+    this.#checkPins(link);
+  }
+
+  /** A reload may have changed the pins while this link was being dialled. */
+  #checkPins(link: Link): void {
+    if (this.pinnedCerts.excludes(link)) this.engine.close(link, "TLS Handshake Failure");
   }
 
   #closed(link: Link, reason: ClosedState): void {

@@ -1,6 +1,6 @@
 /** The table of listeners: a new kind of port is one row here. */
 import type { Options, TlsOptions } from "../../config/index.ts";
-import type { LinkPlace, WireKind } from "../../core/index.ts";
+import type { Link, LinkPlace, WireKind } from "../../core/index.ts";
 import type { ListenerView } from "../../monitoring/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import {
@@ -42,6 +42,8 @@ export interface ListenerKind {
   /** Where to listen; null if the options do not enable this listener. */
   endpoint(host: ListenersHost): Endpoint | null;
   tls(options: Options): TlsOptions | null;
+  /** Whether this listener's `pinned_certs` apply to a link, whichever side has dialled it. */
+  serves(link: Link): boolean;
   /** Whether a connection without TLS may begin with something else, such as an HTTP request. */
   hasPreamble?(options: Options): boolean;
   readonly schemes: { readonly plain: string; readonly tls: string };
@@ -65,6 +67,7 @@ export const LISTENERS = {
   gateways: {
     endpoint: ({ options }) => ifEnabled(options.gateway),
     tls: ({ gateway }) => (gateway?.tls == null ? null : { ...gateway.tls, verify: true }),
+    serves: ({ kind }) => kind.name === "gateway",
     schemes: NATS_SCHEMES,
     health: { name: "gateway", rank: 2 },
     listenError: ({ port }, reason) => `Error listening on gateway port: ${port} - ${reason}`,
@@ -78,6 +81,7 @@ export const LISTENERS = {
   websocket: {
     endpoint: ({ options }) => ifEnabled(options.websocket),
     tls: ({ websocket }) => websocket?.tls ?? null,
+    serves: isAcceptedWebSocket,
     hasPreamble: () => true,
     schemes: { plain: "ws", tls: "wss" },
     health: { name: "websocket", rank: 3 },
@@ -94,6 +98,7 @@ export const LISTENERS = {
   leaves: {
     endpoint: ({ options }) => ifEnabled(options.leafnodes),
     tls: ({ leafnodes }) => leafnodes.tls,
+    serves: (link) => link.kind.name === "leaf" && !isAcceptedWebSocket(link),
     schemes: NATS_SCHEMES,
     health: { name: "leafnode", rank: 1 },
     listenError: ({ port }, reason) => `Error listening on leafnode port: ${port} - ${reason}`,
@@ -104,6 +109,7 @@ export const LISTENERS = {
   mqtt: {
     endpoint: ({ options }) => ifEnabled(options.mqtt),
     tls: ({ mqtt }) => mqtt?.tls ?? null,
+    serves: ({ connectionType }) => connectionType === "MQTT",
     schemes: { plain: "mqtt", tls: "mqtts" },
     health: { name: "mqtt", rank: 4 },
     listenError: (_, reason) => `Unable to listen for MQTT connections: ${reason}`,
@@ -121,6 +127,7 @@ export const LISTENERS = {
   clients: {
     endpoint: ({ options, takesClients }) => (takesClients ? options : null),
     tls: ({ tls }) => tls,
+    serves: ({ kind, connectionType }) => kind.name === "client" && connectionType === "STANDARD",
     hasPreamble: ({ proxyProtocol }) => proxyProtocol,
     schemes: { plain: "nats", tls: "tls" },
     health: { name: "server", rank: 0 },
@@ -133,6 +140,7 @@ export const LISTENERS = {
     endpoint: ({ options }) => ifEnabled(options.cluster),
     // Cluster members always present certificates to each other.
     tls: ({ cluster }) => (cluster?.tls == null ? null : { ...cluster.tls, verify: true }),
+    serves: ({ kind }) => kind.name === "route",
     schemes: NATS_SCHEMES,
     health: { name: "route", rank: 2 },
     listenError: ({ port }, reason) => `Error listening on router port: ${port} - ${reason}`,
@@ -147,6 +155,10 @@ export const LISTENERS = {
 
 const ifEnabled = (block: Endpoint | null): Endpoint | null =>
   block === null || block.port === 0 ? null : block;
+
+function isAcceptedWebSocket({ connectionType, leaf }: Link): boolean {
+  return leaf?.solicited !== true && /^WEBSOCKET$|_WS$/.test(connectionType);
+}
 
 /** The rules of a listener that has no PROXY protocol, optional TLS or rate limit. */
 function rules(kind: WireKind, tls: ServerTls | null, options: TlsOptions | null): AcceptRules {

@@ -1,62 +1,84 @@
-/** Closes the connections whose certificate a reload removed from `pinned_certs`. */
-import type { Options } from "../../config/index.ts";
-import { KIND_CLIENT, KIND_LEAF, type Engine, type Link } from "../../core/index.ts";
+/** Applies the current `pinned_certs` to links whose TLS handshake used an earlier list. */
+import type { Options, TlsOptions } from "../../config/index.ts";
+import { type Engine, isOpen, type Link, type LogLevel } from "../../core/index.ts";
 import { isPinned } from "../../transports/certificate-pins.ts";
+import { LISTENERS } from "./listener-kinds.ts";
 
-type Pins = ReadonlySet<string>;
-
-/** The new list of each listener; null if it is unchanged. */
-interface ChangedPins {
-  readonly clients: Pins | null;
-  readonly websocket: Pins | null;
-  readonly mqtt: Pins | null;
-  readonly leaves: Pins | null;
-  readonly gateways: Pins | null;
-}
-
-/**
- * Logs the number of rejected connections through `notice`, then closes them. The caller flushes.
- */
-export function recheckPinnedCerts(
-  engine: Engine,
-  before: Options,
-  after: Options,
-  notice: (text: string) => void,
-): void {
-  const pins: ChangedPins = {
-    clients: changed(before.tls?.pinnedCerts, after.tls?.pinnedCerts),
-    websocket: changed(before.websocket?.tls?.pinnedCerts, after.websocket?.tls?.pinnedCerts),
-    mqtt: changed(before.mqtt?.tls?.pinnedCerts, after.mqtt?.tls?.pinnedCerts),
-    gateways: changed(before.gateway?.tls?.pinnedCerts, after.gateway?.tls?.pinnedCerts),
-    leaves: changed(before.leafnodes.tls?.pinnedCerts, after.leafnodes.tls?.pinnedCerts),
+interface PinsHost {
+  readonly options: Options;
+  readonly engine: Engine;
+  readonly remotes: {
+    of(link: Link): { readonly options: { readonly tls: TlsOptions | null } } | undefined;
   };
-  const refused = [...engine.links.values()].filter((link) => isRefused(link, pins));
-  if (refused.length === 0) return;
-  notice(`Disconnect ${refused.length} clients due to pinned certs reload`);
-  for (const link of refused) engine.close(link, "TLS Handshake Failure");
+  log(level: LogLevel, label: string, text: string): void;
 }
 
-function changed(
-  before: readonly string[] = [],
-  after: readonly string[] = [],
-): ReadonlySet<string> | null {
-  const known = new Set(before);
-  const next = new Set(after);
-  return known.size === next.size && after.every((pin) => known.has(pin)) ? null : next;
+const KINDS = Object.values(LISTENERS);
+const NO_PINS: ReadonlySet<string> = new Set();
+const SETS = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+function pinsOf(tls: TlsOptions | null): ReadonlySet<string> {
+  if (tls === null || tls.pinnedCerts.length === 0) return NO_PINS;
+  const pins = SETS.get(tls.pinnedCerts) ?? new Set(tls.pinnedCerts);
+  SETS.set(tls.pinnedCerts, pins);
+  return pins;
 }
 
-function isRefused(link: Link, pins: ChangedPins): boolean {
-  const listed = pinsFor(link, pins);
-  if (listed === null || listed.size === 0) return false;
-  return link.tls === null || !isPinned(link.tls, listed);
+/** The listeners whose lists differ. */
+function changedListeners(before: Options, after: Options): typeof KINDS {
+  return KINDS.filter((kind) => {
+    const [old, next] = [pinsOf(kind.tls(before)), pinsOf(kind.tls(after))];
+    return old.size !== next.size || [...next].some((pin) => !old.has(pin));
+  });
 }
 
-function pinsFor(link: Link, pins: ChangedPins): Pins | null {
-  if (link.kind === KIND_LEAF) return pins.leaves;
-  if (link.gateway !== null) return pins.gateways;
-  if (link.kind !== KIND_CLIENT) return null;
-  if (link.connectionType === "MQTT") return pins.mqtt;
-  if (link.connectionType === "WEBSOCKET" || link.connectionType === "MQTT_WS")
-    return pins.websocket;
-  return link.connectionType === "STANDARD" ? pins.clients : null;
+export class PinnedCerts {
+  readonly #host: PinsHost;
+  /** These links came through a program's own HTTP server, to which no list applies. */
+  readonly #attached = new WeakSet<Link>();
+
+  constructor(host: PinsHost) {
+    this.#host = host;
+  }
+
+  exempt(link: Link): void {
+    this.#attached.add(link);
+  }
+
+  /** Whether a new link's key is not pinned, because a reload happened during its handshake. */
+  excludes(link: Link): boolean {
+    return link.tls !== null && isOpen(link) && !isPinned(link.tls, this.#pinsFor(link));
+  }
+
+  /** Closes the links that the lists exclude after a reload. */
+  reloaded(before: Options): void {
+    const { engine, options } = this.#host;
+    const changed = changedListeners(before, options);
+    // As in nats-server, a new list also closes the links that have shown no certificate.
+    const isUnproven = (link: Link): boolean =>
+      link.tls === null &&
+      changed.some((kind) => kind.serves(link)) &&
+      this.#pinsFor(link).size > 0;
+    const refused = [...engine.links.values()].filter(
+      (link) => this.excludes(link) || isUnproven(link),
+    );
+    if (refused.length === 0) return;
+    this.#host.log("notice", "", `Disconnect ${refused.length} clients due to pinned certs reload`);
+    for (const link of refused) engine.close(link, "TLS Handshake Failure");
+  }
+
+  /** The list that a new handshake of this link would check. */
+  #pinsFor(link: Link): ReadonlySet<string> {
+    const { options, remotes } = this.#host;
+    const kind = this.#attached.has(link) ? undefined : KINDS.find((one) => one.serves(link));
+    const shared = pinsOf(kind?.tls(options) ?? null);
+    // On a dialled link, the listener's list replaces that of the remote's own TLS block.
+    if (link.leaf?.solicited === true) {
+      const own = remotes.of(link)?.options.tls ?? null;
+      return own !== null && shared.size > 0 ? shared : pinsOf(own);
+    }
+    const dialled = link.gateway?.spec?.gateway;
+    if (dialled === undefined || shared.size > 0) return shared;
+    return pinsOf(options.gateway?.gateways.find(({ name }) => name === dialled)?.tls ?? null);
+  }
 }
