@@ -21,6 +21,7 @@ import {
   type WireKind,
   type Task,
   messageOf,
+  utf8ToLatin1,
 } from "../core/index.ts";
 import type { LimitName } from "../core/contract/limits.ts";
 import { WebSocketWire, type Wire } from "../transports/node/index.ts";
@@ -481,8 +482,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   #engineOptions(): EngineOptions {
     const options = engineOptions(this.serverId, this.options, this.listeners.bound, this.origin);
     const xkey = this.authentication.curve.publicKey;
-    const confinesLogins = frondSettings(this.options).confine.length > 0;
-    return this.gateways.amend(this.routes.amend({ ...options, xkey, confinesLogins }));
+    const confinedSubjects = frondSettings(this.options).confine.map(utf8ToLatin1);
+    const confinement = { confinesLogins: confinedSubjects.length > 0, confinedSubjects };
+    return this.gateways.amend(this.routes.amend({ ...options, xkey, ...confinement }));
   }
 
   /** A registered route or gateway no longer counts towards `max_unauthenticated`. */

@@ -97,6 +97,31 @@ test("a leaf node keeps the reply subjects of its own service imports", async (t
   equal(await exchange(backend), "MSG t.a.x 1 _R_.aaaaaa.123456 0\r\n\r\nMSG t.a.x 1 0\r\n\r\n");
 });
 
+test("a leaf node's delivery keeps its reply subject, unless that reaches another consumer", async (t) => {
+  const { open, backend, removed } = await hub(t);
+  const [device, neighbour] = [await open("leaf"), await open("leaf", "b")];
+  await exchange(
+    neighbour,
+    "LS+ >\r\nLS+ $JS.ACK.LOG.b.*.*.*.*.*\r\nLS+ $JS.ACK.d.h.LOG.b.*.*.*.*.>\r\n",
+  );
+  await exchange(backend, "SUB copy 2\r\nSUB $JS.ACK.> 3\r\n");
+  const deliver = async (subject: string, reply: string): Promise<string> => {
+    await exchange(device, `LMSG ${subject} ${reply} 0\r\n\r\n`);
+    return (await exchange(backend)).trim();
+  };
+  for (const ack of ["$JS.ACK.LOG.a.1.1.1.1.0", "$JS.ACK.d.h.LOG.a.1.1.1.1.0"])
+    equal(await deliver("copy", `${ack}@log.x`), `MSG log.x 2 ${ack} 0`);
+  equal(removed(), 0);
+  for (const reply of [
+    "$JS.ACK.LOG.b.1.1.1.1.0",
+    "$JS.ACK.LOG.b.1.1.1.1.0@log.x",
+    "$JS.ACK.d.h.LOG.b.1.1.1.1.0@log.x",
+    "$JS.ACK.d.h.LOG.b.1.1.1@x.1.1",
+  ])
+    equal(await deliver("copy", reply), "MSG copy 2 0");
+  equal(await deliver("$JS.ACK.S.a", "$JS.ACK.LOG.a.1.1.1.1.0@t.b.x"), "MSG $JS.ACK.S.a 3 0");
+});
+
 test("a foreign response topic is removed from an MQTT message and from a will", async (t) => {
   const { server, removed } = await hub(t);
   const [own, foreign] = [bytes(8) + field("own"), bytes(8) + field("t/b/level")];

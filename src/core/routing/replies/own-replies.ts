@@ -3,11 +3,13 @@
  * a service answers with its own permissions, so any other reply subject would let the login publish there.
  */
 import { goQuote, isText, type Latin1 } from "../../bytes/ascii.ts";
+import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
 import { parseRule, type SubjectFilter } from "../../model/link/permissions.ts";
-import { type Message, replyOf } from "../../model/message.ts";
+import { type Message, replyOf, subjectOf } from "../../model/message.ts";
 import type { OutputHost } from "../../runtime/host.ts";
 import { logViolation } from "../../runtime/log/violations.ts";
+import { ACK_PREFIX, isAckSubject, storedSubjectAt } from "../../subject/jetstream-subjects.ts";
 import { collide } from "../../subject/subject.ts";
 import { hasAnnouncedBlock } from "./reply-prefixes.ts";
 
@@ -33,7 +35,33 @@ export function hasForeignReply(engine: OutputHost, link: Link, m: Message): boo
     const end = m.replyStart + inbox.length;
     if (end < m.replyEnd && isText(inbox, m.bytes, m.replyStart, end)) return false;
   }
-  return mustRemoveReply(engine, link, replyOf(m));
+  return !isOwnDelivery(engine, link, m) && mustRemoveReply(engine, link, replyOf(m));
+}
+
+/**
+ * Whether a consumer of the leaf node sends the message. Its receiver reads the sequence and the stored
+ * subject from the reply subject, even if it acknowledges nothing.
+ */
+function isOwnDelivery({ options }: OutputHost, link: Link, m: Message): boolean {
+  if (link.leaf === null || !isAckSubject(m.bytes, m.replyStart, m.replyEnd)) return false;
+  // Subscribers see the stored subject, which could name another device.
+  const subject = subjectOf(m);
+  if (subject.startsWith(ACK_PREFIX)) return false;
+  if (options.confinedSubjects?.some((pattern) => collide(pattern, subject)) === true) return false;
+  // A client answers without the stored subject, and a stream with it.
+  const [reply, at] = [replyOf(m), storedSubjectAt(m.bytes, m.replyStart, m.replyEnd)];
+  const answers = at < 0 ? [reply] : [reply, reply.slice(0, at - m.replyStart) as Latin1];
+  return !answers.some((answer) => reachesOtherConsumer(link, answer));
+}
+
+/** A consumer of this or another server. A subscriber that only watches, as on `>`, acts on nothing. */
+function reachesOtherConsumer(link: Link, ack: Latin1): boolean {
+  for (const { values } of link.account.sublist.buckets(ack))
+    for (const sub of values) {
+      if (!sub.subject.startsWith(ACK_PREFIX)) break;
+      if (sub.link !== link && sub.link.kind !== KIND_CLIENT) return true;
+    }
+  return false;
 }
 
 /** If this returns true, it has also counted and logged the removal. */
