@@ -45,6 +45,8 @@ export interface ApiRequest {
   client(): string;
   /** False if the server confines logins, and the requester may not subscribe to this subject. */
   mayDeliverTo?(subject: string, queue: string): boolean;
+  /** Whether the requester's permissions allow this subject. */
+  mayPublish?(subject: Latin1): boolean;
   /** Sends the response. `header` is a complete block, or empty. */
   respond(body: Uint8Array, header: string): void;
 }

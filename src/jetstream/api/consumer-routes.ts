@@ -4,6 +4,7 @@ import {
   appendHeader,
   getHeader,
   type JsonObject,
+  type Latin1,
   omitEmpty,
   sorted,
   type Task,
@@ -34,7 +35,7 @@ import {
 import { PullOutlet } from "../consumer/outlet/pull.ts";
 import { STREAM_IDENTITY } from "../consumer/reset.ts";
 import type { Stream } from "../stream/stream.ts";
-import { type ApiCall, type ApiRoute } from "./call.ts";
+import { type ApiCall, type ApiRequest, type ApiRoute } from "./call.ts";
 import { EMPTY_PAGE, page, writeItems } from "./paging.ts";
 
 const CREATE_REQUEST = record("CreateConsumerRequest", {
@@ -108,8 +109,10 @@ function* create(call: ApiCall, form: CreateForm): Work<null> {
     throw apiError("consumerCreate", "the login may not subscribe to the deliver subject");
   if (named.num_replicas > 1) throw apiError("streamReplicasNotSupported");
   const stream = call.stream();
-  const config =
+  let config =
     named.direct && named.sourcing && named.name !== "" ? forSourcing(stream, named) : named;
+  if (config.direct && form === "named" && isLimitedToName(call.request))
+    config = { ...named, direct: false };
   const identity = accountHash(stream.created);
   if (
     isInternal(config) &&
@@ -169,6 +172,16 @@ function forSourcing(stream: Stream, config: ConsumerConfig): ConsumerConfig {
     max_deliver: 0,
     inactive_threshold: 0,
   };
+}
+
+/**
+ * Whether the login may create a consumer only under the name in the subject. It then gets that one
+ * consumer, which lists show. A mirror's consumer is hidden, and each request makes a further one.
+ */
+function isLimitedToName(request: ApiRequest): boolean {
+  const renamed = request.subject.replace(/^(?:[^.]+\.){5}[^.]+/, "$&-") as Latin1;
+  // A mapping or an import may have changed the subject, and the permissions then say nothing.
+  return request.mayPublish?.(request.subject) === true && !request.mayPublish(renamed);
 }
 
 /** A response that is sent once it has its members and the store has called `saved`, in any order. */

@@ -90,6 +90,7 @@ function requestOf(bus: AccountBus, message: Inbound, source: Origin | null): Ap
       source?.account !== bus.account ||
       permissions?.subscribe.allowsSubscription(utf8ToLatin1(subject), utf8ToLatin1(queue)) !==
         false,
+    mayPublish: (subject) => permissions?.publish.allows(subject) !== false,
     respond(body, header) {
       if (reply !== "") send(bus, reply, body, { header });
     },
