@@ -5,7 +5,7 @@ import { clockOf, type JetStreamApi } from "../api.ts";
 import { badArgument } from "../errors.ts";
 import { scan } from "../scan.ts";
 import type { Stored } from "../stored.ts";
-import { decodeWhole, isNested, parsed } from "./decode.ts";
+import { decodeWhole, isNested, isNumber, NUMBER, parsed } from "./decode.ts";
 import { noReadingsStream, streamsOf } from "./latest.ts";
 import { firstSeqSince } from "./range.ts";
 
@@ -17,8 +17,10 @@ const REPEAT_WINDOW = 50_000;
 const MAX_PATH = 200;
 const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")|-?\d[\d.eE+-]*/g;
 /** A spreadsheet that expects another separator also begins a cell after `;`, a tab or a line break. */
-const FORMULA =
-  /^(?![+-]\d+(?:\.\d+)?(?:e[+-]?\d+)?$)(?=[\t\r]|[\s"]*[=+@＝＋－＠-])|(?<=[;\t\r\n])(?![+-][\d.]+(?:[;\t\r\n]|$))(?=[ "]*[=+@-])/gi;
+const FORMULA = new RegExp(
+  String.raw`^(?=[\t\r]|[\s"]*[=+@＝＋－＠-])|(?<=[;\t\r\n])(?!${NUMBER}(?:[;\t\r\n]|$))(?=[ "]*[=+@-])`,
+  "gi",
+);
 
 /** A date, or the milliseconds before the hub's present time. */
 type Moment = Date | number;
@@ -32,7 +34,9 @@ export interface CsvQuery {
 
 function cell(text: string): string {
   if (/^\w[\w ./-]*$/.test(text)) return text;
-  const safe = text.replaceAll(/[^\t\r\n]+/g, (part) => printable(part)).replaceAll(FORMULA, "'");
+  const safe = isNumber(text)
+    ? text.trim()
+    : text.replaceAll(/[^\t\r\n]+/g, (part) => printable(part)).replaceAll(FORMULA, "'");
   return /[",;\t\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }
 

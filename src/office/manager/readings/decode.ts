@@ -9,6 +9,9 @@ export const MAX_LEAD = 60_000;
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/i;
 /** What a spool puts at the start of an object, whatever its `time_key` is. */
 const SPOOL_STAMP = /^\s*\{"([^"\\]{1,64})":"[\dT:-]{19}\.\d{6}Z",?(?:"time_uncertain":true,?)?/;
+/** A number as sensors write it in text, such as `21.50`, `-3,5`, `-.5` or `+1e3`. */
+export const NUMBER = String.raw`[+-]?(?:\d+(?:[.,]\d*)?|[.,]\d+)(?:e[+-]?\d+)?`;
+const WHOLE_NUMBER = new RegExp(`^${NUMBER}$`, "i");
 
 const decoder = new TextDecoder();
 
@@ -36,6 +39,12 @@ export const isNested = (value: unknown): value is Members =>
 const isTime = (value: unknown): value is string =>
   typeof value === "string" && RFC_3339.test(value) && !Number.isNaN(Date.parse(value));
 const isControl = (byte: number): boolean => byte < 32 && byte !== 9 && byte !== 10 && byte !== 13;
+
+/** Charts and the export both use this rule. */
+export const isNumber = (text: string): boolean => WHOLE_NUMBER.test(text.trim());
+
+export const trustedTime = ({ time, stored, isUncertain }: Decoded): number =>
+  isUncertain ? stored : Math.min(time, stored);
 
 export function parsed(text: string): unknown {
   try {
@@ -106,19 +115,25 @@ function contentOf(payload: string, needsTime: boolean): Content {
   return { ...time, value, text: literal ?? (isNested(value) ? text : String(value)) };
 }
 
+/** Numbers in text come last, because many are identifiers, and a chart starts with the first. */
 function numbersOf(root: Members): Map<string, number> {
-  const found = new Map<string, number>();
+  const [found, inText] = [new Map<string, number>(), new Map<string, number>()];
+  const add = (to: Map<string, number>, path: string, value: number): void => {
+    if (to.size < MAX_FIELDS && Math.abs(value) <= Number.MAX_SAFE_INTEGER) to.set(path, value);
+  };
   const visit = (members: Members, prefix: string, depth: number): void => {
     for (const name of Object.keys(members)) {
       const [path, value] = [prefix + name, members[name]];
       if (found.size === MAX_FIELDS) return;
       // A sensor's own clock is no measurement.
       if (path.length > MAX_PATH || path === "time") continue;
-      if (typeof value === "number" && Math.abs(value) <= Number.MAX_SAFE_INTEGER)
-        found.set(path, value);
+      if (typeof value === "number") add(found, path, value);
+      else if (typeof value === "string" && isNumber(value))
+        add(inText, path, Number(value.replace(",", ".")));
       else if (isNested(value) && depth < MAX_DEPTH) visit(value, `${path}.`, depth + 1);
     }
   };
   visit(root, "", 1);
+  for (const [path, value] of inText) add(found, path, value);
   return found;
 }

@@ -11,6 +11,8 @@ import { unavailable } from "../streams/views.ts";
 const MAX_DOWNLOADS = 4;
 /** A browser that stops reading frees its place after this time. */
 const STALL_TIME = 120_000;
+/** Without it, Excel reads UTF-8 in a legacy encoding. */
+const BYTE_ORDER_MARK = "\uFEFF";
 
 export const isFilter = (filter: string): boolean => !/\s|\.\.|\.$|\.>\./.test(filter);
 
@@ -60,7 +62,9 @@ export class Downloads {
     this.#running++;
     response.setTimeout(STALL_TIME);
     const write = (text: string): Promise<void> =>
-      writeTo(response.headersSent ? response : response.writeHead(200, headers), text);
+      response.headersSent
+        ? writeTo(response, text)
+        : writeTo(response.writeHead(200, headers), BYTE_ORDER_MARK + text);
     await writeCsv(this.#api, { filter, since }, write)
       .catch(unavailable)
       .finally(() => this.#running--);
