@@ -40,9 +40,9 @@ test(
     equal(await page.evaluate(IS_DRAWN), true);
 
     const uncertain = `{"published":"${ago(1e9)}","time_uncertain":true,"value":99}`;
-    for (const payload of [first, uncertain, stamped(ago(0), '"off"'), stamped(ago(0), -3)])
+    for (const payload of [first, uncertain, stamped(ago(0), '"off"'), stamped(ago(0), '"-3,0"')])
       await o.publish("telemetry.a.level", payload);
-    await plant(o, 5, (i) => [
+    await plant(o, 9, (i) => [
       `a.${HOSTILE}`,
       JSON.stringify({ published: ago(7500 - 10 * i), volts: 230, [HOSTILE]: { watts: i } }),
     ]);
@@ -54,16 +54,16 @@ test(
 
     await page.getByText("Silent, was every 10 s").waitFor();
     await page.getByRole("button", { name: "onerror" }).click();
-    await charted("5 readings of 230");
+    await charted("9 readings of 230");
     await page.getByLabel("Number to chart").selectOption({ index: 1 });
-    await charted("5 readings from 0 to 4");
+    await charted("9 readings from 0 to 8");
     await page.getByRole("button", { name: "Hour" }).click();
     await page.getByText("No reading of this period").waitFor();
     await page.getByRole("button", { name: "Day" }).click();
-    await charted("5 readings from 0 to 4");
+    await charted("9 readings from 0 to 8");
     const download = page.waitForEvent("download");
     await page.getByRole("link", { name: "Download CSV" }).click();
-    equal(readFileSync(await (await download).path(), "utf8").match(/,device\n/g)?.length, 10);
+    equal(readFileSync(await (await download).path(), "utf8").match(/,device\n/g)?.length, 18);
     await page.getByText("It has 1 silent sensor").waitFor();
     for (const [width, colorScheme] of [
       [360, "dark"],

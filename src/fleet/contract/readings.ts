@@ -16,12 +16,12 @@ export const RANGES: ReadonlyMap<string, number> = new Map([
   ["month", 30 * DAY],
 ]);
 
-/** A device's readings in the list. A sensor is a subject that has had an interval. */
+/** A device's readings in the list. A sensor is a subject whose readings have had a rhythm. */
 export interface SensorSummary {
   /** In seconds. Null if the hub has no reading. */
   readonly last_reading_age: number | null;
   readonly silent_sensors: number;
-  /** The first few of them, without the device's prefix. */
+  /** The few that fell silent most recently, without the device's prefix. */
   readonly silent_subjects: readonly string[];
   /** The subjects that a limit has left out. */
   readonly unchecked_subjects: number;
@@ -46,9 +46,9 @@ export interface ReadingRow {
   readonly age: number;
   /** The number of stored readings, including repeats. */
   readonly count: number;
-  /** The next reading is overdue. */
+  /** The readings have had a rhythm, and the next is overdue. */
   readonly silent: boolean;
-  /** The mean time between the readings of a silent subject, if it is known. */
+  /** The usual time between the readings of a silent subject. */
   readonly interval?: number | undefined;
 }
 

@@ -147,7 +147,7 @@ test(
     };
     await fires(/^frond_fleet_sensors_checked 0/m, ["FrondSensorsUnchecked"]);
     await addReadingsStream(o);
-    await plant(o, 3, (i) => ["a.level", stamped(ago(7200 - i), i)]);
+    await plant(o, 9, (i) => ["a.level", stamped(ago(7200 - 10 * i), i)]);
     await fires(/silent_sensors.*\} 1/, ["FrondDeviceWithoutReadings", "FrondSensorSilent"]);
   },
 );

@@ -89,7 +89,7 @@ async function ages(o: Office): Promise<void> {
     dead: [1, true, "device"],
     daily: [30, false, "device"],
     once: [1, false, "device"],
-    gone: [30, true, "device"],
+    gone: [30, false, "device"],
     future: [0, false, "uncertain"],
     bare: [0, false, "hub"],
     marked: [0, false, "uncertain"],
@@ -163,7 +163,7 @@ test("frond fleet readings escapes values, marks a dead sensor and prints the ne
   const o = await Office.open(t, hub);
   await addReadingsStream(o, { subjects: ["telemetry.*.tank.>"] });
   await addReadingsStream(o, { name: "ALARMS", subjects: ["telemetry.*.alarm"] });
-  await plant(o, 3, (i) => ["a.tank.level", stamped(ago(2 * HOUR - 90 * i), 4.25)]);
+  await plant(o, 9, (i) => ["a.tank.level", stamped(ago(2 * HOUR - 90 * i), 4.25)]);
   await o.publish("telemetry.a.alarm", stamped(ago(0), String.raw`"\u001b[2J\u009b"`));
   const start = (...args: string[]): Running =>
     new Running(

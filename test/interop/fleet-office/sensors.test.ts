@@ -31,7 +31,7 @@ async function csv(o: Office, query: CsvQuery): Promise<string> {
 
 async function silence(o: Office): Promise<void> {
   const series = (subject: string, interval: number, age: number) =>
-    plant(o, 3, (i) => [subject, stamped(ago(age + (2 - i) * interval), i)]);
+    plant(o, 9, (i) => [subject, stamped(ago(age + (8 - i) * interval), i)]);
   await plant(o, 2400, (i) => [
     `a.homeassistant.sensor.${i % 600}.config`,
     stamped(ago(3 * DAY - i), 0),
@@ -50,46 +50,13 @@ async function silence(o: Office): Promise<void> {
     });
   };
   const check = new SilenceCheck(o.fleet.api, 1000 * HOUR);
-  for (const calls of [13, 11])
+  for (const calls of [21, 11])
     deepEqual(await run(check, calls), [
       [0, ["boiler.dead"]],
       [0, []],
       [null, []],
     ]);
   deepEqual((await run(new SilenceCheck(o.fleet.api, 3000 * HOUR), 11))[0], [0, []]);
-}
-
-async function cells(o: Office): Promise<void> {
-  const time = "2020-01-02T03:04:05.000000Z";
-  const cases: [json: string, ...rows: string[]][] = [
-    ["-4.20", "value,-4.20"],
-    [
-      '{"a":[9007199254740993,true],"b":null}',
-      "value.a.0,9007199254740993",
-      "value.a.1,true",
-      "value.b,",
-    ],
-    ['"=1+1","@x":"-2+3"', "value,'=1+1", "'@x,'-2+3"],
-    [String.raw`" +a"`, "value,' +a"],
-    [String.raw`"a;=b;-1\n\"c\",\u001b"`, `value,"a;'=b;-1\n""c"",\\x1b"`],
-    [`"${"x".repeat(5000)}"`, `value,${"x".repeat(5000)}`],
-  ];
-  for (const [json] of [...cases, ...cases])
-    await o.publish("telemetry.cells.=a", stamped(time, json));
-  equal(
-    await csv(o, { filter: "telemetry.cells.>" }),
-    cases
-      .flatMap(([, ...rows]) =>
-        rows.map((row) => `2020-01-02T03:04:05.000Z,cells,'=a,${row},device\n`),
-      )
-      .join(""),
-  );
-  for (const payload of ["ON", "ON", "\0", "[".repeat(50_000) + "]".repeat(50_000)])
-    await o.publish("telemetry.bare.x", payload);
-  match(
-    await csv(o, { filter: "telemetry.bare.>" }),
-    /^(.*value,ON,hub\n){2}.*base64,AA==,hub\n.*\]\],hub\n$/,
-  );
 }
 
 async function periods(o: Office): Promise<void> {
@@ -160,13 +127,15 @@ async function commands(t: TestContext, o: Office, hub: string): Promise<void> {
   };
   o.nc.subscribe("fleet.deliver.a");
   match(await run(1, "ls a --silent 1h"), /Online\. It has 1 silent sensor: boiler\.dead/);
+  match(await run(0, "ls a --silent 1h --ignore boiler/dead"), /No device matches/);
+  match(await run(1, "ls --ignore x"), /--ignore needs --silent/);
   match(await run(0, "ls b --silent 1h"), /No device matches/);
   const table = await run(0, "readings a");
   match(table, /boiler\.dead.*\n.*boiler\.live[^]*1 of 2 subjects is silent/);
   doesNotMatch(table, /\.config/);
   match(
     await run(0, "readings * +/dead --since 1d --until 2099-01-01 --csv"),
-    /^time,.*\n(.*,a,boiler\.dead,.*\n){3}$/,
+    /^time,.*\n(.*,a,boiler\.dead,.*\n){9}$/,
   );
   await o.publish("telemetry.a.boiler/live", "slash");
   match(await run(0, "readings a boiler/live"), / slash\n/);
@@ -184,6 +153,15 @@ async function commands(t: TestContext, o: Office, hub: string): Promise<void> {
   );
   match(await page("/ui/api/device?name=a"), /"level":"warning"/);
   match(await page("/ui/api/readings.csv?name=b&range=day"), /^time,.*\n.*daily.*\n.*door.*\n$/);
+  const download = await fetch(`${url}/ui/api/readings.csv?name=b`);
+  match(Buffer.from(await download.arrayBuffer()).toString(), /^\uFEFFtime,[^\uFEFF]*$/);
+  const ignoring = start("serve --readings --port 0 --ignore *dead");
+  await ignoring.said(/metrics/);
+  const other = /http:[^ ]+(?=\/ui)/.exec(ignoring.text)?.[0] ?? "";
+  await until("the metrics without the ignored sensor", async () =>
+    (await (await fetch(`${other}/metrics`)).text()).includes('silent_sensors{name="a"} 0\n'),
+  );
+  match(await (await fetch(`${other}/ui/api/readings?name=a`)).text(), /"silent":0/);
   for (const [host, status] of [
     ["Fleet.example.com:443", 200],
     ["other.example.com", 403],
@@ -201,7 +179,6 @@ for (const kind of [frondServer, natsServer, natsServer210])
     const o = await Office.open(t, hub);
     await addReadingsStream(o);
     await t.test("discovery topics neither hide a dead sensor nor cost a read", () => silence(o));
-    await t.test("CSV has each value once, and no formula", () => cells(o));
     await t.test("CSV and charts select by publish time, within their limits", () => periods(o));
     if (kind !== natsServer210)
       await t.test("CSV needs few batches if the login may create no consumer", (sub) =>

@@ -11,28 +11,23 @@ import {
 } from "../api.ts";
 import { FleetError } from "../errors.ts";
 import { ReadBudget } from "./budget.ts";
-import { type Decoded, decodeReading } from "./decode.ts";
+import { type Decoded, decodeReading, trustedTime } from "./decode.ts";
+import { judgeSilence, type Listed, mayHaveRhythm, MIN_SILENCE } from "./rhythm.ts";
 
 export const MAX_SUBJECTS = 500;
 const [MAX_STREAMS, MAX_NAMES, MAX_MIB] = [8, 5000, 16];
 const MAX_BYTES = MAX_MIB * 2 ** 20;
-/** A subject is silent after this many of its mean intervals, but not within the first minute. */
-export const SILENT_INTERVALS = 5;
-export const MIN_SILENCE: Millis = 60_000;
-/** A subject with fewer readings has no interval, and is silent after a day. */
-const MIN_COUNT = 3;
-const DEFAULT_SILENCE: Millis = 86_400_000;
+/** For the oldest readings and the samples of a device's quiet subjects. */
+export const RHYTHM_BYTES = 32 * 2 ** 20;
+const RHYTHM_CALLS = 2000;
 
-interface Listed {
-  readonly stream: StreamInfo;
-  readonly subject: string;
-  readonly count: number;
-}
+/** Whether a subject is exempt from the check for silence. */
+export type IsIgnored = (subject: string) => boolean;
 
 export interface Sensor extends Listed {
   readonly last: Decoded;
-  /** It is only read for a subject that may be silent. */
-  interval?: Millis;
+  /** Present if it is silent. */
+  interval?: Millis | undefined;
 }
 
 export interface Latest {
@@ -44,15 +39,9 @@ export interface Latest {
 }
 
 const commas = (value: number): string => value.toLocaleString("en");
-export const mayHaveInterval = ({ subject, count }: Pick<Listed, "subject" | "count">): boolean =>
-  count >= MIN_COUNT && !isDiscovery(subject);
-export const trustedTime = ({ time, stored, isUncertain }: Decoded): number =>
-  isUncertain ? stored : Math.min(time, stored);
 
 export function readingRow({ subject, count, last, interval }: Sensor, now: number): ReadingRow {
   const age = Math.max(0, now - trustedTime(last));
-  const patience = interval === undefined ? DEFAULT_SILENCE : SILENT_INTERVALS * interval;
-  const silent = age > Math.max(MIN_SILENCE, patience) && !isDiscovery(subject);
   return {
     subject,
     value: last.value,
@@ -65,21 +54,31 @@ export function readingRow({ subject, count, last, interval }: Sensor, now: numb
     stored: new Date(last.stored).toISOString(),
     age: Math.floor(age / 1000),
     count,
-    silent,
-    interval: silent && interval !== undefined ? Math.round(interval) / 1000 : undefined,
+    silent: interval !== undefined,
+    interval: interval === undefined ? undefined : Math.round(interval) / 1000,
   };
 }
 
-export async function readLatest(api: JetStreamApi, filter: string): Promise<Latest> {
+export async function readLatest(
+  api: JetStreamApi,
+  filter: string,
+  isIgnored?: IsIgnored,
+): Promise<Latest> {
   const names = await streamsOf(api, filter);
   const { listed: all, total, now } = await listSubjects(api, names, filter);
   const listed = all.slice(0, MAX_SUBJECTS);
   const budget = new ReadBudget(api, 2 * MAX_SUBJECTS, MAX_BYTES);
   const sensors = await readSensors(budget, listed);
-  await readIntervals(
-    budget,
-    sensors.filter(({ last }) => now() - trustedTime(last) > MIN_SILENCE),
-  );
+  const quiet = sensors
+    .filter((one) => mayHaveRhythm(one) && isIgnored?.(one.subject) !== true)
+    .filter(({ last }) => now() - trustedTime(last) > MIN_SILENCE);
+  const rhythms = new ReadBudget(api, RHYTHM_CALLS, RHYTHM_BYTES);
+  let unchecked = 0;
+  await inParallel(smallestFirst(quiet), rhythms.width, async (sensor) => {
+    const verdict = await judgeSilence(rhythms, sensor, now());
+    if (verdict === null) unchecked++;
+    sensor.interval = verdict?.interval;
+  });
   const cause = budget.isSpent
     ? `their readings exceed ${MAX_MIB} MiB`
     : "the hub lacks the others";
@@ -88,6 +87,7 @@ export async function readLatest(api: JetStreamApi, filter: string): Promise<Lat
     total > MAX_SUBJECTS && `Only ${MAX_SUBJECTS} of ${commas(total)} subjects were listed`,
     sensors.length < listed.length &&
       `Only ${sensors.length} of ${listed.length} subjects were read, because ${cause}`,
+    unchecked > 0 && `${unchecked} of ${sensors.length} subjects were not checked for silence`,
   ].filter((gap) => gap !== false);
   return { sensors, now, gaps };
 }
@@ -104,15 +104,9 @@ export async function readSensors(
   return sensors;
 }
 
-export function readIntervals(budget: ReadBudget, sensors: readonly Sensor[]): Promise<void> {
-  const regular = sensors.filter(mayHaveInterval).sort((a, b) => a.last.size - b.last.size);
-  return inParallel(regular, budget.width, async (sensor) => {
-    const { stream, subject, count, last } = sensor;
-    const first = await budget.one(stream.config.name, { seq: 1, next_by_subj: subject });
-    const span = first === null ? 0 : trustedTime(last) - trustedTime(decodeReading(first));
-    if (span > 0) sensor.interval = span / (count - 1);
-  });
-}
+/** Photos then cannot spend the budget of other sensors. */
+export const smallestFirst = (sensors: readonly Sensor[]): Sensor[] =>
+  sensors.toSorted((a, b) => a.last.size - b.last.size);
 
 export async function streamsOf(api: JetStreamApi, filter: string): Promise<string[]> {
   const found = await api

@@ -1,8 +1,8 @@
 /** Reads a subject's readings of a period for a chart: all of them, or a sample that is even in publish time. */
 import type { JetStreamApi, StreamInfo } from "../api.ts";
 import { ReadBudget } from "./budget.ts";
-import { type Decoded, decodeReading, MAX_LEAD } from "./decode.ts";
-import { type Sensor, trustedTime } from "./latest.ts";
+import { type Decoded, decodeReading, MAX_LEAD, trustedTime } from "./decode.ts";
+import type { Sensor } from "./latest.ts";
 import { type Point, pointOf } from "./recent.ts";
 
 const [MAX_POINTS, MAX_CALLS, MAX_BYTES] = [2000, 600, 8 * 2 ** 20];

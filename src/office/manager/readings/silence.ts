@@ -3,91 +3,92 @@ import type { Millis } from "../../../core/index.ts";
 import { readingsPrefix, type SensorSummary } from "../../../fleet/contract/readings.ts";
 import { inParallel, type JetStreamApi } from "../api.ts";
 import { ReadBudget } from "./budget.ts";
-import { decodeReading } from "./decode.ts";
+import { decodeReading, trustedTime } from "./decode.ts";
 import {
+  type IsIgnored,
   listSubjects,
   MAX_SUBJECTS,
-  mayHaveInterval,
-  MIN_SILENCE,
-  readIntervals,
   readSensors,
-  SILENT_INTERVALS,
+  RHYTHM_BYTES,
+  smallestFirst,
   streamsOf,
-  trustedTime,
 } from "./latest.ts";
+import { judgeSilence, mayHaveRhythm, MIN_SILENCE, type Verdict } from "./rhythm.ts";
 
 const PARALLEL_DEVICES = 8;
-/** For a device's last readings, and again for its oldest. */
+/** For a device's last readings. */
 const MAX_BYTES = 4 * 2 ** 20;
 const [MAX_NAMED, MAX_NAME] = [3, 100];
 
-/** When a sensor's last reading was stored, and when the next is overdue. Infinity without an interval. */
-interface Deadline {
-  readonly stored: number;
-  readonly dueAt: number;
-}
+/** By subject, with the time at which its last reading was stored. */
+type Verdicts = Map<string, Verdict & { readonly stored: number }>;
 
 export class SilenceCheck {
   readonly #api: JetStreamApi;
   readonly #minSilence: Millis;
-  /** By subject. It saves the next run the read of each quiet sensor's oldest reading. */
-  #deadlines = new Map<string, Deadline>();
+  readonly #isIgnored: IsIgnored;
+  /** They save the next run the reads of each quiet subject's history. */
+  #verdicts: Verdicts = new Map();
 
   /** No sensor is silent before `minSilence` has passed. */
-  constructor(api: JetStreamApi, minSilence = MIN_SILENCE) {
+  constructor(api: JetStreamApi, minSilence = MIN_SILENCE, isIgnored: IsIgnored = () => false) {
     this.#api = api;
     this.#minSilence = minSilence;
+    this.#isIgnored = isIgnored;
   }
 
+  /** A device has no summary if all its subjects are ignored. */
   async run(names: readonly string[]): Promise<Map<string, SensorSummary>> {
     const streams = await streamsOf(this.#api, `${readingsPrefix("*")}>`);
-    const [summaries, deadlines] = [new Map<string, SensorSummary>(), new Map<string, Deadline>()];
+    const summaries = new Map<string, SensorSummary>();
+    const verdicts: Verdicts = new Map();
+    let checked = 0;
     await inParallel(names, PARALLEL_DEVICES, async (name) => {
-      summaries.set(name, await this.#check(streams, readingsPrefix(name), deadlines));
-      this.#api.onProgress?.("Checking sensors", summaries.size / names.length);
+      const summary = await this.#check(streams, readingsPrefix(name), verdicts);
+      if (summary !== null) summaries.set(name, summary);
+      this.#api.onProgress?.("Checking sensors", ++checked / names.length);
     });
-    this.#deadlines = deadlines;
+    this.#verdicts = verdicts;
     return summaries;
   }
 
   async #check(
     streams: readonly string[],
     prefix: string,
-    deadlines: Map<string, Deadline>,
-  ): Promise<SensorSummary> {
+    verdicts: Verdicts,
+  ): Promise<SensorSummary | null> {
     const { listed, total, now: clock } = await listSubjects(this.#api, streams, `${prefix}>`);
+    const watched = listed.filter(({ subject }) => !this.#isIgnored(subject));
+    if (watched.length === 0 && (total > 0 || this.#isIgnored(`${prefix}>`))) return null;
     const [budget, now] = [new ReadBudget(this.#api, Infinity, MAX_BYTES), clock()];
     const times: number[] = [];
     for (const { config } of new Set(listed.map(({ stream }) => stream))) {
       const last = await budget.one(config.name, { last_by_subj: `${prefix}>` });
       if (last !== null) times.push(trustedTime(decodeReading(last)));
     }
-    const regular = listed.filter(mayHaveInterval);
+    const regular = watched.filter(mayHaveRhythm);
     const sensors = await readSensors(budget, regular.slice(0, MAX_SUBJECTS));
     // The reading that arrived last may come from a backlog.
     times.push(...sensors.map(({ last }) => trustedTime(last)));
     const quiet = sensors.filter(({ last }) => now - trustedTime(last) > this.#minSilence);
-    for (const { subject, last } of quiet) {
-      const known = this.#deadlines.get(subject);
-      if (known?.stored === last.stored) deadlines.set(subject, known);
-    }
-    const unknown = quiet.filter(({ subject }) => !deadlines.has(subject));
-    const intervals = new ReadBudget(this.#api, Infinity, MAX_BYTES);
-    await readIntervals(intervals, unknown);
+    const rhythms = new ReadBudget(this.#api, Infinity, RHYTHM_BYTES);
     let unchecked = total - listed.length + regular.length - sensors.length;
-    for (const { subject, last, interval = Infinity } of unknown) {
-      const dueAt = trustedTime(last) + SILENT_INTERVALS * interval;
-      if (dueAt === Infinity && intervals.isSpent) unchecked++;
-      else deadlines.set(subject, { stored: last.stored, dueAt });
-    }
+    await inParallel(smallestFirst(quiet), rhythms.width, async (sensor) => {
+      const [known, { stored }] = [this.#verdicts.get(sensor.subject), sensor.last];
+      const holds = known?.stored === stored && now <= known.until;
+      const verdict = holds ? known : await judgeSilence(rhythms, sensor, now);
+      if (verdict === null) unchecked++;
+      else verdicts.set(sensor.subject, { ...verdict, stored });
+    });
     const silent = quiet
-      .filter(({ subject }) => now > (deadlines.get(subject)?.dueAt ?? Infinity))
+      .filter(({ subject }) => verdicts.get(subject)?.interval !== undefined)
+      .sort((a, b) => trustedTime(b.last) - trustedTime(a.last))
       .map(({ subject }) => subject.slice(prefix.length, prefix.length + MAX_NAME));
     return {
       last_reading_age:
         times.length === 0 ? null : Math.max(0, Math.floor((now - Math.max(...times)) / 1000)),
       silent_sensors: silent.length,
-      silent_subjects: silent.sort().slice(0, MAX_NAMED),
+      silent_subjects: silent.slice(0, MAX_NAMED),
       unchecked_subjects: unchecked,
     };
   }

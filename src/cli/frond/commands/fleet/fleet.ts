@@ -9,6 +9,7 @@ import { outLine } from "../../text/output.ts";
 import { safeJson } from "../../text/peer-text.ts";
 import { preferFilter } from "./filter-words.ts";
 import type { ForgetFlags } from "./forget.ts";
+import { ignoreOption } from "./readings/ignore.ts";
 import { mergeReports, ORDERS, type RosterSelection, select } from "./select.ts";
 import { addSetupCommands } from "./setup/commands.ts";
 import { addSigningCommands } from "./signing-commands.ts";
@@ -19,6 +20,7 @@ interface ListFlags extends RosterSelection {
   readonly config?: string;
   readonly json?: boolean;
   readonly silent?: number;
+  readonly ignore?: readonly string[];
 }
 
 export function addFleet(program: Command): void {
@@ -40,6 +42,7 @@ export function addFleet(program: Command): void {
       "Only devices with no reading, or a silent sensor, for this long",
       duration,
     )
+    .addOption(ignoreOption("--silent"))
     .option("--expiring <duration>", "Only devices whose credentials expire within it", duration)
     .addOption(
       new Option("--sort <column>", "The order (default: state)").choices(Object.keys(ORDERS)),
@@ -95,6 +98,8 @@ async function listDevices(
   flags: ListFlags,
   note: string,
 ): Promise<void> {
+  if (flags.ignore !== undefined && flags.silent === undefined)
+    throw new CliError("--ignore needs --silent");
   let isListed = false;
   try {
     // Imported lazily, so that other commands do not load the server's code.

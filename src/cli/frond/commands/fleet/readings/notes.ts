@@ -6,18 +6,17 @@ import { roughDuration } from "../../../../../monitoring/link-status.ts";
 /** A reading that took longer to reach the hub has waited in a spool. */
 const LATE = 60_000;
 
-type Row = Pick<ReadingRow, "silent" | "subject" | "interval">;
+type Row = Pick<ReadingRow, "silent" | "subject" | "age">;
 
-const rankOf = ({ silent, interval, subject }: Row): number =>
-  Number(silent) + Number(interval !== undefined) - Number(isDiscovery(subject));
+const rankOf = ({ silent, subject }: Row): number => Number(silent) - Number(isDiscovery(subject));
 
+/** The most recently silent comes first. */
 export const silentFirst = (a: Row, b: Row): number =>
-  rankOf(b) - rankOf(a) || compareNames(a.subject, b.subject);
+  rankOf(b) - rankOf(a) || (a.silent ? a.age - b.age : 0) || compareNames(a.subject, b.subject);
 
 /** For example "Silent, was every 10 s", or "". */
-export function silenceNote({ silent, interval }: ReadingRow): string {
-  if (!silent) return "";
-  if (interval === undefined) return "Silent";
+export function silenceNote({ interval }: ReadingRow): string {
+  if (interval === undefined) return "";
   return `Silent, was ${interval < 0.5 ? "several a second" : `every ${roughDuration(1000 * Math.round(interval))}`}`;
 }
 

@@ -6,6 +6,7 @@ import {
 } from "../../../../../fleet/contract/readings.ts";
 import type { JetStreamApi } from "../../../../../office/manager/api.ts";
 import {
+  type IsIgnored,
   type Latest,
   readingRow,
   readLatest,
@@ -67,10 +68,13 @@ function pageRow(sensor: Sensor, now: number): ReadingPageRow {
   };
 }
 
-export function readingViews(api: JetStreamApi): [path: string, view: View][] {
+export function readingViews(
+  api: JetStreamApi,
+  isIgnored: IsIgnored,
+): [path: string, view: View][] {
   const [tables, charts] = [new Cache<Latest>(), new Cache<Recent>()];
   const latestOf = (name: string): Promise<Latest> =>
-    tables.get(name, () => readLatest(api, `${readingsPrefix(name)}>`));
+    tables.get(name, () => readLatest(api, `${readingsPrefix(name)}>`, isIgnored));
 
   async function table(hub: Readings, query: URLSearchParams): Promise<object> {
     const { name } = namedDevice(await valueOf(hub.fleet), query);

@@ -6,6 +6,7 @@ import { NAMES_FLAG, readNames } from "../../../text/names.ts";
 import type { AddOptions, InitOptions, PruneOptions } from "../../../../../office/manager/index.ts";
 import type { ReadingsFlags } from "../readings/print.ts";
 import type { RequestFlags, ResultFlags } from "./requests.ts";
+import { ignoreOption } from "../readings/ignore.ts";
 import type { ServeFlags } from "./serve.ts";
 
 const DEFAULT_PORT = 8223;
@@ -49,6 +50,7 @@ export function addStreamCommands(fleet: Command): void {
     .option("--host <host>", "The address to listen on", "127.0.0.1")
     .option("--port <port>", "The port to listen on, or 0 for any", countOf, DEFAULT_PORT)
     .option("--readings", "Also show and chart the readings, and watch for silent sensors")
+    .addOption(ignoreOption("--readings"))
     .option("--allow-host <name...>", "The host names under which a proxy serves the pages");
   serve.action(async (flags: ServeFlags) => (await import("./run.ts")).serve(target(serve), flags));
 }

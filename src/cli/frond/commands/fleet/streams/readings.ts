@@ -8,6 +8,7 @@ import type { JetStreamApi } from "../../../../../office/manager/api.ts";
 import { codeOf, FleetError } from "../../../../../office/manager/errors.ts";
 import { readFleet } from "../../../../../office/manager/list.ts";
 import { RequestLists } from "../../../../../office/manager/history/lists.ts";
+import type { IsIgnored } from "../../../../../office/manager/readings/latest.ts";
 import { SilenceCheck } from "../../../../../office/manager/readings/silence.ts";
 
 /** A reading is reused for this long, or for a multiple of the time that it took, up to a limit. */
@@ -64,8 +65,8 @@ export class Readings {
   readonly sensors: Reading<Map<string, SensorSummary>> | null;
   #denial: { readonly until: number; readonly error: FleetError } | null = null;
 
-  constructor(api: JetStreamApi, withSensors = false) {
-    const check = new SilenceCheck(api);
+  constructor(api: JetStreamApi, withSensors = false, isIgnored?: IsIgnored) {
+    const check = new SilenceCheck(api, undefined, isIgnored);
     const readSensors = async (): Promise<Map<string, SensorSummary>> =>
       check.run((await this.fleet.get()).devices.map(({ name }) => name));
     this.sensors = withSensors ? new Reading(readSensors, SENSORS_REUSE) : null;

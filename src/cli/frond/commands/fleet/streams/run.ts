@@ -32,6 +32,7 @@ import { safeJson } from "../../../text/peer-text.ts";
 import type { Selection } from "../selection.ts";
 import { withManager } from "./manager.ts";
 import { withProgress } from "./progress.ts";
+import { ignoring } from "../readings/ignore.ts";
 import type { ServeFlags } from "./serve.ts";
 import { remedyLines, renderDevices, selectDevices, withSensors } from "./table.ts";
 
@@ -155,6 +156,7 @@ type ListFlags = Selection & {
   readonly account?: string;
   readonly json?: boolean;
   readonly silent?: number;
+  readonly ignore?: readonly string[];
 };
 
 /** The devices that have had no reading for `time`, or whose sensor has been silent for that long. */
@@ -162,15 +164,16 @@ async function silentAmong(
   manager: FleetManager,
   devices: readonly CheckedDevice[],
   time: number,
+  ignore?: readonly string[],
 ): Promise<CheckedDevice[]> {
-  const check = new SilenceCheck(manager.api, time)
+  const check = new SilenceCheck(manager.api, time, await ignoring(ignore))
     .run(devices.map(({ name }) => name))
     .catch(cannot("check the sensors"));
   // Cron mails whatever a command prints.
   const checked = withSensors(
     devices,
     await (process.stderr.isTTY ? withProgress(manager, check) : check),
-  );
+  ).filter((one) => one.silent_sensors !== undefined);
   const partial = checked.filter((one) => one.unchecked_subjects !== 0).map(({ name }) => name);
   if (partial.length > 0)
     warn(`These devices have too many or too large readings to check them all: ${someOf(partial)}`);
@@ -194,7 +197,7 @@ export function list(
     });
     let devices = selectDevices(fleet, words, flags);
     if (flags.silent !== undefined) {
-      devices = await silentAmong(manager, devices, flags.silent);
+      devices = await silentAmong(manager, devices, flags.silent, flags.ignore);
       if (devices.length > 0) process.exitCode = 1;
     }
     // The array has no other place for the hub's problems, which affect every device.

@@ -17,6 +17,7 @@ import { CliError } from "../../../errors.ts";
 import { outLine } from "../../../text/output.ts";
 import type { JetStreamApi } from "../../../../../office/manager/api.ts";
 import { Downloads } from "../readings/export.ts";
+import { ignoring } from "../readings/ignore.ts";
 import { readingViews } from "../readings/views.ts";
 import { fleetMetrics } from "./metrics.ts";
 import { Readings } from "./readings.ts";
@@ -26,6 +27,7 @@ export interface ServeFlags {
   readonly host: string;
   readonly port: number;
   readonly readings?: boolean;
+  readonly ignore?: readonly string[];
   readonly allowHost?: readonly string[];
 }
 
@@ -40,8 +42,14 @@ interface Site {
 /** Resolves at SIGINT or SIGTERM. */
 export async function serveFleet(api: JetStreamApi, flags: ServeFlags): Promise<void> {
   const { host, port } = flags;
-  const views = new Map([...VIEWS, ...(flags.readings === true ? readingViews(api) : [])]);
-  const readings = new Readings(api, flags.readings);
+  if (flags.ignore !== undefined && flags.readings !== true)
+    throw new CliError("--ignore needs --readings");
+  const isIgnored = await ignoring(flags.ignore);
+  const views = new Map([
+    ...VIEWS,
+    ...(flags.readings === true ? readingViews(api, isIgnored) : []),
+  ]);
+  const readings = new Readings(api, flags.readings, isIgnored);
   const downloads = flags.readings === true ? new Downloads(api) : null;
   const server = createServer((request, response) => {
     const isLocal = isLoopback((server.address() as AddressInfo).address);

@@ -1,0 +1,80 @@
+/** The rule for a silent sensor: its readings have had a rhythm, and the next one is overdue. */
+import type { Millis } from "../../../core/index.ts";
+import { isDiscovery } from "../../../fleet/contract/readings.ts";
+import type { StreamInfo } from "../api.ts";
+import type { ReadBudget } from "./budget.ts";
+import { type Decoded, decodeReading, trustedTime } from "./decode.ts";
+
+/** No sensor is silent sooner, and no shorter history shows a rhythm. */
+export const MIN_SILENCE: Millis = 60_000;
+const SILENT_INTERVALS = 5;
+/** About one random sample in 1,000 passes these limits. A sensor with jitter and a few lost readings does. */
+const [SAMPLE, MIN_REGULAR, REGULAR_SHARE, TOLERANCE] = [16, 8, 3 / 4, 1.5];
+/** Readings within this part of the mean interval count as one, such as a repeat or a moving shutter's positions. */
+const BURST = 1 / 20;
+const MAX_READS = 4 * SAMPLE;
+
+export interface Listed {
+  readonly stream: StreamInfo;
+  readonly subject: string;
+  readonly count: number;
+}
+
+export interface Verdict {
+  /** Present if the subject is a silent sensor. */
+  readonly interval?: Millis;
+  /** The verdict holds until this time, or until the subject's next reading. */
+  readonly until: number;
+}
+
+export const mayHaveRhythm = ({ subject, count }: Listed): boolean =>
+  count > MIN_REGULAR && !isDiscovery(subject);
+
+/** The median of the intervals, or null if too few are near it. */
+function rhythmOf(intervals: readonly Millis[]): Millis | null {
+  const median = intervals.toSorted((a, b) => a - b)[intervals.length >> 1] ?? 0;
+  const regular = intervals.filter((one) => one <= median * TOLERANCE && one >= median / TOLERANCE);
+  return regular.length >= Math.max(MIN_REGULAR, REGULAR_SHARE * intervals.length) ? median : null;
+}
+
+/**
+ * Null if the budget is spent. A subject that is not overdue costs one read. The sample is read singly,
+ * because for a batch the hub counts all later matches.
+ */
+export async function judgeSilence(
+  budget: ReadBudget,
+  { stream, subject, count, last }: Listed & { readonly last: Decoded },
+  now: number,
+): Promise<Verdict | null> {
+  const next = async (seq: number): Promise<Decoded | null> => {
+    const query = { seq, next_by_subj: subject };
+    const message = seq > last.seq ? null : await budget.one(stream.config.name, query);
+    return message && decodeReading(message);
+  };
+  const first = await next(1);
+  if (first === null) return budget.isSpent ? null : { until: now };
+  const span = trustedTime(last) - trustedTime(first);
+  if (span < MIN_SILENCE) return { until: Infinity };
+  const mean = span / (count - 1);
+  const dueAt = (interval: Millis): number => trustedTime(last) + SILENT_INTERVALS * interval;
+  if (now <= dueAt(mean)) return { until: dueAt(mean) };
+
+  const rhythmFrom = async (start: Decoded | null): Promise<Millis | null> => {
+    const intervals: Millis[] = [];
+    let [reading, time] = [start, start === null ? 0 : trustedTime(start)];
+    for (let reads = 0; reading !== null && reads < MAX_READS; reads++) {
+      const interval = trustedTime(reading) - time;
+      if (interval >= BURST * mean) {
+        time += interval;
+        if (intervals.push(interval) === SAMPLE) break;
+      }
+      reading = await next(reading.seq + 1);
+    }
+    return rhythmOf(intervals);
+  };
+  // The middle avoids both the trials of a new sensor and the gaps of a dying one.
+  const middle = count > SAMPLE ? await next(Math.floor((first.seq + last.seq) / 2)) : null;
+  const interval = (await rhythmFrom(middle)) ?? (await rhythmFrom(first));
+  if (interval === null) return budget.isSpent ? null : { until: Infinity };
+  return now <= dueAt(interval) ? { until: dueAt(interval) } : { interval, until: Infinity };
+}
