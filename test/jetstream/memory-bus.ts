@@ -195,8 +195,11 @@ export class MemoryBus implements Bus {
     return this.leafPause;
   }
 
-  isSenderLeaf(): boolean {
-    return this.isLeafLinked;
+  /** Stands for the link of the next messages, while `isLeafLinked` is set. */
+  leafLink = {};
+
+  leafSender(): object | null {
+    return this.isLeafLinked ? this.leafLink : null;
   }
 
   #matches(subject: string): Subscription[] {

@@ -78,8 +78,8 @@ export interface Bus {
   memory(guaranteed: number): MemoryShare;
   /** Tells the operator that a limit has taken effect in this account. */
   reportLimit(name: LimitName): void;
-  /** Whether the message that is being handled came over a leaf link. */
-  isSenderLeaf(): boolean;
+  /** Identifies the leaf link over which the message that is being handled came. Null for other senders. */
+  leafSender(): object | null;
   /** Notes that message, and returns the time since its leaf link's previous one; 0 for other senders. */
   noteLeafPublish(): Millis;
   /** Whether the sender of that message has a permission. A denial is logged. */

@@ -201,9 +201,9 @@ export class AccountBus implements Bus {
     this.context.engine.limits.report(name, this.accountName);
   }
 
-  isSenderLeaf(): boolean {
+  leafSender(): Link | null {
     const { sender } = this.context.scheduler;
-    return sender instanceof Link && sender.kind === KIND_LEAF;
+    return sender instanceof Link && sender.kind === KIND_LEAF ? sender : null;
   }
 
   /** HOT PATH. */

@@ -28,6 +28,7 @@ import { FastBatches, fastBatchReply } from "./fast-batch.ts";
 import { qualifyMqttId } from "./mqtt-id.ts";
 import { Publication } from "./publication.ts";
 import { type AckingStream, PublishAcks } from "./publish-acks.ts";
+import type { SharedSync } from "./shared-sync.ts";
 import type { WrittenStream } from "./writer.ts";
 
 /** With more bytes than this waiting for the disk, publishers are paused. */
@@ -50,6 +51,10 @@ export class Ingest {
     this.#responses = new PublishAcks(stream);
     this.#atomic = new AtomicBatches(stream, this.#responses);
     this.#fast = new FastBatches(stream, this.#responses);
+  }
+
+  get sharedSync(): SharedSync {
+    return this.#responses.sharedSync;
   }
 
   *configure(): Task {
@@ -79,7 +84,7 @@ export class Ingest {
     this.#unsubscribeExcept(new Set());
     this.#atomic.clear();
     this.#fast.clear();
-    this.#responses.commit();
+    this.#responses.sharedSync.stop();
   }
 
   #unsubscribeExcept(subjects: ReadonlySet<string>): void {
@@ -147,7 +152,7 @@ export class Ingest {
     if (traced?.isOnly === true) return report?.(checkSingle(this.#stream, pub));
     if (traced !== undefined) pub.editHeader(withoutTracing);
     responses.expect(message);
-    if (this.#stream.config.allow_direct && this.#stream.bus.isSenderLeaf())
+    if (this.#stream.config.allow_direct && this.#stream.bus.leafSender() !== null)
       responses.followCopies();
     const denial = hasHeaders ? checkSchedulePermissions(this.#stream, pub) : null;
     if (denial !== null) {
