@@ -41,6 +41,7 @@ const PAGES = {
   "docs/roster.md": () => true,
   "docs/global-service.md": () => true,
   "docs/api.md": () => true,
+  "docs/api-reference.md": () => true,
   "docs/auth.md": () => true,
   "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
 };
