@@ -60,13 +60,19 @@ async function start(
 }
 
 const NEVER = 60 * MINUTE;
+/** The longest time between two attempts while a step gets no answer. */
+const LONGEST_RETRY: Record<string, number> = {
+  "first INFO": 5 * SECOND,
+  "answer on compression": 13 * SECOND,
+  "answer to the login": 70 * SECOND,
+};
 
 for (const step of STEPS.slice(0, 2))
   test(`a leaf keeps its place while the ${step} takes 100 s, and takes that for no round trip`, async (t) => {
     const { dials, open, remote, linksWithin } = await start(t, step, () => 100 * SECOND);
     await linksWithin(101 * SECOND);
     // Without an INFO, the peer may be a balancer whose member is dead.
-    if (step !== "first INFO") ok(dials.length <= 5, `${dials.length} connections`);
+    if (step !== "first INFO") ok(dials.length <= 10, `${dials.length} connections`);
     ok(Number(remote.link?.paced?.line.patience) < 20 * SECOND);
     await run(5 * SECOND);
     deepEqual([open.size, remote.state, remote.flaps], [1, "up", 0]);
@@ -97,6 +103,18 @@ for (const step of STEPS) {
       equal(open.size, 1);
     });
 
+  test(`while each ${step} is lost for 20 s, a device links as soon as a remote without fleet`, async (t) => {
+    const timeToLink = async (fleet?: string): Promise<number> => {
+      const began = clock.now;
+      const delayOf = (): number => (clock.now < began + 20 * SECOND ? NEVER : 0);
+      const { linksWithin } = await start(t, step, delayOf, [1], fleet);
+      await linksWithin(2 * MINUTE);
+      return clock.now - began;
+    };
+    const [device, plain] = [await timeToLink(), await timeToLink("")];
+    ok(device <= plain + 2 * SECOND, `${device} ms against ${plain} ms`);
+  });
+
   test(`without fleet, a missing ${step} closes the connection`, async (t) => {
     const { open, remote } = await start(t, step, () => NEVER, [1], "");
     ok(await runUntil(() => remote.attempts === 1, 3 * SECOND));
@@ -117,8 +135,8 @@ for (const step of STEPS) {
     let delay = NEVER;
     const { open, linksWithin } = await start(t, step, () => delay);
     for (let i = 0; i < 70; i++, await run(10 * SECOND))
-      ok(open.size <= 5, `${open.size} are open`);
+      ok(open.size <= 6, `${open.size} are open`);
     delay = 0;
-    await linksWithin(step === "first INFO" ? 5 * SECOND : 70 * SECOND);
+    await linksWithin(LONGEST_RETRY[step] ?? 0);
   });
 }

@@ -30,6 +30,13 @@ export class DialUrls<Url extends DialUrl> {
     this.#tlsName = this.#configured.find(({ host }) => !isAddress(host))?.host ?? "";
   }
 
+  /** Changes the order of the configured URLs, and keeps the discovered ones. */
+  reorder(urls: readonly Url[], shuffle: boolean): void {
+    const discovered = this.all.filter((url) => !this.#configured.includes(url));
+    this.#configured = shuffle ? shuffled(urls, () => this.#host.random()) : urls;
+    this.all = [...discovered, ...this.#configured];
+  }
+
   /** Sets the `host:port` addresses of the peer's cluster. They come before the configured URLs. */
   discovered(addresses: readonly string[], like: Url): void {
     if (addresses.length === 0) return;

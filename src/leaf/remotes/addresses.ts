@@ -117,6 +117,13 @@ export class Addresses {
     this.#follow();
   }
 
+  /** The next attempts follow the new order from its start. */
+  reorder(urls: readonly ServerUrl[], shuffle: boolean): void {
+    this.urls.reorder(urls, shuffle);
+    this.#follow();
+    for (const address of this.all) address.turn = 0;
+  }
+
   discovered(addresses: readonly string[], like: ServerUrl): void {
     this.urls.discovered(addresses, like);
     this.#follow();

@@ -33,8 +33,6 @@ const HEAD_START: Millis = 1000;
 const QUIET_TIME: Millis = 10_000;
 /** Beside a suspect link it waits longer, because a hub that pauses must later serve them all. */
 const SPARE_QUIET_TIME: Millis = 30_000;
-/** A hub that is busy with an attempt is not dialled for this multiple of its age, up to the limit. */
-const [BUSY_FACTOR, MAX_BUSY_TIME] = [4, 60_000];
 /** What crosses the line before the first input: an INFO, or the first packets of TLS. */
 const [INFO_BYTES, HELLO_BYTES] = [500, 3000];
 
@@ -72,8 +70,6 @@ export class Attempt {
   isCancelled = false;
   /** It has stayed open after a timeout, and so keeps its place in the queue of a busy hub. */
   isKept = false;
-  /** Its hub is busy, so its address is not dialled before this time. */
-  busyUntil: Millis = 0;
   readonly #host: RemoteHost;
   readonly #remote: AttemptRemote;
   readonly #events: AttemptEvents;
@@ -133,16 +129,7 @@ export class Attempt {
 
   /** Until when this attempt holds back one at `address`. It notes new input, so call it about once a second. */
   holdsBack(address: Address, now: Millis): Millis {
-    const busyUntil = address === this.address ? this.busyUntil : 0;
-    return Math.max(busyUntil, this.isOverdue ? 0 : this.#headStartEnd(address, now));
-  }
-
-  /** The server at which it waits has sent an INFO, here or on another connection, so it is alive. */
-  hubIsBusy(now: Millis): void {
-    this.busyUntil = now + Math.min(BUSY_FACTOR * (now - this.began), MAX_BUSY_TIME);
-  }
-
-  #headStartEnd(address: Address, now: Millis): Millis {
+    if (this.isOverdue) return 0;
     if (this.stage === "secrets" || this.stage === "login") return Infinity;
     const received = this.traffic.in.wire;
     if (received !== this.#received) [this.#activeAt, this.#received] = [now, received];

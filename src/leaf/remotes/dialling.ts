@@ -2,8 +2,8 @@
  * Keeps one remote connected. It starts attempts while the remote has no link or a suspect one, and
  * lets only one of them log in. An attempt that stalls keeps running while the next one starts.
  *
- * A timeout cannot tell a dead hub from a busy one, so it counts as a failure while a fleet's device
- * keeps one connection to each server open. Dialling slows down only when that server shows that it is alive.
+ * A busy hub, a weak signal and a dead member behind a balancer look alike. So a timeout always counts
+ * as a failure and dialling continues, while a fleet's device keeps one connection to each server open.
  */
 import {
   type ClosedState,
@@ -213,7 +213,6 @@ export class Dialling {
       this.#update();
     },
     proceeds: (attempt, stage) => {
-      this.#keptAtServerOf(attempt)?.hubIsBusy(this.#now);
       const isAllowed = this.current === null || this.#admitReplacement(attempt, this.current);
       const isBehind = (other: Attempt): boolean =>
         other !== attempt && (stage === "login" || !other.hasAnswered);
@@ -276,9 +275,6 @@ export class Dialling {
       this.#failedAt = now;
     } else if (isOneSided(link)) this.#preferred = [attempt.retrace()];
     this.#wasUnanswered = link !== null && cause === "timeout";
-    // Only a timeout suggests a busy hub. After another failure, the kept connection may be dead.
-    const kept = this.#keptAtServerOf(attempt);
-    if (kept && cause !== "timeout") kept.busyUntil = 0;
     if (cause === "lost") this.addresses.forgetFailures();
     else {
       const bytes = traffic.in.wire + traffic.out.wire;

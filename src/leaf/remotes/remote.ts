@@ -216,6 +216,8 @@ export class Remote extends RemoteHistory {
       this.#dialling.addresses.configure(this.options.urls, !this.options.noRandomize);
       this.#isFromClearText = false;
     }
+    if (before.noRandomize !== this.options.noRandomize)
+      this.#dialling.addresses.reorder(this.options.urls, !this.options.noRandomize);
     this.#recallAddress();
   }
 
