@@ -3,6 +3,7 @@
  * command line, so a server writes this description to the file that `FROND_HEALTH_FILE` names.
  */
 import { existsSync, readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import type { Options } from "../../config/index.ts";
 import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 import { certFilesOf, monitoringUrl } from "../own-address.ts";
@@ -20,7 +21,9 @@ export interface HealthTarget {
 export function healthTarget(options: Options): HealthTarget {
   const { host, port, tls, proxyProtocol } = options;
   const greets = !proxyProtocol && tls?.handshakeFirst.enabled !== true;
-  return { monitor: monitoringUrl(options), certFiles: certFilesOf(options), host, port, greets };
+  // The check may run in another directory than the server.
+  const certFiles = certFilesOf(options).map((file) => resolve(file));
+  return { monitor: monitoringUrl(options), certFiles, host, port, greets };
 }
 
 const healthFile = (): string => process.env["FROND_HEALTH_FILE"] ?? "";
