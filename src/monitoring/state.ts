@@ -315,6 +315,8 @@ export interface GatewayFacts {
   readonly rejectsUnknown: boolean;
   /** The names in the `gateways` list. */
   readonly remotes: readonly string[];
+  /** The addresses that this list gives for the server's own cluster, which is never dialled. */
+  readonly ownUrls: readonly string[];
 }
 
 export interface GatewayView {

@@ -145,6 +145,8 @@ export interface TlsState {
   readonly ownNotAfter?: number;
   /** An outgoing connection resumed an earlier session, whose certificates are shown. */
   readonly isResumed?: boolean;
+  /** An incoming connection used `handshake_first`: it began with TLS instead of an INFO. */
+  readonly isFirst?: boolean;
 }
 
 export interface PeerCertificate {

@@ -233,6 +233,7 @@ function* connection(
     tls_version: omit(tls?.version),
     tls_cipher_suite: omit(tls?.cipher),
     tls_peer_certs: auth === null ? undefined : omit(certificates(one)),
+    tls_first: omit(tls?.isFirst),
     authorized_user: omit(auth?.authorizedUser),
     account: auth === null || auth.account === "$G" ? undefined : omit(auth.account),
     subscriptions_list: omit(subjects),

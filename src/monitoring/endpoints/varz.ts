@@ -175,7 +175,10 @@ function gatewayBlock({ engine, config, gateways }: MonitorState): JsonObject {
   if (options === null || facts === null) return writeLimits(config.cluster);
   const remotes = facts.remotes.map((name) => ({
     name,
-    urls: gateways.find((remote) => remote.name === name)?.urls,
+    urls:
+      name === options.name
+        ? omit(facts.ownUrls)
+        : gateways.find((remote) => remote.name === name)?.urls,
   }));
   return {
     name: options.name,

@@ -103,6 +103,13 @@ function accountSpec(account: SharedAccount, options: Options): AccountSpec {
   const exports = account.exports.flatMap((item) =>
     item.kind === "service" ? exportSpec(item) : [],
   );
+  const defaults = systemImports(name, system);
+  // An account that also imports one of these itself must not get each answer twice.
+  const isDefault = (item: ImportSpec): boolean =>
+    defaults.some(
+      ({ kind, account: from, subject, to }) =>
+        kind === item.kind && from === item.account && subject === item.subject && to === item.to,
+    );
   return {
     name,
     label: nameTag === "" ? name : `${name}/${nameTag}`,
@@ -110,8 +117,8 @@ function accountSpec(account: SharedAccount, options: Options): AccountSpec {
     mappings: account.mappings.map(mappingSpec),
     exports: name === system ? [...exports, ...systemExports()] : exports,
     imports: [
-      ...account.imports.map(importSpec),
-      ...systemImports(name, system),
+      ...account.imports.map(importSpec).filter((item) => !isDefault(item)),
+      ...defaults,
       ...remoteApiImports(account, system, options),
     ],
     msgTrace: traceDestination(account),
@@ -136,6 +143,11 @@ export function systemExports(): readonly ServiceExportSpec[] {
     offer("$SYS.REQ.USER.*.INFO", "singleton"),
     offer("$SYS.DEBUG.SUBSCRIBERS", "singleton"),
   ];
+}
+
+/** Whether a built-in export lets an account import this service. It may only ask about itself. */
+export function isSystemOffer(subject: string, importer: string): boolean {
+  return systemExports().some((offer) => subject === offer.subject.replace("*", importer));
 }
 
 /**

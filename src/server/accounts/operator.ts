@@ -454,6 +454,7 @@ export class OperatorMode {
       (key) => this.accounts.loaded(key),
       this.#host.crypto,
       (key) => this.#validImports.get(key),
+      this.settings.systemAccount,
     );
     if (held.fault !== null) this.#log("error", held.fault);
     this.#validImports.set(view.name, held);

@@ -11,6 +11,7 @@ import {
 } from "../../auth/index.ts";
 import { type Accepted, patternOf, serviceCycle } from "../../config/index.ts";
 import { hasWildcard, isTextSubset, type Millis } from "../../core/index.ts";
+import { isSystemOffer } from "./accounts.ts";
 
 type ImportView = AccountClaimsView["imports"][number];
 
@@ -38,6 +39,7 @@ export function validImports(
   exporter: (key: string) => LoadedAccount | null,
   crypto: Crypto,
   inForce: (key: string) => ValidImports | undefined,
+  systemAccount: string,
 ): ValidImports {
   const imports: ImportView[] = [];
   const services: Accepted[] = [];
@@ -54,7 +56,7 @@ export function validImports(
   for (const entry of view.imports) {
     const { account, kind, subject, to } = entry;
     const from = exporter(account);
-    const ends = from && validUntil(view, entry, from, crypto);
+    const ends = from && validUntil(view, entry, from, crypto, account === systemAccount);
     const local = hasWildcard(subject) ? patternOf(to) : to;
     const service = kind === "service" ? [{ account, remote: subject, local }] : [];
     if (ends === null) {
@@ -92,13 +94,18 @@ function validUntil(
   { kind, claim, subject }: ImportView,
   from: LoadedAccount,
   crypto: Crypto,
+  isFromSystem: boolean,
 ): Millis | "always" | null {
   // If several exports cover the subject, an exact match wins, as in nats-server.
   const candidates = from.view.exports.filter(
     (each) => each.kind === kind && isTextSubset(subject, each.subject),
   );
   const named = candidates.find((each) => each.subject === subject) ?? candidates[0];
-  if (named === undefined) return null;
+  // The system account's own exports come before the built-in ones, so its JWT can restrict them.
+  if (named === undefined)
+    return isFromSystem && kind === "service" && isSystemOffer(subject, view.name)
+      ? "always"
+      : null;
   // Hashed subjects can give two exports the same subject. The private one then wins.
   const exported =
     candidates.find(

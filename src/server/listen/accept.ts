@@ -165,7 +165,9 @@ async function acceptSlowly(
         return;
       }
       const state = await acceptTls(host, connection, wire, tls, rules);
-      if (isOpen(open(host, connection, rules, state))) wire.resume();
+      // MQTT has no INFO that could come first.
+      const isFirst = rules.codec === undefined;
+      if (isOpen(open(host, connection, rules, { ...state, isFirst }))) wire.resume();
       return;
     }
     link = open(host, connection, rules, null);

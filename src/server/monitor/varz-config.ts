@@ -100,6 +100,7 @@ function clusterFacts(cluster: ClusterOptions, bound: BoundFacts): ClusterFacts 
 
 function gatewayFacts(gateway: GatewayOptions, bound: BoundFacts): GatewayFacts {
   const { host, advertise, tls, connectRetries, gateways, rejectUnknownCluster } = gateway;
+  const own = gateways.findLast(({ name }) => name === gateway.name);
   const tlsTimeout = tls?.timeout ?? TLS_TIMEOUT;
   return {
     host,
@@ -110,6 +111,7 @@ function gatewayFacts(gateway: GatewayOptions, bound: BoundFacts): GatewayFacts 
     connectRetries,
     rejectsUnknown: rejectUnknownCluster,
     remotes: gateways.map(({ name }) => name),
+    ownUrls: (own?.urls ?? []).map((url) => joinHostPort(url.host, url.port)),
   };
 }
 

@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import { optionsFromObject } from "../../../src/config/index.ts";
 import { withAccountHashes } from "../../../src/core/index.ts";
 import { Key } from "../../auth/fixtures.ts";
-import { Operator, push, user } from "../operators.ts";
+import { Operator, push, request, user } from "../operators.ts";
 import { logged } from "../peers.ts";
 import { slowTest } from "../../support/slow.ts";
 
@@ -160,3 +160,34 @@ slowTest(
     assert.deepEqual([await copies(b, a, "u"), await copies(a, a, "u")], [1, 1]);
   },
 );
+
+test("a JWT may import the system account's built-in CONNZ and STATZ, for its own account only", async (t) => {
+  const operator = new Operator();
+  const [a, other] = [new Key("account"), operator.account()];
+  const from = (about: string, name: string, local: string): Json => ({
+    type: "service",
+    account: operator.system.public,
+    subject: `$SYS.REQ.ACCOUNT.${about}.${name}`,
+    local_subject: local,
+  });
+  const imports = [
+    from(a.public, "CONNZ", "my.connz"),
+    from(a.public, "STATZ", "my.statz"),
+    from(a.public, "CONNZ", "$SYS.REQ.ACCOUNT.PING.CONNZ"),
+    from(a.public, "SUBSZ", "refused.subsz"),
+    from(other.public, "CONNZ", "refused.other"),
+    from("*", "CONNZ", "refused.any.*"),
+  ];
+  operator.preload.set(a.public, operator.token(a, { imports }));
+  const { server } = await operator.start(t);
+  const peer = await user(t, server, a);
+  await user(t, server, other);
+  assert.equal(JSON.parse(await request(peer, "my.connz")).data.num_connections, 1);
+  assert.equal(JSON.parse(await request(peer, "my.statz")).data.account_statz[0].acc, a.public);
+  for (const subject of ["refused.subsz", "refused.other", `refused.any.${other.public}`])
+    assert.match(await request(peer, subject), /^NATS\/1.0 503/, subject);
+
+  peer.send("SUB once 1\r\nPUB $SYS.REQ.ACCOUNT.PING.CONNZ once 0\r\n\r\n");
+  await request(peer, "my.connz");
+  assert.equal(peer.received.split("MSG once ").length - 1, 1);
+});

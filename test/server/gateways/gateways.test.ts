@@ -98,3 +98,11 @@ slowTest(
     );
   },
 );
+
+test("/varz lists the configured URLs of the server's own cluster, without their logins", async (t) => {
+  const gateways = [{ name: "east", urls: ["nats://a:secret@127.0.0.1:1", "nats://127.0.0.1:2"] }];
+  const gateway = { name: "east", port: -1, gateways };
+  const server = await testServer(t.after.bind(t), { gateway, httpPort: -1 });
+  const varz = JSON.parse(await (await fetch(`${server.monitoringUrl}/varz`)).text());
+  deepEqual(varz.gateway.gateways, [{ name: "east", urls: ["127.0.0.1:1", "127.0.0.1:2"] }]);
+});
