@@ -1,5 +1,5 @@
 /**
- * Decides which routes to dial, and gossips new members to the rest of the cluster. The members and
+ * Decides which routes to dial: the configured ones, and those that gossip names. The members and
  * their open routes belong to the engine.
  */
 import type { ClusterOptions, Options, ServerUrl, TlsOptions } from "../../config/index.ts";
@@ -10,7 +10,6 @@ import {
   type EngineOptions,
   GOSSIP,
   isAddress,
-  type GossipMode,
   type Link,
   type LogLevel,
   type MemberInfo,
@@ -27,6 +26,7 @@ import { Connection } from "../../leaf/runtime/connection.ts";
 import { addressesToSelf } from "../listen/urls.ts";
 import { routeAuthorizer } from "./authorize.ts";
 import { RouteDial, type RouteTarget } from "./dial.ts";
+import { Gossip } from "./gossip.ts";
 import { pinnedAccounts, routeOptions } from "./options.ts";
 import { Addresses } from "./addresses.ts";
 import type { RoutesHost } from "./host.ts";
@@ -44,6 +44,7 @@ export class Routes {
   readonly #host: RoutesHost;
   readonly #dials = new Set<RouteDial>();
   readonly #addresses: Addresses;
+  readonly #gossip: Gossip;
   /** The cluster name in use if none is configured. */
   #dynamicName: string | null = null;
   #isNameDynamic = true;
@@ -55,6 +56,7 @@ export class Routes {
   constructor(host: RoutesHost) {
     this.#host = host;
     this.#addresses = new Addresses(host);
+    this.#gossip = new Gossip(host);
     this.connector = this.#newConnector(null);
   }
 
@@ -211,6 +213,7 @@ export class Routes {
 
   stop(): void {
     this.#isStopped = this.#isEnding = true;
+    this.#gossip.stop();
     for (const dial of this.#dials) dial.end();
   }
 
@@ -310,7 +313,7 @@ export class Routes {
     const { pool = [] } = this.#engine.cluster.members.get(route.remoteId) ?? {};
     const isFirstOfPool = pool.filter((one) => one !== null).length === 1;
     // A dedicated route may come up before the first route of the pool.
-    if (route.isDedicated || isFirstOfPool) this.#gossip(link, route.info);
+    if (route.isDedicated || isFirstOfPool) this.#gossip.announce(link, route.info);
   }
 
   #down({ route }: Link, isLast: boolean): void {
@@ -413,20 +416,6 @@ export class Routes {
     }
   }
 
-  /** Gossips a new member to the other members. */
-  #gossip(link: Link, info: MemberInfo): void {
-    const { cluster, protocols } = this.#engine;
-    const spec = link.route?.spec ?? null;
-    const isFound = spec !== null && !spec.isExplicit;
-    if (isFound && spec.gossipMode !== GOSSIP.override) return;
-    if (info.gossipMode === GOSSIP.disabled) return;
-    for (const member of cluster.members) {
-      if (member.id === info.serverId || (info.account !== "" && member.isAlone)) continue;
-      const to = member.dedicated.get(info.account) ?? member.pool.find((one) => one !== null);
-      if (to != null) protocols.route.forwardInfo(to, info, modeFor(to, spec));
-    }
-  }
-
   /** Sends this server's INFO again, over one route of each member. */
   #sendInfoToMembers(): void {
     const { cluster, protocols } = this.#engine;
@@ -440,13 +429,6 @@ export class Routes {
 }
 
 const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
-
-/** The gossip mode for a member. It may pass the news on only if a configured route is involved. */
-function modeFor({ route }: Link, newcomer: RouteSpec | null): GossipMode {
-  const isDialled = newcomer !== null;
-  if (isDialled ? newcomer.isExplicit : route?.redial?.isExplicit === true) return GOSSIP.override;
-  return isDialled ? GOSSIP.default : GOSSIP.disabled;
-}
 
 function isConfigured(routes: readonly ServerUrl[], info: MemberInfo, url: ServerUrl): boolean {
   const hosts = [info.host.toLowerCase(), url.host.toLowerCase()];

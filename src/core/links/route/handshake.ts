@@ -33,7 +33,14 @@ import { anonymousUser } from "../client/anonymous-user.ts";
 import { makeNonce } from "../nonce.ts";
 import { levelForRtt, needsCompression, S2_MODES, selectCompression } from "../leaf/compression.ts";
 import { failHandshake } from "../leaf/handshake-common.ts";
-import { type InfoOccasion, connectLine, memberInfo, ownInfo, forwardedInfo } from "./info.ts";
+import {
+  type InfoOccasion,
+  connectLine,
+  memberInfo,
+  ownInfo,
+  forwardedInfo,
+  withAccount,
+} from "./info.ts";
 import { joinCluster } from "./join.ts";
 import { OneSidedAccounts } from "./one-sided-accounts.ts";
 import { Pinning } from "./dedicated-routes.ts";
@@ -222,7 +229,7 @@ export class RouteHandshake {
       if (this.#negotiate(link, route, options, fields.string("compression"))) return;
     }
     link.peer = { name: info.serverName, lang: "", version: fields.string("version") };
-    route.info = info;
+    route.info = withAccount(info, route.spec?.account ?? info.account);
     route.remoteId = info.serverId;
     route.remoteName = info.serverName;
     route.proto = fields.int("proto");

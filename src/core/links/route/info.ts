@@ -100,6 +100,12 @@ export function memberInfo(fields: Fields, host: string): MemberInfo {
   };
 }
 
+/** Only the dialling side names a dedicated route's account, but gossip needs it from either side. */
+export function withAccount(info: MemberInfo, account: string): MemberInfo {
+  if (account === info.account) return info;
+  return { ...info, account, members: { ...info.members, route_account: account } };
+}
+
 /** The INFO line that introduces one member to another. */
 export function forwardedInfo(about: MemberInfo, gossipMode: GossipMode): string {
   const { nonce: _, gossip_mode: __, ...members } = about.members;
