@@ -42,6 +42,7 @@ const PAGES = {
   "docs/global-service.md": () => true,
   "docs/api.md": () => true,
   "docs/api-reference.md": () => true,
+  "docs/link-reference.md": () => true,
   "docs/auth.md": () => true,
   "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
 };
