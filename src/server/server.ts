@@ -21,7 +21,6 @@ import {
   type WireKind,
   type Task,
   messageOf,
-  utf8ToLatin1,
 } from "../core/index.ts";
 import type { LimitName } from "../core/contract/limits.ts";
 import { WebSocketWire, type Wire } from "../transports/node/index.ts";
@@ -482,7 +481,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   #engineOptions(): EngineOptions {
     const options = engineOptions(this.serverId, this.options, this.listeners.bound, this.origin);
     const xkey = this.authentication.curve.publicKey;
-    const confinedSubjects = frondSettings(this.options).confine.map(utf8ToLatin1);
+    const confinedSubjects = frondSettings(this.options).confine;
     const confinement = { confinesLogins: confinedSubjects.length > 0, confinedSubjects };
     return this.gateways.amend(this.routes.amend({ ...options, xkey, ...confinement }));
   }

@@ -2,7 +2,6 @@
  * The options of an engine. The server builds them from the configuration and replaces fields on
  * reload, so the engine reads them at each use and keeps no copies.
  */
-import type { Latin1 } from "../bytes/ascii.ts";
 import type { Limits } from "./limits.ts";
 import type { Millis, SubjectRules, TlsState } from "./contract.ts";
 
@@ -13,7 +12,7 @@ export interface EngineOptions extends Limits {
   /** A login can use neither the reply subjects nor the `server_name` of another against it. */
   confinesLogins?: boolean;
   /** With `confinesLogins`, the subjects that belong to devices. They carry no JetStream deliveries. */
-  confinedSubjects?: readonly Latin1[];
+  confinedSubjects?: readonly string[];
   readonly serverId: string;
   serverName: string;
   readonly version: string;

@@ -2,7 +2,7 @@
  * With `confinesLogins`, a login may name only reply subjects to which it may subscribe. A stream or
  * a service answers with its own permissions, so any other reply subject would let the login publish there.
  */
-import { goQuote, isText, type Latin1 } from "../../bytes/ascii.ts";
+import { goQuote, isText, type Latin1, latin1ToUtf8 } from "../../bytes/ascii.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
 import { parseRule, type SubjectFilter } from "../../model/link/permissions.ts";
@@ -10,7 +10,7 @@ import { type Message, replyOf, subjectOf } from "../../model/message.ts";
 import type { OutputHost } from "../../runtime/host.ts";
 import { logViolation } from "../../runtime/log/violations.ts";
 import { ACK_PREFIX, isAckSubject, storedSubjectAt } from "../../subject/jetstream-subjects.ts";
-import { collide } from "../../subject/subject.ts";
+import { collide, textsCollide } from "../../subject/subject.ts";
 import { hasAnnouncedBlock } from "./reply-prefixes.ts";
 
 const INBOX_RULE = /^_INBOX[^*>]*\.>$/;
@@ -45,9 +45,9 @@ export function hasForeignReply(engine: OutputHost, link: Link, m: Message): boo
 function isOwnDelivery({ options }: OutputHost, link: Link, m: Message): boolean {
   if (link.leaf === null || !isAckSubject(m.bytes, m.replyStart, m.replyEnd)) return false;
   // Subscribers see the stored subject, which could name another device.
-  const subject = subjectOf(m);
+  const subject = latin1ToUtf8(subjectOf(m));
   if (subject.startsWith(ACK_PREFIX)) return false;
-  if (options.confinedSubjects?.some((pattern) => collide(pattern, subject)) === true) return false;
+  if (options.confinedSubjects?.some((pattern) => textsCollide(pattern, subject)) === true) return false;
   // A client answers without the stored subject, and a stream with it.
   const [reply, at] = [replyOf(m), storedSubjectAt(m.bytes, m.replyStart, m.replyEnd)];
   const answers = at < 0 ? [reply] : [reply, reply.slice(0, at - m.replyStart) as Latin1];
