@@ -549,6 +549,8 @@ interface EngineOptions extends Limits {
     maxConnectLine?: number;
     /** A login can use neither the reply subjects nor the `server_name` of another against it. */
     confinesLogins?: boolean;
+    /** With `confinesLogins`, the subjects that belong to devices. They carry no JetStream deliveries. */
+    confinedSubjects?: readonly string[];
     readonly serverId: string;
     serverName: string;
     readonly version: string;

@@ -47,7 +47,8 @@ function isOwnDelivery({ options }: OutputHost, link: Link, m: Message): boolean
   // Subscribers see the stored subject, which could name another device.
   const subject = latin1ToUtf8(subjectOf(m));
   if (subject.startsWith(ACK_PREFIX)) return false;
-  if (options.confinedSubjects?.some((pattern) => textsCollide(pattern, subject)) === true) return false;
+  if (options.confinedSubjects?.some((pattern) => textsCollide(pattern, subject)) === true)
+    return false;
   // A client answers without the stored subject, and a stream with it.
   const [reply, at] = [replyOf(m), storedSubjectAt(m.bytes, m.replyStart, m.replyEnd)];
   const answers = at < 0 ? [reply] : [reply, reply.slice(0, at - m.replyStart) as Latin1];
