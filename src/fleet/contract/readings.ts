@@ -20,6 +20,7 @@ export const RANGES: ReadonlyMap<string, number> = new Map([
 export interface SensorSummary {
   /** In seconds. Null if the hub has no reading. */
   readonly last_reading_age: number | null;
+  readonly stored_readings: number;
   readonly silent_sensors: number;
   /** The few that fell silent most recently, without the device's prefix. */
   readonly silent_subjects: readonly string[];

@@ -128,6 +128,10 @@ async function commands(t: TestContext, o: Office, hub: string): Promise<void> {
   o.nc.subscribe("fleet.deliver.a");
   match(await run(1, "ls a --silent 1h"), /Online\. It has 1 silent sensor: boiler\.dead/);
   match(await run(0, "ls a --silent 1h --ignore boiler/dead"), /No device matches/);
+  await plant(o, 1, () => ["c.test", stamped(ago(2 * DAY), 1)]);
+  match(await run(0, "ls c --silent 1h --ignore boiler.>"), /No device matches/);
+  await plant(o, 2, (i) => ["c.door", stamped(ago(DAY - i), 1)]);
+  match(await run(1, "ls c --silent 1h --ignore boiler.>"), /^c /m);
   match(await run(1, "ls --ignore x"), /--ignore needs --silent/);
   match(await run(0, "ls b --silent 1h"), /No device matches/);
   const table = await run(0, "readings a");

@@ -87,6 +87,7 @@ export class SilenceCheck {
     return {
       last_reading_age:
         times.length === 0 ? null : Math.max(0, Math.floor((now - Math.max(...times)) / 1000)),
+      stored_readings: listed.reduce((sum, { count }) => sum + count, 0),
       silent_sensors: silent.length,
       silent_subjects: silent.slice(0, MAX_NAMED),
       unchecked_subjects: unchecked,
