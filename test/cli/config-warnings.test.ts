@@ -55,7 +55,7 @@ test("a store whose folder name ends in a no-break space stays in use", async (t
   assert.ok(!readdirSync(dir).includes("data"));
 });
 
-const textOf = (path: string) => readFileSync(repoUrl(`${path}`), "utf8");
+const textOf = (path: string) => readFileSync(repoUrl(path), "utf8");
 
 /** The Debian package's file plus `lines`, on free ports and in the working directory. */
 const debianWith = (lines: string) =>

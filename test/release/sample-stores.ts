@@ -9,6 +9,7 @@ import { connectAsync } from "mqtt";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { pack } from "./releases.ts";
 import { writeSampleCommands } from "./sample-commands.ts";
+import { writeSampleDevices } from "./sample-devices.ts";
 import { writeSampleFleet } from "./sample-fleet.ts";
 import { writeSampleNotes } from "./sample-notes.ts";
 import { writeKilledStore, writeSampleOffice } from "./sample-office.ts";
@@ -58,6 +59,7 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeSampleResolver(folder);
   await writeKilledStore(folder);
   writeSampleOffice(folder);
+  await writeSampleDevices(folder);
 }
 
 /** A stream and a spool, each with a message from before and after the clock was set from 1970. */

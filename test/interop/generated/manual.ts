@@ -3,7 +3,7 @@ import { ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { repoUrl } from "../../support/root.ts";
 
-export const projectFile = (path: string): string => readFileSync(repoUrl(`${path}`), "utf8");
+export const projectFile = (path: string): string => readFileSync(repoUrl(path), "utf8");
 
 /** The page's first code block that has these words. */
 export function blockOf(page: string, words: string): string {
