@@ -1,4 +1,7 @@
-/** Finds the edits of `hub.conf` with which the fleet's own devices or its office could not use the hub. */
+/**
+ * Finds the edits of `hub.conf` with which the fleet's own devices or its office could not use the hub.
+ * A router, a tunnel or a balancer can change the address, the port and TLS, so those only cause warnings.
+ */
 import { posix } from "node:path";
 import type {
   LeafRemoteOptions,
@@ -11,11 +14,13 @@ import { atLeast } from "../../core/index.ts";
 import { NATS_VERSION } from "../../leaf/runtime/version.ts";
 import { isLocal, joinHostPort } from "../../transports/address-format.ts";
 import type { FleetRecord } from "./folder.ts";
-import type { Hub } from "./plan.ts";
+import { type Hub, isCluster } from "./plan.ts";
 import { SMALLEST } from "./readings-stream.ts";
 
-/** A login's JWT and signature need about this much of a protocol line, and a status this much payload. */
-const [LOGIN_BYTES, STATUS_BYTES] = [1024, 1024];
+/** A login's JWT alone is longer than the first, and a request's headers are longer than the second. */
+const [MIN_CONTROL_LINE, MIN_PAYLOAD] = [400, 48];
+/** A login's whole protocol line has about this size. */
+const LOGIN_BYTES = 1024;
 /** A handshake over a satellite or 9.6 kbit/s takes several seconds. */
 const SLOW_HANDSHAKE = 10_000;
 
@@ -37,20 +42,20 @@ export function checkHub(
   device: Options,
 ): Verdict {
   const remote = device.leafnodes.remotes.find(({ fleet }) => fleet);
-  const ofUrls = remote?.urls.map((url) => urlFaults(record, hub, options, remote, url)) ?? [];
-  const ofLink = ofUrls.flat();
-  const isReachable = ofUrls.some((faults) => faults.length === 0);
+  const ofLink = remote?.urls.flatMap((url) => urlDoubts(record, hub, options, remote, url)) ?? [];
+  const missing = missingServices(record, options);
+  const { leafnodes, gateway, cluster } = options;
+  const members = isCluster(record) ? record.hubs.length : -1;
+  // Another server may store the streams, or accept the devices.
+  const hasPeers =
+    leafnodes.remotes.length > 0 || gateway !== null || (cluster?.routes.length ?? -1) > members;
   return {
-    refusals: [
-      ...loginFaults(record, options),
-      ...streamFaults(options),
-      ...(isReachable ? [] : ofLink),
-    ],
-    warnings: [...(isReachable ? ofLink : []), ...doubts(record, hub, options)],
+    refusals: [...faults(record, options), ...(hasPeers ? [] : missing)],
+    warnings: [...(hasPeers ? missing : []), ...ofLink, ...doubts(record, hub, options)],
   };
 }
 
-function loginFaults({ account = "" }: FleetRecord, options: Options): string[] {
+function faults({ account = "" }: FleetRecord, options: Options): string[] {
   const {
     operator,
     resolver,
@@ -69,39 +74,36 @@ function loginFaults({ account = "" }: FleetRecord, options: Options): string[] 
     options.systemAccount === account &&
       "system_account is the fleet's account, which then cannot have streams",
     options.maxConnections < 0 && "a negative max_connections refuses every client",
-    options.maxControlLine < LOGIN_BYTES && "max_control_line is too small for a login",
+    options.maxControlLine < MIN_CONTROL_LINE && "max_control_line is too small for a login",
+    options.maxPayload < MIN_PAYLOAD && "max_payload is too small for a request",
+    options.noHeaderSupport && "no_header_support: the fleet's messages need headers",
     leafnodes.minVersion !== null &&
       !atLeast(NATS_VERSION, leafnodes.minVersion) &&
       `min_version refuses the devices, which announce ${NATS_VERSION}`,
   ]);
 }
 
-function streamFaults({ jetstream, storeDir, noHeaderSupport, maxPayload }: Options): string[] {
-  if (!jetstream.enabled)
-    return ["JetStream is off, so the hub can store no reading. Add jetstream { domain: hub }"];
+function missingServices({ ports }: FleetRecord, { jetstream, leafnodes }: Options): string[] {
   const size = jetstream.maxFileStore ?? -1;
   return texts([
-    storeDir === null &&
-      'the hub would keep its streams in a temporary folder. Add store_dir: "data"',
+    !jetstream.enabled &&
+      "JetStream is off, so the hub can store no reading. Add jetstream { domain: hub }",
     size >= 0 &&
       size < SMALLEST &&
       `max_file_store is ${size} bytes, which is too small for the fleet's streams`,
-    noHeaderSupport && "no_header_support: the fleet's messages need headers",
-    maxPayload < STATUS_BYTES &&
-      `max_payload is ${maxPayload} bytes, which is too small for a device's status`,
+    leafnodes.port === 0 &&
+      `the hub has no port for devices. Add leafnodes { port: ${ports.leafPort} }`,
   ]);
 }
 
-/** A URL with another port may lead to a proxy, about which the files say nothing. */
-function urlFaults(
+/** A URL with another port than the fleet's leads to a proxy, about which the files say nothing. */
+function urlDoubts(
   { ports, keys }: FleetRecord,
   hub: Hub,
   { leafnodes, websocket }: Options,
   remote: LeafRemoteOptions,
   url: ServerUrl,
 ): string[] {
-  if (leafnodes.port === 0)
-    return [`the hub has no port for devices. Add leafnodes { port: ${ports.leafPort} }`];
   const [block, listener] = url.scheme.startsWith("ws")
     ? ["websocket", websocket]
     : ["leafnodes", leafnodes];
@@ -111,19 +113,35 @@ function urlFaults(
     return texts([
       listener === leafnodes &&
         url.port === ports.leafPort &&
-        `the devices dial port ${url.port}, but the leafnodes port is ${listener.port}. Use the same port there and in --leaf-port`,
+        `the devices dial port ${url.port}, but the leafnodes port is ${listener.port}. Unless you forward that port, use the same one there and in --leaf-port`,
     ]);
+  const { tls } = listener;
   const trustsOnlyFleet =
     keys.includes(posix.basename(remote.tls?.caFile ?? "")) && remote.tls?.insecure !== true;
-  return [
-    ...texts([
-      isLocal(listener.host) &&
-        !isLocal(hub.host) &&
-        !isLocal(url.host) &&
-        `listens only on ${listener.host}, which devices cannot reach`,
-    ]),
-    ...tlsFaults(listener.tls, remote.tls, trustsOnlyFleet, listener === leafnodes),
-  ].map((text) => `the ${block} block ${text}`);
+  const { enabled = false, fallback = null } = tls?.handshakeFirst ?? {};
+  const isOrderWrong = remote.tls?.handshakeFirst.enabled ? !enabled : enabled && fallback === null;
+  return texts([
+    isLocal(listener.host) &&
+      !isLocal(hub.host) &&
+      !isLocal(url.host) &&
+      `listens only on ${listener.host}, which devices reach only through a tunnel or a proxy`,
+    tls === null &&
+      remote.tls !== null &&
+      "has no tls, so the devices connect only if a balancer provides it",
+    tls !== null &&
+      needsCertificate(tls) &&
+      !remote.tls?.certFile &&
+      !remote.tls?.certs.length &&
+      "requires a client certificate (verify or pinned_certs), and device.conf names none",
+    tls !== null &&
+      listener === leafnodes &&
+      isOrderWrong &&
+      "differs from device.conf in handshake_first, so the devices cannot connect directly",
+    tls !== null &&
+      trustsOnlyFleet &&
+      !presentsOwnCertificate(tls) &&
+      `presents ${tls.certFile ?? "another certificate"} in place of hub.pem. The devices accept it only if the fleet's authority has signed it`,
+  ]).map((text) => `the ${block} block ${text}`);
 }
 
 const presentsOwnCertificate = (tls: TlsOptions): boolean =>
@@ -131,27 +149,6 @@ const presentsOwnCertificate = (tls: TlsOptions): boolean =>
 
 const needsCertificate = ({ verify, pinnedCerts }: TlsOptions): boolean =>
   verify === true || pinnedCerts.length > 0;
-
-function tlsFaults(
-  tls: TlsOptions | null,
-  device: TlsOptions | null,
-  trustsOnlyFleet: boolean,
-  isPlainTcp: boolean,
-): string[] {
-  if (tls === null) return texts([device !== null && "has no tls, which the devices require"]);
-  const { enabled, fallback } = tls.handshakeFirst;
-  const isOrderWrong = device?.handshakeFirst.enabled ? !enabled : enabled && fallback === null;
-  return texts([
-    needsCertificate(tls) &&
-      !device?.certFile &&
-      !device?.certs.length &&
-      "requires a client certificate (verify or pinned_certs), and the devices have none",
-    isPlainTcp && isOrderWrong && "differs from device.conf in handshake_first",
-    trustsOnlyFleet &&
-      !presentsOwnCertificate(tls) &&
-      `presents ${tls.certFile ?? "another certificate"} in place of hub.pem, but the devices trust only the fleet's authority`,
-  ]);
-}
 
 /** Each of these can be intended, for example with a tunnel or a firewall. */
 function doubts({ ports, certificateNames }: FleetRecord, hub: Hub, options: Options): string[] {
@@ -164,15 +161,16 @@ function doubts({ ports, certificateNames }: FleetRecord, hub: Hub, options: Opt
   const timeout = Math.min(leafnodes.authorization?.timeout ?? 0, leafnodes.tls?.timeout ?? 0);
   return texts([
     port !== ports.port &&
-      `the office dials port ${ports.port}, but the hub's is ${port}. Set it with --port too`,
+      `the office dials port ${ports.port}, but the hub's is ${port}. Unless you forward that port, set it with --port too`,
     isLocal(host) &&
       !isLocal(hub.host) &&
-      `the office cannot reach a hub that listens only on ${host}`,
+      `the hub listens only on ${host}, which the office reaches only through a tunnel or a proxy`,
     (tls === null ||
       !presentsOwnCertificate(tls) ||
       needsCertificate(tls) ||
       (tls.handshakeFirst.enabled && tls.handshakeFirst.fallback === null)) &&
       "the office's context needs tls with hub.pem on the client port, without verify or handshake_first",
+    options.maxControlLine < LOGIN_BYTES && "max_control_line may be too small for a login",
     options.allowNonTls && "allow_non_tls lets the office's messages travel unencrypted",
     (options.httpPort || options.httpsPort) !== 0 &&
       !isLocal(options.httpHost ?? host) &&

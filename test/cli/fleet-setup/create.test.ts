@@ -16,17 +16,9 @@ const REFUSED: readonly Edit[] = [
   [/include.*/, "authorization { token: secret }", /lacks the fleet's account/],
   [END, "resolver_preload {}", /lacks the fleet's account/],
   [/^jetstream.*/m, "", /JetStream is off/],
-  ["domain: hub", "domain: device", /same JetStream domain/],
   ["domain: hub", "domain: hub, max_file_store: 10", /max_file_store/],
-  [/store_dir.*/, "", /temporary folder/],
-  [`port: ${PORTS.leafPort}`, "port: 1", /--leaf-port/],
   [END, "leafnodes { isolate: true }", /no port for devices/],
-  ["  host: $INTERFACE", "host: localhost", /listens only on localhost/],
-  [LEAF_TLS, "", /has no tls/],
-  [LEAF_TLS, "tls { cert_file: own.pem, key_file: own-key.pem }", /presents own.pem/],
   ['"hub-key.pem"', "hub.pem", /certificate\/key pair/],
-  [IN_LEAF_TLS, ", verify: true", /client certificate/],
-  [IN_LEAF_TLS, ", handshake_first: true", /handshake_first/],
   [IN_LEAF, ', min_version: "3.0.0"', /min_version/],
   [END, "no_header_support: true", /need headers/],
   [END, "max_payload: 8", /max_payload/],
@@ -36,6 +28,22 @@ const REFUSED: readonly Edit[] = [
 const ACCEPTED: readonly Edit[] = [
   [END, "max_connections: 5000", /^$/],
   [IN_LEAF_TLS, ", handshake_first: auto", /^$/],
+  [IN_LEAF, ", no_advertise: true", /^$/],
+  // A router, a tunnel, a balancer or a flag of the server can make each of these work.
+  ["domain: hub", "domain: device", /same JetStream domain/],
+  [/store_dir.*/, "", /temporary folder/],
+  [`port: ${PORTS.leafPort}`, "port: 1", /--leaf-port/],
+  ["  host: $INTERFACE", "host: localhost", /listens only on localhost/],
+  [LEAF_TLS, "", /has no tls/],
+  [LEAF_TLS, "tls { cert_file: own.pem, key_file: own-key.pem }", /presents own.pem/],
+  [IN_LEAF_TLS, ", verify: true", /client certificate/],
+  [IN_LEAF_TLS, ", handshake_first: true", /handshake_first/],
+  [
+    /^jetstream.*/m,
+    'gateway { name: a, listen: "127.0.0.1:1" }, cluster { name: a, listen: "127.0.0.1:2" }',
+    /JetStream is off/,
+  ],
+  [END, "max_control_line: 1000", /max_control_line may be/],
   ["isolate: true", "", /does not isolate/],
   ["s2_fast", "s2_best", /s2_best/],
   ["authorization { timeout: 60 }", "", /slow lines/],
@@ -50,7 +58,7 @@ const ACCEPTED: readonly Edit[] = [
   ],
 ];
 
-test("create refuses a hub that is open or useless to its devices, and warns of other edits", async () => {
+test("create refuses a hub that is open or cannot work, and only warns of what the network may explain", async () => {
   const office = new TestOffice();
   doesNotMatch((await office.create()).files["nats-server.service"] ?? "", /CAP_NET_BIND/);
   equal(office.warnings, "");
@@ -69,6 +77,17 @@ test("create refuses a hub that is open or useless to its devices, and warns of 
     match(office.warnings, warning);
   }
   match(office.read("hubs/hub.invalid.tar"), /AmbientCapabilities=CAP_NET_BIND_SERVICE/);
+});
+
+test("a context with a tunnel's address causes a warning only when the fleet's address changes", async () => {
+  const office = new TestOffice();
+  await office.create();
+  const path = "../nats/context/acme.json";
+  office.write(path, office.read(path).replace("hub.invalid", "localhost"));
+  await office.create();
+  equal(office.warnings, "");
+  await office.create({ hub: ["new.invalid"] });
+  match(office.warnings, /keeps your value for "url"/);
 });
 
 test("create refuses a cluster that any server could join", async () => {

@@ -6,7 +6,8 @@ import { Examination, type Finding } from "../../doctor/finding.ts";
 import { checkFleetSettings } from "../../doctor/fleet-settings.ts";
 import { checkGateways } from "../../doctor/gateways.ts";
 import { checkDomainPair, checkJetStream } from "../../doctor/jetstream.ts";
-import { checkPair, checkServer } from "../../doctor/server.ts";
+import { checkPorts } from "../../doctor/ports.ts";
+import { checkPair } from "../../doctor/server.ts";
 
 const textOf = ({ problem, why, fix }: Partial<Finding>): string =>
   [problem, why, fix].filter(Boolean).join("; ");
@@ -15,15 +16,13 @@ export const examineHubs: Examine = (configs, ofDevice) => {
   const device = new Examination("device.conf", ofDevice);
   const hubs = configs.map((loaded) => new Examination(loaded.options.serverName ?? "hub", loaded));
   for (const hub of hubs) {
-    checkServer(hub);
+    checkPorts(hub);
     checkJetStream(hub);
-    checkPair(device, hub);
-    checkDomainPair(device, hub);
   }
   checkCluster(hubs);
   checkGateways(hubs);
   checkFleetSettings(hubs);
-  const findings = hubs.flatMap((hub) => hub.findings);
+  const findings = (): Finding[] => hubs.flatMap((hub) => hub.findings);
   // The doctor can only guess to which member a route leads.
   const routes = new Set<unknown>(
     configs.map(
@@ -33,14 +32,21 @@ export const examineHubs: Examine = (configs, ofDevice) => {
   );
   const harmful = [
     ...hubs.flatMap((hub) => hub.openings),
-    ...findings.filter(({ severity, place }) => severity === "error" && !routes.has(place)),
+    ...findings().filter(({ severity, place }) => severity === "error" && !routes.has(place)),
   ];
+  // The devices may run another text than the folder's, so a comparison with it proves nothing.
+  for (const hub of hubs) {
+    checkPair(device, hub);
+    checkDomainPair(device, hub);
+  }
   return {
     refusals: harmful.map(textOf),
     warnings: [
       ...configs.flatMap(({ warnings }) => warnings.map(({ message }) => message)),
       ...configs.flatMap(({ origin }) => findMistakes(origin.places).map(textOf)),
-      ...findings.filter((one) => one.severity !== "note" && !harmful.includes(one)).map(textOf),
+      ...findings()
+        .filter((one) => one.severity !== "note" && !harmful.includes(one))
+        .map(textOf),
     ],
   };
 };

@@ -65,7 +65,7 @@ function savedContext({ record: { name } }: FleetFolder): ContextSettings | null
   return contexts.has(name) ? contexts.load(name) : null;
 }
 
-/** Keeps each value that the user has changed in the context, such as the URL of a tunnel. */
+/** Keeps each value that the user has changed in the context, such as the URL of a tunnel, and warns if the fleet's changes. */
 function saveContext(folder: FleetFolder): void {
   const { name } = folder.record;
   const saved = savedContext(folder);
@@ -75,7 +75,7 @@ function saveContext(folder: FleetFolder): void {
   for (const key of keys) {
     if (saved === null || folder.isGenerated(`context ${key}`, saved[key]))
       settings[key] = own[key];
-    else if (saved[key] !== own[key])
+    else if (saved[key] !== own[key] && !folder.isGenerated(`context ${key}`, own[key]))
       warn(`The context ${name} keeps your value for "${key}". The fleet's is ${own[key]}`);
   }
   new ContextStore().save(name, settings);
