@@ -14,12 +14,13 @@ import {
   DEVICE_CREDS,
   SERVER_CONF,
 } from "../../../src/office/setup/archive.ts";
-import type { Service } from "../../../src/office/setup/install/install.ts";
+import { checkInstall, type Service } from "../../../src/office/setup/install/install.ts";
 import { Layout } from "../../../src/office/setup/install/layout.ts";
 import type { LoginTrial } from "../../../src/office/setup/install/logins.ts";
 import { MachineConfig } from "../../../src/office/setup/install/machine-config.ts";
 import { planInstall } from "../../../src/office/setup/install/plan.ts";
 import { recover } from "../../../src/office/setup/install/replacement.ts";
+import { lostRevocations } from "../../../src/office/setup/install/revocations.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { Desk } from "../frond-helpers.ts";
 import { filesIn, install, later, PORTS, TestOffice } from "./office.ts";
@@ -117,6 +118,87 @@ test("a file that only the machine has is accepted", async () => {
   fs.copyFileSync(join(dir, "hub.pem"), join(dir, "own.pem"));
   equal(await install(dir, withTls("own.pem", "hub-key.pem")), "");
 });
+
+test("a file that a container may mount causes a warning, and stops only a unit that runs", async () => {
+  const mounted = withTls("/run/secrets/absent.pem", "hub-key.pem");
+  const missing = /needs \/run\/secrets\/absent.pem/;
+  for (const service of [null, serviceThat("starts", "stopped"), serviceThat("starts", "offline")])
+    match(await install(await machineWith(hub), mounted, { service }), missing);
+  await rejects(
+    install(await machineWith(hub), mounted, { service: serviceThat("starts") }),
+    missing,
+  );
+  const mismatch = "mqtt { port: -1, tls { cert_file: ca.pem, key_file: hub-key.pem } }";
+  await rejects(
+    install(directory(), later(mounted, { [SERVER_CONF]: mismatch })),
+    /does not match/,
+  );
+});
+
+test("a renewal needs no second --force for a file that is mounted into the folder", async () => {
+  const [dir, archive] = [directory(), withTls("own.pem", "hub-key.pem")];
+  await install(dir, archive, { force: true });
+  match(await install(dir, later(archive, { "hub.pem": "" })), /needs .*own.pem/);
+});
+
+test("a login with a container's file is not tried", async () => {
+  const text = device.files[DEVICE_CONF]?.replace('"ca.pem"', '"/run/secrets/absent.pem"') ?? "";
+  const { manifest, files } = later(device);
+  const archive = { manifest, files: { ...files, [DEVICE_CONF]: text } };
+  const machine = {
+    layout: new Layout(await machineWith(device)),
+    service: null,
+    tryLogins: () => Promise.reject(new Error("tried")),
+    warn: () => {},
+  };
+  deepEqual((await checkInstall(machine, archive, false)).logins, []);
+});
+
+/** A later archive whose `server.conf` lacks these parts. */
+function without(archive: Archive, parts: RegExp): Archive {
+  const { manifest, files } = later(archive);
+  return {
+    manifest,
+    files: { ...files, [SERVER_CONF]: files[SERVER_CONF]?.replace(parts, "") ?? "" },
+  };
+}
+
+test("install names each frond. key and the sync interval that an archive removes", async () => {
+  const keys: string[] = hub.files[SERVER_CONF]?.match(/(?<=")frond\.\w+(?=":)/g) ?? [];
+  ok(keys.includes("frond.sync") && keys.includes("frond.confine"));
+  const future = later(hub, {
+    [SERVER_CONF]: 'server_metadata { rack: "7", "Frond.Future": "1" }',
+  });
+  for (const [present, parts, lost] of [
+    [hub, /^server_metadata[^]*/m, keys.join(", ")],
+    [hub, /"frond.confine".*/, "frond.confine"],
+    [hub, /, sync_interval: 5s/, "sync_interval"],
+    [future, /^server_metadata[^]*/m, "frond.future"],
+    [device, /^server_metadata.*/m, "frond.spool_mqtt_copies"],
+  ] as const) {
+    const [dir, archive] = [await machineWith(present), without(present, parts)];
+    equal(/removes the settings (.*?)(?:, which|\. )/.exec(await install(dir, archive))?.[1], lost);
+    equal(await install(dir, archive), "");
+    equal(await install(dir, { ...present, manifest: later(archive).manifest }), "");
+  }
+});
+
+const accountWith = (revocations: object): string =>
+  `resolver_preload { A: "e30.${Buffer.from(JSON.stringify({ sub: "A", name: "acme", nats: { revocations } })).toString("base64url")}.c2ln" }`;
+
+for (const [installed, next, isLost] of [
+  [{ U: 200 }, { U: 100 }, true],
+  [{ U: 200 }, { "*": 100 }, true],
+  [{ "*": 200 }, { "*": 100, U: 300 }, true],
+  [{ U: 200 }, { U: 200 }, false],
+  [{ U: 200 }, { U: 300 }, false],
+  [{ U: 200 }, { U: 100, "*": 200 }, false],
+] as const)
+  test(`the revocations ${JSON.stringify(next)} ${isLost ? "may not" : "may"} replace ${JSON.stringify(installed)}`, () =>
+    equal(
+      lostRevocations(accountWith(installed), accountWith(next), "acme").length,
+      Number(isLost),
+    ));
 
 test("a restored office cannot undo a revocation, and the printed command adds it", async (t) => {
   const [own, backup] = [new TestOffice(), directory()];

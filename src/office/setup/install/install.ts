@@ -1,7 +1,7 @@
 /** Installs an archive: it computes a plan, checks it, applies it, and undoes it if the server does not start. */
 import { posix } from "node:path";
 import type { Options } from "../../../config/index.ts";
-import { namedFiles } from "../../../config/named-files.ts";
+import { namedFiles, neededFiles } from "../../../config/named-files.ts";
 import { messageOf, printable } from "../../../core/index.ts";
 import type { Login } from "../../../server/fleet/trial-login.ts";
 import { type Archive, DEVICE_CONF, DEVICE_CREDS, isManaged, MANIFEST } from "../archive.ts";
@@ -81,9 +81,14 @@ export async function checkInstall(
   if (plan.occupant !== null && !isForced)
     throw new SetupError(occupiedText(layout, plan, archive));
   const ports = await checkPorts(machine, plan, options, isDevice);
-  refuse(UNCHANGED, [...plan.refusals, ...ports], isForced, warn);
+  refuse(UNCHANGED, [...plan.refusals, ...checkFiles(machine, plan), ...ports], isForced, warn);
+  // A trial without the files of a container would prove nothing.
+  const canLogIn = neededFiles(options).every(
+    ({ path, at }) => at[1] !== "remotes" || plan.after.canRead(path),
+  );
   const mayLoseLink =
     isDevice &&
+    canLogIn &&
     plan.before.loaded !== null &&
     plan.isRepeat &&
     [...plan.changes.keys()].some((name) => name !== MANIFEST);
@@ -95,7 +100,7 @@ export async function checkInstall(
   // A push may have arrived during the trial.
   const current = mayLoseLink ? planInstall(archive, layout, goesBack) : plan;
   for (const warning of current.warnings) warn(warning);
-  return { plan: current, options, isDevice, logins };
+  return { plan: current, options, isDevice, logins: canLogIn ? logins : [] };
 }
 
 function occupiedText(
@@ -118,6 +123,19 @@ async function isRunning({ layout, service }: Machine): Promise<boolean> {
   const { loaded } = new MachineConfig(layout);
   const listeners = loaded === null ? [] : listenersOf(loaded.options);
   return listeners.length > 0 && (await takenAmong(listeners)).length === listeners.length;
+}
+
+/**
+ * Returns refusals. A unit that runs would stop at any fault. Another server may get a file from
+ * a mount, and loses nothing by a fault that its installed configuration has too.
+ */
+function checkFiles({ service, warn }: Machine, { before, after }: InstallPlan): string[] {
+  const known = before.fileFaults().map(({ text }) => text);
+  return after.fileFaults().flatMap(({ text, mayBeMounted }) => {
+    if (service?.state === "running" || !(mayBeMounted || known.includes(text))) return text;
+    warn(text);
+    return [];
+  });
 }
 
 /** Returns refusals. It only warns if the server will start elsewhere or later, or may hold the port itself. */

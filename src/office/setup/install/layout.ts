@@ -1,6 +1,6 @@
 /** Where the files of an archive go on a machine, and who may read them. */
 import { chmodSync, chownSync, mkdirSync, statSync } from "node:fs";
-import { basename, dirname, join, posix, resolve } from "node:path";
+import { basename, dirname, join, posix, resolve, sep } from "node:path";
 import { rewritePaths } from "../../../config/named-files.ts";
 import { isBareName } from "../../../config/path-options.ts";
 import { messageOf, printable } from "../../../core/index.ts";
@@ -38,6 +38,13 @@ export class Layout {
   /** The absolute form of a path in the server's options. */
   resolve(path: string): string {
     return resolve(this.#system?.workingDirectory ?? this.dir, path);
+  }
+
+  /** Whether an absolute path is in one of the server's folders. */
+  contains(path: string): boolean {
+    return [this.dir, this.#system?.state].some(
+      (dir) => dir && path.startsWith(resolve(dir) + sep),
+    );
   }
 
   /**

@@ -17,6 +17,12 @@ import { querySystem } from "../../../server/node/system-query.ts";
 import { SERVER_CONF } from "../archive.ts";
 import type { Layout } from "./layout.ts";
 
+interface FileFault {
+  readonly text: string;
+  /** The file is outside the server's folders, where a container has files of its own. */
+  readonly mayBeMounted: boolean;
+}
+
 export class MachineConfig {
   readonly file: string;
   readonly host: ConfigHost;
@@ -71,23 +77,29 @@ export class MachineConfig {
   }
 
   /** Why a server could not use the named files. A unit may be able to read a file that this command cannot. */
-  fileFaults(): string[] {
-    const paths = this.namedPaths();
-    const contents = paths.map((path) => querySystem(() => this.read(path), undefined));
-    const missing = paths.filter((_, i) => contents[i] === null);
-    if (missing.length > 0)
-      return [
-        printable(
-          `The configuration needs ${missing.join(" and ")}, which neither the archive nor this machine has. Copy each file there first`,
+  fileFaults(): FileFault[] {
+    const missing = this.namedPaths()
+      .filter((path) => querySystem(() => this.read(path), undefined) === null)
+      .map((path) => ({
+        text: printable(
+          `The configuration needs ${path}, which neither the archive nor this machine has. Copy it there before the server starts`,
         ),
-      ];
-    if (contents.includes(undefined)) return [];
-    return this.#tlsBlocks.flatMap((tls) => {
-      const names =
-        [tls.certFile, tls.keyFile, tls.caFile].filter(Boolean).join(", ") || "a tls block";
-      const faults = nodeHost().checkTls?.(tlsReadWith(this.read, tls), true) ?? [];
-      return faults.map((fault) => printable(`The server cannot use ${names}: ${fault}`));
+        mayBeMounted: !this.#layout.contains(path),
+      }));
+    const unusable = this.#tlsBlocks.flatMap((tls) => {
+      const files = [tls, ...tls.certs].flatMap(({ certFile, keyFile }) => [certFile, keyFile]);
+      const names = [...files, tls.caFile].filter((name) => typeof name === "string");
+      if (!names.every((name) => this.canRead(name))) return [];
+      return (nodeHost().checkTls?.(tlsReadWith(this.read, tls), true) ?? []).map((fault) => ({
+        text: printable(`The server cannot use ${names.join(", ") || "a tls block"}: ${fault}`),
+        mayBeMounted: false,
+      }));
     });
+    return [...missing, ...unusable];
+  }
+
+  canRead(path: string): boolean {
+    return querySystem(() => this.read(path), null) !== null;
   }
 
   #readText(path: string): string {

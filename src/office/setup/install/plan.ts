@@ -19,6 +19,7 @@ import {
   UNIT,
 } from "../archive.ts";
 import type { Layout } from "./layout.ts";
+import { lostSettings } from "./lost-settings.ts";
 import { MachineConfig } from "./machine-config.ts";
 import { lostRevocations } from "./revocations.ts";
 
@@ -77,10 +78,6 @@ export function planInstall(archive: Archive, layout: Layout, goesBack = false):
   }
   const after = new MachineConfig(layout, files);
   const accounts = files.get(ACCOUNTS);
-  const refusals = [
-    ...(accounts ? lostRevocations(textOf(layout, ACCOUNTS), accounts, manifest.fleet) : []),
-    ...after.fileFaults(),
-  ];
   return {
     isRepeat,
     files,
@@ -88,8 +85,11 @@ export function planInstall(archive: Archive, layout: Layout, goesBack = false):
     before,
     after,
     occupant,
-    refusals,
-    warnings: newer ? [newer.warning] : [],
+    refusals: accounts ? lostRevocations(textOf(layout, ACCOUNTS), accounts, manifest.fleet) : [],
+    warnings: [
+      ...(newer ? [newer.warning] : []),
+      ...(isRepeat ? lostSettings(before, after, manifest) : []),
+    ],
   };
 }
 

@@ -146,8 +146,8 @@ function prepareNatsServer(): void {
   if (/v2\.12\.[0-6]\b/.test(text))
     warn(`${text} has security faults: upgrade it to 2.12.7 or newer`);
   if (isActive("frond") && !existsSync(`/var/lib/frond/${DEVICE_CONF}`) && !isActive("nats-server"))
-    throw new CliError(
-      'Frond\'s own server runs on this machine, and may hold the ports of nats-server. Run "systemctl disable --now frond" first',
+    warn(
+      'Frond\'s own server runs on this machine, and may hold the ports of nats-server. "systemctl disable --now frond" stops it',
     );
   if (systemUser("nats") === null)
     must("useradd", "--system", "--user-group", "--shell=/usr/sbin/nologin", "nats");
