@@ -34,9 +34,10 @@ export interface PushReport {
 
 interface PushPlan {
   readonly serial: number;
-  /** The signed change, or "" for the serial 0. */
-  readonly payload: string;
-  readonly steps: readonly (Step & { readonly device: StreamDevice })[];
+  /** The signed change with and without the device's own checks, or "" for the serial 0. */
+  readonly guarded: string;
+  readonly forced: string;
+  readonly steps: readonly (Step & { readonly device: StreamDevice; readonly isForced: boolean })[];
 }
 
 /** Reports a mistake in the folder's files, without a hub. */
@@ -65,9 +66,9 @@ export async function pushConfig(
       made.steps.some(({ action }) => action === "conflict")
     )
       made = await makePlan(fleet, config, chosen, made.serial + 1, force);
-    await checkPlan(fleet, config, made, force, warn);
+    const steps = await checkPlan(fleet, config, all, made, force, warn);
     config.commit(made.serial);
-    return made;
+    return { ...made, steps };
   });
   const { serial, steps } = plan;
   const isBehind = ({ config, version }: StreamDevice): boolean =>
@@ -142,29 +143,37 @@ async function makePlan(
   }
   const steps = devices.map((device) => ({
     device,
+    isForced: force,
     ...stepFor(
       device,
       rounds.map((round) => round.get(device.name)),
       target,
     ),
   }));
-  return { serial, payload: force ? forced : guarded, steps };
+  return { serial, guarded, forced, steps };
 }
 
-/** One endangered device stops the whole push, because the others may merely have sent no reading yet. */
+/** Throws if the change is harmful as a whole. Otherwise returns the steps, where an endangered device fails alone. */
 async function checkPlan(
   { api }: FleetManager,
   config: DeviceConfig,
-  { serial, steps, payload }: PushPlan,
+  all: readonly StreamDevice[],
+  { serial, steps, guarded }: PushPlan,
   force: boolean,
   warn: Warn,
-): Promise<void> {
+): Promise<PushPlan["steps"]> {
   const devicesWith = (action: Step["action"]): StreamDevice[] =>
     steps.filter((step) => step.action === action).map(({ device }) => device);
-  const changing = devicesWith("send").filter((device) => device.config !== serial);
-  const { refusals, warnings } = await checkReadings(api, config, changing);
-  const [size, { maxPayload }] = [Buffer.byteLength(payload), config.managed.options];
-  if (changing.length > 0 && size > maxPayload)
+  const changing = new Set(devicesWith("send").filter((device) => device.config !== serial));
+  const others = all.filter((device) => !changing.has(device));
+  const { refusals, warnings, endangered, spares } = await checkReadings(
+    api,
+    config,
+    [...changing],
+    others,
+  );
+  const [size, { maxPayload }] = [Buffer.byteLength(guarded), config.managed.options];
+  if (changing.size > 0 && size > maxPayload)
     refusals.push(`the change has ${size} bytes, and the devices' max_payload is ${maxPayload}`);
   refuse("nothing was sent", refusals, force, warn);
   for (const text of warnings) warn(text);
@@ -173,11 +182,17 @@ async function checkPlan(
     warn(
       `${someOf(assumed)}: only the serial was compared, because Frond 0.6.0 does not report the content`,
     );
+  return steps.map((step) => {
+    const [{ device }, reason] = [step, force ? undefined : endangered.get(step.device.name)];
+    if (reason === undefined) return { ...step, isForced: force || spares.has(device.name) };
+    const error = `${reason}. If that is intended, add --force`;
+    return { device, isForced: false, action: "fail", error };
+  });
 }
 
 async function applyPlan(
   fleet: FleetManager,
-  { steps, payload }: PushPlan,
+  { steps, guarded, forced }: PushPlan,
   force: boolean,
   warn: Warn,
 ): Promise<Pick<PushReport, "sent" | "rounds">> {
@@ -188,17 +203,19 @@ async function applyPlan(
     (step) => step.id,
   )) {
     rounds.push({ id, devices: own.map(({ device }) => device.name) });
-    const missing = own.filter(({ action }) => action === "send").map(({ device }) => device.name);
-    if (missing.length === 0) continue;
-    const request = await fleet.request(missing, CONFIG_SUBJECT, payload, { id });
-    for (const warning of request.warnings) warn(warning);
-    sent += request.sent.length;
+    const missing = own.filter(({ action }) => action === "send");
+    for (const [payload, some] of groupBy(missing, (step) => (step.isForced ? forced : guarded))) {
+      const names = some.map(({ device }) => device.name);
+      const request = await fleet.request(names, CONFIG_SUBJECT, payload, { id });
+      for (const warning of request.warnings) warn(warning);
+      sent += request.sent.length;
+    }
   }
   if (rounds.length > 0)
     await withdrawAhead(
       { api: fleet.api, warn, force },
       rounds,
-      unverifiedChange(payload) as Change,
+      unverifiedChange(guarded) as Change,
     );
   return { sent, rounds };
 }

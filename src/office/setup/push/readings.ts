@@ -26,7 +26,11 @@ import type { DeviceConfig } from "../device-config.ts";
 
 const PARALLEL_DEVICES = 8;
 const MAX_LINES = 10;
+/** At most this many other devices are asked whether a change suits them. */
+const MAX_OTHERS = 64;
 const MAX_BYTES_PER_DEVICE = 16 * 2 ** 20;
+/** Fewer readings than this may be somebody's trial of a spare device. */
+const WORKING_READINGS = 10;
 
 export interface ReadingFacts {
   readonly name: string;
@@ -124,44 +128,57 @@ interface Findings {
   readonly warnings: string[];
 }
 
+interface ReadingCheck extends Findings {
+  /** The working devices that would send nothing, although the change suits others, each with the reason. */
+  readonly endangered: ReadonlyMap<string, string>;
+  /** The devices whose own check would refuse the change for a few trial readings. */
+  readonly spares: ReadonlySet<string>;
+}
+
+/**
+ * A change that keeps no subject of any device is refused as a whole, because the silent ones may
+ * merely have sent no reading yet. `others` are the fleet's devices that do not change now.
+ */
 export async function checkReadings(
   api: JetStreamApi,
   config: DeviceConfig,
   devices: readonly StreamDevice[],
-): Promise<Findings> {
+  others: readonly StreamDevice[] = [],
+): Promise<ReadingCheck> {
   const next = config.managed;
   const harm = mappingHarm(next);
   const found: { kind: keyof Findings; name: string; text: string }[] = [];
+  const stopped: { name: string; text: string; isSpare: boolean }[] = [];
   let streams: Promise<string[]> | undefined;
+  let suitsAny = false;
+  const predict = async (device: StreamDevice, running: Managed | null): Promise<Counted> => {
+    const stored = await (streams ??= streamSubjects(api));
+    const made = await readForecast(api, device, { name: device.name, running, stored }, next);
+    suitsAny ||= made.kept.length > 0;
+    return made;
+  };
   const check = async (device: StreamDevice): Promise<void> => {
     const { name, config_hash: hash } = device;
+    const add = (kind: keyof Findings, text: string): void => void found.push({ kind, name, text });
     const running = await config.runningOn(device);
     if (running !== null && isDeepStrictEqual(inputsOf(running), inputsOf(next))) return;
     if (harm !== "" && (running === null || mappingHarm(running) !== harm))
-      found.push({
-        kind: "refusals",
-        name,
-        text: `${harm}, because a mapping covers subjects that begin with $ or _`,
-      });
-    if (
-      hash === undefined &&
+      add("refusals", `${harm}, because a mapping covers subjects that begin with $ or _`);
+    const hasNewLogins =
       next.options.authorization !== null &&
-      (running === null || loginsDiffer(running.options, next.options))
-    )
-      found.push({
-        kind: "warnings",
-        name,
-        text: "only Frond 0.7.0 or later checks that the programs can still log in. Check that readings arrive",
-      });
-    const stored = await (streams ??= streamSubjects(api));
-    const { kept, dropped } = await readForecast(api, device, { name, running, stored }, next);
+      (running === null || loginsDiffer(running.options, next.options));
+    if (hash === undefined && hasNewLogins)
+      add(
+        "warnings",
+        "only Frond 0.7.0 or later checks that the programs can still log in. Check that readings arrive",
+      );
+    const { kept, dropped, count } = await predict(device, running);
     if (dropped.length === 0) return;
     const list = someSubjects(dropped);
-    found.push(
-      kept.length === 0
-        ? { kind: "refusals", name, text: `none of the recent subjects would be sent: ${list}` }
-        : { kind: "warnings", name, text: `these subjects will no longer be sent: ${list}` },
-    );
+    if (kept.length > 0) return add("warnings", `these subjects will no longer be sent: ${list}`);
+    // Only the device can check new logins.
+    const isSpare = count < WORKING_READINGS && !hasNewLogins;
+    stopped.push({ name, isSpare, text: `none of the recent subjects would be sent: ${list}` });
   };
   // A fault of the readings' stream must not stop a repair.
   let failure: string | undefined;
@@ -175,25 +192,42 @@ export async function checkReadings(
         text: `the readings could not be checked: ${error}`,
       });
   });
+  if (stopped.length > 0)
+    await inParallel(others.slice(0, MAX_OTHERS), PARALLEL_DEVICES, async (device) => {
+      if (!suitsAny) await predict(device, await config.runningOn(device));
+    }).catch(() => null);
+  for (const one of stopped) found.push({ ...one, kind: suitsAny ? "warnings" : "refusals" });
   const linesOf = (kind: keyof Findings): string[] =>
     summarize(found.filter((one) => one.kind === kind));
-  return { refusals: linesOf("refusals"), warnings: linesOf("warnings") };
+  return {
+    refusals: linesOf("refusals"),
+    warnings: linesOf("warnings"),
+    endangered: new Map(stopped.flatMap((one) => (one.isSpare ? [] : [[one.name, one.text]]))),
+    spares: new Set(stopped.flatMap((one) => (one.isSpare ? one.name : []))),
+  };
 }
+
+/** With the number of the stored readings that it is based on. */
+type Counted = Forecast & { readonly count: number };
 
 async function readForecast(
   api: JetStreamApi,
   device: StreamDevice,
   known: Omit<ReadingFacts, "subjects" | "checksItself">,
   next: Managed,
-): Promise<Forecast> {
+): Promise<Counted> {
   const { name, config_hash: hash, status_time: reported = "", uptime = 0 } = device;
   const filter = `telemetry.${name}.>`;
   const { listed, total } = await listSubjects(api, await streamsOf(api, filter), filter);
+  const counted = (
+    some: readonly { subject: string; count: number }[],
+    checksItself: boolean,
+  ): Counted => ({
+    ...forecast({ ...known, checksItself, subjects: some.map(({ subject }) => subject) }, next),
+    count: some.reduce((sum, { count }) => sum + count, 0),
+  });
   // Most changes keep every stored subject, and then no reading has to be fetched for its date.
-  const ofAll = forecast(
-    { ...known, checksItself: false, subjects: listed.map(({ subject }) => subject) },
-    next,
-  );
+  const ofAll = counted(listed, false);
   if (ofAll.dropped.length === 0) return ofAll;
   const budget = new ReadBudget(api, MAX_SUBJECTS, MAX_BYTES_PER_DEVICE);
   const sensors = await readSensors(budget, listed.slice(0, MAX_SUBJECTS));
@@ -204,17 +238,15 @@ async function readForecast(
     hash !== undefined &&
     device.state === "online" &&
     recent.some(({ last }) => last.time > started);
-  const found = forecast(
-    { ...known, checksItself, subjects: recent.map(({ subject }) => subject) },
-    next,
-  );
+  const found = counted(recent, checksItself);
   if (found.kept.length > 0 || sensors.length === total || sensors[0] === undefined) return found;
   // A limit has cut the list, so any of the device's stored subjects may be a recent one.
   const { state } = await api.callWithRetries<StreamInfo>(
     `STREAM.INFO.${sensors[0].stream.config.name}`,
     { subjects_filter: filter },
   );
-  return forecast({ ...known, checksItself, subjects: Object.keys(state.subjects ?? {}) }, next);
+  const all = Object.entries(state.subjects ?? {}).map(([subject, count]) => ({ subject, count }));
+  return counted(all, checksItself);
 }
 
 /** One line for all devices with the same text. */
