@@ -45,6 +45,25 @@ describe("a request with noAnswer", { concurrency: true }, () => {
       await rejects(send("ON", false), { code: "ID_IN_USE" });
     });
 
+  test("is told apart from a request that needs an answer while both are queued", async (t) => {
+    const { server, manager, send } = await site(t);
+    await send("TOGGLE");
+    await send("ASK", false);
+    await queueHas(server, 2, 0);
+    for (const [id, needsAnswer] of [
+      ["TOGGLE", false],
+      ["ASK", true],
+    ] as const) {
+      const queued = new AbortController();
+      const [row] = await manager.results(id, {
+        wait: true,
+        signal: queued.signal,
+        onProgress: ([one]) => one?.state === "queued" && queued.abort(),
+      });
+      equal(row?.needs_answer, needsAnswer);
+    }
+  });
+
   test("is not repeated after its subscriber has ended, and has no reply subject", async (t) => {
     const { server, send, outcome, lamp } = await site(t);
     const client = await lamp(false, 1);

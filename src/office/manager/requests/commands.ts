@@ -1,6 +1,11 @@
 /** Reads the headers of the commands in `FLEET_COMMANDS`, at a cost that follows what is asked for. */
 import { COMMANDS_STREAM } from "../../../fleet/contract/names.ts";
-import { isRequestId, readTtl, REQUEST_HEADER } from "../../../fleet/contract/request.ts";
+import {
+  isRequestId,
+  NO_ANSWER_HEADER,
+  readTtl,
+  REQUEST_HEADER,
+} from "../../../fleet/contract/request.ts";
 import { inParallel, type JetStreamApi, type StreamInfo } from "../api.ts";
 import { type Range, scan } from "../scan.ts";
 import type { Stored } from "../stored.ts";
@@ -14,12 +19,22 @@ const PARALLEL_SCANS = 16;
 const REQUEST_ID = new RegExp(`\\n${REQUEST_HEADER}:([^\\n]*)`, "i");
 
 /** What the manager needs of a message in `FLEET_COMMANDS`. `id` is "" for a plain command. */
-export type Command = Pick<Note, "id" | "seq" | "time" | "ttl" | "subject">;
+export type Command = Pick<Note, "id" | "seq" | "time" | "ttl" | "subject"> & {
+  readonly needsAnswer?: boolean;
+};
 
 export function commandOf({ seq, time, subject, headers }: Stored): Command {
   const id = REQUEST_ID.exec(headers.text)?.[1]?.trim() ?? "";
   const ttl = readTtl((name) => headers.get(name));
-  return { id: isRequestId(id) ? id : "", seq, time, subject, ttl: ttl === Infinity ? -1 : ttl };
+  const needsAnswer = headers.get(NO_ANSWER_HEADER)?.toLowerCase() !== "true";
+  return {
+    id: isRequestId(id) ? id : "",
+    seq,
+    time,
+    subject,
+    ttl: ttl === Infinity ? -1 : ttl,
+    needsAnswer,
+  };
 }
 
 export function scanCommands(

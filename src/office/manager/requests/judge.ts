@@ -18,6 +18,8 @@ export interface Facts {
   readonly request: Note;
   /** The command stream still has it. */
   readonly isStored: boolean;
+  /** Known only while it is stored. */
+  readonly needsAnswer?: boolean | undefined;
   /** Null if the hub cannot report on it, and undefined if there is none. */
   readonly consumer: ConsumerInfo | null | undefined;
   /** Null if the hub cannot read it, and undefined if there is none. */
@@ -37,6 +39,7 @@ export interface Verdict {
   /** The state is `unknown` only until the hub has recovered, or the device reports again. */
   readonly isPassing?: boolean;
   readonly hint?: string;
+  readonly needsAnswer?: boolean | undefined;
 }
 
 export const unknown = (error: string, isPassing = false): Verdict => ({
@@ -46,11 +49,7 @@ export const unknown = (error: string, isPassing = false): Verdict => ({
 });
 
 const WAITING: Verdict = { state: "waiting", error: null };
-const QUEUED: Verdict = { state: "queued", error: null };
-const UNANSWERABLE: Verdict = {
-  ...QUEUED,
-  hint: "its MQTT subscriber cannot answer: send it again with --no-answer",
-};
+const UNANSWERABLE = "its MQTT subscriber cannot answer: send it again with --no-answer";
 export const EXPIRED: Verdict = {
   state: "expired",
   error: "it expired before the hub could send it",
@@ -115,7 +114,7 @@ export function judge(facts: Facts): Verdict {
 }
 
 function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
-  const { request, report, config, now } = facts;
+  const { request, report, config, now, needsAnswer } = facts;
   if (report === null) return unknown("the hub cannot read the device's status", true);
   if (report?.status === null) return STATUS_REPLACED;
   if (isPlainOnly(report)) return PLAIN;
@@ -125,7 +124,8 @@ function judgeSent(facts: Facts, consumer: ConsumerInfo): Verdict {
     );
   if (hasProblem(report, "results_not_stored"))
     return unknown("the device cannot report, because the hub does not store its results", true);
-  const queued = isUnanswerable(facts) ? UNANSWERABLE : QUEUED;
+  const hint = needsAnswer !== false && isUnanswerable(facts) && { hint: UNANSWERABLE };
+  const queued: Verdict = { state: "queued", error: null, needsAnswer, ...hint };
   if (isHeld(facts)) return queued;
   const removal = removalOf(request, config);
   const lastAck = Date.parse(consumer.ack_floor.last_active ?? "");

@@ -63,7 +63,7 @@ export const resultMembers = (result: Stored | undefined): Partial<RequestRow> =
 export function rowsOf(ledger: Ledger, found: Pick<Survey, "cases">): RequestRow[] {
   const rows = ledger.entries.map((entry): RequestRow => {
     const { id, name, plan, copies, result, pruned } = entry;
-    const { state, error, hint } = verdictOf(entry, found);
+    const { state, error, hint, needsAnswer } = verdictOf(entry, found);
     const [first = plan] = copies.values();
     // Programs may call `data.toString()`, so it is a Buffer however the result was read.
     const data = ledger.scope.withAnswers === true && result ? Buffer.from(result.data) : undefined;
@@ -77,6 +77,7 @@ export function rowsOf(ledger: Ledger, found: Pick<Survey, "cases">): RequestRow
       subject: first?.subject,
       sent: dateOf(first?.time ?? 0),
       ...(hint !== undefined && { hint }),
+      ...(needsAnswer !== undefined && { needs_answer: needsAnswer }),
       ...resultMembers(result),
       ...(result === undefined && pruned !== undefined && { pruned: true }),
     };

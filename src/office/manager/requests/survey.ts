@@ -148,6 +148,7 @@ export async function readCases(
       note,
       request: { id, name, event, seq, time, ttl, subject, consumer, plain, withdrawn },
       isStored: command !== undefined,
+      needsAnswer: command?.needsAnswer,
       consumer: isCovered ? consumers.get(name) : null,
       report: reports && reports.get(name),
       others: NO_OTHERS,

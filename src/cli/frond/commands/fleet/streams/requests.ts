@@ -35,7 +35,7 @@ const PROGRESS_INTERVAL = 500;
 /** A wait that lasts this long gets advice. */
 const ADVICE_DELAY = 2000;
 const NO_ANSWER_ADVICE =
-  "A queued request waits for a program to subscribe and answer. A program that never answers, such as Tasmota, needs --no-answer";
+  "A queued request waits for a program to subscribe and answer. A program that never answers, such as Tasmota, needs --no-answer, and may already have acted on this request";
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export interface ResultFlags {
@@ -72,13 +72,13 @@ const staysInPlace = (id: string): string =>
   `The request ${id} stays in place: see "frond fleet result ${id}" or "frond fleet cancel ${id}"`;
 
 /** The likely mistakes behind open requests. The device cannot tell a slow program from one that never answers. */
-function adviceFor(rows: readonly RequestRow[], needsAnswer = true): string[] {
+function adviceFor(rows: readonly RequestRow[]): string[] {
   const open = rows.filter(({ state }) => state === "queued" || state === "waiting");
-  const isUnexplained = ({ state, hint, subject = "" }: RequestRow): boolean =>
-    state === "queued" && hint === undefined && !subject.endsWith(CONFIG_SUBJECT);
+  const isUnexplained = ({ needs_answer, hint, subject = "" }: RequestRow): boolean =>
+    needs_answer === true && hint === undefined && !subject.endsWith(CONFIG_SUBJECT);
   return [
     topicAdvice(open[0]?.subject ?? "") ?? [],
-    needsAnswer && open.some(isUnexplained) ? NO_ANSWER_ADVICE : [],
+    open.some(isUnexplained) ? NO_ANSWER_ADVICE : [],
   ].flat();
 }
 
@@ -142,7 +142,7 @@ export async function request(
     if (had > 0) note(summary);
     const changes = `.${subject}`.endsWith(`.${CONFIG_SUBJECT}`) ? [{ id, devices }] : [];
     const rows = await pastFullQueues({ api: fleet.api, warn, force: false }, changes, () =>
-      waitFor(fleet, id, devices, flags.answer),
+      waitFor(fleet, id, devices),
     );
     if (flags.json === true || !isSingle) print(rows, flags);
     else printAnswer(rows[0] as RequestRow);
@@ -160,7 +160,6 @@ export async function waitFor(
   fleet: FleetManager,
   id: string,
   devices?: readonly string[],
-  needsAnswer = true,
 ): Promise<RequestRow[]> {
   const { stderr } = process;
   let [line, shown] = ["", ""];
@@ -169,9 +168,9 @@ export async function waitFor(
   const onProgress = (rows: RequestRow[]): void => {
     fleet.api.onProgress = undefined;
     const reason = rows.find(({ state }) => state === "unknown")?.error;
-    advice = adviceFor(rows, needsAnswer);
+    advice = adviceFor(rows);
     const hint = rows.find((row) => row.hint !== undefined)?.hint;
-    if (needsAnswer && hint !== undefined) advice.push(`The request is queued, because ${hint}`);
+    if (hint !== undefined) advice.push(`The request is queued, because ${hint}`);
     line = printable(`Request ${id}: ${requestSummary(rows)}${reason ? ` (${reason})` : ""}`);
   };
   const timer = setInterval(() => {

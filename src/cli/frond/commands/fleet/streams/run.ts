@@ -210,8 +210,9 @@ export function list(
       problems: [...device.problems, ...fleet.problems],
     }));
     outLine(flags.json === true ? safeJson(rows, 2) : renderDevices(fleet, devices));
-    // Scripts take each line of stdout after the heading for a device.
-    if (flags.json !== true && fleet.retention)
+    // Scripts take each line of stdout after the heading for a device, and cron mails stderr.
+    const mayAddLines = process.stdout.isTTY || fleet.problems.length > 0;
+    if (flags.json !== true && fleet.retention && mayAddLines)
       process.stderr.write(`${retentionText(fleet.retention)}\n`);
     if (flags.json !== true) for (const line of remedyLines(devices)) warn(line);
     for (const { text, remedy } of fleet.problems) warn(`${text}. ${remedy}`);
