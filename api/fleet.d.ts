@@ -108,6 +108,8 @@ interface RequestRow {
     readonly sent_only?: boolean | undefined;
     /** Why the request stays `queued`, if its device has reported that, and the remedy. */
     readonly hint?: string | undefined;
+    /** False for `noAnswer`. Only a `queued` request has it, until `prune` deletes its command. */
+    readonly needs_answer?: boolean | undefined;
     /** `prune` has deleted the result, and kept its state because the ID is open at another device. */
     readonly pruned?: boolean | undefined;
 }
