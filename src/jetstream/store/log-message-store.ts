@@ -16,6 +16,7 @@ import type {
   StorageError,
   Wake,
 } from "../../storage/index.ts";
+import { Bookmarks } from "./bookmarks.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
 import { IndexFault, nextPossible } from "./index-fault.ts";
 import { IndexedLog, LAST_TIME_NOTE } from "./indexed-log.ts";
@@ -57,6 +58,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #subjects!: SubjectTable;
   #index!: MessageIndex;
   readonly #currentIndex = (): MessageIndex => this.#index;
+  readonly #bookmarks = new Bookmarks(this.#currentIndex);
   readonly #consumers = new Map<string, ConsumerJournal>();
   readonly #record = new RecordView();
   readonly #scratch = new MessageView();
@@ -380,7 +382,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   countFrom(filter: api.StoreFilter | null, from: number): api.MatchCount {
-    return new MatchCounter(this.#currentIndex, setOf(filter), Math.max(from, 1));
+    return new MatchCounter(this.#currentIndex, setOf(filter), Math.max(from, 1), this.#bookmarks);
   }
 
   lastPerSubject(
@@ -540,7 +542,11 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     const id = this.#index.currentId;
     const size = this.#indexed.sizeAt(this.#rows);
     this.#index.unlink(seq);
-    if (id !== 0) this.#count(id, -1, -size);
+    if (id === 0) this.#bookmarks.clear();
+    else {
+      this.#bookmarks.removed(seq, this.#subjects.nameOf(id));
+      this.#count(id, -1, -size);
+    }
     return id;
   }
 
@@ -555,8 +561,12 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #open(): void {
     this.#indexed = new IndexedLog(this.context, this.#logOptions, this.kind, {
       damaged: (seq) => void this.remove(seq),
-      vanished: (id, messages, bytes) => this.#count(id, -messages, -bytes),
+      vanished: (id, messages, bytes) => {
+        this.#bookmarks.clear();
+        this.#count(id, -messages, -bytes);
+      },
     });
+    this.#bookmarks.clear();
     this.log = this.#indexed.log;
     this.#rows = this.log.index;
     this.#subjects = this.#indexed.subjects;

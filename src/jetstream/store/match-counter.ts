@@ -11,12 +11,29 @@ import type { PatternSet } from "./pattern-set.ts";
 const FEW_MESSAGES = 64;
 /** Following one link may read a page, and then costs as much as examining this many messages. */
 const LINK_COST = 256;
+/** A count over more messages than this goes through a bookmark. */
+const MANY_MESSAGES = 4096;
+
+/** A count of the matches from a sequence on, which the store keeps exact until it drops it. */
+export interface Bookmark extends Pick<MatchCount, "advance" | "pass"> {
+  readonly from: number;
+  readonly count: number;
+  readonly isDropped: boolean;
+}
+
+export interface BookmarkSource {
+  at(filter: PatternSet, from: number): Bookmark | null;
+}
 
 export class MatchCounter implements MatchCount {
   count = 0;
+  /** The owner has another way to count, which examines this many messages. See `exceedsScanLimit`. */
+  scanLimit = Infinity;
   /** The store may replace its index. */
   readonly #index: () => MessageIndex;
   readonly #filter: PatternSet | null;
+  readonly #bookmarks: BookmarkSource | null;
+  #bookmark: Bookmark | null = null;
   /** `count` covers the sequences up to this one. */
   #through: number;
   /** The sequences up to this one are being counted. */
@@ -32,10 +49,25 @@ export class MatchCounter implements MatchCount {
   #walkAt = 0;
   #walked = 0;
 
-  constructor(index: () => MessageIndex, filter: PatternSet | null, from: number) {
+  constructor(
+    index: () => MessageIndex,
+    filter: PatternSet | null,
+    from: number,
+    bookmarks: BookmarkSource | null = null,
+  ) {
     this.#index = index;
+    this.#bookmarks = bookmarks;
     this.#filter = filter;
     this.#through = this.#end = from - 1;
+  }
+
+  get through(): number {
+    return this.#through;
+  }
+
+  /** The count has stopped, because it could only continue by examining more than `scanLimit` messages. */
+  get exceedsScanLimit(): boolean {
+    return this.#nextId === 0 && this.#messagesUpTo(this.#end) > this.scanLimit;
   }
 
   /** HOT PATH. Each delivery asks, and the count is nearly always complete. */
@@ -51,12 +83,23 @@ export class MatchCounter implements MatchCount {
       if (filter === null) {
         this.count += this.#index().rows.countFrom(this.#through + 1);
         this.#through = this.#end = lastSeq;
-      } else if (this.#through === this.#end) this.#begin(filter, lastSeq);
-      else if (this.#nextId === Infinity) this.#countBusy(until);
+      } else if (this.#through === this.#end) {
+        const bookmark = this.#findBookmark(filter, lastSeq);
+        if (bookmark === null) this.#begin(filter, lastSeq);
+        else if (bookmark.advance(lastSeq)) {
+          this.count += bookmark.count;
+          this.#through = this.#end = lastSeq;
+        }
+      } else if (this.#nextId === Infinity) this.#countBusy(until);
       else if (this.#nextId !== 0) this.#countSubjects(filter);
+      else if (this.exceedsScanLimit) return false;
       else this.#countMessages(filter);
     }
     return true;
+  }
+
+  pass(from: number, seq: number): void {
+    this.#bookmark?.pass(from, seq);
   }
 
   removed(seq: number, subject: Latin1): void {
@@ -69,10 +112,23 @@ export class MatchCounter implements MatchCount {
     }
   }
 
+  /** An upper bound on the uncounted messages. */
+  #messagesUpTo(seq: number): number {
+    return Math.min(seq - this.#through, this.#index().rows.count);
+  }
+
+  /** A dropped bookmark is not replaced, because many counts could displace each other for ever. */
+  #findBookmark(filter: PatternSet, lastSeq: number): Bookmark | null {
+    const from = this.#through + 1;
+    if (this.#bookmark?.from === from) return this.#bookmark.isDropped ? null : this.#bookmark;
+    const isLarge = this.#messagesUpTo(lastSeq) > MANY_MESSAGES;
+    return (this.#bookmark = (isLarge ? this.#bookmarks?.at(filter, from) : null) ?? null);
+  }
+
   #begin(filter: PatternSet, lastSeq: number): void {
-    const messages = Math.min(lastSeq - this.#through, this.#index().rows.count);
+    const messages = this.#messagesUpTo(lastSeq);
     this.#end = lastSeq;
-    this.#allowance = 2 * messages;
+    this.#allowance = 2 * Math.min(messages, this.scanLimit);
     this.#subtotal = this.#walkAt = this.#busy.length = 0;
     this.#nextId = messages > FEW_MESSAGES + filter.patterns.length ? 1 : 0;
   }

@@ -30,6 +30,11 @@ export interface MatchCount {
   advance(lastSeq: number): boolean;
   /** Keeps the count exact. Call it right after the removal of a message that was not consumed. */
   removed(seq: number, subject: Latin1): void;
+  /**
+   * Reports that `seq` is now the first match at or after `from`, and that the reader has taken it. A
+   * later count from `seq + 1` is then quick. It does not change `count`.
+   */
+  pass(from: number, seq: number): void;
 }
 
 /** Write batching and durability, shared by streams and consumers. */

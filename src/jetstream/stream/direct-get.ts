@@ -261,13 +261,12 @@ export class DirectGet {
     let room = this.#maxBytes(request);
     let last = 0;
     for (let count = 0; count < request.batch && (count === 0 || room > 0); count++) {
-      if (
-        count === matches.count ||
-        !(yield* loadNearest(store, filter, Math.max(start, last + 1), 1, view))
-      ) {
+      const from = Math.max(start, last + 1);
+      if (count === matches.count || !(yield* loadNearest(store, filter, from, 1, view))) {
         if (count === 0) return NOT_FOUND;
         break;
       }
+      matches.pass(from, view.seq);
       this.#response.setSubject(to.reply);
       const size = request.no_hdr ? this.#sendLoaded(true) : this.#sendMember(--pending, last);
       room -= size;

@@ -6,7 +6,8 @@
  *   It answers in Base64, which can exceed the `max_payload` of a leaf link, so it comes last.
  */
 import { randomUUID } from "node:crypto";
-import { createInbox, type Msg } from "@nats-io/transport-node";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createInbox, type Msg, type QueuedIterator } from "@nats-io/transport-node";
 import { NANOS } from "../../fleet/contract/settings.ts";
 import {
   absentIf,
@@ -33,10 +34,12 @@ const BATCH = 2000;
 const MIN_BATCH = 200;
 const [DIRECT_BYTES, BATCH_BYTES] = [2 ** 18, 16 * 2 ** 20];
 /**
- * For each direct batch, the hub counts all later matches. A login that may create no consumer therefore
- * gets batches of up to this many times the size, while each arrives within an eighth of the timeout.
+ * For each direct batch, nats-server and Frond 0.7 count all later matches. A login that may create no consumer
+ * therefore gets batches of up to this many times the size, while each arrives within an eighth of the timeout.
  */
 const MAX_GROWTH = 16;
+/** A batch of a large stream may take this many timeouts, as long as the hub is working on it. */
+const MAX_TIMEOUTS = 12;
 const PROGRESS_STEP = 100;
 const READER_IDLE_TIME = 30_000;
 /** After a failure, a stream gets no direct gets for this long. */
@@ -52,6 +55,8 @@ export interface Range {
   readonly mayLag?: boolean;
   /** The scan may end early if the hub can only return the messages one by one. */
   readonly isOptional?: boolean;
+  /** The hub may need longer than the timeout to count the matches, or to find the next one. */
+  readonly isLarge?: boolean;
   /** The scan waits for it between two batches, and ends with its rejection. */
   readonly afterBatch?: () => Promise<void>;
 }
@@ -109,7 +114,7 @@ export async function scan(
       max_bytes: growth * DIRECT_BYTES,
     };
     batchBegan = undefined;
-    const outcome = await readDirectly(api, stream, { ...query, ...batch }, take);
+    const outcome = await readDirectly(api, stream, { ...query, ...batch }, take, range.isLarge);
     growth =
       isDenied && isRecent(batchBegan, api.timeout / 8)
         ? Math.min(MAX_GROWTH, 2 * growth)
@@ -161,21 +166,28 @@ function progressOf(
   };
 }
 
-/** More messages may follow a `batch` or a `single`. nats-server 2.10 has no batches. */
+/**
+ * More messages may follow a `batch` or a `single`. nats-server 2.10 has no batches. With `isLarge`, the
+ * wait ends only when the hub has answered a PING after the timeout. A Frond hub finishes the batch first.
+ */
 export async function readDirectly(
   api: JetStreamApi,
   stream: string,
   query: object,
   take: Take,
+  isLarge = false,
 ): Promise<"batch" | "single" | "end" | "failed"> {
   const isPaused = performance.now() < (api.noDirectUntil.get(stream) ?? 0);
   if (isPaused || api.configs.get(stream)?.allow_direct === false) return "failed";
   let last = 0;
+  let overdue: ReturnType<typeof setTimeout> | undefined;
   try {
-    const [subject, options] = [`${api.prefix}.DIRECT.GET.${stream}`, { maxWait: api.timeout }];
+    const maxWait = Math.min((isLarge ? MAX_TIMEOUTS : 1) * api.timeout, 2 ** 31 - 1);
+    const [subject, options] = [`${api.prefix}.DIRECT.GET.${stream}`, { maxWait }];
     const answers = await withoutStacks(() =>
       api.nc.requestMany(subject, JSON.stringify(query), options),
     );
+    if (isLarge) overdue = setTimeout(() => void endAfterPong(api, answers), api.timeout);
     for await (const msg of answers) {
       const headers = headerBlockOf(msg);
       const [origin, pending] = [headers.last("Nats-Stream"), headers.last("Nats-Num-Pending")];
@@ -192,10 +204,19 @@ export async function readDirectly(
     }
   } catch {
     // The login may lack the permission. The leader's answer explains any other fault.
+  } finally {
+    clearTimeout(overdue);
   }
   if (last > 0) return "batch";
   api.noDirectUntil.set(stream, performance.now() + DIRECT_PAUSE);
   return "failed";
+}
+
+async function endAfterPong({ nc }: JetStreamApi, answers: AsyncIterable<Msg>): Promise<void> {
+  await nc.flush().catch(() => {});
+  // The client reads a chunk at once, so the loop over its messages needs a turn first.
+  await sleep(0);
+  (answers as QueuedIterator<Msg>).stop();
 }
 
 /** Ends at the last message, at a missed delivery, or when `take` returns false. */

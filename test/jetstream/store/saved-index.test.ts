@@ -202,10 +202,12 @@ test("a rare subject is counted by its links, and exactly while its messages are
   const rare: number[] = [];
   for (let i = 0; i < 40; i++) {
     rare.push(put(it.store, "rare", ""));
+    // The count then begins far from the stream's start.
+    it.store.skipTo(100_000);
     for (let k = 0; k < 1000; k++) put(it.store, "s", "");
   }
   it.restart("stop").disk.readDelay = 1;
-  const pending = it.store.countFrom(it.store.filter(["rare" as Latin1]), 2);
+  const pending = it.store.countFrom(it.store.filter(["rare" as Latin1]), 100_000);
   it.store.listener = { removed: (seq, subject) => pending.removed(seq, subject) };
   while (!pending.advance(it.store.lastSeq))
     for (const at of [-1, 1]) it.store.remove(rare.splice(at, 1)[0] ?? 0);

@@ -133,6 +133,7 @@ export async function writeCsv(
       from,
       to: stream.state.last_seq,
       withPayloads: true,
+      isLarge: true,
       afterBatch,
     };
     await scan(api, range, (message) => batch.push(message));
