@@ -180,6 +180,14 @@ test("after a reload, a full stream evicts and reports the owner that fills it",
   equal(counts(h)["s.good.level"], undefined);
 });
 
+test("a message that alone takes over half of a full stream displaces older ones, and stays", () => {
+  const h = confined({ max_bytes: 10_000 });
+  repeat(h, 50, () => h.send("s.good.level", "x".repeat(100)));
+  const { seq } = h.publish("s.bad.camera", "x".repeat(6000));
+  equal(h.seqs().at(-1), seq);
+  deepEqual(counts(h), { "s.good.level": 27, "s.bad.camera": 1 });
+});
+
 for (const seed of seedsOf("FROND_NEIGHBOUR_SEEDS", 2)) {
   test(`evictions follow a model through purges, new limits and restarts (seed ${seed})`, () => {
     const random = new Random(seed);
