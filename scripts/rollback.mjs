@@ -1,12 +1,18 @@
 /**
  * Runs `test/release/alternation.ts` with an earlier commit, which is built from the git history once.
  *
- *     node scripts/rollback.mjs [COMMIT]     the default is 0.6.0, the last release without table files
+ *     node scripts/rollback.mjs [COMMIT]     the default is the previous release
  */
+import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { commitSide } from "../bench/lib/servers.mjs";
 
-const { root, version } = commitSide(process.argv[2] ?? "060b5273", process.execPath, []);
+/** @type {Record<string, { commit: string }>} */
+const releases = JSON.parse(
+  readFileSync(new URL("../test/release/releases.json", import.meta.url), "utf8"),
+);
+const commit = process.argv[2] ?? Object.values(releases).at(-1)?.commit ?? "";
+const { root, version } = commitSide(commit, process.execPath, []);
 /** @type {{ StreamCatalog: unknown }} */
 const { StreamCatalog } = await import(
   pathToFileURL(`${root}/dist/src/jetstream/store/index.js`).href
