@@ -1,6 +1,6 @@
 /** Opens a server's stream storage. */
 import type { Millis } from "../core/index.ts";
-import { openDataKey, runSteps, StorageError } from "../storage/index.ts";
+import { openDataKey, runSteps, StorageError, TableCache } from "../storage/index.ts";
 import type { Disk, Encryption, Steps, StorageHost } from "../storage/index.ts";
 import { importForeignStreams } from "./migration/import.ts";
 import { ROOT, StreamCatalog, type StreamStorage } from "./store/index.ts";
@@ -11,6 +11,8 @@ export interface StorageOptions {
   readonly disk: Disk;
   readonly syncInterval: Millis | "always";
   readonly encryption?: Encryption | null;
+  /** The memory for index files that the disk has no room for. By default, there is no limit. */
+  readonly indexMemory?: number;
 }
 
 /** Storage that keeps all streams in memory, including those with `storage: file`. */
@@ -44,7 +46,8 @@ export function openStorage(
   let storage: StreamStorage = memoryStorage(host);
   function* open(): Steps {
     const cipher = yield* openDataKey(disk, `${ROOT}/key`, encryption);
-    storage = new StreamCatalog({ ...options, cipher });
+    const tables = new TableCache(undefined, options.indexMemory);
+    storage = new StreamCatalog({ ...options, cipher, tables });
     yield* importForeignStreams(disk, host, storage);
   }
   runSteps(host, open(), (error) => {

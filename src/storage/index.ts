@@ -26,4 +26,4 @@ export { SimulatedDisk } from "./memory/simulated-disk.ts";
 export type { ScannedFrame } from "./read/segment-scan.ts";
 export { SavedIndex } from "./tables/saved-index.ts";
 export { TableCache } from "./tables/table-cache.ts";
-export type { RowFiller, TableOwner } from "./tables/table-owner.ts";
+export type { RowFiller, SavedState, TableOwner } from "./tables/table-owner.ts";

@@ -543,7 +543,7 @@ export class Log {
     this.#mark.update(this.#queue.writtenSeq, isIdleWithRecords || this.failure !== null);
     if (this.index.segments.length > 1 || this.failure !== null) this.#compactor().start();
     else this.#compactorIfUsed?.start();
-    if (this.#wasUsed) this.#state.keeper?.maintain();
+    if (this.#wasUsed || this.failure?.code === "full") this.#state.keeper?.maintain();
     const isIdle = !this.#wasUsed && this.failure === null;
     if (isIdle) {
       this.#readerIfUsed?.trim();

@@ -20,7 +20,7 @@ import {
   type Timer,
 } from "../../src/jetstream/index.ts";
 import { StreamCatalog } from "../../src/jetstream/store/index.ts";
-import { SimulatedDisk } from "../../src/storage/index.ts";
+import { SimulatedDisk, TableCache } from "../../src/storage/index.ts";
 import { VirtualHost } from "../storage/virtual-host.ts";
 import { MemoryBus, type Routed } from "./memory-bus.ts";
 
@@ -37,6 +37,9 @@ export interface HarnessOptions extends Partial<JetStreamOptions> {
   /** The accounts with JetStream. By default there is one, `A`, without limits. */
   readonly accounts?: Readonly<Record<string, Partial<AccountLimits>>>;
   readonly syncInterval?: number | "always";
+  readonly segmentBytes?: number;
+  /** The memory for index files that the disk has no room for. */
+  readonly indexMemory?: number;
 }
 
 export class Received {
@@ -253,8 +256,20 @@ export class Harness {
   }
 
   #start(): JetStream {
-    const { accounts = { A: {} }, syncInterval = 120_000, ...options } = this.#options;
-    const storage = new StreamCatalog({ host: this.clock, disk: this.disk, syncInterval });
+    const {
+      accounts = { A: {} },
+      syncInterval = 120_000,
+      segmentBytes,
+      indexMemory,
+      ...options
+    } = this.#options;
+    const storage = new StreamCatalog({
+      host: this.clock,
+      disk: this.disk,
+      syncInterval,
+      tables: new TableCache(undefined, indexMemory),
+      ...(segmentBytes !== undefined && { segmentBytes }),
+    });
     const js = new JetStream(this.#host(), storage, {
       ...DEFAULT_OPTIONS,
       serverName: "test",

@@ -14,11 +14,16 @@ const RUNS = 14;
 
 function change(store: MessageStore, host: VirtualHost, random: Random): void {
   const kind = random.below(100);
-  if (kind < 60) put(store, `s.${random.below(random.pick([3, 40]))}`, "x".repeat(60));
+  // Erasing the only message of a subject changes the checkpoint in place.
+  if (kind < 10) put(store, `once.${store.lastSeq + 1}`, "x".repeat(60));
+  else if (kind < 60) put(store, `s.${random.below(random.pick([3, 40]))}`, "x".repeat(60));
   else if (kind < 88) {
     const from = random.chance(0.3) ? 0 : random.below(store.lastSeq);
     store.remove(store.nextSeq(null, from), random.chance(0.1));
-  } else if (kind < 89)
+  } else if (kind < 90) {
+    const seq = store.nextSeq(store.filter(["once.>" as Latin1]), random.below(store.lastSeq));
+    store.remove(seq, true);
+  } else if (kind < 91)
     finish(store.purge({ filter: store.filter([`s.${random.below(3)}` as Latin1]) }));
   else host.run(random.pick([0, 5, 1100]), random.between(1, 80));
 }
@@ -36,8 +41,8 @@ function runHistory(seed: number, Earlier: typeof StreamCatalog): number {
     const store = catalog.recover("A")[0]?.store ?? catalog.create("A", "S", "file", "{}");
     const where = `seed ${seed}, run ${run}`;
     deepEqual([contents(store), store.lost, host.lines], [expected, null, []], where);
-    if (Catalog === StreamCatalog) checkIndex(store, expected);
-    else if (disk.paths().some((path) => path.endsWith(".idx"))) rollbacks++;
+    checkIndex(store, expected);
+    if (Catalog === Earlier && disk.paths().some((path) => path.endsWith(".idx"))) rollbacks++;
     for (let left = random.below(250); left > 0; left--) change(store, host, random);
     expected = contents(store);
     if (random.chance(0.4)) host.wait((done) => catalog.close(done));

@@ -2,6 +2,7 @@
 import { friendlyBytes, type JsonObject, type Millis, omitEmpty } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account/account.ts";
 import { MAX_SUBJECT_BYTES } from "../store/index.ts";
+import { evictedEarly } from "../stream/limits.ts";
 import { confinedOwners } from "../stream/owners/report.ts";
 
 /** At its limit, a server accepts a message whenever another one has expired. */
@@ -43,7 +44,11 @@ function shortageOf({ server, options, streams }: JetStreamAccount): string | un
   const { diskLimit, usage } = server;
   const { free, size } = options.diskSpace();
   const left = `${friendlyBytes(free)} of ${friendlyBytes(size)} are free`;
-  if (free < Math.min(MIN_FREE_SHARE * size, MIN_FREE_BYTES)) return left;
+  if (free < Math.min(MIN_FREE_SHARE * size, MIN_FREE_BYTES)) {
+    const evicting = [...streams.values()].find((stream) => evictedEarly(stream) > 0);
+    if (evicting === undefined) return left;
+    return `${left}, and ${evicting.name} has evicted ${evictedEarly(evicting)} messages before its limit`;
+  }
   for (const { name, config, store } of streams.values()) {
     const growth = config.max_bytes - store.bytes;
     if (config.storage === "file" && growth > free)

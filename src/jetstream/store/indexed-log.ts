@@ -8,7 +8,7 @@ import {
   viewOf,
 } from "../../storage/index.ts";
 import type { LogIndex, LogOptions, LogOwner, RowFiller } from "../../storage/index.ts";
-import type { ScannedFrame, TableOwner } from "../../storage/index.ts";
+import type { SavedState, ScannedFrame, TableOwner } from "../../storage/index.ts";
 import { COLUMNS, linkRows, MessageIndex, SUBJECT } from "./message-index.ts";
 import { countedSize, readRecord } from "./message-record.ts";
 import type { StorageKind } from "./message-store.ts";
@@ -20,7 +20,7 @@ import { SubjectTable } from "./subject-table.ts";
 export const LAST_TIME_NOTE = "last-time";
 
 /** What the log reports to its store. */
-export interface DamageListener {
+export interface LogListener extends Pick<TableOwner, "lacksRoom"> {
   /** The store must remove this message. */
   damaged(seq: number): void;
   /** The store must subtract these figures of a subject, whose messages are gone already. */
@@ -36,7 +36,7 @@ export class IndexedLog implements LogOwner, TableOwner {
   lastNanos = 0;
 
   readonly #kind: StorageKind;
-  readonly #listener: DamageListener;
+  readonly #listener: LogListener;
   readonly #scratch = new MessageView();
   #files: SavedIndex | undefined;
   /** During recovery, the index as of the checkpoint. */
@@ -48,7 +48,7 @@ export class IndexedLog implements LogOwner, TableOwner {
     context: StoreContext,
     options: Omit<LogOptions, "syncInterval">,
     kind: StorageKind,
-    listener: DamageListener,
+    listener: LogListener,
   ) {
     this.#kind = kind;
     this.#listener = listener;
@@ -64,6 +64,7 @@ export class IndexedLog implements LogOwner, TableOwner {
     this.index = new MessageIndex(this.log.index, this.subjects);
     try {
       this.#files?.replay();
+      this.#removeNameless();
     } catch (error) {
       this.log.abandon(context.busy());
       throw error;
@@ -89,7 +90,11 @@ export class IndexedLog implements LogOwner, TableOwner {
 
   /** A message of this subject was erased. Without other messages, its name must leave the disk. */
   erased(id: number): void {
-    if (this.subjects.counts[id] === 0) this.#files?.outdate();
+    if (this.subjects.counts[id] === 0) this.#files?.erase(this.subjects.nameOf(id));
+  }
+
+  lacksRoom(records: number, overhead: number): void {
+    this.#listener.lacksRoom(records, overhead);
   }
 
   recovered(record: ScannedFrame, table: Int32Array, at: number): boolean {
@@ -112,25 +117,27 @@ export class IndexedLog implements LogOwner, TableOwner {
     this.log.setNote(LAST_TIME_NOTE, `${this.lastTime} ${this.lastNanos} ${this.log.lastSeq}`);
   }
 
-  saveState(): Iterable<Uint8Array> {
+  saveState(): ReturnType<TableOwner["saveState"]> {
     const out = new ByteWriter().varint(this.lastNanos);
     const at = out.extend(8);
     out.view.setFloat64(at, this.lastTime, true);
-    return this.subjects.save(out);
+    return this.subjects.save(out.written());
   }
 
-  restoreState(blocks: readonly Uint8Array[], lastSeq: number): void {
+  restoreState(blocks: readonly Uint8Array[], lastSeq: number, isVersion2: boolean): SavedState {
     const inputs = blocks.map((block) => new ByteReader(block));
     const first = inputs[0] as ByteReader;
     this.lastNanos = first.varint();
     this.lastTime = viewOf(first.take(8)).getFloat64(0, true);
     this.#lastKnown = lastSeq;
-    for (const input of inputs) this.subjects.restore(input);
+    return this.subjects.restore(inputs, isVersion2);
   }
 
   subtract(seq: number, rows: LogIndex): void {
     const saved = (this.#saved ??= new MessageIndex(rows, this.subjects));
     const id = saved.currentId;
+    // A rebuilt table does not know the id of a lost record, or of a subject whose name was erased.
+    if (this.subjects.counts[id] === 0) return;
     this.subjects.resize(id, -this.sizeAt(rows));
     saved.unlink(seq, this.index);
     // The log does not tell an erasure from a removal.
@@ -174,6 +181,22 @@ export class IndexedLog implements LogOwner, TableOwner {
       subjects.firsts[id] = firsts[id] as number;
       subjects.lasts[id] = lasts[id] as number;
       this.#listener.vanished(id, missing, (subjects.sizes[id] as number) - (sizes[id] as number));
+    }
+  }
+
+  /** A name is erased only after all its messages are removed. Damage to the record of that brings some back. */
+  #removeNameless(): void {
+    const { counts, firsts, lasts, erasedIds } = this.subjects;
+    const { rows } = this.index;
+    for (const id of erasedIds) {
+      if (counts[id] === 0) continue;
+      const last = lasts[id] as number;
+      for (
+        let seq = rows.next(firsts[id] as number);
+        seq !== 0 && seq <= last;
+        seq = rows.next(seq + 1)
+      )
+        if (this.index.currentId === id) this.log.remove(seq);
     }
   }
 

@@ -62,6 +62,11 @@ export interface Durable {
 export interface StoreListener {
   /** A message was removed by `remove`, or was found to be damaged. The state is already updated. */
   removed(seq: number, subject: Latin1, size: number): void;
+  /**
+   * The disk is nearly full, and memory can take no more of the index. Removing this many of the oldest
+   * messages would make room. The index files take `overhead` bytes for each byte of the messages' files.
+   */
+  lacksRoom?(messages: number, overhead: number): void;
 }
 
 /** Follows what each subject holds. It must not call the store, except to ask about the handle. */

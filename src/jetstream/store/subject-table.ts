@@ -1,15 +1,15 @@
 /** HOT PATH. Interns the subjects of a stream, and keeps each one's count and sequence range. */
 import { effort, hashBytes, hashStep, latin1 } from "../../core/index.ts";
 import type { HashKey, Latin1 } from "../../core/index.ts";
-import type { ByteReader, ByteWriter } from "../../storage/index.ts";
+import type { ByteReader } from "../../storage/index.ts";
 import type { PatternSet } from "./pattern-set.ts";
+import { ERASED, SavedSubjects } from "./saved-subjects.ts";
 import { PAGE_SIZE, TokenIndex } from "./token-index.ts";
 
 const INITIAL_CAPACITY = 8;
 /** The memory of a subject besides its text: the string's header and its row in the tables. */
 export const SUBJECT_OVERHEAD = 64;
 const SAVED_OVERHEAD = 16;
-const SAVED_BLOCK_BYTES = 256 * 1024;
 /** With more patterns or candidates than this, comparing all subjects of a page is cheaper. */
 const MAX_LOOKUPS = PAGE_SIZE / 4;
 
@@ -26,27 +26,6 @@ function grown<T extends Int32Array | Float64Array>(from: T, into: T): T {
   return into;
 }
 
-/** The first column has the counts. An unused id takes one zero. */
-function* encodeSubjects(
-  names: readonly Latin1[],
-  columns: readonly ArrayLike<number>[],
-  out: ByteWriter,
-): Generator<Uint8Array> {
-  for (let id = 1; id < names.length; id++) {
-    if (out.length >= SAVED_BLOCK_BYTES) {
-      yield out.written();
-      out.length = 0;
-    }
-    const name = names[id] as Latin1;
-    if (columns[0]?.[id] === 0) out.varint(0);
-    else {
-      for (const column of columns) out.varint(column[id] as number);
-      out.varint(name.length).text(name);
-    }
-  }
-  yield out.written();
-}
-
 /** Ids are small positive integers, and are reused. Id 0 stands for no subject. */
 export class SubjectTable {
   /** The number of subjects that have messages. */
@@ -59,6 +38,8 @@ export class SubjectTable {
   lasts = new Float64Array(INITIAL_CAPACITY);
   /** The counted bytes of each subject's messages. The store keeps them up to date. */
   sizes = new Float64Array(INITIAL_CAPACITY);
+  /** During recovery, the restored ids whose names were erased. */
+  readonly erasedIds: number[] = [];
 
   readonly #key: HashKey;
   #hashes = new Int32Array(INITIAL_CAPACITY);
@@ -88,14 +69,22 @@ export class SubjectTable {
     return (this.#recent = id);
   }
 
-  findText(subject: Latin1): number {
+  hashOf(subject: Latin1): number {
     effort.steps += 1 + (subject.length >> 4);
     let hash = this.#key[0] as number;
     for (let i = 0; i < subject.length; i++)
       hash = hashStep(this.#key, hash, subject.charCodeAt(i));
-    let id = this.#buckets[this.#bucketOf(hash)] as number;
+    return hash;
+  }
+
+  findText(subject: Latin1): number {
+    let id = this.#buckets[this.#bucketOf(this.hashOf(subject))] as number;
     while (id !== 0 && this.names[id] !== subject) id = this.#chain[id] as number;
     return id;
+  }
+
+  hasMessages(subject: Latin1): boolean {
+    return this.counts[this.findText(subject)] !== 0;
   }
 
   intern(bytes: Uint8Array, start: number, end: number, likelyHash = 0): number {
@@ -173,8 +162,13 @@ export class SubjectTable {
     this.#idle = id;
   }
 
-  /** Frees the ids that have no messages. */
+  /** Frees the ids that have no messages or no name. */
   releaseUnused(): void {
+    for (const id of this.erasedIds.splice(0)) {
+      if (this.counts[id] !== 0) this.size--;
+      this.counts[id] = this.firsts[id] = this.lasts[id] = this.sizes[id] = 0;
+      this.#addFree(id);
+    }
     for (let id = 1; id < this.names.length; id++) {
       if (this.counts[id] === 0 && this.names[id] !== "") this.#release(id);
     }
@@ -187,29 +181,40 @@ export class SubjectTable {
     return this.bytes - (SUBJECT_OVERHEAD - SAVED_OVERHEAD) * this.size + this.names.length;
   }
 
-  /** Copies the table at once, and appends it to `out` in blocks. Each is valid until the next. */
-  save(out: ByteWriter): Iterable<Uint8Array> {
+  /** Copies the table at once. Its blocks follow `head`, and are encoded later. */
+  save(head: Uint8Array): { blocks: Iterable<Uint8Array>; saved: SavedSubjects } {
     const columns = [this.counts, this.firsts, this.lasts, this.sizes];
     const copies = columns.map((column) => column.slice(0, this.names.length));
-    return encodeSubjects(this.names.slice(), copies, out);
+    const saved = new SavedSubjects(this, this.#hashes.slice(0, this.names.length));
+    return { blocks: saved.encode(head, this.names.slice(), copies), saved };
   }
 
-  /** Adds the subjects of the next saved block, with the ids that they had. */
-  restore(saved: ByteReader): void {
-    while (saved.remaining > 0) {
-      const id = this.#newId();
-      if ((this.counts[id] = saved.varint()) === 0) {
-        this.#chain[id] = this.#free;
-        this.#free = id;
-        continue;
-      }
-      this.firsts[id] = saved.varint();
-      this.lasts[id] = saved.varint();
-      this.sizes[id] = saved.varint();
-      const length = saved.varint();
-      this.#insert(id, saved.bytes, saved.at, (saved.at += length));
-      this.size++;
-    }
+  /** Adds the subjects of the saved blocks, with the ids that they had. Version 2 has no flag in a name's length. */
+  restore(blocks: readonly ByteReader[], isVersion2: boolean): SavedSubjects {
+    const ends = blocks.map((block) => {
+      while (block.remaining > 0) this.#restoreNext(block, isVersion2);
+      return this.names.length;
+    });
+    return new SavedSubjects(this, this.#hashes.slice(0, this.names.length), ends);
+  }
+
+  #restoreNext(saved: ByteReader, isVersion2: boolean): void {
+    const id = this.#newId();
+    if ((this.counts[id] = saved.varint()) === 0) return this.#addFree(id);
+    this.firsts[id] = saved.varint();
+    this.lasts[id] = saved.varint();
+    this.sizes[id] = saved.varint();
+    const length = saved.varint() << (isVersion2 ? 1 : 0);
+    const start = saved.at;
+    saved.at += length >> 1;
+    if ((length & ERASED) === 0) this.#insert(id, saved.bytes, start, saved.at);
+    else this.erasedIds.push(id);
+    this.size++;
+  }
+
+  #addFree(id: number): void {
+    this.#chain[id] = this.#free;
+    this.#free = id;
   }
 
   #bucketOf(hash: number): number {
@@ -255,8 +260,7 @@ export class SubjectTable {
     this.#tokens?.delete(id, this.nameOf(id));
     this.bytes -= SUBJECT_OVERHEAD + this.nameOf(id).length;
     this.names[id] = "";
-    this.#chain[id] = this.#free;
-    this.#free = id;
+    this.#addFree(id);
     if (this.#recent === id) this.#recent = 0;
   }
 

@@ -13,6 +13,7 @@ export interface LimitedStream extends StreamContext {
 
 /** A publish removes this many messages itself, and leaves the others to a task. */
 const MAX_DIRECT_REMOVALS = 16;
+const EVICTED_NOTE = "evicted-early";
 
 function exceeds(value: number, limit: number): boolean {
   return limit > 0 && value > limit;
@@ -26,8 +27,13 @@ function removeExcess(stream: LimitedStream): boolean {
   const isTooLarge = exceeds(store.bytes, config.max_bytes);
   if (!isTooLarge && !exceeds(store.messages, config.max_msgs)) return false;
   const limit = isTooLarge ? config.max_bytes : config.max_msgs;
-  if (stream.shares?.evict(isTooLarge ? "bytes" : "messages", limit) === true) return true;
-  return stream.remove(store.firstSeq, "limits");
+  return evictOne(stream, isTooLarge ? "bytes" : "messages", limit);
+}
+
+/** HOT PATH. An owner that holds over half of the limit loses its messages first. */
+function evictOne(stream: LimitedStream, measure: "bytes" | "messages", limit: number): boolean {
+  if (stream.shares?.evict(measure, limit) === true) return true;
+  return stream.remove(stream.store.firstSeq, "limits");
 }
 
 /** HOT PATH. Removes the oldest messages until `max_msgs` and `max_bytes` hold. */
@@ -43,6 +49,45 @@ function* trimTotals(stream: LimitedStream): Task {
   const meter = new StepMeter();
   while (!stream.isStopped && removeExcess(stream)) if (meter.isSpent()) yield;
   stream.removals.isTrimming = false;
+}
+
+/** The number of messages that the stream has ever evicted below its limits. */
+export const evictedEarly = ({ store }: StreamContext): number =>
+  Number(store.getNote(EVICTED_NOTE));
+
+/**
+ * Evicts below the limits when the disk has no room for the index. This applies only to a stream that
+ * evicts at its limits, and only while its messages and index take more than its messages would at those
+ * limits. Another program that fills the disk therefore cannot empty the stream.
+ */
+export function evictEarly(stream: LimitedStream, messages: number, overhead: number): void {
+  const { config, store, removals } = stream;
+  if (config.discard !== "old" || config.retention !== "limits" || removals.isTrimming) return;
+  const isFullWithIndex =
+    exceeds(store.bytes * (1 + overhead), config.max_bytes) ||
+    exceeds(store.messages * (1 + overhead), config.max_msgs);
+  if (!isFullWithIndex) return;
+  removals.isTrimming = true;
+  removals.add(evictMany(stream, messages));
+}
+
+function* evictMany(stream: LimitedStream, messages: number): Task {
+  const { store } = stream;
+  const meter = new StepMeter();
+  let evicted = 0;
+  while (evicted < messages && store.messages > 1 && !stream.isStopped) {
+    const before = store.messages;
+    if (!evictOne(stream, "bytes", store.bytes)) break;
+    evicted += before - store.messages;
+    if (meter.isSpent()) yield;
+  }
+  if (evicted > 0 && !stream.isStopped) {
+    store.setNote(EVICTED_NOTE, String(evictedEarly(stream) + evicted));
+    stream.warnRarely(
+      `JetStream stream '${stream.label}' evicts messages before its limit, because neither the disk nor memory has room for its index`,
+    );
+  }
+  yield* trimTotals(stream);
 }
 
 /** Removes the oldest message of a subject if it is below `end` and more than `keep` exist. */

@@ -29,7 +29,7 @@ import { ConsumerSet } from "./consumer-set.ts";
 import type { StreamContext } from "./context.ts";
 import { DirectGet } from "./direct-get.ts";
 import { Expiry } from "./expiry.ts";
-import { enforceAllLimits } from "./limits.ts";
+import { enforceAllLimits, evictEarly, evictedEarly } from "./limits.ts";
 import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
 import { ownerPatterns } from "./owners/names.ts";
 import { Shares } from "./owners/shares.ts";
@@ -125,7 +125,10 @@ export class Stream implements StreamContext {
     this.#ingest = new Ingest(this);
     this.sharedSync = this.#ingest.sharedSync;
     store.configure(settingsOf(config));
-    store.listener = { removed: (seq, subject) => this.#removed(seq, subject) };
+    store.listener = {
+      removed: (seq, subject) => this.#removed(seq, subject),
+      lacksRoom: (messages, overhead) => evictEarly(this, messages, overhead),
+    };
     if (store.lastSeq === 0 && config.first_seq > 1) store.skipTo(config.first_seq - 1);
     this.#reserve(config, 1);
     this.countUsage();
@@ -343,6 +346,7 @@ export class Stream implements StreamContext {
       cluster: options.cluster,
       ...this.sourcing?.info(),
       expiry_delayed: omitEmpty(this.expiry.isDelayed),
+      evicted_early: omitEmpty(evictedEarly(this)),
       ts: rfc3339(this.host.date()),
     };
   }

@@ -20,6 +20,8 @@ import { querySystem } from "./system-query.ts";
 
 /** The part of the machine's memory and disk that JetStream may use by default. */
 const DEFAULT_SHARE = 0.75;
+/** The part of the machine's memory that index files may take while the disk is nearly full. */
+const INDEX_SHARE = 0.25;
 const UNKNOWN_DISK_SIZE = 2 ** 40;
 /** The streams may have grown by just as much as other files have shrunk. */
 const MAX_MEASUREMENT_AGE = 60_000;
@@ -70,7 +72,8 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
     },
     open: (host) =>
       new Promise((done, reject) => {
-        openStorage({ host, disk, syncInterval, encryption }, (result) =>
+        const indexMemory = total * INDEX_SHARE;
+        openStorage({ host, disk, syncInterval, encryption, indexMemory }, (result) =>
           result instanceof Error ? reject(result) : done(result),
         );
       }),

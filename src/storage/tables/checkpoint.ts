@@ -14,7 +14,11 @@ import type { TableShape } from "./table-file.ts";
 /** Releases up to 0.6 delete this file when they start, so it never outlives their changes. */
 export const CHECKPOINT_FILE = "index";
 export const CHECKPOINT_DRAFT = "index.tmp";
-const VERSION = 2;
+const VERSION = 3;
+/** In the version of 0.7.0, each checksum seeds the next, so no block can be changed alone. */
+const CHAINED_VERSION = 2;
+const SIGNATURE_BYTES = 16;
+const WRITE_BYTES = 256 * 1024;
 const BLOCK_HEADER_BYTES = 8;
 const [SPARSE, STALE] = [1, 2];
 
@@ -45,6 +49,8 @@ export interface Checkpoint extends Summary {
   /** The last one was still open. */
   readonly segments: readonly SavedSegment[];
   readonly ownerState: readonly Uint8Array[];
+  /** Where each of the owner's blocks begins, and where the last one ends. Null in version 2. */
+  readonly ownerPositions: readonly number[] | null;
 }
 
 /** A segment with the same figures and rows. */
@@ -57,8 +63,8 @@ export function copyOf(state: LogState, segment: Segment): Segment {
 }
 
 /** A file of another version, byte order or encryption setting has another signature. */
-function signatureOf(state: LogState): Uint8Array {
-  const words = Int32Array.of(VERSION, state.codec.cipher === null ? 0 : 1);
+function signatureOf(state: LogState, version: number): Uint8Array {
+  const words = Int32Array.of(version, state.codec.cipher === null ? 0 : 1);
   return Uint8Array.of(...latin1Bytes("FRONDIDX"), ...new Uint8Array(words.buffer));
 }
 
@@ -77,32 +83,75 @@ export function describeLog(state: LogState, tables: readonly PagedTable[]): Uin
   return [utf8Bytes(JSON.stringify(summary)), out.written()];
 }
 
-/** Writes and syncs the draft. An empty block ends it, and each checksum seeds the next. */
-export function* writeDraft(state: LogState, ...parts: Iterable<Uint8Array>[]): Steps {
-  const { disk, codec } = state;
+/** Appends a block for this position of the file. Its checksum depends on no other block. */
+function putBlock({ codec }: LogState, out: ByteWriter, plain: Uint8Array, position: number): void {
+  const block = codec.cipher?.seal(CHECKPOINT_FILE, plain) ?? plain;
+  const at = out.extend(BLOCK_HEADER_BYTES);
+  out.view.setUint32(at, block.length, true);
+  out.view.setInt32(at + 4, xxh32(viewOf(block), 0, block.length, position | 0), true);
+  out.put(block);
+}
+
+/** Null if the block is damaged. */
+function takeBlock({ codec }: LogState, input: ByteReader, seed: number): Uint8Array | null {
+  if (input.remaining < BLOCK_HEADER_BYTES) return null;
+  const header = viewOf(input.take(BLOCK_HEADER_BYTES));
+  const block = input.take(Math.min(header.getUint32(0, true), input.remaining));
+  if (xxh32(viewOf(block), 0, block.length, seed | 0) !== header.getInt32(4, true)) return null;
+  return codec.cipher === null ? block : codec.cipher.open(CHECKPOINT_FILE, block);
+}
+
+/** Writes and syncs the draft, which an empty block ends. Returns its `ownerPositions`. */
+export function* writeDraft(
+  state: LogState,
+  logBlocks: readonly Uint8Array[],
+  ownerBlocks: Iterable<Uint8Array>,
+): Steps<number[]> {
+  const { disk } = state;
   const path = state.pathOf(CHECKPOINT_DRAFT);
-  const out = new ByteWriter().put(signatureOf(state));
-  let [position, checksum] = [0, 0];
+  const out = new ByteWriter().put(signatureOf(state, VERSION));
+  const positions: number[] = [];
+  let written = 0;
   yield (done) => disk.remove(path, done);
-  for (const blocks of [...parts, [NO_BYTES]]) {
+  for (const blocks of [logBlocks, ownerBlocks, [NO_BYTES]]) {
     for (const plain of blocks) {
-      const block = codec.cipher?.seal(CHECKPOINT_FILE, plain) ?? plain;
-      const at = out.extend(BLOCK_HEADER_BYTES);
-      checksum = xxh32(viewOf(block), 0, block.length, checksum);
-      out.view.setUint32(at, block.length, true);
-      out.view.setInt32(at + 4, checksum, true);
-      out.put(block);
-      yield (done) => disk.write(path, position, out.written(), done);
-      position += out.length;
+      positions.push(written + out.length);
+      putBlock(state, out, plain, written + out.length);
+      if (out.length < WRITE_BYTES && plain !== NO_BYTES) continue;
+      yield (done) => disk.write(path, written, out.written(), done);
+      written += out.length;
       out.length = 0;
     }
   }
   yield (done) => disk.sync(path, done);
+  return positions.slice(logBlocks.length);
+}
+
+/**
+ * Changes the block at `[start, end)` of the checkpoint in place. False if it is damaged. A torn write
+ * costs the next start a scan.
+ */
+export function* editBlock(
+  state: LogState,
+  [start = 0, end = 0]: readonly number[],
+  edit: (block: Uint8Array) => void,
+): Steps<boolean> {
+  const path = state.pathOf(CHECKPOINT_FILE);
+  const stored = new Uint8Array(end - start);
+  const input = new ByteReader(stored, 0, state.disk.read(path, start, stored));
+  const plain = takeBlock(state, input, start);
+  if (plain === null) return false;
+  edit(plain);
+  const out = new ByteWriter();
+  putBlock(state, out, plain, start);
+  yield (done) => state.disk.write(path, start, out.written(), done);
+  return true;
 }
 
 /** Null if the file is missing, damaged or of another version. */
 export function readCheckpoint(state: LogState): Checkpoint | null {
-  const [summary, list, ...ownerState] = readBlocks(state);
+  const file = readBlocks(state);
+  const [summary, list, ...ownerState] = file?.blocks ?? [];
   if (summary === undefined || list === undefined) return null;
   const parsed = parseJson(textOf(summary));
   if (!parsed.ok) return null;
@@ -117,27 +166,28 @@ export function readCheckpoint(state: LogState): Checkpoint | null {
     const removedRows = input.take(input.varint()).slice();
     segments.push({ segment, token, shift, isSparse: (flags & SPARSE) !== 0, removedRows });
   }
-  return { ...(parsed.value as Summary), segments, ownerState };
+  const ownerPositions = file?.positions?.slice(2) ?? null;
+  return { ...(parsed.value as Summary), segments, ownerState, ownerPositions };
 }
 
-function readBlocks(state: LogState): Uint8Array[] {
-  const { disk, codec } = state;
+function readBlocks(state: LogState): { blocks: Uint8Array[]; positions: number[] | null } | null {
   const path = state.pathOf(CHECKPOINT_FILE);
-  const signature = signatureOf(state);
   // A file of version 1 has all tables, and may not fit into memory.
-  const start = readHint(disk, path, signature.length);
-  if (signature.some((byte, i) => start?.[i] !== byte)) return [];
-  const input = new ByteReader(readHint(disk, path) ?? NO_BYTES, signature.length);
-  const blocks: Uint8Array[] = [];
-  for (let checksum = 0; input.remaining >= BLOCK_HEADER_BYTES;) {
-    const header = viewOf(input.take(BLOCK_HEADER_BYTES));
-    const block = input.take(Math.min(header.getUint32(0, true), input.remaining));
-    checksum = xxh32(viewOf(block), 0, block.length, checksum);
-    if (checksum !== header.getInt32(4, true)) break;
-    const plain = codec.cipher === null ? block : codec.cipher.open(CHECKPOINT_FILE, block);
-    if (plain === null) break;
-    if (plain.length === 0) return blocks;
+  const start = readHint(state.disk, path, SIGNATURE_BYTES);
+  const version = [VERSION, CHAINED_VERSION].find((one) =>
+    signatureOf(state, one).every((byte, i) => start?.[i] === byte),
+  );
+  if (version === undefined) return null;
+  const bytes = readHint(state.disk, path) ?? NO_BYTES;
+  const input = new ByteReader(bytes, SIGNATURE_BYTES);
+  const [blocks, positions] = [[] as Uint8Array[], [] as number[]];
+  for (let chained = 0; ;) {
+    const position = input.at;
+    const plain = takeBlock(state, input, version === VERSION ? position : chained);
+    if (plain === null) return null;
+    positions.push(position);
+    if (plain.length === 0) return { blocks, positions: version === VERSION ? positions : null };
     blocks.push(plain);
+    chained = viewOf(bytes).getInt32(position + 4, true);
   }
-  return [];
 }

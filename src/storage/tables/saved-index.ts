@@ -14,6 +14,7 @@ import {
   CHECKPOINT_FILE,
   copyOf,
   describeLog,
+  editBlock,
   writeDraft,
 } from "./checkpoint.ts";
 import type { PagedTable } from "./paged-table.ts";
@@ -21,7 +22,7 @@ import { findResumption, type Resumption } from "./resumption.ts";
 import { Scrubber } from "./scrubber.ts";
 import type { TableCache } from "./table-cache.ts";
 import { isTableName, type TableFile } from "./table-file.ts";
-import type { TableOwner } from "./table-owner.ts";
+import type { SavedState, TableOwner } from "./table-owner.ts";
 import { tableOf, TableSet } from "./table-set.ts";
 
 /** A log whose records fill fewer segments gets no files. Each start scans and verifies it. */
@@ -35,6 +36,9 @@ const HOT_ROW_BYTES = 64;
 const RETRY_DELAY: Millis = 10_000;
 
 const NO_FILES: ReadonlyMap<TableFile, number> = new Map();
+
+/** The size of a table with sequence gaps. */
+const tableBytes = ({ count, stride }: Segment): number => count * (4 * stride + 8);
 
 export class SavedIndex implements IndexKeeper {
   readonly #state: LogState;
@@ -52,7 +56,13 @@ export class SavedIndex implements IndexKeeper {
   #savedSeq = 0;
   /** The size of the checkpoint without the owner's state. */
   #savedBytes = 0;
-  /** The checkpoint has erased data, lacks a loss or names a damaged file, so it must be replaced or deleted. */
+  /** The owner's blocks in the checkpoint. Null if they cannot be edited. */
+  #ownerBlocks: { saved: SavedState; positions: readonly number[] } | null = null;
+  /** The erased names that the checkpoint may still have. */
+  #erased = new Set<string>();
+  /** The last sequence when the free space was last checked. */
+  #checkedSeq = 0;
+  /** The checkpoint has erased data, lacks a loss or names an unusable file, so it must be replaced or deleted. */
   #isOutdated = false;
   /** Only a scan of all segments repairs the index. */
   #needsScan = false;
@@ -93,6 +103,7 @@ export class SavedIndex implements IndexKeeper {
     const from = (this.#resumption?.checkpoint.lastSeq ?? 0) + 1;
     this.#resumption?.subtractRemoved(this.#owner);
     this.#resumption = null;
+    this.#checkedSeq = state.lastSeq;
     const isLarge = this.#isLarge;
     const unread = index.segments.filter((segment) => this.isSynced(segment));
     let spare: Int32Array = new Int32Array(0);
@@ -125,6 +136,8 @@ export class SavedIndex implements IndexKeeper {
   maintain(): Int32Array | null {
     if (this.#isStopped) return null;
     const spare = this.#pageOutClosed();
+    if (this.#tablesIfUsed !== null) this.#cache.space.logs.add(this.#tablesIfUsed);
+    this.#cache.space.makeRoom(this.#state);
     if (this.#tablesIfUsed === null) return null;
     this.#cache.logs.add(this.#wake);
     for (const wake of this.#cache.hasTooManyPatches ? this.#cache.logs : [this.#wake]) wake();
@@ -134,6 +147,11 @@ export class SavedIndex implements IndexKeeper {
   /** Makes the next upkeep replace or delete the checkpoint. */
   outdate(): void {
     this.#isOutdated = true;
+  }
+
+  /** Makes the next upkeep erase a name from the checkpoint. */
+  erase(name: string): void {
+    if (this.#tablesIfUsed !== null) this.#erased.add(name);
   }
 
   invalidate(seq: number): void {
@@ -157,6 +175,7 @@ export class SavedIndex implements IndexKeeper {
     this.#cancelRetry?.();
     this.#scrubber?.stop();
     this.#cache.logs.delete(this.#wake);
+    if (this.#tablesIfUsed !== null) this.#cache.space.logs.delete(this.#tablesIfUsed);
     this.#setCacheShare(0);
     if (this.#waiters !== null) this.#waiters.push(() => this.stop(done));
     else if (this.#tablesIfUsed === null) done();
@@ -203,8 +222,9 @@ export class SavedIndex implements IndexKeeper {
     const hasFile = files.includes(CHECKPOINT_FILE);
     const resumption = hasFile ? findResumption(state, this.#tables, names) : null;
     if (resumption !== null) {
-      const { ownerState, lastSeq, segments } = resumption.checkpoint;
-      this.#owner.restoreState(ownerState, lastSeq);
+      const { ownerState, ownerPositions: positions, lastSeq, segments } = resumption.checkpoint;
+      const saved = this.#owner.restoreState(ownerState, lastSeq, positions === null);
+      this.#ownerBlocks = positions && { saved, positions };
       this.#setSaved(resumption.liveRows);
       this.#savedSeq = lastSeq;
       this.#savedVersion = this.#version(segments.map(({ segment }) => segment));
@@ -242,7 +262,7 @@ export class SavedIndex implements IndexKeeper {
     let share = HOT_ROW_BYTES * this.#owner.hotRows;
     let spare = null;
     for (const segment of this.#unpaged().toReversed()) {
-      const bytes = segment.count * (4 * segment.stride + 8);
+      const bytes = tableBytes(segment);
       if (hasChurn && bytes <= share + this.#cache.room) share -= bytes;
       else spare = tables.pageOut(segment);
     }
@@ -292,6 +312,7 @@ export class SavedIndex implements IndexKeeper {
 
   *#work(isClosing: boolean): Steps {
     const tables = this.#tables;
+    if (this.#erased.size > 0) yield* this.#eraseNames();
     yield* tables.tidy();
     const action = this.#nextAction(isClosing);
     if (action === "save") yield* this.#save();
@@ -299,12 +320,62 @@ export class SavedIndex implements IndexKeeper {
       yield (done) => this.#state.disk.remove(this.#state.pathOf(CHECKPOINT_FILE), done);
       this.#setSaved(NO_FILES);
       this.#savedVersion = "";
+      this.#ownerBlocks = null;
     } else if (this.#cache.hasTooManyPatches && this.#log.failure === null) {
       const patched = tables.freezePatches();
       if (patched.length > 0) yield (done) => this.#log.sync(done);
       yield* tables.writePatches(patched);
     }
     if (action !== null) yield* tables.tidy();
+    if (!isClosing) this.#checkRoom();
+  }
+
+  /** If the names cannot be erased in place, the whole checkpoint is replaced or deleted. */
+  *#eraseNames(): Steps {
+    const state = this.#state;
+    const [names, blocks] = [this.#erased, this.#ownerBlocks];
+    this.#erased = new Set();
+    if (this.#saved.size === 0) return;
+    if (blocks === null) return this.outdate();
+    const edits = blocks.saved.erasures(names);
+    if (edits.size === 0) return;
+    try {
+      // Otherwise a power cut could bring back records whose name is gone.
+      yield (done) => this.#log.sync(done);
+      for (const [number, edit] of edits) {
+        const isEdited = yield* editBlock(state, blocks.positions.slice(number, number + 2), edit);
+        if (!isEdited) return this.outdate();
+      }
+      yield (done) => state.disk.sync(state.pathOf(CHECKPOINT_FILE), done);
+    } catch (error) {
+      onDiskFailure(error, null);
+      this.outdate();
+    }
+  }
+
+  /** Tells the owner of a growing log when only the removal of records can make room. */
+  #checkRoom(): void {
+    const state = this.#state;
+    const { segments } = state.index;
+    const isGrowing = state.lastSeq > this.#checkedSeq || this.#log.failure?.code === "full";
+    this.#checkedSeq = state.lastSeq;
+    let lacking = isGrowing ? this.#cache.space.makeRoom(state) : 0;
+    let records = 0;
+    for (let i = 0; i < segments.length - 1 && lacking > 0; i++) {
+      const { live, size } = segments[i] as Segment;
+      records += live;
+      lacking -= size;
+    }
+    if (records === 0) return;
+    const logBytes = segments.reduce((sum, { size }) => sum + size, 0);
+    this.#owner.lacksRoom(records, this.#tables.writtenBytes / logBytes);
+  }
+
+  /** A checkpoint needs all tables on the disk. */
+  #hasRoomToSave(size: number): boolean {
+    let bytes = size + this.#tables.unwrittenBytes;
+    for (const segment of this.#unpaged()) bytes += tableBytes(segment);
+    return this.#cache.space.hasRoom(this.#state, bytes);
   }
 
   #nextAction(isClosing: boolean): "save" | "delete" | null {
@@ -319,7 +390,7 @@ export class SavedIndex implements IndexKeeper {
     const isDue = isClosing
       ? mustGo || this.#version() !== this.#savedVersion
       : (mustGo ? this.#liveBytes : this.#replayBytes()) >= limit;
-    if (isDue && this.#log.failure === null && this.#tables.hasRoom(size)) return "save";
+    if (isDue && this.#log.failure === null && this.#hasRoomToSave(size)) return "save";
     return mustGo ? "delete" : null;
   }
 
@@ -366,8 +437,9 @@ export class SavedIndex implements IndexKeeper {
         if (!file.isSynced) yield (done) => disk.sync(file.path, done);
         file.isSynced = true;
       }
-      yield* writeDraft(state, blocks, ownerState);
+      const positions = yield* writeDraft(state, blocks, ownerState.blocks);
       disk.rename(state.pathOf(CHECKPOINT_DRAFT), state.pathOf(CHECKPOINT_FILE));
+      this.#ownerBlocks = { saved: ownerState.saved, positions };
     } catch (error) {
       this.#isOutdated ||= wasOutdated;
       tables.discard(state.pathOf(CHECKPOINT_DRAFT));

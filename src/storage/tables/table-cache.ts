@@ -1,4 +1,5 @@
 /** HOT PATH. One server's cache of table pages. It is bounded in bytes, and evicts by the clock algorithm. */
+import { IndexSpace } from "./index-space.ts";
 
 const DEFAULT_BYTES = 32 * 1024 * 1024;
 /** The memory of an entry's objects. */
@@ -27,12 +28,15 @@ export class TableCache {
   patches = 0;
   /** For each large log, a function that makes it write its patches. */
   readonly logs = new Set<() => void>();
+  readonly space: IndexSpace;
   readonly #entries: CacheEntry[] = [];
   /** V8 answers every few megabytes of new buffers with a full garbage collection. */
   readonly #spare: ArrayBufferLike[] = [];
   #hand = 0;
 
-  constructor(limit = DEFAULT_BYTES) {
+  /** `spillLimit` is the memory for the tables that the disk has no room for. */
+  constructor(limit = DEFAULT_BYTES, spillLimit = Infinity) {
+    this.space = new IndexSpace(spillLimit);
     this.room = this.#reserved = limit / 2;
   }
 

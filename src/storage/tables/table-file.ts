@@ -4,7 +4,7 @@
  */
 import { NO_BYTES, viewOf } from "../bytes.ts";
 import { xxh32 } from "../checksum.ts";
-import { type Completion, StorageError } from "../disk.ts";
+import { type Completion, onDiskFailure, StorageError } from "../disk.ts";
 import type { LogState } from "../log-state.ts";
 import type { Segment } from "../segment.ts";
 import type { TableCache } from "./table-cache.ts";
@@ -77,6 +77,11 @@ export class TableFile implements TableShape {
     return this.#image === null && this.#replaced === null;
   }
 
+  /** The size of the table if only memory has it, and otherwise 0. */
+  get unwrittenBytes(): number {
+    return this.#image?.length ?? 0;
+  }
+
   get isWriting(): boolean {
     return this.#waiters !== null;
   }
@@ -127,6 +132,22 @@ export class TableFile implements TableShape {
       if (rows?.seqs) into?.seqs?.set(rows.seqs, page << this.shift);
     }
     return isIntact;
+  }
+
+  /** Empties the file, and keeps its content in memory for a later `write`. False if that is not possible now. */
+  moveToMemory(): boolean {
+    const { disk } = this.#state;
+    if (!this.isWritten || this.size === 0) return false;
+    try {
+      const image = new Uint8Array(this.size);
+      // Missing pages fail their checksums, and are then rebuilt.
+      disk.read(this.path, 0, image);
+      disk.truncate(this.path, 0);
+      this.#image = image;
+      return true;
+    } catch (error) {
+      return onDiskFailure(error, false);
+    }
   }
 
   /** Changes a page for the next `write`. No write may be in flight. */

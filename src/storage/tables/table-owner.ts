@@ -5,15 +5,21 @@ import type { ScannedFrame } from "../read/segment-scan.ts";
 /** Fills the owner's columns at `table[at]`. It gets the live records of one segment in order. */
 export type RowFiller = (record: ScannedFrame, table: Int32Array, at: number) => void;
 
+/** What an owner remembers of its state in the checkpoint. */
+export interface SavedState {
+  /** By block number, the edits that erase these names. An edit keeps the block's size. */
+  erasures(names: Iterable<string>): Map<number, (block: Uint8Array) => void>;
+}
+
 export interface TableOwner {
   /** About how many bytes `saveState` produces. */
   readonly stateBytes: number;
   /** The rows that are likely to be used at random. The cache grows by their size. */
   readonly hotRows: number;
-  /** Captures the state at once. The blocks are encoded later, one in each step. */
-  saveState(): Iterable<Uint8Array>;
+  /** Captures the state at once. The blocks are encoded later, and none is empty. */
+  saveState(): { blocks: Iterable<Uint8Array>; saved: SavedState };
   /** Called before recovery if there is a checkpoint. The state covers the records up to `lastSeq`. */
-  restoreState(blocks: readonly Uint8Array[], lastSeq: number): void;
+  restoreState(blocks: readonly Uint8Array[], lastSeq: number, isVersion2: boolean): SavedState;
   /** Recovery: a record of the restored state is gone. The cursor of `saved` is at its row. */
   subtract(seq: number, saved: LogIndex): void;
   /** Recovery: the record at the log's cursor is not in the restored state. */
@@ -22,4 +28,9 @@ export interface TableOwner {
   rowFiller(): RowFiller;
   /** These records were lost together with their rows, whose columns are now 0. */
   loseUnknown(seqs: readonly number[]): void;
+  /**
+   * The disk is nearly full, and memory can take no more of the index. Removing this many of the oldest
+   * records would make room. The table files take `overhead` bytes for each byte of the segments.
+   */
+  lacksRoom(records: number, overhead: number): void;
 }

@@ -4,6 +4,7 @@ import { type Disk, onDiskFailure, StorageError } from "../disk.ts";
 import type { LogState } from "../log-state.ts";
 import { LENGTH, OFFSET, REMOVED, type Segment } from "../segment.ts";
 import type { Steps } from "../steps.ts";
+import type { IndexFiles } from "./index-space.ts";
 import { PagedTable, type TableHome } from "./paged-table.ts";
 import { rebuildRows } from "./rebuild.ts";
 import type { TableCache } from "./table-cache.ts";
@@ -12,43 +13,65 @@ import type { TableOwner } from "./table-owner.ts";
 
 /** A page has 256 rows, and fewer if segments are small. */
 const MAX_SHIFT = 8;
-/** Tables leave room for this many segments, which appends and compaction need more. */
-const RESERVED_SEGMENTS = 4;
 
 const ignore = (): void => {};
 
 /** Every paged table comes from a `TableSet`. */
 export const tableOf = (segment: Segment): PagedTable | null => segment.paged as PagedTable | null;
 
-export class TableSet implements TableHome {
+export class TableSet implements TableHome, IndexFiles {
   readonly cache: TableCache;
   readonly disk: Disk;
   /** The files that the checkpoint names. They outlive their segments. */
   pinned: ReadonlySet<TableFile> = new Set();
   readonly #state: LogState;
   readonly #owner: TableOwner;
-  readonly #damaged: (isRepaired: boolean) => void;
+  /** The checkpoint must be replaced or deleted. Unless `isRepaired`, the tables are incomplete. */
+  readonly #outdated: (isRepaired: boolean) => void;
   readonly #tables = new Set<PagedTable>();
   readonly #files = new Set<TableFile>();
   readonly #beyondRepair = new WeakSet<TableFile>();
   /** The paths that are still to be deleted. */
   readonly #obsolete: string[] = [];
+  #hasWarned = false;
 
   constructor(
     state: LogState,
     cache: TableCache,
     owner: TableOwner,
-    damaged: (isRepaired: boolean) => void,
+    outdated: (isRepaired: boolean) => void,
   ) {
     this.#state = state;
     this.cache = cache;
     this.disk = state.disk;
     this.#owner = owner;
-    this.#damaged = damaged;
+    this.#outdated = outdated;
   }
 
-  hasRoom(bytes: number): boolean {
-    return this.disk.freeBytes() > bytes + RESERVED_SEGMENTS * this.#state.segmentBytes;
+  get unwrittenBytes(): number {
+    return [...this.#files].reduce((sum, file) => sum + file.unwrittenBytes, 0);
+  }
+
+  get writtenBytes(): number {
+    return [...this.#files].reduce((sum, file) => sum + file.size - file.unwrittenBytes, 0);
+  }
+
+  giveUp(wanted: number, limit: number): number {
+    const { host, index, options } = this.#state;
+    if (this.pinned.size > 0) this.#outdated(true);
+    let freed = 0;
+    // The oldest tables leave the disk soon with their segments.
+    for (const segment of index.segments.toReversed()) {
+      const file = tableOf(segment)?.file;
+      if (file === undefined) continue;
+      if (freed >= wanted || freed + file.size > limit) break;
+      if (file.moveToMemory()) freed += file.size;
+    }
+    if (freed === 0 || this.#hasWarned) return freed;
+    this.#hasWarned = true;
+    const text = `Storage of ${options.label} moves index files into memory, because the disk is nearly full`;
+    host.log("warn", `${text}. Until there is room, a start reads all its messages`);
+    return freed;
   }
 
   /** Whether a table file exists for a segment file of this name and size. */
@@ -75,7 +98,7 @@ export class TableSet implements TableHome {
     for (let row = live < count - firstLive ? firstLive : count; row < count; row++)
       if (cells[row * stride + LENGTH] === REMOVED) table.markRemoved(row);
     effort.steps += count >> 1;
-    if (this.hasRoom(file.size)) file.write(ignore, mayBlock);
+    if (this.#mayWrite(file)) file.write(ignore, mayBlock);
     return cells;
   }
 
@@ -105,7 +128,7 @@ export class TableSet implements TableHome {
       const text = `${place} and its segment are both damaged; restart the server to repair them`;
       if (!isKnown) host.log("error", text);
       this.#beyondRepair.add(file);
-      this.#damaged(false);
+      this.#outdated(false);
       throw new StorageError("unreadable", text);
     }
     host.log("warn", `${place} was damaged, and is rebuilt from its segment`);
@@ -116,7 +139,7 @@ export class TableSet implements TableHome {
         unknown.push(rows.seqs?.[row] ?? segment.base + row);
     }
     if (unknown.length > 0) host.defer(() => this.#owner.loseUnknown(unknown));
-    this.#damaged(true);
+    this.#outdated(true);
     return this.#create(segment, rows, file.shift);
   }
 
@@ -132,7 +155,7 @@ export class TableSet implements TableHome {
       // Compaction may have replaced the segment's file, from which a damaged page would be rebuilt.
       if (!this.#state.index.segments.includes(table.segment)) continue;
       table.applyFrozen();
-      if (this.hasRoom(0)) yield (done) => table.file.write(done);
+      if (this.#mayWrite(table.file)) yield (done) => table.file.write(done);
     }
   }
 
@@ -141,7 +164,7 @@ export class TableSet implements TableHome {
     for (const table of this.freezePatches()) {
       if (this.pinned.has(table.file) || table.file.isWriting) continue;
       table.applyFrozen();
-      if (this.hasRoom(0)) table.file.write(ignore, true);
+      if (this.#mayWrite(table.file)) table.file.write(ignore, true);
     }
   }
 
@@ -169,8 +192,11 @@ export class TableSet implements TableHome {
       yield (done) => this.disk.remove(this.#obsolete[0] as string, done);
       this.#obsolete.shift();
     }
-    for (const file of used)
-      if (!file.isWritten && this.hasRoom(file.size)) yield (done) => file.write(done);
+    for (const file of used) {
+      if (file.isWritten) continue;
+      if (!this.#mayWrite(file)) break;
+      yield (done) => file.write(done);
+    }
   }
 
   /** Frees the memory, and calls back once no write is in flight. */
@@ -179,6 +205,11 @@ export class TableSet implements TableHome {
     const busy = [...this.#files].find(({ isWriting }) => isWriting);
     if (busy === undefined) done();
     else busy.write(() => this.stop(done));
+  }
+
+  /** Replaced pages need no further space. */
+  #mayWrite({ unwrittenBytes }: TableFile): boolean {
+    return unwrittenBytes === 0 || this.cache.space.mayWrite(this.#state, unwrittenBytes);
   }
 
   #release(table: PagedTable): void {

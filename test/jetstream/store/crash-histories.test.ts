@@ -91,6 +91,8 @@ class History {
     const kind = random.below(100);
     this.operations++;
     if (this.isLarge && random.chance(0.4)) this.publish(`kept.${random.below(9)}`, 0);
+    else if (this.isLarge && kind < 8) this.publish(`once.${this.operations}`, 0);
+    else if (this.isLarge && kind < 12) this.remove(["once.*"], 1);
     else if (kind < 30) this.publish(`log.${random.below(4)}`, 0);
     else if (kind < 45) this.replace(`kv.${random.below(5)}`);
     else if (kind < 49)
@@ -156,13 +158,10 @@ class History {
     if (this.publish(subject, 0) !== 0 && this.store.remove(old)) this.noteRemoved(old);
   }
 
-  remove(): void {
+  remove(patterns = ["log.*", "batch", "kept.*"], erasedShare = 0.05): void {
     const from = this.random.chance(0.6) ? 0 : this.random.below(this.store.lastSeq);
-    const seq = this.store.nextSeq(
-      this.store.filter(["log.*", "batch", "kept.*"] as Latin1[]),
-      from,
-    );
-    const erase = this.random.chance(0.05);
+    const seq = this.store.nextSeq(this.store.filter(patterns as Latin1[]), from);
+    const erase = this.random.chance(erasedShare);
     this.hasErased ||= erase;
     if (this.store.remove(seq, erase)) this.noteRemoved(seq);
   }

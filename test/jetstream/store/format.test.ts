@@ -1,5 +1,5 @@
 /** Files of format version 1 must always open. Never change the fixture; add one for a new version. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -43,22 +43,33 @@ for (const [name, { key, files, expected }] of Object.entries(STORES)) {
   }
 }
 
-/** A checkpoint of version 2 with its tables, which have gaps and removed rows, and later records. */
-const INDEXED: Record<string, { key?: string; files: Record<string, string>; expected: unknown }> =
-  JSON.parse(gunzipSync(readFileSync(new URL("index-2.json.gz", PATH))).toString());
+/**
+ * A checkpoint with its tables, which have gaps and removed rows, and later records. That of version 3
+ * has an erased name.
+ */
+for (const version of [2, 3]) {
+  const path = new URL(`index-${version}.json.gz`, PATH);
+  const stores: typeof STORES = JSON.parse(gunzipSync(readFileSync(path)).toString());
+  for (const [name, { key, files, expected }] of Object.entries(stores)) {
+    test(`a store opens from a checkpoint of version ${version}: ${name}`, () => {
+      const it = new LargeStream();
+      const wrapped = Buffer.from(key ?? "", "base64");
+      it.cipher = nodeEncryption({ key: "secret" }).openKey(wrapped)?.cipher ?? null;
+      it.restart("stop", () => {
+        it.disk.remove("frond.store", () => {});
+        for (const [file, data] of Object.entries(files))
+          it.disk.write(file, 0, Buffer.from(data, "base64"), () => {});
+      });
+      equal(it.disk.pathsRead.has(it.files(".log")[0] ?? ""), false);
+      const found = contents(it.store);
+      deepEqual([[...found], it.host.lines], [expected, []]);
+      checkIndex(it.store);
 
-for (const [name, { key, files, expected }] of Object.entries(INDEXED)) {
-  test(`a store opens from a checkpoint of version 2: ${name}`, () => {
-    const it = new LargeStream();
-    const wrapped = Buffer.from(key ?? "", "base64");
-    it.cipher = nodeEncryption({ key: "secret" }).openKey(wrapped)?.cipher ?? null;
-    it.restart("stop", () => {
-      it.disk.remove("frond.store", () => {});
-      for (const [path, data] of Object.entries(files))
-        it.disk.write(path, 0, Buffer.from(data, "base64"), () => {});
+      for (const [seq, { subject }] of found) if (subject === "d4.s0") it.store.remove(seq, true);
+      ok(it.store.messages < found.size);
+      it.host.run(5000);
+      equal(it.bytesOf(it.files("index")[0] ?? "").includes("d4.s0"), false);
+      it.survives("kill");
     });
-    equal(it.disk.pathsRead.has(it.files(".log")[0] ?? ""), false);
-    deepEqual([[...contents(it.store)], it.host.lines], [expected, []]);
-    checkIndex(it.store);
-  });
+  }
 }

@@ -1,7 +1,13 @@
 /** A stream with small segments on a simulated disk, so that a few thousand messages make it large. */
 import { deepEqual, ok } from "node:assert/strict";
 import { type MessageStore, StreamCatalog } from "../../../src/jetstream/store/index.ts";
-import { type Cipher, readFile, SimulatedDisk, TableCache } from "../../../src/storage/index.ts";
+import {
+  type Cipher,
+  type Completion,
+  readFile,
+  SimulatedDisk,
+  TableCache,
+} from "../../../src/storage/index.ts";
 import { Random, VirtualHost } from "../../storage/virtual-host.ts";
 import { checkIndex, contents, put } from "./messages.ts";
 
@@ -10,7 +16,30 @@ export const CACHE_BYTES = 4000;
 
 class MeteredDisk extends SimulatedDisk {
   bytesRead = 0;
+  bytesWritten = 0;
   readonly pathsRead = new Set<string>();
+  /** For each change of the checkpoint, the segments and tables that were not synced then. */
+  readonly unsyncedAtCheckpoints: string[][] = [];
+  readonly #unsynced = new Set<string>();
+
+  override write(path: string, position: number, bytes: Uint8Array, done: Completion): void {
+    this.bytesWritten += bytes.length;
+    if (/\.(log|idx)$/.test(path)) this.#unsynced.add(path);
+    if (path.endsWith("/index")) this.unsyncedAtCheckpoints.push([...this.#unsynced]);
+    super.write(path, position, bytes, done);
+  }
+
+  override sync(path: string, done: Completion): void {
+    super.sync(path, (error) => {
+      this.#unsynced.delete(path);
+      done(error);
+    });
+  }
+
+  override rename(from: string, to: string): void {
+    if (to.endsWith("/index")) this.unsyncedAtCheckpoints.push([...this.#unsynced]);
+    super.rename(from, to);
+  }
 
   override read(path: string, position: number, into: Uint8Array): number {
     this.bytesRead += into.length;

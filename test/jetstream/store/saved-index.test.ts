@@ -1,9 +1,10 @@
 /** The table files and the checkpoint of a large stream: what they save, and that they lose nothing. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import { finish, type Latin1 } from "../../../src/core/index.ts";
 import { ConsumerCursor } from "../../../src/jetstream/consumer/cursor.ts";
 import { MessageView } from "../../../src/jetstream/store/index.ts";
+import type { Cipher } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
 import { CACHE_BYTES, LargeStream, SEGMENT_BYTES } from "./large-stream.ts";
 import { checkIndex, contents, put } from "./messages.ts";
@@ -181,6 +182,101 @@ test("erasing a subject's only message removes its name from the checkpoint, als
     if (isKilled) it.restart("kill");
     it.host.run(3000);
     deepEqual(it.holders("secret"), []);
+  }
+});
+
+test("a checkpoint appears only after its log and its tables are synced", () => {
+  const it = new LargeStream();
+  for (let i = 0; i < 500; i++) put(it.store, `s.${i % 7}`, "x".repeat(100));
+  it.host.run(2500);
+  deepEqual(it.disk.unsyncedAtCheckpoints, [[]]);
+  const read = it.survives("kill", () => it.disk.powerOff());
+  ok(read < 3 * SEGMENT_BYTES, `${read} bytes`);
+  deepEqual(it.host.lines, []);
+});
+
+/** Each of 3,000 subjects has one message, whose sequence is in its name. */
+function manySubjects(cipher: Cipher | null = null): LargeStream {
+  const it = new LargeStream();
+  it.cipher = cipher;
+  it.restart("stop");
+  for (let seq = 1; seq <= 3000; seq++) put(it.store, `key.<${seq}>`, "");
+  return it.restart("stop");
+}
+
+test("erasing a subject changes one block of the checkpoint, which the next start uses", () => {
+  const it = manySubjects();
+  const erase = (seq: number): void => {
+    equal(it.holders(`<${seq}>`).length, 2);
+    it.disk.bytesWritten = it.disk.unsyncedAtCheckpoints.length = 0;
+    it.store.remove(seq, true);
+    it.host.run(3000);
+    deepEqual([it.holders(`<${seq}>`), it.disk.unsyncedAtCheckpoints], [[], [[]]]);
+    ok(it.disk.bytesWritten < 5000, `${it.disk.bytesWritten} bytes`);
+  };
+  [1, 1500, 3000].forEach(erase);
+  it.restart("kill");
+  equal(it.disk.pathsRead.has(it.files(".log")[5] ?? ""), false);
+  checkIndex(it.store);
+
+  // This name is in a checkpoint that the running server has written.
+  const seq = put(it.store, "key.<3001>", "");
+  for (let i = 0; i < 500; i++) put(it.store, "large", "x".repeat(4000));
+  it.host.run(5000);
+  erase(seq);
+});
+
+test("an erased name also leaves an encrypted checkpoint", () => {
+  const encryption = nodeEncryption({ key: "secret" });
+  const cipher = encryption.openKey(encryption.createKey())?.cipher;
+  ok(cipher);
+  const it = manySubjects(cipher);
+  it.store.remove(1500, true);
+  it.host.run(5000);
+  const opened = mock.method(cipher, "open");
+  it.restart("kill");
+  const blocks = opened.mock.calls.filter((call) => call.arguments[0] === "index");
+  const text = blocks.map(({ result }) => Buffer.from(result ?? []).toString("latin1")).join("");
+  deepEqual([text.includes("<1500>"), text.includes("<1501>")], [false, true]);
+  equal(it.disk.pathsRead.has(it.files(".log")[5] ?? ""), false);
+  checkIndex(it.store);
+});
+
+test("a name is erased although the subject has had another id, and may be used again", () => {
+  const it = new LargeStream().fill(100);
+  const first = ["secret.name", "other"].map((subject) => put(it.store, subject, ""));
+  it.fill(500).restart("stop");
+  for (const seq of first) it.store.remove(seq);
+  put(it.store, "takes.the.id", "");
+  it.store.remove(put(it.store, "secret.name", ""), true);
+  it.host.run(3000);
+  equal(it.bytesOf(it.files("index")[0] ?? "").includes("secret"), false);
+  put(it.store, "secret.name", "again");
+  it.survives("kill");
+  it.survives("stop");
+});
+
+test("a subject whose name is erased stays empty if its removals or its table are damaged", () => {
+  for (const damaged of ["removals", "table"]) {
+    const it = new LargeStream().fill(100);
+    const [older = 0, newer = 0] = [1, 2].map(() => put(it.store, "secret.name", ""));
+    it.fill(500).restart("stop");
+    const log = it.files(".log").at(-1) ?? "";
+    const end = it.disk.size(log);
+    it.store.remove(older);
+    it.host.run(10);
+    it.store.remove(newer, true);
+    it.host.run(3000);
+    const prefix = it.holders("secret")[0]?.slice(0, -12) ?? "";
+    const table = it.files(".idx").find((path) => path.startsWith(prefix)) ?? "";
+    const expected = contents(it.store);
+    it.restart("kill", () =>
+      damaged === "table" ? it.disk.breakSector(table, 0) : it.disk.flipBit(log, end + 21),
+    );
+    it.host.run(3000);
+    deepEqual(contents(it.store), expected);
+    checkIndex(it.store);
+    it.survives("stop");
   }
 });
 
