@@ -25,6 +25,7 @@ export * from "./keys/algorithms.ts";
 export * from "./keys/creds.ts";
 export * from "./operator/jwt-store.ts";
 export * from "./keys/nkeys.ts";
+export { subjectNames } from "./users/distinguished-name.ts";
 export { checkPassword } from "./users/passwords.ts";
 export * from "./operator/resolver.ts";
 export * from "./operator/user-grant.ts";

@@ -332,6 +332,22 @@ describe("verify_and_map", () => {
     });
   }
 
+  const SUBJECT =
+    "emailAddress=p@x.io,DC=plant,SERIALNUMBER=7,CN=p,OU=u,O=o,POSTALCODE=1,STREET=s,L=l,ST=t,C=DE";
+  const OF_GO = "SERIALNUMBER=7,CN=p,OU=u,O=o,POSTALCODE=1,STREET=s,L=l,ST=t,C=DE";
+  const RELEASED = "SERIALNUMBER=7,CN=p,POSTALCODE=1,STREET=s,ST=t,L=l,OU=u,O=o,C=DE";
+  for (const [what, listed, expected] of [
+    ["its standard attributes in Go's order", [OF_GO], OF_GO],
+    ["the name with its domain first", [OF_GO, `${OF_GO},DC=plant`], `${OF_GO},DC=plant`],
+    ["the user that earlier releases chose", [OF_GO, `${OF_GO},DC=plant`, RELEASED], RELEASED],
+  ] as const)
+    test(`a subject with further attributes maps to ${what}`, async () => {
+      const users = listed.map((name) => user(name, { pass: "" }));
+      const auth = authenticator(server({ users }, { tlsMap: true }));
+      const verdict = await verdictOf(auth, login({}, { tls: tls({ subject: SUBJECT }) }));
+      assert.equal(verdict.ok && verdict.identity, `user:${expected}`);
+    });
+
   test("a certificate that maps to no user is refused with the reason", async () => {
     const failures: [TlsState | null, string][] = [
       [null, "debug User required in cert, no TLS connection state"],

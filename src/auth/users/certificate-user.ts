@@ -6,11 +6,11 @@ import type { LinkId, TlsState } from "../../core/index.ts";
 import { quoteText } from "../../core/bytes/ascii.ts";
 import type { AuthLog } from "../crypto.ts";
 import {
-  domainComponents,
   goSubject,
   parseDistinguishedName,
   sameName,
   sameNameReordered,
+  subjectNames,
   type DistinguishedName,
 } from "./distinguished-name.ts";
 
@@ -75,15 +75,9 @@ function subjectUser<User>(
     }
     debug(`DistinguishedNameMatch could not be used for auth [${quoteText(goText)}]`);
   }
-  const components = parsed === null ? "" : domainComponents(parsed);
-  const texts = [
-    ...(components === "" ? [] : [["RDNSequence", `${goText},${components}`] as const]),
-    ["certificate subject", goText] as const,
-    // The plain RFC 2253 form, which can differ from Go's.
-    ["certificate subject", subject] as const,
-  ];
-  for (const [what, text] of texts) {
-    const user = text === "" ? null : lookup.byName(text);
+  for (const { text, hasDomain } of subjectNames(subject)) {
+    const what = hasDomain ? "RDNSequence" : "certificate subject";
+    const user = lookup.byName(text);
     if (user === null) continue;
     debug(`Using ${what} for auth [${quoteText(text)}]`);
     return user;

@@ -100,23 +100,53 @@ function sameRelative(a: RelativeName, b: RelativeName): boolean {
 /**
  * The order in which Go prints the attributes it knows, whatever their order in the certificate.
  */
-const GO_ORDER = ["SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L", "OU", "O", "C"] as const;
+const GO_ORDER = ["SERIALNUMBER", "CN", "OU", "O", "POSTALCODE", "STREET", "L", "ST", "C"];
+/** Releases up to 0.7.0 matched this order in its place, so configurations may name users by it. */
+const RELEASED_ORDER = ["SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L", "OU", "O", "C"];
+
+/** One way to write a certificate's subject as a user name. */
+interface SubjectName {
+  readonly text: string;
+  readonly hasDomain: boolean;
+}
+
+/**
+ * The user names that an RFC 2253 subject matches literally, by precedence. Go's come last, so that
+ * a certificate keeps the user that earlier releases gave it.
+ */
+export function subjectNames(subject: string): SubjectName[] {
+  const name = parseDistinguishedName(subject);
+  const plain = { text: subject, hasDomain: false };
+  const components = name === null ? "" : domainComponents(name);
+  const printed = (order: readonly string[]): SubjectName[] => {
+    if (name === null) return [];
+    const text = goSubject(name, order);
+    const withDomain =
+      components === "" ? [] : [{ text: `${text},${components}`, hasDomain: true }];
+    return [...withDomain, { text, hasDomain: false }];
+  };
+  return [...printed(RELEASED_ORDER), plain, ...printed(GO_ORDER)].filter(
+    ({ text }) => text !== "",
+  );
+}
 
 /** The subject as Go prints it: known attributes in its own order, equal ones joined by `+`. */
-export function goSubject(name: DistinguishedName): string {
+export function goSubject(name: DistinguishedName, order: readonly string[] = GO_ORDER): string {
   const attributes = name.flat();
-  return GO_ORDER.flatMap((type) => {
-    // The certificate's order is the reverse of the text's.
-    const found = attributes.filter((a) => a.type.toUpperCase() === type).toReversed();
-    if (type === "CN" || type === "SERIALNUMBER") found.splice(0, found.length - 1);
-    return found.length === 0
-      ? []
-      : [found.map((a) => `${type}=${escapeValue(a.value)}`).join("+")];
-  }).join(",");
+  return order
+    .flatMap((type) => {
+      // The certificate's order is the reverse of the text's.
+      const found = attributes.filter((a) => a.type.toUpperCase() === type).toReversed();
+      if (type === "CN" || type === "SERIALNUMBER") found.splice(0, found.length - 1);
+      return found.length === 0
+        ? []
+        : [found.map((a) => `${type}=${escapeValue(a.value)}`).join("+")];
+    })
+    .join(",");
 }
 
 /** `DC=…,DC=…` in the certificate's order, or "". */
-export function domainComponents(name: DistinguishedName): string {
+function domainComponents(name: DistinguishedName): string {
   return name
     .flat()
     .filter((a) => a.type.toUpperCase() === "DC")

@@ -1,5 +1,5 @@
 /** Authenticates incoming routes by the cluster's user and password, or by their certificate. */
-import { type Crypto, checkPassword } from "../../auth/index.ts";
+import { type Crypto, checkPassword, subjectNames } from "../../auth/index.ts";
 import type { ClusterOptions, ServerUrl } from "../../config/index.ts";
 import type { RouteCredentials, RouteOptions } from "../../core/index.ts";
 
@@ -17,7 +17,12 @@ export function routeAuthorizer(
       const { emails, dnsNames, uris, subject } = certificate;
       const isKnown =
         tls.verifyCertAndCheckKnownUrls && dnsNames.some((name) => namesRoute(name, routes));
-      const names = [...emails, ...dnsNames, ...uris, subject];
+      const names = [
+        ...emails,
+        ...dnsNames,
+        ...uris,
+        ...subjectNames(subject).map(({ text }) => text),
+      ];
       return isKnown || (tls.verifyAndMap && user !== "" && names.includes(user));
     };
   }
