@@ -102,10 +102,17 @@ export class ClaimsResponder {
     return members.size + gateways.remoteServers + behindLeaves;
   }
 
-  /** Asks the other servers for an account; `later` is called once. */
+  /** Whether a subscriber other than this responder, such as a program with a database, would get a lookup. */
+  #hasListener(subject: Latin1): boolean {
+    const link = this.#link;
+    return link?.account.sublist.match(subject, []).some((sub) => sub.link !== link) === true;
+  }
+
+  /** Asks the other servers and the system account's programs for an account; `later` is called once. */
   lookup(key: string, timeout: Millis, later: (fetched: Fetched) => void): void {
     const { others } = this;
-    if (this.#link === null || others === 0) {
+    const subject = utf8ToLatin1(lookupSubject(key));
+    if (this.#link === null || (others === 0 && !this.#hasListener(subject))) {
       const error = this.#link === null ? "eventing shut down" : "account jwt not found";
       setImmediate(onEngine(this.#host, () => later({ ok: false, error })));
       return;
@@ -126,7 +133,6 @@ export class ClaimsResponder {
         if (fetched !== null) finish(fetched);
       }
     });
-    const subject = utf8ToLatin1(lookupSubject(key));
     const ask = (): void => this.#publish(subject, reply, new Uint8Array(0));
     queueMicrotask(onEngine(this.#host, ask));
   }
