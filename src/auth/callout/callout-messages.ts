@@ -67,7 +67,7 @@ export function encodeRequest(
     },
     user_nkey: userKey,
     client_info: clientInfo(attempt),
-    connect_opts: connectOptions(attempt),
+    connect_opts: connectOptions(crypto, attempt),
     ...clientTls(attempt.request),
     type: "authorization_request",
     version: VERSION,
@@ -101,11 +101,17 @@ function clientInfo(attempt: LoginAttempt): object {
   };
 }
 
-function connectOptions({ request, credentials }: LoginAttempt): object {
-  const { protocol = 1 } = request;
+function connectOptions(crypto: Crypto, { request, credentials }: LoginAttempt): object {
+  const { protocol = 1, connectionType } = request;
+  // MQTT has no field for a JWT, so a client sends it as its password.
+  const isPasswordJwt =
+    credentials.jwt === "" &&
+    connectionType.startsWith("MQTT") &&
+    credentials.pass.startsWith(JWT_PREFIX) &&
+    decodeAs(crypto, credentials.pass, readUser, VERIFIED_LATER).ok;
   return {
     ...present({
-      jwt: credentials.jwt,
+      jwt: isPasswordJwt ? credentials.pass : credentials.jwt,
       nkey: credentials.nkey,
       sig: credentials.sig,
       auth_token: credentials.authToken,
