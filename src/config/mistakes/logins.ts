@@ -44,7 +44,9 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
         (isCleared ? null : missingLogin(one)) ?? idleSetting(one, one === top && hasOtherUsers)
       );
     }),
-    ...(hasOtherUsers || hasValue(top, LOGIN) ? [] : websocketGaps(places)),
+    ...(hasOtherUsers || hasValue(top, LOGIN)
+      ? []
+      : [...emptyAccounts(accounts), ...websocketGaps(places)]),
   ];
   // A user that a certificate identifies, or that stands for anonymous clients, needs no password.
   if (LISTENERS.some((path) => isOn(places.node(...path, "tls", "verifyAndMap")))) return open;
@@ -74,6 +76,17 @@ function idleSetting(block: ConfigNode, hasOtherUsers: boolean): Mistake[] {
     block,
     "proxy_required has no effect without a user, so this block requires no login",
     "add a user and a password",
+  );
+}
+
+/** Empty lists of users, on a server that has no other login for its clients. */
+function emptyAccounts(accounts: readonly ConfigNode[]): Mistake[] {
+  const empty = accounts.find((one) => unsetKey(one, /^users$/i) !== undefined);
+  if (empty === undefined) return [];
+  return mistake(
+    empty,
+    "users is unset or empty in every account, so the accounts require no login",
+    "add a user, or leave it out",
   );
 }
 

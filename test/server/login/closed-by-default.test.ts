@@ -263,6 +263,8 @@ for (const [name, options, warning] of [
     { ...WEB_TOKEN, leafnodes: { port: -1 }, authorization: { token: "t" } },
     null,
   ],
+  ["an account's empty list alone", { accounts: { A: { users: [] }, B: {} } }, /require no login/],
+  ["an empty list beside a user", { accounts: { A: { users: [] }, B: { users: [ANN] } } }, null],
   ["proxy_required with a user", { authorization: { ...ANN, proxyRequired: true } }, null],
   ["a callout with an empty list", { authorization: { ...callout(), users: [] } }, null],
 ] satisfies [string, StartOptions, RegExp | null][])
