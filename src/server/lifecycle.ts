@@ -1,5 +1,5 @@
 /** The order in which a server's parts start, learn of a clock change, and stop. */
-import { exceedsTimeWindow } from "../auth/index.ts";
+import { timeWindowFault } from "../auth/index.ts";
 import { prepareThreads } from "../transports/node/index.ts";
 import { date, now, watchClock } from "../leaf/runtime/clock.ts";
 import type { EngineTimer } from "../leaf/runtime/engine-timer.ts";
@@ -123,9 +123,12 @@ export class Lifecycle {
   #clockSet(slept: number): void {
     const server = this.#server;
     server.engine.clockSet(now());
-    for (const link of server.engine.links.values())
-      if (link.user !== null && exceedsTimeWindow(link.user, date()))
-        server.engine.refuse(link, "userExpired");
+    for (const link of server.engine.links.values()) {
+      const fault = link.user && timeWindowFault(link.user, date());
+      if (fault === "outside") server.engine.refuse(link, "userExpired");
+      // This user can log in again, and some clients would not after an error.
+      else if (fault === "shorter") server.engine.close(link, "Authentication Expired");
+    }
     server.authentication.operator?.clockSet();
     for (const { service } of server.features) service?.clockSet?.(slept);
     this.#timer.update();

@@ -503,10 +503,10 @@ describe("claims that change while users are connected", () => {
     assert.equal(await claimsAfter({}, { limits }, bearer), "authorization");
     const keys = { signing_keys: [signer.public] };
     assert.equal(await claimsAfter(keys, keys, bySigner), null);
-    assert.deepEqual(await claimsAfter(keys, {}, bySigner), "authorization");
+    assert.deepEqual(await claimsAfter(keys, {}, bySigner), "signer");
     const scopedUser = (a: Key): string => scopedToken(signer, a, user.public);
     assert.equal(await claimsAfter(scoped("r"), scoped("r"), scopedUser), null);
-    assert.deepEqual(await claimsAfter(scoped("r"), scoped("other"), scopedUser), "authorization");
+    assert.deepEqual(await claimsAfter(scoped("r"), scoped("other"), scopedUser), "signer");
   });
 
   test("changed claims are reported, and equal or invalid claims change nothing", async () => {

@@ -92,32 +92,38 @@ export function grantUser(
 }
 
 /**
- * Whether a user must log in again after the system clock was set, because it is now outside its
- * time windows or its window ends earlier than was computed at login.
+ * Why a user must be disconnected after the system clock was set: it is now `outside` its time windows,
+ * or its window is `shorter` than was computed at login. Null if it may stay.
  */
-export function exceedsTimeWindow(user: AcceptedUser, now: WallTime): boolean {
+export function timeWindowFault(user: AcceptedUser, now: WallTime): "outside" | "shorter" | null {
   const { times = null } = grantOf(user) ?? {};
-  if (times === null) return false;
+  if (times === null) return null;
   const window = windowAt(times.windows, times.zone, now);
-  if (window === null) return true;
-  return window.ends !== null && (user.expires ?? Infinity) > window.ends + ROUNDING;
+  if (window === null) return "outside";
+  const isShorter = window.ends !== null && (user.expires ?? Infinity) > window.ends + ROUNDING;
+  return isShorter ? "shorter" : null;
 }
 
-/** The error with which new account claims disconnect this user, or null if it may stay. */
+/**
+ * Why new account claims disconnect a user. `signer` means that its signing key or that key's scope
+ * has changed. That is no error, because the user may still be valid.
+ */
+export type Eviction = Extract<WireErrorName, "authorization" | "userRevoked"> | "signer";
+
+/** Returns null if the user may stay. */
 export function evictionBy(
   grant: UserGrant,
   before: AccountClaims,
   after: AccountClaims,
   signers: ReadonlyMap<string, UserScope | null>,
-): WireErrorName | null {
+): Eviction | null {
   if (grant.bearer && after.limits.disallowBearer) return "authorization";
   if (isRevoked(after.revocations, grant.publicKey, grant.issuedAt)) return "userRevoked";
   const signer = grant.issuer;
   const scope = signers.get(signer);
   const was = signer === before.principal ? null : (before.signingKeys.get(signer) ?? null);
   const same = scope !== undefined && JSON.stringify(scope) === JSON.stringify(was);
-  // When a signing key or its scope changes, nats-server closes the link without an error.
-  return same ? null : "authorization";
+  return same ? null : "signer";
 }
 
 const KNOWN_TYPES: readonly string[] = CONNECTION_TYPES;

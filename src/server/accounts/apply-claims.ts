@@ -8,13 +8,13 @@ import {
   withDefaults,
   withCalloutDenied,
   type AccountClaimsView,
+  type Eviction,
   type OperatorAccounts,
 } from "../../auth/index.ts";
 import {
   isBeyond,
   isOpen,
   type Account,
-  type WireErrorName,
   WIRE_ERRORS,
   type Engine,
   type Link,
@@ -102,14 +102,15 @@ function keepFromCallout(engine: Engine, link: Link, authUsers: readonly string[
   const isService = user.source !== "callout" && authUsers.includes(grant.publicKey);
   if (isService !== (grant.withheld === "user")) return;
   // A new service must reconnect to get access. A leaf link's permissions cannot be updated.
-  if (isService) engine.close(link, "Client Closed");
-  else if (link.leaf === null) engine.updateUser(link, withCalloutDenied(user, "user"));
-  else evict(engine, link, "authorization");
+  if (isService || link.leaf !== null) engine.close(link, "Client Closed");
+  else engine.updateUser(link, withCalloutDenied(user, "user"));
 }
 
-function evict(engine: Engine, link: Link, error: WireErrorName): void {
-  engine.log("debug", link, WIRE_ERRORS[error].text);
-  engine.refuse(link, error);
+function evict(engine: Engine, link: Link, eviction: Eviction): void {
+  // Some clients never reconnect after an error, so a user that may still be valid gets none.
+  if (eviction === "signer") return engine.close(link, "Authentication Failure");
+  engine.log("debug", link, WIRE_ERRORS[eviction].text);
+  engine.refuse(link, eviction);
 }
 
 /** Closes all links of an expired or deleted account. */

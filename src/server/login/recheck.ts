@@ -63,9 +63,24 @@ function recheck(server: RecheckHost, link: Link, outdated: Outdated, onKept: ()
     if (engine.authenticator.required(link.connectionType)) engine.reauthorize(link);
   } else if (hasDisallowedKey(server.crypto, user)) engine.refuse(link, "authorization");
   else if (user.source === "callout") recheckCalloutUser(server, link, user, outdated.callout);
+  else if (isUnlisted(server, link, user)) engine.protocols.client.reauthorize(link, true);
   else if (user.source !== "hook" || outdated.hook === "revoke") engine.reauthorize(link);
   else if (outdated.hook === "keep") engine.updateUser(link, user);
   else engine.reauthorize(link, hasLostAccount(server, user) ? undefined : onKept);
+}
+
+/**
+ * Whether a NATS client has logged in with a name or nkey that no list of users has. If it is refused,
+ * nats-server closes it without an error, so that it tries again and returns once its user does. An
+ * in-process client gets the error, because it cannot reconnect.
+ */
+function isUnlisted({ authentication }: RecheckHost, link: Link, user: AcceptedUser): boolean {
+  if (link.kind !== KIND_CLIENT || link.codec !== null || link.connectionType === "IN_PROCESS")
+    return false;
+  if (user.source !== "configured" && user.source !== "anonymous") return false;
+  const [, kind, name = ""] = /^(user|nkey):(.*)/s.exec(user.label) ?? [];
+  const { users, nkeys } = authentication.admissions.users;
+  return kind !== undefined && !(kind === "user" ? users : nkeys).has(name);
 }
 
 /** An operator's accounts are not in the options, and close their own connections when they end. */

@@ -84,9 +84,9 @@ test("all past dates in monitoring are corrected when the clock is set", async (
   }
 });
 
-for (const [what, corrected] of [
-  ["outside of them", "2030-01-01T20:00:00Z"],
-  ["at another date", "2030-01-01T10:00:00Z"],
+for (const [what, corrected, error] of [
+  ["outside of them", "2030-01-01T20:00:00Z", "User Authentication Expired"],
+  ["at another date", "2030-01-01T10:00:00Z", undefined],
 ] as const) {
   test(`connect times are enforced after the clock is set back: ${what}`, async (t) => {
     const operator = new Operator();
@@ -103,7 +103,8 @@ for (const [what, corrected] of [
     const timed = await user(t, server, account, { times, times_location: "UTC" });
     const other = await user(t, server, account);
     set(corrected);
-    await timed.until(/-ERR 'User Authentication Expired'/);
+    await timed.end();
+    assert.equal(/-ERR '(.*)'/.exec(timed.received)?.[1], error);
     other.send("PING\r\n");
     await other.until(/PONG/);
   });

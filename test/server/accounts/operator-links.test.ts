@@ -102,7 +102,8 @@ test("connections from before an auth callout was enabled cannot read its reques
   const key = new Key("user");
   const token = above.token(there, { authorization: { auth_users: [key.public] } });
   await request(admin, `$SYS.REQ.ACCOUNT.${there.public}.CLAIMS.UPDATE`, token);
-  await logged(lower.log, /Authorization Violation/);
+  await logged(lower.log, /Leafnode connection closed/);
+  assert.doesNotMatch(lower.log.join("\n"), /Authorization Violation/);
   const service = await present(t, server.inner.clientPort, userToken(there, key.public), key);
   service.send("SUB $SYS.REQ.USER.AUTH 1\r\n");
   await service.until(/MSG \$SYS\.REQ\.USER\.AUTH/);

@@ -187,7 +187,7 @@ test("new claims reach live connections: revocations, signing keys, limits, perm
   await old.end();
   assert.match(old.received, /-ERR 'User Authentication Revoked'/);
   await signed.end();
-  assert.match(signed.received, /-ERR 'Authorization Violation'/);
+  assert.doesNotMatch(signed.received, /-ERR/);
   await bearer.end();
   assert.match(bearer.received, /-ERR 'Authorization Violation'/);
   await plain.until(/Permissions Violation for Subscription to "bar" \(sid "2"\)/);

@@ -145,7 +145,11 @@ for (const [which, [before, after, stays]] of Object.entries(LEAVES))
       await peer.until(/LS\+ \$LDS/);
       await server.reload({ ...after, leafnodes });
       peer.send("PING\r\n");
-      await peer.until(stays ? /PONG/ : /-ERR 'Authorization Violation'/);
+      if (stays) return void (await peer.until(/PONG/));
+      await peer.end();
+      // A login that is still valid gets no error.
+      const isValid = which === "whose user has another account";
+      assert.equal(peer.received.includes("-ERR 'Authorization Violation'"), !isValid);
     });
   }
 

@@ -173,8 +173,8 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     this.#login.withCredentials(link, credentials);
   }
 
-  reauthorize(link: Link): void {
-    this.#login.reauthorize(link);
+  reauthorize(link: Link, isQuiet = false): void {
+    this.#login.reauthorize(link, isQuiet);
   }
 
   userChanged(link: Link, user: AcceptedUser): void {

@@ -96,27 +96,32 @@ export class ClientLogin {
   }
 
   /**
-   * Authenticates the client again after a reload. A client that fails gets an error and is closed.
+   * Authenticates the client again after a reload. A client that fails is closed, with an error
+   * unless `isQuiet`.
    * A client whose user moved to another account is closed too, so that it reconnects and finds its
    * streams and consumers there. Any other client gets the user's current permissions and loses the
    * subscriptions that they forbid.
    */
-  reauthorize(link: Link): void {
+  reauthorize(link: Link, isQuiet = false): void {
     const engine = this.#engine;
     if (!engine.authenticator.required(link.connectionType)) {
       this.#reauthorized(link, anonymousUser(link.login.credentials));
       return;
     }
+    const apply = (verdict: AuthVerdict): void => {
+      if (isQuiet && !verdict.ok) engine.close(link, "Client Closed");
+      else this.#reauthorized(link, verdict);
+    };
     const later = (verdict: AuthVerdict): void => {
       if (!isOpen(link)) return;
-      this.#reauthorized(link, verdict);
+      apply(verdict);
       engine.flush();
     };
     const verdict = engine.authenticator.authenticate(
       { ...clientAuthRequest(this.#engine, link), isAgain: true },
       later,
     );
-    if (verdict !== null) this.#reauthorized(link, verdict);
+    if (verdict !== null) apply(verdict);
   }
 
   #reauthorized(link: Link, verdict: AuthVerdict): void {

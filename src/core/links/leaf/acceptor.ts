@@ -173,7 +173,9 @@ export class LeafAcceptor {
       if (link.state !== "active" || link.login.credentials !== request.credentials) return;
       const mustPass = this.#mustPass.delete(link) || onKept === undefined;
       if (verdict.ok && verdict.account === link.user?.account) this.userChanged(link, verdict);
-      else if (verdict.ok || mustPass) refuse(engine, link, "authorization");
+      // The login is valid in another account, so the leaf node need not back off.
+      else if (verdict.ok) engine.close(link, "Client Closed");
+      else if (mustPass) refuse(engine, link, "authorization");
       else onKept();
     };
     const verdict = engine.authenticator.authenticate(request, (late) => {
