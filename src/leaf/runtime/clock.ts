@@ -53,9 +53,8 @@ export const systemClock: Clock = {
  * An offset that gives `now` the magnitude of a date. The two diverge when the system clock is set.
  */
 const origin = Date.now() - performanceNow();
-/** `Date.now` has whole milliseconds, so a smaller change in the offset is treated as noise. */
-const MIN_STEP = 5;
-let ahead = 0;
+/** `timeOrigin` has the fraction of a millisecond that `Date.now` lacks. */
+let ahead = performance.timeOrigin - origin;
 /** How often the system clock is checked. A jump below `MIN_JUMP` is ignored. */
 const WATCH_EVERY = 1000;
 const MIN_JUMP = 100;
@@ -81,11 +80,16 @@ export function date(at: Millis = now()): WallTime {
 
 /**
  * How far the system clock is ahead of `now`. It changes when the clock is set or the machine
- * sleeps.
+ * sleeps. `Date.now` rounds down, so each reading gives a range of one millisecond, and the offset
+ * changes only if it is outside that range.
  */
 function aheadOfNow(): Millis {
-  const apart = Date.now() - now();
-  if (Math.abs(apart - ahead) >= MIN_STEP) ahead = apart;
+  const least = Date.now() - now();
+  if (ahead >= least && ahead <= least + 1) return ahead;
+  // In this order, a pause between the two readings only widens the range.
+  const most = 1 - now() + Date.now();
+  // After a jump, dates approach the clock from above, so that none precedes its event.
+  ahead = ahead < least - 1 ? most : Math.min(Math.max(ahead, least), most);
   return ahead;
 }
 
