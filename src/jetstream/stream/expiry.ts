@@ -41,6 +41,7 @@ export class Expiry {
   /** The date that the timer is set for. Minus infinity while a run is due or in progress. */
   #dueAt = Infinity;
   #maxAge: Millis = 0;
+  #allowsTtl = false;
   #isRunning = false;
   /** Set until the messages from before a late start have expired. */
   #lateStart: LateStart | null = null;
@@ -98,10 +99,14 @@ export class Expiry {
     return withBlockingReads(this.#run());
   }
 
-  /** Applies a changed `max_age`, and calls back when the messages beyond it are removed. */
+  /** Applies a changed `max_age` or `allow_msg_ttl`, and calls back when what has expired is removed. */
   configure(done: () => void): void {
-    this.#maxAge = this.#stream.config.max_age / NANOS_PER_MILLI;
-    if (this.#maxAge <= 0) return done();
+    const { max_age, allow_msg_ttl } = this.#stream.config;
+    // A mirror or source stores TTL headers that it does not yet apply.
+    const startsTtls = allow_msg_ttl && !this.#allowsTtl;
+    if (startsTtls) this.#forgetTtls();
+    this.#maxAge = max_age / NANOS_PER_MILLI;
+    if (this.#maxAge <= 0 && !startsTtls) return done();
     this.#waiters.push(done);
     this.#stream.worker.start(this.#run());
   }
@@ -137,6 +142,7 @@ export class Expiry {
   #forgetTtls(): void {
     const { config, store } = this.#stream;
     this.#ttls = new DeadlineHeap();
+    this.#allowsTtl = config.allow_msg_ttl;
     this.#unreadUpTo = config.allow_msg_ttl ? store.lastSeq : 0;
   }
 

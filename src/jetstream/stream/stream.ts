@@ -195,6 +195,7 @@ export class Stream implements StreamContext {
     this.#config = config;
     this.store.configure(settingsOf(config));
     this.writer.configure();
+    if (!previous.allow_msg_schedules) this.writer.scheduler.start();
     this.configureShares();
     this.removals.add(enforceAllLimits(this));
     if (config.retention === "interest" && previous.retention !== "interest") this.removeUnneeded();

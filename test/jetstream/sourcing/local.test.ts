@@ -299,3 +299,30 @@ test("a transform cannot put white space into a subject", () => {
   }
   equal(errorOf("a.{{ wildcard( 1 ) }}"), undefined);
 });
+
+for (const origin of [{ mirror: { name: "O" } }, { sources: [{ name: "O" }] }]) {
+  test(`turning on allow_msg_ttl applies to stored copies: ${Object.keys(origin).join()}`, () => {
+    const h = withOrigin({ allow_msg_ttl: true });
+    target(h, origin);
+    for (const ttl of ["2s", "1m", "never"]) h.publish("o.a", ttl, { "Nats-TTL": ttl });
+    h.advance(5000);
+    deepEqual(bodies(h), ["2s", "1m", "never"]);
+    h.updateStream({ allow_msg_ttl: true }, "T");
+    deepEqual(bodies(h), ["1m", "never"]);
+    h.advance(60_000);
+    deepEqual(bodies(h), ["never"]);
+  });
+}
+
+test("turning on allow_msg_schedules starts the schedules of a promoted mirror", () => {
+  const h = withOrigin({ allow_msg_schedules: true });
+  h.publish("o.job", "tick", { "Nats-Schedule": "@every 10s", "Nats-Schedule-Target": "o.out" });
+  target(h, { mirror: { name: "O" } });
+  h.api("STREAM.DELETE.O");
+  h.updateStream({ mirror: undefined, subjects: ["o.>"], allow_msg_schedules: true }, "T");
+  h.advance(11_000);
+  deepEqual(
+    h.messages("T").map(({ subject }) => subject),
+    ["o.job", "o.out"],
+  );
+});

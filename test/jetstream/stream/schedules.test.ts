@@ -107,3 +107,25 @@ test("cron patterns follow the calendar and the zone's daylight saving time", ()
     equal(schedule.after(Date.parse(after)), Date.parse(next), `${pattern} in ${zone}`);
   }
 });
+
+for (const restarts of [false, true]) {
+  const when = restarts ? ", across restarts" : "";
+  test(`a client's message cancels the schedule on its subject, but a fired one does not${when}`, () => {
+    const { h, schedule, fired } = scheduling();
+    const advance = (): void => {
+      if (restarts) h.restart();
+      h.advance(10_100);
+    };
+    schedule("@every 10s");
+    h.publish("s.other", "", { "Nats-Schedule": "@every 3s", "Nats-Schedule-Target": "s.job" });
+    for (const count of [1, 2, 3]) {
+      advance();
+      equal(fired().length, count);
+    }
+    h.publish("s.job", "cancel");
+    h.advance(4000);
+    advance();
+    advance();
+    equal(fired().length, 3);
+  });
+}

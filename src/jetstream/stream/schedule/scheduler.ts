@@ -1,4 +1,7 @@
-/** Fires the schedules of a stream. The last message on a subject is that subject's schedule. */
+/**
+ * Fires the schedules of a stream. A schedule lasts until a later message on its subject replaces or
+ * cancels it. A message that another schedule has fired there does neither.
+ */
 import {
   appendHeader,
   getHeader,
@@ -38,6 +41,16 @@ const DROPPED_HEADERS = [
 /** The latest date of any firing; then the date and the stream's sequence at the last firing. */
 type Fired = readonly [latest: number, date: number, seq: number];
 
+function isFired(view: MessageView): boolean {
+  const { schedule, scheduler } = readHeaders(view);
+  return schedule === "" && scheduler !== "";
+}
+
+function firstSeqOn({ store }: SelfWritingStream, view: MessageView): number {
+  const handle = store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd);
+  return handle === 0 ? 0 : store.subjectFirstSeq(handle);
+}
+
 export class ScheduleRunner {
   readonly #stream: SelfWritingStream;
   readonly #timer: Timer;
@@ -45,6 +58,8 @@ export class ScheduleRunner {
   #due = new DeadlineHeap();
   /** The schedules up to this sequence are not in the heap yet. */
   #unreadUpTo = 0;
+  /** By the sequence of a schedule, the last later message on its subject that has been checked. */
+  readonly #checkedUpTo = new Map<number, number>();
   #isRunning = false;
 
   constructor(stream: SelfWritingStream) {
@@ -64,6 +79,7 @@ export class ScheduleRunner {
     const { store, config } = this.#stream;
     if (!config.allow_msg_schedules) return;
     this.#due = new DeadlineHeap();
+    this.#checkedUpTo.clear();
     this.#unreadUpTo = store.lastSeq;
     this.#setTimer();
   }
@@ -101,7 +117,10 @@ export class ScheduleRunner {
     const due = this.#due;
     try {
       if (this.#unreadUpTo > 0) yield* this.#readStored(due, now);
-      if (this.#hasStaleEntries) yield* due.retain((seq) => store.has(seq));
+      if (this.#hasStaleEntries) {
+        this.#checkedUpTo.clear();
+        yield* due.retain((seq) => store.has(seq));
+      }
       yield* this.#fireDue(due, now);
     } finally {
       this.#isRunning = false;
@@ -117,13 +136,16 @@ export class ScheduleRunner {
     this.#unreadUpTo = 0;
     for (const seq of yield* stream.store.lastPerSubject(null, last)) {
       if (meter.isSpent()) yield;
-      const isLoaded = yield* loadMessage(stream.store, seq, view);
+      let isLoaded = yield* loadMessage(stream.store, seq, view);
+      // A schedule removes the earlier messages of its subject, so it is the first one there.
+      if (isLoaded && isFired(view))
+        isLoaded = yield* loadMessage(stream.store, firstSeqOn(stream, view), view);
       if (due !== this.#due) return;
       if (stream.store.isWaiting) return this.start();
       if (!isLoaded || readHeaders(view).schedule === "") continue;
       const schedule = readSchedule(headerText(view));
       const dueAt = schedule instanceof ApiError ? null : this.#resume(schedule, view, now);
-      if (dueAt !== null) due.push(dueAt, seq);
+      if (dueAt !== null && view.seq <= last) due.push(dueAt, view.seq);
     }
   }
 
@@ -156,20 +178,39 @@ export class ScheduleRunner {
       const dueAt = due.next;
       const seq = due.pop();
       if (meter.isSpent(FIRING_COST)) yield;
-      const content = (yield* loadMessage(stream.store, seq, view))
-        ? yield* this.#contentOf(view)
-        : null;
+      const checked = this.#checkedUpTo.get(seq) ?? seq;
+      this.#checkedUpTo.delete(seq);
+      const isLoaded = yield* loadMessage(stream.store, seq, view);
+      const content = isLoaded ? yield* this.#contentOf(view) : null;
+      const isCancelled = isLoaded && (yield* this.#isCancelled(view, checked));
       if (stream.store.isWaiting) {
         due.push(now + RETRY_DELAY, seq);
         continue;
       }
-      if (content === null || due !== this.#due || lastSeqOn(stream, view) !== seq) continue;
+      if (content === null || isCancelled || due !== this.#due || !stream.store.has(seq)) continue;
+      const last = lastSeqOn(stream, view);
       const next = this.#fire(view, content, dueAt, now);
       if (next !== null) due.push(next, seq);
+      if (next !== null && last > seq) this.#checkedUpTo.set(seq, last);
       const until = due.next <= now ? due.next - 1 : Math.floor(now);
       const fired: Fired = [Math.max(this.#fired[0], until), until, stream.store.lastSeq];
       stream.store.setNote(FIRED_NOTE, fired.join(" "));
     }
+  }
+
+  /** Whether the schedule's subject has a message after `checked` that no schedule has fired. */
+  *#isCancelled(schedule: MessageView, checked: number): Work<boolean> {
+    const stream = this.#stream;
+    if (lastSeqOn(stream, schedule) <= checked) return false;
+    const filter = stream.store.filter([schedule.subject()]);
+    const later = new MessageView({ isTransient: true });
+    const meter = new StepMeter();
+    for (let seq = checked; yield* loadNearest(stream.store, filter, seq + 1, 1, later);) {
+      if (!isFired(later)) return true;
+      seq = later.seq;
+      if (meter.isSpent()) yield;
+    }
+    return false;
   }
 
   /** The last message of the schedule's source, or else the schedule itself. */
