@@ -101,8 +101,11 @@ export function consumerMemory(config: ConsumerConfig): number {
   return CONSUMER_BYTES + FILTER_BYTES * filters.length + nodes + texts;
 }
 
+/** A consumer from nats-server 2.9 or 2.10 lacks the API level in its metadata. */
 export function isSameConfig(a: ConsumerConfig, b: ConsumerConfig): boolean {
-  return writeJson(CONSUMER_CONFIG.write(a)) === writeJson(CONSUMER_CONFIG.write(b));
+  const textOf = (config: ConsumerConfig): string =>
+    writeJson(CONSUMER_CONFIG.write(withRequiredLevel(config)));
+  return textOf(a) === textOf(b);
 }
 
 /** The config with the API level that its members need in its metadata. */

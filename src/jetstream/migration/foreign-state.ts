@@ -1,6 +1,6 @@
 /**
- * Reads the state files of nats-server: a stream's `index.db` and `sources.db`, and a consumer's
- * `o.dat`. Each reader throws a `MalformedError` for a file that it cannot use.
+ * Reads the state files of nats-server: a stream's `index.db`, `<n>.idx` and `sources.db`, and a
+ * consumer's `o.dat`. Each reader throws a `MalformedError` for a file that it cannot use.
  */
 import { ByteReader, MalformedError, textOf, viewOf } from "../../storage/index.ts";
 import type { PortableState } from "../consumer/index.ts";
@@ -87,6 +87,33 @@ export function isIndexed(index: ForeignIndex, blockNumber: number, seq: number)
   if (block === undefined || seq < block.first || seq > block.last) return false;
   const bit = seq % SEQS_PER_NODE;
   return ((block.deleted.get(seq - bit)?.[bit >> 3] ?? 0) & (1 << (bit & 7))) === 0;
+}
+
+/** Before 2.10, each block has its own index, which is the only record of what was removed from it. */
+export interface BlockIndex {
+  readonly lastSeq: number;
+  readonly lastTime: Timestamp;
+  hasRemoved(seq: number): boolean;
+}
+
+export function readBlockIndex(file: Uint8Array): BlockIndex {
+  const input = new ByteReader(file);
+  readVersion(input, 22, 1, 1);
+  const messages = input.varint();
+  // The size in bytes.
+  skipNumbers(input, 1);
+  const firstSeq = input.varint();
+  skipNumbers(input, 1);
+  const lastSeq = input.varint();
+  const lastTime = timestampOf(readSigned(input));
+  const count = input.varint();
+  // The file has no checksum of its own. The sum that follows is that of the block's last record.
+  if (firstSeq > 0 && messages !== lastSeq - firstSeq + 1 - count)
+    throw new MalformedError("inconsistent counts");
+  input.take(SUM_BYTES);
+  const removed = new Set<number>();
+  while (removed.size < count && input.remaining > 0) removed.add(firstSeq + input.varint());
+  return { lastSeq, lastTime, hasRemoved: (seq) => seq < firstSeq || removed.has(seq) };
 }
 
 export function readConsumerState(file: Uint8Array): PortableState {

@@ -5,12 +5,13 @@ import type { Disk, Steps, StorageHost } from "../../storage/index.ts";
 import { decode, optional, record, time, type Codec } from "../base/codec.ts";
 import * as consumers from "../consumer/index.ts";
 import { saveImportedPosition } from "../sourcing/position.ts";
-import type { MessageStore, MessageView } from "../store/index.ts";
+import { type MessageStore, MessageView } from "../store/index.ts";
 import { STREAM_CONFIG } from "../stream/config.ts";
 import type { StreamMeta } from "../stream/meta.ts";
-import { readBlock } from "./foreign-block.ts";
-import { isIndexed, readConsumerState, readIndex, readSources } from "./foreign-state.ts";
-import type { ForeignIndex, ForeignSources } from "./foreign-state.ts";
+import { type BlockVisitor, readBlock } from "./foreign-block.ts";
+import { isIndexed, readBlockIndex, readConsumerState } from "./foreign-state.ts";
+import { readIndex, readSources } from "./foreign-state.ts";
+import type { BlockIndex, ForeignIndex, ForeignSources } from "./foreign-state.ts";
 import { SUM_BYTES } from "./highway-hash.ts";
 
 const STREAM_META = record("FileStreamInfo", { ...STREAM_CONFIG.members, created: optional(time) });
@@ -20,17 +21,21 @@ const CONSUMER_META = record("FileConsumerInfo", {
 });
 const UNKNOWN_TIME = rfc3339(wallTime(0));
 
+const indexOf = (block: number): string => `msgs/${block}.idx`;
+
+interface Block {
+  readonly number: number;
+  readonly path: string;
+  readonly size: number;
+}
+
 export class ForeignStream {
   readonly account: string;
   readonly name: string;
   readonly label: string;
   readonly folder: string;
   /** In ascending order. */
-  readonly blocks: readonly {
-    readonly number: number;
-    readonly path: string;
-    readonly size: number;
-  }[];
+  readonly blocks: readonly Block[];
   readonly #disk: Disk;
   readonly #host: StorageHost;
 
@@ -61,6 +66,13 @@ export class ForeignStream {
     return this.#disk.size(`${this.folder}/meta.inf`) > 0 || this.bytes > 0;
   }
 
+  /** Whether a nats-server before 2.10 has written the stream. */
+  get hasBlockIndexes(): boolean {
+    return this.blocks.some(
+      ({ number }) => this.#disk.size(`${this.folder}/${indexOf(number)}`) > 0,
+    );
+  }
+
   /** Throws a `MalformedError` if the stream cannot be imported. */
   readMeta(): StreamMeta {
     if (this.#disk.size(`${this.folder}/meta.key`) >= 0)
@@ -76,24 +88,40 @@ export class ForeignStream {
     const copy = new MessageCopy(store, index, this.#readState("sources.db", readSources));
     const isIndexCurrent = index !== null && this.#isCurrent(index);
     let done = 0;
-    for (const { number, path, size } of this.blocks) {
-      const damage = (offset: number, length: number): void => {
-        const place = `${length} damaged bytes at offset ${offset} of ${this.#disk.describe(path)}`;
-        this.#host.log("error", `  Import of stream '${this.label}' skips ${place}`);
-      };
-      try {
-        readBlock(this.name, number, readFile(this.#disk, path) ?? new Uint8Array(0), {
-          record: (kind, message) => copy.record(kind, message, number, isIndexCurrent),
-          damage,
-        });
-      } catch (error) {
-        if (!(error instanceof MalformedError)) throw error;
-        damage(0, size);
-      }
+    for (const block of this.blocks) {
+      const own = this.#readState(indexOf(block.number), readBlockIndex);
+      this.#readBlock(block, (kind, message) => {
+        const isRemoved = kind === "message" && own?.hasRemoved(message.seq) === true;
+        copy.record(isRemoved ? "placeholder" : kind, message, block.number, isIndexCurrent);
+      });
+      if (own !== null) copy.blockEnded(own);
       yield (committed) => store.whenCommitted(committed);
-      progress((done += size));
+      progress((done += block.size));
     }
     copy.finish();
+  }
+
+  /**
+   * Corrects a copy that Frond 0.7 or earlier has made without reading the indexes of the blocks.
+   * Returns the number of messages that it removes because nats-server had removed them.
+   */
+  *applyBlockIndexes(store: MessageStore): Steps<number> {
+    const copied = new MessageView({ isTransient: true });
+    let count = 0;
+    for (const block of this.blocks) {
+      const index = this.#readState(indexOf(block.number), readBlockIndex);
+      if (index === null) continue;
+      this.#readBlock(block, (kind, { seq, time, nanos }) => {
+        if (kind !== "message" || !index.hasRemoved(seq) || !store.load(seq, copied)) return;
+        if (copied.time !== time || copied.nanos !== nanos) return;
+        store.remove(seq);
+        count++;
+      });
+      store.skipTo(index.lastSeq);
+      yield (committed) => store.whenCommitted(committed);
+    }
+    yield (synced) => store.sync(synced);
+    return count;
   }
 
   *copyConsumers(store: MessageStore): Steps<number> {
@@ -115,6 +143,20 @@ export class ForeignStream {
       yield pause;
     }
     return count;
+  }
+
+  #readBlock({ number, path, size }: Block, record: BlockVisitor["record"]): void {
+    const damage = (offset: number, length: number): void => {
+      const place = `${length} damaged bytes at offset ${offset} of ${this.#disk.describe(path)}`;
+      this.#host.log("error", `  Import of stream '${this.label}' skips ${place}`);
+    };
+    try {
+      const file = readFile(this.#disk, path) ?? new Uint8Array(0);
+      readBlock(this.name, number, file, { record, damage });
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      damage(0, size);
+    }
   }
 
   #isCurrent({ lastBlock, lastSum }: ForeignIndex): boolean {
@@ -177,6 +219,11 @@ class MessageCopy {
     if (seq >= (this.#sources?.nextSeq ?? Infinity)) this.#saveSources();
     store.skipTo(seq - 1);
     if (store.store(message) === 0) throw store.failure ?? new StorageError("io", "cannot store");
+  }
+
+  /** The block of an emptied stream has no records, so only its index knows the last sequence. */
+  blockEnded({ lastSeq, lastTime }: BlockIndex): void {
+    if (lastSeq > this.#last.seq) this.#last = { seq: lastSeq, ...lastTime };
   }
 
   finish(): void {

@@ -45,7 +45,8 @@ export function* importForeignStreams(
 
 /**
  * A receipt keeps a stream from being imported again after it was deleted in Frond. It holds the
- * state of the original's last block, so that later writes by nats-server are noticed.
+ * state of the original's last block, so that later writes by nats-server are noticed. A second
+ * receipt says that the indexes of a nats-server before 2.10 have been applied.
  */
 function* importOnce(
   disk: Disk,
@@ -55,20 +56,41 @@ function* importOnce(
 ): Steps {
   const meta = stream.readMeta();
   const path = `${ROOT}/imported/${folderName(`${stream.label} ${meta.created}`)}`;
+  const indexReceipt = `${path}.idx`;
   const last = stream.blocks.at(-1);
   const fingerprint = `${last?.number ?? 0} ${last?.size ?? 0}\n`;
   const receipt = readHint(disk, path);
   const place = disk.describe(stream.folder);
   if (disk.size(path) >= 0) {
-    if (receipt === null || textOf(receipt) === fingerprint) return;
-    return host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
+    if (receipt !== null && textOf(receipt) !== fingerprint)
+      return host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
+    if (disk.size(indexReceipt) >= 0 || !stream.hasBlockIndexes) return;
+    yield* correctCopy(host, storage, stream, meta);
+    return yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
   }
   const existing = storage.recover(stream.account).find(({ name }) => name === stream.name);
   if (existing === undefined) yield* copyStream(host, storage, stream, meta);
   else if (existing.store?.meta !== encodeStreamMeta(meta)) {
     host.log("warn", `  ${place} is not imported, because stream '${stream.label}' already exists`);
   }
+  if (existing === undefined && stream.hasBlockIndexes)
+    yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
   yield* replaceFile(disk, path, utf8Bytes(fingerprint));
+}
+
+/** Leaves a stream alone that was deleted, or created again under the same name. */
+function* correctCopy(
+  host: StorageHost,
+  storage: StreamStorage,
+  stream: ForeignStream,
+  { created }: StreamMeta,
+): Steps {
+  const store = storage.recover(stream.account).find(({ name }) => name === stream.name)?.store;
+  if (store?.meta.includes(JSON.stringify(created)) !== true) return;
+  const count = yield* stream.applyBlockIndexes(store);
+  if (count === 0) return;
+  const text = `Removed ${count} messages from stream '${stream.label}' that nats-server had removed before the import`;
+  host.log("notice", `  ${text}`);
 }
 
 function* copyStream(

@@ -17,7 +17,7 @@ import {
   uint64,
 } from "../base/codec.ts";
 import { apiError } from "../base/errors.ts";
-import { metadataMemory } from "../base/names.ts";
+import { metadataMemory, storedMetadata } from "../base/names.ts";
 import type { StoreSettings } from "../store/index.ts";
 
 const STREAM_BYTES = 16 * 1024;
@@ -110,8 +110,11 @@ export function streamMemory(config: StreamConfig): number {
   return STREAM_BYTES + parts + nodes + 2 * heapBytes(config) + metadataMemory(config.metadata);
 }
 
+/** It ignores the API level in the metadata, which streams from nats-server 2.9 and 2.10 lack. */
 export function isSameConfig(a: StreamConfig, b: StreamConfig): boolean {
-  return writeJson(STREAM_CONFIG.write(a)) === writeJson(STREAM_CONFIG.write(b));
+  const textOf = (config: StreamConfig): string =>
+    writeJson(STREAM_CONFIG.write({ ...config, metadata: storedMetadata(config.metadata, 0) }));
+  return textOf(a) === textOf(b);
 }
 
 /** Throws the general error for an invalid config. */

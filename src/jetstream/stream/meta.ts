@@ -28,5 +28,8 @@ export function decodeStreamMeta(text: string): StreamMeta {
   if (level > API_LEVEL) {
     throw new Error(`unsupported - required API level: ${level}, current API level: ${API_LEVEL}`);
   }
+  // An import may have copied an empty placement, which a repeated create request would not match.
+  const { placement } = meta.config;
+  if (placement?.cluster === "" && placement.tags.length === 0) meta.config.placement = undefined;
   return meta;
 }
