@@ -7,6 +7,7 @@ export { ApiError } from "./base/errors.ts";
 export { Outbound } from "./base/host.ts";
 export type { Bus, Closable, Handler, Host, Inbound, Target, Timer } from "./base/host.ts";
 export { memoryStorage, occupiedBytes, openStorage } from "./open-storage.ts";
+export { MqttMessages } from "./migration/mqtt-messages.ts";
 export { JetStream } from "./jetstream.ts";
 export { DEFAULT_OPTIONS, NO_ACCOUNT_LIMITS } from "./base/options.ts";
 export type { AccountLimits, JetStreamOptions, TieredLimits } from "./base/options.ts";

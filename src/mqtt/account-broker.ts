@@ -31,6 +31,8 @@ import { RetainedMessages } from "./store/retained.ts";
 import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
 import { ITEM_BYTES, MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
 import { UnsavedMessages } from "./store/unsaved.ts";
+import { upgradeRetained } from "./takeover/retained-stream.ts";
+import { adoptSession } from "./takeover/sessions.ts";
 
 const RESYNC_RETRY: Millis = 1000;
 
@@ -157,10 +159,11 @@ export class AccountBroker implements Waiter {
   }
 
   /** Returns the session that a connection continues, or erases it and returns null. */
-  *load(key: string, cleanStart: boolean): Procedure<SessionRecord | null> {
+  *load(clientId: Latin1, key: string, cleanStart: boolean): Procedure<SessionRecord | null> {
     const { store } = this;
     yield* this.open();
     store.send("$MQTT.takeover", textRange(`${store.identity} ${key} ${this.#name}`));
+    if (store.isTakenOver) yield* adoptSession(store, clientId, key, cleanStart);
     const stored = yield* store.load(SESSIONS, store.sessionPrefix + key);
     const record = stored === null ? null : parseRecord(stored.payload);
     const continues =
@@ -234,12 +237,13 @@ export class AccountBroker implements Waiter {
 
   *#open(): Procedure {
     const before = this.store.identity;
-    yield* this.store.open();
+    const retainedStream = yield* this.store.open();
     if (before !== "" && before !== this.store.identity) {
       const error = new StoreError("the MQTT streams were created again");
       for (const holder of this.holders.values())
         if (holder.session !== null) holder.storeFailed(error);
     }
+    yield* upgradeRetained(this.store, retainedStream);
     yield* this.retained.follow();
   }
 

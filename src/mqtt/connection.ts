@@ -292,7 +292,7 @@ export class MqttConnection implements LinkCodec, PacketHandler, Holder {
   *#openSession(account: AccountBroker, connect: Connect): Procedure {
     const { link } = this;
     if (!isOpen(link)) return;
-    const earlier = yield* account.load(this.#key, connect.cleanStart);
+    const earlier = yield* account.load(this.clientId, this.#key, connect.cleanStart);
     // Subscribers must get the will of an earlier connection before this one's first message.
     yield* account.awaitWrites();
     const session = new Session(account.store, this, this.#key, connect.sessionExpiry, earlier);

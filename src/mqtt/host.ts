@@ -1,5 +1,13 @@
 /** What the MQTT layer needs from the server, and what its parts share. */
-import type { AcceptedUser, Account, Engine, FeaturePort, Link, Millis } from "../core/index.ts";
+import type {
+  AcceptedUser,
+  Account,
+  Engine,
+  FeaturePort,
+  Link,
+  Millis,
+  Task,
+} from "../core/index.ts";
 import type { Frames } from "./messages/frames.ts";
 import type { PublishEncoder } from "./messages/publish-encoder.ts";
 
@@ -27,6 +35,28 @@ export interface StoreLocation {
   readonly domain: string;
 }
 
+/** The state of a consumer of `$MQTT_msgs`, in more detail than JetStream's API gives. */
+export interface ConsumerPosition {
+  /** Whether a broker is reading it. */
+  readonly isBound: boolean;
+  /** The first message that is not acknowledged is at this sequence or later. */
+  readonly start: number;
+  readonly delivered: number;
+  isPending(seq: number): boolean;
+  /** The first stored message from `seq` on that its filter matches, or 0. */
+  next(seq: number): Task<number>;
+}
+
+/** Direct access to this server's `$MQTT_msgs`, to continue the sessions of a nats-server. */
+export interface LocalMessages {
+  readonly lastSeq: number;
+  positionOf(consumer: string): ConsumerPosition | null;
+  /** Creates a consumer that begins at `start`, whatever its deliver policy, unless it exists. */
+  createConsumer(config: object, start: number, done: (error: Error | null) => void): void;
+  /** Makes the session records survive a power cut. */
+  syncSessions(done: (error: Error | null) => void): void;
+}
+
 /** Returns a user with its current permissions, or null if it has been removed or revoked. */
 export type LoginCheck = () => AcceptedUser | null;
 
@@ -48,6 +78,7 @@ export interface MqttHost {
   locate(account: string): StoreLocation;
   /** The error that keeps a stream of this server from writing, such as a full disk, or null. */
   writeFailure(account: string, stream: string): string | null;
+  localMessages(account: string): LocalMessages | null;
   /** How far the clock has jumped since this server stored a message; 0 if another server did. */
   dateShift(account: string, stream: string, seq: number): number;
   /**

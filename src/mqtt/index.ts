@@ -2,5 +2,5 @@
 export { Broker } from "./broker.ts";
 export { SpooledCopies } from "./linked-stores/spooled-copies.ts";
 export { StoreInterest } from "./linked-stores/store-interest.ts";
-export type { LoginCheck, MqttHost, MqttSettings, StoreLocation } from "./host.ts";
+export type { LocalMessages, LoginCheck, MqttHost, MqttSettings, StoreLocation } from "./host.ts";
 export { mappedSubject } from "./messages/publisher.ts";

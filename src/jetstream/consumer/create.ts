@@ -124,6 +124,16 @@ export function* restoreConsumer(stream: Stream, name: string, entry: BackupEntr
   start(stream, config, state, () => {}).journal.writeSnapshot();
 }
 
+/** Starts a consumer at a sequence. It replaces others, so the limits on their number do not apply. */
+export function* createSuccessor(
+  stream: Stream,
+  given: ConsumerConfig,
+  sequence: number,
+  saved: Completion,
+): Task {
+  start(stream, yield* complete(stream, given, false), sequence, saved);
+}
+
 /** Only `CONSUMER.PAUSE` changes a pause, and a source's consumer keeps its first start. */
 function withKept(given: ConsumerConfig, existing: ConsumerConfig): ConsumerConfig {
   const { pause_until, deliver_policy, opt_start_seq, opt_start_time } = existing;

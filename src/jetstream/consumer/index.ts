@@ -1,6 +1,13 @@
 /** Consumers: what the rest of JetStream uses of them. */
 export { CONSUMER_CONFIG } from "./config.ts";
-export { consumersOf, exportConsumers, recoverConsumers, restoreConsumer } from "./create.ts";
+export {
+  consumersOf,
+  createSuccessor,
+  exportConsumers,
+  findConsumer,
+  recoverConsumers,
+  restoreConsumer,
+} from "./create.ts";
 export { BackupEntryReader, fromPortableState, type PortableState } from "./state/portable.ts";
 export {
   encodeMeta as encodeConsumerMeta,

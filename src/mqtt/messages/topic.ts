@@ -126,6 +126,15 @@ export function parseFilter(filter: string): ParsedFilter | null {
   return tokens.includes(null) ? null : { subject: tokens.join(".") as Latin1, queue };
 }
 
+/** The topic filter that a subject with wildcards stands for. Null if there is none. */
+export function filterOfSubject(subject: string): Latin1 | null {
+  const special: Readonly<Record<string, string>> = { "*": "+", ">": "#", "/": "" };
+  const levels = subject
+    .split(".")
+    .map((token) => (Object.hasOwn(special, token) ? special[token] : topicOfSubject(token)));
+  return levels.includes(null) ? null : (levels.join("/") as Latin1);
+}
+
 /** The subjects that a filter stands for. In MQTT, `a/#` also matches `a`. */
 export function subjectsOf(subject: Latin1): Latin1[] {
   return subject.endsWith(".>") ? [subject, subject.slice(0, -2) as Latin1] : [subject];

@@ -17,10 +17,19 @@ const ANSWER = struct("ApiResponse", {
   num_pending: uint64,
 });
 
-export type Answer = json.ValueOf<typeof ANSWER>;
+const WHOLE_CONFIG = struct("StreamInfo", { config: json.mapOf(json.any) });
+
+export type Answer = json.ValueOf<typeof ANSWER> & { readonly text?: string };
 
 /** `text` has one character per byte. Anything that does not fit gives an empty answer. */
 export function answerOf(text: string): Answer {
-  const read = json.readStruct(latin1ToUtf8(text as Latin1), ANSWER);
-  return read.ok ? read.value : {};
+  const decoded = latin1ToUtf8(text as Latin1);
+  const read = json.readStruct(decoded, ANSWER);
+  return read.ok ? { ...read.value, text: decoded } : {};
+}
+
+/** Every member of a stream's configuration, which an update must repeat. */
+export function wholeConfigOf({ text = "" }: Answer): object {
+  const read = json.readStruct(text, WHOLE_CONFIG);
+  return (read.ok ? read.value.config : undefined) ?? {};
 }

@@ -61,8 +61,9 @@ class DeliveryInfo {
     }
     this.numbersAt = at + 1;
     this.ackEnd = end;
-    this.subjectStart = end + 1 + prefix.length;
-    return this.subjectStart < m.replyEnd;
+    // The subject is empty for a retained message of nats-server 2.9.
+    this.subjectStart = Math.min(end + 1 + prefix.length, m.replyEnd);
+    return true;
   }
 }
 
@@ -91,6 +92,16 @@ export interface FeedReader {
   /** The stream has lost the messages after `seq`, and has given their sequences to new ones. */
   rewound?(seq: number): void;
 }
+
+type FeedConfig = Readonly<Record<"durable_name" | "deliver_subject" | "ack_policy", string>>;
+
+/** The configuration of the consumer that a feed with this name reads. */
+export const consumerConfig = (name: string, settings: object): FeedConfig => ({
+  durable_name: name,
+  deliver_subject: `$MQTT.sub.${name}`,
+  ack_policy: "all",
+  ...settings,
+});
 
 export class Feed {
   /** Every message up to this sequence is settled. */
@@ -133,14 +144,8 @@ export class Feed {
    */
   *configure(settings: object, isKnown = false): Procedure<number> {
     const { name } = this.#stream;
-    const subject = `$MQTT.sub.${this.#name}`;
     this.#settings = settings;
-    const config = {
-      durable_name: this.#name,
-      deliver_subject: subject,
-      ack_policy: "all",
-      ...settings,
-    };
+    const config = consumerConfig(this.#name, settings);
     const action = `CONSUMER.CREATE.${name}.${this.#name}`;
     const tolerated = isKnown ? [CONSUMER_NOT_SAVED] : [];
     let info = yield* this.#store.call(action, { stream_name: name, config }, ...tolerated);
@@ -149,7 +154,9 @@ export class Feed {
     if (this.#sub === null && !this.#isClosed) {
       this.deliveredBefore = info.delivered?.stream_seq ?? 0;
       this.#lastConsumerSeq = info.delivered?.consumer_seq ?? 0;
-      this.#sub = this.#store.listen(subject, (source, m) => this.#receive(source, m));
+      this.#sub = this.#store.listen(config.deliver_subject, (source, m) =>
+        this.#receive(source, m),
+      );
       if ((info.num_ack_pending ?? 0) > 0) this.reset();
     }
     return (info.num_pending ?? 0) + (info.num_ack_pending ?? 0);

@@ -7,7 +7,12 @@ import type { HeldMessage } from "../messages/publisher.ts";
 const HELD_VERSION = "1";
 
 /** The message's own header lines are prefixed, so that the session stream does not act on them. */
-export function heldHeader({ subject, retain, lines, storeLines }: HeldMessage): string {
+export function heldHeader({
+  subject,
+  retain,
+  lines,
+  storeLines,
+}: Pick<HeldMessage, "subject" | "retain" | "lines" | "storeLines">): string {
   const nested = (name: string, text: string): string =>
     text.replace(/[^\n]*\n/g, (line) => `${name}:${line}`);
   return headerBlock(

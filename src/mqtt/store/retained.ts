@@ -24,9 +24,8 @@ import {
   waitFor,
 } from "../../core/index.ts";
 import { Range } from "../messages/frames.ts";
-import { expiryIn, headerBlock, headerValue } from "../messages/headers.ts";
+import { expiryIn, headerValue } from "../messages/headers.ts";
 import type { Publication } from "../messages/publisher.ts";
-import { topicOfSubject } from "../messages/topic.ts";
 import { deliveryInfo, Feed, type FeedReader } from "./feed.ts";
 import {
   DISK_CHECK_INTERVAL,
@@ -38,6 +37,7 @@ import {
   type Waiter,
 } from "./store.ts";
 import { type RetainedEntry, RetainedIndex, type RetainedMessage } from "./retained-index.ts";
+import { readRetained, retainedHeader } from "./retained-record.ts";
 
 /** A record that clears a topic is kept this long, so that all servers see it. */
 const MARKER_LIFETIME: Millis = 60_000;
@@ -99,13 +99,16 @@ export class RetainedMessages implements FeedReader {
 
   take(m: Message): void {
     const { seq, subjectStart, pending } = deliveryInfo;
-    const subject = latin1(m.bytes, subjectStart, m.replyEnd);
+    const start = m.payloadStart + m.headerLength;
+    const { subject, header, payload } = readRetained({
+      subject: latin1(m.bytes, subjectStart, m.replyEnd),
+      header: latin1(m.bytes, m.payloadStart, start),
+      payload: copyOf(m.bytes, start, m.payloadStart + m.size),
+    });
     const known = this.#entries.get(subject);
     const isCurrent = (known?.generation ?? 0) >= this.#generation || known?.seq === Infinity;
-    if (known === undefined ? !hasWildcard(subject) : !isCurrent || known.seq < seq) {
-      const start = m.payloadStart + m.headerLength;
-      const header = latin1(m.bytes, m.payloadStart, start);
-      const payload = copyOf(m.bytes, start, m.payloadStart + m.size);
+    const isTopic = subject !== "" && !hasWildcard(subject);
+    if (known === undefined ? isTopic : !isCurrent || known.seq < seq) {
       const expires = this.#store.expiryOf(RETAINED, deliveryInfo, expiryIn(header));
       const entry = this.#entryOf(subject, seq, { header, payload }, expires);
       const isDenied = this.#store.rules.deniesImport("retained", subject, {
@@ -135,10 +138,16 @@ export class RetainedMessages implements FeedReader {
 
   *read({ cached, subject, seq }: RetainedEntry): Procedure<RetainedMessage | null> {
     if (cached !== null) return cached;
-    const key = isAddressable(subject) ? RETAINED.prefix + subject : seq;
-    const stored = key === Infinity || key === 0 ? null : yield* this.#store.load(RETAINED, key);
-    if (stored?.subject !== RETAINED.prefix + subject) return null;
-    return this.#store.rules.deniesImport("retained", subject, stored) ? null : stored;
+    const store = this.#store;
+    let stored = isAddressable(subject)
+      ? yield* store.load(RETAINED, RETAINED.prefix + subject)
+      : null;
+    if (seq > 0 && seq !== Infinity) stored ??= yield* store.load(RETAINED, seq);
+    if (stored === null) return null;
+    const own = stored.subject.slice(RETAINED.prefix.length) as Latin1;
+    const message = { ...stored, ...readRetained({ ...stored, subject: own }) };
+    if (message.subject !== subject) return null;
+    return store.rules.deniesImport("retained", subject, message) ? null : message;
   }
 
   /** Retains a message on the subject in `context.frames`. An empty payload clears the topic. */
@@ -152,12 +161,8 @@ export class RetainedMessages implements FeedReader {
     const subject = this.#store.context.frames.subjectText;
     // A mapping can produce such a subject. It would stand for other topics in the store.
     if (hasWildcard(subject)) return refuse(waiter, "the subject has a wildcard");
-    const flags = `${payload.length === 0 ? "-" : ""}${qos * 2 + 1}`;
-    const source = author === "" || /[\r\n]/.test(author) ? "" : utf8ToLatin1(author);
-    const header = headerBlock(
-      `Nmqtt-RTopic:${topicOfSubject(subject) ?? ""}\r\nNmqtt-RFlags:${flags}\r\n` +
-        `Nmqtt-ROrigin:${this.#store.rules.origin}\r\n${source && `Nmqtt-RSource:${source}\r\n`}${lines}`,
-    );
+    const facts = { subject, qos, author, origin: this.#store.rules.origin };
+    const header = retainedHeader(facts, payload.length === 0, lines);
     const earlier = this.#entries.get(subject);
     const entry = this.#entryOf(subject, Infinity, { header, payload: payload.copy() }, expires);
     if (earlier === undefined && !this.#entries.admits(entry, false))

@@ -46,11 +46,12 @@ export const SESSIONS: StreamName = { name: "$MQTT_sess", prefix: "$MQTT.sess." 
 /** A server whose store is in another domain subscribes here, so that the store knows of it. */
 export const userSubjectOf = (domain: string): Latin1 => utf8ToLatin1(`$MQTT.uses.${domain}`);
 
-const STREAM_NOT_FOUND = 10059;
+export const STREAM_NOT_FOUND = 10059;
 const STREAM_EXISTS = 10058;
 const TOO_MANY_CONSUMERS = 10026;
 export const CONSUMER_NOT_SAVED = 10104;
 const NO_MESSAGE = 10037;
+const WRONG_LAST_SEQUENCE = 10071;
 /** How often a request is repeated while nothing subscribes to the API, as when a link is down. */
 const RETRY_INTERVAL: Millis = 200;
 /** JetStream does not answer a write that its disk has refused, so the disk's state is polled. */
@@ -160,6 +161,11 @@ export class Store {
     return this.#requests.size === 0;
   }
 
+  /** Whether this server holds streams that nats-server has created, which lack `allow_msg_ttl`. */
+  get isTakenOver(): boolean {
+    return this.location.isLocal && !this.#allowsTtl.has(SESSIONS);
+  }
+
   /** The error that keeps a stream of a local store from writing, or null. */
   writeFailure({ name }: StreamName): string | null {
     return this.location.isLocal ? this.context.host.writeFailure(this.account.name, name) : null;
@@ -175,8 +181,11 @@ export class Store {
     return this.context.port.subscribe(this.account, subject as Latin1, { receive });
   }
 
-  /** Creates the streams that are missing, with the settings that nats-server uses. */
-  *open(): Procedure {
+  /**
+   * Creates the streams that are missing, with the settings that nats-server uses. Returns the
+   * info of the retained messages' stream.
+   */
+  *open(): Procedure<Answer> {
     const last = { retention: "limits", max_msgs_per_subject: 1 };
     const queue = { retention: "interest", max_consumers: MAX_SESSIONS };
     const { domain } = this.location;
@@ -187,11 +196,12 @@ export class Store {
     const messages = yield* this.#ensure(MESSAGES, MESSAGES.prefix, queue);
     const retained = yield* this.#ensure(RETAINED, RETAINED.prefix, last);
     this.identity = accountHash(`${this.sessionPrefix} ${Date.parse(messages.created ?? "")}`);
-    if (this.location.isLocal) return;
+    if (this.location.isLocal) return retained;
     this.rules.locate(`${this.sessionPrefix}>` as Latin1, this.identity, {
       messages: messages.state?.last_seq ?? 0,
       retained: retained.state?.last_seq ?? 0,
     });
+    return retained;
   }
 
   /** Calls the API. Throws a `StoreError` for any error whose code is not in `expected`. */
@@ -230,15 +240,16 @@ export class Store {
   }
 
   /** The last message on a literal subject, or the one with a sequence. Null if there is none. */
-  *load({ name }: StreamName, key: string | number): Procedure<StoredMessage | null> {
+  load({ name }: StreamName, key: string | number): Procedure<StoredMessage | null> {
     const request =
       typeof key === "number" ? { seq: key } : { last_by_subj: latin1ToUtf8(key as Latin1) };
-    const { message } = yield* this.call(`STREAM.MSG.GET.${name}`, request, NO_MESSAGE);
-    if (message === undefined) return null;
-    const header = decodeSignature(message.hdrs ?? "") ?? new Uint8Array(0);
-    const payload = decodeSignature(message.data ?? "") ?? new Uint8Array(0);
-    const subject = utf8ToLatin1(message.subject ?? "");
-    return { subject, seq: message.seq ?? 0, header: latin1(header, 0, header.length), payload };
+    return this.#get(name, request, NO_MESSAGE);
+  }
+
+  /** The first message after a sequence that a filter matches. The stream need not exist. */
+  loadNext(name: string, filter: string, after: number): Procedure<StoredMessage | null> {
+    const request = { seq: after + 1, next_by_subj: latin1ToUtf8(filter as Latin1) };
+    return this.#get(name, request, NO_MESSAGE, STREAM_NOT_FOUND);
   }
 
   /** Converts a date in a stored message to the engine's clock. 0 stands for never. */
@@ -268,13 +279,16 @@ export class Store {
   /** Writes a message to the session stream and returns its sequence. */
   *save(subject: string, header: string, payload: Range, expires = 0): Procedure<number> {
     const full = this.#withTtl(SESSIONS, header, this.context.encoder.deadlineOf(expires));
-    this.#checkSize(full.length + payload.length);
-    const { seq = 0, error } = yield* this.#ask(SESSIONS, (reply) => {
-      const m = this.context.frames.setSubject(subject).layOut("", reply, full, payload);
-      const match = this.location.isLocal ? this.#split(m).here.shared : this.account.resolve(m);
-      this.context.port.publishPermitted(this.origin, m, match);
-    });
+    const { seq = 0, error } = yield* this.#write(SESSIONS, subject, full, payload);
     if (error === undefined) return seq;
+    throw writeError(error.description ?? "", error.description);
+  }
+
+  /** Writes a message unless its subject has one already. `header` must not be empty. */
+  *saveIfAbsent(stream: StreamName, subject: string, header: string, payload: Range): Procedure {
+    const full = `${header.slice(0, -2)}Nats-Expected-Last-Subject-Sequence:0\r\n\r\n`;
+    const { error } = yield* this.#write(stream, subject, full, payload);
+    if (error === undefined || error.err_code === WRONG_LAST_SEQUENCE) return;
     throw writeError(error.description ?? "", error.description);
   }
 
@@ -317,6 +331,24 @@ export class Store {
     if (!(error instanceof StoreError)) return;
     const text = `MQTT store of account "${this.account.name}": ${error.message}`;
     this.context.engine.log("warn", null, text);
+  }
+
+  *#get(name: string, request: object, ...expected: number[]): Procedure<StoredMessage | null> {
+    const { message } = yield* this.call(`STREAM.MSG.GET.${name}`, request, ...expected);
+    if (message === undefined) return null;
+    const header = decodeSignature(message.hdrs ?? "") ?? new Uint8Array(0);
+    const payload = decodeSignature(message.data ?? "") ?? new Uint8Array(0);
+    const subject = utf8ToLatin1(message.subject ?? "");
+    return { subject, seq: message.seq ?? 0, header: latin1(header, 0, header.length), payload };
+  }
+
+  *#write(stream: StreamName, subject: string, header: string, payload: Range): Procedure<Answer> {
+    this.#checkSize(header.length + payload.length);
+    return yield* this.#ask(stream, (reply) => {
+      const m = this.context.frames.setSubject(subject).layOut("", reply, header, payload);
+      const match = this.location.isLocal ? this.#split(m).here.shared : this.account.resolve(m);
+      this.context.port.publishPermitted(this.origin, m, match);
+    });
   }
 
   /** The server that has the store would close the link for a message above `max_payload`. */

@@ -8,7 +8,13 @@ import {
   type Link,
   type Millis,
 } from "../../core/index.ts";
-import { API_LEVEL, type Closable, JetStream, type TieredLimits } from "../../jetstream/index.ts";
+import {
+  API_LEVEL,
+  type Closable,
+  JetStream,
+  MqttMessages,
+  type TieredLimits,
+} from "../../jetstream/index.ts";
 import type { JetStreamView } from "../../monitoring/index.ts";
 import { ApiListener } from "./api-listener.ts";
 import { EngineHost } from "./engine-host.ts";
@@ -98,6 +104,11 @@ export class JetStreamService {
   writeFailure(account: string, stream: string): string | null {
     const found = this.#running?.js.accounts.get(account)?.streams.get(stream);
     return found?.store.failure?.message ?? null;
+  }
+
+  mqttMessages(account: string): MqttMessages | null {
+    const stream = this.#running?.js.accounts.get(account)?.streams.get("$MQTT_msgs");
+    return stream === undefined ? null : new MqttMessages(stream);
   }
 
   /** What converts the dates in a stored message to the present clock. */

@@ -10,6 +10,7 @@ import {
 } from "../../core/index.ts";
 import {
   Broker,
+  type LocalMessages,
   type LoginCheck,
   mappedSubject,
   type MqttHost,
@@ -99,6 +100,10 @@ export class MqttService implements MqttHost {
 
   writeFailure(account: string, stream: string): string | null {
     return this.#server.jetstream.service?.writeFailure(account, stream) ?? null;
+  }
+
+  localMessages(account: string): LocalMessages | null {
+    return this.#server.jetstream.service?.mqttMessages(account) ?? null;
   }
 
   watchLogin(link: Link): LoginCheck {

@@ -3,6 +3,7 @@ import type { OperatorAccounts } from "../../auth/index.ts";
 import { FeatureSlot } from "../../leaf/runtime/feature-slot.ts";
 import type { Options } from "../../config/index.ts";
 import type { Engine, Link } from "../../core/index.ts";
+import type { LocalMessages } from "../../mqtt/index.ts";
 import type { MqttService } from "./service.ts";
 
 export interface MqttServer {
@@ -21,6 +22,7 @@ export interface MqttServer {
   readonly jetstream: {
     readonly service: {
       writeFailure(account: string, stream: string): string | null;
+      mqttMessages(account: string): LocalMessages | null;
       dateShift(account: string, stream: string, seq: number): number;
     } | null;
   };

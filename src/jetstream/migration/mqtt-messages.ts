@@ -1,0 +1,66 @@
+/** Lets the MQTT broker replace the consumers of a nats-server session. The API cannot do that. */
+import type { Task } from "../../core/index.ts";
+import type { Completion } from "../../storage/index.ts";
+import { decode } from "../base/codec.ts";
+import { ApiError } from "../base/errors.ts";
+import type { Work } from "../base/worker.ts";
+import { CONSUMER_CONFIG, createSuccessor, findConsumer } from "../consumer/index.ts";
+import { findMessage } from "../store/index.ts";
+import { afterSessionsAreSynced } from "../stream/mqtt-sessions.ts";
+import type { Stream } from "../stream/stream.ts";
+
+interface Position {
+  readonly isBound: boolean;
+  readonly start: number;
+  readonly delivered: number;
+  isPending(seq: number): boolean;
+  next(seq: number): Task<number>;
+}
+
+/** It implements `LocalMessages` of the MQTT layer, which describes the members. */
+export class MqttMessages {
+  readonly #stream: Stream;
+
+  constructor(stream: Stream) {
+    this.#stream = stream;
+  }
+
+  get lastSeq(): number {
+    return this.#stream.store.lastSeq;
+  }
+
+  positionOf(name: string): Position | null {
+    const stream = this.#stream;
+    const consumer = stream.offlineConsumers.has(name) ? undefined : findConsumer(stream, name);
+    if (consumer === undefined) return null;
+    const { state, cursor, outlet } = consumer;
+    const { pending, deliveredStream } = state;
+    return {
+      isBound: outlet.isInUse(),
+      start: pending.size === 0 ? deliveredStream + 1 : pending.sequence(pending.first),
+      delivered: deliveredStream,
+      isPending: (seq) => state.isUnacknowledged(seq),
+      next: (seq) => findMessage(stream.store, cursor.filter, seq, 1),
+    };
+  }
+
+  createConsumer(given: object, start: number, done: (error: Error | null) => void): void {
+    const stream = this.#stream;
+    function* create(): Work {
+      try {
+        const config = decode(JSON.stringify(given), CONSUMER_CONFIG);
+        const existing = findConsumer(stream, config.durable_name);
+        if (existing === undefined) yield* createSuccessor(stream, config, start, done);
+        else existing.whenConfigIsStored(done);
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        done(error);
+      }
+    }
+    stream.host.defer(() => stream.worker.start(create()));
+  }
+
+  syncSessions(done: Completion): void {
+    this.#stream.host.defer(() => afterSessionsAreSynced(this.#stream, done));
+  }
+}
