@@ -52,7 +52,8 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
   if (LISTENERS.some((path) => isOn(places.node(...path, "tls", "verifyAndMap")))) return open;
   const anonymous = LISTENERS.map((path) => textOf(places.node(...path, "noAuthUser")));
   const listed = [...blocks, ...accounts].flatMap((one) => itemsOf(memberOf(one, /^users$/i)));
-  const nameless = itemsOf(places.node("leafnodes", "authorization", "users")).flatMap(
+  const leafUsers = places.node("leafnodes", "authorization", "users");
+  const nameless = (leafUsers?.value.kind === "array" ? leafUsers.value.items : []).flatMap(
     (one) => missingLogin(one) ?? namelessUser(one),
   );
   return [
@@ -91,7 +92,7 @@ function emptyAccounts(accounts: readonly ConfigNode[]): Mistake[] {
 }
 
 function namelessUser(entry: ConfigNode): Mistake[] {
-  if (hasValue(entry, USER) || hasValue(entry, PASSWORD) || entry.value.kind !== "map") return [];
+  if (hasValue(entry, LOGIN) || hasValue(entry, PASSWORD) || entry.value.kind !== "map") return [];
   return mistake(
     entry,
     "this entry has no user, so a leaf node needs no login",
