@@ -86,6 +86,8 @@ interface TlsState {
     readonly ownNotAfter?: number;
     /** An outgoing connection resumed an earlier session, whose certificates are shown. */
     readonly isResumed?: boolean;
+    /** An incoming connection used `handshake_first`: it began with TLS instead of an INFO. */
+    readonly isFirst?: boolean;
 }
 interface PeerCertificate {
     /** RFC 2253 text of the subject, most specific first (`CN=www,OU=Eng,O=Acme`). */
