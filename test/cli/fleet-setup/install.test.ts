@@ -177,7 +177,7 @@ test("install names each frond. key and the sync interval that an archive remove
     [device, /^server_metadata.*/m, "frond.spool_mqtt_copies"],
   ] as const) {
     const [dir, archive] = [await machineWith(present), without(present, parts)];
-    equal(/removes the settings (.*?)(?:, which|\. )/.exec(await install(dir, archive))?.[1], lost);
+    equal(/removes the settings (.*?)\. /.exec(await install(dir, archive))?.[1], lost);
     equal(await install(dir, archive), "");
     equal(await install(dir, { ...present, manifest: later(archive).manifest }), "");
   }

@@ -83,12 +83,15 @@ for (const kind of [frondServer, natsServer]) {
       },
     );
 
-    await t.test("the daily job prunes the changes that the device has taken", () => {
-      match(
-        site.run(String(linesOf("fleet prune").at(-1)).replace(/^.*\* /, "")),
+    await t.test(
+      "the daily job prunes the changes that the device has taken, and prints nothing",
+      async () => {
+        const stored = async () => (await site.api("STREAM.INFO.FLEET_COMMANDS")).state.messages;
         // The second push has withdrawn the first change.
-        /Deleted 1 command /,
-      );
-    });
+        const before = await stored();
+        const text = site.run(String(linesOf("fleet prune").at(-1)).replace(/^.*\* /, ""));
+        deepEqual([before, text, await stored()], [1, "", 0]);
+      },
+    );
   });
 }

@@ -21,13 +21,10 @@ export function lostSettings(
   const kept = settingsOf(after);
   const lost = settingsOf(before).filter((name) => !kept.includes(name));
   if (lost.length === 0 || after.loaded === null) return [];
-  const [loss, commands] =
-    kind === "device"
-      ? ["", '"frond fleet create" and "frond fleet issue"']
-      : [", which protect the hub's data", '"frond fleet create DIR --update"'];
+  const commands = kind === "device" ? "create and issue" : "create --update";
   return [
     printable(
-      `This archive removes the settings ${lost.join(", ")}${loss}. An office with Frond 0.6.0 omits them. To get them back, upgrade the office, run ${commands} there, and install the new archive`,
+      `This archive removes the settings ${lost.join(", ")}. An office with an older Frond, such as 0.6.0, omits them. To get them back, upgrade the office, repeat ${commands} there, and install the new archive`,
     ),
   ];
 }
