@@ -2,7 +2,7 @@
 import { latin1, type Latin1 } from "../../core/index.ts";
 import { ByteReader, ByteWriter, type SavedState } from "../../storage/index.ts";
 
-const BLOCK_BYTES = 4096;
+const BLOCK_BYTES = 1024;
 /** The numbers between a subject's count and its name. */
 const FURTHER_COLUMNS = 3;
 /** A name's length is stored doubled, plus this flag. */

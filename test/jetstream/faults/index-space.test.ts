@@ -68,6 +68,20 @@ test("the index of an idle stream makes room for a small one", () => {
   equal(h.state().messages, 2000);
 });
 
+test("a stream whose writes fail keeps making room until they succeed", () => {
+  const h = start({});
+  h.disk.capacity = Infinity;
+  publish(h, COUNT);
+  h.advance(3000);
+  h.disk.capacity = h.disk.usedBytes - 12 * SEGMENT;
+  const acks = h.subscribe("acks");
+  for (const delay of [10_000, 10]) {
+    h.send("s.a", "1", "", "acks");
+    h.advance(delay);
+  }
+  equal(acks.at(-1)?.json.seq, COUNT + 2);
+});
+
 for (const limit of [{ max_bytes: MAX_BYTES }, { max_msgs: COUNT }]) {
   test(`without memory, a stream evicts early and counts that: ${Object.keys(limit)[0]}`, () => {
     const h = start(limit, 2 * SEGMENT);

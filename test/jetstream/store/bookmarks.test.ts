@@ -48,16 +48,16 @@ test("a reader's direct batches do not count the rest of a rotating stream again
   });
   for (let seq = 1; seq <= 20_000; seq++) h.send(subjectOf(seq));
   h.advance(10);
-  let [seq, lastSeq] = [9001, 20_000];
+  let [seq, lastSeq] = [4001, 20_000];
   for (let round = 0; round < 20; round++) {
     const before = effort.steps;
-    const query = { seq, next_by_subj: "d3.>", batch: 5 };
+    const query = { seq, next_by_subj: "d3.>", batch: round === 0 ? 1005 : 5 };
     const { headers } = h.requestMany("$JS.API.DIRECT.GET.S", query).at(-1) ?? {};
     const spent = effort.steps - before;
     seq = Number(headers?.["Nats-Last-Sequence"]) + 1;
     const later = (lastSeq - 9000) / 5 - 5 * (round + 1);
     deepEqual([seq, Number(headers?.["Nats-Num-Pending"])], [9024 + 25 * round, later]);
-    ok(round === 0 || spent < 3000, `${spent} steps in round ${round}`);
+    ok(round === 0 || spent < 2000, `${spent} steps in round ${round}`);
     for (let i = 0; i < 5; i++) h.publish(subjectOf(++lastSeq));
   }
 });
@@ -82,12 +82,12 @@ for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 1)) {
     for (let checked = 0; checked < 100;) {
       if (running.size < 3) {
         const prefix = `d${random.below(2)}.`;
-        const from = random.pick([next, next, 1 + random.below(6000)]);
+        const from = random.pick([next, Math.max(1, next - 300), 1 + random.below(6000)]);
         const matches = store.countFrom(store.filter([`${prefix}>` as Latin1]), from);
         running.add({ matches, from, prefix });
       }
-      for (let i = 0; i < 3; i++)
-        store.remove(store.nextSeq(null, random.pick([0, next, random.below(store.lastSeq)])));
+      for (const near of [0, next - random.below(300), next, random.below(store.lastSeq)])
+        store.remove(store.nextSeq(null, near));
       for (let i = 0; i < 3; i++) live.add(put(store, subjectOf(store.lastSeq + 1), ""));
       const one = random.pick([...running]);
       if (!one.matches.advance(store.lastSeq)) continue;

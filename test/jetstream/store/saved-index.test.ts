@@ -212,7 +212,7 @@ test("erasing a subject changes one block of the checkpoint, which the next star
     it.store.remove(seq, true);
     it.host.run(3000);
     deepEqual([it.holders(`<${seq}>`), it.disk.unsyncedAtCheckpoints], [[], [[]]]);
-    ok(it.disk.bytesWritten < 5000, `${it.disk.bytesWritten} bytes`);
+    ok(it.disk.bytesWritten < 2000, `${it.disk.bytesWritten} bytes`);
   };
   [1, 1500, 3000].forEach(erase);
   it.restart("kill");
