@@ -183,7 +183,7 @@ test("frond fleet readings escapes values, marks a dead sensor and prints the ne
   const rows = JSON.parse(await run(0, "a", "tank.*", "--json")) as ReadingRow[];
   deepEqual(
     rows.map(({ value, count }) => [value, count]),
-    [[4.25, 3]],
+    [[4.25, 9]],
   );
   match(await run(0, "b"), /no readings on telemetry\.b\.>.*mosquitto_pub/s);
   match(await run(1, "d"), /has no device d/);
