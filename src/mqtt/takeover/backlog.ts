@@ -9,7 +9,7 @@ import type { Progress } from "../store/session-record.ts";
 /** Limits the record's size. Further messages that were acknowledged out of order arrive again. */
 const MAX_COPIES = 16_384;
 
-export interface Backlog extends Pick<Progress, "floor" | "sent" | "copies"> {
+interface Backlog extends Pick<Progress, "floor" | "sent" | "copies"> {
   /** For each filter, the sequence after which it still has messages to get. */
   readonly since: readonly number[];
 }

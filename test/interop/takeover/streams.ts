@@ -12,7 +12,7 @@ import { natsHeaders } from "../mqtt/clients.ts";
 import { PATIENT, until } from "../../support/until.ts";
 import { natsCli } from "../servers.ts";
 
-export interface Scene {
+interface Scene {
   readonly nc: NatsConnection;
   readonly dir: string;
   /** The minor version of the server that writes, or has written. */
