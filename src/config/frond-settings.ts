@@ -54,7 +54,7 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
   syncDelay: {
     key: "frond.sync_delay",
     description:
-      'With `frond.sync: "always"`, the live readings from the spools of leaf nodes wait up to this long, so that they share one sync. Their acknowledgements and their delivery to the stream\'s consumers wait too. Backlogs, requests, other publishers and plain subscribers do not wait.',
+      'With `frond.sync: "always"`, the live readings from the spools of leaf nodes wait up to this long, so that they share one sync. Until then they are not acknowledged, and the stream\'s consumers and readers do not see them. Backlogs, requests, other publishers and plain subscribers do not wait.',
     default: "0",
     example: "250ms",
     expected: '"0" or a duration of at most "1s", such as "250ms"',

@@ -5,7 +5,16 @@ export type { ApiRequest } from "./api/call.ts";
 export { API_LEVEL } from "./base/constants.ts";
 export { ApiError } from "./base/errors.ts";
 export { Outbound } from "./base/host.ts";
-export type { Bus, Closable, Handler, Host, Inbound, Target, Timer } from "./base/host.ts";
+export type {
+  Bus,
+  Closable,
+  Handler,
+  Host,
+  Inbound,
+  MessageQueue,
+  Target,
+  Timer,
+} from "./base/host.ts";
 export { memoryStorage, occupiedBytes, openStorage } from "./open-storage.ts";
 export { MqttMessages } from "./migration/mqtt-messages.ts";
 export { JetStream } from "./jetstream.ts";

@@ -74,7 +74,9 @@ export class Log {
     const isIncomplete = tail !== "complete";
     if (files.includes(REWRITE_FILE)) disk.remove(state.pathOf(REWRITE_FILE), ignore);
     this.#batchAfter = state.lastSeq;
-    this.#queue = new WriteQueue(options, () => this.#mark.sync(this.#queue.writtenSeq));
+    this.#queue = new WriteQueue(options, () =>
+      this.#mark.sync(this.#queue.writtenSeq, this.#isHeld),
+    );
     // The last sequence may be known only from the mark or a torn frame until it is written again.
     const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
     const unsynced = this.index.segments.filter((segment) => keeper?.isSynced(segment) !== true);

@@ -83,7 +83,7 @@ export class Mark {
    * Starts writing the sequence and the vital notes if they have changed. Errors are ignored.
    * Without `isExact`, a queue's sequence may stay up to `MAX_QUEUE_LAG` records behind.
    */
-  update(seq: number, isExact: boolean, done = ignore): void {
+  update(seq: number, isExact: boolean, done = ignore, usualLag = 0): void {
     const { disk, notes, options, codec } = this.#state;
     if (disk.isVolatile || this.isWriting) return done();
     const vital = options.vitalNotes ?? [];
@@ -91,7 +91,7 @@ export class Mark {
       this.backup !== NO_BACKUP &&
       this.#isEncrypted === (codec.cipher !== null) &&
       vital.every((key) => notes.get(key) === this.backup.notes.get(key));
-    const lag = options.isQueue === true && !isExact ? MAX_QUEUE_LAG : 0;
+    const lag = options.isQueue === true && !isExact ? MAX_QUEUE_LAG : usualLag;
     if (isCurrent && this.#isWithin(lag, seq)) return done();
     // No segment may have the notes of the last `save` yet.
     const isKept = (key: string): boolean => vital.includes(key) || this.backup.notes.has(key);
@@ -104,13 +104,17 @@ export class Mark {
     this.#waiters.push(then);
   }
 
-  /** Like `update`, and syncs the file if its notes have changed. The sequence is not worth that. */
-  sync(seq: number): void {
-    this.update(seq, false, () => {
+  /**
+   * Like `update`, and syncs the file if its notes have changed. The sequence is not worth that.
+   * With `mayLag`, the sequence waits for the next `update`, which saves a block in the journal.
+   */
+  sync(seq: number, mayLag: boolean): void {
+    const syncBackup = (): void => {
       if (this.#isBackupSynced) return;
       this.#isBackupSynced = true;
       this.#state.disk.sync(this.#state.pathOf(MARK_FILE), ignore);
-    });
+    };
+    this.update(seq, false, syncBackup, mayLag ? Infinity : 0);
   }
 
   /**

@@ -15,6 +15,7 @@ import {
   copyOfMessage,
   type Handler,
   type Inbound,
+  type MessageQueue,
   type Outbound,
   type Target,
 } from "../../src/jetstream/index.ts";
@@ -178,6 +179,20 @@ export class MemoryBus implements Bus {
   postpone(message: Inbound, handler: Handler): () => void {
     const copy = copyOfMessage(message);
     return () => handler(copy);
+  }
+
+  queue(handler: Handler): MessageQueue {
+    const copies: Inbound[] = [];
+    return {
+      get length() {
+        return copies.length;
+      },
+      get bytes() {
+        return copies.reduce((sum, { bytes }) => sum + bytes.length, 0);
+      },
+      add: (message) => void copies.push(copyOfMessage(message)),
+      drain: () => copies.splice(0).forEach((copy) => handler(copy)),
+    };
   }
 
   memory(guaranteed: number): MemoryShare {

@@ -77,6 +77,15 @@ for (const [name, settings, least, most] of [
     equal(await site.stored(), site.published);
   });
 
+test("the acknowledgements of 400 readings cause few PINGs from the hub", async (t) => {
+  const { site } = await start(t, frondBlock());
+  const [link] = [...site.hub.engine.links.values()].filter(({ leaf }) => leaf !== null);
+  const pongs = () => link?.paced?.window.answered ?? Number.NaN;
+  const before = pongs();
+  await sendLive(site, 20 * SECOND);
+  ok(pongs() - before <= 8, `${pongs() - before} PONGs`);
+});
+
 /** The times of what must not wait, while other readings do. */
 async function timesWith(t: TestContext, settings: string): Promise<Record<string, number>> {
   const { site } = await start(t, settings, { up: 1000, roundTrip: 40 });

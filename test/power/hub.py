@@ -5,6 +5,7 @@ import os
 import shlex
 import shutil
 import subprocess
+import time
 from pathlib import Path
 
 from card import Card
@@ -73,11 +74,11 @@ class Fleet:
         self.card.cut(self.hub.proc)
         self.start_hub()
 
-    def read(self, count, size=1):
+    def read(self, count, size=1, subject="level"):
         for _ in range(count):
             self.sent += 1
             value = str(self.sent).ljust(size, "x")
-            self.program.send(f"PUB level.{self.sent} {len(value)}\r\n{value}\r\n")
+            self.program.send(f"PUB {subject}.{self.sent} {len(value)}\r\n{value}\r\n")
         self.program.sync(TIMEOUT)
 
     def drain(self):
@@ -132,6 +133,20 @@ def hub_keeps_a_backlog(env, rng):
     env.wait("a part", lambda: env.http("monitor-port", "/jsz", TIMEOUT)["messages"] > part, 2 * TIMEOUT, 0.01)
     fleet.cut()
     fleet.drain()
+    fleet.cut()
+    eq(fleet.stored(), fleet.sent)
+
+
+def hub_keeps_live_readings_that_share_syncs(env, rng):
+    """Alarms do not linger at the device, so many of them wait at the hub when its power is cut."""
+    fleet = Fleet(env)
+    fleet.start_device()
+    for _ in range(3):
+        for _ in range(rng.randint(30, 60)):
+            fleet.read(1, subject="alarm")
+            time.sleep(0.02)
+        fleet.cut()
+        fleet.drain()
     fleet.cut()
     eq(fleet.stored(), fleet.sent)
 
@@ -254,6 +269,7 @@ def hub_survives_a_start_with_a_wrong_date(env, _rng):
 HUB_CASES = [
     hub_loses_readings_until_a_reload_turns_syncs_on,
     hub_keeps_a_backlog,
+    hub_keeps_live_readings_that_share_syncs,
     hub_runs_a_request_once,
     hub_cancels_only_what_it_never_sends,
     hub_keeps_deletions,

@@ -38,6 +38,8 @@ interface Mapping {
   readonly shares: readonly WeightedDestination[];
 }
 
+const DOLLAR = 36;
+
 /** The cached mapping of one subject, with the resulting subject for each destination. */
 class Mapped implements Sized {
   readonly mapping: Mapping | null;
@@ -67,6 +69,8 @@ export class AccountMappings implements Mappings {
   /** Acknowledgements that no mapping applies to. */
   readonly #acks = new AckCache<Mapped>();
   readonly #dropped: RewrittenSubject;
+  /** All sources start with `$`, as those of a JetStream domain do. Other subjects need no lookup. */
+  readonly #mapsOnlyReserved: boolean;
 
   constructor(engine: SharingHost, { name, caches }: Account, specs: readonly MappingSpec[]) {
     this.#account = name;
@@ -75,6 +79,7 @@ export class AccountMappings implements Mappings {
       (spec) => compileMapping(spec, engine.options.clusterName) ?? [],
     );
     for (const [place, { source }] of this.#mappings.entries()) this.#places.insert(source, place);
+    this.#mapsOnlyReserved = this.#mappings.every(({ source }) => source.startsWith("$"));
     this.#cache = new MatchCache(engine.accounts.hashKey, caches);
     this.#dropped = new RewrittenSubject("", engine.accounts.hashKey);
   }
@@ -89,6 +94,7 @@ export class AccountMappings implements Mappings {
   }
 
   take(link: Link, m: Message): boolean {
+    if (this.#mapsOnlyReserved && m.bytes[m.subjectStart] !== DOLLAR) return false;
     const engine = this.#engine;
     const subject = this.choose(m);
     if (subject === null) {

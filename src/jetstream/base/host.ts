@@ -74,6 +74,8 @@ export interface Bus {
   job(task: Task): void;
   /** Copies the message that is being handled. The result passes it to `handler`, with its sender. */
   postpone(message: Inbound, handler: Handler): () => void;
+  /** Like `postpone`, for many messages. It allocates nothing for each. */
+  queue(handler: Handler): MessageQueue;
   /** Opens a share of `max_feature_memory` that may always hold `guaranteed` bytes. */
   memory(guaranteed: number): MemoryShare;
   /** Tells the operator that a limit has taken effect in this account. */
@@ -87,6 +89,15 @@ export interface Bus {
 }
 
 export type Handler = (message: Inbound) => void;
+
+export interface MessageQueue {
+  readonly length: number;
+  readonly bytes: number;
+  /** Copies the message that is being handled. */
+  add(message: Inbound): void;
+  /** Passes all messages to the handler, each with its sender. */
+  drain(): void;
+}
 
 export interface Closable {
   close(): void;

@@ -95,7 +95,7 @@ export class Consumer implements StreamConsumer {
     this.#store = store;
     const ackPrefixes = prefixesOf("ACK", stream, this.name);
     this.cursor = new ConsumerCursor(stream.store, filtersOf(config));
-    this.journal = new Journal(stream.host, this.state, store);
+    this.journal = new Journal(stream, this.state, store);
     this.acks = new Acks(this);
     this.redelivery = new Redelivery(this);
     this.inactivity = new Inactivity(this);

@@ -58,7 +58,6 @@ export class DeliveryLoop {
   #headers: ByteWriter | null = null;
   #isScheduled = false;
   #isWaitingForStore = false;
-  #isNew = true;
   #isClosed = false;
   /** The number of tasks that deliveries wait for. */
   #holds = 0;
@@ -122,9 +121,6 @@ export class DeliveryLoop {
     consumer.acks.finishBatch();
     if (this.#isClosed || this.#holds > 0) return;
     const { state, stream, outlet } = consumer;
-    // A new consumer has counted the waiting readings among its first messages.
-    if (this.#isNew) stream.sharedSync.flush();
-    this.#isNew = false;
     const now = stream.host.now();
     const before = state.deliveredConsumer;
     const reason = consumer.pause.isPaused() ? "end" : this.#deliver(now);
@@ -135,8 +131,7 @@ export class DeliveryLoop {
     }
     consumer.countMemory();
     if (reason !== null) outlet.stopped(reason);
-    const willRun = this.#isScheduled || this.#isWaitingForStore;
-    this.wantsMessages = !willRun && reason === "end" && outlet.isReady();
+    this.wantsMessages = !this.#isScheduled && reason === "end" && outlet.isReady();
     // The views would keep a block of the store in memory.
     this.#stored.set(NO_BYTES, null, NO_BYTES);
     this.#message.setSubject(NO_BYTES).setHeader().setBody();
@@ -154,7 +149,6 @@ export class DeliveryLoop {
     if (this.#unsent !== 0) return this.#sendRecorded(now);
     const isCommand = deliversCommands(config);
     let safeThrough = this.#safeThrough();
-    let held = -1;
     for (let bytes = 0; outlet.isReady();) {
       if (bytes >= MAX_BYTES_PER_RUN || effort.steps >= until) return this.#resumeAt(now);
       if (bytes === 0 && !cursor.count()) return this.#catchUp();
@@ -167,7 +161,7 @@ export class DeliveryLoop {
           return cursor.isWaiting ? null : "end";
         }
         if (stored.seq > safeThrough) safeThrough = this.#awaitStore(stored.seq);
-        if (stored.seq > safeThrough) return stored.seq < stream.sharedSync.heldFrom ? null : "end";
+        if (stored.seq > safeThrough) return null;
       } else if (!stream.store.load(pending.sequence(slot), stored, this.wake)) {
         if (stream.store.isWaiting) return null;
         acks.removed(pending.sequence(slot), true);
@@ -175,8 +169,7 @@ export class DeliveryLoop {
       }
       if (isCommand && this.#withholdsExpired(now)) return null;
       const deliveries = isNew ? 1 : pending.deliveries(slot) + 1;
-      if (held < 0) held = this.#countHeld();
-      const size = this.#build(deliveries, Math.max(0, cursor.numPending() - held - Number(isNew)));
+      const size = this.#build(deliveries, cursor.numPending() - (isNew ? 1 : 0));
       const dueAt = this.#pacer?.isActive === true ? this.#pacer.dueAt(stored, size) : now;
       if (dueAt > now) return this.#resumeAt(dueAt);
       if (isCommand && isNew && stream.options.syncsFirst) return this.#record(now);
@@ -300,28 +293,10 @@ export class DeliveryLoop {
     return isSourced ? stream.store.syncedSeq : stream.store.committedSeq;
   }
 
-  /**
-   * The matching readings that wait for a shared sync. A delivery does not report them as pending,
-   * because a client that reads until nothing is pending would never finish on a busy stream.
-   */
-  #countHeld(): number {
-    const { cursor, stream } = this.#consumer;
-    const { store, sharedSync } = stream;
-    const from = Math.max(sharedSync.heldFrom, store.committedSeq + 1, cursor.next);
-    let count = 0;
-    for (let seq = from; seq <= store.lastSeq; seq++) {
-      const subject = store.subjectAt(seq);
-      if (subject !== null && cursor.matches(subject)) count++;
-      effort.steps++;
-    }
-    return count;
-  }
-
   /** Asks the store to make a message safe, and returns `#safeThrough()`. */
   #awaitStore(sequence: number): number {
-    const { store, host, sharedSync } = this.#consumer.stream;
-    const isShared = sharedSync.heldFrom < Infinity;
-    if (!isShared) store.flush();
+    const { store, host } = this.#consumer.stream;
+    store.flush();
     if (this.#safeThrough() < sequence && !this.#isWaitingForStore) {
       this.#isWaitingForStore = true;
       const done = (error: Error | null): void => {
@@ -329,8 +304,7 @@ export class DeliveryLoop {
         if (error === null) this.wake();
         else if (!this.#isClosed) this.wakeAt(host.now() + STORE_RETRY_DELAY);
       };
-      if (isShared) sharedSync.afterCommit(() => done(null));
-      else if (store.committedSeq < sequence) store.whenCommitted(done);
+      if (store.committedSeq < sequence) store.whenCommitted(done);
       else store.sync(done);
     }
     return this.#safeThrough();

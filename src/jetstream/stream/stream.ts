@@ -34,7 +34,6 @@ import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
 import { ownerPatterns } from "./owners/names.ts";
 import { Shares } from "./owners/shares.ts";
 import { Ingest } from "./publish/ingest.ts";
-import type { SharedSync } from "./publish/shared-sync.ts";
 import { Writer } from "./publish/writer.ts";
 import { type StateDetails, streamState } from "./state.ts";
 import { openClock, type StreamClock } from "./stream-clock.ts";
@@ -96,7 +95,6 @@ export class Stream implements StreamContext {
   /** Whether the next new subject may not fit into the memory budget. */
   isLowOnSubjectMemory = false;
   isStarted = false;
-  readonly sharedSync: SharedSync;
   readonly #ingest: Ingest;
   #consumers = new ConsumerSet();
   #config: StreamConfig;
@@ -123,7 +121,6 @@ export class Stream implements StreamContext {
     this.writer = new Writer(this);
     this.direct = new DirectGet(this, this.gate);
     this.#ingest = new Ingest(this);
-    this.sharedSync = this.#ingest.sharedSync;
     store.configure(settingsOf(config));
     store.listener = {
       removed: (seq, subject) => this.#removed(seq, subject),
@@ -132,6 +129,11 @@ export class Stream implements StreamContext {
     if (store.lastSeq === 0 && config.first_seq > 1) store.skipTo(config.first_seq - 1);
     this.#reserve(config, 1);
     this.countUsage();
+  }
+
+  /** Whether live readings are arriving that share their syncs. */
+  get sharesSyncs(): boolean {
+    return this.#ingest.sharesSyncs;
   }
 
   get config(): StreamConfig {

@@ -36,11 +36,12 @@ import {
   copyOfMessage,
   type Handler,
   type Inbound,
+  type MessageQueue,
   type Outbound,
   type Target,
 } from "../../jetstream/index.ts";
 import type { Congestion } from "./congestion.ts";
-import type { Recipient } from "./inbound-queue.ts";
+import { InboundQueue, type Recipient } from "./inbound-queue.ts";
 import type { HandlerScheduler } from "./scheduler.ts";
 
 /** What all buses of one engine share. */
@@ -193,6 +194,10 @@ export class AccountBus implements Bus {
     };
   }
 
+  queue(handler: Handler): MessageQueue {
+    return new HandlerQueue(this.context.scheduler, handler);
+  }
+
   memory(guaranteed: number): MemoryShare {
     return this.context.engine.limits.features.share(this.accountName, guaranteed);
   }
@@ -311,6 +316,40 @@ export class Listener implements Receiver, Recipient {
     if (this.isClosed) return;
     this.#scheduler.sender = source;
     this.#handler(message);
+  }
+}
+
+/** HOT PATH. */
+class HandlerQueue implements MessageQueue {
+  readonly #messages = new InboundQueue();
+  readonly #scheduler: HandlerScheduler;
+  readonly #listener: Listener;
+
+  constructor(scheduler: HandlerScheduler, handler: Handler) {
+    this.#scheduler = scheduler;
+    this.#listener = new Listener(scheduler, handler);
+  }
+
+  get length(): number {
+    return this.#messages.length;
+  }
+
+  get bytes(): number {
+    return this.#messages.bytes;
+  }
+
+  add(message: Inbound): void {
+    this.#messages.add(this.#listener, message, this.#scheduler.sender);
+  }
+
+  drain(): void {
+    const { sender } = this.#scheduler;
+    try {
+      while (this.#messages.length > 0) this.#messages.handleNext();
+    } finally {
+      this.#scheduler.sender = sender;
+      this.#messages.compact();
+    }
   }
 }
 

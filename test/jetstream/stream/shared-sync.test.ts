@@ -58,6 +58,27 @@ for (const [name, config, consumer] of [
     deepEqual([unanswered(), delivered.length], [0, consumer ? 100 : 0]);
   });
 
+test("a consumer writes its position once a second, and a kill repeats no older delivery", () => {
+  const writesWith = (hasConsumer: boolean) => {
+    const { h, send } = busyHub();
+    h.subscribe("out");
+    if (hasConsumer) addConsumer(h, { durable_name: "C", deliver_subject: "out" });
+    const before = h.disk.counts.writes;
+    for (let i = 0; i < 100; i++) {
+      send();
+      h.advance(100);
+    }
+    return { h, writes: h.disk.counts.writes - before };
+  };
+  const { h, writes } = writesWith(true);
+  const alone = writesWith(false).writes;
+  ok(alone <= 55, `${alone} writes for 40 syncs: the mark needs only one a second`);
+  const added = writes - alone;
+  ok(added >= 7 && added <= 30, `${added} writes`);
+  h.restart({ kill: true });
+  ok(h.api("CONSUMER.INFO.S.C").num_pending <= 13);
+});
+
 test("a power cut at any time loses nothing that was acknowledged or delivered", () => {
   let lost = 0;
   for (let steps = 1; steps < 90; steps += 4) {
@@ -170,15 +191,45 @@ for (const [filter, count] of [
     ok(got.at(-1)?.status.startsWith("404"));
   });
 
-test("a new consumer and a get see the waiting readings at once", () => {
+test("no reader sees a waiting reading, or forces its sync", () => {
+  const { h, send, unanswered } = busyHub();
+  send();
+  equal(h.state().messages, 21);
+  equal(h.api("STREAM.MSG.GET.S", { last_by_subj: "s.>" }).message.seq, 21);
+  equal(unanswered(), 1);
+});
+
+test("messages keep their order, whether they wait or not", () => {
   const { h, send } = busyHub();
+  for (const body of ["1", "2"]) send({ body });
+  send({ body: "3", reply: "program" });
+  send({ body: "4" });
+  h.advance(DELAY);
+  deepEqual(
+    h
+      .messages()
+      .slice(21)
+      .map(({ body }) => body),
+    ["1", "2", "3", "4"],
+  );
+});
+
+test("a reload that ends the delay keeps the waiting readings", () => {
+  const { h, send, unanswered } = busyHub();
   send();
-  equal(h.api("STREAM.MSG.GET.S", { seq: 22 }).message.seq, 22);
+  h.js.options = { ...h.js.options, syncDelay: 0 };
+  h.advance(DELAY);
   send();
-  const delivered = h.subscribe("out");
-  addConsumer(h, { deliver_subject: "out" });
   h.advance(SYNC);
-  equal(delivered.length, 23);
+  equal(unanswered(), 0);
+});
+
+test("a deleted stream acknowledges no waiting reading", () => {
+  const { h, send, unanswered } = busyHub();
+  send();
+  h.api("STREAM.DELETE.S");
+  h.advance(1000);
+  equal(unanswered(), 1);
 });
 
 test("a stop stores and acknowledges the waiting readings", () => {

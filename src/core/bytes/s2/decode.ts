@@ -44,6 +44,10 @@ export interface S2Sink {
 const MIN_SPARE_BYTES = 8 * 1024;
 /** The output buffer's size is a power of two from this up, so that it seldom has to grow. */
 const MIN_OUTPUT_BYTES = 64 * 1024;
+/** The blocks of single messages use a buffer that is always kept. A weak reference would cost more. */
+const SMALL_OUTPUT_BYTES = 2048;
+/** Null before its first use, and during a use. */
+let smallOutput: Uint8Array | null = null;
 const spareBody = new Spare<ByteWriter>();
 const spareOutput = new Spare<Uint8Array>();
 
@@ -88,8 +92,10 @@ export class S2Decoder {
   }
 
   #beginChunk(sink: S2Sink): S2Error | null {
-    const [type = 0, low = 0, middle = 0, high = 0] = this.#header;
-    const length = low | (middle << 8) | (high << 16);
+    // Destructuring a typed array would run its iterator.
+    const header = readWord(this.#header, 0);
+    const type = header & 255;
+    const length = header >>> 8;
     this.#bodyLength = length;
     this.#bodyLeft = length;
     if (type === CHUNK_STREAM_IDENTIFIER) return length === 6 ? null : S2_ERRORS.corrupt;
@@ -128,7 +134,7 @@ export class S2Decoder {
         return this.#decompress(body, start, end, sink);
       case CHUNK_UNCOMPRESSED: {
         const data = start + CHECKSUM_BYTES;
-        if (maskedCrc(crc32c(body, data, end, 0)) !== readChecksum(body, start)) {
+        if (maskedCrc(crc32c(body, data, end, 0)) !== readWord(body, start)) {
           return S2_ERRORS.checksum;
         }
         if (end > data) sink.data(body.subarray(data, end));
@@ -156,26 +162,32 @@ export class S2Decoder {
     for (let shift = 0; ; shift += 7) {
       if (at === end || shift > 28) return S2_ERRORS.corrupt;
       const byte = body[at++] as number;
-      length += (byte & 127) * 2 ** shift;
+      length += (byte & 127) * (1 << shift);
       if (byte < 128) break;
     }
     // Reject an oversized block before allocating memory for it.
     if (length > this.#maxBlockBytes || length > sink.room()) return S2_ERRORS.tooLarge;
-    const output = takeBuffer(
-      spareOutput,
-      2 ** (32 - Math.clz32(Math.max(length, MIN_OUTPUT_BYTES) - 1)),
-    );
+    const output = takeOutput(length);
     const plain = output.subarray(0, length);
     const codec = codecFor(length);
     if (!codec.decode(body.subarray(at, end), plain)) return S2_ERRORS.corrupt;
-    if (maskedCrc(codec.checksum) !== readChecksum(body, start)) return S2_ERRORS.checksum;
+    if (maskedCrc(codec.checksum) !== readWord(body, start)) return S2_ERRORS.checksum;
     if (length > 0) sink.data(plain);
-    spareOutput.give(output);
+    if (length <= SMALL_OUTPUT_BYTES) smallOutput = output;
+    else spareOutput.give(output);
     return null;
   }
 }
 
-function readChecksum(bytes: Uint8Array, at: number): number {
+function takeOutput(length: number): Uint8Array {
+  if (length > SMALL_OUTPUT_BYTES)
+    return takeBuffer(spareOutput, 1 << (32 - Math.clz32(Math.max(length, MIN_OUTPUT_BYTES) - 1)));
+  const output = smallOutput ?? new Uint8Array(SMALL_OUTPUT_BYTES);
+  smallOutput = null;
+  return output;
+}
+
+function readWord(bytes: Uint8Array, at: number): number {
   return (
     ((bytes[at] as number) |
       ((bytes[at + 1] as number) << 8) |

@@ -23,7 +23,7 @@ import type { TrackedReplies } from "../requests/tracked-replies.ts";
 import { SharedResults } from "./shared-results.ts";
 import type { MappedReplies } from "../requests/mapped-replies.ts";
 
-const DOLLAR = 36;
+const [DOLLAR, UNDERSCORE] = [36, 95];
 /**
  * The estimated size of a removed subscription without its strings, plus the remains of its closed
  * link (see `release-memory.ts`).
@@ -213,7 +213,7 @@ export class Account {
     const ofInbox = this.#inboxes.get(m);
     if (ofInbox !== null) return ofInbox;
     m.hash = hashBytes(key, m.bytes, m.subjectStart, m.subjectEnd);
-    const match = this.#cache.get(m) ?? this.#match(m);
+    const match = this.#cache.get(m) ?? this.#match(m, m.bytes[m.subjectStart] === UNDERSCORE);
     if (match.isShared && !match.result.isFiltered) this.#inboxes.offer(m, this.sublist, match);
     return match;
   }
@@ -236,10 +236,12 @@ export class Account {
     this.#inboxes.clear();
   }
 
-  #match(m: Message): Match {
+  /** The permission checks of an inbox would never be used again, and would displace others. */
+  #match(m: Message, isInbox = false): Match {
     const ofAck = this.#acks.get(m);
     if (ofAck !== null && !ofAck.isFiltered) return ofAck.shared;
     const result = this.#resultOf(m);
+    if (result.isFiltered && isInbox) return result.shared;
     if (result.isFiltered || m.bytes[m.subjectStart] === DOLLAR) return this.#own(m, result);
     this.#cache.set(m, result.shared);
     return result.shared;

@@ -21,7 +21,8 @@ const MAX_STRIDE = 2 ** 28;
 /** The length of `LMSG `. */
 const VERB_LENGTH = 5;
 /** Reply subjects are used once and may be secret, so each kind is counted under its prefix. */
-const REPLY_PREFIX = /^(?:_INBOX|_R_|_GR_|\$JS\.ACK)\./;
+const REPLY_PREFIXES = ["_INBOX.", "_R_.", "_GR_.", "$JS.ACK."];
+const [UNDERSCORE, DOLLAR] = [95, 36];
 
 interface Entry {
   readonly name: Latin1;
@@ -32,15 +33,14 @@ interface Entry {
   rank: number;
 }
 
-/** The last subject and its name in the table, which all receivers of a message share. */
+/** The last new subject, which all receivers of a message share. */
 let lastSubject: Latin1 = "";
-let lastName: Latin1 = "";
-let lastPrefix: string | null = null;
 
 export const frameLengthOf = (m: Message): number => m.frameEnd - m.subjectStart + VERB_LENGTH;
 
 export class SubjectCosts {
-  #entries: Map<Latin1, Entry> | null = null;
+  /** By the hash of the name, so that a known subject needs no string. */
+  #entries: Map<number, Entry> | null = null;
   /** The entry that was charged last. Most devices repeat one subject or one kind of reply. */
   #recent: Entry | null = null;
   /** The bytes until the next sample. */
@@ -61,7 +61,7 @@ export class SubjectCosts {
     if ((this.#skip -= size) > 0 && now < this.#periodEnd) return;
     let entry = this.#recent;
     if (entry === null || !covers(entry, bytes, start, end))
-      this.#recent = entry = this.#entryOf(nameOf(bytes, start, end));
+      this.#recent = entry = this.#entryOf(bytes, start, Math.min(end, start + MAX_SUBJECT_LENGTH));
     const weight = this.#weigh(size, now);
     entry.bytes += weight;
     entry.rank += weight;
@@ -69,7 +69,10 @@ export class SubjectCosts {
 
   /** The costliest subjects, in descending order. */
   top(count: number): { readonly subject: Latin1; readonly bytes: number }[] {
-    return Array.from(this.#entries ?? [], ([subject, { bytes }]) => ({ subject, bytes }))
+    return Array.from(this.#entries?.values() ?? [], ({ name, bytes }) => ({
+      subject: name,
+      bytes,
+    }))
       .sort((a, b) => b.bytes - a.bytes)
       .slice(0, count);
   }
@@ -101,14 +104,16 @@ export class SubjectCosts {
     return (this.#stride = Math.min(Math.ceil(stride), MAX_STRIDE) | 0);
   }
 
-  #entryOf(name: Latin1): Entry {
-    const entries = (this.#entries ??= new Map<Latin1, Entry>());
-    let entry = entries.get(name);
-    if (entry === undefined) {
-      const rank = entries.size < MAX_SUBJECTS ? 0 : evictCheapest(entries);
-      entry = { name, prefix: lastPrefix, bytes: 0, rank };
-      entries.set(name, entry);
-    }
+  #entryOf(bytes: Uint8Array, start: number, end: number): Entry {
+    const entries = (this.#entries ??= new Map<number, Entry>());
+    const prefix = replyPrefixOf(bytes, start, end);
+    const key = hashOf(bytes, start, prefix === null ? end : start + prefix.length);
+    const known = entries.get(key);
+    if (known !== undefined && covers(known, bytes, start, end)) return known;
+    const rank = known?.rank ?? (entries.size < MAX_SUBJECTS ? 0 : evictCheapest(entries));
+    const name = prefix === null ? sharedText(bytes, start, end) : (`${prefix}>` as Latin1);
+    const entry = { name, prefix, bytes: 0, rank };
+    entries.set(key, entry);
     return entry;
   }
 }
@@ -118,22 +123,33 @@ function covers({ name, prefix }: Entry, bytes: Uint8Array, start: number, end: 
   return isText(prefix, bytes, start, Math.min(end, start + prefix.length));
 }
 
-function nameOf(bytes: Uint8Array, start: number, fullEnd: number): Latin1 {
-  const end = Math.min(fullEnd, start + MAX_SUBJECT_LENGTH);
-  if (isText(lastSubject, bytes, start, end)) return lastName;
-  lastSubject = latin1(bytes, start, end);
-  lastPrefix = REPLY_PREFIX.exec(lastSubject)?.[0] ?? null;
-  return (lastName = lastPrefix === null ? lastSubject : (`${lastPrefix}>` as Latin1));
+function sharedText(bytes: Uint8Array, start: number, end: number): Latin1 {
+  if (!isText(lastSubject, bytes, start, end)) lastSubject = latin1(bytes, start, end);
+  return lastSubject;
+}
+
+function replyPrefixOf(bytes: Uint8Array, start: number, end: number): string | null {
+  if (bytes[start] !== UNDERSCORE && bytes[start] !== DOLLAR) return null;
+  for (const prefix of REPLY_PREFIXES)
+    if (isText(prefix, bytes, start, Math.min(end, start + prefix.length))) return prefix;
+  return null;
+}
+
+/** FNV-1a, as a small integer. A subject with the hash of another replaces it, like an eviction. */
+function hashOf(bytes: Uint8Array, start: number, end: number): number {
+  let hash = 0x811c9dc5 | 0;
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
+  return hash >> 1;
 }
 
 /** Returns the rank of the evicted entry. */
-function evictCheapest(entries: Map<Latin1, Entry>): number {
-  let cheapest: Latin1 = "";
+function evictCheapest(entries: Map<number, Entry>): number {
+  let cheapest = 0;
   let least = Infinity;
   // `for … of` would allocate a pair for each entry, and varied subjects evict often.
-  entries.forEach(({ rank }, name) => {
+  entries.forEach(({ rank }, key) => {
     if (rank >= least) return;
-    cheapest = name;
+    cheapest = key;
     least = rank;
   });
   entries.delete(cheapest);

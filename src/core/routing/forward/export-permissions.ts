@@ -3,6 +3,7 @@ import { goQuote, type Latin1 } from "../../bytes/ascii.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Match, QueueGroup } from "../../model/account/match.ts";
 import { type Message, replyOf, subjectOf } from "../../model/message.ts";
+import { mayBeReserved } from "../deliver/deliver-one.ts";
 import { trackReply } from "../replies/reply-permissions.ts";
 import type { RoutingHost } from "../host.ts";
 
@@ -21,7 +22,7 @@ export function permits(
   if (leaf === null) return null;
   const subject = (): Latin1 => subjectOf(m);
   // A message that stops at the JetStream border anyway is no fault of the permissions.
-  for (const filter of [leaf.quietSend, leaf.sendFilter]) {
+  for (const filter of [mayBeReserved(m) ? leaf.quietSend : null, leaf.sendFilter]) {
     if (filter === null || match.allows(filter, subject)) continue;
     if (engine.world.wantsDebug?.() !== false)
       engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject())}`);

@@ -17,7 +17,7 @@
  * with `urgent`, `linger` or `max_bandwidth` is written by `shaping/`.
  */
 import { Slab } from "../../bytes/buffer-pool.ts";
-import type { Outlet } from "../../contract/contract.ts";
+import type { Millis, Outlet } from "../../contract/contract.ts";
 import type { Task } from "../../contract/task.ts";
 import { ANYWHERE, FrameWalk, messagesIn } from "../../model/flow/frame-walk.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
@@ -34,6 +34,8 @@ import { watchWrite, writeBegan, writeEnded } from "./write-deadline.ts";
 
 /** The most bytes passed to a client's transport in one write. */
 const MAX_WRITE = 1024 * 1024;
+/** A stream acknowledges a message within this time, unless its disk stalls. */
+const ACK_TIME: Millis = 500;
 /** More links than this are flushed by a job, in steps. */
 const LINKS_AT_ONCE = 256;
 const LINKS_IN_STEP = 32;
@@ -332,11 +334,17 @@ function ping(engine: OutputHost, link: Link, output: PacedOutput, held: boolean
 function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): boolean {
   const { window } = output;
   if (!link.isRegistered) return false;
-  const isAcked = output.defaultLinger.hasReadingBefore(output.handedOver);
+  const isAcked =
+    output.defaultLinger.hasReadingBefore(output.handedOver) || feedsStream(link, engine.now);
   if (!window.wantsProbe(engine.now, held, 0, isAcked) && !output.pingWanted) return false;
   output.pinged(engine.now, link, PING.bytes.length);
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
   return true;
+}
+
+/** Such a link's output is mostly acknowledgements. Measuring it would cost the device packets. */
+function feedsStream({ leaf }: Link, now: Millis): boolean {
+  return leaf !== null && !leaf.solicited && now - leaf.capturedAt < ACK_TIME;
 }
 
 /** Encodes a constant frame. All links share the result, so it must not be modified. */

@@ -12,6 +12,8 @@ import { NO_SLOT } from "./pending-table.ts";
 
 /** How long a change that nobody waits for stays unwritten. */
 const WRITE_DELAY: Millis = 50;
+/** The delay while readings share syncs. The file system would journal the file with each of them. */
+const SHARED_WRITE_DELAY: Millis = 1000;
 /** While the store cannot write, it is checked this often. */
 const RETRY_DELAY: Millis = 250;
 /** A journal is replaced by a snapshot when it exceeds both of these sizes. */
@@ -20,9 +22,15 @@ const COMPACTED_SIZE_PER_ENTRY = 128;
 /** A state with at most this many entries is synced in the log that all consumers share. */
 const MAX_SHARED_ENTRIES = 256;
 
+interface JournalStream {
+  readonly host: Host;
+  readonly sharesSyncs: boolean;
+}
+
 export class Journal {
   /** Saved with the next write. See `ConsumerStore`. */
   startAhead = 0;
+  readonly #stream: JournalStream;
   readonly #host: Host;
   readonly #state: ConsumerState;
   /** Null if the state is not kept. */
@@ -33,7 +41,8 @@ export class Journal {
   /** Changes were left out while the store could not write. */
   #needsSnapshot = false;
 
-  constructor(host: Host, state: ConsumerState, store: ConsumerStore | null) {
+  constructor(stream: JournalStream, state: ConsumerState, store: ConsumerStore | null) {
+    const { host } = (this.#stream = stream);
     this.#host = host;
     this.#state = state;
     this.#store = store?.isPersistent === true ? store : null;
@@ -42,7 +51,8 @@ export class Journal {
 
   /** Schedules a write. */
   touch(): void {
-    if (this.#store !== null && !this.#timer.isSet) this.#timer.set(WRITE_DELAY);
+    if (this.#store === null || this.#timer.isSet) return;
+    this.#timer.set(this.#stream.sharesSyncs ? SHARED_WRITE_DELAY : WRITE_DELAY);
   }
 
   /** Writes a scheduled change now. */

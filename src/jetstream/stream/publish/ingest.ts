@@ -28,7 +28,7 @@ import { FastBatches, fastBatchReply } from "./fast-batch.ts";
 import { qualifyMqttId } from "./mqtt-id.ts";
 import { Publication } from "./publication.ts";
 import { type AckingStream, PublishAcks } from "./publish-acks.ts";
-import type { SharedSync } from "./shared-sync.ts";
+import { SharedSync } from "./shared-sync.ts";
 import type { WrittenStream } from "./writer.ts";
 
 /** With more bytes than this waiting for the disk, publishers are paused. */
@@ -38,6 +38,7 @@ const POSTPONED_PER_STEP = 16;
 
 export class Ingest {
   readonly #stream: WrittenStream;
+  readonly #sharedSync: SharedSync;
   readonly #responses: PublishAcks;
   readonly #atomic: AtomicBatches;
   readonly #fast: FastBatches;
@@ -48,13 +49,14 @@ export class Ingest {
 
   constructor(stream: WrittenStream & AckingStream) {
     this.#stream = stream;
-    this.#responses = new PublishAcks(stream);
+    this.#sharedSync = new SharedSync(stream, (message) => this.#accept(message));
+    this.#responses = new PublishAcks(stream, this.#sharedSync);
     this.#atomic = new AtomicBatches(stream, this.#responses);
     this.#fast = new FastBatches(stream, this.#responses);
   }
 
-  get sharedSync(): SharedSync {
-    return this.#responses.sharedSync;
+  get sharesSyncs(): boolean {
+    return this.#sharedSync.isInInterval;
   }
 
   *configure(): Task {
@@ -76,6 +78,7 @@ export class Ingest {
 
   /** Stores the postponed messages now, because a PONG may already have confirmed them. */
   drain(): void {
+    this.#sharedSync.drain();
     if (!this.#postponed.isEmpty) finish(this.#stream.writer.dedupe.load());
     while (this.#postponed.size > 0) this.#postponed.shift()?.();
   }
@@ -84,7 +87,8 @@ export class Ingest {
     this.#unsubscribeExcept(new Set());
     this.#atomic.clear();
     this.#fast.clear();
-    this.#responses.sharedSync.stop();
+    this.#responses.commit();
+    this.#sharedSync.stop();
   }
 
   #unsubscribeExcept(subjects: ReadonlySet<string>): void {
@@ -97,12 +101,17 @@ export class Ingest {
 
   /** HOT PATH. */
   readonly #receive = (message: Inbound): void => {
+    if (!this.#sharedSync.takes(message)) this.#accept(message);
+  };
+
+  /** HOT PATH. */
+  #accept(message: Inbound): void {
     if (!this.#applyBackpressure(message)) return;
     const pub = this.#read(message);
     const isKnown = pub.headers.msgId === "" || this.#stream.writer.dedupe.isReady();
     if (isKnown && this.#postponed.isEmpty) this.#write(message, pub);
     else this.#postpone(message);
-  };
+  }
 
   /** Keeps a copy of the message, and pauses its sender if that is a client. */
   #postpone(message: Inbound): void {

@@ -1,7 +1,7 @@
 /**
  * Responses to publishes. They wait, in order, until the store has committed what came before
  * them, so that one write or fsync serves a whole batch of input. On a busy stream, the single readings
- * of many leaf links also share one. `shared-sync.ts` lets the readings of spools wait longer.
+ * of many leaf links also share one.
  */
 import {
   ByteWriter,
@@ -17,7 +17,7 @@ import { adviseOutOfSpace } from "../../base/advisories.ts";
 import type { ApiError } from "../../base/errors.ts";
 import { type Inbound, Outbound, type Timer } from "../../base/host.ts";
 import type { StreamContext } from "../context.ts";
-import { SharedSync } from "./shared-sync.ts";
+import type { SharedSync } from "./shared-sync.ts";
 
 const CLOSING_BRACE = 125;
 /** How long a reading waits for others. Node rounds this up, and fires the timer within 1 to 2 ms. */
@@ -43,8 +43,8 @@ class AckBatch {
 }
 
 export class PublishAcks {
-  readonly sharedSync: SharedSync;
   readonly #stream: AckingStream;
+  readonly #sharedSync: SharedSync;
   /** `{"stream":"S","seq":` */
   readonly #ackPrefix: Uint8Array;
   readonly #prefixCopier = new Copier();
@@ -56,17 +56,15 @@ export class PublishAcks {
   /** The open batch waits for `#groupTimer`, unless a commit is scheduled. */
   #isGrouping = false;
   readonly #groupTimer: Timer;
-  /** The next response is that of a reading which waits for the shared sync. */
-  #nextMayWait = false;
   #committedAt: Millis = -Infinity;
   #waiting = 0;
   #waitingBytes = 0;
   #isDiskFull = false;
 
-  constructor(stream: AckingStream) {
+  constructor(stream: AckingStream, sharedSync: SharedSync) {
     this.#stream = stream;
+    this.#sharedSync = sharedSync;
     this.#groupTimer = stream.host.timer(() => this.commit());
-    this.sharedSync = new SharedSync(stream, this.commit);
     const start = writeJson({ stream: stream.name, domain: omitEmpty(stream.options.domain) });
     this.#ackPrefix = utf8Bytes(`${start.slice(0, -1)},"seq":`);
   }
@@ -132,12 +130,9 @@ export class PublishAcks {
    * HOT PATH. Schedules the commit of a message. Call it before storing the message, so that the
    * commit runs before consumers' deliveries. A message that shares a write is committed later.
    */
-  expect(message: Inbound): void {
-    const { replyStart, replyEnd } = message;
+  expect({ replyStart, replyEnd }: Inbound): void {
     const { bus, host, store, config } = this.#stream;
     const isSparse = bus.noteLeafPublish() >= MIN_SENDER_PAUSE;
-    this.#nextMayWait = this.sharedSync.takes(message, this.#waiting);
-    if (this.#nextMayWait) return;
     // Without a response, the sender may take a PONG as its confirmation.
     if (!isSparse || this.#isScheduled || replyStart === replyEnd || config.no_ack)
       return this.#schedule();
@@ -160,13 +155,11 @@ export class PublishAcks {
     this.#isScheduled = false;
     const batch = this.#open;
     const { store, host } = this.#stream;
-    const { sharedSync } = this;
     const wasGrouping = this.#isGrouping;
     this.#isGrouping = false;
     if (wasGrouping) this.#groupTimer.clear();
-    const isHeld = wasGrouping || sharedSync.holdsWrites;
-    if (!isHeld && batch.length === 0 && batch.paused.length === 0) return;
-    sharedSync.heldFrom = Infinity;
+    const { isInInterval } = this.#sharedSync;
+    if (!wasGrouping && !isInInterval && batch.length === 0 && batch.paused.length === 0) return;
     this.#committedAt = host.now();
     this.#open = this.#spare ?? new AckBatch();
     this.#spare = null;
@@ -177,12 +170,11 @@ export class PublishAcks {
       this.#isDiskFull = error?.code === "full";
       if (this.#isDiskFull && !wasFull) adviseOutOfSpace(this.#stream);
       this.#release(batch, error === null);
-      sharedSync.commitEnded();
     };
     if (batch.followsCopies && this.#stream.isCopied) store.sync(committed);
     else store.whenCommitted(committed);
     store.flush();
-    if (sharedSync.holdsWrites) store.holdWrites();
+    if (isInInterval) store.holdWrites();
   };
 
   #begin({ bytes, replyStart, replyEnd }: Inbound): ByteWriter | null {
@@ -198,8 +190,7 @@ export class PublishAcks {
     batch.ends[batch.length + 1] = batch.buffer.length;
     batch.length += 2;
     this.#waiting++;
-    if (!this.#isGrouping && !this.#nextMayWait) this.#schedule();
-    this.#nextMayWait = false;
+    if (!this.#isGrouping) this.#schedule();
   }
 
   /** Sends the response that is being written at once, and takes it out of the batch. */

@@ -1,10 +1,13 @@
 /**
  * HOT PATH. `frond.sync_delay`: the live readings of spools share one sync in each interval. A spool
- * sends on without their acknowledgements, so the wait slows no sender. Any other publish commits at
- * once, and takes the waiting readings along. Until then, consumers do not see them.
+ * sends on without their acknowledgements, so the wait slows no sender. Any other publish is stored at
+ * once, and takes the waiting readings along.
+ *
+ * The readings wait in front of the stream. No reader therefore sees them or forces their sync, and
+ * they are stored in one run, which takes a fraction of the CPU time of storing each after a wake-up.
  */
 import { latin1Bytes, type Millis } from "../../../core/index.ts";
-import type { Inbound, Timer } from "../../base/host.ts";
+import type { Handler, Inbound, MessageQueue, Timer } from "../../base/host.ts";
 import type { StreamContext } from "../context.ts";
 
 /**
@@ -13,7 +16,7 @@ import type { StreamContext } from "../context.ts";
  */
 const BACKLOG_WEIGHT = 32;
 /** A sync costs little beside this many bytes. */
-const MAX_HELD_BYTES = 256 * 1024;
+const MAX_QUEUED_BYTES = 256 * 1024;
 /** The part of the stream's ingest limits that the wait may use. */
 const BUFFER_PART = 1 / 4;
 const INBOX = latin1Bytes("_INBOX");
@@ -29,77 +32,71 @@ interface Pace {
 }
 
 export class SharedSync {
-  /** The readings from this sequence on wait for the end of the interval. Infinite if none does. */
-  heldFrom = Infinity;
+  /** While this is set, the store writes only at a commit. Expiry would otherwise cause its own syncs. */
+  isInInterval = false;
   readonly #stream: StreamContext;
-  readonly #commit: () => void;
+  readonly #store: Handler;
   readonly #timer: Timer;
   readonly #paces = new WeakMap<object, Pace>();
-  readonly #waiters: (() => void)[] = [];
-  #isInInterval = false;
+  #queue: MessageQueue | null = null;
   #hasReadings = false;
 
-  constructor(stream: StreamContext, commit: () => void) {
+  /** `store` gets the readings when their wait has ended. */
+  constructor(stream: StreamContext, store: Handler) {
     this.#stream = stream;
-    this.#commit = commit;
+    this.#store = store;
     this.#timer = stream.host.timer(() => this.#endInterval());
   }
 
-  /** Whether the store writes only at a commit. Expiry would otherwise cause syncs of its own. */
-  get holdsWrites(): boolean {
-    return this.#isInInterval;
-  }
-
-  /** Whether a message that is about to be stored waits. `waiting` counts the unsent responses. */
-  takes(message: Inbound, waiting: number): boolean {
-    const { options, config, store } = this.#stream;
-    if (options.syncDelay === 0 || !options.syncsFirst) return false;
-    if (config.storage !== "file" || config.persist_mode === "async" || config.no_ack) return false;
-    if (!this.#isLiveReading(message, options.syncDelay)) return false;
+  /** Whether the message waits. If not, the earlier ones have been stored, so the order stays. */
+  takes(message: Inbound): boolean {
+    const { options, bus, store } = this.#stream;
+    if (options.syncDelay === 0 || !this.#mayWait(message)) {
+      this.drain();
+      return false;
+    }
     // The first reading after a pause is synced at once, so a small fleet has no delay.
-    if (!this.#isInInterval) {
-      this.#isInInterval = true;
+    if (!this.isInInterval) {
+      this.isInInterval = true;
       this.#timer.set(options.syncDelay);
       return false;
     }
     this.#hasReadings = true;
-    const maxBytes = Math.min(MAX_HELD_BYTES, options.maxBufferedSize * BUFFER_PART);
-    if (store.pendingBytes >= maxBytes || waiting >= options.maxBufferedMsgs * BUFFER_PART)
-      return false;
-    if (this.heldFrom === Infinity) this.heldFrom = store.lastSeq + 1;
-    store.holdWrites();
+    const queue = (this.#queue ??= bus.queue(this.#store));
+    queue.add(message);
+    const maxBytes = Math.min(MAX_QUEUED_BYTES, options.maxBufferedSize * BUFFER_PART);
+    if (queue.bytes >= maxBytes || queue.length >= options.maxBufferedMsgs * BUFFER_PART)
+      queue.drain();
+    else if (queue.length === 1) store.holdWrites();
     return true;
   }
 
-  /** Commits the waiting readings now. */
-  flush(): void {
-    if (this.heldFrom < Infinity) this.#commit();
+  /** Stores the waiting readings now. */
+  drain(): void {
+    if (this.#queue !== null && this.#queue.length > 0) this.#queue.drain();
   }
 
-  /** Calls back when the next commit has ended. `heldFrom` must be finite. */
-  afterCommit(done: () => void): void {
-    this.#waiters.push(done);
-  }
-
-  commitEnded(): void {
-    while (this.#waiters.length > 0) this.#waiters.pop()?.();
-  }
-
+  /** Readings that still wait get no response, so their spools keep them. */
   stop(): void {
-    this.#hasReadings = false;
     this.#timer.clear();
-    this.#endInterval();
+    this.#queue = null;
+    if (this.isInInterval) this.#stream.store.flush();
+    this.isInInterval = false;
   }
 
   #endInterval(): void {
-    const { options, store } = this.#stream;
-    const goesOn = this.#hasReadings;
+    if (!this.#hasReadings) return this.stop();
     this.#hasReadings = false;
-    this.#commit();
-    if (goesOn) return this.#timer.set(options.syncDelay);
-    // This ends the hold that the commit has renewed.
-    if (this.#isInInterval) store.flush();
-    this.#isInInterval = false;
+    this.#timer.set(this.#stream.options.syncDelay);
+    this.drain();
+  }
+
+  #mayWait(message: Inbound): boolean {
+    const { options, config } = this.#stream;
+    const isSynced =
+      options.syncsFirst && config.storage === "file" && config.persist_mode !== "async";
+    if (!isSynced || config.no_ack || message.traced !== undefined) return false;
+    return this.#isLiveReading(message, options.syncDelay);
   }
 
   #isLiveReading(message: Inbound, interval: Millis): boolean {
