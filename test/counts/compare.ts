@@ -1,16 +1,12 @@
 /** Runs the workloads on two builds, and judges each count. */
-import { BEFORE_STOP, type Counts, Site } from "./site.ts";
+import { BEFORE_STOP, type Counts, REDIAL, Site } from "./site.ts";
 import { WORKLOADS } from "./workloads.ts";
-
-/** The commit of each release. `scripts/counts.mjs` asks for the next one when the version changes. */
-export const COMMITS: Readonly<Record<string, string>> = {
-  "0.5.0": "e098569f",
-  "0.6.0": "060b5273",
-};
 
 const MAX_RATIO = 1.5;
 /** Syncs on a timer fall before or after the stop by chance. The total has no such allowance. */
 const TIMED_SYNCS = 3;
+/** The pause before a dial is random. */
+const JITTER_SECONDS = 2;
 
 interface Rise {
   /** The release to which the count is compared. */
@@ -48,7 +44,11 @@ export function judge(
       rounds.map((counts) => counts[count] ?? 0).toSorted((a, b) => a - b)[rounds.length >> 1] ?? 0;
     const [old, present] = [median(before), median(after)];
     const text = `${count}: ${old} -> ${present}`;
-    const chance = count.endsWith(BEFORE_STOP) ? TIMED_SYNCS : 0;
+    const chance = count.endsWith(BEFORE_STOP)
+      ? TIMED_SYNCS
+      : count === REDIAL
+        ? JITTER_SECONDS
+        : 0;
     if (present <= Math.max(MAX_RATIO * old, old + chance)) return `ok      ${text}`;
     const listed = rises.find((rise) => rise.count === count && present <= rise.upTo);
     return listed === undefined ? `RISE    ${text}` : `listed  ${text}. ${listed.reason}`;

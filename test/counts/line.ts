@@ -7,6 +7,8 @@ const DELAY = 100;
 
 export class Line {
   bytes = 0;
+  /** When each connection arrived. */
+  readonly dials: number[] = [];
   /** For each end, the longest chain of transmissions that has reached it, each sent after the one before arrived. */
   readonly #chains = { near: 0, far: 0 };
   readonly #sockets: Socket[] = [];
@@ -17,9 +19,14 @@ export class Line {
     return Math.max(this.#chains.near, this.#chains.far) / 2;
   }
 
-  async open(port: number, target: number): Promise<void> {
+  async open(port: number, target: number, firstTarget = target): Promise<void> {
     this.#server.on("connection", (near) => {
-      const far = connect({ port: target, host: "127.0.0.1", noDelay: true });
+      const isFirst = this.dials.push(performance.now()) === 1;
+      const far = connect({
+        port: isFirst ? firstTarget : target,
+        host: "127.0.0.1",
+        noDelay: true,
+      });
       this.#forward(near, far, "near", "far");
       this.#forward(far, near, "far", "near");
     });

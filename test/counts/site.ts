@@ -1,6 +1,6 @@
 /** The metered server processes of one build, their clients and their line, for one run of a workload. */
-import { equal, ok } from "node:assert/strict";
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { equal, fail, ok } from "node:assert/strict";
+import { type ChildProcess, execFile, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { connect as connectTcp } from "node:net";
@@ -16,14 +16,16 @@ import { Line } from "./line.ts";
 export type Counts = Record<string, number>;
 export type Workload = (site: Site) => Promise<unknown>;
 type Name = "hub" | "leaf";
-type Ports = Readonly<Record<Name | "mqtt" | "leafnodes" | "line", number>>;
+type Ports = Readonly<Record<Name | "mqtt" | "leafnodes" | "line" | "monitor", number>>;
 
 export const METER = new URL("meter.js", import.meta.url).href;
+const DEVICES = new URL("devices.js", import.meta.url);
 /** A code cache would add its own writes and syncs. */
 export const ENVIRONMENT = { NODE_DISABLE_COMPILE_CACHE: "1" };
 
 /** A stop syncs every file, which would hide a rise in the syncs for which clients wait. */
 export const BEFORE_STOP = "syncs before the stop";
+export const REDIAL = "seconds until the second dial";
 
 async function takeCounts(child: ChildProcess): Promise<Counts> {
   child.send("counts");
@@ -46,11 +48,14 @@ export class Site {
 
   /** The counts end after a clean stop, so they include the work that a server has postponed. */
   static async measure(build: string, workload: Workload): Promise<Counts> {
-    const [hub = 0, leaf = 0, mqtt = 0, leafnodes = 0, line = 0] = await reservePorts(5);
-    const site = new Site(build, { hub, leaf, mqtt, leafnodes, line });
+    const [hub = 0, leaf = 0, mqtt = 0, leafnodes = 0, line = 0, monitor = 0] =
+      await reservePorts(6);
+    const site = new Site(build, { hub, leaf, mqtt, leafnodes, line, monitor });
     try {
       await workload(site);
       if (site.#line.bytes > 0) site.#counts["bytes on the link"] = site.#line.bytes;
+      const [first = 0, second] = site.#line.dials;
+      if (second !== undefined) site.#counts[REDIAL] = Math.round((second - first) / 1000);
       for (const name of ["leaf", "hub"] as const) await site.stop(name);
       return site.#counts;
     } finally {
@@ -64,9 +69,36 @@ export class Site {
   async start(name: Name, config: string): Promise<void> {
     const head = `server_name: ${name}, listen: "127.0.0.1:${this.ports[name]}", store_dir: ${name}`;
     writeFileSync(join(this.#dir, `${name}.conf`), `${head}\n${config}`);
+    await this.#run(name, this.#dir, `${name}.conf`);
+  }
+
+  /**
+   * Creates a fleet with this build's commands, and starts its hub and its devices. Only the hub is
+   * metered. Each call of the result lets each device publish one reading, within a second.
+   */
+  async startFleet(devices: readonly string[]): Promise<() => Promise<unknown>> {
+    const { hub, leafnodes, monitor } = this.ports;
+    const ports = `--port ${hub} --leaf-port ${leafnodes} --monitor-port ${monitor}`;
+    await this.#frond(`fleet create acme --hub 127.0.0.1 ${ports}`);
+    await this.#frond("fleet install acme/hubs/127.0.0.1.tar --dir hub");
+    await this.#run("hub", join(this.#dir, "hub"), "server.conf");
+    await this.#frond(`fleet issue acme ${devices.join(" ")}`);
+    const child = fork(DEVICES, [this.#build, ...devices], { cwd: this.#dir });
+    this.#closers.push(() => child.kill("SIGKILL"));
+    const ended = once(child, "exit");
+    const answer = () =>
+      Promise.race([once(child, "message"), ended.then(() => fail("the devices have ended"))]);
+    await answer();
+    return () => {
+      child.send("publish");
+      return answer();
+    };
+  }
+
+  async #run(name: Name, cwd: string, file: string): Promise<void> {
     const program = join(this.#build, "dist/bin/frond-server.js");
-    const child = spawn(process.execPath, ["--import", METER, program, "-c", `${name}.conf`], {
-      cwd: this.#dir,
+    const child = spawn(process.execPath, ["--import", METER, program, "-c", file], {
+      cwd,
       env: { ...ENVIRONMENT, HOME: this.#dir },
       stdio: ["ignore", "pipe", "pipe", "ipc"],
     });
@@ -101,9 +133,9 @@ export class Site {
     for (const { child } of this.#servers.values()) await takeCounts(child);
   }
 
-  /** Until this call, the leaf is offline. */
-  openLine(): Promise<void> {
-    return this.#line.open(this.ports.line, this.ports.leafnodes);
+  /** Until this call, the leaf is offline. Its first dial leads to `firstPort`. */
+  openLine(firstPort?: number): Promise<void> {
+    return this.#line.open(this.ports.line, this.ports.leafnodes, firstPort);
   }
 
   /** Call it when a message that has crossed the line reaches its receiver. */
@@ -128,12 +160,13 @@ export class Site {
   }
 
   /** Runs this build's `frond` against the hub. */
-  async frond(words: string): Promise<void> {
-    const args = `${words} --no-context --timeout 2m -s 127.0.0.1:${this.ports.hub}`.split(" ");
-    await promisify(execFile)(
-      process.execPath,
-      [join(this.#build, "dist/bin/frond.js"), ...args],
-      PATIENT,
-    );
+  frond(words: string): Promise<void> {
+    return this.#frond(`${words} --no-context --timeout 2m -s 127.0.0.1:${this.ports.hub}`);
+  }
+
+  async #frond(words: string): Promise<void> {
+    const args = [join(this.#build, "dist/bin/frond.js"), ...words.split(" ")];
+    const env = { HOME: this.#dir, NATS_TIMEOUT: "2m" };
+    await promisify(execFile)(process.execPath, args, { ...PATIENT, cwd: this.#dir, env });
   }
 }

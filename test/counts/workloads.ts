@@ -1,6 +1,10 @@
-/** Ordinary uses of a server, with options that 0.5.0 has too. Each ends when its receiver has everything. */
+/** Ordinary uses of a server, with options that 0.5.0 has too, or 0.6.0 for a generated fleet. Each ends when its receiver has everything. */
 import { equal } from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { TLSSocket } from "node:tls";
 import { jetstream } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -8,9 +12,12 @@ import { Key } from "../auth/fixtures.ts";
 import { accountToken, operatorToken } from "../auth/tokens.ts";
 import { bytes, field, packet, u16 } from "../server/mqtt/client.ts";
 import { PATIENT, until } from "../support/until.ts";
+import { makeCertificates } from "../transports/certificates.ts";
 import type { Site, Workload } from "./site.ts";
 
 const SUBACK = 9;
+/** Enough for a stream to keep its index on the disk. */
+const INDEXED_MESSAGES = 300_000;
 const SUBJECT = "telemetry.leaf.level";
 const SPOOL = 'subjects: "telemetry.>", confirm: stream';
 
@@ -41,9 +48,9 @@ const stored = (nc: NatsConnection, count: number) =>
   );
 
 /** Starts a hub with the stream `S`, and returns a client of it. */
-async function startHub(site: Site, more = ""): Promise<NatsConnection> {
+async function startHub(site: Site, more = "", tls = ""): Promise<NatsConnection> {
   const leafnodes = `listen: "127.0.0.1:${site.ports.leafnodes}", no_advertise: true, compression: s2_fast`;
-  await site.start("hub", `jetstream { domain: hub }, leafnodes { ${leafnodes} }\n${more}`);
+  await site.start("hub", `jetstream { domain: hub }, leafnodes { ${leafnodes}\n${tls} }\n${more}`);
   const nc = await site.connect("hub");
   await api(nc, "STREAM.CREATE.S", { name: "S", subjects: ["telemetry.>"], allow_batched: true });
   return nc;
@@ -53,6 +60,29 @@ async function startLeaf(site: Site, remote = ""): Promise<NatsConnection> {
   const url = `url: "nats://127.0.0.1:${site.ports.line}", compression: s2_fast`;
   await site.start("leaf", `leafnodes { remotes: [{ ${url}\n${remote} }] }`);
   return site.connect("leaf");
+}
+
+/** Answers one dial like a hub, with the certificate of another name. Returns its port. */
+async function startWrongHub(certFile: string, keyFile: string): Promise<number> {
+  const [cert, key] = [readFileSync(certFile), readFileSync(keyFile)];
+  const server = createServer((socket) => {
+    const info = { server_id: "WRONG", tls_required: true, client_id: 1, leafnode_urls: [] };
+    socket.write(`INFO ${JSON.stringify(info)}\r\n`);
+    new TLSSocket(socket, { isServer: true, cert, key }).on("error", () => {}).resume();
+    server.close();
+  });
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+/** The number of messages at a generated hub. Its monitoring needs no login, and causes no sync. */
+async function readingsAt({ ports }: Site): Promise<number> {
+  const response = await fetch(`http://127.0.0.1:${ports.monitor}/jsz?streams=1`);
+  const { account_details: accounts } = (await response.json()) as {
+    account_details: { stream_detail?: { name: string; state: { messages: number } }[] }[];
+  };
+  const streams = accounts.flatMap((account) => account.stream_detail ?? []);
+  return streams.find(({ name }) => name === "READINGS")?.state.messages ?? 0;
 }
 
 /** A leaf collects readings while it is offline, and then delivers them. */
@@ -166,6 +196,46 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     `fleet { name: leaf }, linger: 1s, spool { ${SPOOL}, timestamp: json, batch: true }`,
     "fleet init leaf",
   ),
+
+  async "a generated hub with 20 devices"(site) {
+    const publish = await site.startFleet(upTo(20).map((n) => `pump-${n}`));
+    for (const n of upTo(18)) {
+      if (n === 4) await site.beginCounting();
+      await publish();
+    }
+    await until("the readings", async () => (await readingsAt(site)) === 18 * 20);
+  },
+
+  async "20 deletions from an indexed stream"(site) {
+    const writer = await startHub(site);
+    for (const n of upTo(INDEXED_MESSAGES)) {
+      writer.publish(`telemetry.key.${n % 100_000}`, reading(n));
+      if (n % 5000 === 0) await stored(writer, n);
+    }
+    await site.stop("hub");
+    const nc = await startHub(site);
+    await site.beginCounting();
+    for (const n of upTo(20)) {
+      await api(nc, "STREAM.MSG.DELETE.S", { seq: n * 1000 });
+      // A stream does its upkeep once a second.
+      await sleep(1100);
+    }
+    await stored(nc, INDEXED_MESSAGES - 20);
+  },
+
+  async "a failed TLS dial"(site) {
+    const { ca, serverCert, serverKey, otherCert, otherKey } = makeCertificates();
+    const tls = `tls { cert_file: "${serverCert}", key_file: "${serverKey}", timeout: 60 }`;
+    const office = await startHub(site, "", tls);
+    await site.openLine(await startWrongHub(otherCert, otherKey));
+    const sensor = await startLeaf(
+      site,
+      `tls { ca_file: "${ca}", timeout: 60 }, spool { ${SPOOL} }`,
+    );
+    sensor.publish(SUBJECT, reading(1));
+    await stored(office, 1);
+    site.delivered();
+  },
 
   async "20 waiting commands for a device"(site) {
     const [office, device] = [await startHub(site), await startLeaf(site, "fleet { name: leaf }")];
