@@ -1,14 +1,13 @@
 /** The benchmark lines that the manual and the README show, under names for users. */
 
 /**
- * @typedef {{ title: string, line: string, mosquitto?: string, headline?: boolean }} Figure
+ * @typedef {{ title: string, line: string, mosquitto?: string }} Figure
  *   `line` is the label of a benchmark line, and `mosquitto` that of the line whose peer is Mosquitto.
  *   A table also shows the line `LABEL: CPU`, if there is one.
  */
 
 /** @param {string} title @param {string} line @param {Partial<Figure>} [more] @returns {Figure} */
 const figure = (title, line, more) => ({ title, line, ...more });
-const HEADLINE = { headline: true };
 
 /** By the name of the page's section. */
 export const TOPICS = {
@@ -20,19 +19,13 @@ export const TOPICS = {
     figure(
       "Bytes for a reading, 500 a second, default `linger`",
       "spool or sourcing, 500 a second, default linger: bytes",
-      HEADLINE,
     ),
     figure("CPU time, 10 a second", "spool or sourcing, 10 a second: CPU"),
     figure(
       "Bytes for a reading, 10 a second, default `linger`",
       "spool or sourcing, 10 a second: bytes",
-      HEADLINE,
     ),
-    figure(
-      "The same with `linger: 1s`",
-      "spool or sourcing, 10 a second, linger 1s: bytes",
-      HEADLINE,
-    ),
+    figure("The same with `linger: 1s`", "spool or sourcing, 10 a second, linger 1s: bytes"),
     figure("CPU time, one in 5 s", "spool or sourcing, one in 5 s: CPU"),
     figure("Bytes, one in 5 s", "spool or sourcing, one in 5 s: bytes"),
     figure(
@@ -46,7 +39,6 @@ export const TOPICS = {
     figure(
       "CPU time for a reading of a backlog of 200,000, `batch` and `linger: 1s`",
       "spool or sourcing, backlog with linger 1s and batch true: CPU",
-      HEADLINE,
     ),
     figure(
       "Bytes in that backlog",
@@ -55,7 +47,6 @@ export const TOPICS = {
     figure(
       "Time to send that backlog",
       "spool or sourcing, backlog with linger 1s and batch true: time to send",
-      HEADLINE,
     ),
   ],
   "full-hub": [
@@ -67,6 +58,11 @@ export const TOPICS = {
       ["Memory after that start", "memory after that start"],
     ].map(([title = "", line = ""]) => figure(title, `Full hub, 5 million readings: ${line}`)),
     figure("Synced readings, 100 in flight", "Full hub, synced ingest"),
+  ],
+  running: [
+    figure("CPU time for a reading", "running hub, 200 devices: CPU for a reading"),
+    figure("Written to the disk for a reading", "running hub, 200 devices: written for a reading"),
+    figure("Write operations a second", "running hub, 200 devices: disk writes a second"),
   ],
   timestamps: ["numbers", "objects"].flatMap((kind) => [
     figure(
@@ -83,7 +79,7 @@ export const TOPICS = {
     ),
   ]),
   links: [
-    figure("To the hub, TLS and `s2_fast`, 120 B", "leaf to hub, s2_fast, 120 B", HEADLINE),
+    figure("To the hub, TLS and `s2_fast`, 120 B", "leaf to hub, s2_fast, 120 B"),
     figure("To the hub, TLS and `s2_better`, 120 B", "leaf to hub, s2_better, 120 B"),
     figure("To the hub, TLS and `s2_best`, 120 B", "leaf to hub, s2_best, 120 B"),
     figure("To the hub, TLS and `s2_fast`, 3.5 KB", "leaf to hub, s2_fast, 3.5 KB"),
@@ -114,7 +110,7 @@ export const TOPICS = {
     figure("Request across a TLS leaf link, p99", "request-reply across a leaf, TLS: p99"),
   ],
   jetstream: [
-    figure("Pipelined publish to a file stream, 120 B", "JetStream publish, 120 B, file", HEADLINE),
+    figure("Pipelined publish to a file stream, 120 B", "JetStream publish, 120 B, file"),
     figure(
       "Publish to a file stream, one at a time",
       "JetStream publish one at a time, 120 B, file",
@@ -184,13 +180,13 @@ export const TOPICS = {
     figure("The same with `store: memory`", "card, a reading a second: in memory"),
   ],
   devices: [
-    figure("Memory of an idle leaf node", "executable, idle leaf with TLS and a spool", HEADLINE),
+    figure("Memory of an idle leaf node", "executable, idle leaf with TLS and a spool"),
     figure(
       "The part of it that Frond adds to Node",
       "executable, idle leaf: above Node with a TLS socket",
     ),
     figure("Memory of an idle connection", "10000 idle connections: memory each"),
-    figure("Start of the executable", "executable, start to INFO", HEADLINE),
+    figure("Start of the executable", "executable, start to INFO"),
     figure(
       "First start inside a program, after the import",
       "start in-process: the first of a process",
@@ -233,7 +229,6 @@ export const HUBS = [
   figure(
     "A hub's peak memory when 1,000 devices return, TLS and `s2_fast`",
     "1,000 real devices: hub's peak memory",
-    HEADLINE,
   ),
   figure("The same with 100 devices", "100 real devices: hub's peak memory"),
   figure(
@@ -259,6 +254,33 @@ export const HUBS = [
     "Bytes to each other device for a reconnect, with keepalives",
     "1,000 real devices: bytes to each other device for a reconnect",
   ),
+];
+
+/** The README's table and the chart. Each title must make sense alone, and each line is also in a table above. */
+export const HEADLINES = [
+  figure("Routing 120 B messages on one server", "1:1, 120 B"),
+  figure("Sending 120 B messages over a TLS leaf link", "leaf to hub, s2_fast, 120 B"),
+  figure("Publishing 120 B messages to a file stream", "JetStream publish, 120 B, file"),
+  figure(
+    "Link bytes per reading, 500 readings a second",
+    "spool or sourcing, 500 a second, default linger: bytes",
+  ),
+  figure("Link bytes per reading, 10 readings a second", "spool or sourcing, 10 a second: bytes"),
+  figure(
+    "Link bytes per reading, 10 a second, `linger: 1s`",
+    "spool or sourcing, 10 a second, linger 1s: bytes",
+  ),
+  figure(
+    "Leaf's CPU time per reading in a batched backlog",
+    "spool or sourcing, backlog with linger 1s and batch true: CPU",
+  ),
+  figure(
+    "Sending a batched backlog of 200,000 readings",
+    "spool or sourcing, backlog with linger 1s and batch true: time to send",
+  ),
+  figure("Memory of an idle leaf node", "executable, idle leaf with TLS and a spool"),
+  figure("Start time of the server's executable", "executable, start to INFO"),
+  figure("Hub's peak memory when 1,000 devices reconnect", "1,000 real devices: hub's peak memory"),
 ];
 
 export const FIGURES = [...Object.values(TOPICS).flat(), ...SLOW_LINKS, ...HUBS];

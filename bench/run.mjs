@@ -3,6 +3,7 @@
  *
  * A round goes through all rows, so that a slow period of the machine cannot cover all rounds of one row. The two
  * sides of a row follow each other, with fresh servers and a fresh load generator, and the first side alternates.
+ * With `--against`, the rows that measure CPU time run both sides at once on one core instead.
  *
  *   node bench/run.mjs [--rounds 5] [--only NAME,…] [--side frond|nats-server] [--node PATH]
  *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--all] [--record] [--list]
@@ -19,14 +20,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { newestNode } from "../scripts/newest-node.mjs";
+import { CORES } from "./lib/cores.mjs";
 import { generate } from "./lib/generator.mjs";
 import { stealMeter } from "./lib/processes.mjs";
 import { asText, machine, RECORDED } from "./lib/report.mjs";
 import { commitSide, frondSide, natsSide, startServer } from "./lib/servers.mjs";
-import { compare, compareCommits, summarize } from "./lib/statistics.mjs";
+import { compare, compareCommits, isCpuTime, isWallTime, summarize } from "./lib/statistics.mjs";
 import { Turns } from "./lib/turns.mjs";
 import { rows } from "./rows/index.mjs";
-import { FIGURES } from "./published.mjs";
+import { FIGURES, HEADLINES } from "./published.mjs";
 
 /**
  * @typedef {import("./lib/servers.mjs").Side} Side
@@ -74,9 +76,15 @@ const labelsOf = ({ metrics }) => Object.values(metrics).map(({ label }) => labe
 const isPublished = (row, figures = FIGURES) =>
   figures.some(({ line }) => labelsOf(row).includes(line));
 
+/** Round trips and starts would wait for the other side, so only rows with a CPU time share. @param {Row} row */
+function sharesCore({ sharesCore: always, metrics, idles, mostlyWaits }) {
+  if (always === true || options.against === undefined) return always === true;
+  return !idles && !mostlyWaits && Object.values(metrics).some(isCpuTime);
+}
+
 function checkFigures() {
   const labels = rows.flatMap(labelsOf);
-  for (const { line, mosquitto = line } of FIGURES)
+  for (const { line, mosquitto = line } of [...FIGURES, ...HEADLINES])
     if (!labels.includes(line) || !labels.includes(mosquitto))
       throw new Error(`published.mjs names "${line}", which no row measures`);
 }
@@ -137,10 +145,12 @@ async function failure(signal, { timeoutMs = MEASURE_TIMEOUT_MS, idles }) {
 /**
  * One row, one side, one round.
  * @param {Row} row
- * @param {Side} side
+ * @param {Side} build
  * @returns {Promise<Record<string, number>>}
  */
-async function measure(row, side) {
+async function measure(row, build) {
+  const cores = sharesCore(row) ? CORES : null;
+  const side = { ...build, cores: cores?.servers };
   /** @type {import("./lib/servers.mjs").Server[]} */
   const servers = [];
   const ended = new AbortController();
@@ -152,7 +162,7 @@ async function measure(row, side) {
       side,
       quick: options.quick,
       start: async (config, kind = side) => {
-        const server = await startServer(kind, config);
+        const server = await startServer({ cores: cores?.generators, ...kind }, config);
         servers.push(server);
         return server;
       },
@@ -163,6 +173,7 @@ async function measure(row, side) {
           { compiles: side.name !== "nats-server", ...job, ...shorten },
           row.timeoutMs,
           whileIdle,
+          cores?.generators,
         ),
       whileIdle,
       skip: (reason) => {
@@ -205,11 +216,12 @@ async function addRound({ row, taken, errors }, side) {
 function resultOf({ row, taken, errors }, sides) {
   const pick = (/** @type {Side["name"]} */ name, /** @type {string} */ key) =>
     taken[name].map((result) => result[key] ?? Number.NaN);
-  const lines = Object.entries(row.metrics).map(([key, metric]) =>
-    options.against === undefined
-      ? compare(metric, pick("frond", key), pick("nats-server", key))
-      : compareCommits(metric, pick("frond", key), pick("before", key)),
-  );
+  const lines = Object.entries(row.metrics).map(([key, metric]) => {
+    if (options.against === undefined)
+      return compare(metric, pick("frond", key), pick("nats-server", key));
+    const line = compareCommits(metric, pick("frond", key), pick("before", key));
+    return sharesCore(row) && isWallTime(metric) ? { ...line, target: "", pass: null } : line;
+  });
   /** @type {RowResult["details"]} */
   const details = {};
   for (const { name } of sides) {
@@ -251,7 +263,7 @@ async function measureAll(sides, otherName) {
     const lane = async () => {
       for (const samples of busy) {
         await turns.take(async () => {
-          if (samples.row.sidesTogether)
+          if (samples.row.sidesTogether || sharesCore(samples.row))
             await Promise.all(order.map((side) => addRound(samples, side)));
           else for (const side of order) await addRound(samples, side);
         });

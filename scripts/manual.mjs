@@ -152,7 +152,7 @@ const LIBRARY_TYPES = [
   "FleetManager",
 ];
 
-const FLEET_TOPICS = new Set(["streams", "fleet", "full-hub"]);
+const FLEET_TOPICS = new Set(["streams", "fleet", "full-hub", "running"]);
 /** @param {(name: string) => boolean} isWanted */
 const topics = (isWanted) =>
   Object.fromEntries(

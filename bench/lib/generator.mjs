@@ -4,6 +4,7 @@
  */
 import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { moveTo } from "./cores.mjs";
 
 const main = fileURLToPath(new URL("../load/main.mjs", import.meta.url));
 
@@ -20,15 +21,24 @@ process.on("exit", () => {
  * @param {object} job what that module's `run` takes
  * @param {number} timeoutMs
  * @param {(wait: () => Promise<unknown>) => Promise<unknown>} whileIdle lets other rows run, see `load/idle.mjs`
+ * @param {string} [cores] the generator runs only on these
  * @returns {Promise<Record<string, number>>}
  */
-export function generate(node, load, job, timeoutMs = 120_000, whileIdle = (wait) => wait()) {
+export function generate(
+  node,
+  load,
+  job,
+  timeoutMs = 120_000,
+  whileIdle = (wait) => wait(),
+  cores,
+) {
   return new Promise((resolve, reject) => {
     const child = fork(main, [], {
       execPath: node,
       stdio: ["ignore", "inherit", "inherit", "ipc"],
     });
     running.add(child);
+    if (cores !== undefined && child.pid !== undefined) moveTo(child.pid, cores);
     const timer = setTimeout(() => {
       reject(new Error(`load ${load} did not end within ${timeoutMs / 1000} s`));
       child.kill("SIGKILL");

@@ -16,17 +16,23 @@ async function run(command, ...args) {
   return (await promisify(execFile)(command, args, { env })).stdout.trim();
 }
 
+/** The completed write operations of a block device, and their bytes. @param {string} device */
+export function diskCounters(device) {
+  const fields = readFileSync(`/sys/block/${device}/stat`, "latin1").trim().split(/\s+/);
+  return { writes: Number(fields[4]), bytes: SECTOR_BYTES * Number(fields[6]) };
+}
+
 /**
  * Mounts a new file system with the default options. That needs Linux and root.
- * @returns {Promise<{ folder: string, bytesWritten: () => number, remove: () => void } | Error>}
+ * @returns {Promise<{ folder: string, device: string, bytesWritten: () => number, remove: () => void } | Error>}
  */
-export async function mountLoopDevice() {
+export async function mountLoopDevice(size = IMAGE_BYTES) {
   const parent = mkdtempSync(join(tmpdir(), "frond-bench-card-"));
   const [image, folder] = [join(parent, "image"), join(parent, "mount")];
   try {
     mkdirSync(folder);
     writeFileSync(image, "");
-    truncateSync(image, IMAGE_BYTES);
+    truncateSync(image, size);
     await run("mkfs.ext4", "-q", ...LAYOUT, image);
     // The kernel frees such a device when it is unmounted.
     await run("mount", "-o", "loop", image, folder);
@@ -41,10 +47,5 @@ export async function mountLoopDevice() {
   };
   process.on("exit", remove);
   const device = basename(await run("findmnt", "-n", "-o", "SOURCE", folder));
-  const counters = () => readFileSync(`/sys/block/${device}/stat`, "latin1").trim().split(/\s+/);
-  return {
-    folder,
-    bytesWritten: () => SECTOR_BYTES * Number(counters()[6]),
-    remove,
-  };
+  return { folder, device, bytesWritten: () => diskCounters(device).bytes, remove };
 }

@@ -1,6 +1,6 @@
 /** Turns the recorded run into the tables and the chart of the manual. */
 import { readFileSync } from "node:fs";
-import { FIGURES, HUBS, SLOW_LINKS, TOPICS } from "../published.mjs";
+import { HEADLINES, HUBS, SLOW_LINKS, TOPICS } from "../published.mjs";
 import { RECORDED, short } from "./report.mjs";
 import { overlaps } from "./statistics.mjs";
 
@@ -103,7 +103,7 @@ export const conditionsText = [
 export const failures = run.rows.flatMap(({ row, errors }) =>
   errors.map((error) => `- A measurement of "${row}" failed: \`${error.split("\n")[0]}\``),
 );
-const headlines = recorded(FIGURES).filter(({ headline }) => headline);
+const headlines = recorded(HEADLINES);
 export const headlineCells = cells(headlines, median);
 export const slowLinkCells = cells(SLOW_LINKS, median);
 export const hubCells = cells(HUBS);

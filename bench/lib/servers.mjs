@@ -22,8 +22,9 @@ import { reservePorts } from "../../dist/test/support/ports.js";
 
 /**
  * @typedef {{ name: "frond" | "nats-server" | "before", command: string, args: string[], version: string,
- *             overridden: boolean, root: string }} Side
+ *             overridden: boolean, root: string, cores?: string | undefined }} Side
  *   `root`: the folder of the build, for loads that import it; "" for nats-server. `before`: another commit of Frond.
+ *   `cores`: its servers run only on these.
  * @typedef {{ pid: number, port: number, msToInfo: number, stop: () => Promise<void> }} Server
  */
 
@@ -160,7 +161,9 @@ export async function startServer(side, config, installed) {
   writeFileSync(configFile, installed ? config : `host: 127.0.0.1\nport: ${port}\n${config}\n`);
   const log = openSync(logFile, "w");
   const began = performance.now();
-  const child = spawn(side.command, [...side.args, "-c", configFile], {
+  const pinned = side.cores === undefined ? [] : ["taskset", "-c", side.cores];
+  const [command, ...args] = [...pinned, side.command, ...side.args, "-c", configFile];
+  const child = spawn(command, args, {
     cwd: installed?.dir,
     stdio: ["ignore", log, log],
   });

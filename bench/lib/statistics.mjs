@@ -45,6 +45,13 @@ function ratioOf(metric, frond, other) {
 export const overlaps = ({ frond, other }) =>
   frond !== null && other !== null && frond.least <= other.most && other.least <= frond.most;
 
+/** @param {Metric} metric */
+export const isCpuTime = ({ label }) => /\bCPU\b/.test(label);
+
+/** Whether a figure depends on the share of a core that its server gets. @param {Metric} metric */
+export const isWallTime = (metric) =>
+  !isCpuTime(metric) && /^(?:[mu]?s|%|.*\/s)$/.test(metric.unit);
+
 /** A median may be so much worse before a row counts as slower. */
 const TOLERANCE = 0.05;
 

@@ -5,32 +5,39 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { mountLoopDevice } from "../lib/loop-device.mjs";
 import { freePort, startServer } from "../lib/servers.mjs";
 
 const FROND = fileURLToPath(new URL("../../dist/bin/frond.js", import.meta.url));
-const [QUICK, SMALL, LARGE] = [4, 100, 1000];
+const [QUICK, SMALL, STEADY, LARGE] = [4, 100, 200, 1000];
+const DISK_BYTES = 2 ** 32;
 
 /** Each side's latest cost of a login in the small fleet, whose row runs first. @type {Map<string, number>} */
 const smallLoginMs = new Map();
 
-/** @param {import("./row.mjs").Context} context @param {number} devices @param {string} dir */
-async function measure({ side, load, quick }, devices, dir) {
+/**
+ * @param {import("./row.mjs").Context} context @param {number} devices @param {string} dir
+ * @param {{ folder: string, device: string }} [disk] With a disk of its own, the hub gets the steady load.
+ */
+async function measure({ side, load, quick }, devices, dir, disk) {
+  const hubDir = join(disk?.folder ?? dir, "hub");
   const env = { HOME: dir, XDG_CONFIG_HOME: dir, NATS_TIMEOUT: "60s" };
   const fleet = (/** @type {string[]} */ ...args) =>
     promisify(execFile)(process.execPath, [FROND, "fleet", ...args], { cwd: dir, env });
   const [port, leafPort, monitorPort] = [await freePort(), await freePort(), await freePort()];
   const ports = [`--port=${port}`, `--leaf-port=${leafPort}`, `--monitor-port=${monitorPort}`];
   await fleet("create", "acme", "--hub=localhost", ...ports);
-  await fleet("install", "acme/hubs/localhost.tar", "--dir=hub");
-  const config = readFileSync(join(dir, "hub/server.conf"), "utf8").replaceAll(
+  await fleet("install", "acme/hubs/localhost.tar", `--dir=${hubDir}`);
+  const config = readFileSync(join(hubDir, "server.conf"), "utf8").replaceAll(
     "0.0.0.0",
     "127.0.0.1",
   );
-  const hub = await startServer(side, config, { port, dir: join(dir, "hub") });
+  const hub = await startServer(side, config, { port, dir: hubDir });
   try {
     const names = Array.from({ length: devices }, (_, i) => `pump-${i}`);
     await fleet("issue", "acme", ...names);
-    return await load("real-fleet/phases", { dir, names, leafPort, pid: hub.pid, isQuick: quick });
+    const job = { dir, names, leafPort, pid: hub.pid, isQuick: quick, device: disk?.device };
+    return await load(disk ? "real-fleet/steady" : "real-fleet/phases", job);
   } finally {
     await hub.stop();
   }
@@ -81,4 +88,29 @@ function realFleet(devices) {
   };
 }
 
-export const realFleetRows = [realFleet(SMALL), realFleet(LARGE)];
+const RUNNING = `running hub, ${STEADY} devices`;
+
+/** @type {import("./row.mjs").Row} */
+const runningCost = {
+  name: RUNNING,
+  sharesCore: true,
+  timeoutMs: 900_000,
+  metrics: {
+    cpuMicros: { label: `${RUNNING}: CPU for a reading`, unit: "us", better: "lower", atLeast: 1 },
+    bytes: { label: `${RUNNING}: written for a reading`, unit: "B", better: "lower", below: 800 },
+    writes: { label: `${RUNNING}: disk writes a second`, unit: "writes", better: "lower" },
+  },
+  run: async (context) => {
+    const disk = await mountLoopDevice(DISK_BYTES);
+    if (disk instanceof Error) return context.skip(disk.message);
+    const dir = mkdtempSync(join(tmpdir(), "frond-bench-devices-"));
+    try {
+      return await measure(context, context.quick ? QUICK : STEADY, dir, disk);
+    } finally {
+      disk.remove();
+      rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+    }
+  },
+};
+
+export const realFleetRows = [realFleet(SMALL), realFleet(LARGE), runningCost];

@@ -16,6 +16,7 @@ import { FaultProxy } from "../../../dist/src/testing/index.js";
 const devices = [];
 /** @type {FaultProxy} */
 let proxy;
+const steady = { isOn: false, readings: 0 };
 
 /** The devices share a machine, so they open no ports. @param {Share} share @param {string} name */
 async function startDevice({ dir, leafPort }, name) {
@@ -54,6 +55,15 @@ async function inTurn(ms, act, chosen = devices) {
   await Promise.all([sleep(ms), ...turns]);
 }
 
+/** Publishes on 20 subjects, at intervals that vary by a tenth. @param {Device} device @param {number} ms */
+async function keepReading(device, ms) {
+  await sleep(ms * Math.random());
+  while (steady.isOn) {
+    device.publish(`tank.${steady.readings++ % 20}`, (100 * Math.random()).toFixed(2));
+    await sleep(ms * (0.9 + 0.2 * Math.random()));
+  }
+}
+
 const STEPS = {
   /** @param {Share} share */
   async start(share) {
@@ -71,6 +81,17 @@ const STEPS = {
   reconnect: ({ ms, count }) => inTurn(ms, reconnect, devices.slice(0, count)),
   /** Each device publishes one reading. @param {number} ms */
   read: (ms) => inTurn(ms, publish),
+  /** @param {number} ms */
+  keepReading(ms) {
+    steady.isOn = true;
+    for (const device of devices) void keepReading(device, ms);
+    return 0;
+  },
+  readings: () => steady.readings,
+  stopReading() {
+    steady.isOn = false;
+    return steady.readings;
+  },
   /** @param {number} readings */
   async leave(readings) {
     for (const device of devices) {

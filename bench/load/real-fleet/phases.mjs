@@ -37,14 +37,14 @@ const LOGINS_A_SECOND = 20;
  * Runs a step in these processes, and returns the sum of their answers.
  * @param {Child[]} children @param {keyof import("./devices.mjs").Steps} name @param {unknown} [argument]
  */
-async function step(children, name, argument) {
+export async function step(children, name, argument) {
   for (const child of children) child.send([name, argument]);
   const answers = await Promise.all(children.map((child) => once(child, "message")));
   return answers.reduce((sum, [answer]) => sum + Number(answer), 0);
 }
 
-/** @param {Job} job @param {typeof FULL} shape */
-function startDevices(job, { processes, movers, roundTrip }) {
+/** @param {Job} job @param {Pick<typeof FULL, "processes" | "movers" | "roundTrip">} shape */
+export function startDevices(job, { processes, movers, roundTrip }) {
   const others = Array.from({ length: processes }, (_, n) =>
     job.names.slice(movers).filter((_name, i) => i % processes === n),
   );
@@ -61,7 +61,7 @@ function startDevices(job, { processes, movers, roundTrip }) {
 }
 
 /** @param {Job} job @param {string} stream */
-async function streamState({ dir }, stream) {
+export async function streamState({ dir }, stream) {
   const { url, creds, ca } = JSON.parse(readFileSync(join(dir, "nats/context/acme.json"), "utf8"));
   const authenticator = credsAuthenticator(readFileSync(creds));
   const office = await connect({ servers: url, authenticator, tls: { caFile: ca } });
