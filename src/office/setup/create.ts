@@ -68,7 +68,7 @@ export function createFleet(
     refuse("no archive was written", refusals, flags.force === true, office.warn);
     folder.offer("device-ports.conf", devicePortsConf(folder.record), office.warn);
     folder.offer("device.conf", forDevices, office.warn);
-    office.saveContext(folder);
+    office.saveContext(folder, office.warn);
     await packHubs(folder, account, archives);
     const { record } = folder;
     return {

@@ -20,7 +20,7 @@ export interface Office {
   ensureAccount(name: string): string;
   /** Throws if the key store lacks the fleet's account. */
   accountOf(folder: FleetFolder): FleetAccount;
-  saveContext(folder: FleetFolder): void;
+  saveContext(folder: FleetFolder, warn: Warn): void;
 }
 
 /** A fleet's account in the key store. A login is the text of a `.creds` file. */

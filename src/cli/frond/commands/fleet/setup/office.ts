@@ -66,7 +66,7 @@ function savedContext({ record: { name } }: FleetFolder): ContextSettings | null
 }
 
 /** Keeps each value that the user has changed in the context, such as the URL of a tunnel, and warns if the fleet's changes. */
-function saveContext(folder: FleetFolder): void {
+function saveContext(folder: FleetFolder, tell: Office["warn"]): void {
   const { name } = folder.record;
   const saved = savedContext(folder);
   const settings = { ...(saved ?? { ...emptySettings(), description: `The fleet ${name}` }) };
@@ -76,7 +76,7 @@ function saveContext(folder: FleetFolder): void {
     if (saved === null || folder.isGenerated(`context ${key}`, saved[key]))
       settings[key] = own[key];
     else if (saved[key] !== own[key] && !folder.isGenerated(`context ${key}`, own[key]))
-      warn(`The context ${name} keeps your value for "${key}". The fleet's is ${own[key]}`);
+      tell(`The context ${name} keeps your value for "${key}". The fleet's is ${own[key]}`);
   }
   new ContextStore().save(name, settings);
   for (const key of keys) folder.noteGenerated(`context ${key}`, own[key]);
