@@ -13,6 +13,7 @@ import {
   type JwtStore,
 } from "../../auth/index.ts";
 import {
+  isTextSubset,
   latin1,
   type Latin1,
   latin1ToUtf8,
@@ -40,12 +41,19 @@ export interface ClaimsHost {
 /** How often the store is checked for expired JWTs. */
 const EXPIRE_EVERY: Millis = 1000;
 
+interface PendingLookup {
+  readonly account: string;
+  /** Takes one response, or null when the server stops. */
+  readonly answer: (payload: string | null) => void;
+}
+
 export class ClaimsResponder {
   readonly #host: ClaimsHost;
   readonly #service: ClaimsService;
   readonly #store: JwtStore | null;
   readonly #inbox: string;
-  readonly #lookups = new Map<string, (payload: string | null) => void>();
+  /** By reply subject. */
+  readonly #lookups = new Map<string, PendingLookup>();
   readonly #subscriptions: Subscription[] = [];
   readonly #timers: Timer[] = [];
   #link: Link | null = null;
@@ -71,7 +79,7 @@ export class ClaimsResponder {
     const store = this.#store;
     if (store === null) return;
     this.#listen(link, `${this.#inbox}.lookup.*`, "", ({ subject, payload }) => {
-      this.#storing(() => this.#lookups.get(subject)?.(textOf(payload)));
+      this.#storing(() => this.#lookups.get(subject)?.answer(textOf(payload)));
     });
     this.#every(EXPIRE_EVERY, () => store.expire());
     if (interval === null) return;
@@ -88,7 +96,7 @@ export class ClaimsResponder {
     for (const timer of this.#timers) timer.cancel();
     for (const sub of this.#subscriptions) this.#host.engine.removeSubscription(sub);
     this.#subscriptions.length = 0;
-    for (const answer of this.#lookups.values()) answer(null);
+    for (const { answer } of this.#lookups.values()) answer(null);
     this.#store?.syncs.flush?.();
   }
 
@@ -102,17 +110,34 @@ export class ClaimsResponder {
     return members.size + gateways.remoteServers + behindLeaves;
   }
 
-  /** Whether a subscriber other than this responder, such as a program with a database, would get a lookup. */
-  #hasListener(subject: Latin1): boolean {
+  /**
+   * Whether a program may answer a lookup. A subscriber of `>` or `$SYS.>` is taken for a monitor,
+   * which never answers and would delay each refusal by the resolver's timeout.
+   */
+  #hasResponder(subject: Latin1): boolean {
     const link = this.#link;
-    return link?.account.sublist.match(subject, []).some((sub) => sub.link !== link) === true;
+    const subs = link?.account.sublist.match(subject, []) ?? [];
+    return subs.some((sub) => sub.link !== link && !isTextSubset("$SYS.>", sub.subject));
+  }
+
+  /** Ends the pending lookups of an account whose JWT has arrived another way, such as by a push. */
+  stored(account: string): void {
+    for (const [reply, lookup] of this.#lookups) {
+      if (lookup.account !== account) continue;
+      const answer = (): void => {
+        const jwt = this.#store?.load(account);
+        if (typeof jwt === "string") this.#lookups.get(reply)?.answer(jwt);
+      };
+      // The store is still in the middle of its change.
+      queueMicrotask(onEngine(this.#host, answer));
+    }
   }
 
   /** Asks the other servers and the system account's programs for an account; `later` is called once. */
   lookup(key: string, timeout: Millis, later: (fetched: Fetched) => void): void {
     const { others } = this;
     const subject = utf8ToLatin1(lookupSubject(key));
-    if (this.#link === null || (others === 0 && !this.#hasListener(subject))) {
+    if (this.#link === null || (others === 0 && !this.#hasResponder(subject))) {
       const error = this.#link === null ? "eventing shut down" : "account jwt not found";
       setImmediate(onEngine(this.#host, () => later({ ok: false, error })));
       return;
@@ -126,13 +151,14 @@ export class ClaimsResponder {
     };
     const tooLate = (): void => finish({ ok: false, error: "fetching jwt timed out" });
     const timer = new Timer(onEngine(this.#host, tooLate)).after(timeout);
-    this.#lookups.set(reply, (payload) => {
+    const answer: PendingLookup["answer"] = (payload) => {
       if (payload === null) finish({ ok: false, error: "fetching jwt failed due to shutdown" });
       else {
         const fetched = answers.take(payload);
         if (fetched !== null) finish(fetched);
       }
-    });
+    };
+    this.#lookups.set(reply, { account: key, answer });
     const ask = (): void => this.#publish(subject, reply, new Uint8Array(0));
     queueMicrotask(onEngine(this.#host, ask));
   }

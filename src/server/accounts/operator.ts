@@ -408,8 +408,9 @@ export class OperatorMode {
   /** Called when a JWT was saved in the store. */
   #stored(account: string): void {
     // Preloaded JWTs are saved during construction, before any account is loaded.
-    const loaded = this.#built ? this.accounts.loaded(account) : null;
-    const jwt = loaded === null ? null : this.#store?.load(account);
+    if (!this.#built) return;
+    this.#claims.stored(account);
+    const jwt = this.accounts.loaded(account) === null ? null : this.#store?.load(account);
     if (typeof jwt !== "string") return;
     const fault = this.accounts.update(account, jwt, this.#inUse(account) === null);
     if (fault === null) return;
