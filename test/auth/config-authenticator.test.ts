@@ -348,6 +348,25 @@ describe("verify_and_map", () => {
       assert.equal(verdict.ok && verdict.identity, `user:${expected}`);
     });
 
+  // The first subject has both units in one relative name, as Go's tools write them.
+  const [UNITS, MAIL] = ["CN=p,OU=a+OU=b", "emailAddress=p@x.io"];
+  const ESCAPED = "CN=p,L=M\\C3\\BCnchen";
+  for (const [subject, listed, expected] of [
+    [`${MAIL},${UNITS}`, [UNITS], UNITS],
+    [`${MAIL},CN=p,OU=b,OU=a`, [UNITS], UNITS],
+    [`${MAIL},${UNITS}`, [UNITS, "CN=p,OU=b+OU=a"], "CN=p,OU=b+OU=a"],
+    ["CN=p,L=München", [ESCAPED], ESCAPED],
+    ["CN=p,L=München", [ESCAPED, "L=M\\FCnchen,CN=p"], "L=M\\FCnchen,CN=p"],
+    ["CN=p,L=MÃ¼nchen", [ESCAPED], ESCAPED],
+    ["CN=p,L=Mönchen", [ESCAPED, "CN=p,L=M\\C3nchen"], null],
+  ] as const)
+    test(`${subject} maps to ${expected ?? "nobody"} among ${listed.join(" and ")}`, async () => {
+      const users = listed.map((name) => user(name, { pass: "" }));
+      const auth = authenticator(server({ users }, { tlsMap: true }));
+      const verdict = await verdictOf(auth, login({}, { tls: tls({ subject }) }));
+      assert.equal(verdict.ok ? verdict.identity : null, expected && `user:${expected}`);
+    });
+
   test("a certificate that maps to no user is refused with the reason", async () => {
     const failures: [TlsState | null, string][] = [
       [null, "debug User required in cert, no TLS connection state"],

@@ -6,8 +6,9 @@ import type { LinkId, TlsState } from "../../core/index.ts";
 import { quoteText } from "../../core/bytes/ascii.ts";
 import type { AuthLog } from "../crypto.ts";
 import {
-  goSubject,
+  decodeUtf8Escapes,
   parseDistinguishedName,
+  printSubject,
   sameName,
   sameNameReordered,
   subjectNames,
@@ -66,15 +67,17 @@ function subjectUser<User>(
   debug: (text: string) => void,
 ): User | null {
   const parsed = parseDistinguishedName(subject);
-  const goText = parsed === null ? subject : goSubject(parsed);
-  if (parsed !== null) {
-    const match = distinguishedUser(parsed, lookup);
-    if (match !== null) {
-      debug(`Using DistinguishedNameMatch for auth [${quoteText(match[0])}]`);
-      return match[1];
-    }
+  const goText = parsed === null ? subject : printSubject(parsed);
+  const byParts = (read: (name: string) => string): User | null => {
+    const match = parsed === null ? null : distinguishedUser(parsed, lookup, read);
+    if (match === null) return null;
+    debug(`Using DistinguishedNameMatch for auth [${quoteText(match[0])}]`);
+    return match[1];
+  };
+  const distinguished = byParts((name) => name);
+  if (distinguished !== null) return distinguished;
+  if (parsed !== null)
     debug(`DistinguishedNameMatch could not be used for auth [${quoteText(goText)}]`);
-  }
   for (const { text, hasDomain } of subjectNames(subject)) {
     const what = hasDomain ? "RDNSequence" : "certificate subject";
     const user = lookup.byName(text);
@@ -82,17 +85,20 @@ function subjectUser<User>(
     debug(`Using ${what} for auth [${quoteText(text)}]`);
     return user;
   }
-  debug(`User in cert [${quoteText(goText)}], not found`);
-  return null;
+  // This comes last, so that a certificate keeps the user that earlier releases gave it.
+  const escaped = /\P{ASCII}/u.test(subject) ? byParts(decodeUtf8Escapes) : null;
+  if (escaped === null) debug(`User in cert [${quoteText(goText)}], not found`);
+  return escaped;
 }
 
 function distinguishedUser<User>(
   certificate: DistinguishedName,
   lookup: CertificateLookup<User>,
+  read: (name: string) => string,
 ): readonly [string, User] | null {
   let reordered: readonly [string, User] | null = null;
   for (const entry of lookup.candidates()) {
-    const name = parseDistinguishedName(entry[0]);
+    const name = parseDistinguishedName(read(entry[0]));
     if (name === null) continue;
     if (sameName(name, certificate)) return entry;
     if (reordered === null && sameNameReordered(name, certificate)) reordered = entry;

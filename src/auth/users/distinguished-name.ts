@@ -75,6 +75,21 @@ function unescapeValue(text: string): string | null {
   return out.slice(0, kept);
 }
 
+/**
+ * Decodes escaped UTF-8 as OpenSSL prints it, such as `M\C3\BCnchen`. `parseDistinguishedName` alone
+ * reads each escape as one Latin-1 character.
+ */
+export function decodeUtf8Escapes(text: string): string {
+  return text.replace(/\\\\|(?:\\[89a-f][0-9a-f])+/gi, (escapes) => {
+    try {
+      return decodeURIComponent(escapes.replaceAll("\\", "%"));
+    } catch {
+      // This is an escaped backslash, or no UTF-8.
+      return escapes;
+    }
+  });
+}
+
 /** Whether two names have the same parts in the same order. */
 export function sameName(a: DistinguishedName, b: DistinguishedName): boolean {
   return a.length === b.length && a.every((name, i) => sameRelative(name, b[i] ?? []));
@@ -97,12 +112,25 @@ function sameRelative(a: RelativeName, b: RelativeName): boolean {
   return a.length === b.length && a.every((x) => within(x, b)) && b.every((x) => within(x, a));
 }
 
-/**
- * The order in which Go prints the attributes it knows, whatever their order in the certificate.
- */
-const GO_ORDER = ["SERIALNUMBER", "CN", "OU", "O", "POSTALCODE", "STREET", "L", "ST", "C"];
-/** Releases up to 0.7.0 matched this order in its place, so configurations may name users by it. */
-const RELEASED_ORDER = ["SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L", "OU", "O", "C"];
+/** A way to print the standard attributes of a subject. */
+interface SubjectFormat {
+  /** The order of the attribute types, whatever their order in the certificate. */
+  readonly types: readonly string[];
+  /** The order in which attributes of one type are joined. */
+  attributes(name: DistinguishedName): Attribute[];
+}
+
+/** Go keeps the certificate's order. The text reverses the relative names, but not their parts. */
+const GO_FORMAT: SubjectFormat = {
+  types: ["SERIALNUMBER", "CN", "OU", "O", "POSTALCODE", "STREET", "L", "ST", "C"],
+  attributes: (name) => name.toReversed().flat(),
+};
+
+/** Releases up to 0.7.0 matched only this format, so configurations may name users by it. */
+const RELEASED_FORMAT: SubjectFormat = {
+  types: ["SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L", "OU", "O", "C"],
+  attributes: (name) => name.flat().toReversed(),
+};
 
 /** One way to write a certificate's subject as a user name. */
 interface SubjectName {
@@ -117,26 +145,24 @@ interface SubjectName {
 export function subjectNames(subject: string): SubjectName[] {
   const name = parseDistinguishedName(subject);
   const plain = { text: subject, hasDomain: false };
-  const components = name === null ? "" : domainComponents(name);
-  const printed = (order: readonly string[]): SubjectName[] => {
+  const printed = (format: SubjectFormat): SubjectName[] => {
     if (name === null) return [];
-    const text = goSubject(name, order);
+    const [text, components] = [printSubject(name, format), domainComponents(name, format)];
     const withDomain =
       components === "" ? [] : [{ text: `${text},${components}`, hasDomain: true }];
     return [...withDomain, { text, hasDomain: false }];
   };
-  return [...printed(RELEASED_ORDER), plain, ...printed(GO_ORDER)].filter(
+  return [...printed(RELEASED_FORMAT), plain, ...printed(GO_FORMAT)].filter(
     ({ text }) => text !== "",
   );
 }
 
-/** The subject as Go prints it: known attributes in its own order, equal ones joined by `+`. */
-export function goSubject(name: DistinguishedName, order: readonly string[] = GO_ORDER): string {
-  const attributes = name.flat();
-  return order
+/** The standard attributes of a subject, with those of one type joined by `+`. */
+export function printSubject(name: DistinguishedName, format = GO_FORMAT): string {
+  const attributes = format.attributes(name);
+  return format.types
     .flatMap((type) => {
-      // The certificate's order is the reverse of the text's.
-      const found = attributes.filter((a) => a.type.toUpperCase() === type).toReversed();
+      const found = attributes.filter((a) => a.type.toUpperCase() === type);
       if (type === "CN" || type === "SERIALNUMBER") found.splice(0, found.length - 1);
       return found.length === 0
         ? []
@@ -146,11 +172,10 @@ export function goSubject(name: DistinguishedName, order: readonly string[] = GO
 }
 
 /** `DC=…,DC=…` in the certificate's order, or "". */
-function domainComponents(name: DistinguishedName): string {
-  return name
-    .flat()
+function domainComponents(name: DistinguishedName, format: SubjectFormat): string {
+  return format
+    .attributes(name)
     .filter((a) => a.type.toUpperCase() === "DC")
-    .toReversed()
     .map((a) => `DC=${a.value}`)
     .join(",");
 }
