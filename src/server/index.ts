@@ -356,7 +356,7 @@ export class Server {
 export async function startServer(options: StartOptions = {}): Promise<Server> {
   const { loaded, log: sink, takesClients, authenticate } = checkStart(options, nodeHost());
   const log = new WarningLog(loaded.options, sink, (text) => process.emitWarning(text));
-  log.mistakes(mistakeWarnings(loaded.origin.places));
+  log.mistakes(mistakeWarnings(loaded.origin.places, { hasHook: authenticate !== null }));
   const inner = new FrondServer(loaded.options, {
     logger: log,
     origin: loaded.origin,

@@ -72,8 +72,13 @@ export function findMistakes(places: ConfigPlaces): Mistake[] {
 }
 
 /** The warnings about the likely mistakes that `before` did not have, one per line. */
-export function mistakeWarnings(places: ConfigPlaces, before?: ConfigPlaces): string[] {
-  const mistakes = findMistakes(places).filter((one) => one.explainsError !== true);
+export function mistakeWarnings(
+  places: ConfigPlaces,
+  { before, hasHook = false }: { before?: ConfigPlaces | undefined; hasHook?: boolean } = {},
+): string[] {
+  const mistakes = findMistakes(places).filter(
+    (one) => one.explainsError !== true && !(hasHook && one.isOmittedBesideHook === true),
+  );
   if (before === undefined || mistakes.length === 0) return mistakeLines(mistakes);
   const known = new Set(findMistakes(before).map(identityOf));
   return mistakeLines(mistakes.filter((mistake) => !known.has(identityOf(mistake))));

@@ -44,9 +44,7 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
         (isCleared ? null : missingLogin(one)) ?? idleSetting(one, one === top && hasOtherUsers)
       );
     }),
-    ...(hasOtherUsers || hasValue(top, LOGIN)
-      ? []
-      : [...emptyAccounts(accounts), ...websocketGaps(places)]),
+    ...(hasOtherUsers || hasValue(top, LOGIN) ? [] : openServer(places, accounts)),
   ];
   // A user that a certificate identifies, or that stands for anonymous clients, needs no password.
   if (LISTENERS.some((path) => isOn(places.node(...path, "tls", "verifyAndMap")))) return open;
@@ -80,7 +78,12 @@ function idleSetting(block: ConfigNode, hasOtherUsers: boolean): Mistake[] {
   );
 }
 
-/** Empty lists of users, on a server that has no other login for its clients. */
+/** The settings that suggest a login on a server that has no top-level one. */
+function openServer(places: ConfigPlaces, accounts: readonly ConfigNode[]): Mistake[] {
+  const found = [...emptyAccounts(accounts), ...websocketGaps(places)];
+  return found.map((one) => ({ ...one, isOmittedBesideHook: true }));
+}
+
 function emptyAccounts(accounts: readonly ConfigNode[]): Mistake[] {
   const empty = accounts.find((one) => unsetKey(one, /^users$/i) !== undefined);
   if (empty === undefined) return [];

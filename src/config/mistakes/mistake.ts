@@ -14,6 +14,8 @@ export interface Advice {
 
 export interface Mistake extends Advice {
   readonly place: Place;
+  /** Set if it says that a server is open, which is false if a program's hook checks the logins. */
+  readonly isOmittedBesideHook?: true;
 }
 
 /** What the checks know about the option that a value belongs to. */

@@ -74,6 +74,7 @@ export class Reconfiguration {
     this.#log?.use(loaded.options, log);
     // An update does not repeat the warnings about the options that it leaves alone.
     const before = call === "update" ? origin.places : undefined;
-    this.#log?.mistakes(mistakeWarnings(loaded.origin.places, before));
+    const hasHook = server.authentication.program.check !== null;
+    this.#log?.mistakes(mistakeWarnings(loaded.origin.places, { before, hasHook }));
   }
 }

@@ -225,6 +225,8 @@ test("a callout without users announces that a login is required", async (t) => 
 
 const PASSWORD = { authorization: { password: "pw" } };
 const PROXY = { authorization: { proxyRequired: true } };
+const HOOK = { authenticate: () => false };
+const NAMELESS_LEAF = { leafnodes: { authorization: { users: [{ account: "$G" }] } } };
 const WEB_TOKEN = { websocket: { port: -1, noTls: true, authorization: { token: "t" } } };
 
 for (const [name, options, warning] of [
@@ -238,11 +240,7 @@ for (const [name, options, warning] of [
   ),
   ["proxy_required alone", PROXY, /proxy_required has no effect/],
   ["proxy_required alone in leafnodes", { leafnodes: PROXY }, /proxy_required has no effect/],
-  [
-    "a leaf entry without a user",
-    { leafnodes: { authorization: { users: [{ account: "$G" }] } } },
-    /needs no login/,
-  ],
+  ["a leaf entry without a user", NAMELESS_LEAF, /needs no login/],
   [
     "a WebSocket login beside an open leaf port",
     { ...WEB_TOKEN, leafnodes: { port: -1 } },
@@ -263,6 +261,9 @@ for (const [name, options, warning] of [
     { ...WEB_TOKEN, leafnodes: { port: -1 }, authorization: { token: "t" } },
     null,
   ],
+  ["a WebSocket login beside a hook", { ...WEB_TOKEN, leafnodes: { port: -1 }, ...HOOK }, null],
+  ["an account's empty list beside a hook", { accounts: { A: { users: [] } }, ...HOOK }, null],
+  ["a leaf entry without a user beside a hook", { ...NAMELESS_LEAF, ...HOOK }, /needs no login/],
   ["an account's empty list alone", { accounts: { A: { users: [] }, B: {} } }, /require no login/],
   ["an empty list beside a user", { accounts: { A: { users: [] }, B: { users: [ANN] } } }, null],
   ["proxy_required with a user", { authorization: { ...ANN, proxyRequired: true } }, null],
@@ -273,3 +274,12 @@ for (const [name, options, warning] of [
     const warnings = log.filter((line) => /^warn.*login/.test(line));
     match(warnings.join("\n"), warning ?? /^$/);
   });
+
+test("a reload that keeps the hook does not call empty accounts open", async (t) => {
+  const { server, log } = await start(t, HOOK);
+  await server.reload({ accounts: { A: { users: [] } } });
+  deepEqual(
+    log.filter((line) => /^warn.*login/.test(line)),
+    [],
+  );
+});
