@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { issue, saved } from "../../transports/x509.ts";
-import { dialWebSocket, logged, type Peer, start, until } from "../peers.ts";
+import { dialPlain, dialWebSocket, logged, type Peer, start, until } from "../peers.ts";
 import { isConnected, mqttConnect, startSite } from "./admission-site.ts";
 
 const CERTIFICATE = issue({
@@ -239,4 +239,16 @@ test("a listener's new list leaves the links of other listeners open", async (t)
     peers.push((await site.logIn(way)).peer);
   await site.server.update({ leafnodes: { ...HERE, ...options(OTHER).leafnodes } });
   for (const peer of peers) equal(await isConnected(peer), true);
+});
+
+test("a new list closes a client that has skipped TLS, and an unchanged list does not", async (t) => {
+  const options = (key: string) => ({ tls: pinning(key), allowNonTls: true });
+  const { server } = await start(t, options(KEY));
+  const peer = dialPlain(t, server.inner.clientPort);
+  peer.send(CONNECT);
+  equal(await isConnected(peer), true);
+  await server.reload(options(KEY));
+  equal(await isConnected(peer), true);
+  await server.reload(options(OTHER));
+  equal(await isConnected(peer), false);
 });
