@@ -96,7 +96,8 @@ async function measure(job, fail) {
   const stuck = setTimeout(
     () =>
       fail(new Error(`not all was delivered; publisher last read: ${publishers[0]?.lastWords}`)),
-    STUCK_MS + 3000 * job.seconds + 10_000 * job.warmupSeconds,
+    // The warm-up counts CPU time, so it takes longer when both sides share the cores.
+    STUCK_MS + 3000 * job.seconds + 40_000 * job.warmupSeconds,
   );
   const deliveredBytes = await probe(publishers[0], subscribers);
   const { payloadBytes, subjects, windowBytes, rate } = job;

@@ -39,7 +39,7 @@ export class Site {
   readonly #line = new Line();
   readonly #servers = new Map<Name, { child: ChildProcess; out: string; log: string }>();
   readonly #closers: (() => unknown)[] = [];
-  readonly #counts: Counts = {};
+  #counts: Counts = {};
 
   private constructor(build: string, ports: Ports) {
     this.#build = build;
@@ -128,9 +128,10 @@ export class Site {
       this.#counts[`${name} ${count}`] = (this.#counts[`${name} ${count}`] ?? 0) + value;
   }
 
-  /** The disk work of the running servers so far was set-up, which would hide a rise. */
+  /** The disk work of the servers so far was set-up, which would hide a rise. */
   async beginCounting(): Promise<void> {
     for (const { child } of this.#servers.values()) await takeCounts(child);
+    this.#counts = {};
   }
 
   /** Until this call, the leaf is offline. Its first dial leads to `firstPort`. */

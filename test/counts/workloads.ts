@@ -16,8 +16,8 @@ import { makeCertificates } from "../transports/certificates.ts";
 import type { Site, Workload } from "./site.ts";
 
 const SUBACK = 9;
-/** Enough for a stream to keep its index on the disk. */
-const INDEXED_MESSAGES = 300_000;
+/** With 800 B each, they exceed the 64 MiB from which a stream keeps its checkpoint current. */
+const INDEXED_MESSAGES = 100_000;
 const SUBJECT = "telemetry.leaf.level";
 const SPOOL = 'subjects: "telemetry.>", confirm: stream';
 
@@ -209,7 +209,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   async "20 deletions from an indexed stream"(site) {
     const writer = await startHub(site);
     for (const n of upTo(INDEXED_MESSAGES)) {
-      writer.publish(`telemetry.key.${n % 100_000}`, reading(n));
+      // Erasing a subject's only message must also erase the subject from the index.
+      writer.publish(`telemetry.key.${n}`, reading(n).padEnd(800));
       if (n % 5000 === 0) await stored(writer, n);
     }
     await site.stop("hub");
