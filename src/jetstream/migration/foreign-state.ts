@@ -91,8 +91,11 @@ export function isIndexed(index: ForeignIndex, blockNumber: number, seq: number)
 
 /** Before 2.10, each block has its own index, which is the only record of what was removed from it. */
 export interface BlockIndex {
+  readonly firstSeq: number;
   readonly lastSeq: number;
   readonly lastTime: Timestamp;
+  /** The removed messages after `firstSeq`. */
+  readonly gaps: ReadonlySet<number>;
   hasRemoved(seq: number): boolean;
 }
 
@@ -111,9 +114,10 @@ export function readBlockIndex(file: Uint8Array): BlockIndex {
   if (firstSeq > 0 && messages !== lastSeq - firstSeq + 1 - count)
     throw new MalformedError("inconsistent counts");
   input.take(SUM_BYTES);
-  const removed = new Set<number>();
-  while (removed.size < count && input.remaining > 0) removed.add(firstSeq + input.varint());
-  return { lastSeq, lastTime, hasRemoved: (seq) => seq < firstSeq || removed.has(seq) };
+  const gaps = new Set<number>();
+  while (gaps.size < count && input.remaining > 0) gaps.add(firstSeq + input.varint());
+  const hasRemoved = (seq: number): boolean => seq < firstSeq || gaps.has(seq);
+  return { firstSeq, lastSeq, lastTime, gaps, hasRemoved };
 }
 
 export function readConsumerState(file: Uint8Array): PortableState {

@@ -106,17 +106,16 @@ export class ForeignStream {
    * Returns the number of messages that it removes because nats-server had removed them.
    */
   *applyBlockIndexes(store: MessageStore): Steps<number> {
-    const copied = new MessageView({ isTransient: true });
     let count = 0;
+    let blockStart = 1;
     for (const block of this.blocks) {
       const index = this.#readState(indexOf(block.number), readBlockIndex);
       if (index === null) continue;
-      this.#readBlock(block, (kind, { seq, time, nanos }) => {
-        if (kind !== "message" || !index.hasRemoved(seq) || !store.load(seq, copied)) return;
-        if (copied.time !== time || copied.nanos !== nanos) return;
-        store.remove(seq);
-        count++;
-      });
+      // Reading every block would delay the start for as long as the import took.
+      const first = store.nextSeq(null, blockStart);
+      if ((first > 0 && first < index.firstSeq) || [...index.gaps].some((seq) => store.has(seq)))
+        count += this.#removeRevived(store, block, index);
+      blockStart = index.lastSeq + 1;
       store.skipTo(index.lastSeq);
       yield (committed) => store.whenCommitted(committed);
     }
@@ -142,6 +141,17 @@ export class ForeignStream {
       count++;
       yield pause;
     }
+    return count;
+  }
+
+  /** A message with the same sequence but another time was stored after the import, and stays. */
+  #removeRevived(store: MessageStore, block: Block, index: BlockIndex): number {
+    const copied = new MessageView({ isTransient: true });
+    let count = 0;
+    this.#readBlock(block, (kind, { seq, time, nanos }) => {
+      if (kind !== "message" || !index.hasRemoved(seq) || !store.load(seq, copied)) return;
+      if (copied.time === time && copied.nanos === nanos && store.remove(seq)) count++;
+    });
     return count;
   }
 

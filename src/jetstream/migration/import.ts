@@ -65,8 +65,16 @@ function* importOnce(
     if (receipt !== null && textOf(receipt) !== fingerprint)
       return host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
     if (disk.size(indexReceipt) >= 0 || !stream.hasBlockIndexes) return;
-    yield* correctCopy(host, storage, stream, meta);
-    return yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
+    try {
+      yield* correctCopy(host, storage, stream, meta);
+      yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
+    } catch (error) {
+      // The copy is usable as it is, so a full disk must not keep the server from starting.
+      if (!(error instanceof StorageError)) throw error;
+      const what = `Cannot check stream '${stream.label}' for messages that nats-server had removed`;
+      host.log("warn", `  ${what}: ${error.message}. The next start tries again`);
+    }
+    return;
   }
   const existing = storage.recover(stream.account).find(({ name }) => name === stream.name);
   if (existing === undefined) yield* copyStream(host, storage, stream, meta);

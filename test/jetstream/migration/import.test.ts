@@ -1,45 +1,13 @@
 /** Starting on the store directory of a nats-server. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { openStorage } from "../../../src/jetstream/index.ts";
-import { readFile, StorageError } from "../../../src/storage/index.ts";
-import type { StreamStorage } from "../../../src/jetstream/store/index.ts";
 import { Random } from "../../storage/virtual-host.ts";
-import { Harness } from "../harness.ts";
+import { withFolder } from "./folder.ts";
 import { checkStream, RECORDED } from "./recorded.ts";
 import { seedsOf } from "../../support/seeds.ts";
 
 const NAMES = Object.keys(RECORDED.streams);
 const STREAMS = "$G/streams";
-
-/** The account is renamed to that of the harness. */
-function withFolder(change: (files: Map<string, Buffer>) => void = () => {}) {
-  const files = new Map(
-    Object.entries(RECORDED.files).map(([path, data]) => [path, Buffer.from(data, "base64")]),
-  );
-  change(files);
-  const h = new Harness();
-  const own = (path: string): string => path.replace("$G", "A");
-  for (const [path, bytes] of files) h.disk.write(own(path), 0, bytes, () => {});
-  return {
-    h,
-    isUntouched: () =>
-      [...files].every(([path, bytes]) =>
-        bytes.equals(readFile(h.disk, own(path)) ?? Buffer.alloc(0)),
-      ),
-    /** Returns the log, or the reason for not starting. */
-    start: (): string => {
-      const { clock: host, disk } = h;
-      host.wait((done) => h.js.stop(done));
-      const result = host.wait<StreamStorage | StorageError>((done) =>
-        openStorage({ host, disk, syncInterval: 1000 }, done),
-      );
-      if (!(result instanceof StorageError)) host.wait((done) => result.close(done));
-      h.restart({ kill: true });
-      return result instanceof StorageError ? `refused: ${result.message}` : host.lines.join("\n");
-    },
-  };
-}
 
 test("streams keep their identity, messages and consumers, and the originals stay untouched", () => {
   const { h, start, isUntouched } = withFolder();
