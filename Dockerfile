@@ -15,6 +15,8 @@ COPY examples/deploy/server.conf /etc/frond/server.conf
 # The entry point compares the two copies to see whether a file is mounted over the first.
 COPY examples/deploy/server.conf /opt/frond/server.conf
 COPY examples/deploy/entrypoint.sh /opt/frond/entrypoint.sh
+# A checkout may have other file modes, or CRLF line ends.
+RUN sed -i 's/\r$//' /opt/frond/entrypoint.sh && chmod 755 /opt/frond/entrypoint.sh && chmod 644 /etc/frond/server.conf /opt/frond/server.conf
 ENV PATH=/opt/frond/bin:$PATH
 # The server records its ports here for the health check. The folder is writable even with --read-only.
 ENV FROND_HEALTH_FILE=/dev/shm/frond-health.json

@@ -1,10 +1,9 @@
 /** The image's entry point as a plain process, in a folder with the files that the Dockerfile copies. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { execSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
   chmodSync,
-  cpSync,
   mkdirSync,
   readFileSync,
   realpathSync,
@@ -33,12 +32,15 @@ const linuxOnly = { skip: process.platform !== "linux" && "the image is for Linu
 /** `server` is the shell command that stands for `frond-server`. */
 function image(mounts: Record<string, string>, server = 'printf "%s\\n" "$(pwd -P)/" "$@"') {
   const root = realpathSync(directory());
-  const put = (path: string, text: string): void => {
+  const put = (path: string, text: string, mode = 0o755): void => {
     mkdirSync(dirname(root + path), { recursive: true });
-    writeFileSync(root + path, text, { mode: 0o755 });
+    writeFileSync(root + path, text, { mode });
   };
-  for (const [, from = "", to] of DOCKERFILE.matchAll(/^COPY (examples\S+) (\S+)/gm))
-    cpSync(repoPath(from), root + to);
+  // The worst checkout has CRLF line ends, and files that only their owner can read.
+  for (const [, from = "", to = ""] of DOCKERFILE.matchAll(/^COPY (examples\S+) (\S+)/gm))
+    put(to, readFileSync(repoPath(from), "utf8").replaceAll(/\r?\n/g, "\r\n"), 0o600);
+  const [, repair = ""] = /^RUN (.*entrypoint.*)/m.exec(DOCKERFILE) ?? [];
+  execSync(repair.replaceAll(" /", " ./"), { cwd: root });
   for (const [path, text] of Object.entries(mounts)) put(path, text);
   put("/bin/frond-server", `#!/bin/bash\n${server}\n`);
   mkdirSync(`${root}/data`, { recursive: true });
