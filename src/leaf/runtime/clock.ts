@@ -88,8 +88,9 @@ function aheadOfNow(): Millis {
   if (ahead >= least && ahead <= least + 1) return ahead;
   // In this order, a pause between the two readings only widens the range.
   const most = 1 - now() + Date.now();
-  // After a jump, dates approach the clock from above, so that none precedes its event.
-  ahead = ahead < least - 1 ? most : Math.min(Math.max(ahead, least), most);
+  // After a jump, or without a `timeOrigin`, dates approach the clock from above, so that none
+  // precedes its event.
+  ahead = ahead >= least - 1 ? Math.min(Math.max(ahead, least), most) : most;
   return ahead;
 }
 

@@ -1,9 +1,11 @@
 /** Dates never precede the system clock, although `Date.now` rounds it down. */
 import assert from "node:assert/strict";
+import { extname } from "node:path";
 import { test } from "node:test";
 import type * as Clock from "../../../src/leaf/runtime/clock.ts";
 
-const copy = new URL("../../../src/leaf/runtime/clock.js?precision", import.meta.url).href;
+const path = `../../../src/leaf/runtime/clock${extname(import.meta.url)}?precision`;
+const copy = new URL(path, import.meta.url).href;
 /** The precision of a double at the magnitude of a date, with a margin. */
 const ROUNDING = 0.002;
 
@@ -24,4 +26,11 @@ test("a date is never before the system clock, from the start and after each jum
       assert.ok(shown <= after + 1 + (after - before) + ROUNDING, `${shown - after} ms late`);
     }
   }
+});
+
+test("dates are right where `performance` has no `timeOrigin`", async (t) => {
+  t.mock.getter(performance, "timeOrigin", () => Number.NaN);
+  const { date } = (await import(`${copy}-without-origin`)) as typeof Clock;
+  const [before, shown, after] = [Date.now(), date(), Date.now()];
+  assert.ok(shown >= before && shown <= after + 2, `${shown} is not near ${before}`);
 });
