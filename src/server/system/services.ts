@@ -253,6 +253,8 @@ export class SystemServices {
   }
 
   #countSubscribers(request: InternalMessage): void {
+    // The client's own server answers. On a route or gateway, the request has lost its account.
+    if (request.source?.kind.carriesManyAccounts === true) return;
     const text = trimBlanks(latin1(request.payload, 0, request.payload.length));
     const [subject = "", queue = ""] = text.split(/[ \t\n\r\f]+/) as Latin1[];
     const account = request.source?.account ?? request.account;

@@ -108,3 +108,21 @@ test("a request for the number of subscribers is answered for all members", asyn
     assert.equal(counted, wanted);
   }
 });
+
+test("only the asked member answers that request, because the others take it for the system account's", async (t) => {
+  const [one, other] = await pair(t);
+  const peer = dialPlain(t, one.server.inner.clientPort);
+  peer.send('CONNECT {"user":"sys","pass":"s","verbose":false}\r\nSUB box 1\r\n');
+  const askOther = (): Promise<boolean> =>
+    one.server
+      .request(`$SYS.REQ.SERVER.${other.server.serverId}.IDZ`, "", { account: "SYS" })
+      .then(Boolean, () => false);
+  await until("the other member's services", askOther);
+  peer.send("PUB $SYS.DEBUG.SUBSCRIBERS box 3\r\nbox\r\n");
+  await peer.until(/MSG box/);
+  // The other member would need two round trips for its answer.
+  for (let i = 0; i < 3; i++) await until("the other member's answer", askOther);
+  peer.send("PING\r\n");
+  await peer.until(/PONG/);
+  assert.equal(peer.received.split("MSG box").length - 1, 1);
+});
