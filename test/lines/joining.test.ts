@@ -149,6 +149,12 @@ const GROUPS = pairsOf("10 20 43 35");
 
 test("two groups join when their seeds meet", () => check([[...GROUPS, [0, 3]]], "reload", SECOND));
 
+test("two groups that form and meet at once complete their routes through late gossip", async () => {
+  // With this seed's delays, members 2 and 5 get no pooled routes from the usual gossip.
+  const dials: Dial[] = [...GROUPS, [1, 4]];
+  deepEqual(await faultsOf({ dials, by: "reload", pause: 0, seed: 8 }), []);
+});
+
 for (const [when, pause] of Object.entries(TIMINGS))
   slowTest(`two groups join ${when}, whichever member dials the other group`, () => {
     const bridges = pairsOf("03 04 05 13 14 15").flatMap((pair) => variants([pair]));
