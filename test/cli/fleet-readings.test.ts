@@ -50,6 +50,15 @@ function randomly(interval: number, count: number, end: number): number[] {
   return Array.from({ length: count }, (_, i) => (age -= interval * Math.log(1 - noise(i))));
 }
 
+/** A sensor that reports each change, and otherwise once an hour. */
+function withHeartbeat(changeInterval: number, count: number, end: number): number[] {
+  let age = end;
+  return Array.from(
+    { length: count },
+    (_, i) => (age += Math.min(HOUR + 20 * noise(i), -changeInterval * Math.log(1 - noise(i * i)))),
+  );
+}
+
 test("only a subject with a rhythm is silent, and the most recently silent comes first", async (t) => {
   const { nc, api, plant } = await hub(t);
   const dead = {
@@ -60,11 +69,16 @@ test("only a subject with a rhythm is silent, and the most recently silent comes
     "a.triple": every(600, 30, 6 * HOUR).flatMap((age) => [age, age + 0.2, age + 0.4]),
     "a.tried": [...every(600, 40, 7 * HOUR), ...randomly(120, 20, DAY)],
     "a.fading": [...randomly(1200, 10, 8 * HOUR), ...every(600, 60, 13 * HOUR)],
+    "a.heartbeat": withHeartbeat(HOUR, 60, 10 * HOUR),
+    "a.door": [...every(HOUR, 40, 11 * HOUR), ...randomly(HOUR, 40, 12 * HOUR)],
+    "a.meter": every(DAY, 9, 6 * DAY),
   };
   await plant({
     ...dead,
     "a.live": every(300, 30, 100),
     "a.daily": every(DAY, 10, 3 * DAY),
+    "a.resting": withHeartbeat(HOUR, 60, 4 * HOUR),
+    "a.dimmer": every(HOUR, 3, DAY).flatMap((age) => every(20, 8, age)),
     "a.lamp": [0, 4, 60, 1200].map((age) => 2 * DAY + age),
     "a.restarts": every(30, 8, DAY),
     "a.fade": every(1, 30, DAY),
@@ -84,11 +98,11 @@ test("only a subject with a rhythm is silent, and the most recently silent comes
   const summary = (await check.run(["a"])).get("a");
   deepEqual(
     [summary?.silent_sensors, summary?.silent_subjects, summary?.unchecked_subjects],
-    [7, ["shortest", "jitter", "lossy"], 0],
+    [10, ["shortest", "jitter", "lossy"], 0],
   );
   const before = nc.stats().outMsgs;
-  equal((await check.run(["a"])).get("a")?.silent_sensors, 7);
-  ok(nc.stats().outMsgs - before < 20, "the next run reads no history");
+  equal((await check.run(["a"])).get("a")?.silent_sensors, 10);
+  ok(nc.stats().outMsgs - before < 25, "the next run reads no history");
 });
 
 test("--ignore takes subjects and topics, for all devices or for one", async (t) => {

@@ -19,7 +19,7 @@ const [MAX_STREAMS, MAX_NAMES, MAX_MIB] = [8, 5000, 16];
 const MAX_BYTES = MAX_MIB * 2 ** 20;
 /** For the oldest readings and the samples of a device's quiet subjects. */
 export const RHYTHM_BYTES = 32 * 2 ** 20;
-const RHYTHM_CALLS = 2000;
+const RHYTHM_CALLS = 5000;
 
 /** Whether a subject is exempt from the check for silence. */
 export type IsIgnored = (subject: string) => boolean;

@@ -8,8 +8,12 @@ import { type Decoded, decodeReading, trustedTime } from "./decode.ts";
 /** No sensor is silent sooner, and no shorter history shows a rhythm. */
 export const MIN_SILENCE: Millis = 60_000;
 const SILENT_INTERVALS = 5;
-/** About one random sample in 1,000 passes these limits. A sensor with jitter and a few lost readings does. */
+/** Random events rarely pass these limits, but a sensor with jitter and a few lost readings does. */
 const [SAMPLE, MIN_REGULAR, REGULAR_SHARE, TOLERANCE] = [16, 8, 3 / 4, 1.5];
+/** The pauses between a few bursts, such as a dimmer's steps, take far more time than the bursts. */
+const REGULAR_TIME_SHARE = 1 / 4;
+/** A timer sends a heartbeat, so its intervals agree far more closely than random events do. */
+const [MIN_HEARTBEATS, HEARTBEAT_TOLERANCE] = [5, 1.02];
 /** Readings within this part of the mean interval count as one, such as a repeat or a moving shutter's positions. */
 const BURST = 1 / 20;
 const MAX_READS = 4 * SAMPLE;
@@ -30,11 +34,32 @@ export interface Verdict {
 export const mayHaveRhythm = ({ subject, count }: Listed): boolean =>
   count > MIN_REGULAR && !isDiscovery(subject);
 
+const sum = (intervals: readonly Millis[]): Millis => intervals.reduce((a, b) => a + b, 0);
+
 /** The median of the intervals, or null if too few are near it. */
-function rhythmOf(intervals: readonly Millis[]): Millis | null {
+function steadyInterval(intervals: readonly Millis[]): Millis | null {
   const median = intervals.toSorted((a, b) => a - b)[intervals.length >> 1] ?? 0;
   const regular = intervals.filter((one) => one <= median * TOLERANCE && one >= median / TOLERANCE);
-  return regular.length >= Math.max(MIN_REGULAR, REGULAR_SHARE * intervals.length) ? median : null;
+  const isSteady =
+    regular.length >= Math.max(MIN_REGULAR, REGULAR_SHARE * intervals.length) &&
+    sum(regular) >= REGULAR_TIME_SHARE * sum(intervals);
+  return isSteady ? median : null;
+}
+
+/**
+ * The longest interval of a sensor that also reports changes, or null. It must occur twice in a row,
+ * unlike the night of a lamp with a timer. Lost heartbeats cause a few longer intervals.
+ */
+function heartbeatInterval(intervals: readonly Millis[], mean: Millis): Millis | null {
+  const heartbeat = intervals.find((interval, i) => {
+    const isEqual = (one = 0): boolean =>
+      one <= interval * HEARTBEAT_TOLERANCE && one >= interval / HEARTBEAT_TOLERANCE;
+    if (interval < mean || !isEqual(intervals[i + 1])) return false;
+    const longer = intervals.filter((one) => one > interval * HEARTBEAT_TOLERANCE).length;
+    const equal = intervals.filter((one) => isEqual(one)).length;
+    return equal >= MIN_HEARTBEATS && equal >= REGULAR_SHARE * (equal + longer);
+  });
+  return heartbeat ?? null;
 }
 
 /**
@@ -66,11 +91,12 @@ export async function judgeSilence(
       const interval = trustedTime(reading) - time;
       if (interval >= BURST * mean) {
         time += interval;
-        if (intervals.push(interval) === SAMPLE) break;
+        const steady = intervals.push(interval) === SAMPLE ? steadyInterval(intervals) : null;
+        if (steady !== null) return steady;
       }
       reading = await next(reading.seq + 1);
     }
-    return rhythmOf(intervals);
+    return steadyInterval(intervals.slice(0, SAMPLE)) ?? heartbeatInterval(intervals, mean);
   };
   // The middle avoids both the trials of a new sensor and the gaps of a dying one.
   const middle = count > SAMPLE ? await next(Math.floor((first.seq + last.seq) / 2)) : null;
