@@ -98,8 +98,9 @@ test("a leaf node keeps the reply subjects of its own service imports", async (t
 });
 
 test("a leaf node's delivery keeps its reply subject, unless that reaches another consumer", async (t) => {
-  const { open, backend, removed } = await hub(t);
+  const { open, backend, removed } = await hub(t, { allow: ["$JS.ACK.LOG.a.*.*.*.*.*"] });
   const [device, neighbour] = [await open("leaf"), await open("leaf", "b")];
+  await exchange(device, "LS+ $JS.ACK.LOG.a.*.*.*.*.*\r\n");
   await exchange(
     neighbour,
     "LS+ >\r\nLS+ $JS.ACK.LOG.b.*.*.*.*.*\r\nLS+ $JS.ACK.d.h.LOG.b.*.*.*.*.>\r\n",
@@ -120,6 +121,10 @@ test("a leaf node's delivery keeps its reply subject, unless that reaches anothe
   ])
     equal(await deliver("copy", reply), "MSG copy 2 0");
   equal(await deliver("$JS.ACK.S.a", "$JS.ACK.LOG.a.1.1.1.1.0@t.b.x"), "MSG $JS.ACK.S.a 3 0");
+  // A gateway would remove this prefix, and deliver the message on the device's subject.
+  await exchange(backend, "SUB _GR_.> 4\r\n");
+  const prefixed = "_GR_.aaaaaa.bbbbbb.t.a.x";
+  equal(await deliver(prefixed, "$JS.ACK.LOG.a.1.1.1.1.0@t.b.x"), `MSG ${prefixed} 4 0`);
 });
 
 test("a foreign response topic is removed from an MQTT message and from a will", async (t) => {

@@ -9,6 +9,7 @@ import { parseRule, type SubjectFilter } from "../../model/link/permissions.ts";
 import { type Message, replyOf, subjectOf } from "../../model/message.ts";
 import type { OutputHost } from "../../runtime/host.ts";
 import { logViolation } from "../../runtime/log/violations.ts";
+import { permittedAs } from "../../subject/gateway-reply.ts";
 import { ACK_PREFIX, isAckSubject, storedSubjectAt } from "../../subject/jetstream-subjects.ts";
 import { collide, textsCollide } from "../../subject/subject.ts";
 import { hasAnnouncedBlock } from "./reply-prefixes.ts";
@@ -45,7 +46,7 @@ export function hasForeignReply(engine: OutputHost, link: Link, m: Message): boo
 function isOwnDelivery({ options }: OutputHost, link: Link, m: Message): boolean {
   if (link.leaf === null || !isAckSubject(m.bytes, m.replyStart, m.replyEnd)) return false;
   // Subscribers see the stored subject, which could name another device.
-  const subject = latin1ToUtf8(subjectOf(m));
+  const subject = latin1ToUtf8(permittedAs(subjectOf(m)));
   if (subject.startsWith(ACK_PREFIX)) return false;
   if (options.confinedSubjects?.some((pattern) => textsCollide(pattern, subject)) === true)
     return false;
