@@ -111,8 +111,8 @@ function* create(call: ApiCall, form: CreateForm): Work<null> {
   const stream = call.stream();
   let config =
     named.direct && named.sourcing && named.name !== "" ? forSourcing(stream, named) : named;
-  if (config.direct && form === "named" && isLimitedToName(call.request))
-    config = { ...named, direct: false };
+  const isLimited = config.direct && form === "named" && isLimitedToName(call.request);
+  if (isLimited) config = { ...named, direct: false };
   const identity = accountHash(stream.created);
   if (
     isInternal(config) &&
@@ -120,6 +120,9 @@ function* create(call: ApiCall, form: CreateForm): Work<null> {
   ) {
     throw apiError("consumerStreamIdentityMismatch", identity);
   }
+  // A mirror that reconnects asks for a later start, which an update cannot change.
+  const former = isLimited ? findConsumer(stream, config.name) : undefined;
+  if (former?.isInternal === true && former.config.durable_name === "") former.delete();
   const response = new SavedResponse(call);
   const consumer = yield* putConsumer(stream, { ...request, config }, response.saved);
   if (isInternal(config)) call.responseHeader = appendHeader("", STREAM_IDENTITY, identity);

@@ -55,8 +55,12 @@ test("a login that may create one consumer gets one that is listed, even as a mi
   const { server, office } = await hub(t, [own, `${own}.>`], ["_INBOX.>"]);
   await addStream(office, "S", { subjects: ["s"] });
   const reader = apiOf(await server.connect({ user: "a", pass: "pw" }));
+  let seq = 0;
   const create = async (api: JetStreamApi, name: string, tail = ""): Promise<string> => {
+    // After each reconnect, a mirror asks for a later start.
     const config = {
+      deliver_policy: "by_start_sequence",
+      opt_start_seq: ++seq,
       direct: true,
       sourcing: true,
       ack_policy: "none",
