@@ -465,6 +465,17 @@ slowTest("an empty name is an error, and a column header causes a warning", asyn
   equal((await fleet("add", "--names", "names.csv")).err, "");
 });
 
+test("spare devices cause no output on standard error", async (t) => {
+  const { fleet, js } = await office(t);
+  await fleet("init", "--max-age", "1s", "drawer", "unused");
+  await js.nc.request("fleet.status.drawer", '{"version":1}', PATIENT);
+  const listed = await until("the device to be away for too long", async () => {
+    const ended = await fleet();
+    return ended.out.includes("may have removed commands") && ended;
+  });
+  deepEqual([listed.code, listed.err], [1, ""]);
+});
+
 test("a file of names is read as editors and spreadsheets save it", () => {
   const wide = Buffer.from("\uFEFFa\r\nö\r\n", "utf16le");
   for (const file of [

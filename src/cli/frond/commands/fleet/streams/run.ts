@@ -159,7 +159,7 @@ type ListFlags = Selection & {
   readonly ignore?: readonly string[];
 };
 
-/** A device with so few readings has only been tried. One without any may never have worked. */
+/** A device with one or two readings is a spare that somebody has tried. One with none may be faulty. */
 const MAX_TRIAL_READINGS = 2;
 
 /** The devices that have had no reading for `time`, or whose sensor has been silent for that long. */
@@ -211,10 +211,10 @@ export function list(
     }));
     outLine(flags.json === true ? safeJson(rows, 2) : renderDevices(fleet, devices));
     // Scripts take each line of stdout after the heading for a device, and cron mails stderr.
-    const mayAddLines = process.stdout.isTTY || fleet.problems.length > 0;
-    if (flags.json !== true && fleet.retention && mayAddLines)
+    const { isTTY } = process.stdout;
+    if (flags.json !== true && fleet.retention && (isTTY || fleet.problems.length > 0))
       process.stderr.write(`${retentionText(fleet.retention)}\n`);
-    if (flags.json !== true) for (const line of remedyLines(devices)) warn(line);
+    if (flags.json !== true) for (const line of remedyLines(devices, isTTY)) warn(line);
     for (const { text, remedy } of fleet.problems) warn(`${text}. ${remedy}`);
     if (devices.some(({ state }) => state === "offline")) process.exitCode = 1;
     if (fleet.gaps.length > 0) throw new CliError(fleet.gaps.join("; "));

@@ -72,11 +72,14 @@ export function streamDeviceStatus(device: CheckedDevice, { now }: StreamFleet):
   return { level, text: [head, ...notes].join(". ") };
 }
 
-/** One line for each kind of problem among these devices. */
-export function remedyLines(devices: readonly StreamDevice[]): string[] {
-  const found = devices.flatMap(({ name, problems }) =>
-    problems.map((problem) => ({ ...problem, name })),
-  );
+/**
+ * One line for each kind of problem among these devices. Only a terminal gets that of `away_too_long`,
+ * which every spare device in a drawer has, whether or not it has missed a command.
+ */
+export function remedyLines(devices: readonly StreamDevice[], isTerminal: boolean): string[] {
+  const found = devices
+    .flatMap(({ name, problems }) => problems.map((problem) => ({ ...problem, name })))
+    .filter(({ code }) => isTerminal || code !== "away_too_long");
   return [...groupBy(found, ({ code, subcode = code }) => subcode)].map(
     ([code, all]) =>
       `${someOf([...new Set(all.map(({ name }) => name))])} (${code}): ${all[0]?.remedy}`,
