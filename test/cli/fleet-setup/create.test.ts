@@ -14,6 +14,13 @@ const LEAF_TLS = /tls .*timeout: 60 \}/;
 const REFUSED: readonly Edit[] = [
   [/include.*/, "", /anyone may join/],
   [/include.*/, "authorization { token: secret }", /lacks the fleet's account/],
+  [/include.*/, "authorization { users: [] }", /anyone may join/],
+  [/^jetstream.*/m, "cluster { name: a, port: 1 }", /route port .* is open/],
+  [
+    /^jetstream.*/m,
+    'gateway { name: a, port: 1 }, cluster { name: a, listen: "127.0.0.1:2" }',
+    /gateway port/,
+  ],
   [END, "resolver_preload {}", /lacks the fleet's account/],
   [/^jetstream.*/m, "", /JetStream is off/],
   ["domain: hub", "domain: hub, max_file_store: 10", /max_file_store/],
@@ -90,12 +97,15 @@ test("a context with a tunnel's address causes a warning only when the fleet's a
   match(office.warnings, /keeps your value for "url"/);
 });
 
-test("create refuses a cluster that any server could join", async () => {
+test("create refuses a cluster without streams, or that any server could join", async () => {
   const office = new TestOffice();
   const hub = ["a.invalid", "192.0.2.1", "2001:db8::1"];
   await office.create({ hub });
   equal(office.warnings, "");
-  office.write("hub.conf", office.read("hub.conf").replace(', ca_file: "ca.pem"', ""));
+  const original = office.read("hub.conf");
+  office.write("hub.conf", original.replace(/^jetstream.*/m, ""));
+  await rejects(office.create({ hub }), /JetStream is off/);
+  office.write("hub.conf", original.replace(', ca_file: "ca.pem"', ""));
   await rejects(office.create({ hub }), /route port .* is open/);
 });
 
