@@ -56,26 +56,31 @@ export const evictedEarly = ({ store }: StreamContext): number =>
   Number(store.getNote(EVICTED_NOTE));
 
 /**
- * Evicts below the limits when the disk has no room for the index. This applies only to a stream that
- * evicts at its limits, and only while its messages and index take more than its messages would at those
- * limits. Another program that fills the disk therefore cannot empty the stream.
+ * Only a stream that evicts at its limits may evict early, and only while its messages and index take more
+ * than its messages would at those limits. Another program that fills the disk therefore cannot empty it.
  */
-export function evictEarly(stream: LimitedStream, messages: number, overhead: number): void {
-  const { config, store, removals } = stream;
-  if (config.discard !== "old" || config.retention !== "limits" || removals.isTrimming) return;
-  const isFullWithIndex =
+function mayEvictEarly({ config, store, isStopped }: LimitedStream, overhead: number): boolean {
+  if (config.discard !== "old" || config.retention !== "limits") return false;
+  if (isStopped || store.messages <= 1) return false;
+  return (
     exceeds(store.bytes * (1 + overhead), config.max_bytes) ||
-    exceeds(store.messages * (1 + overhead), config.max_msgs);
-  if (!isFullWithIndex) return;
-  removals.isTrimming = true;
-  removals.add(evictMany(stream, messages));
+    exceeds(store.messages * (1 + overhead), config.max_msgs)
+  );
 }
 
-function* evictMany(stream: LimitedStream, messages: number): Task {
+/** Evicts up to this many messages below the limits, because the disk has no room for the index. */
+export function evictEarly(stream: LimitedStream, messages: number, overhead: number): void {
+  const { removals } = stream;
+  if (removals.isTrimming || !mayEvictEarly(stream, overhead)) return;
+  removals.isTrimming = true;
+  removals.add(evictMany(stream, messages, overhead));
+}
+
+function* evictMany(stream: LimitedStream, messages: number, overhead: number): Task {
   const { store } = stream;
   const meter = new StepMeter();
   let evicted = 0;
-  while (evicted < messages && store.messages > 1 && !stream.isStopped) {
+  while (evicted < messages && mayEvictEarly(stream, overhead)) {
     const before = store.messages;
     if (!evictOne(stream, "bytes", store.bytes)) break;
     evicted += before - store.messages;

@@ -112,14 +112,18 @@ for (const [name, config] of Object.entries(NEVER_EARLY)) {
   });
 }
 
-test("another program that takes all free space costs a stream no more than its index takes", () => {
-  const h = start({ max_bytes: MAX_BYTES }, 0);
-  h.disk.capacity = Infinity;
-  publish(h, COUNT);
-  for (let round = 0; round < 30; round++) {
-    h.disk.capacity = Math.min(h.disk.capacity, h.disk.usedBytes);
-    publish(h, 25);
-  }
-  const { messages } = h.state();
-  ok(messages > 0.6 * COUNT && messages < 0.8 * COUNT, `${messages} messages`);
-});
+// The small stream is about as large as the free space that Frond tries to keep.
+for (const count of [COUNT, 250]) {
+  test(`another program that fills the disk costs ${count} messages no more than their index takes`, () => {
+    const h = start({ max_bytes: 47 * count }, 0);
+    h.disk.capacity = Infinity;
+    publish(h, count);
+    let fewest = count;
+    for (let round = 0; round < 30; round++) {
+      h.disk.capacity = Math.min(h.disk.capacity, h.disk.usedBytes);
+      publish(h, 25);
+      fewest = Math.min(fewest, h.state().messages);
+    }
+    ok(fewest > 0.7 * count && fewest < 0.9 * count, `${fewest} messages`);
+  });
+}
