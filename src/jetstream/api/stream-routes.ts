@@ -232,6 +232,7 @@ function* list(call: ApiCall): Work<JsonObject> {
 /** The id of a removed message still counts as a duplicate, so it must be read first. */
 function* prepareRemoval(stream: Stream): Work {
   yield* stream.writer.dedupe.loaded();
+  stream.storeWaitingReadings();
   // In one write with new messages, the removal could not be saved if that write fills the disk.
   stream.store.flush();
   if (stream.isStopped) throw apiError("streamNotFound");

@@ -191,6 +191,7 @@ export class Stream implements StreamContext {
 
   /** Applies a config that has passed `checkStreamUpdate`. `saved` runs when it is in force. */
   *update(config: StreamConfig, saved: Completion): Task {
+    this.storeWaitingReadings();
     const previous = this.#config;
     this.#reserve(previous, -1);
     this.#reserve(config, 1);
@@ -209,6 +210,11 @@ export class Stream implements StreamContext {
     this.advise("modify");
     this.store.saveMeta(encodeStreamMeta({ config, created: this.created }));
     this.expiry.configure(() => this.removals.whenDone(() => this.store.whenCommitted(saved)));
+  }
+
+  /** Ends the wait for a shared sync, so that a purge or an update does not overtake earlier readings. */
+  storeWaitingReadings(): void {
+    this.#ingest.storeWaitingReadings();
   }
 
   /** Applies `options.owners` and the stream's limits to the owners of its messages. */

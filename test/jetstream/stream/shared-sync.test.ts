@@ -224,6 +224,22 @@ test("a reload that ends the delay keeps the waiting readings", () => {
   equal(unanswered(), 0);
 });
 
+test("a purge also removes the readings that arrived before it", () => {
+  const { h, send, unanswered } = busyHub();
+  send();
+  equal(h.api("STREAM.PURGE.S").purged, 22);
+  h.advance(DELAY);
+  deepEqual([unanswered(), h.state().messages], [0, 0]);
+});
+
+test("an update does not apply to the readings that arrived before it", () => {
+  const { h, send, acks } = busyHub();
+  send();
+  equal(h.updateStream({ sealed: true }).state.messages, 22);
+  h.advance(DELAY);
+  deepEqual(acks.at(-1)?.json, { stream: "S", seq: 22 });
+});
+
 test("a deleted stream acknowledges no waiting reading", () => {
   const { h, send, unanswered } = busyHub();
   send();

@@ -76,9 +76,13 @@ export class Ingest {
     });
   }
 
+  storeWaitingReadings(): void {
+    this.#sharedSync.drain();
+  }
+
   /** Stores the postponed messages now, because a PONG may already have confirmed them. */
   drain(): void {
-    this.#sharedSync.drain();
+    this.storeWaitingReadings();
     if (!this.#postponed.isEmpty) finish(this.#stream.writer.dedupe.load());
     while (this.#postponed.size > 0) this.#postponed.shift()?.();
   }
