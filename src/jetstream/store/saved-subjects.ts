@@ -52,7 +52,7 @@ export class SavedSubjects implements SavedState {
     }
   }
 
-  /** A subject that has messages again keeps its name, because those are not erased. */
+  /** A subject that has messages again keeps its name. Without it, a start would remove those messages. */
   erasures(names: Iterable<string>): Map<number, (block: Uint8Array) => void> {
     const subjects = this.#subjects;
     const unused = ([...names] as Latin1[]).filter((name) => !subjects.hasMessages(name));

@@ -100,6 +100,7 @@ for (const limit of [{ max_bytes: MAX_BYTES }, { max_msgs: COUNT }]) {
 const NEVER_EARLY = {
   "discards new messages": { max_bytes: MAX_BYTES, discard: "new" },
   "is a work queue": { max_bytes: MAX_BYTES, retention: "workqueue" },
+  "keeps messages for its consumers": { max_bytes: MAX_BYTES, retention: "interest" },
   "has no limit on its size": { max_age: 3600e9 },
   "would not fit without its index either": { max_bytes: 2 * MAX_BYTES },
 };
@@ -107,6 +108,8 @@ const NEVER_EARLY = {
 for (const [name, config] of Object.entries(NEVER_EARLY)) {
   test(`a stream that ${name} refuses messages instead of evicting`, () => {
     const h = start(config, 0);
+    const consumer = { stream_name: "S", config: { durable_name: "C", ack_policy: "explicit" } };
+    equal(h.api("CONSUMER.CREATE.S.C", consumer).error, undefined);
     ok(publish(h, COUNT) > 0);
     deepEqual([h.state().first_seq, evictedEarly(h)], [1, undefined]);
   });

@@ -226,6 +226,37 @@ test("erasing a subject changes one block of the checkpoint, which the next star
   erase(seq);
 });
 
+test("a power cut does not bring an erased name back", () => {
+  const it = manySubjects();
+  for (const seq of [1, 1000, 2000, 3000]) {
+    it.store.remove(seq, true);
+    it.host.run(3000);
+    it.restart("kill", () => {
+      it.disk.powerOff();
+      deepEqual(it.holders(`<${seq}>`), []);
+    });
+  }
+});
+
+test("a subject that has a message again keeps its name in the checkpoint", () => {
+  const it = manySubjects();
+  it.store.remove(1500, true);
+  put(it.store, "key.<1500>", "again");
+  it.host.run(3000);
+  ok(it.bytesOf(it.files("index")[0] ?? "").includes("key.<1500>"));
+  it.survives("kill");
+});
+
+test("a torn block of the checkpoint costs a scan and no message", () => {
+  const it = manySubjects();
+  const [path = ""] = it.files("index");
+  const at = it.bytesOf(path).indexOf("key.<1500>");
+  it.store.remove(1500, true);
+  it.host.run(3000);
+  it.survives("kill", () => it.disk.flipBit(path, at));
+  ok(it.disk.pathsRead.has(it.files(".log")[5] ?? ""));
+});
+
 test("an erased name also leaves an encrypted checkpoint", () => {
   const encryption = nodeEncryption({ key: "secret" });
   const cipher = encryption.openKey(encryption.createKey())?.cipher;

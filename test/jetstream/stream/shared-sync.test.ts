@@ -153,6 +153,13 @@ test("the first messages of a new link do not wait", () => {
   equal(unanswered(), 0);
 });
 
+test("at most 256 KiB of readings wait", () => {
+  const { h, send, links, unanswered } = busyHub();
+  for (const link of links) send({ link, body: "x".repeat(20_000) });
+  h.advance(SYNC);
+  equal(unanswered(), links.length - Math.ceil((256 * 1024) / 20_000));
+});
+
 test("waiting readings do not overflow a small ingest queue", () => {
   const { h, send, acks } = busyHub({ maxBufferedMsgs: 40 });
   for (let i = 0; i < 100; i++) {
