@@ -136,3 +136,12 @@ test("JetStream learns the original reply subject of a pull from another account
     "API.INFO",
   ]);
 });
+
+test("an ordinary subject is mapped beside the mappings of a JetStream domain", () => {
+  const rig = new Rig({}, {}, { a: { account: "A" } });
+  const mappings = [mapping("$JS.hub.API.>", "$JS.API.>"), mapping("old", "new")];
+  defineAccounts(rig.engine, [{ ...emptySpec("A"), mappings }]);
+  const link = rig.engine.open("client", PLACE, rig.now);
+  rig.send(link, 'CONNECT {"user":"a"}\r\nSUB > 1\r\nPUB old 0\r\n\r\n');
+  assert.match(rig.textOf(link.id), /MSG new 1/);
+});
