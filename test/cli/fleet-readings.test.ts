@@ -13,12 +13,12 @@ import { start } from "../server/peers.ts";
 const [MINUTE, HOUR, DAY] = [60, 3600, 86_400];
 const TIME = "2020-01-02T03:04:05.000Z";
 
-async function hub(t: TestContext) {
+async function hub(t: TestContext, limits = {}) {
   const { server } = await start(t, { jetstream: true, storeDir: directory(), debug: false });
   const nc = await server.connect();
   const api = new JetStreamApi(nc, { timeout: 60_000 });
   const config = { name: "READINGS", subjects: ["telemetry.>"], storage: "memory" };
-  await api.call("STREAM.CREATE.READINGS", { ...config, allow_direct: true });
+  await api.call("STREAM.CREATE.READINGS", { ...config, ...limits, allow_direct: true });
   const publish = (subject: string, payload: string) =>
     nc.request(`telemetry.${subject}`, payload, { timeout: 60_000 });
   /** Each subject has the ages of its readings, in seconds. */
@@ -103,6 +103,18 @@ test("only a subject with a rhythm is silent, and the most recently silent comes
   const before = nc.stats().outMsgs;
   equal((await check.run(["a"])).get("a")?.silent_sensors, 10);
   ok(nc.stats().outMsgs - before < 25, "the next run reads no history");
+});
+
+test("a device is no spare just because the stream keeps only its last readings", async (t) => {
+  const spares = async (limits: object): Promise<string[]> => {
+    const { api, plant } = await hub(t, limits);
+    await plant({ "dead.level": every(MINUTE, 5, DAY), "tried.level": [DAY] });
+    const summaries = await new SilenceCheck(api).run(["dead", "tried", "unused"]);
+    return [...summaries].filter(([, one]) => one.is_spare).map(([name]) => name);
+  };
+  deepEqual(await spares({}), ["tried"]);
+  deepEqual(await spares({ max_msgs_per_subject: 2 }), ["tried"]);
+  deepEqual(await spares({ max_msgs_per_subject: 1 }), []);
 });
 
 test("--ignore takes subjects and topics, for all devices or for one", async (t) => {

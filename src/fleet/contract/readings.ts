@@ -20,7 +20,8 @@ export const RANGES: ReadonlyMap<string, number> = new Map([
 export interface SensorSummary {
   /** In seconds. Null if the hub has no reading. */
   readonly last_reading_age: number | null;
-  readonly stored_readings: number;
+  /** Its whole history is one or two trial readings. */
+  readonly is_spare: boolean;
   readonly silent_sensors: number;
   /** The few that fell silent most recently, without the device's prefix. */
   readonly silent_subjects: readonly string[];

@@ -154,6 +154,7 @@ export interface StreamConfig {
   readonly max_age: number;
   readonly max_bytes: number;
   readonly max_msgs?: number;
+  readonly max_msgs_per_subject?: number;
   readonly max_consumers?: number;
   readonly subject_delete_marker_ttl?: number;
   readonly duplicate_window?: number;

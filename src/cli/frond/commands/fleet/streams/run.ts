@@ -159,9 +159,6 @@ type ListFlags = Selection & {
   readonly ignore?: readonly string[];
 };
 
-/** A device with one or two readings is a spare that somebody has tried. One with none may be faulty. */
-const MAX_TRIAL_READINGS = 2;
-
 /** The devices that have had no reading for `time`, or whose sensor has been silent for that long. */
 async function silentAmong(
   manager: FleetManager,
@@ -180,10 +177,10 @@ async function silentAmong(
   const partial = checked.filter((one) => one.unchecked_subjects !== 0).map(({ name }) => name);
   if (partial.length > 0)
     warn(`These devices have too many or too large readings to check them all: ${someOf(partial)}`);
-  return checked.filter(({ silent_sensors, last_reading_age: age, stored_readings: count = 0 }) => {
-    const isSpare = count > 0 && count <= MAX_TRIAL_READINGS;
-    return silent_sensors !== 0 || (!isSpare && 1000 * (age ?? Infinity) >= time);
-  });
+  return checked.filter(
+    ({ silent_sensors, is_spare, last_reading_age: age }) =>
+      silent_sensors !== 0 || (is_spare !== true && 1000 * (age ?? Infinity) >= time),
+  );
 }
 
 export function list(
