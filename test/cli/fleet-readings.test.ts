@@ -4,8 +4,10 @@ import { test, type TestContext } from "node:test";
 import { ignoring } from "../../src/cli/frond/commands/fleet/readings/ignore.ts";
 import { silentFirst } from "../../src/cli/frond/commands/fleet/readings/notes.ts";
 import { JetStreamApi } from "../../src/office/manager/api.ts";
+import { ReadBudget } from "../../src/office/manager/readings/budget.ts";
 import { writeCsv } from "../../src/office/manager/readings/csv.ts";
 import { readingRow, readLatest } from "../../src/office/manager/readings/latest.ts";
+import { judgeSilence } from "../../src/office/manager/readings/rhythm.ts";
 import { SilenceCheck } from "../../src/office/manager/readings/silence.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { start } from "../server/peers.ts";
@@ -103,6 +105,31 @@ test("only a subject with a rhythm is silent, and the most recently silent comes
   const before = nc.stats().outMsgs;
   equal((await check.run(["a"])).get("a")?.silent_sensors, 10);
   ok(nc.stats().outMsgs - before < 25, "the next run reads no history");
+});
+
+test("a quiet subject costs a few round trips, and a large stream gets no batch from its middle", async (t) => {
+  const { nc, api, plant } = await hub(t);
+  await plant({
+    "a.door": randomly(120, 40, DAY),
+    "a.motion": randomly(120, 140, DAY),
+    "a.dead": every(600, 140, DAY),
+  });
+  const { sensors, now } = await readLatest(api, "telemetry.a.>");
+  const requests: { seq: number; batch?: number }[] = [];
+  nc.subscribe("$JS.API.DIRECT.GET.READINGS", { callback: (_, m) => void requests.push(m.json()) });
+  for (const sensor of sensors) {
+    const judge = async (bytes: number) => {
+      const stream = { ...sensor.stream, state: { ...sensor.stream.state, bytes } };
+      requests.length = 0;
+      const budget = new ReadBudget(api, Infinity, Infinity);
+      const verdict = await judgeSilence(budget, { ...sensor, stream }, now());
+      await nc.flush();
+      equal(verdict?.interval, sensor.subject.endsWith("dead") ? 600_000 : undefined);
+      return requests;
+    };
+    ok([2, 3].includes((await judge(2 ** 20)).length), sensor.subject);
+    ok((await judge(2 ** 34)).every(({ seq, batch }) => seq === 1 || batch === undefined));
+  }
 });
 
 test("a device is no spare just because the stream keeps only its last readings", async (t) => {

@@ -29,7 +29,7 @@ async function csv(o: Office, query: CsvQuery): Promise<string> {
   return all.slice(all.indexOf("\n") + 1);
 }
 
-async function silence(o: Office): Promise<void> {
+async function silence(o: Office, hasBatches: boolean): Promise<void> {
   const series = (subject: string, interval: number, age: number) =>
     plant(o, 9, (i) => [subject, stamped(ago(age + (8 - i) * interval), i)]);
   await plant(o, 2400, (i) => [
@@ -50,7 +50,7 @@ async function silence(o: Office): Promise<void> {
     });
   };
   const check = new SilenceCheck(o.fleet.api, 1000 * HOUR);
-  for (const calls of [21, 11])
+  for (const calls of [hasBatches ? 14 : 22, 11])
     deepEqual(await run(check, calls), [
       [0, ["boiler.dead"]],
       [0, []],
@@ -182,7 +182,9 @@ for (const kind of [frondServer, natsServer, natsServer210])
     const hub = await startHub(t, kind, 1, ["enabled"]);
     const o = await Office.open(t, hub);
     await addReadingsStream(o);
-    await t.test("discovery topics neither hide a dead sensor nor cost a read", () => silence(o));
+    await t.test("discovery topics neither hide a dead sensor nor cost a read", () =>
+      silence(o, kind !== natsServer210),
+    );
     await t.test("CSV and charts select by publish time, within their limits", () => periods(o));
     if (kind !== natsServer210)
       await t.test("CSV needs few batches if the login may create no consumer", (sub) =>

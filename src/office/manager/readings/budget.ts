@@ -20,8 +20,13 @@ export class ReadBudget {
 
   /** How many calls may run at once. */
   get width(): number {
-    const fitting = Math.floor(MAX_BYTES_IN_FLIGHT / (this.#api.nc.info?.max_payload ?? Infinity));
-    return Math.max(1, Math.min(MAX_PARALLEL, fitting));
+    return this.widthFor(Infinity);
+  }
+
+  /** The same, for answers that are expected to have at most this size. */
+  widthFor(bytes: number): number {
+    const size = Math.min(bytes, this.#api.nc.info?.max_payload ?? Infinity);
+    return Math.max(1, Math.min(MAX_PARALLEL, Math.floor(MAX_BYTES_IN_FLIGHT / size)));
   }
 
   get isSpent(): boolean {
@@ -42,7 +47,7 @@ export class ReadBudget {
   /** A hub without batches returns one message or none. */
   async batch(stream: string, query: object, batch: number): Promise<Stored[]> {
     if (this.isSpent) return [];
-    return this.#direct(stream, { ...query, batch, max_bytes: this.#bytes }, batch);
+    return this.#direct(stream, { max_bytes: this.#bytes, ...query, batch }, batch);
   }
 
   async #direct(stream: string, query: object, count: number): Promise<Stored[]> {

@@ -13,6 +13,7 @@ import { FleetError } from "../errors.ts";
 import { ReadBudget } from "./budget.ts";
 import { type Decoded, decodeReading, trustedTime } from "./decode.ts";
 import { judgeSilence, type Listed, mayHaveRhythm, MIN_SILENCE } from "./rhythm.ts";
+import { SAMPLE_BATCH_BYTES } from "./subject-reader.ts";
 
 export const MAX_SUBJECTS = 500;
 const [MAX_STREAMS, MAX_NAMES, MAX_MIB] = [8, 5000, 16];
@@ -74,7 +75,7 @@ export async function readLatest(
     .filter(({ last }) => now() - trustedTime(last) > MIN_SILENCE);
   const rhythms = new ReadBudget(api, RHYTHM_CALLS, RHYTHM_BYTES);
   let unchecked = 0;
-  await inParallel(smallestFirst(quiet), rhythms.width, async (sensor) => {
+  await sampleEach(rhythms, quiet, async (sensor) => {
     const verdict = await judgeSilence(rhythms, sensor, now());
     if (verdict === null) unchecked++;
     sensor.interval = verdict?.interval;
@@ -104,9 +105,16 @@ export async function readSensors(
   return sensors;
 }
 
-/** Photos then cannot spend the budget of other sensors. */
-export const smallestFirst = (sensors: readonly Sensor[]): Sensor[] =>
-  sensors.toSorted((a, b) => a.last.size - b.last.size);
+/** The smallest go first, so that photos cannot spend the budget of other sensors. */
+export function sampleEach(
+  budget: ReadBudget,
+  sensors: readonly Sensor[],
+  sample: (sensor: Sensor) => Promise<void>,
+): Promise<void> {
+  const sorted = sensors.toSorted((a, b) => a.last.size - b.last.size);
+  const width = budget.widthFor(Math.max(SAMPLE_BATCH_BYTES, sorted.at(-1)?.last.size ?? 0));
+  return inParallel(sorted, width, sample);
+}
 
 export async function streamsOf(api: JetStreamApi, filter: string): Promise<string[]> {
   const found = await api

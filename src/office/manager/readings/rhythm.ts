@@ -3,7 +3,8 @@ import type { Millis } from "../../../core/index.ts";
 import { isDiscovery } from "../../../fleet/contract/readings.ts";
 import type { StreamInfo } from "../api.ts";
 import type { ReadBudget } from "./budget.ts";
-import { type Decoded, decodeReading, trustedTime } from "./decode.ts";
+import { type Decoded, trustedTime } from "./decode.ts";
+import { SubjectReader } from "./subject-reader.ts";
 
 /** No sensor is silent sooner, and no shorter history shows a rhythm. */
 export const MIN_SILENCE: Millis = 60_000;
@@ -62,21 +63,14 @@ function heartbeatInterval(intervals: readonly Millis[], mean: Millis): Millis |
   return heartbeat ?? null;
 }
 
-/**
- * Null if the budget is spent. A subject that is not overdue costs one read. The sample is read singly,
- * because for a batch the hub counts all later matches.
- */
+/** Null if the budget is spent. A subject that is not overdue costs one read. */
 export async function judgeSilence(
   budget: ReadBudget,
   { stream, subject, count, last }: Listed & { readonly last: Decoded },
   now: number,
 ): Promise<Verdict | null> {
-  const next = async (seq: number): Promise<Decoded | null> => {
-    const query = { seq, next_by_subj: subject };
-    const message = seq > last.seq ? null : await budget.one(stream.config.name, query);
-    return message && decodeReading(message);
-  };
-  const first = await next(1);
+  const reader = new SubjectReader(budget, stream, subject, last.seq);
+  const first = await reader.next(1);
   if (first === null) return budget.isSpent ? null : { until: now };
   const span = trustedTime(last) - trustedTime(first);
   if (span < MIN_SILENCE) return { until: Infinity };
@@ -84,7 +78,9 @@ export async function judgeSilence(
   const dueAt = (interval: Millis): number => trustedTime(last) + SILENT_INTERVALS * interval;
   if (now <= dueAt(mean)) return { until: dueAt(mean) };
 
-  const rhythmFrom = async (start: Decoded | null): Promise<Millis | null> => {
+  const rhythmFrom = async (seq: number): Promise<Millis | null> => {
+    await reader.readAhead(seq, MAX_READS + 1);
+    const start = await reader.next(seq);
     const intervals: Millis[] = [];
     let [reading, time] = [start, start === null ? 0 : trustedTime(start)];
     for (let reads = 0; reading !== null && reads < MAX_READS; reads++) {
@@ -94,13 +90,14 @@ export async function judgeSilence(
         const steady = intervals.push(interval) === SAMPLE ? steadyInterval(intervals) : null;
         if (steady !== null) return steady;
       }
-      reading = await next(reading.seq + 1);
+      reading = await reader.next(reading.seq + 1);
     }
     return steadyInterval(intervals.slice(0, SAMPLE)) ?? heartbeatInterval(intervals, mean);
   };
+  if (count <= 2 * MAX_READS) await reader.readAhead(1, count);
   // The middle avoids both the trials of a new sensor and the gaps of a dying one.
-  const middle = count > SAMPLE ? await next(Math.floor((first.seq + last.seq) / 2)) : null;
-  const interval = (await rhythmFrom(middle)) ?? (await rhythmFrom(first));
+  const middle = Math.floor((first.seq + last.seq) / 2);
+  const interval = (count > SAMPLE ? await rhythmFrom(middle) : null) ?? (await rhythmFrom(1));
   if (interval === null) return budget.isSpent ? null : { until: Infinity };
   return now <= dueAt(interval) ? { until: dueAt(interval) } : { interval, until: Infinity };
 }

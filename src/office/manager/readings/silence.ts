@@ -10,7 +10,7 @@ import {
   MAX_SUBJECTS,
   readSensors,
   RHYTHM_BYTES,
-  smallestFirst,
+  sampleEach,
   streamsOf,
 } from "./latest.ts";
 import { judgeSilence, type Listed, mayHaveRhythm, MIN_SILENCE, type Verdict } from "./rhythm.ts";
@@ -82,7 +82,7 @@ export class SilenceCheck {
     const quiet = sensors.filter(({ last }) => now - trustedTime(last) > this.#minSilence);
     const rhythms = new ReadBudget(this.#api, Infinity, RHYTHM_BYTES);
     let unchecked = total - listed.length + regular.length - sensors.length;
-    await inParallel(smallestFirst(quiet), rhythms.width, async (sensor) => {
+    await sampleEach(rhythms, quiet, async (sensor) => {
       const [known, { stored }] = [this.#verdicts.get(sensor.subject), sensor.last];
       const holds = known?.stored === stored && now <= known.until;
       const verdict = holds ? known : await judgeSilence(rhythms, sensor, now);
