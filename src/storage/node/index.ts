@@ -1,4 +1,4 @@
 /** The log store's platform on Node: files, a lock on their folder, and ciphers. */
-export { nodeEncryption, type CipherName } from "./encryption.ts";
+export { nodeEncryption } from "./encryption.ts";
 export { NodeDisk, openNodeDisk } from "./node-disk.ts";
 export { nodeHost } from "./node-host.ts";
