@@ -182,7 +182,8 @@ const PAGES = {
   },
   "docs/sizing.md": {
     hubs: recordedTable(hubCells),
-    ...topics((name) => FLEET_TOPICS.has(name)),
+    // The recorded run has no running hub, so the page states a separate run.
+    ...topics((name) => FLEET_TOPICS.has(name) && name !== "running"),
   },
   "docs/troubleshooting.md": {
     problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),
