@@ -13,6 +13,9 @@ import {
 import { reservePorts } from "../../support/ports.ts";
 import { natsServer210, type Program, ServerUnderTest, until } from "../servers.ts";
 
+/** The monitoring ports of each cluster's members, by the hub's address. */
+const monitors = new Map<string, number[]>();
+
 /** Resolves with its address. The account with `limits[i]` has the user `u{i}`. */
 export async function startHub(
   t: TestContext,
@@ -24,20 +27,21 @@ export async function startHub(
   const accounts = [...limits, "enabled"].map(
     (limit, i) => `A${i} { jetstream: ${limit}, users: [{ user: u${i}, password: p }] }`,
   );
-  const ports = await reservePorts(size);
+  const [ports, httpPorts] = [await reservePorts(size), await reservePorts(size)];
   const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
   const members = await Promise.all(
-    ports.map((port) =>
+    ports.map((port, i) =>
       ServerUnderTest.start(
         t,
         kind,
         `listen: "127.0.0.1:-1", server_name: n${port}, jetstream { store_dir: js }
     accounts { ${accounts.join("\n")} }
-    ${size > 1 ? `cluster { name: hub, listen: "127.0.0.1:${port}", routes: ${routes} }` : ""}`,
+    ${size > 1 ? `cluster { name: hub, listen: "127.0.0.1:${port}", routes: ${routes} }, http: "127.0.0.1:${httpPorts[i]}"` : ""}`,
       ),
     ),
   );
   const address = `127.0.0.1:${await members[0]?.clientPort()}`;
+  monitors.set(address, size > 1 ? httpPorts : []);
   if (kind !== natsServer210 || (await hasAllMembers(address, `u${limits.length}`, size)))
     return address;
   t.diagnostic(`${kind.name} has formed its cluster without a member, and is started again`);
@@ -62,6 +66,31 @@ async function hasAllMembers(servers: string, user: string, size: number): Promi
   }
 }
 
+/**
+ * A stream's leader confirms a deletion before its replicas apply it, and a replica may answer the next direct get.
+ * This delays the confirmation until all members agree, so that a test can check at once what is gone.
+ */
+function awaitDeletions(nc: NatsConnection, ports: readonly number[], account: string): void {
+  const countAt = async (port: number, stream: string): Promise<number | undefined> => {
+    const response = await fetch(`http://127.0.0.1:${port}/jsz?acc=${account}&streams=true`);
+    const { account_details } = (await response.json()) as {
+      account_details?: { stream_detail?: { name: string; state: { messages: number } }[] }[];
+    };
+    return account_details?.[0]?.stream_detail?.find(({ name }) => name === stream)?.state.messages;
+  };
+  const request = nc.request.bind(nc);
+  nc.request = async (subject, ...rest) => {
+    const answer = await request(subject, ...rest);
+    const [, stream] = /STREAM\.(?:PURGE|MSG\.DELETE)\.(.+)/.exec(subject) ?? [];
+    if (stream === undefined) return answer;
+    await until("the deletion at all replicas", async () => {
+      const counts = await Promise.all(ports.map((port) => countAt(port, stream)));
+      return new Set(counts.filter((count) => count !== undefined)).size <= 1;
+    });
+    return answer;
+  };
+}
+
 export class Office {
   readonly nc: NatsConnection;
   readonly fleet: FleetManager;
@@ -84,9 +113,9 @@ export class Office {
     t.after(() => office.nc.close());
     await until("JetStream", () => office.fleet.init(options).catch(() => null));
     await office.fleet.add(["a", "b", "c"]);
-    if ((options.replicas ?? 1) > 1)
-      for (const name of "abc")
-        await until("the consumer's replicas", () => office.#isSettled(name));
+    if ((options.replicas ?? 1) === 1) return office;
+    for (const name of "abc") await until("the consumer's replicas", () => office.#isSettled(name));
+    awaitDeletions(office.nc, monitors.get(servers) ?? [], `A${account}`);
     return office;
   }
 
