@@ -182,8 +182,7 @@ const PAGES = {
   },
   "docs/sizing.md": {
     hubs: recordedTable(hubCells),
-    // The recorded run has no running hub, so the page states a separate run.
-    ...topics((name) => FLEET_TOPICS.has(name) && name !== "running"),
+    ...topics((name) => FLEET_TOPICS.has(name)),
   },
   "docs/troubleshooting.md": {
     problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),
