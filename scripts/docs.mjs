@@ -1,4 +1,4 @@
-// Writes docs/config.md, docs/lifecycle.md, the table in docs/limits.md and the option types from the
+// Writes docs/config.md, docs/internals/lifecycle.md, the table in docs/limits.md and the option types from the
 // tables in the source. With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
@@ -281,7 +281,7 @@ const limits = readFileSync(new URL("../docs/limits.md", import.meta.url), "utf8
 const files = {
   "docs/limits.md": limits,
   "docs/config.md": text,
-  "docs/lifecycle.md": lifecycle,
+  "docs/internals/lifecycle.md": lifecycle,
   "src/config/options-input.ts": optionsInput(),
 };
 for (const [name, wanted] of Object.entries(files)) {

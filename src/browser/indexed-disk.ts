@@ -1,6 +1,6 @@
 /**
  * A `Disk` in IndexedDB. Reads must be synchronous, so the files are also held in memory. A Web Lock
- * admits one page or worker at a time. docs/formats.md describes the format.
+ * admits one page or worker at a time. docs/internals/formats.md describes the format.
  *
  * A transaction stores all changes so far. If they do not fit, each operation is repeated with only
  * its own files. A failed write therefore never blocks the deletion that would make room for it.

@@ -1,7 +1,7 @@
 /**
  * HOT PATH (bench rows with a spool). The stored form of a message: a fixed head, the names of the
  * queue groups that already have it, and the message as it follows the verb on a leaf link.
- * docs/formats.md describes the format.
+ * docs/internals/formats.md describes the format.
  */
 import {
   type Latin1,

@@ -1,5 +1,5 @@
 /**
- * HOT PATH. The format of a segment file: a signature, then frames. `docs/formats.md` has the layout.
+ * HOT PATH. The format of a segment file: a signature, then frames. `docs/internals/formats.md` has the layout.
  *
  * Both checks of a frame are seeded with the segment's random salt. A payload that contains frames
  * is therefore never mistaken for records when a scan searches for the next frame after damage.

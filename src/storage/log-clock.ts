@@ -12,7 +12,7 @@
  */
 import { type Millis, wallTime, type WallTime } from "../core/index.ts";
 
-/** `docs/formats.md` describes the value. */
+/** `docs/internals/formats.md` describes the value. */
 export const DATES_NOTE = "dates";
 const VERSION = 1;
 /** A smaller difference between the two clocks is drift. */

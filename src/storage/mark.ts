@@ -1,5 +1,5 @@
 /**
- * The `mark` file, which holds what a log must not lose with a segment. `docs/formats.md` has the
+ * The `mark` file, which holds what a log must not lose with a segment. `docs/internals/formats.md` has the
  * layout. A log also opens without it.
  *
  * - The last written sequence, so that the sequences of a lost tail are not assigned again.

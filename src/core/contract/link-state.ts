@@ -66,7 +66,7 @@ export type LinkState =
   | "closing"
   | "closed";
 
-/** The state that each phase belongs to, and its description in `docs/lifecycle.md`. */
+/** The state that each phase belongs to, and its description in `docs/internals/lifecycle.md`. */
 export const LINK_PHASES: Readonly<
   Record<LinkPhase, { readonly state: LinkState; readonly meaning: string }>
 > = {
@@ -124,7 +124,7 @@ export const TRANSPORT_STATES: StateTable<TransportPhase, TransportEvent> = {
   disconnected: LOSSES,
 };
 
-/** The description of each transport phase in `docs/lifecycle.md`. */
+/** The description of each transport phase in `docs/internals/lifecycle.md`. */
 export const TRANSPORT_PHASES: Readonly<Record<TransportPhase, string>> = {
   open: "Both directions work.",
   halfClosed: "The peer sends no more. Its last input waits for authentication or for its turn.",

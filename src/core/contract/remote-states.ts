@@ -1,5 +1,5 @@
 /**
- * The state changes of a leaf remote, which `docs/lifecycle.md` draws. A remote derives its state
+ * The state changes of a leaf remote, which `docs/internals/lifecycle.md` draws. A remote derives its state
  * from its attempts, so `test/lines/states.test.ts` compares this table with what a real one does.
  */
 const ENDS = { disable: "disabled", remove: "stopped" } as const;

@@ -1,6 +1,6 @@
 /**
  * State machines as tables: for each state, the allowed events and their next states.
- * `docs/lifecycle.md` is generated from them. An event that a state does not list is a bug, and
+ * `docs/internals/lifecycle.md` is generated from them. An event that a state does not list is a bug, and
  * throws.
  */
 export type StateTable<State extends string, Event extends string> = Readonly<

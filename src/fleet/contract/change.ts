@@ -1,4 +1,4 @@
-/** A signed change of a device's configuration, and the serial in its file. `docs/formats.md` describes both. */
+/** A signed change of a device's configuration, and the serial in its file. `docs/internals/formats.md` describes both. */
 import { json, latin1, latin1ToUtf8 } from "../../core/index.ts";
 
 /** Follows `commands.NAME.` in the subject of a change. */

@@ -1,4 +1,4 @@
-/** The status that a device publishes. `docs/formats.md` describes its members. */
+/** The status that a device publishes. `docs/internals/formats.md` describes its members. */
 import { json } from "../../core/index.ts";
 
 export const STATUS_VERSION = 1;

@@ -1,4 +1,4 @@
-/** The records of a command queue. `docs/formats.md` describes the format. */
+/** The records of a command queue. `docs/internals/formats.md` describes the format. */
 import { json, type Latin1, latin1, utf8Bytes } from "../../core/index.ts";
 import {
   ByteReader,

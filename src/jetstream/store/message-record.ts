@@ -1,4 +1,4 @@
-/** HOT PATH. A message as the body of a log record. `docs/formats.md` has the layout. */
+/** HOT PATH. A message as the body of a log record. `docs/internals/formats.md` has the layout. */
 import type { WallTime } from "../../core/index.ts";
 import type { ByteWriter, Copier, RecordView } from "../../storage/index.ts";
 import type { StorageKind } from "./message-store.ts";

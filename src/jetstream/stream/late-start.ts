@@ -7,7 +7,7 @@ import { formatDuration, type Millis, rfc3339 } from "../../core/index.ts";
 import type { Timer } from "../base/host.ts";
 import type { StreamContext } from "./context.ts";
 
-/** `docs/formats.md` describes the value. */
+/** `docs/internals/formats.md` describes the value. */
 const NOTE = "late-start";
 const VERSION = 1;
 const DAY: Millis = 86_400_000;

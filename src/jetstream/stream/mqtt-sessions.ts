@@ -9,7 +9,7 @@ import type { Stream } from "./stream.ts";
 
 /** A position further ahead than this was not caused by a lost end. */
 const MAX_LOST_MESSAGES = 2 ** 32;
-/** The members of a session's record that hold sequences. `docs/formats.md` describes them. */
+/** The members of a session's record that hold sequences. `docs/internals/formats.md` describes them. */
 const POSITIONS = json.record("session", {
   floor: json.int,
   sent: json.int,

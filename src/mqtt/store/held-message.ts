@@ -1,4 +1,4 @@
-/** The stored form of a QoS 2 message between PUBREC and PUBREL. See `docs/formats.md`. */
+/** The stored form of a QoS 2 message between PUBREC and PUBREL. See `docs/internals/formats.md`. */
 import { StoreError } from "../errors.ts";
 import type { Latin1 } from "../../core/index.ts";
 import { headerBlock, headerValue, linesOf } from "../messages/headers.ts";

@@ -1,4 +1,4 @@
-/** The stored forms of a retained message. `docs/formats.md` describes them. */
+/** The stored forms of a retained message. `docs/internals/formats.md` describes them. */
 import {
   decodeSignature,
   json,

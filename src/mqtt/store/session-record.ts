@@ -1,4 +1,4 @@
-/** The stored form of a persistent session. `docs/formats.md` describes the format. */
+/** The stored form of a persistent session. `docs/internals/formats.md` describes the format. */
 import { StoreError } from "../errors.ts";
 import { latin1, latin1ToUtf8, parseJson } from "../../core/index.ts";
 

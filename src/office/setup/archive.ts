@@ -1,4 +1,4 @@
-/** Writes and checks the archive of a hub, a device or a reader. `docs/formats.md` describes it. */
+/** Writes and checks the archive of a hub, a device or a reader. `docs/internals/formats.md` describes it. */
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";

@@ -1,4 +1,4 @@
-/** A fleet's folder at the office, and its record `fleet.json`. `docs/formats.md` describes the record. */
+/** A fleet's folder at the office, and its record `fleet.json`. `docs/internals/formats.md` describes the record. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

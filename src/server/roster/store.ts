@@ -1,4 +1,4 @@
-/** Keeps the roster in a record log, as one JSON record for each device. See docs/formats.md. */
+/** Keeps the roster in a record log, as one JSON record for each device. See docs/internals/formats.md. */
 import { json, type Millis, utf8Bytes } from "../../core/index.ts";
 import { HUB_CRASHED, LEFT_MEMBER } from "../../monitoring/index.ts";
 import {

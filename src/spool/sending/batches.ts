@@ -2,7 +2,7 @@
  * HOT PATH. Sends a backlog in one of JetStream's fast batches, in the gap mode `fail`. The stream
  * stores nothing of such a batch after a missing message. Nothing that could overtake a message of its
  * subject in the batch is sent until that has ended, so each subject keeps its order.
- * docs/spool-internals.md says what the stream's answers prove.
+ * docs/internals/spool-internals.md says what the stream's answers prove.
  */
 import { type Millis, quoteText } from "../../core/index.ts";
 import type { Hub } from "../hub/hub.ts";

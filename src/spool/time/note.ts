@@ -1,4 +1,4 @@
-/** The note in which a spool with `timestamp` saves its clock. docs/formats.md describes it. */
+/** The note in which a spool with `timestamp` saves its clock. docs/internals/formats.md describes it. */
 import type { Log } from "../../storage/index.ts";
 import { Spans, UNSTAMPED } from "./spans.ts";
 

@@ -1,4 +1,4 @@
-/** Encryption at rest with `node:crypto`. `docs/formats.md` describes the keys and the layout. */
+/** Encryption at rest with `node:crypto`. `docs/internals/formats.md` describes the keys and the layout. */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import type { CipherGCMTypes } from "node:crypto";
 import type { Cipher, Encryption } from "../index.ts";

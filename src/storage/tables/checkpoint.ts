@@ -1,6 +1,6 @@
 /**
  * The `index` file: a large log's segments, their table files, their removed rows and the owner's
- * state at one moment. `docs/formats.md` has the layout.
+ * state at one moment. `docs/internals/formats.md` has the layout.
  */
 import { latin1Bytes, parseJson, utf8Bytes } from "../../core/index.ts";
 import { ByteReader, ByteWriter, NO_BYTES, textOf, viewOf } from "../bytes.ts";

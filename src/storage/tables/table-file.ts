@@ -1,6 +1,6 @@
 /**
  * HOT PATH. The file with the table of one closed segment. Each page has its own checksum, so it can
- * be read or replaced alone. `docs/formats.md` has the layout.
+ * be read or replaced alone. `docs/internals/formats.md` has the layout.
  */
 import { NO_BYTES, viewOf } from "../bytes.ts";
 import { xxh32 } from "../checksum.ts";

@@ -1,4 +1,4 @@
-/** The manager's records of requests in `FLEET_RESULTS`. `docs/formats.md` describes them. */
+/** The manager's records of requests in `FLEET_RESULTS`. `docs/internals/formats.md` describes them. */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { headers } from "@nats-io/transport-node";
 import { COMMANDS_STREAM, resultSubject } from "../../../fleet/contract/names.ts";

@@ -1,7 +1,7 @@
 /**
  * Searches all stored commands for an ID, which another client may have published without a record.
  * A search leaves an index at the hub, so that later ones read only new commands and the blocks that
- * have their ID. `docs/formats.md` describes the index.
+ * have their ID. `docs/internals/formats.md` describes the index.
  */
 import { headers } from "@nats-io/transport-node";
 import { crc32c, json } from "../../../core/index.ts";

@@ -2,7 +2,7 @@
  * Replaces a machine's files so that a server which starts at any moment gets either all old ones or all new ones.
  *
  * The old files are copied into `.previous`, and an interim `server.conf` names those copies while the
- * originals change. The final `server.conf` then switches to them. `docs/formats.md` describes these files.
+ * originals change. The final `server.conf` then switches to them. `docs/internals/formats.md` describes these files.
  */
 import { basename, dirname, posix, resolve } from "node:path";
 import { rewritePaths } from "../../../config/named-files.ts";

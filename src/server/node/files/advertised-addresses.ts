@@ -1,6 +1,6 @@
 /**
  * Keeps the last advertised address at which each remote had a link, so that a device finds a moved
- * hub after a restart. docs/formats.md describes the file.
+ * hub after a restart. docs/internals/formats.md describes the file.
  */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,6 +1,6 @@
 /**
  * Notices that the last run of a server ended without a stop, as in a power cut. A file exists while a
- * server with stored messages runs. docs/formats.md describes it.
+ * server with stored messages runs. docs/internals/formats.md describes it.
  */
 import {
   closeSync,

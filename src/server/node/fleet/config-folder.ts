@@ -1,6 +1,6 @@
 /**
  * The file that the office replaces, and the files beside it. A journal names the added files before
- * they are written, so that they can be removed after a crash too. `docs/formats.md` describes it.
+ * they are written, so that they can be removed after a crash too. `docs/internals/formats.md` describes it.
  */
 import fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
