@@ -8,7 +8,7 @@ export function seedsOf(variable: string, count: number): number[] {
 }
 
 /** A mistyped count would otherwise run no seed, and pass. */
-function positiveInteger(variable: string, fallback: number): number {
+export function positiveInteger(variable: string, fallback: number): number {
   const text = process.env[variable] || String(fallback);
   if (!/^[1-9]\d*$/.test(text)) throw new Error(`${variable} must be a positive integer: ${text}`);
   return Number(text);

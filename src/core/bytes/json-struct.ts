@@ -15,6 +15,8 @@ import { JsonFault, JsonCursor } from "./json-cursor.ts";
 export interface JsonType<T> {
   /** The Go type name, for error messages. */
   readonly name: string;
+  /** The type of the items of a list or map. */
+  readonly item?: JsonType<unknown>;
   /** The value for null in a list or map. It is created anew each time, as `read` may mutate it. */
   zero(): T;
   /** Decodes the next value over `before`, which it may mutate. `undefined` means unset. */
@@ -127,6 +129,7 @@ const backingArrays = new WeakMap<readonly unknown[], unknown[]>();
 export function listOf<T>(item: JsonType<T>, name = `[]${item.name}`): JsonType<readonly T[]> {
   return {
     name,
+    item,
     zero: () => [],
     read(json, before = []) {
       if (json.passNull()) return undefined;
@@ -152,6 +155,7 @@ export function mapOf<T>(item: JsonType<T>): JsonType<Readonly<Record<string, T>
   const name = `map[string]${item.name}`;
   return {
     name,
+    item,
     zero: () => ({}),
     read(json, before = {}) {
       if (json.passNull()) return undefined;
@@ -168,6 +172,7 @@ export function mapOf<T>(item: JsonType<T>): JsonType<Readonly<Record<string, T>
 export function sortedMapOf<T>(item: JsonType<T>): JsonType<ReadonlyMap<string, T>> {
   return {
     name: "map",
+    item,
     zero: () => new Map(),
     read(json, before = new Map()) {
       if (json.passNull()) return undefined;
