@@ -256,7 +256,7 @@ export const HUBS = [
   ),
 ];
 
-/** The README's table and the chart. Each title must make sense alone, and each line is also in a table above. */
+/** The README's table and the chart. A title names each option that is not a default, and each line is also in a table above. */
 export const HEADLINES = [
   figure("Routing 120 B messages on one server", "1:1, 120 B"),
   figure("Sending 120 B messages over a TLS leaf link", "leaf to hub, s2_fast, 120 B"),
@@ -271,16 +271,25 @@ export const HEADLINES = [
     "spool or sourcing, 10 a second, linger 1s: bytes",
   ),
   figure(
-    "Leaf's CPU time per reading in a batched backlog",
-    "spool or sourcing, backlog with linger 1s and batch true: CPU",
+    "Sending a backlog of 200,000 readings",
+    "spool or sourcing, backlog of 200,000: time to send",
   ),
   figure(
-    "Sending a batched backlog of 200,000 readings",
+    "Sending that backlog with `batch` and `linger: 1s`",
     "spool or sourcing, backlog with linger 1s and batch true: time to send",
+  ),
+  figure("Leaf's CPU time per reading in a backlog", "spool or sourcing, backlog of 200,000: CPU"),
+  figure(
+    "That CPU time with `batch` and `linger: 1s`",
+    "spool or sourcing, backlog with linger 1s and batch true: CPU",
   ),
   figure("Memory of an idle leaf node", "executable, idle leaf with TLS and a spool"),
   figure("Start time of the server's executable", "executable, start to INFO"),
   figure("Hub's peak memory when 1,000 devices reconnect", "1,000 real devices: hub's peak memory"),
+  figure(
+    "Hub's disk writes per reading, 200 devices",
+    "running hub, 200 devices: written for a reading",
+  ),
 ];
 
 export const FIGURES = [...Object.values(TOPICS).flat(), ...SLOW_LINKS, ...HUBS];

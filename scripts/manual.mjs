@@ -152,7 +152,8 @@ const LIBRARY_TYPES = [
   "FleetManager",
 ];
 
-const FLEET_TOPICS = new Set(["streams", "fleet", "full-hub", "running"]);
+const SIZING_TOPICS = new Set(["full-hub", "running"]);
+const NICHE_TOPICS = new Set(["streams", "fleet"]);
 /** @param {(name: string) => boolean} isWanted */
 const topics = (isWanted) =>
   Object.fromEntries(
@@ -167,10 +168,11 @@ const PAGES = {
   "docs/performance.md": {
     results: tableOf(slowLinkCells),
     run: `${runText} ${conditionsText}`,
-    ...topics((name) => !FLEET_TOPICS.has(name)),
+    ...topics((name) => !SIZING_TOPICS.has(name) && !NICHE_TOPICS.has(name)),
   },
   "bench/results/README.md": {
     results: [tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
+    ...topics((name) => NICHE_TOPICS.has(name)),
   },
   "docs/api-reference.md": {
     ...Object.fromEntries(LIBRARY_TYPES.map((name) => [name, tableOf(memberCells(name))])),
@@ -182,7 +184,7 @@ const PAGES = {
   },
   "docs/sizing.md": {
     hubs: recordedTable(hubCells),
-    ...topics((name) => FLEET_TOPICS.has(name)),
+    ...topics((name) => SIZING_TOPICS.has(name)),
   },
   "docs/troubleshooting.md": {
     problems: table(["Code", "Scope", "Meaning", "Remedy"], problemRows),

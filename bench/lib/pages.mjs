@@ -104,7 +104,13 @@ export const failures = run.rows.flatMap(({ row, errors }) =>
   errors.map((error) => `- A measurement of "${row}" failed: \`${error.split("\n")[0]}\``),
 );
 const headlines = recorded(HEADLINES);
-export const headlineCells = cells(headlines, median);
+export const headlineCells = [
+  ["Work", "Frond", "nats-server", "Ratio"],
+  ...headlines.map(({ title, line: label }) => {
+    const line = lineOf(label);
+    return [title, median(line.frond, line.unit), median(line.other, line.unit), ratioOf(line)];
+  }),
+];
 export const slowLinkCells = cells(SLOW_LINKS, median);
 export const hubCells = cells(HUBS);
 export const topicCells = Object.entries(TOPICS).map(([name, figures]) => ({
@@ -128,11 +134,7 @@ export const allCells = [
 /** A bar for each headline ratio. The scale is logarithmic, so 2x and 0.5x have the same length. */
 export function chart() {
   const [middle, reach, top, step] = [530, 170, 40, 28];
-  const shown = headlines.map((figure) => {
-    const cpu = cpuLineOf(figure);
-    const title = `${figure.title.replaceAll("`", "")}${cpu ? " (CPU)" : ""}`;
-    return { title, line: (cpu ?? lineOf(figure.line)).label };
-  });
+  const shown = headlines.map(({ title, line }) => ({ title: title.replaceAll("`", ""), line }));
   const logs = shown.map(({ line }) => Math.log(Number(lineOf(line).ratio)));
   if (!logs.every(Number.isFinite)) throw new Error("a headline figure has no ratio");
   const scale = reach / Math.max(...logs.map(Math.abs));
