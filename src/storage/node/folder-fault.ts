@@ -6,12 +6,12 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
-  realpathSync,
   statSync,
 } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import { StorageError } from "../index.ts";
+import { isSystemFolder, mountOf, nearestExisting } from "./folders.ts";
 import { codeOf } from "./open-files.ts";
 
 export class FolderFault extends StorageError {
@@ -22,11 +22,6 @@ export class FolderFault extends StorageError {
     super("io", message);
     this.isLasting = isLasting;
   }
-}
-
-/** The path itself, or the closest of its parents that exists. */
-export function nearestExisting(path: string): string {
-  return existsSync(path) || dirname(path) === path ? path : nearestExisting(dirname(path));
 }
 
 /** Describes a symbolic link on the way to `folder` whose target is missing, or returns null. */
@@ -76,8 +71,13 @@ export const stateDirectories = (): string[] => process.env["STATE_DIRECTORY"]?.
 export const unitAdvice = (folder: string): string =>
   `keep the data below /var/lib/frond, or create the directory for the service's user and add ReadWritePaths=${folder} with "systemctl edit frond"`;
 
-export const chownAdvice = (user: string, folder: string): string =>
-  `give the directory to the server's user with "chown -R ${user} ${folder}"`;
+/** The advice is about the first of the folders that does not belong to the system. */
+export function chownAdvice(user: string, ...folders: string[]): string {
+  const folder = folders.find((one) => !isSystemFolder(one));
+  if (folder === undefined) return `choose a directory that user ${user} can write`;
+  const create = existsSync(folder) ? "" : `create ${folder}, and `;
+  return `${create}give the directory to the server's user with "chown -R ${user} ${folder}"`;
+}
 
 /** systemd sets this variable for its services. */
 const isInUnit = (): boolean => process.env["INVOCATION_ID"] !== undefined;
@@ -111,34 +111,21 @@ export function folderFault(folder: string): FolderFault | null {
       );
     }
     const own = existing === folder ? folder : configured;
-    const advice = chownAdvice(ownName(), own);
-    const create = existsSync(own) ? "" : `create ${own}, and `;
+    const advice = chownAdvice(ownName(), own, folder);
     // An empty directory may be the mount point of a disk that comes later.
     const isLasting = existing === folder && orNull(() => readdirSync(folder).length) !== 0;
     const mount = isLasting ? "" : "if it belongs on another disk, mount that; otherwise ";
-    return new FolderFault(`${cause}: permission denied; ${mount}${create}${advice}`, isLasting);
+    return new FolderFault(`${cause}: permission denied; ${mount}${advice}`, isLasting);
   }
 }
 
 /** Linux reports a missing permission first, although the permission alone would not help. */
 export const isMountedReadOnly = (path: string): boolean => mountOf(path)?.mode === "ro";
 
-function mountOf(path: string): { at: string; mode: string | undefined } | undefined {
-  try {
-    const own = `${realpathSync(path)}/`;
-    const mounts = [
-      ...readFileSync("/proc/self/mounts", "utf8").matchAll(/^\S+ (\S+) \S+ (r[ow])/gm),
-    ]
-      .map(([, at = "", mode]) => ({ at: join(at.replaceAll("\\040", " "), "/"), mode }))
-      .filter(({ at }) => own.startsWith(at));
-    return mounts.sort((a, b) => a.at.length - b.at.length).at(-1);
-  } catch {
-    return undefined;
-  }
-}
-
-/** A container's user may have no name. */
-const ownName = (): string => orNull(() => userInfo().username) ?? String(process.geteuid?.());
+/** A container's volume is repaired on the host, which knows only the user's number. */
+const ownName = (): string =>
+  (process.geteuid === undefined || isInUnit() ? orNull(() => userInfo().username) : null) ??
+  String(process.geteuid?.());
 
 /** The remedy for a log or PID file that this process may not write, or null. */
 export function fileAdvice(path: string, error: unknown): string | null {
@@ -161,7 +148,7 @@ export function accessFault(error: unknown): FolderFault | null {
   if (uid === user) return null;
   const owner = `${existing} belongs to ${uid === 0 ? "root" : `user ${uid}`}`;
   return new FolderFault(
-    `${message}; ${owner}: ${chownAdvice(ownName(), dirname(existing))}`,
+    `${message}; ${owner}: ${chownAdvice(ownName(), dirname(existing), existing)}`,
     true,
   );
 }

@@ -1,5 +1,5 @@
 /** The doctor's prediction of what a start would do with the stores. It changes no file. */
-import { existsSync, lstatSync, readdirSync, realpathSync, type Stats, statSync } from "node:fs";
+import { lstatSync, readdirSync, realpathSync, type Stats, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { PlaceStep } from "../../../../config/index.ts";
 import { hasConfigKeys } from "../../../../config/fleet-options.ts";
@@ -7,12 +7,8 @@ import { predictSpoolStart } from "../../../../server/node/spool/prediction.ts";
 import { jetStreamFolder, predictJetStreamStart } from "../../../../server/node/store-folder.ts";
 import { querySystem } from "../../../../server/node/system-query.ts";
 import { wantedSpools } from "../../../../leaf/spool/wanted.ts";
-import {
-  brokenLink,
-  chownAdvice,
-  nearestExisting,
-  unitAdvice,
-} from "../../../../storage/node/folder-fault.ts";
+import { brokenLink, chownAdvice, unitAdvice } from "../../../../storage/node/folder-fault.ts";
+import { isSystemFolder, nearestExisting } from "../../../../storage/node/folders.ts";
 import { checkFileAccess } from "./file-access.ts";
 import type { Examination } from "./finding.ts";
 import { modeBitsOf, systemUser, type SystemUser, type Unit, unitOf } from "./service.ts";
@@ -78,9 +74,10 @@ function checkProcessFiles(exam: Examination, unit: Unit): void {
       continue;
     // systemd creates the unit's own directories at each start.
     if (unit.writable?.includes(dirname(path)) === true && isMissing) continue;
-    const fix = isMisplaced
-      ? "choose a file in /var/log/frond or /run/frond"
-      : `run "chown ${unit.user?.name} ${existing}"`;
+    const fix =
+      isMisplaced || isSystemFolder(existing)
+        ? "choose a file in /var/log/frond or /run/frond"
+        : `run "chown ${unit.user?.name} ${existing}"`;
     exam.add("error", [option], [`the service cannot write ${path}`, NO_START, fix]);
   }
 }
@@ -138,7 +135,7 @@ function checkFolder(
   const denied = user && deniedTo(user, existing, existing === folder);
   if (user && denied) {
     const own = existing === folder ? folder : dirname(folder);
-    const fix = `${existsSync(own) ? "" : `create ${own}, and `}${chownAdvice(user.name, own)}`;
+    const fix = chownAdvice(unit === null ? String(user.uid) : user.name, own, folder);
     const problem = `the user ${user.name} cannot write ${denied}`;
     if (unit !== null || (existing === folder && denied !== folder)) return refuse(problem, fix);
     // The file may be meant for another machine or user.
