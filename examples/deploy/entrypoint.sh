@@ -4,6 +4,8 @@
 
 # Tests set this to a folder that stands for the image's file system.
 frond_root=${FROND_IMAGE_ROOT-}
+# The server then locates each relative path in `/data` or `/`, and prefers its working directory.
+export FROND_IMAGE_VOLUME=$frond_root/data
 
 # Prints the mounted file of the official image, unless Frond's own file is mounted too.
 mounted_file() {
@@ -39,6 +41,15 @@ work_in_root() {
 if [[ ${1-} == nats-server || ${1-} == /*/nats-server || ${1-} == /nats-server ]]; then
   shift
   work_in_root
+elif [[ ${1-} == frond || ${1-} == frond-server ]]; then
+  exec "$@"
+elif [[ ${1-} =~ ^(/bin/)?a?sh$ ]]; then
+  work_in_root
+  # Like Alpine's shell, and unlike Debian's dash, bash lets the last command replace it and receive the signals.
+  exec -a sh bash "${@:2}"
+elif [[ ${1-} == [!-]* && ($1 == */* || $(type -P "$1")) ]]; then
+  work_in_root
+  exec "$@"
 fi
 
 if [[ $# == 0 || $* == "--config /etc/frond/server.conf" ]]; then

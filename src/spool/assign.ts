@@ -28,10 +28,14 @@ export const isSameServer: Rule = (a, b) =>
 const isSameProgram: Rule = (a, b) =>
   [a, b].every(({ server, config }) => server === "" && config === "") && sharePeer(a, b);
 
+/** Whether a relative path of credentials has become an absolute one, as it can in the image. */
+const sameFile: Rule = (a, b) => a.login.endsWith(`/${b.login.replace(/^(\.+\/)+/, "")}`);
+
 /** The best match comes first. */
 const RULES: readonly Rule[] = [
   (a, b) => samePeers(a, b) && a.login === b.login,
   sameLink,
+  (a, b) => !b.removed && sharePeer(a, b) && sameFile(a, b),
   (a, b) => !b.removed && sharePeer(a, b),
   sharePeer,
 ];

@@ -70,6 +70,10 @@ const CASES: [what: string, mounts: string[], args: string[], wanted: string[]][
   ["nats-server and flags", [], ["nats-server", "--user", "a"], ["/", "--user", "a"]],
   ["nats-server by its path", [], ["/nats-server", "-js"], ["/", "-js"]],
   ["nats-server alone", [ALPINE], ["nats-server"], ["/", "--config", ALPINE]],
+  ["frond-server and flags", [], ["frond-server", "-js"], ["/data/", "-js"]],
+  ["a word of the server", [], ["help"], ["/data/", "help"]],
+  ["a shell command", [], ["sh", "-c", 'frond-server "$1"', "-", "a b"], ["/", "a b"]],
+  ["another program", [], ["env", "frond-server", "-js"], ["/", "-js"]],
   ["a relative file in /", [SCRATCH], ["-c", "nats-server.conf"], ["/", "-c", "nats-server.conf"]],
   ["a relative file in /data", ["/a", "/data/a"], ["--config=a"], ["/data/", "--config=a"]],
 ];

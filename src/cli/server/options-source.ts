@@ -15,6 +15,7 @@ import {
   loadConfig,
 } from "../../config/index.ts";
 import { messageOf } from "../../core/index.ts";
+import { ImagePaths } from "../../server/node/files/image-paths.ts";
 
 const UNAVAILABLE = /no such (file|device)|read-only file system|no space left/;
 
@@ -25,13 +26,23 @@ export class OptionsSource {
   isStoreImplied = false;
   /** Whether the last load missed a file or directory, which may still be mounted or delivered. */
   lacksFile = false;
+  readonly image: ImagePaths | null;
   readonly #overrides: PlainOptions;
   readonly #host: ConfigHost;
 
-  constructor(file: string | null, overrides: PlainOptions, host: ConfigHost) {
+  constructor(
+    file: string | null,
+    overrides: PlainOptions,
+    host: ConfigHost,
+    image = ImagePaths.find(),
+  ) {
+    this.image = image;
     this.file = file;
     this.#overrides = overrides;
-    this.#host = watching(host, (fault) => (this.lacksFile ||= !/permission denied/.test(fault)));
+    this.#host = watching(
+      image?.host(host) ?? host,
+      (fault) => (this.lacksFile ||= !/permission denied/.test(fault)),
+    );
   }
 
   /** Whether the last load would succeed once its files and directories are there. */
@@ -42,6 +53,11 @@ export class OptionsSource {
 
   /** Reads the file again and applies the flags. Throws a `ConfigError`. */
   load(): LoadedOptions {
+    const loaded = this.#read();
+    return this.image?.locate(loaded) ?? loaded;
+  }
+
+  #read(): LoadedOptions {
     this.lacksFile = false;
     const loaded = this.file === null ? defaultOptions() : loadConfig(this.#host, this.file);
     const { mqtt, jetstream } = this.#overrides;
@@ -70,7 +86,7 @@ export class OptionsSource {
       readFile: (file) => (resolve(file) === path ? text : this.#host.readFile(file)),
       makeDirectory: () => null,
     };
-    return new OptionsSource(this.file, this.#overrides, host).load();
+    return new OptionsSource(this.file, this.#overrides, host, this.image).load();
   }
 
   /** The Debian package names each device this way. `server_name` and `--name` come first. */

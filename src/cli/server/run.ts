@@ -148,6 +148,7 @@ class ServerProcess {
     for (const { level, text } of bannerLines(options, origin, server.engine.options)) {
       this.#log.write(level, text);
     }
+    this.#logPaths();
     if (fault !== null) return this.#failStart(fault, "lasting");
     try {
       if (options.pidFile !== null) writePidFile(options.pidFile);
@@ -287,6 +288,7 @@ class ServerProcess {
       throw error;
     }
     this.#loaded = next;
+    this.#logPaths();
     this.#replaceFiles(before, next.options);
     this.#log.write("notice", `Reloaded server configuration (${next.origin.digest})`);
   }
@@ -303,6 +305,11 @@ class ServerProcess {
     if (after.portsFileDir === before.portsFileDir) return;
     this.#removePorts();
     this.#writePorts(after);
+  }
+
+  #logPaths(): void {
+    for (const { level, text } of this.#source.image?.takeRemarks() ?? [])
+      this.#log.write(level, text);
   }
 
   #writeHealth(options: Options): void {

@@ -16,6 +16,7 @@ import {
 import { nodeHost } from "../../server/node/host.ts";
 import { syncDirectorySync, tryMakeFolders } from "../../server/node/files/durable-folders.ts";
 import { writeSynced } from "../../server/node/files/atomic-write.ts";
+import { isUnused } from "../../storage/node/folders.ts";
 import { credsText } from "../../auth/keys/creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";
@@ -65,7 +66,7 @@ export async function initService(
   const plans = options.plans === null ? DEFAULT_PLANS : readPlans(nodeHost(), options.plans);
   if (options.tls !== null) checkCertificate(options.tls);
   const made = firstMissing(root);
-  if (made === null && readdirSync(root).length > 0) throw new Error(`${root} is not empty`);
+  if (made === null && !isUnused(root)) throw new Error(`${root} is not empty`);
   const fault = tryMakeFolders(root);
   try {
     if (fault !== null) throw new Error(fault);

@@ -19,14 +19,14 @@ import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
 import { syncDirectorySync, makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
 import { hasCode } from "../../server/node/os-error.ts";
+import { isUnused } from "../../storage/node/folders.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 /** Copies a service's folder into a new one. */
 export function copyService(from: string, to: string, crypto: Crypto): void {
   const root = resolve(from);
   const target = resolve(to);
-  if (existsSync(target) && readdirSync(target).length > 0)
-    throw new Error(`${target} is not empty`);
+  if (!isUnused(target)) throw new Error(`${target} is not empty`);
   const { store } = readServiceFolder(root, crypto).service;
   if (relative(root, store).startsWith("..")) {
     throw new Error(`the store is outside of ${root}: back it up on its own`);

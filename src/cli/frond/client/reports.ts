@@ -1,9 +1,8 @@
 /** Fetches the reports that `frond links` and `frond fleet` show, from one server or from all. */
 import { gunzipSync } from "node:zlib";
 import { createInbox, headers, type Msg } from "@nats-io/transport-node";
-import { loadConfig } from "../../../config/index.ts";
 import { printable } from "../../../core/index.ts";
-import { nodeHost } from "../../../server/node/host.ts";
+import { loadServerConfig } from "../../../server/node/files/image-paths.ts";
 import { CliError } from "../errors.ts";
 import type { Link, Target } from "./connect.ts";
 import { DEFAULT_URL } from "./context-store.ts";
@@ -63,7 +62,7 @@ export const isUnset = (to: Target): boolean =>
 
 function serverOf(to: Target, file: string | undefined): Monitor | Target {
   if (file === undefined) return isUnset(to) ? DEFAULT_MONITOR : (givenMonitor(to) ?? to);
-  const server = configuredServer(to, loadConfig(nodeHost(), file).options);
+  const server = configuredServer(to, loadServerConfig(file).options);
   if (server === null) throw new CliError(noMonitorText(file));
   return "settings" in server ? (givenMonitor(server) ?? server) : server;
 }

@@ -7,13 +7,13 @@ import { dirname, isAbsolute, join, normalize, resolve, sep } from "node:path";
 import {
   ConfigError,
   isFromEnvironment,
-  loadConfig,
   type LoadedOptions,
   queueDirectory,
 } from "../../../config/index.ts";
 import { isSameName, type SpoolOwner } from "../../../spool/index.ts";
 import { type SpoolsOptions, wantedSpools } from "../../../leaf/spool/wanted.ts";
-import { nodeHost } from "../host.ts";
+import { imageVolume } from "../../../storage/node/folders.ts";
+import { loadServerConfig } from "../files/image-paths.ts";
 import { querySystem } from "../system-query.ts";
 import { type DirectoryUse, knownDirectories, rememberDirectory } from "./known-directories.ts";
 
@@ -78,7 +78,7 @@ export class Ownership {
   /** The absolute paths that an earlier start may have used, with their records. `name` is the default. */
   earlierDirectories(name: "spool" | "fleet"): Map<string, DirectoryUse | null> {
     const [file, { storeDir }] = [this.#configFile, this.#options];
-    const defaults = [".", storeDir, file && dirname(file)]
+    const defaults = [".", imageVolume(), storeDir, file && dirname(file)]
       .flatMap((parent) => (parent && absolutePath(join(parent, name))) || [])
       .map((path) => [path, null] as const);
     return new Map([...defaults, ...(file === "" ? [] : knownDirectories(file))]);
@@ -103,7 +103,7 @@ export class Ownership {
   #findSource(): Source {
     let file: LoadedOptions;
     try {
-      file = loadConfig(nodeHost(), this.#configFile);
+      file = loadServerConfig(this.#configFile);
     } catch (error) {
       if (error instanceof ConfigError) return "other";
       throw error;

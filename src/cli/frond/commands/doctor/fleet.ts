@@ -6,7 +6,6 @@ import {
   deviceNameFault,
   type LeafRemoteOptions,
   type LoadedOptions,
-  loadConfig,
 } from "../../../../config/index.ts";
 import { type LeafState, type Link, printable, utf8ToLatin1 } from "../../../../core/index.ts";
 import {
@@ -25,7 +24,7 @@ import {
   STATUS_STREAM,
   statusSubject,
 } from "../../../../fleet/contract/names.ts";
-import { nodeHost } from "../../../../server/node/host.ts";
+import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
 import { Examination, type Finding } from "./finding.ts";
 import { isDialled, otherRefusals, tryLogin } from "./hub-login.ts";
@@ -42,7 +41,7 @@ const unlessElecting = (link: Link, remedy: string): string =>
 export async function examineHubs(file: string, requiresLogin: boolean): Promise<Finding[]> {
   let loaded: LoadedOptions;
   try {
-    loaded = loadConfig(nodeHost(), file);
+    loaded = loadServerConfig(file);
   } catch {
     return [];
   }

@@ -4,11 +4,11 @@ import {
   ConfigError,
   findMistakes,
   formatProblem,
-  loadConfig,
   placeText,
   type ConfigProblem,
 } from "../../../../config/index.ts";
 import { loadNatsServerConfig } from "../../../../config/load.ts";
+import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { areMembers, checkCluster } from "./cluster.ts";
 import { checkCertificates } from "./credential-files.ts";
@@ -103,8 +103,10 @@ const RANK: Readonly<Record<Severity, number>> = { error: 0, warning: 1, note: 2
 
 function load(file: string, isForNatsServer: boolean, findings: Finding[]): Examination | null {
   try {
-    const read = isForNatsServer ? loadNatsServerConfig : loadConfig;
-    return new Examination(file, read(nodeHost(), file));
+    const loaded = isForNatsServer
+      ? loadNatsServerConfig(nodeHost(), file)
+      : loadServerConfig(file);
+    return new Examination(file, loaded);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     const hint = !isForNatsServer && loadsInNatsServer(file) && onlyNatsServer(file);

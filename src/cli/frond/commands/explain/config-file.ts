@@ -2,7 +2,7 @@
  * `frond explain -c FILE`: asks the server that runs with this file. If that server cannot be
  * asked, the file's own rules give the part of the answer that needs no running link.
  */
-import { type LoadedOptions, loadConfig, type Options } from "../../../../config/index.ts";
+import { type LoadedOptions, type Options } from "../../../../config/index.ts";
 import {
   finish,
   isTextSubset,
@@ -14,7 +14,7 @@ import {
 } from "../../../../core/index.ts";
 import { encodeJson, explainz } from "../../../../monitoring/index.ts";
 import { LATEST_NOTE, prefixNotes } from "../../../../monitoring/spools.ts";
-import { nodeHost } from "../../../../server/node/host.ts";
+import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
 import { configuredLogin, deviceName } from "../../../../server/fleet/login.ts";
 import { Prefix } from "../../../../spool/index.ts";
@@ -34,7 +34,7 @@ export async function askByFile(
   subject: string,
   account: string | undefined,
 ): Promise<Answer> {
-  const loaded = loadConfig(nodeHost(), file);
+  const loaded = loadServerConfig(file);
   const { options } = loaded;
   const question = { subject, account: account ?? options.leafnodes.remotes[0]?.account ?? "$G" };
   const server = configuredServer(to, options);

@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isSpoolTemplate, loadConfig, spoolDirectory } from "../../../../config/index.ts";
+import { isSpoolTemplate, spoolDirectory } from "../../../../config/index.ts";
 import { messageOf, printable } from "../../../../core/index.ts";
 import { type FleetzReport, hasName } from "../../../../monitoring/roster/device-status.ts";
-import { nodeHost } from "../../../../server/node/host.ts";
+import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
 import { readFailure, removeRequest, writeRequest } from "../../../../server/node/roster-folder.ts";
 import { entriesNamed, type RosterEntry } from "../../../../server/roster/entry.ts";
 import { type Forgotten, rosterPath } from "../../../../server/roster/slot.ts";
@@ -47,7 +47,7 @@ export async function forgetDevice(to: Target, name: string, flags: ForgetFlags)
   const { config, storeDir, account = "" } = flags;
   if (storeDir !== undefined) return inFiles(storeDir, [resolve(storeDir, "spool")], name, account);
   if (config === undefined) return onSystemAccount(to, name, account);
-  const { options } = loadConfig(nodeHost(), config);
+  const { options } = loadServerConfig(config);
   const { server, user, token, creds, nkey, jwt } = to.globals;
   if ((user ?? token ?? creds ?? nkey ?? jwt) !== undefined) {
     const url = server ?? `nats://${reachable(options.host, options.port)}`;

@@ -1,9 +1,10 @@
 /** The operator's commands for a running service: accounts, backup, restore and key rotation. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import type { NewKey } from "../../../../service/setup/init.ts";
 import { counted } from "../../../../service/plans/plan.ts";
+import { isUnused } from "../../../../storage/node/folders.ts";
 import { CliError } from "../../errors.ts";
 import { outLine, quote, renderTable, toJson } from "../../text/output.ts";
 import type { ServiceClient } from "../../client/account-service-client.ts";
@@ -125,7 +126,7 @@ export function addServiceAdmin(service: Command): void {
 async function restore(dir: string, from: string): Promise<void> {
   const { copyService, savedAccounts } = await import("../../../../service/store/backup.ts");
   const { crypto } = await import("../../client/nsc-store.ts");
-  if (!existsSync(dir) || readdirSync(dir).length === 0) {
+  if (isUnused(dir)) {
     copyService(from, dir, crypto);
     outLine(`restored the service in ${dir}`);
     return;

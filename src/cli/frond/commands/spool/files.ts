@@ -2,8 +2,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { loadConfig } from "../../../../config/index.ts";
-import { nodeHost as configHost } from "../../../../server/node/host.ts";
+import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
 import { wantedSpools } from "../../../../leaf/spool/wanted.ts";
 import {
   type FolderEntry,
@@ -108,7 +107,7 @@ export function findSpools(dir: string | undefined, { config, peer = "" }: Place
 
 function configured(file: string | undefined): string[] {
   if (file === undefined) return [resolve("spool")];
-  const { options } = loadConfig(configHost(), file);
+  const { options } = loadServerConfig(file);
   const spools = wantedSpools(options, options.leafnodes.remotes);
   const directories = spools.flatMap(({ directory }) => (directory ? [resolve(directory)] : []));
   if (directories.length > 0) return [...new Set(directories)];
