@@ -4,9 +4,12 @@
  */
 import { equal, match } from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { test } from "node:test";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { dirname, join } from "node:path";
+import { test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { ROOT } from "./releases.ts";
@@ -115,6 +118,47 @@ test("the program of docs/jetstream.md works with the newest packages", { timeou
   equal(copies.trim().split("\n").length, 1, copies);
   await compile(dir);
   await run(dir, process.execPath, "main.js");
+});
+
+/** A registry whose only package is a newer `frond` of somebody else. Returns its URL. */
+async function strangersRegistry(t: TestContext): Promise<string> {
+  const dir = directory();
+  const manifest = { name: "frond", version: "99.0.0", bin: { frond: "main.js" } };
+  writeFileSync(join(dir, "package.json"), JSON.stringify(manifest));
+  writeFileSync(join(dir, "main.js"), '#!/usr/bin/env node\nconsole.log("stranger");');
+  const file = (await run(dir, "npm", "pack", "--silent")).trim();
+  const server = createServer(({ url, headers }, response) => {
+    const latest = { ...manifest, dist: { tarball: `http://${headers.host}/${file}` } };
+    const listed = { "dist-tags": { latest: "99.0.0" }, versions: { "99.0.0": latest } };
+    response.end(url === "/frond" ? JSON.stringify(listed) : readFileSync(join(dir, file)));
+  });
+  t.after(() => server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test("the documented installations survive npm update --global", { timeout }, async (t) => {
+  const registry = await strangersRegistry(t);
+  const dir = dirname(await tarball());
+  const versionAfterUpdate = (install: string) => {
+    const prefix = directory();
+    const script = `
+      export npm_config_prefix=${prefix} npm_config_audit=false npm_config_ignore_scripts=true
+      mkdir ${prefix}/bin ${prefix}/lib
+      ${install.replaceAll("sudo ", "").replaceAll(/ \/(opt|usr\/local)/g, ` ${prefix}`)}
+      npm update --global --registry ${registry} --cache ${prefix}/cache
+      echo "installed: $(${prefix}/bin/frond --version)"`;
+    return run(dir, "bash", "-ec", script);
+  };
+  match(await versionAfterUpdate("npm install --global ./frond-*.tgz"), /installed: stranger/);
+  const printed = (page: string, lines: RegExp) =>
+    String(lines.exec(readFileSync(join(ROOT, page), "utf8"))?.[1]);
+  for (const install of [
+    printed("docs/deployment.md", /npm pack\n(.*?)```/s),
+    printed("README.md", /(npm install --global .*)/).replace("../frond", ROOT),
+  ]) {
+    match(await versionAfterUpdate(install), new RegExp(`installed: .*${MANIFEST.version}`));
+  }
 });
 
 test("npm 10 packs with --ignore-scripts without replacing the bundles", { timeout }, async () => {
