@@ -76,7 +76,7 @@ export {
   type MappingSpec,
 } from "./model/account/account-spec.ts";
 export type { LatencySpec, ResponseType, ServiceExportSpec } from "./model/account/exports.ts";
-export { clientInfoJson, type InfoDetail } from "./sharing/request-info.ts";
+export { clientInfoJson, type InfoDetail, namesOtherAccount } from "./sharing/request-info.ts";
 export { LinkPermissions, parseRule, SubjectFilter } from "./model/link/permissions.ts";
 export type { ServerMessage } from "./model/server-message.ts";
 export type { MessageTrace, TraceRequest, TraceStep } from "./model/message-trace.ts";
@@ -174,6 +174,7 @@ export {
   domainApi,
   domainSubjects,
   isAckSubject,
+  isSystemRequest,
   JETSTREAM_API,
   SERVED_IN_ACCOUNT,
   storedSubjectAt,

@@ -5,6 +5,7 @@
 import type { Identity } from "../model/link/identity.ts";
 import { clientTypeOf } from "../contract/contract.ts";
 import { latin1, type Latin1, latin1Bytes, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
+import { readStruct, string, struct } from "../bytes/json-struct.ts";
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
 import {
@@ -139,6 +140,19 @@ export function anonymousHeader({ bytes, payloadStart, headerLength }: Message):
   const end = payloadStart + headerLength;
   if (!hasRequestInfo(bytes, payloadStart, end)) return null;
   return latin1Bytes(withoutRequestInfo(latin1(bytes, payloadStart, end)));
+}
+
+const ACCOUNTS = struct("requester", { acc: string, svc: string });
+
+/** Whether the request info in a header block names another account than this, or is unreadable. */
+export function namesOtherAccount(header: Latin1, account: string): boolean {
+  for (const [, value = ""] of header.matchAll(REQUEST_INFO_LINES)) {
+    const info = readStruct(latin1ToUtf8(value as Latin1), ACCOUNTS);
+    if (!info.ok) return true;
+    const { acc = "", svc = "" } = info.value;
+    if ([acc, svc].some((name) => name !== "" && name !== account)) return true;
+  }
+  return false;
 }
 
 function blockWith(json: string): Uint8Array {

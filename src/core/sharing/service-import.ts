@@ -13,6 +13,7 @@ import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import {
   isJetStreamAction,
   isServedInAccount,
+  isSystemRequest,
   JETSTREAM_PREFIX,
 } from "../subject/jetstream-subjects.ts";
 import { RewriteCache, RewrittenSubject } from "../routing/rewrite/rewrite-cache.ts";
@@ -102,6 +103,9 @@ export class ServiceImport implements Receiver {
     subject = mappingsOf(exporter)?.choose(subject) ?? subject;
     if (isJetStreamAction(subject.text) && isRedirected(engine, source, m)) return 0;
     if (this.#isSystem && isServedInAccount(subject.text)) return 0;
+    // Without headers, the server that answers could not tell the requester's account.
+    // The request counts as delivered, because nats-server ignores it without a 503.
+    if (this.#isSystem && isSystemRequest(subject.text) && source?.account !== exporter) return 1;
     const { latency } = this.#offer;
     const traced = latency === null || m.isMetric ? null : sampled(engine, latency, m);
     const measurement =

@@ -30,6 +30,11 @@ export const SERVED_IN_ACCOUNT = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.
 export const isServedInAccount = (subject: string): boolean =>
   subject.startsWith(SERVED_IN_ACCOUNT[0]) || subject.startsWith(SERVED_IN_ACCOUNT[1]);
 
+const SYSTEM_REQUEST = /^\$JS\.API\.(?:ACCOUNT\.PURGE|META|SERVER)\./;
+
+/** Whether only the system account may make this request. Frond itself serves only the purge. */
+export const isSystemRequest = (subject: string): boolean => SYSTEM_REQUEST.test(subject);
+
 /** These never cross a leaf link between domains. */
 export const DOMAIN_LOCAL: readonly string[] = [JETSTREAM_API, "$KV.>", "$OBJ.>"];
 

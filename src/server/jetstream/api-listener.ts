@@ -1,10 +1,12 @@
 /** The subscription of one account to `$JS.API.>`, which hands requests to the dispatcher. */
 import {
   clientInfoJson,
+  isSystemRequest,
   KIND_CLIENT,
   latin1Bytes,
   type Link,
   type Message,
+  namesOtherAccount,
   type Origin,
   SERVED_IN_ACCOUNT,
   utf8Bytes,
@@ -28,6 +30,8 @@ const SERVED_ELSEWHERE = SERVED_IN_ACCOUNT.map(latin1Bytes);
 const SOURCING_REPLY = /^(\$JSC\.R|_R_)\./;
 
 export class ApiListener extends Listener {
+  readonly #bus: AccountBus;
+
   constructor(bus: AccountBus, submit: (request: ApiRequest) => void) {
     const { scheduler } = bus.context;
     super(scheduler, (message) => {
@@ -35,6 +39,7 @@ export class ApiListener extends Listener {
       showToSystemAccount(bus, request);
       submit(request);
     });
+    this.#bus = bus;
   }
 
   /** HOT PATH: pull requests and direct gets match this subscription too. */
@@ -42,8 +47,15 @@ export class ApiListener extends Listener {
     for (const prefix of SERVED_ELSEWHERE) if (hasPrefix(m, prefix)) return 0;
     // A delivery, a republished message or an answer is not a request, whatever its subject.
     if (source === null && !SOURCING_REPLY.test(replyOf(m))) return 0;
+    // Checked before the request is queued, because a route's account changes with each message.
+    if (isSystemRequest(subjectOf(m)) && isFromOtherAccount(this.#bus, source, m)) return 1;
     return super.receive(source, m);
   }
+}
+
+/** Whether the request has come through an import, on this server or on another one. */
+function isFromOtherAccount({ account }: AccountBus, source: Link | null, m: Message): boolean {
+  return source?.account !== account || namesOtherAccount(headerOf(m), account.name);
 }
 
 /**
