@@ -302,14 +302,14 @@ const rows: Rows<TlsOptions> = {
     kind: timeout("tls config"),
     fallback: null,
     reload: "hot",
-    doc: "Timeout for the TLS handshake. Defaults to 2 s.",
+    doc: "Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`.",
   },
   cipher_suites: {
     aliases: [],
     kind: names("cipher_suites", [...CIPHER_SUITES, ...INSECURE_CIPHER_SUITES], "cipher"),
     fallback: [],
     reload: "hot",
-    doc: "IANA names of the cipher suites to offer.",
+    doc: "IANA names of the cipher suites to offer. The default is Node's list, which includes insecure suites.",
   },
   allow_insecure_cipher_suites: {
     aliases: [],

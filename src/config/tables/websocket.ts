@@ -130,7 +130,7 @@ export const WEBSOCKET = defineSchema<WebSocketOptions>({
       kind: handshakeTimeout,
       fallback: 0,
       reload: "restart",
-      doc: "Timeout for the HTTP upgrade request. 0 means 10 s.",
+      doc: "Timeout for the HTTP upgrade request. 0 means 10 s. If it is set, the TLS handshake gets at least as long.",
     },
     compression: {
       aliases: ["compress"],

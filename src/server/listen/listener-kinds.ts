@@ -15,7 +15,7 @@ import { TLS_TIMEOUT } from "../../leaf/runtime/engine-options.ts";
 import type { ServerPlatform } from "../node/platform.ts";
 import { accept, type AcceptHost, type AcceptRules } from "./accept.ts";
 import { RateLimit } from "./rate-limit.ts";
-import { acceptWebSocket } from "./websocket-listener.ts";
+import { acceptWebSocket, tlsTimeoutOf } from "./websocket-listener.ts";
 
 export interface ListenersHost extends AcceptHost {
   readonly platform: ServerPlatform;
@@ -236,7 +236,7 @@ function webSocketAcceptor(host: ListenersHost): Acceptor {
       const accepted = acceptWebSocket(host, wire, {
         acceptor,
         tls,
-        tlsTimeout: websocket.tls?.timeout ?? TLS_TIMEOUT,
+        tlsTimeout: tlsTimeoutOf(websocket),
         extendsTlsTimeout: leafnodes.port !== 0 && (websocket.tls?.timeout ?? null) === null,
         maxPayload,
         cookies: websocket,

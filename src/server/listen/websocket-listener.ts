@@ -20,6 +20,8 @@ import {
   type AcceptHost,
 } from "./accept.ts";
 import { Connection } from "../../leaf/runtime/connection.ts";
+import { TLS_TIMEOUT } from "../../leaf/runtime/engine-options.ts";
+import { HANDSHAKE_MS } from "../../transports/node/websocket/websocket-accept.ts";
 
 export interface WebSocketRules {
   readonly acceptor: WebSocketAcceptor;
@@ -35,6 +37,12 @@ export interface WebSocketRules {
   /** Leaf nodes may connect over WebSockets only if the server also has a leaf listener. */
   readonly acceptsLeaves: boolean;
   readonly mqttCodec?: LinkPlace["codec"];
+}
+
+/** As in nats-server, `handshake_timeout` covers TLS too. It never shortens the timeout of `tls`. */
+export function tlsTimeoutOf({ tls, handshakeTimeout }: WebSocketOptions): number {
+  if (handshakeTimeout === 0) return tls?.timeout ?? HANDSHAKE_MS;
+  return Math.max(handshakeTimeout, tls?.timeout ?? TLS_TIMEOUT);
 }
 
 export async function acceptWebSocket(

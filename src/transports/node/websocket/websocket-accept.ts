@@ -32,8 +32,8 @@ import {
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const DEFLATE_RESPONSE =
   "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
-/** The default timeout of the HTTP request. */
-const HANDSHAKE_MS = 10_000;
+/** The default of `handshake_timeout`. */
+export const HANDSHAKE_MS = 10_000;
 const HEADERS_TOO_LARGE = 431;
 const NO_UPGRADE = "invalid value for header 'Connection'";
 const EVICTED = "no room for open requests";
