@@ -41,6 +41,9 @@ interface Row<T> extends FrondSettingDoc {
 /** A spool asks whether its line is alive when an acknowledgement is a second late. */
 const MAX_SYNC_DELAY: Millis = 1000;
 
+/** The value of `frond.confine` that covers all subjects of a generated fleet's devices. */
+export const FLEET_CONFINE = "telemetry.*.> fleet.status.* fleet.result.*.>";
+
 const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> } = {
   sync: {
     key: "frond.sync",
@@ -83,8 +86,8 @@ const ROWS: { readonly [Name in keyof FrondSettings]: Row<FrondSettings[Name]> }
     description:
       "The subjects that belong to devices, with `*` for a device's name. The server then limits each device's share of a stream, and what its login may do to other devices.",
     default: "off",
-    example: "telemetry.*.> fleet.status.*",
-    expected: `"off", or subjects that do not overlap and have * for a device's name, such as "telemetry.*.> fleet.status.*"`,
+    example: FLEET_CONFINE,
+    expected: `"off", or subjects that do not overlap and have * for a device's name, such as "${FLEET_CONFINE}"`,
     parse: parseOwnerPatterns,
   },
 };

@@ -2,6 +2,7 @@
 import { deepEqual, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { FLEET_CONFINE } from "../../src/config/frond-settings.ts";
 import { devicePermissions } from "../../src/fleet/contract/names.ts";
 import { FleetManager } from "../../src/office/manager/index.ts";
 import { dialPlain } from "../server/peers.ts";
@@ -15,7 +16,6 @@ import {
   until,
 } from "./servers.ts";
 
-const CONFINE = "telemetry.*.> fleet.status.* fleet.result.*.>";
 /** A hub acts on its own answers in the background, and no event shows that it has ignored one. */
 const SETTLE_TIME = 300;
 
@@ -80,6 +80,10 @@ const withReply = (reply: string): string[] =>
     (subject) => `LMSG ${subject} ${reply} 0\r\n`,
   );
 
+/** What a push consumer on a device sends for a message that it has stored under `stored`. */
+const delivery = (to: string, stored: string): string =>
+  `LMSG ${to} $JS.ACK.OWN.copy.1.1.1.1.0@${stored} 0\r\n`;
+
 /** Each row has the result below a confining Frond, a plain Frond and nats-server, and its trial. */
 const ROWS: Readonly<Record<string, [boolean, boolean, boolean, (hub: Hub) => Promise<boolean>]>> =
   {
@@ -90,6 +94,35 @@ const ROWS: Readonly<Record<string, [boolean, boolean, boolean, (hub: Hub) => Pr
       async ({ send, has }) => {
         await send("LMSG fleet.result.b.1 0\r\n");
         return has("FLEET_RESULTS", "fleet.result.b.1");
+      },
+    ],
+    "show subscribers a consumer's delivery in its name": [
+      false,
+      true,
+      true,
+      async ({ office, send }) => {
+        const seen: string[] = [];
+        office.nc.subscribe("telemetry.>", {
+          max: 1,
+          callback: (_, m) => void seen.push(m.subject),
+        });
+        await office.nc.flush();
+        await send(delivery("telemetry.a.copy", "telemetry.b.shown"));
+        return (await until("the delivery", () => seen[0] ?? null)) === "telemetry.b.shown";
+      },
+    ],
+    "store a consumer's delivery in its name": [
+      false,
+      false,
+      true,
+      async ({ send, has }) => {
+        await send(
+          delivery("telemetry.a.copy", "telemetry.b.stored"),
+          delivery("fleet.result.a.copy", "fleet.result.b.stored"),
+        );
+        const isStored = await has("READINGS", "telemetry.b.stored");
+        deepEqual(await has("FLEET_RESULTS", "fleet.result.b.stored"), isStored);
+        return isStored;
       },
     ],
     "replace its reading and status": [
@@ -189,9 +222,9 @@ const ROWS: Readonly<Record<string, [boolean, boolean, boolean, (hub: Hub) => Pr
   };
 
 const HUBS = [
-  [frondServer, CONFINE],
+  [frondServer, FLEET_CONFINE],
   [frondServer, "off"],
-  [natsServer, CONFINE],
+  [natsServer, FLEET_CONFINE],
 ] as const;
 
 for (const [column, [kind, confine]] of HUBS.entries()) {

@@ -1,5 +1,6 @@
 /** The configuration files of a generated fleet. Its right settings are here, and nowhere else in the code. */
 import { isIP } from "node:net";
+import { FLEET_CONFINE } from "../../config/frond-settings.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { clusterName, type Hub, hubName, hubUrls, isCluster, type Plan } from "./plan.ts";
 
@@ -25,7 +26,7 @@ export const FROND_SETTINGS = {
   "frond.expiry_delay": "10m"
 `,
   "frond.confine": `  # Limits what a faulty device can do to the others. The * stands for a device's name.
-  "frond.confine": "telemetry.*.> fleet.status.* fleet.result.*.>"
+  "frond.confine": "${FLEET_CONFINE}"
 `,
 };
 

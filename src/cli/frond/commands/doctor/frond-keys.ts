@@ -1,5 +1,9 @@
 /** Advises the `frond.` keys of `server_metadata` that a fleet's Frond hub lacks. */
-import { frondSettings, type FrondSettings } from "../../../../config/frond-settings.ts";
+import {
+  FLEET_CONFINE,
+  frondSettings,
+  type FrondSettings,
+} from "../../../../config/frond-settings.ts";
 import type { Examination, Severity } from "./finding.ts";
 import { fleetHubs } from "./fleet-settings.ts";
 
@@ -35,7 +39,7 @@ const KEYS: readonly Key[] = [
     key: "frond.confine",
     severity: "warning",
     risk: "one device can evict the readings of all others, and make the hub send answers to their subjects",
-    advised: "telemetry.*.> fleet.status.* fleet.result.*.>",
+    advised: FLEET_CONFINE,
     declined: "off",
   },
   {
