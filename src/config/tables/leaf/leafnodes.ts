@@ -276,7 +276,7 @@ export const LEAFNODES = defineSchema<LeafNodesOptions, "hasLinger">({
       kind: compression,
       fallback: { mode: "s2_auto", rttThresholds: [] },
       reload: "hot",
-      doc: "Compression of incoming leaf links.",
+      doc: "Compression of incoming leaf links. A reload applies it only to new links.",
     },
     isolate_leafnode_interest: {
       aliases: ["isolate"],

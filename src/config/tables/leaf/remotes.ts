@@ -364,7 +364,7 @@ export const REMOTE = defineSchema<
       kind: compression,
       fallback: { mode: "s2_auto", rttThresholds: [] },
       reload: "hot",
-      doc: "Compression of this link.",
+      doc: "Compression of this link. A reload that changes it reconnects the link.",
     },
     first_info_timeout: {
       aliases: [],
