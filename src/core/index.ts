@@ -61,7 +61,7 @@ export {
   type AccountLimits,
   type TraceDestination,
 } from "./model/account/account.ts";
-export { defineAccounts } from "./sharing/imports.ts";
+export { defineAccounts, stopSharing } from "./sharing/imports.ts";
 export {
   emptySpec,
   type AccountSpec,

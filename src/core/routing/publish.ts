@@ -90,6 +90,7 @@ function admitReply(engine: RoutingHost, link: Link, m: Message, match: Match): 
  */
 export function deliverOrAnswer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
   const { account } = link;
+  if (account.latency !== null) account.latency.observe(link, m);
   if (
     account.mappedReplies !== null &&
     engine.clustering?.answerThroughGateway(engine, link, account, m)

@@ -13,8 +13,9 @@ import { type Account, type SubscriptionObserver } from "../model/account/accoun
 import { type AccountSpec, emptySpec } from "../model/account/account-spec.ts";
 import { each, type Task } from "../contract/task.ts";
 import { coveringExport } from "../model/account/exports.ts";
+import { exchangeLatencyReports } from "./latency-reports.ts";
 import { setMappings } from "./mappings.ts";
-import { awaitedOf } from "./responses.ts";
+import { awaitedOf, Responses } from "./responses.ts";
 import { ServiceImport } from "./service-import.ts";
 import { Shadow, StreamImport } from "./stream-import.ts";
 import { bytesOf } from "../runtime/limits/subscription-memory.ts";
@@ -184,6 +185,7 @@ export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[
     const offers = JSON.stringify(spec.exports) !== JSON.stringify(account.exports);
     if (offers) {
       account.exports = spec.exports;
+      exchangeLatencyReports(engine, account);
       for (const other of importersOf(engine, spec.name)) stale.add(other);
     }
     if (JSON.stringify(spec.imports) !== JSON.stringify(account.spec?.imports ?? []))
@@ -196,6 +198,13 @@ export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[
     account.spec = spec;
   }
   for (const account of stale) replaceImports(engine, account);
+}
+
+/** Removes the subscriptions for a deleted account's imports and replies. A new definition restores them. */
+export function stopSharing(engine: SharingHost, account: Account): void {
+  account.spec &&= { ...account.spec, imports: [] };
+  replaceImports(engine, account);
+  if (account.responses instanceof Responses) account.responses.stop();
 }
 
 function replaceImports(engine: SharingHost, account: Account): void {

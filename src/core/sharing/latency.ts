@@ -37,8 +37,30 @@ const REQUEST_TIMEOUT: Outcome = { status: 408, description: "Request Timeout" }
 const UNAVAILABLE: Outcome = { status: 503, description: "Service Unavailable" };
 const SERVICE_TIMEOUT: Outcome = { status: 504, description: "Service Timeout" };
 
-/** One request that is measured. */
+/** What one server knows about an answer. */
+export interface ResponderReport {
+  /** The link that has answered, as JSON; "" for the server itself. */
+  readonly responder: string;
+  /** The time until the answer, without `rtt`. */
+  readonly service: Millis;
+  readonly rtt: Millis;
+}
+
+const NO_ANSWER: ResponderReport = { responder: "", service: 0, rtt: 0 };
+
+/** Describes an answer that arrives now, to a request that was delivered at `asked`. */
+export function reportOf(engine: SharingHost, link: Link | null, asked: Millis): ResponderReport {
+  const full = { through: "", full: true, server: true };
+  const responder = link === null ? "" : clientInfoJson(engine, link, full);
+  const rtt = link?.rtt ?? 0;
+  return { responder, service: Math.max(0, engine.now - asked - rtt), rtt };
+}
+
+/** One request that is measured. It has one metric, also if a stream of answers follows. */
 export class Measurement {
+  /** The report of the responder's server, if that is another one. */
+  report: ResponderReport | null = null;
+  #answer = NO_ANSWER;
   readonly #exporter: Account;
   readonly #subject: Latin1;
   readonly #requestor: string;
@@ -63,14 +85,21 @@ export class Measurement {
 
   /** The estimated memory retained until the reply arrives. */
   get weight(): number {
-    return MEASUREMENT_BYTES + this.#requestor.length + this.#header.length;
+    const texts = this.#requestor.length + this.#header.length + this.#answer.responder.length;
+    return MEASUREMENT_BYTES + texts;
   }
 
-  answered(engine: SharingHost, responder: Link | null): void {
-    const full = { through: "", full: true, server: true };
-    const info = responder === null ? "" : clientInfoJson(engine, responder, full);
-    const rtt = responder?.rtt ?? 0;
-    this.#publish(engine, OK, info, Math.max(0, engine.now - this.#at - rtt), rtt);
+  /** Records an answer. Returns true for the first one, after which `complete` must be called. */
+  answered(engine: SharingHost, responder: Link | null): boolean {
+    if (this.#answer !== NO_ANSWER) return false;
+    this.#answer = reportOf(engine, responder, this.#at);
+    // A local responder was faster than the one that another server has reported.
+    if (responder?.kind.isServer !== true) this.report = null;
+    return true;
+  }
+
+  complete(engine: SharingHost): void {
+    this.#publish(engine, OK);
   }
 
   /**
@@ -78,33 +107,30 @@ export class Measurement {
    * link: it has no reply either, so two services could trigger each other forever.
    */
   badRequest(engine: SharingHost, from: Link | null): void {
-    this.#publish(engine, BAD_REQUEST, "", 0, 0, from?.kind === KIND_LEAF ? from : null);
+    this.#publish(engine, BAD_REQUEST, from?.kind === KIND_LEAF ? from : null);
   }
 
   /** The requester went away. */
   abandoned(engine: SharingHost): void {
-    this.#publish(engine, REQUEST_TIMEOUT, "", 0, 0);
+    this.#publish(engine, REQUEST_TIMEOUT);
   }
 
   unavailable(engine: SharingHost): void {
-    this.#publish(engine, UNAVAILABLE, "", 0, 0);
+    this.#publish(engine, UNAVAILABLE);
   }
 
   expired(engine: SharingHost): void {
-    this.#publish(engine, SERVICE_TIMEOUT, "", 0, 0);
+    this.#publish(engine, SERVICE_TIMEOUT);
   }
 
-  #publish(
-    engine: SharingHost,
-    outcome: Outcome,
-    responder: string,
-    service: Millis,
-    rtt: Millis,
-    source: Link | null = null,
-  ): void {
+  #publish(engine: SharingHost, outcome: Outcome, source: Link | null = null): void {
     if (this.#exporter.sublist.buckets(this.#subject).length === 0) return;
     const good = outcome === OK;
-    const total = good ? this.#requestorRtt + rtt + service : 0;
+    const answer = this.#answer;
+    if (!good && answer !== NO_ANSWER) return;
+    const { responder, service, rtt } = good ? (this.report ?? answer) : answer;
+    const system = Math.max(0, answer.service - service - rtt);
+    const total = good ? this.#requestorRtt + answer.rtt + answer.service : 0;
     const parts = [
       `"type":"${TYPE}"`,
       `"id":"${nuidOf(engine.world.randomBytes(22))}"`,
@@ -116,7 +142,11 @@ export class Measurement {
     if (responder !== "") parts.push(`"responder":${responder}`);
     if (this.#header !== "") parts.push(`"header":${this.#header}`);
     parts.push(`"start":"${rfc3339(engine.world.date(this.#at - this.#requestorRtt))}"`);
-    parts.push(`"service":${nanos(service)}`, `"system":0`, `"total":${nanos(total)}`);
+    parts.push(
+      `"service":${nanos(service)}`,
+      `"system":${nanos(system)}`,
+      `"total":${nanos(total)}`,
+    );
     const message: ServerMessage = {
       account: this.#exporter,
       subject: this.#subject,
@@ -132,7 +162,7 @@ export class Measurement {
   }
 }
 
-function nanos(duration: Millis): number {
+export function nanos(duration: Millis): number {
   return Math.round(duration * 1e6);
 }
 

@@ -25,7 +25,11 @@ import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { hashBytes } from "../subject/hash.ts";
 import type { Account, PendingResponses } from "../model/account/account.ts";
 import type { ServiceExportSpec } from "../model/account/exports.ts";
-import type { Measurement } from "./latency.ts";
+import { removeSubscription } from "../registry/subscriptions.ts";
+import { accountHash } from "../subject/account-hash.ts";
+import { permittedAs } from "../subject/gateway-reply.ts";
+import { AwaitedReports, sendsReports } from "./awaited-reports.ts";
+import type { Measurement, ResponderReport } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { RemovedWildcards } from "./removed-wildcards.ts";
@@ -132,6 +136,9 @@ export class Responses implements Receiver, PendingResponses {
   readonly #engine: SharingHost;
   readonly #account: Account;
   readonly #prefix: Uint8Array;
+  readonly #measuredSuffix: string;
+  readonly #subscription: Subscription;
+  #reports: AwaitedReports | null = null;
   /** Added to this account's keys in the table that all accounts share. */
   readonly #keyBase: number;
   readonly #entries = new Map<number, Response>();
@@ -147,7 +154,14 @@ export class Responses implements Receiver, PendingResponses {
     const prefix = `_R_.${digits(block)}.`;
     this.#prefix = latin1Bytes(prefix);
     const subject = utf8ToLatin1(`${prefix}>`);
-    engine.internal.receive(account, subject, this);
+    this.#measuredSuffix = `.${accountHash(engine.options.serverName)}.T`;
+    this.#subscription = engine.internal.receive(account, subject, this);
+  }
+
+  /** Stops receiving replies. Pending requests expire as usual. */
+  stop(): void {
+    removeSubscription(this.#engine, this.#subscription);
+    this.#account.responses = null;
   }
 
   get size(): number {
@@ -322,10 +336,31 @@ export class Responses implements Receiver, PendingResponses {
     if (crossing !== null) inner.trace = crossing.onward;
     const match = importer.resolve(inner);
     engine.output.announcer.announceNow();
+    if (response.measurement !== null) this.#measure(response, response.measurement, source, m);
     deliverFromPeer(engine, source, inner, match);
     engine.router.rewriter.leave();
     crossing?.leave();
-    response.measurement?.answered(engine, source);
+  }
+
+  #measure(response: Response, measurement: Measurement, source: Link | null, m: Message): void {
+    const engine = this.#engine;
+    if (!measurement.answered(engine, source)) return;
+    // In a chain of imports, the other server has seen only the last reply subject.
+    const isDirect = source !== null && m.imported !== IMPORTED_AS_ANSWER;
+    if (measurement.report === null && isDirect && sendsReports(engine, source))
+      (this.#reports ??= new AwaitedReports(engine)).add(response, measurement, source);
+    else measurement.complete(engine);
+  }
+
+  /** Takes another server's latency report for a reply subject. It can overtake the answer. */
+  reported(reply: string, report: ResponderReport): void {
+    const subject = latin1Bytes(permittedAs(utf8ToLatin1(reply)));
+    const key = keyAt(subject, this.#prefix.length, subject.length);
+    if (this.#reports?.complete(key, report) === true) return;
+    const response = this.#entries.get(key);
+    if (response?.measurement?.report !== null) return;
+    response.measurement.report = report;
+    awaitedOf(response.importer).grew(response, report.responder.length);
   }
 
   /** Records the crossing of a traced reply, which continues untraced. */
@@ -372,10 +407,6 @@ export class Responses implements Receiver, PendingResponses {
 
   #suffixOf({ measurement }: Response): string {
     return measurement === null ? "" : this.#measuredSuffix;
-  }
-
-  get #measuredSuffix(): string {
-    return `.${this.#engine.options.serverId.slice(-8)}.T`;
   }
 
   subjectOf(response: Response): Uint8Array {

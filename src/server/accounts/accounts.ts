@@ -6,6 +6,7 @@ import type { AccountOptions, Options } from "../../config/index.ts";
 import {
   defineAccounts,
   emptySpec,
+  stopSharing,
   type AccountLimits,
   type AccountSpec,
   type Engine,
@@ -57,6 +58,7 @@ export function applyAccounts(engine: Engine, options: Options, before: Options 
   engine.at(now(), () => {
     const limits = new Map(all.map(({ name }) => [name, engine.accounts.get(name)?.limits]));
     defineAccounts(engine, all);
+    for (const { name } of lost) stopSharing(engine, engine.account(name));
     for (const spec of all) {
       if (JSON.stringify(spec.limits) !== JSON.stringify(limits.get(spec.name)))
         enforceLimits(engine, spec);

@@ -1,6 +1,6 @@
 /** Adapts a server to the `OperatorHost` interface that authentication uses. */
 import type { Options } from "../../config/index.ts";
-import type { Engine, LogLevel } from "../../core/index.ts";
+import { type Engine, type LogLevel, stopSharing } from "../../core/index.ts";
 import { buildClientTls } from "../../transports/node/index.ts";
 import { applyAccount } from "../accounts/accounts.ts";
 import type { ConnectionHub } from "../../leaf/runtime/connection.ts";
@@ -51,7 +51,10 @@ export function authenticationHost(server: Served): OperatorHost {
       applyAccount(server.engine, view, server.options);
       server.jetstream.service?.accountChanged(view.name);
     },
-    accountDeleted: (key) => server.jetstream.service?.accountChanged(key, true),
+    accountDeleted(key) {
+      server.jetstream.service?.accountChanged(key, true);
+      stopSharing(server.engine, server.engine.account(key));
+    },
     afterCall: () => server.hub.afterCall(),
   };
 }

@@ -91,6 +91,8 @@ export class Account {
   spec: AccountSpec | null = null;
   /** Services that others may import. */
   exports: readonly ServiceExportSpec[] = [];
+  /** Null unless an export has latency tracking. */
+  latency: LatencyObserver | null = null;
   /** Pending requests: those that this account must answer, and those that it waits for. */
   responses: PendingResponses | null = null;
   awaited: { readonly size: number } | null = null;
@@ -285,6 +287,11 @@ export interface Mappings {
   take(link: Link, m: Message): boolean;
   /** The mapped subject, or null if it is unchanged. An empty subject drops the message. */
   choose(m: Message): { readonly text: Latin1 } | null;
+}
+
+export interface LatencyObserver {
+  /** Called with each message that a link publishes in the account. */
+  observe(link: Link, m: Message): void;
 }
 
 export interface PendingResponses {

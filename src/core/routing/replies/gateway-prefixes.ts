@@ -72,6 +72,7 @@ function deliverAnswer(engine: RoutingHost, link: Link, m: Message, subject: Lat
 /** Receivers on this server get the reply without its prefix, and other servers get it whole. */
 function deliverRequest(engine: RoutingHost, link: Link, m: Message): void {
   const { account } = link;
+  account.latency?.observe(link, m);
   const { local, wire } = partsOf(account.resolve(m).result);
   engine.output.announcer.announceNow();
   const whole = replyOf(m);
