@@ -103,6 +103,8 @@ export interface RouteCredentials {
   readonly isWaiting: () => boolean;
   /** The peer is already a member and is being checked again. */
   readonly isAgain?: boolean;
+  /** The configured passwords that this route counts as knowing. `authorize` updates the set. */
+  readonly knownPasswords?: Set<string>;
 }
 
 export interface RouteOptions {
@@ -122,7 +124,7 @@ export interface RouteOptions {
   authorize:
     | ((credentials: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null)
     | null;
-  /** The password is being rotated, so established routes stay whatever password they used. */
+  /** Whether `previous_password` is set. `authorize` alone decides which routes stay. */
   isRotating: boolean;
   /** The cluster name was generated, and a peer's configured name replaces it. */
   isNameDynamic: boolean;

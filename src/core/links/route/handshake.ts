@@ -131,8 +131,9 @@ export class RouteHandshake {
       tls: link.tls,
       host: link.host,
       isWaiting: () => isOpen(link),
+      knownPasswords: new Set<string>(),
     };
-    route.credentials = engine.options.route?.isRotating === true ? null : asked;
+    route.credentials = asked;
     const allowed = this.#authorize(link, asked);
     if (allowed === null) awaitVerdict(engine, link);
     else this.decided(link, allowed);

@@ -2,7 +2,7 @@
 import type { CompressionMode } from "../../contract/contract.ts";
 import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../../model/account/account.ts";
-import type { Link } from "../../model/link/link.ts";
+import { isOpen, type Link } from "../../model/link/link.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { RouteState } from "../../model/link/route-state.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
@@ -20,8 +20,11 @@ export function reconfigure(
   sendInfo: () => void,
 ): void {
   const { route } = link;
-  if (route === null || !link.isRegistered) return;
-  authorizeAgain(engine, link, route, options);
+  if (route === null) return;
+  // A peer that has logged in may send its INFO much later, and only then is it registered.
+  if (link.state === "active" || link.state === "awaitingInfo")
+    authorizeAgain(engine, link, route, options);
+  if (!link.isRegistered) return setPermissions(route, options.permissions);
   changeCompression(engine, link, route, options);
   if (link.state === "active") changePermissions(engine, link, route, options, sendInfo);
 }
@@ -31,13 +34,12 @@ function authorizeAgain(
   engine: LinksHost,
   link: Link,
   route: RouteState,
-  { authorize, isRotating }: RouteOptions,
+  { authorize }: RouteOptions,
 ): void {
   const { credentials: asked } = route;
   if (asked === null || authorize === null) return;
   const decide = (isAllowed: boolean | null): void => {
-    if (isAllowed === true && isRotating) route.credentials = null;
-    if (isAllowed === false && link.state === "active") refuse(engine, link, "authorization");
+    if (isAllowed === false && isOpen(link)) refuse(engine, link, "authorization");
   };
   const later = (isAllowed: boolean): void => {
     decide(isAllowed);
