@@ -40,7 +40,7 @@ import type {
   OperatorAuthenticator,
   OperatorDecision,
 } from "../operator/operator-authenticator.ts";
-import { grantUser, typeAdmitted } from "../operator/user-grant.ts";
+import { grantUser, type Referral, typeAdmitted } from "../operator/user-grant.ts";
 import { GLOBAL_ACCOUNT } from "../users/users.ts";
 import { sweeper } from "../abandoned-logins.ts";
 
@@ -108,6 +108,9 @@ export interface CalloutRefusal extends RefusedUser {
 
 type Later = (verdict: AuthVerdict) => void;
 
+/** Takes a login that the service must decide. `callout` is the service's account in operator mode. */
+type Ask = (asked: Omit<CalloutQuery, "userKey">, callout: AccountClaims | null) => void;
+
 interface Pending extends CalloutQuery {
   readonly later: Later;
   readonly callout: AccountClaims | null;
@@ -162,11 +165,33 @@ export class CalloutAuthenticator implements Authenticator {
   }
 
   authenticate(request: AuthRequest, later: Later): AuthVerdict | null {
+    return this.#decide(request, later, (asked, callout) => this.#ask(asked, callout, later));
+  }
+
+  /**
+   * Repeats the server's own checks of a login that the service has accepted. The service is not
+   * asked, because a token may be valid only once. If its answer no longer counts, `end` is called,
+   * at once or later: with the refusal, or with null if a new login may succeed in another way.
+   */
+  review(
+    request: AuthRequest,
+    { from, to, at }: Referral,
+    end: (refusal: RefusedUser | null) => void,
+  ): void {
+    const decided: Later = (verdict) => end(verdict.ok ? null : verdict);
+    // The service's answer decides when the user expires, so dates are checked as of the login.
+    const again = { ...request, now: at, isAgain: true };
+    const verdict = this.#decide(again, decided, ({ attempt, account }, callout) => {
+      if (attempt.proxyRequired && attempt.proxyKey === "") end(refuse(attempt, "Proxy Required"));
+      else if (account !== from || (callout !== null && !mayPlace(callout, to))) end(null);
+    });
+    if (verdict !== null) decided(verdict);
+  }
+
+  #decide(request: AuthRequest, later: Later, ask: Ask): AuthVerdict | null {
     const base = this.#base;
     const proceed = (decision: Decision | OperatorDecision): AuthVerdict | null =>
-      "account" in decision
-        ? this.#afterOperator(decision, later)
-        : this.#afterConfig(decision, later);
+      "account" in decision ? this.#afterOperator(decision, ask) : this.#afterConfig(decision, ask);
     const wait = (decision: Decision | OperatorDecision): void => {
       const verdict = proceed(decision);
       if (verdict !== null) later(verdict);
@@ -184,7 +209,7 @@ export class CalloutAuthenticator implements Authenticator {
     this.#answer(pending, payload);
   }
 
-  #afterConfig(decision: Decision, later: Later): AuthVerdict | null {
+  #afterConfig(decision: Decision, ask: Ask): AuthVerdict | null {
     const { verdict, attempt, delegable } = decision;
     if (this.#base.mode !== "config" || !delegable || isUntrusted(verdict)) return verdict;
     const { options } = this.#base;
@@ -201,11 +226,11 @@ export class CalloutAuthenticator implements Authenticator {
       return this.#refuse(attempt, account, text);
     }
     const subject = idOfKey(this.#world.crypto, options.issuer);
-    this.#ask({ attempt, account, subject, xkey: options.xkey }, null, later);
+    ask({ attempt, account, subject, xkey: options.xkey }, null);
     return null;
   }
 
-  #afterOperator(decision: OperatorDecision, later: Later): AuthVerdict | null {
+  #afterOperator(decision: OperatorDecision, ask: Ask): AuthVerdict | null {
     const { verdict, attempt, account } = decision;
     if (account === null || account.authorization.authUsers.length === 0) return verdict;
     const { authUsers, xkey } = account.authorization;
@@ -215,7 +240,7 @@ export class CalloutAuthenticator implements Authenticator {
     // An invalid JWT does not establish an account whose service could be called.
     if (!verdict.ok) return verdict;
     const { subject } = account;
-    this.#ask({ attempt, account: subject, subject, xkey }, account, later);
+    ask({ attempt, account: subject, subject, xkey }, account);
     return null;
   }
 
@@ -293,8 +318,22 @@ export class CalloutAuthenticator implements Authenticator {
     }
     this.#place(pending, user, (placed) => {
       if (typeof placed === "string") failed(placed);
-      else this.#admit(pending, placed, failed);
+      else if (this.#isCurrent(pending)) this.#admit(pending, placed, failed);
+      else {
+        // The new claims may revoke the login. If it passes, the same answer is checked again.
+        const verdict = this.#decide(attempt.request, later, (_, callout) =>
+          this.#answer({ ...pending, callout }, payload),
+        );
+        if (verdict !== null) later(verdict);
+      }
     });
+  }
+
+  /** Whether the service's account still has the claims that it had when the service was asked. */
+  #isCurrent({ callout }: Pending): boolean {
+    const base = this.#base;
+    if (base.mode === "config" || callout === null) return true;
+    return base.auth.accounts.loaded(callout.subject)?.claims === callout;
   }
 
   /** The ML-DSA keys with which the service may sign. */
@@ -337,9 +376,7 @@ export class CalloutAuthenticator implements Authenticator {
       return `${where}, expected "${expected}" got "${issuer}"`;
     }
     const target = issuerAccount === "" ? issuer : issuerAccount;
-    const allowed = callout?.authorization.allowedAccounts ?? [];
-    if (target === account || allowed.includes(target)) return null;
-    if (allowed.length === 1 && allowed[0] === "*") return null;
+    if (callout !== null && mayPlace(callout, target)) return null;
     const option = "not permitted as valid account option for auth callout for account";
     return `account "${issuer}" ${option} "${account}"`;
   }
@@ -433,7 +470,9 @@ export class CalloutAuthenticator implements Authenticator {
     // Identify the user by name: its key is new for each request, and only the service knows which
     // credentials it checked.
     const identity = user.name === "" ? "" : `user:${user.name}`;
-    const placed = { ...granted, identity, source: "callout" } as const;
+    const referral = { from: pending.account, to: account.subject, at: attempt.request.now };
+    const grant = { ...granted.grant, referral };
+    const placed = { ...granted, grant, identity, source: "callout" } as const;
     later(this.#hasService(pending, account.subject) ? withCalloutDenied(placed, "user") : placed);
   }
 
@@ -465,6 +504,14 @@ function calloutRefusal(
   reason?: ClosedState,
 ): CalloutRefusal {
   return { ...refuse(attempt, reason), eventReason, eventAccount };
+}
+
+/** Whether an account's service may place users in the account `target`. */
+function mayPlace({ subject, authorization }: AccountClaims, target: string): boolean {
+  const allowed = authorization.allowedAccounts;
+  return (
+    target === subject || allowed.includes(target) || (allowed.length === 1 && allowed[0] === "*")
+  );
 }
 
 function isUntrusted(verdict: AuthVerdict): boolean {

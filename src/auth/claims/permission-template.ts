@@ -61,6 +61,38 @@ export function scopedRights(
   }
 }
 
+/** Whether a new name or new tags of the account can take a right from the scope's users. */
+export function narrowsScope(
+  scope: UserScope,
+  before: AccountClaims,
+  after: AccountClaims,
+): boolean {
+  const { publish, subscribe } = scope.template.permissions;
+  const lacksValue = (list: readonly string[], from: AccountClaims, to: AccountClaims): boolean => {
+    const kept = new Set(accountValues(list, to));
+    return accountValues(list, from).some((value) => !kept.has(value));
+  };
+  const deny = [...publish.deny, ...subscribe.deny];
+  // A deny entry whose tag is missing refuses the login.
+  const all = [...publish.allow, ...subscribe.allow, ...deny];
+  return lacksValue(all, before, after) || lacksValue(deny, after, before);
+}
+
+/** The account's name and tags, as far as these templates refer to them. */
+function accountValues(templates: readonly string[], { name, tags }: AccountClaims): string[] {
+  const stem = (operation: string): string =>
+    operation
+      .trim()
+      .toLowerCase()
+      .replace(/[:)].*/s, "");
+  const used = new Set(
+    templates.flatMap((each) => Array.from(placeholders(each), ([, inner]) => stem(inner))),
+  );
+  if (used.size === 0) return [];
+  const values = [`account-name()${name}`, ...tags.map((tag) => `account-tag(${tag})`)];
+  return values.filter((value) => used.has(stem(value)));
+}
+
 class TemplateError extends Error {}
 
 class Expansion {

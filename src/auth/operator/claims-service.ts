@@ -10,7 +10,7 @@ import { mappingFault } from "../claims/account-view.ts";
 import { isBlocking } from "../claims/validation-issues.ts";
 import { decodeWhole, type WholeJwt } from "../claims/jwt.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
-import { type JwtStore, REISSUED } from "./jwt-store.ts";
+import { DELETED_JWT, type JwtStore, REISSUED } from "./jwt-store.ts";
 import { isKeyId } from "../keys/nkeys.ts";
 import { OLDER_JWT, type OperatorAccounts } from "./operator-accounts.ts";
 import { StoreResolver } from "./resolver.ts";
@@ -132,20 +132,25 @@ export class ClaimsService {
     const failed = (account: string, error: string): ClaimsReply =>
       this.#status(account, `${what} resulted in error`, error);
     if (!decoded.ok) return failed((cache ? named : null) ?? "n/a", decoded.error);
-    const { subject, issuer, expires } = decoded.claims;
+    const { subject, issuer, issuedAt, expires } = decoded.claims;
     if (named !== null && subject !== named) {
       return failed(named, "subject does not match jwt content");
     }
     if (!this.#accounts.isTrusted(issuer)) return failed(subject, UNTRUSTED);
-    if (cache && this.#accounts.loaded(subject) === null)
-      return this.#status(subject, `${what} skipped`);
     const invalid = this.#invalid(decoded.claims);
+    const store = this.#store();
+    if (invalid === null) store?.undoDeletion(subject, issuedAt);
+    if (cache && this.#accounts.loaded(subject) === null) {
+      // The next login would read a file from the preload or from before a restart.
+      const isCached = invalid === null && typeof store?.load(subject) === "string";
+      const fault = isCached ? store.saveIfNewer(subject, jwt) : null;
+      return fault === null ? this.#status(subject, `${what} skipped`) : failed(subject, fault);
+    }
     if (invalid !== null) {
       const validation = cache ? "jwt update cache validation failed" : "jwt validation failed";
       return this.#status(subject, validation, invalid);
     }
-    const fault =
-      this.#rejectionOf(decoded.claims) ?? this.#store()?.save(subject, jwt, expires) ?? null;
+    const fault = this.#rejectionOf(decoded.claims) ?? store?.save(subject, jwt, expires) ?? null;
     return fault === null ? this.#status(subject, done) : failed(subject, fault);
   }
 
@@ -153,8 +158,7 @@ export class ClaimsService {
   #rejectionOf({ subject, issuedAt, expires }: AccountClaims): string | null {
     const expired = expires > 0 && expires * 1000 <= this.#crypto.now();
     if (expired && this.#accounts.loaded(subject) !== null) return "account validation failed";
-    if (this.#store()?.wasDeleted(subject, issuedAt))
-      return "jwt was deleted, it must be re-issued";
+    if (this.#store()?.wasDeleted(subject, issuedAt)) return DELETED_JWT;
     const current = this.#store()?.current(subject) ?? { jwt: null };
     if ("fault" in current) return current.fault;
     const stored = this.#accounts.decode(current.jwt ?? "");

@@ -74,6 +74,7 @@ interface Row {
 }
 
 export const REISSUED = "jwt was re-issued after the delete";
+export const DELETED_JWT = "jwt was deleted, it must be re-issued";
 
 const HASH_BYTES = 32;
 const EVICT_AT_ONCE = 64;
@@ -90,6 +91,8 @@ export class JwtStore {
   readonly #rows = new Map<string, Row>();
   /** Expired JWTs kept in case the clock is wrong. `lookUp` and the limit ignore them. */
   readonly #keptExpired = new Set<string>();
+  /** The dates of the deletions that leave no tombstone file: a cache's, and those with `hard_delete`. */
+  readonly #deletedAt = new Map<string, number>();
   /** Both clocks' readings at startup, or when the system clock was last set. */
   #steady: { readonly date: Millis; readonly elapsed: Millis };
 
@@ -185,8 +188,15 @@ export class JwtStore {
 
   /** Whether the account was deleted at or after this date. Only a newer JWT brings it back. */
   wasDeleted(account: string, issuedAt: number): boolean {
+    if ((this.#deletedAt.get(account) ?? -Infinity) >= issuedAt) return true;
     const tombstone = this.#tombstone(account);
     return tombstone !== null && peekClaims(tombstone).issuedAt >= issuedAt;
+  }
+
+  /** A push undoes a deletion that left no tombstone file, even with the JWT that was deleted. */
+  undoDeletion(account: string, issuedAt: number): void {
+    if ((this.#deletedAt.get(account) ?? -Infinity) >= issuedAt)
+      this.#deletedAt.set(account, issuedAt - 1);
   }
 
   /** Yields each deleted account with the content of its tombstone. */
@@ -224,6 +234,8 @@ export class JwtStore {
     } catch (cause) {
       return messageOf(cause);
     }
+    if (deleting === "remove" && request !== undefined && !this.wasDeleted(account, deletedAt))
+      this.#deletedAt.set(account, deletedAt);
     if (!exists) return null;
     this.#rows.delete(account);
     this.#keptExpired.delete(account);

@@ -4,7 +4,7 @@
  */
 import { redactedUrl } from "../../core/index.ts";
 import { isKeyId } from "../keys/nkeys.ts";
-import type { JwtStore } from "./jwt-store.ts";
+import { DELETED_JWT, type JwtStore } from "./jwt-store.ts";
 
 export type Fetched =
   | { readonly ok: true; readonly jwt: string }
@@ -107,9 +107,10 @@ export class StoreResolver implements AccountResolver {
       if (!fetched.ok) return later(fetched);
       const error = this.jwts.saveIfNewer(account, fetched.jwt);
       const current = error === null ? this.jwts.current(account) : { fault: error };
-      // The stored JWT may be newer and only appear expired, so an older one must not replace it.
+      // Only what the store has accepted counts. It may know of a newer JWT, or of a deletion.
       if ("fault" in current) later({ ok: false, error: current.fault });
-      else later({ ok: true, jwt: current.jwt ?? fetched.jwt });
+      else if (current.jwt === null) later({ ok: false, error: DELETED_JWT });
+      else later({ ok: true, jwt: current.jwt });
     });
     return null;
   }

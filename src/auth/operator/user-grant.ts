@@ -16,6 +16,7 @@ import { accept, type LoginAttempt } from "../login-attempt.ts";
 import type { CalloutRole } from "../callout/callout-denials.ts";
 import type { AccountClaims, UserScope } from "../claims/account.ts";
 import { isRevoked } from "../claims/activation.ts";
+import { narrowsScope } from "../claims/permission-template.ts";
 import { windowAt } from "../claims/time-windows.ts";
 import { permissionsOf, type UserClaims, type UserRights } from "../claims/user.ts";
 
@@ -39,6 +40,17 @@ export interface UserGrant {
    * The role whose callout deny rules apply to this user, or null if its account has no callout.
    */
   readonly withheld: CalloutRole | null;
+  /** Set if an auth callout has admitted the user. */
+  readonly referral?: Referral;
+}
+
+/** How an auth callout has admitted a user. */
+export interface Referral {
+  /** The account of the service, and the one in which it has placed the user. */
+  readonly from: string;
+  readonly to: string;
+  /** When the user logged in. */
+  readonly at: WallTime;
 }
 
 /** A user authenticated by a JWT or by auth callout. */
@@ -123,7 +135,7 @@ export function evictionBy(
   const scope = signers.get(signer);
   const was = signer === before.principal ? null : (before.signingKeys.get(signer) ?? null);
   const same = scope !== undefined && JSON.stringify(scope) === JSON.stringify(was);
-  return same ? null : "signer";
+  return same && (scope === null || !narrowsScope(scope, before, after)) ? null : "signer";
 }
 
 const KNOWN_TYPES: readonly string[] = CONNECTION_TYPES;

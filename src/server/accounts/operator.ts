@@ -25,9 +25,19 @@ import {
   type OperatorAuthOptions,
 } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
-import { type Account, type Engine, messageOf, withCause, type Millis } from "../../core/index.ts";
+import {
+  type Account,
+  defineAccounts,
+  emptySpec,
+  type Engine,
+  messageOf,
+  withCause,
+  type Millis,
+  type Task,
+} from "../../core/index.ts";
 import type { AccountFacts } from "../../monitoring/index.ts";
 import type { SharedAccount } from "./accounts.ts";
+import { StorePreload } from "./store-preload.ts";
 import { validImports, type ValidImports } from "./token-imports.ts";
 import { expireLinks, updateLinks } from "./apply-claims.ts";
 import { ClaimsResponder } from "./claims-service.ts";
@@ -37,9 +47,6 @@ import { operatorSettings, type OperatorSettings } from "./operator-settings.ts"
 import type { Slices } from "../sliced-tasks.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
-
-/** A start syncs a preload of up to this many accounts. The next start repairs what a larger one has lost. */
-const MAX_SYNCED_PRELOAD = 4;
 
 /** The directory in which a FULL or CACHE resolver stores its JWTs. */
 interface JwtFolder extends JwtFiles {
@@ -75,11 +82,14 @@ const MAX_COUNTED_ACCOUNTS = 256;
 const BOOTSTRAP_EVERY: Millis = 1000;
 
 export class OperatorMode {
+  /** Called when an account with an auth callout has changed, has expired or was deleted. */
+  onCalloutChanged: (account: string) => void = () => {};
   settings: OperatorSettings;
   readonly accounts: OperatorAccounts;
   readonly #host: OperatorHost;
   readonly #resolver: AccountResolver;
   readonly #store: JwtStore | null;
+  readonly #preload: StorePreload;
   readonly #claims: ClaimsResponder;
   /**
    * One timer per account, for the expiry of its claims or of an activation that an import needs.
@@ -103,6 +113,7 @@ export class OperatorMode {
       if (this.#started) host.log(level, link, text);
     };
     this.#store = this.#openStore();
+    this.#preload = new StorePreload(settings.systemAccount, host.log);
     this.#resolver = this.#makeResolver();
     const changed = (view: AccountClaimsView, before: AccountClaimsView | null): void =>
       this.#changed(view, before);
@@ -219,16 +230,27 @@ export class OperatorMode {
   }
 
   /**
-   * Re-reads the resolver's directory, or a memory resolver's preload, after a reload. Users of
-   * accounts that left the preload are disconnected when the reload authenticates them again.
+   * Re-reads the resolver's directory and the preload after a reload. Only a memory resolver deletes
+   * the accounts that have left the preload.
    */
   reloaded(): void {
-    const failed = (account: string, fault: string): void =>
-      this.#log("error", `Account ${account} not reloaded: ${fault}`);
     this.#followOperators();
-    if (this.#store !== null) this.#host.slices.add(this.#store.reload(failed));
+    if (this.#store !== null) this.#host.slices.add(this.#reloadStore(this.#store));
     this.#followOptions();
     if (this.#resolver instanceof MemoryResolver) this.#followPreload(this.#resolver);
+    if (this.#store === null) this.#dropUntrusted();
+  }
+
+  *#reloadStore(store: JwtStore): Task {
+    yield* store.reload((account, fault) =>
+      this.#log("error", `Account ${account} not reloaded: ${fault}`),
+    );
+    yield* this.#preload.write(store, this.#host.options.resolverPreload ?? {});
+    // This comes last, because the same reload may bring JWTs that a new key has signed.
+    this.#dropUntrusted();
+  }
+
+  #dropUntrusted(): void {
     for (const { claims, jwt } of this.accounts.all())
       if (jwt !== "" && !this.accounts.isTrusted(claims.issuer))
         this.#drop(claims.subject, "untrusted issuer");
@@ -296,12 +318,13 @@ export class OperatorMode {
     const { resolver } = this.settings;
     const { crypto } = this.#host;
     if (resolver.type !== "full" && resolver.type !== "cache") return null;
-    const deleting = resolver.hardDelete ? "remove" : "rename";
+    const isCache = resolver.type === "cache";
+    const deleting = isCache || resolver.hardDelete ? "remove" : "rename";
     return new JwtStore(
       {
         limit: resolver.limit,
-        evict: resolver.type === "cache",
-        deleting: resolver.allowDelete ? deleting : "no",
+        evict: isCache,
+        deleting: isCache || resolver.allowDelete ? deleting : "no",
         ttl: resolver.ttl,
       },
       openDirectory(this.#host, resolver.dir),
@@ -365,14 +388,7 @@ export class OperatorMode {
     }
     const store = this.#store;
     if (store === null) throw new Error("a resolver of this type has a store");
-    // Store the system account first: if the store fills up, it is needed to fetch the others.
-    const system = ([account]: readonly [string, string]): number =>
-      account === this.settings.systemAccount ? 0 : 1;
-    const source = preload.length > MAX_SYNCED_PRELOAD ? "preload" : "update";
-    for (const entry of preload.toSorted((a, b) => system(a) - system(b))) {
-      const fault = store.saveIfNewer(...entry, source);
-      if (fault !== null) this.#host.log("warn", null, `Account ${entry[0]} not stored: ${fault}`);
-    }
+    for (const _ of this.#preload.write(store, this.#host.options.resolverPreload ?? {}));
     return new StoreResolver(resolver.type, store, (account, later) =>
       this.#claims.lookup(account, resolver.timeout, later),
     );
@@ -419,21 +435,35 @@ export class OperatorMode {
   }
 
   #deleted(key: string): void {
-    if (this.accounts.loaded(key) === null) return;
+    const loaded = this.accounts.loaded(key);
+    if (loaded === null) return;
+    const { engine } = this.#host;
     this.#log("debug", `Disable account ${key} due to remove`);
     this.accounts.remove(key);
     this.#timers.get(key)?.cancel();
+    this.#timers.delete(key);
+    this.#validImports.delete(key);
     this.#host.accountDeleted?.(key);
-    const account = this.#host.engine.account(key);
-    account.limits = { maxConnections: 0, maxLeafNodes: 0, maxSubscriptions: 0, maxPayload: 0 };
-    this.#host.slices.add(expireLinks(this.#host.engine, account));
+    const account = engine.account(key);
+    const limits = { maxConnections: 0, maxLeafNodes: 0, maxSubscriptions: 0, maxPayload: 0 };
+    // Each import holds a subscription, and could still relay messages to the account's importers.
+    defineAccounts(engine, [{ ...emptySpec(key), label: account.label, limits }]);
+    this.#host.slices.add(expireLinks(engine, account));
+    this.#calloutChanged(loaded.view);
+  }
+
+  #calloutChanged({ name, claims }: AccountClaimsView): void {
+    if (claims.authorization.authUsers.length > 0) this.onCalloutChanged(name);
   }
 
   /** Applies new or replaced claims: at once for new connections, and in slices for open links. */
   #changed(view: AccountClaimsView, before: AccountClaimsView | null): void {
     const { engine } = this.#host;
     this.#apply(view);
-    if (before !== null) this.#host.slices.add(updateLinks(engine, this.accounts, before, view));
+    if (before !== null) {
+      this.#host.slices.add(updateLinks(engine, this.accounts, before, view));
+      this.#calloutChanged(before);
+    }
     const importers = this.#importers.get(view.name);
     if (importers !== undefined && importers.size > 0)
       this.#host.slices.add(this.#reapply(importers));
@@ -518,6 +548,7 @@ export class OperatorMode {
     }
     const account: Account = this.#host.engine.account(key);
     this.#host.slices.add(expireLinks(this.#host.engine, account));
+    this.#calloutChanged(loaded.view);
   }
 
   #log(level: "notice" | "debug" | "error", text: string): void {

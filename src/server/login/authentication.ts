@@ -18,8 +18,10 @@ import type {
   AuthVerdict,
   ConnectionType,
   Engine,
+  Link,
 } from "../../core/index.ts";
 import { admissionTable, authOptions } from "./auth-options.ts";
+import { reviewLink, reviewLinksOf } from "./callout-review.ts";
 import { Callout, hasAccount } from "./callout.ts";
 import { onEngine } from "../../leaf/runtime/background-errors.ts";
 import { OperatorMode, type OperatorHost } from "../accounts/operator.ts";
@@ -54,6 +56,7 @@ export class Authentication {
     this.#seed = seed;
     this.curve = new CurveKey(host.crypto);
     this.operator = settings === null ? null : new OperatorMode(settings, host);
+    if (this.operator !== null) this.operator.onCalloutChanged = (key) => this.#calloutChanged(key);
     this.program = new ProgramUsers({
       crypto: host.crypto,
       log: host.log,
@@ -83,6 +86,17 @@ export class Authentication {
       this.program,
       this.#host,
     );
+  }
+
+  /** Closes the link of a callout's user if the server's own checks now refuse its login. */
+  reviewCalloutUser(link: Link): void {
+    if (this.#callout !== null) reviewLink(this.#host, this.#callout.authenticator, link);
+  }
+
+  #calloutChanged(account: string): void {
+    if (this.#callout === null) return;
+    if (this.operator?.accounts.loaded(account) === null) this.#callout.leave(account);
+    this.#host.slices.add(reviewLinksOf(this.#host, this.#callout.authenticator, account));
   }
 
   #inner(): Authenticator {

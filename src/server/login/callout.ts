@@ -13,7 +13,7 @@ import {
   encodeBase64Url,
 } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
-import { latin1Bytes, utf8ToLatin1, type Millis } from "../../core/index.ts";
+import { latin1Bytes, utf8ToLatin1, type Millis, type Subscription } from "../../core/index.ts";
 import type { AuthenticationHost } from "./authentication.ts";
 import { onEngine } from "../../leaf/runtime/background-errors.ts";
 import { now } from "../../leaf/runtime/clock.ts";
@@ -43,7 +43,7 @@ export class Callout implements CalloutWorld {
   readonly #host: AuthenticationHost;
   readonly #inbox: string;
   /** The callout accounts in which the inbox is already subscribed. */
-  readonly #listening = new Set<string>();
+  readonly #listening = new Map<string, Subscription>();
 
   constructor(base: CalloutBase, host: AuthenticationHost, keys: ServerKeys) {
     this.#host = host;
@@ -98,12 +98,18 @@ export class Callout implements CalloutWorld {
     return () => timer.cancel();
   }
 
+  /** Removes the inbox from an account that was deleted. */
+  leave(account: string): void {
+    const inbox = this.#listening.get(account);
+    if (inbox !== undefined) this.#host.engine.removeSubscription(inbox);
+    this.#listening.delete(account);
+  }
+
   #publish({ account: name, payload, reply, xkey }: CalloutRequest): void {
     const { engine } = this.#host;
     const account = engine.account(name);
     if (!this.#listening.has(name)) {
-      this.#listening.add(name);
-      engine.subscribeInternal(
+      const inbox = engine.subscribeInternal(
         account,
         utf8ToLatin1(`${this.#inbox}.*`),
         "",
@@ -112,6 +118,7 @@ export class Callout implements CalloutWorld {
             onEngine(this.#host, () => this.authenticator.onResponse(subject, answer)),
           ),
       );
+      this.#listening.set(name, inbox);
     }
     const header =
       xkey === "" ? null : latin1Bytes(`NATS/1.0\r\n${CALLOUT_XKEY_HEADER}: ${xkey}\r\n\r\n`);

@@ -1,5 +1,7 @@
 /** Checks the logins of all clients and leaf nodes again after a reload, by the source of each user. */
 import { allowsKeys, type Crypto, grantOf } from "../../auth/index.ts";
+import { newAttempt, refuse } from "../../auth/login-attempt.ts";
+import { clientAuthRequest } from "../../core/links/client/login.ts";
 import type { Options } from "../../config/index.ts";
 import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import {
@@ -11,6 +13,7 @@ import {
   type Task,
 } from "../../core/index.ts";
 import type { Authentication } from "./authentication.ts";
+import { refuseOpenLink } from "./callout-review.ts";
 import { hasAccount } from "./callout.ts";
 
 interface RecheckHost {
@@ -62,11 +65,30 @@ function recheck(server: RecheckHost, link: Link, outdated: Outdated, onKept: ()
     // This client has sent no CONNECT, because the server required no login.
     if (engine.authenticator.required(link.connectionType)) engine.reauthorize(link);
   } else if (hasDisallowedKey(server.crypto, user)) engine.refuse(link, "authorization");
+  else if (hasLostProxy(server, user)) {
+    const request = clientAuthRequest(engine, link);
+    refuseOpenLink(
+      engine,
+      link,
+      refuse(newAttempt(request, request.credentials), "Proxy Not Trusted"),
+    );
+  } else if (isFromUpgrade(server, link) && hasLostAccount(server, user))
+    engine.close(link, "Client Closed");
   else if (user.source === "callout") recheckCalloutUser(server, link, user, outdated.callout);
   else if (isUnlisted(server, link, user)) engine.protocols.client.reauthorize(link, true);
   else if (user.source !== "hook" || outdated.hook === "revoke") engine.reauthorize(link);
   else if (outdated.hook === "keep") engine.updateUser(link, user);
   else engine.reauthorize(link, hasLostAccount(server, user) ? undefined : onKept);
+}
+
+/** A new check of the login would miss the removal of the last proxy, as it then ignores the signature. */
+function hasLostProxy({ options }: RecheckHost, { proxyKey }: AcceptedUser): boolean {
+  return proxyKey !== "" && options.proxies?.trusted.includes(proxyKey) !== true;
+}
+
+/** Whether the hook of `attach` has named the user. That hook cannot be asked again. */
+function isFromUpgrade({ authentication }: RecheckHost, link: Link): boolean {
+  return link.connectionType !== "IN_PROCESS" && authentication.program.identities.has(link.id);
 }
 
 /**
@@ -94,7 +116,7 @@ function hasLostAccount(
   );
 }
 
-/** A leaf node keeps the callout's decision for as long as its account exists. */
+/** The service is asked again only about a client in operator mode, as in nats-server. */
 function recheckCalloutUser(
   server: RecheckHost,
   link: Link,
@@ -103,12 +125,13 @@ function recheckCalloutUser(
 ): void {
   const { engine, authentication } = server;
   const isClient = link.kind === KIND_CLIENT;
-  if (authentication.operator !== null) {
-    if (isClient) engine.reauthorize(link);
-    return;
+  if (authentication.operator !== null && isClient) engine.reauthorize(link);
+  else if (hasLostAccount(server, user) || (isClient && isOutdated))
+    engine.close(link, "Client Closed");
+  else {
+    engine.updateUser(link, user);
+    authentication.reviewCalloutUser(link);
   }
-  if (hasLostAccount(server, user) || (isClient && isOutdated)) engine.close(link, "Client Closed");
-  else engine.updateUser(link, user);
 }
 
 /** Whether `allowed_algorithms` excludes the user's key or signer. */

@@ -39,6 +39,7 @@ export function mqttConnect(credentials: object = {}): string {
 export interface Site {
   readonly server: Server;
   readonly log: string[];
+  readonly dial: Record<Way, () => Peer>;
   /** `account` is "refused" if the login fails. A function gets the server's nonce. */
   logIn(
     way: Way,
@@ -92,7 +93,7 @@ export async function startSite(
     await until(`the login of ${way}`, () => account !== "" || peer.closed);
     return { peer, account: account || "refused" };
   };
-  return { server, log, logIn };
+  return { server, log, dial, logIn };
 }
 
 /** Whether a NATS client or a leaf node still gets an answer. */
