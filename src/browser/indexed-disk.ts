@@ -11,6 +11,7 @@
 import { messageOf } from "../core/index.ts";
 import type { LockedDisk } from "../leaf/spool/slot.ts";
 import { type Completion, MemoryDisk, StorageError } from "../storage/index.ts";
+import { guarded } from "../core/contract/guard.ts";
 
 /** The format's version, stored as the version of the database. */
 const VERSION = 1;
@@ -330,7 +331,8 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     for (const operation of operations) {
       const mayFitAlone = isFull && paths.some((path) => !operation.paths.includes(path));
       if (mayFitAlone) this.#separate.push(operation);
-      else operation.done(error);
+      else
+        guarded({ failed: (_, thrown) => reportError(thrown) }, "IndexedDB", operation.done)(error);
     }
     this.#running = null;
     if (this.#separate.length + this.#waiting.length > 0) this.#begin();

@@ -108,7 +108,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly folderMoves: (() => Promise<void>)[] = [];
   readonly spools: SpoolSlot = new SpoolSlot(
     this,
-    async (directory) => (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
+    async (directory) =>
+      (await import("../storage/node/node-disk.ts")).openNodeDisk(directory, (text) =>
+        this.log("error", "", text),
+      ),
     () => (this.origin?.file ? resolve(this.origin.file) : ""),
     async () => (await import("./node/spool/extras.ts")).spoolExtras(this),
   );

@@ -1,5 +1,5 @@
 /** What the log store needs from its platform: a disk, and a host that schedules tasks. */
-import type { LogLevel, Millis } from "../core/index.ts";
+import { type LogLevel, messageOf, type Millis } from "../core/index.ts";
 
 /** "unreadable": the device failed a read. "busy": the process has no free file descriptor. */
 export type StorageErrorCode =
@@ -21,6 +21,10 @@ export class StorageError extends Error {
     this.code = code;
   }
 }
+
+/** What the waiters of an operation receive when an unexpected exception has ended it. */
+export const internalFailure = (error: unknown): StorageError =>
+  new StorageError("io", `internal error: ${messageOf(error)}`);
 
 export const isUnreadable = (error: unknown): error is StorageError =>
   error instanceof StorageError && error.code === "unreadable";

@@ -1,6 +1,7 @@
 /** Runs a sequence of disk operations, written as a generator, without promises. */
 import { errorOf, type Procedure, runProcedure } from "../core/index.ts";
 import {
+  internalFailure,
   isUnreadable,
   StorageError,
   type Completion,
@@ -17,8 +18,10 @@ export const pause = (done: Completion): void => done(null);
 /** Other work gets a turn between two steps. `done` receives a `StorageError` that ends them. */
 export function runSteps(host: StorageHost, steps: Steps, done: Completion): void {
   const ended = (error: unknown): void => {
-    if (error !== null && !(error instanceof StorageError)) throw errorOf(error);
-    done(error);
+    if (error === null || error instanceof StorageError) return done(error);
+    // The waiter fails, and the host logs the exception.
+    done(internalFailure(error));
+    throw errorOf(error);
   };
   runProcedure(steps, (step) => host.after(0, step), ended);
 }

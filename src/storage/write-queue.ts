@@ -1,8 +1,15 @@
 /** Writes a log's chunks in order, retries after failures, and shares each fsync among its waiters. */
 import type { Millis } from "../core/index.ts";
 import { ByteWriter } from "./bytes.ts";
-import { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
+import {
+  internalFailure,
+  StorageError,
+  type Completion,
+  type Disk,
+  type StorageHost,
+} from "./disk.ts";
 import type { Segment } from "./segment.ts";
+import { internalErrorText } from "../core/contract/guard.ts";
 
 const RETRY_DELAY: Millis = 500;
 /** Batches that wait behind a slow write are joined up to this size. */
@@ -172,9 +179,38 @@ export class WriteQueue {
     while (count < waiters.length && (waiters[count] as Waiter).writes <= reached) count++;
     const failure = this.failure;
     if (count === 0 && failure === null) return;
-    for (const waiter of waiters.splice(0, failure === null ? count : waiters.length)) {
-      waiter.done(waiter.writes <= reached ? null : failure);
+    const due = waiters.splice(0, failure === null ? count : waiters.length);
+    for (const waiter of due) {
+      try {
+        waiter.done(waiter.writes <= reached ? null : failure);
+      } catch (error) {
+        // The host logs the exception, and the next task calls the other waiters.
+        const others = due.slice(due.indexOf(waiter) + 1).concat(waiters.splice(0));
+        for (const other of others) waiters.push(other);
+        this.#settleSoon();
+        throw error;
+      }
     }
+  }
+
+  /**
+   * Handles an exception in the start or the completion of a disk operation. The queue no longer
+   * knows what the files hold, so it fails all waiters.
+   */
+  #abort(kind: "write" | "sync", error: unknown): void {
+    this.#options.host.log("error", internalErrorText(`a ${kind}`, error));
+    if (kind === "write") this.#isWriting = false;
+    else this.#isSyncing = false;
+    if (!this.#isBroken) this.#break("write to", internalFailure(error));
+    this.#settleSoon();
+    this.#checkStopped();
+  }
+
+  #break(action: string, error: StorageError): void {
+    this.failure = error;
+    this.#isBroken = true;
+    const text = `Cannot ${action} ${this.#place()}; it is read-only until the next start`;
+    this.#options.host.log("error", `${text}: ${error.message}`);
   }
 
   #settleSoon(): void {
@@ -193,17 +229,25 @@ export class WriteQueue {
       const chunk = this.#chunks[0];
       if (chunk === undefined) break;
       this.#isWriting = true;
-      this.#options.disk.write(
-        chunk.segment.path,
-        chunk.position,
-        chunk.data.written(),
-        this.#wrote,
-      );
+      const { segment, position, data } = chunk;
+      try {
+        this.#options.disk.write(segment.path, position, data.written(), this.#wrote);
+      } catch (thrown) {
+        this.#abort("write", thrown);
+      }
     }
     this.#isPumping = false;
   }
 
-  readonly #wrote = (error: StorageError | null): void => {
+  readonly #wrote: Completion = (error) => {
+    try {
+      this.#finishWrite(error);
+    } catch (thrown) {
+      this.#abort("write", thrown);
+    }
+  };
+
+  #finishWrite(error: StorageError | null): void {
     this.#isWriting = false;
     if (this.#isBroken) return this.#checkStopped();
     if (this.#isWriteObsolete) {
@@ -228,7 +272,7 @@ export class WriteQueue {
     if (this.failure === null) this.#scheduleSync();
     this.#settleSoon();
     this.#pump();
-  };
+  }
 
   #place(): string {
     return this.#options.disk.describe(this.#options.folder);
@@ -282,8 +326,7 @@ export class WriteQueue {
     this.#dirty = [];
     this.#isFolderDirty = false;
     this.#isSyncing = true;
-    this.#beforeSync();
-    this.#syncFiles([...segments], withFolder, (error) => {
+    const finish: Completion = (error) => {
       this.#isSyncing = false;
       if (this.#isBroken) return this.#checkStopped();
       if (error === null) {
@@ -295,17 +338,23 @@ export class WriteQueue {
         else this.#cancelSync();
       } else this.#failSync(error, segments);
       this.#settleSoon();
+    };
+    const guard = (step: () => void): void => {
+      try {
+        step();
+      } catch (thrown) {
+        this.#abort("sync", thrown);
+      }
+    };
+    guard(() => {
+      this.#beforeSync();
+      this.#syncFiles([...segments], withFolder, (error) => guard(() => finish(error)));
     });
   }
 
   #failSync(error: StorageError, segments: readonly Segment[]): void {
     const mayHaveDropped = error.code !== "busy";
-    if (mayHaveDropped && this.#options.isQueue !== true) {
-      this.failure = error;
-      this.#isBroken = true;
-      const text = `Cannot sync ${this.#place()}; it is read-only until the next start`;
-      return this.#options.host.log("error", `${text}: ${error.message}`);
-    }
+    if (mayHaveDropped && this.#options.isQueue !== true) return this.#break("sync", error);
     // A second fsync does not write the dropped pages, but a rewrite of the files does.
     if (mayHaveDropped) for (const segment of segments) segment.isStale = true;
     this.#dirty = [...new Set([...segments, ...this.#dirty])];
@@ -321,8 +370,13 @@ export class WriteQueue {
     const path = segments.shift()?.path;
     if (path === undefined) return withFolder ? disk.syncFolder(folder, done) : done(null);
     disk.sync(path, (error) => {
-      if (error === null) this.#syncFiles(segments, withFolder, done);
-      else done(error);
+      if (error !== null) return done(error);
+      try {
+        this.#syncFiles(segments, withFolder, done);
+      } catch (thrown) {
+        done(internalFailure(thrown));
+        throw thrown;
+      }
     });
   }
 }

@@ -2,6 +2,7 @@
  * Procedures: work that waits for callbacks, written as generators. Unlike a promise, a procedure
  * continues when its runner decides, so it stays deterministic.
  */
+import { errorOf } from "../bytes/error-text.ts";
 
 /** Yields functions that each start one operation. An operation's error is thrown at the `yield`. */
 export type Procedure<T = void> = Generator<
@@ -39,8 +40,20 @@ export function runProcedure(
     } catch (thrown) {
       return ended(thrown);
     }
-    if (next.done === true) ended(null);
-    else next.value((result = null) => schedule(() => resume(result)));
+    if (next.done === true) return ended(null);
+    const operation = { isOver: false };
+    const finish = (result: Error | null = null): void => {
+      if (operation.isOver) return;
+      operation.isOver = true;
+      schedule(() => resume(result));
+    };
+    try {
+      next.value(finish);
+    } catch (thrown) {
+      if (operation.isOver) throw thrown;
+      // An operation that failed to start would never resume the procedure.
+      finish(errorOf(thrown));
+    }
   };
   resume(null);
 }

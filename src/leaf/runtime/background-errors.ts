@@ -2,14 +2,14 @@
  * Guards work that nobody awaits: timer callbacks and the promises of accepting and dialling. An
  * exception fails only that piece of work. It is logged and never ends the process.
  */
-import { type Engine, type LogLevel, stackOf } from "../../core/index.ts";
+import { internalErrorText } from "../../core/contract/guard.ts";
+import type { Engine, LogLevel } from "../../core/index.ts";
 import { now } from "./clock.ts";
 
 type Log = (level: LogLevel, label: string, text: string) => void;
 
 export function logInternal(log: Log, place: string, error: unknown): void {
-  const text = stackOf(error);
-  log("error", "", `Internal error in ${place}: ${text}`);
+  log("error", "", internalErrorText(place, error));
 }
 
 /** Logs a rejection of `work`, then calls `failed` to release its resources. */

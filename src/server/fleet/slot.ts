@@ -35,7 +35,9 @@ export class FleetSlot extends FeatureSlot {
   readonly service: FeatureService;
   /** A simulation replaces it before the start. */
   openDisk: OpenDisk = async (path) =>
-    (await import("../../storage/node/node-disk.ts")).openNodeDisk(path);
+    (await import("../../storage/node/node-disk.ts")).openNodeDisk(path, (text) =>
+      this.#server.log("error", "", text),
+    );
   /** Loads the support for `config_keys`. Only a process that owns its configuration file sets it. */
   loadConfigSupport: (() => Promise<ManageConfig>) | null = null;
   readonly #server: FleetServer;

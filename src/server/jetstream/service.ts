@@ -56,7 +56,7 @@ export class JetStreamService {
     const { options } = this.#server;
     const began = host.now();
     host.log("notice", "Starting JetStream");
-    const folder = await storeFolder(options, usual);
+    const folder = await storeFolder(options, usual, (text) => host.log("error", text));
     try {
       const settings = this.#settings(folder);
       this.#logSettings(folder, settings);

@@ -294,7 +294,11 @@ export class BcryptPool {
   #hash(job: Waiting): void {
     this.#isHashing = true;
     const began = now();
-    void compareHash(job.plain, job.hash).then((ok) => {
+    const compared = compareHash(job.plain, job.hash).catch((error: unknown) => {
+      this.warn(`Cannot check a password: ${messageOf(error)}`);
+      return false;
+    });
+    void compared.then((ok) => {
       this.#pause(2 * now() - began);
       this.#conclude(job, ok);
     });

@@ -43,7 +43,7 @@ export async function openRosterFolder(
   path: string,
   log: StorageHost["log"],
 ): Promise<RosterFolder> {
-  const disk = await openNodeDisk(path);
+  const disk = await openNodeDisk(path, (text) => log("error", text));
   let unwatch = (): void => {};
   try {
     const requests = join(path, REQUESTS);

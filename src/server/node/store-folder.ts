@@ -38,7 +38,11 @@ export interface StoreFolder {
 }
 
 /** Creates and locks the folder. Rejects if that fails. */
-export async function storeFolder(options: Options, usual: DefaultStore): Promise<StoreFolder> {
+export async function storeFolder(
+  options: Options,
+  usual: DefaultStore,
+  logError: (text: string) => void,
+): Promise<StoreFolder> {
   const { storeDir, jetstream } = options;
   const total = memoryLimit();
   const memory = share(total);
@@ -57,7 +61,7 @@ export async function storeFolder(options: Options, usual: DefaultStore): Promis
     };
   }
   const path = jetStreamFolder(options);
-  const disk = await openNodeDisk(path);
+  const disk = await openNodeDisk(path, logError);
   const deriveMaxStorage = storageMeter(disk);
   const { key, prevKey, cipher, syncInterval } = jetstream;
   const encryption = key === "" ? null : nodeEncryption({ key, prevKey, cipher });

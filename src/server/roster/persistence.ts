@@ -5,6 +5,7 @@ import { openRosterFolder, type RosterFolder } from "../node/roster-folder.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 import type { RosterEntry } from "./entry.ts";
 import type { Roster } from "./roster.ts";
+import { internalErrorText } from "../../core/contract/guard.ts";
 
 /** The entries that are written in one turn of the event loop. */
 const BATCH = 256;
@@ -65,7 +66,10 @@ export class RosterPersistence {
 
   /** Applies the requests of `frond fleet forget`: those that wait now, and later ones. */
   serveRequests(): Promise<void> {
-    const serve = (): Promise<void> => (this.#requests = this.#requests.then(() => this.#serve()));
+    const failed = (error: unknown): void =>
+      this.#host.log("error", internalErrorText("the roster", error));
+    const serve = (): Promise<void> =>
+      (this.#requests = this.#requests.then(() => this.#serve()).catch(failed));
     if (!this.#isClosed) this.#folder.watch(() => void serve());
     return serve();
   }

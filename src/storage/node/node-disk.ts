@@ -16,6 +16,7 @@ import { codeOf, isMissing, isOutOfFiles, OpenFiles, withDescriptor } from "./op
 import { makeFolders } from "./ownership.ts";
 import { type Finished, PoolQueue } from "./pool-queue.ts";
 import { ReadLatency } from "./read-latency.ts";
+import { guarded, loggingRequester, type Requester } from "../../core/contract/guard.ts";
 
 /** A write that takes longer has waited for the device, or for a processor. */
 const SLOW_WRITE: Millis = 2;
@@ -48,9 +49,8 @@ function readError(error: unknown): StorageError {
   return isBadSector ? new StorageError("unreadable", messageOf(error)) : storageError(error);
 }
 
-function completing(done: Completion): Finished {
-  return (error) => done(error === null ? null : storageError(error));
-}
+/** Receives the text of an exception that a completion has thrown. */
+type ErrorLog = (text: string) => void;
 
 /** A card that has turned read-only can still be read, and may be mounted for writing again. */
 function checkPermission(folder: string): void {
@@ -82,12 +82,12 @@ async function removeTree(path: string): Promise<void> {
 }
 
 /** Creates the folder if needed and locks it. Rejects with a `StorageError`. */
-export async function openNodeDisk(folder: string): Promise<NodeDisk> {
+export async function openNodeDisk(folder: string, log?: ErrorLog): Promise<NodeDisk> {
   const root = resolve(folder);
   try {
     makeFolders(root);
     checkPermission(root);
-    return new NodeDisk(root, await lockFolder(root));
+    return new NodeDisk(root, await lockFolder(root), log);
   } catch (error) {
     throw error instanceof StorageError ? error : (folderFault(root) ?? storageError(error));
   }
@@ -96,6 +96,7 @@ export async function openNodeDisk(folder: string): Promise<NodeDisk> {
 export class NodeDisk implements Disk {
   readonly isVolatile = false;
   readonly #root: string;
+  readonly #requester: Requester;
   #unlock: (() => void) | null;
   readonly #files = new OpenFiles((path) => {
     this.#checkOpen();
@@ -111,7 +112,12 @@ export class NodeDisk implements Disk {
   readonly #latency = new ReadLatency(performance.now());
   #poolUntil = 0;
 
-  constructor(root: string, unlock: () => void) {
+  constructor(
+    root: string,
+    unlock: () => void,
+    log: ErrorLog = (text) => process.emitWarning(text),
+  ) {
+    this.#requester = loggingRequester(log);
     this.#root = root;
     this.#unlock = unlock;
   }
@@ -194,7 +200,7 @@ export class NodeDisk implements Disk {
     this.#reads.add(path, this.#withFile(path, false, read), (error) => {
       const waited = performance.nodeTiming.idleTime - began - POOL_OVERHEAD;
       this.#latency.record(performance.now(), waited, into.length);
-      done(error === null ? null : readError(error), total);
+      this.#guarded(done)(error === null ? null : readError(error), total);
     });
   }
 
@@ -232,7 +238,7 @@ export class NodeDisk implements Disk {
       // Only Windows needs write access for this, which a read-only card refuses.
       this.#withFile(path, process.platform === "win32", fs.fdatasync)(finished);
     };
-    this.#syncs.add(path, start, completing(done));
+    this.#syncs.add(path, start, this.#completing(done));
   }
 
   syncBlocking(path: string): void {
@@ -257,17 +263,22 @@ export class NodeDisk implements Disk {
       if (this.#queuedFolderSyncs.get(folder) === waiters) this.#queuedFolderSyncs.delete(folder);
       fs.open(this.describe(folder), "r", (error, fd) => {
         if (error !== null) return finished(isMissing(error) ? null : error);
-        fs.fsync(fd, (syncError) => {
+        const close: Finished = (syncError) => {
           // Some file systems do not support syncing a folder.
-          const isUnsupported = ["EINVAL", "ENOTSUP"].includes(syncError?.code ?? "");
+          const isUnsupported = ["EINVAL", "ENOTSUP"].includes(codeOf(syncError ?? {}));
           fs.close(fd, () => finished(isUnsupported ? null : syncError));
-        });
+        };
+        try {
+          fs.fsync(fd, close);
+        } catch (thrown) {
+          close(thrown);
+        }
       });
     };
     const synced: Completion = (error) => {
-      for (const waiter of waiters) waiter(error);
+      for (const waiter of waiters) this.#guarded(waiter)(error);
     };
-    this.#syncs.add(folder, start, completing(synced));
+    this.#syncs.add(folder, start, this.#completing(synced));
   }
 
   rename(from: string, to: string): void {
@@ -283,7 +294,16 @@ export class NodeDisk implements Disk {
   remove(path: string, done: Completion): void {
     if (this.#unlock === null) return done(new StorageError("closed", "the store is closed"));
     this.#evictWithin(path);
-    callbackify(removeTree)(this.describe(path), completing(done));
+    callbackify(removeTree)(this.describe(path), this.#completing(done));
+  }
+
+  /** Every result that returns from the thread pool passes through this guard. */
+  #guarded<A extends readonly unknown[]>(done: (...args: A) => void): (...args: A) => void {
+    return guarded(this.#requester, "a disk operation", done);
+  }
+
+  #completing(done: Completion): Finished {
+    return this.#guarded((error) => done(error === null ? null : storageError(error)));
   }
 
   #checkOpen(): void {
@@ -300,7 +320,7 @@ export class NodeDisk implements Disk {
         else finished(null);
       });
     };
-    this.#writes.add(path, this.#withFile(path, true, write), completing(done));
+    this.#writes.add(path, this.#withFile(path, true, write), this.#completing(done));
   }
 
   /** An operation for the pool that keeps its file open until it has finished. */

@@ -159,14 +159,16 @@ export function lookUp(host: string, signal?: AbortSignal): Promise<LookupAddres
   return resolver.lookUp(host, signal);
 }
 
-/** A value for the `lookup` option of a socket. */
+/** A value for the `lookup` option of a socket. An exception in `done` fails that socket. */
 export function socketLookup(signal?: AbortSignal): LookupFunction {
   return (host, { all }, done) => {
-    lookUp(host, signal).then(
-      (found) =>
+    lookUp(host, signal)
+      .then((found) =>
         all === true ? done(null, found) : done(null, found[0]?.address ?? "", found[0]?.family),
-      (error: NodeJS.ErrnoException) => done(error, ""),
-    );
+      )
+      .catch((error: unknown) => done(errorOf(error), ""))
+      // A socket that cannot take the error ends at its caller's timeout.
+      .catch(() => {});
   };
 }
 
