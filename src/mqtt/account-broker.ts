@@ -158,13 +158,26 @@ export class AccountBroker implements Waiter {
     this.holders.set(key, holder);
   }
 
+  /** Creates the streams again if they are gone, as those in memory are after an account's deletion. */
+  *#loadSession(key: string): ReturnType<Store["load"]> {
+    const { store } = this;
+    const { identity } = store;
+    try {
+      return yield* store.load(SESSIONS, store.sessionPrefix + key);
+    } catch (error) {
+      if (!store.location.isLocal || (store.isOpen && store.identity === identity)) throw error;
+      yield* this.open();
+      return yield* store.load(SESSIONS, store.sessionPrefix + key);
+    }
+  }
+
   /** Returns the session that a connection continues, or erases it and returns null. */
   *load(clientId: Latin1, key: string, cleanStart: boolean): Procedure<SessionRecord | null> {
     const { store } = this;
     yield* this.open();
     store.send("$MQTT.takeover", textRange(`${store.identity} ${key} ${this.#name}`));
     if (store.isTakenOver) yield* adoptSession(store, clientId, key, cleanStart);
-    const stored = yield* store.load(SESSIONS, store.sessionPrefix + key);
+    const stored = yield* this.#loadSession(key);
     const record = stored === null ? null : parseRecord(stored.payload);
     const continues =
       record !== null && !cleanStart && !this.#hasExpired(key, record, stored?.seq ?? 0);

@@ -122,7 +122,7 @@ export class Store {
   identity = "";
   /** The subjects of session records. They keep the domain that the stream was created in. */
   sessionPrefix = SESSIONS.prefix;
-  /** False until the streams are known to exist, and again after a write has failed. */
+  /** False until the streams are known to exist, and again after a write has failed or a stream was missing. */
   isOpen = false;
   readonly #inbox: string;
   readonly #api: string;
@@ -221,6 +221,7 @@ export class Store {
     if (answer.error === undefined || expected.includes(answer.error.err_code ?? 0)) return answer;
     const text = `${action}: ${answer.error.description ?? ""}`;
     const code = answer.error.err_code;
+    if (code === STREAM_NOT_FOUND) this.isOpen = false;
     const isFull = code === TOO_MANY_CONSUMERS || code === CONSUMER_NOT_SAVED;
     throw isFull ? new StoreFull(text) : new StoreError(text);
   }
