@@ -35,6 +35,10 @@ export class JetStreamService {
   readonly #server: JetStreamServer;
   /** Every account has one: an account without JetStream gets an error, not a timeout. */
   readonly #apiSubscriptions = new Map<Account, Closable>();
+  /** The engine keeps an account after its deletion. Such an account has no API subscription. */
+  readonly #deleted = new Set<string>();
+  /** The accounts in the options that were last applied. */
+  #listed: readonly string[] = [];
   #running: Running | null = null;
 
   constructor(server: JetStreamServer) {
@@ -84,6 +88,10 @@ export class JetStreamService {
     const { engine, options, authentication } = this.#server;
     const byToken = authentication.operator !== null;
     const configured = byToken ? null : configuredLimits(options, engine.options.systemAccount);
+    for (const name of this.#listed) this.#deleted.add(name);
+    this.#listed = (options.accounts ?? []).map(({ name }) => name);
+    for (const name of [...this.#listed, engine.global.name, engine.options.systemAccount])
+      this.#deleted.delete(name);
     this.#run(() => {
       for (const account of engine.accounts.values()) {
         const limits =
@@ -96,8 +104,14 @@ export class JetStreamService {
   /** The claims of an operator's account were loaded, replaced or deleted. */
   accountChanged(name: string, isDeleted = false): void {
     const account = this.#server.engine.account(name);
+    if (isDeleted) this.#deleted.add(name);
+    else this.#deleted.delete(name);
     // At once: the login that loads an account may be followed by a request in the same read.
     this.host.port.run(() => this.#apply(account, isDeleted ? null : this.#claimed(name)));
+  }
+
+  isDisabledFor(account: string): boolean {
+    return this.#running?.js.accounts.has(account) === false;
   }
 
   /** The error that keeps a stream from writing, such as a full disk, or null. */
@@ -178,7 +192,10 @@ export class JetStreamService {
     const js = this.#running?.js;
     if (js === undefined) return;
     const bus = this.host.busOf(account);
-    if (!this.#apiSubscriptions.has(account)) {
+    if (this.#deleted.has(account.name)) {
+      this.#apiSubscriptions.get(account)?.close();
+      this.#apiSubscriptions.delete(account);
+    } else if (!this.#apiSubscriptions.has(account)) {
       const listener = new ApiListener(bus, (request) => js.api.submit(request));
       this.#apiSubscriptions.set(account, bus.listen(JETSTREAM_API as Latin1, "", listener));
     }
