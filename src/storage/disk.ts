@@ -52,6 +52,10 @@ export interface Disk {
   describe(path: string): string;
   /** The free space, or Infinity if it is unknown. */
   freeBytes(): number;
+  /** The free and the used space together, or Infinity if that is unknown. */
+  totalBytes?(): number;
+  /** The dates of a file or folder, or null if it is missing. `created` is 0 if it is unknown. */
+  times?(path: string): { readonly modified: number; readonly created: number } | null;
   /** The names in a folder; none if the folder does not exist. */
   list(folder: string): string[];
   /** The size of a file, or -1 if there is no such file. */

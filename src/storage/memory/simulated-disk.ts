@@ -67,6 +67,10 @@ export class SimulatedDisk extends MemoryDisk {
     return this.capacity === Infinity ? Infinity : Math.max(0, this.capacity - this.usedBytes);
   }
 
+  totalBytes(): number {
+    return this.capacity;
+  }
+
   /** All files, in no particular order. */
   paths(): string[] {
     return [...this.files.keys()];

@@ -145,6 +145,26 @@ export class NodeDisk implements Disk {
     }
   }
 
+  totalBytes(): number {
+    try {
+      // The blocks that are reserved for root are free, but not available.
+      const { blocks, bfree, bavail, bsize } = fs.statfsSync(this.#root);
+      return (blocks - bfree + bavail) * bsize || Infinity;
+    } catch {
+      return Infinity;
+    }
+  }
+
+  times(path: string): { modified: number; created: number } | null {
+    try {
+      const { mtimeMs, birthtimeMs } = fs.statSync(this.describe(path));
+      return { modified: mtimeMs, created: birthtimeMs };
+    } catch (error) {
+      if (isMissing(error)) return null;
+      throw storageError(error);
+    }
+  }
+
   list(folder: string): string[] {
     try {
       return withDescriptor(() => fs.readdirSync(this.describe(folder)));
