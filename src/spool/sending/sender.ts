@@ -13,7 +13,6 @@
  */
 import { collide, goQuote, type Latin1, type Millis } from "../../core/index.ts";
 import type { Change, Hub } from "../hub/hub.ts";
-import type { StreamRoom } from "../hub/stream-room.ts";
 import { withSubject } from "../patterns.ts";
 import type { SpoolQueue } from "../queue.ts";
 import { SpoolRecord } from "../record.ts";
@@ -23,7 +22,7 @@ import { AckWindow } from "./ack-window.ts";
 import type { Role } from "./batch-plan.ts";
 import { Batches, type BatchOwner } from "./batches.ts";
 import { type FlightOwner, Flights } from "./flights.ts";
-import type { Cause, Hold, Key } from "./holds.ts";
+import type { Cause, Hold } from "./holds.ts";
 import type { Lane } from "./lane.ts";
 import {
   type BatchPlace,
@@ -34,13 +33,13 @@ import {
   type Verdict,
 } from "./peer.ts";
 import { type Answer, POLICIES, type Refusal } from "./policy.ts";
+import { ReleasedHolds } from "./released-holds.ts";
+import { ReplayRate } from "./replay-rate.ts";
 import { Retries, type RetryOwner } from "./retries.ts";
 import { Skipped } from "./skipped.ts";
 
 /** One call looks at this many messages at most, so that other work gets its turn. */
 const MAX_STEPS = 4096;
-/** A paced replay sends the messages of this time at once. */
-const BURST_TIME: Millis = 50;
 /** A link may keep a reference to a larger record, so it must not come from the write buffer. */
 const MAX_DIRECT_BYTES = 16 * 1024;
 const ALL = ">" as Latin1;
@@ -62,13 +61,6 @@ export interface SenderOwner extends Counters {
   refused(key: string, report: string): void;
 }
 
-/** A hold that has ended. The messages up to `last` were sent before. */
-interface Released {
-  readonly last: number;
-  /** The hub's PONG was enough for those, so the cursor removes them instead of sending them. */
-  readonly isConfirmed: boolean;
-}
-
 export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   readonly window = new AckWindow();
   readonly hub: Hub;
@@ -87,10 +79,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   readonly #promoted = new Flights(this, false);
   readonly #tables = [this.#retrying, this.#promoted, this.#flights];
   readonly #retried = new Map<number, Hold>();
-  readonly #released = new Map<Key, Released>();
-  #lastReleased = 0;
-  /** The room of each stream that was full, by its name, until the cursor has passed the backlog. */
-  readonly #rooms = new Map<string | undefined, { room: StreamRoom; cause: Cause }>();
+  readonly #released: ReleasedHolds;
   /** The position up to which `sendNewest` may send, or -1 if it has not asked since `run`. */
   #directEnd = -1;
   #cursor = 0;
@@ -103,8 +92,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   #replayEnd: number;
   /** Until the cursor has reached the newest message, new ones join the backlog. */
   #hasCaughtUp = false;
-  #tokens = 1;
-  #tokensAt: Millis;
+  readonly #rate: ReplayRate;
   readonly #startedAt: Millis;
 
   constructor(owner: SenderOwner, lane: Lane, hub: Hub, peer: Peer) {
@@ -117,7 +105,9 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     );
     this.#retries = new Retries(this, lane, hub, owner.queue);
     this.#replayEnd = owner.queue.log.lastSeq;
-    this.#startedAt = this.#tokensAt = hub.now;
+    this.#released = new ReleasedHolds(lane.holds);
+    this.#rate = new ReplayRate(hub.now);
+    this.#startedAt = hub.now;
   }
 
   get inFlight(): number {
@@ -200,9 +190,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
       this.#replayEnd = this.#owner.queue.log.lastSeq;
     }
     const nextSend = this.#rewindTo < Infinity ? Infinity : this.#send(now);
-    if (this.#released.size > 0 && this.cursor > this.#lastReleased && this.isIdle)
-      this.#released.clear();
-    if (this.#rooms.size > 0 && this.cursor > this.#owner.queue.log.lastSeq) this.#rooms.clear();
+    this.#released.forget(this.cursor, this.#owner.queue.log.lastSeq, this.isIdle);
     this.#hasCaughtUp ||= this.#cursor > this.#owner.queue.log.lastSeq;
     const nextCheck = this.batches?.check(this.cursor, now) ?? Infinity;
     return Math.min(nextRetry, nextSend, nextCheck, this.#skipped.run(now));
@@ -227,7 +215,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     const record = this.#owner.queue.newest;
     const isNext = record.seq === this.#cursor && this.#rewindTo === Infinity;
     if (!isNext || !this.#skipped.isEmpty || record.end - record.start > MAX_DIRECT_BYTES) return;
-    if (!peer.isReady || this.#isWindowFull || this.#rooms.size > 0) return;
+    if (!peer.isReady || this.#isWindowFull || this.#released.limitsRoom) return;
     if (this.batches?.isActive === true) return;
     if (this.#directEnd < 0) this.#directEnd = peer.position + peer.room();
     if (peer.position >= this.#directEnd) return;
@@ -290,8 +278,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
 
   release(hold: Hold, isConfirmed = false): void {
     const first = this.#lane.holds.release(hold);
-    this.#released.set(hold.key, { last: hold.last, isConfirmed });
-    this.#lastReleased = Math.max(this.#lastReleased, hold.last);
+    this.#released.add(hold, isConfirmed);
     this.rewind(this.#owner.queue.log.index.next(first) || Infinity);
     if (typeof hold.key === "string") this.#revisitValues(hold.key);
   }
@@ -326,7 +313,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     const confirmation = refusal === null ? hub.decide(record) : BY_ACK;
     if (confirmation === BY_PONG) return this.#confirm(seq, false);
     const cause = refusal ?? (confirmation === BY_ACK ? hub.silenceOn(record.subject) : UNDECIDED);
-    const isRepeat = isRetry || this.#releasedWith(record) !== undefined;
+    const isRepeat = isRetry || this.#released.of(record) !== undefined;
     if (isRepeat && POLICIES[cause.kind].budgeted) hub.budget.wasted(record.size);
     if (
       cause.kind === "busy" &&
@@ -345,7 +332,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   roleOf(record: SpoolRecord): Role {
     if (!this.#isOurs(record) || this.#owner.index.latest.match(record)) return "unrelated";
     if (this.#lane.holds.of(record) !== undefined) return "unrelated";
-    return record.seq <= this.#lastReleased || this.#rooms.size > 0 ? "single" : "member";
+    return record.seq <= this.#released.last || this.#released.limitsRoom ? "single" : "member";
   }
 
   /** A batch may be repeated, so its messages must keep their IDs. */
@@ -400,37 +387,12 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     const mayBeLate = refusal.kind === "silence" && !isRetry && !isNatsServer && !inboxProblem;
     const report = refusal === UNDECIDED || mayBeLate ? "" : reportOf(record, refusal.text);
     this.#lane.holds.add(record, refusal, report, this.hub.now, isRetry);
-    if (refusal.kind === "stream") this.#rememberSent(record);
+    if (refusal.kind === "stream") this.#released.heldAgain(record);
     if (report !== "") this.#owner.refused(refusal.key, report);
-  }
-
-  /** A subject is held again. What was sent under its last hold is still no first transmission. */
-  #rememberSent(record: SpoolRecord): void {
-    const hold = this.#lane.holds.of(record);
-    const before = hold === undefined ? undefined : this.#released.get(hold.key);
-    if (hold !== undefined && before !== undefined) hold.last = Math.max(hold.last, before.last);
-  }
-
-  /** Returns false, and holds the subject, if the message's stream is full again. */
-  #takeRoom(record: SpoolRecord): boolean {
-    for (const { room, cause } of this.#rooms.values()) {
-      if (room.take(this.hub.judged)) continue;
-      this.#lane.holds.addUnsent(record, cause, this.hub.now);
-      this.#rememberSent(record);
-      return false;
-    }
-    return true;
   }
 
   #releaseAll(): void {
     for (const hold of this.#lane.holds.where(() => true)) this.release(hold);
-  }
-
-  /** The ended hold under which a message was sent before. */
-  #releasedWith(record: SpoolRecord): Released | undefined {
-    if (record.seq > this.#lastReleased || this.#released.size === 0) return undefined;
-    const released = this.#released.get(record.seq) ?? this.#released.get(record.subject);
-    return released !== undefined && record.seq <= released.last ? released : undefined;
   }
 
   /** A retry was accepted. */
@@ -445,9 +407,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
       this.#flights.abandon((one) => this.#holdOf(one)?.cause === cause);
     for (const other of cause.holds) this.release(other);
     if (cause.refusal.kind === "stream") {
-      const room = this.#retries.accepted(cause);
-      if (room === null) this.#rooms.delete(cause.refusal.stream);
-      else this.#rooms.set(cause.refusal.stream, { room, cause });
+      this.#released.setRoom(cause, this.#retries.accepted(cause));
       this.window.restart();
     }
     // The stream works, so the older messages of this retry were refused for their own sake.
@@ -480,11 +440,11 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
       if (verdict === "wait") break;
       if (verdict === "wanted") {
         const wait =
-          rate > 0 && (value?.place ?? seq) <= this.#replayEnd ? this.#takeToken(rate, now) : 0;
+          rate > 0 && (value?.place ?? seq) <= this.#replayEnd ? this.#rate.take(rate, now) : 0;
         if (wait > 0) return now + wait;
         const batch = batches?.add(record, backlogEnd) ?? null;
         if (batch === "wait") break;
-        if (this.#rooms.size === 0 || this.#takeRoom(record))
+        if (!this.#released.limitsRoom || this.#released.takeRoom(record, this.hub))
           this.#transmit(record, value === null ? this.#flights : this.#promoted, batch);
       }
       if (value === null) this.#cursor = this.candidate(seq + 1);
@@ -520,7 +480,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     if (hold !== undefined) hold.first = Math.min(hold.first, seq);
     if (hold !== undefined || !this.#isOurs(record) || this.#promoted.has(seq)) return null;
     const verdict = this.#judge(record);
-    if (verdict === "wanted" && this.#releasedWith(record)?.isConfirmed === true) {
+    if (verdict === "wanted" && this.#released.of(record)?.isConfirmed === true) {
       this.#confirm(seq, false);
       return null;
     }
@@ -539,7 +499,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     if (batch !== null) this.batches?.sent();
     const wasInBatch = record.seq <= (this.batches?.lastRepeat ?? 0);
     const isResent = this.#lane.unconfirmed > 0 && this.#lane.sending(record.seq);
-    if (isRetry || isResent || wasInBatch || this.#releasedWith(record) !== undefined)
+    if (isRetry || isResent || wasInBatch || this.#released.of(record) !== undefined)
       hub.budget.repeated(record.end - record.subjectStart);
   }
 
@@ -571,17 +531,6 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
     if (obstacle === "") return;
     if (obstacle === this.#blocked.obstacle && this.#owner.queue.has(this.#blocked.seq)) return;
     this.#blocked = { seq: record.seq, obstacle, report: reportOf(record, obstacle) };
-  }
-
-  /** Returns 0 if a message may go now, or else how long to wait. */
-  #takeToken(rate: number, now: Millis): Millis {
-    const perMilli = rate / 1000;
-    const earned = (now - this.#tokensAt) * perMilli;
-    this.#tokens = Math.min(this.#tokens + earned, 1 + perMilli * BURST_TIME);
-    this.#tokensAt = now;
-    if (this.#tokens < 1) return Math.max(1, (1 - this.#tokens) / perMilli);
-    this.#tokens--;
-    return 0;
   }
 }
 
