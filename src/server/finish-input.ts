@@ -11,13 +11,17 @@ const MESSAGE_LINE = /^(?:H?PUB|[HLR]MSG)\s.*\s(\d+)\s*$/i;
 /** No control line of a message is longer under the default limits. */
 const MAX_LINE = 4096;
 
-/** Processes the input that waits for its turn, and makes the engine ignore all later input. */
-export function finishInput(engine: BaseEngine, now: () => number): void {
+/** Processes the input that waits for its turn. */
+export function processWaitingInput(engine: BaseEngine, now: () => number): void {
   const { deferredInput } = engine.scheduler;
   for (let turn = 0; turn < MAX_TURNS && !engine.isGuarded && !deferredInput.isEmpty; turn++)
     engine.advance(now());
+}
+
+/** Makes the engine ignore all later input. */
+export function finishInput(engine: BaseEngine): void {
   engine.stopInput();
-  for (const [link, input] of deferredInput.waiting) {
+  for (const [link, input] of engine.scheduler.deferredInput.waiting) {
     if (input.length === 0) continue;
     const messages = link.codec === null ? `, with ${countMessages(input)} messages` : "";
     engine.log(

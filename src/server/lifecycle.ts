@@ -3,7 +3,8 @@ import { timeWindowFault } from "../auth/index.ts";
 import { prepareThreads } from "../transports/node/index.ts";
 import { date, now, watchClock } from "../leaf/runtime/clock.ts";
 import type { EngineTimer } from "../leaf/runtime/engine-timer.ts";
-import { finishInput } from "./finish-input.ts";
+import { lastConfirmations } from "../leaf/spool/last-confirmations.ts";
+import { finishInput, processWaitingInput } from "./finish-input.ts";
 import type { Monitoring } from "./monitor/monitoring.ts";
 import { machineUptime } from "./node/world.ts";
 import type { Options } from "../config/index.ts";
@@ -143,7 +144,15 @@ export class Lifecycle {
     if (server.fleet.devices !== null) await fleetStopped;
     // Wills and sessions are stored while JetStream and the links still run.
     if (server.mqtt.service !== null) await server.mqtt.stop();
-    finishInput(server.engine, now);
+    processWaitingInput(server.engine, now);
+    const confirmed = lastConfirmations(server.spools.service?.active ?? []);
+    if (confirmed !== null) {
+      this.#timer.update();
+      // Connected clients are still served, but MQTT's clients must not return to the stopped broker.
+      await Promise.all([confirmed, server.listeners.close()]);
+      processWaitingInput(server.engine, now);
+    }
+    finishInput(server.engine);
     this.#timer.update();
     server.system.stop();
     server.dashboard.stop();

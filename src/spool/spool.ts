@@ -50,6 +50,8 @@ export class Spool implements SenderOwner, HubOwner {
   settings: SpoolSettings;
   index: SubjectIndex;
   prefix: Prefix;
+  /** The senders only complete what is in flight. */
+  isStopping = false;
   readonly #host: SpoolHost;
   readonly #place: QueuePlace;
   readonly #notify: (event: SpoolEvent) => void;
@@ -152,7 +154,12 @@ export class Spool implements SenderOwner, HubOwner {
 
   /** Whether a reconnect would send no message twice, and delay none. */
   get isSettled(): boolean {
-    return this.isCaughtUp && this.#senders.every(({ isIdle }) => isIdle);
+    return this.isCaughtUp && this.isIdle;
+  }
+
+  /** Whether no message awaits its confirmation. */
+  get isIdle(): boolean {
+    return this.#senders.every(({ isIdle }) => isIdle);
   }
 
   /** The disk works, but is slower than the publishers. They should wait for `commit`. */

@@ -104,6 +104,10 @@ export class Batches {
     return this.#batch !== null;
   }
 
+  get isOpen(): boolean {
+    return this.#batch?.isOpen === true;
+  }
+
   /** Whether the open batch gets no answer, and so frees no room, without a further message. */
   get needsMessage(): boolean {
     return this.#batch !== null && this.#batch.duePosition === Infinity && this.#batch.isOpen;

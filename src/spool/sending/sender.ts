@@ -54,6 +54,7 @@ export interface SenderOwner extends Counters {
   readonly queue: SpoolQueue;
   readonly index: SubjectIndex;
   readonly settings: SpoolSettings;
+  readonly isStopping: boolean;
   delivered(): void;
   /** Removes and counts a message that will not be sent. */
   drop(seq: number, removal: Removal): void;
@@ -182,7 +183,7 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
       this.#skipped.clear();
       if (!holds.isEmpty) this.#releaseAll();
     }
-    const nextRetry = holds.isEmpty ? Infinity : this.#retry(now);
+    const nextRetry = holds.isEmpty || this.#owner.isStopping ? Infinity : this.#retry(now);
     if (this.#rewindTo < Infinity && this.isIdle) {
       this.#cursor = this.#rewindTo;
       this.#placeCursor = 0;
@@ -337,7 +338,8 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
 
   /** A batch may be repeated, so its messages must keep their IDs. */
   get wantsBatches(): boolean {
-    return this.#owner.settings.batch === true && this.hub.link.keepsHeaders;
+    const { settings, isStopping } = this.#owner;
+    return settings.batch === true && !isStopping && this.hub.link.keepsHeaders;
   }
 
   get batchDuePosition(): number {
@@ -349,6 +351,8 @@ export class Sender implements FlightOwner, RetryOwner, BatchOwner {
   }
 
   get #isWindowFull(): boolean {
+    // A stream acknowledges the end of an open batch only after one more message, which closes it.
+    if (this.#owner.isStopping) return this.batches?.isOpen !== true;
     return (this.window.isFull || this.#flights.isFull) && this.batches?.needsMessage !== true;
   }
 
