@@ -1,7 +1,10 @@
 /** Compares the folder's serial with what the devices report and have answered. */
+import { RESULTS_STREAM } from "../../fleet/contract/names.ts";
 import type { RequestRow, StreamDevice } from "../../fleet/contract/rows.ts";
+import { absentIf, CODES, type StreamInfo } from "../manager/api.ts";
 import { codeOf } from "../manager/errors.ts";
 import type { FleetManager } from "../manager/index.ts";
+import { recordSubject } from "../manager/requests/records.ts";
 import { someOf } from "../manager/words.ts";
 import { printable } from "../../core/index.ts";
 import { SetupError } from "./errors.ts";
@@ -30,6 +33,27 @@ export function checkSerialIsUnused(
   throw new SetupError(`${someOf(ahead.map(({ name }) => name))}: ${aheadText(highest)}`);
 }
 
+/** The IDs of a change's rounds. `prune` may have deleted any of them, so counting up would end too early. */
+async function roundIds({ api }: FleetManager, serial: number): Promise<string[]> {
+  const first = changeId(serial, 1);
+  const [ids, prefix] = [[first], recordSubject(`${first}-`)];
+  for (let offset = 0; ;) {
+    const page = await api
+      .callWithRetries<StreamInfo & { total: number }>(`STREAM.INFO.${RESULTS_STREAM}`, {
+        subjects_filter: recordSubject("*"),
+        offset,
+      })
+      .catch(absentIf(CODES.streamNotFound));
+    const subjects = Object.keys(page?.state.subjects ?? {});
+    for (const subject of subjects) {
+      const round = subject.startsWith(prefix) ? subject.slice(prefix.length) : "";
+      if (/^\d+$/.test(round)) ids.push(changeId(serial, Number(round)));
+    }
+    offset += subjects.length;
+    if (subjects.length === 0 || offset >= (page?.total ?? 0)) return ids;
+  }
+}
+
 /** An installation has no proof, so it must not get a configuration whose only proofs have failed. */
 export async function checkIssuable(fleet: FleetManager, config: DeviceConfig): Promise<void> {
   const { serial } = config;
@@ -37,9 +61,10 @@ export async function checkIssuable(fleet: FleetManager, config: DeviceConfig): 
   const { devices } = await fleet.list();
   checkSerialIsUnused(config, devices);
   if (config.hasChanged || devices.some((device) => device.config === serial)) return;
-  const failed = (await resultsOrNone(fleet, changeId(serial, 1))).find(
-    ({ state }) => state === "failed",
-  );
+  const rows: RequestRow[] = [];
+  for (const id of await roundIds(fleet, serial)) rows.push(...(await resultsOrNone(fleet, id)));
+  const accepted = new Set(rows.filter(({ state }) => state === "done").map(({ name }) => name));
+  const failed = rows.find(({ name, state }) => state === "failed" && !accepted.has(name));
   if (failed !== undefined)
     throw new SetupError(
       printable(
