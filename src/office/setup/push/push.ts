@@ -37,7 +37,7 @@ interface PushPlan {
   /** The signed change with and without the device's own checks, or "" for the serial 0. */
   readonly guarded: string;
   readonly forced: string;
-  readonly steps: readonly (Step & { readonly device: StreamDevice; readonly isForced: boolean })[];
+  readonly steps: readonly (Step & { readonly device: StreamDevice })[];
 }
 
 /** Reports a mistake in the folder's files, without a hub. */
@@ -143,7 +143,6 @@ async function makePlan(
   }
   const steps = devices.map((device) => ({
     device,
-    isForced: force,
     ...stepFor(
       device,
       rounds.map((round) => round.get(device.name)),
@@ -166,7 +165,7 @@ async function checkPlan(
     steps.filter((step) => step.action === action).map(({ device }) => device);
   const changing = new Set(devicesWith("send").filter((device) => device.config !== serial));
   const others = all.filter((device) => !changing.has(device));
-  const { refusals, warnings, endangered, spares } = await checkReadings(
+  const { refusals, warnings, endangered } = await checkReadings(
     api,
     config,
     [...changing],
@@ -184,9 +183,9 @@ async function checkPlan(
     );
   return steps.map((step) => {
     const [{ device }, reason] = [step, force ? undefined : endangered.get(step.device.name)];
-    if (reason === undefined) return { ...step, isForced: force || spares.has(device.name) };
+    if (reason === undefined) return step;
     const error = `${reason}. If that is intended, add --force`;
-    return { device, isForced: false, action: "fail", error };
+    return { device, action: "fail", error };
   });
 }
 
@@ -204,12 +203,11 @@ async function applyPlan(
   )) {
     rounds.push({ id, devices: own.map(({ device }) => device.name) });
     const missing = own.filter(({ action }) => action === "send");
-    for (const [payload, some] of groupBy(missing, (step) => (step.isForced ? forced : guarded))) {
-      const names = some.map(({ device }) => device.name);
-      const request = await fleet.request(names, CONFIG_SUBJECT, payload, { id });
-      for (const warning of request.warnings) warn(warning);
-      sent += request.sent.length;
-    }
+    if (missing.length === 0) continue;
+    const names = missing.map(({ device }) => device.name);
+    const request = await fleet.request(names, CONFIG_SUBJECT, force ? forced : guarded, { id });
+    for (const warning of request.warnings) warn(warning);
+    sent += request.sent.length;
   }
   if (rounds.length > 0)
     await withdrawAhead(

@@ -29,8 +29,6 @@ const MAX_LINES = 10;
 /** At most this many other devices are asked whether a change suits them. */
 const MAX_OTHERS = 64;
 const MAX_BYTES_PER_DEVICE = 16 * 2 ** 20;
-/** Fewer readings than this may be somebody's trial of a spare device. */
-const WORKING_READINGS = 10;
 
 export interface ReadingFacts {
   readonly name: string;
@@ -129,10 +127,8 @@ interface Findings {
 }
 
 interface ReadingCheck extends Findings {
-  /** The working devices that would send nothing, although the change suits others, each with the reason. */
+  /** The devices that would send nothing, although the change suits others, each with the reason. */
   readonly endangered: ReadonlyMap<string, string>;
-  /** The devices whose own check would refuse the change for a few trial readings. */
-  readonly spares: ReadonlySet<string>;
 }
 
 /**
@@ -148,10 +144,10 @@ export async function checkReadings(
   const next = config.managed;
   const harm = mappingHarm(next);
   const found: { kind: keyof Findings; name: string; text: string }[] = [];
-  const stopped: { name: string; text: string; isSpare: boolean }[] = [];
+  const stopped: { name: string; text: string }[] = [];
   let streams: Promise<string[]> | undefined;
   let suitsAny = false;
-  const predict = async (device: StreamDevice, running: Managed | null): Promise<Counted> => {
+  const predict = async (device: StreamDevice, running: Managed | null): Promise<Forecast> => {
     const stored = await (streams ??= streamSubjects(api));
     const made = await readForecast(api, device, { name: device.name, running, stored }, next);
     suitsAny ||= made.kept.length > 0;
@@ -172,13 +168,11 @@ export async function checkReadings(
         "warnings",
         "only Frond 0.7.0 or later checks that the programs can still log in. Check that readings arrive",
       );
-    const { kept, dropped, count } = await predict(device, running);
+    const { kept, dropped } = await predict(device, running);
     if (dropped.length === 0) return;
     const list = someSubjects(dropped);
     if (kept.length > 0) return add("warnings", `these subjects will no longer be sent: ${list}`);
-    // Only the device can check new logins.
-    const isSpare = count < WORKING_READINGS && !hasNewLogins;
-    stopped.push({ name, isSpare, text: `none of the recent subjects would be sent: ${list}` });
+    stopped.push({ name, text: `none of the recent subjects would be sent: ${list}` });
   };
   // A fault of the readings' stream must not stop a repair.
   let failure: string | undefined;
@@ -202,32 +196,23 @@ export async function checkReadings(
   return {
     refusals: linesOf("refusals"),
     warnings: linesOf("warnings"),
-    endangered: new Map(stopped.flatMap((one) => (one.isSpare ? [] : [[one.name, one.text]]))),
-    spares: new Set(stopped.flatMap((one) => (one.isSpare ? one.name : []))),
+    endangered: new Map(stopped.map(({ name, text }) => [name, text])),
   };
 }
-
-/** With the number of the stored readings that it is based on. */
-type Counted = Forecast & { readonly count: number };
 
 async function readForecast(
   api: JetStreamApi,
   device: StreamDevice,
   known: Omit<ReadingFacts, "subjects" | "checksItself">,
   next: Managed,
-): Promise<Counted> {
+): Promise<Forecast> {
   const { name, config_hash: hash, status_time: reported = "", uptime = 0 } = device;
   const filter = `telemetry.${name}.>`;
   const { listed, total } = await listSubjects(api, await streamsOf(api, filter), filter);
-  const counted = (
-    some: readonly { subject: string; count: number }[],
-    checksItself: boolean,
-  ): Counted => ({
-    ...forecast({ ...known, checksItself, subjects: some.map(({ subject }) => subject) }, next),
-    count: some.reduce((sum, { count }) => sum + count, 0),
-  });
+  const forecastOf = (some: readonly { subject: string }[], checksItself: boolean): Forecast =>
+    forecast({ ...known, checksItself, subjects: some.map(({ subject }) => subject) }, next);
   // Most changes keep every stored subject, and then no reading has to be fetched for its date.
-  const ofAll = counted(listed, false);
+  const ofAll = forecastOf(listed, false);
   if (ofAll.dropped.length === 0) return ofAll;
   const budget = new ReadBudget(api, MAX_SUBJECTS, MAX_BYTES_PER_DEVICE);
   const sensors = await readSensors(budget, listed.slice(0, MAX_SUBJECTS));
@@ -238,15 +223,14 @@ async function readForecast(
     hash !== undefined &&
     device.state === "online" &&
     recent.some(({ last }) => last.time > started);
-  const found = counted(recent, checksItself);
+  const found = forecastOf(recent, checksItself);
   if (found.kept.length > 0 || sensors.length === total || sensors[0] === undefined) return found;
   // A limit has cut the list, so any of the device's stored subjects may be a recent one.
   const { state } = await api.callWithRetries<StreamInfo>(
     `STREAM.INFO.${sensors[0].stream.config.name}`,
     { subjects_filter: filter },
   );
-  const all = Object.entries(state.subjects ?? {}).map(([subject, count]) => ({ subject, count }));
-  return counted(all, checksItself);
+  return forecast({ ...known, checksItself, subjects: Object.keys(state.subjects ?? {}) }, next);
 }
 
 /** One line for all devices with the same text. */
