@@ -4,23 +4,23 @@ import { test, type TestContext } from "node:test";
 import { ignoring } from "../../src/cli/frond/commands/fleet/readings/ignore.ts";
 import { silentFirst } from "../../src/cli/frond/commands/fleet/readings/notes.ts";
 import { JetStreamApi } from "../../src/office/manager/api.ts";
-import { ReadBudget } from "../../src/office/manager/readings/budget.ts";
 import { writeCsv } from "../../src/office/manager/readings/csv.ts";
 import { readingRow, readLatest } from "../../src/office/manager/readings/latest.ts";
 import { judgeSilence } from "../../src/office/manager/readings/rhythm.ts";
 import { SilenceCheck } from "../../src/office/manager/readings/silence.ts";
+import { silenceBudgets } from "../../src/office/manager/readings/subject-reader.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { start } from "../server/peers.ts";
 
 const [MINUTE, HOUR, DAY] = [60, 3600, 86_400];
 const TIME = "2020-01-02T03:04:05.000Z";
 
-async function hub(t: TestContext, limits = {}) {
+async function hub(t: TestContext) {
   const { server } = await start(t, { jetstream: true, storeDir: directory(), debug: false });
   const nc = await server.connect();
   const api = new JetStreamApi(nc, { timeout: 60_000 });
   const config = { name: "READINGS", subjects: ["telemetry.>"], storage: "memory" };
-  await api.call("STREAM.CREATE.READINGS", { ...config, ...limits, allow_direct: true });
+  await api.call("STREAM.CREATE.READINGS", { ...config, allow_direct: true });
   const publish = (subject: string, payload: string) =>
     nc.request(`telemetry.${subject}`, payload, { timeout: 60_000 });
   /** Each subject has the ages of its readings, in seconds. */
@@ -30,7 +30,8 @@ async function hub(t: TestContext, limits = {}) {
       ages.map((age) => ({ subject, published: new Date(now - 1000 * age) })),
     );
     for (const { subject, published } of all.toSorted((a, b) => +a.published - +b.published))
-      await publish(subject, JSON.stringify({ published, value: 1 }));
+      nc.publish(`telemetry.${subject}`, JSON.stringify({ published, value: 1 }));
+    await publish("planted.all", "");
   };
   const csv = async (filter: string): Promise<string> => {
     let all = "";
@@ -107,41 +108,83 @@ test("only a subject with a rhythm is silent, and the most recently silent comes
   ok(nc.stats().outMsgs - before < 25, "the next run reads no history");
 });
 
-test("a quiet subject costs a few round trips, and a large stream gets no batch from its middle", async (t) => {
+/** Irregular readings for some days. `isOff` takes the time before the last one. */
+const changes = (
+  interval: number,
+  days: number,
+  end: number,
+  isOff = (_: number) => false,
+): number[] => randomly(interval, (days * DAY) / interval, end).filter((age) => !isOff(age - end));
+const atNight = (time: number): boolean => time % DAY > 17 * HOUR;
+const atWeekend = (time: number): boolean => time % (7 * DAY) > 5 * DAY;
+
+test("a subject that sent around the clock is silent after a day, unlike one that rests", async (t) => {
+  const { api, plant } = await hub(t);
+  const dead = {
+    "a.busy": changes(30, 2.5, 25 * HOUR),
+    "a.freezer": changes(900, 7, 25 * HOUR),
+    "a.moved": changes(1200, 20, 2 * DAY, (time) => time > 8 * DAY && atNight(time)),
+    "a.outages": changes(1200, 7, 2 * DAY, (time) => time % (3 * DAY) > 2.7 * DAY),
+    "a.timers": every(1800, 150, 2 * DAY).flatMap((age) => [age, age + 300]),
+  };
+  await plant({
+    ...dead,
+    "a.recent": changes(1200, 4, 23 * HOUR),
+    "a.new": changes(1200, 1.5, 5 * DAY),
+    "a.door": changes(HOUR, 14, 14 * DAY, atNight),
+    "a.hall": changes(30, 2.5, 14 * DAY, atNight),
+    "a.bedroom": [...changes(1200, 7, 9 * DAY, atNight), ...every(DAY, 7, 9.85 * DAY)],
+    "a.party": changes(1200, 7, 9 * DAY, (time) => time > 2 * DAY && atNight(time)),
+    "a.shifts": changes(1200, 12, 2 * DAY, atWeekend),
+  });
+  const { sensors, now, gaps } = await readLatest(api, "telemetry.a.>");
+  const silent = sensors.filter((one) => readingRow(one, now()).silent);
+  deepEqual(
+    [silent.map(({ subject }) => subject.slice("telemetry.".length)).toSorted(), gaps],
+    [Object.keys(dead), []],
+  );
+
+  const recent = sensors.find(({ subject }) => subject.endsWith("recent"));
+  ok(recent);
+  const due = recent.last.time + 1000 * DAY;
+  deepEqual(await judgeSilence(silenceBudgets(api), recent, now()), { until: due });
+  ok((await judgeSilence(silenceBudgets(api), recent, due + 1))?.interval);
+  const spent = { ...silenceBudgets(api), histories: silenceBudgets(api, 0).histories };
+  equal(await judgeSilence(spent, recent, due + 1), null, "it counts as unchecked");
+});
+
+test("a quiet subject costs a few round trips in a stream of any size, and no costly count", async (t) => {
   const { nc, api, plant } = await hub(t);
   await plant({
     "a.door": randomly(120, 40, DAY),
     "a.motion": randomly(120, 140, DAY),
+    "a.holiday": changes(1200, 20, 5 * DAY, atNight),
     "a.dead": every(600, 140, DAY),
+    "a.tried.dead": [...every(600, 200, DAY), ...randomly(600, 70, 3 * DAY)],
   });
   const { sensors, now } = await readLatest(api, "telemetry.a.>");
   const requests: { seq: number; batch?: number }[] = [];
   nc.subscribe("$JS.API.DIRECT.GET.READINGS", { callback: (_, m) => void requests.push(m.json()) });
+  const countsFromMiddle = () => requests.some(({ seq, batch }) => seq > 1 && batch !== undefined);
   for (const sensor of sensors) {
-    const judge = async (bytes: number) => {
-      const stream = { ...sensor.stream, state: { ...sensor.stream.state, bytes } };
+    const judge = async (bytes: number, ofHub = {}, count = sensor.count): Promise<number> => {
+      const state = { ...sensor.stream.state, bytes, messages: bytes / 128 };
+      const listed = { ...sensor, count, stream: { ...sensor.stream, state } };
       requests.length = 0;
-      const budget = new ReadBudget(api, Infinity, Infinity);
-      const verdict = await judgeSilence(budget, { ...sensor, stream }, now());
+      const verdict = await judgeSilence({ ...silenceBudgets(api), ...ofHub }, listed, now());
       await nc.flush();
       equal(verdict?.interval, sensor.subject.endsWith("dead") ? 600_000 : undefined);
-      return requests;
+      return requests.length;
     };
-    ok([2, 3].includes((await judge(2 ** 20)).length), sensor.subject);
-    ok((await judge(2 ** 34)).every(({ seq, batch }) => seq === 1 || batch === undefined));
+    const limit = sensor.subject.endsWith("holiday") ? 5 : 3;
+    ok((await judge(2 ** 20)) <= limit, sensor.subject);
+    ok((await judge(2 ** 34)) <= limit, sensor.subject);
+    ok((await judge(2 ** 34, { isFrondHub: false })) <= limit && !countsFromMiddle());
+    if (!sensor.subject.endsWith("dead")) continue;
+    ok((await judge(2 ** 34, {}, 5000)) <= limit);
+    await judge(2 ** 34, {}, 100_000);
+    ok(!countsFromMiddle());
   }
-});
-
-test("a device is no spare just because the stream keeps only its last readings", async (t) => {
-  const spares = async (limits: object): Promise<string[]> => {
-    const { api, plant } = await hub(t, limits);
-    await plant({ "dead.level": every(MINUTE, 5, DAY), "tried.level": [DAY] });
-    const summaries = await new SilenceCheck(api).run(["dead", "tried", "unused"]);
-    return [...summaries].filter(([, one]) => one.is_spare).map(([name]) => name);
-  };
-  deepEqual(await spares({}), ["tried"]);
-  deepEqual(await spares({ max_msgs_per_subject: 2 }), ["tried"]);
-  deepEqual(await spares({ max_msgs_per_subject: 1 }), []);
 });
 
 test("--ignore takes subjects and topics, for all devices or for one", async (t) => {

@@ -16,12 +16,12 @@ export const RANGES: ReadonlyMap<string, number> = new Map([
   ["month", 30 * DAY],
 ]);
 
-/** A device's readings in the list. A sensor is a subject whose readings have had a rhythm. */
+/** A device's readings in the list. A sensor is a subject whose readings have had a rhythm, or came around the clock. */
 export interface SensorSummary {
   /** In seconds. Null if the hub has no reading. */
   readonly last_reading_age: number | null;
-  /** Its whole history is one or two trial readings. */
-  readonly is_spare: boolean;
+  /** Scripts may read this field of `ls --silent --json`. */
+  readonly is_spare: false;
   readonly silent_sensors: number;
   /** The few that fell silent most recently, without the device's prefix. */
   readonly silent_subjects: readonly string[];
@@ -48,7 +48,7 @@ export interface ReadingRow {
   readonly age: number;
   /** The number of stored readings, including repeats. */
   readonly count: number;
-  /** The readings have had a rhythm, and the next is overdue. */
+  /** The subject is a sensor, and its next reading is overdue. */
   readonly silent: boolean;
   /** The usual time between the readings of a silent subject. */
   readonly interval?: number | undefined;

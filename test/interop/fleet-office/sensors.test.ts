@@ -59,6 +59,16 @@ async function silence(o: Office, hasBatches: boolean): Promise<void> {
   deepEqual((await run(new SilenceCheck(o.fleet.api, 3000 * HOUR), 11))[0], [0, []]);
 }
 
+async function aroundTheClock(o: Office): Promise<void> {
+  // Two timers share a subject, for three days.
+  const age = (i: number): number => 5 * DAY - 2 * HOUR * (i >> 1) - 1200 * (i % 2);
+  await plant(o, 72, (i) => ["d.freezer", stamped(ago(age(i)), i)]);
+  await plant(o, 72, (i) => [i % 24 < 18 ? "d.day" : "d.night", stamped(ago(age(i)), i)]);
+  deepEqual((await new SilenceCheck(o.fleet.api).run(["d"])).get("d")?.silent_subjects, [
+    "freezer",
+  ]);
+}
+
 async function periods(o: Office): Promise<void> {
   // Five days arrive as a backlog, and two between the readings of another device.
   const reading = (i: number) => ["long.level", stamped(ago((7000 - i) * 86.4), i)] as const;
@@ -129,8 +139,8 @@ async function commands(t: TestContext, o: Office, hub: string): Promise<void> {
   match(await run(1, "ls a --silent 1h"), /Online\. It has 1 silent sensor: boiler\.dead/);
   match(await run(0, "ls a --silent 1h --ignore boiler/dead"), /No device matches/);
   await plant(o, 1, () => ["c.test", stamped(ago(2 * DAY), 1)]);
-  match(await run(0, "ls c --silent 1h --ignore boiler.>"), /No device matches/);
-  await plant(o, 2, (i) => ["c.door", stamped(ago(DAY - i), 1)]);
+  match(await run(0, "ls c --silent 1h --ignore telemetry.c.>"), /No device matches/);
+  match(await run(1, "ls c --silent 1h --json"), /"is_spare": false/);
   match(await run(1, "ls c --silent 1h --ignore boiler.>"), /^c /m);
   match(await run(1, "ls --ignore x"), /--ignore needs --silent/);
   match(await run(0, "ls b --silent 1h"), /No device matches/);
@@ -184,6 +194,9 @@ for (const kind of [frondServer, natsServer, natsServer210])
     await addReadingsStream(o);
     await t.test("discovery topics neither hide a dead sensor nor cost a read", () =>
       silence(o, kind !== natsServer210),
+    );
+    await t.test("a subject without a rhythm is a sensor if it never rested", () =>
+      aroundTheClock(o),
     );
     await t.test("CSV and charts select by publish time, within their limits", () => periods(o));
     if (kind !== natsServer210)

@@ -1,5 +1,5 @@
 /** A healthy site with lamps, a spare device, a forwarded port and a sourced stream passes every check. */
-import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { reservePorts } from "../../support/ports.ts";
@@ -80,8 +80,8 @@ async function storeLamps(site: Site): Promise<number> {
   return stored.length;
 }
 
-const cronJobs = (): string[] =>
-  [...blockOf("fleet-recipes", "fleet prune").matchAll(/^(?:[\d*]\S* ){5}(.*)/gm)].map(
+const cronJobs = (word: string): string[] =>
+  [...blockOf("fleet-recipes", word).matchAll(/^(?:[\d*]\S* ){5}(.*)/gm)].map(
     ([, job = ""]) => job,
   );
 
@@ -92,7 +92,8 @@ test("a healthy, untidy site", async (t) => {
   site.run("frond fleet issue acme pump-1 spare");
   await startPump(site);
   const spare = await startSpare(site, sparePorts);
-  await site.stored(1 + (await storeLamps(site)));
+  const readings = 1 + (await storeLamps(site));
+  await site.stored(readings);
   await site.lists("spare", { state: "online" });
 
   await t.test("has its sourced stream at the hub", () =>
@@ -121,20 +122,38 @@ test("a healthy, untidy site", async (t) => {
     }
   });
 
-  await t.test("takes a push that drops the spare device's only subject", async () => {
-    site.edit("acme/device.conf", '[">"]', '["tele.>", "stat.>"]');
-    const text = site.run("frond fleet push acme pump-1 && frond fleet push acme '*'");
-    match(text, /warning: spare: none of the recent subjects would be sent: test/);
-    doesNotMatch(text, /--force/);
-    await site.lists("spare", { config: 1 });
+  await t.test(
+    "forces no change on a device with one reading, and sends it to the others",
+    async () => {
+      site.edit("acme/device.conf", '[">"]', '["tele.>", "stat.>"]');
+      site.refuses("frond fleet push acme '*'", /spare +failed +none of the recent.*--force/);
+      await site.lists("pump-1", { config: 1 });
+      const nc = await connect({ port: sparePorts[0] ?? 0 });
+      nc.publish("test", reading(TWO_DAYS));
+      await nc.drain();
+      equal((await site.stored(readings + 1))["telemetry.spare.test"], 2);
+      site.run("frond fleet push acme spare --force");
+      await site.lists("spare", { config: 1 });
+    },
+  );
+
+  const skip = site.shell("command -v jq").text === "" && "jq is not installed";
+  await t.test("checks a vital sensor against a fixed age", { skip }, () => {
+    const [job = ""] = cronJobs("any(.age");
+    const mail = (subject: string): string => site.run(job.replace("freezer.temp", subject));
+    equal(mail("tele.hall.STATE"), "");
+    for (const subject of ["stat.hall.POWER", "unknown"]) match(mail(subject), /no recent reading/);
   });
 
-  await t.test("causes no mail, even when the spare device is put away", async () => {
+  await t.test("causes no mail, once the spare device is ignored", async () => {
     equal(site.run(`${FLEET} >/dev/null`), "");
     await stop(spare);
     await site.lists("spare", { state: "offline" });
+    site.refuses(`${FLEET} ls --silent 1h`, /^spare /m);
     deepEqual(
-      cronJobs().map((job) => site.run(job)),
+      cronJobs("fleet prune").map((job) =>
+        site.run(job.replace("--silent", "--ignore 'telemetry.spare.>' --silent")),
+      ),
       ["", ""],
     );
   });

@@ -12,14 +12,12 @@ import {
 import { FleetError } from "../errors.ts";
 import { ReadBudget } from "./budget.ts";
 import { type Decoded, decodeReading, trustedTime } from "./decode.ts";
-import { judgeSilence, type Listed, mayHaveRhythm, MIN_SILENCE } from "./rhythm.ts";
-import { SAMPLE_BATCH_BYTES } from "./subject-reader.ts";
+import { judgeSilence, mayHaveRhythm, MIN_SILENCE } from "./rhythm.ts";
+import { type Listed, SAMPLE_BATCH_BYTES, silenceBudgets } from "./subject-reader.ts";
 
 export const MAX_SUBJECTS = 500;
 const [MAX_STREAMS, MAX_NAMES, MAX_MIB] = [8, 5000, 16];
 const MAX_BYTES = MAX_MIB * 2 ** 20;
-/** For the oldest readings and the samples of a device's quiet subjects. */
-export const RHYTHM_BYTES = 32 * 2 ** 20;
 const RHYTHM_CALLS = 5000;
 
 /** Whether a subject is exempt from the check for silence. */
@@ -73,9 +71,9 @@ export async function readLatest(
   const quiet = sensors
     .filter((one) => mayHaveRhythm(one) && isIgnored?.(one.subject) !== true)
     .filter(({ last }) => now() - trustedTime(last) > MIN_SILENCE);
-  const rhythms = new ReadBudget(api, RHYTHM_CALLS, RHYTHM_BYTES);
+  const rhythms = silenceBudgets(api, RHYTHM_CALLS);
   let unchecked = 0;
-  await sampleEach(rhythms, quiet, async (sensor) => {
+  await sampleEach(rhythms.samples, quiet, async (sensor) => {
     const verdict = await judgeSilence(rhythms, sensor, now());
     if (verdict === null) unchecked++;
     sensor.interval = verdict?.interval;

@@ -1,10 +1,9 @@
-/** The rule for a silent sensor: its readings have had a rhythm, and the next one is overdue. */
+/** The rule for a silent sensor: its readings have had a rhythm or came around the clock, and the next one is overdue. */
 import type { Millis } from "../../../core/index.ts";
 import { isDiscovery } from "../../../fleet/contract/readings.ts";
-import type { StreamInfo } from "../api.ts";
-import type { ReadBudget } from "./budget.ts";
 import { type Decoded, trustedTime } from "./decode.ts";
-import { SubjectReader } from "./subject-reader.ts";
+import { DAY, type History, LastWeek, maySendAroundTheClock } from "./pauses.ts";
+import { type Listed, type SilenceBudgets, SubjectReader } from "./subject-reader.ts";
 
 /** No sensor is silent sooner, and no shorter history shows a rhythm. */
 export const MIN_SILENCE: Millis = 60_000;
@@ -18,12 +17,6 @@ const [MIN_HEARTBEATS, HEARTBEAT_TOLERANCE] = [5, 1.02];
 /** Readings within this part of the mean interval count as one, such as a repeat or a moving shutter's positions. */
 const BURST = 1 / 20;
 const MAX_READS = 4 * SAMPLE;
-
-export interface Listed {
-  readonly stream: StreamInfo;
-  readonly subject: string;
-  readonly count: number;
-}
 
 export interface Verdict {
   /** Present if the subject is a silent sensor. */
@@ -63,15 +56,32 @@ function heartbeatInterval(intervals: readonly Millis[], mean: Millis): Millis |
   return heartbeat ?? null;
 }
 
-/** Null if the budget is spent. A subject that is not overdue costs one read. */
-export async function judgeSilence(
-  budget: ReadBudget,
-  { stream, subject, count, last }: Listed & { readonly last: Decoded },
+/** A subject without a rhythm is silent after a day more than its longest pause, which may be a weekend. */
+async function judgeByPauses(
+  reader: SubjectReader,
+  history: History,
   now: number,
 ): Promise<Verdict | null> {
-  const reader = new SubjectReader(budget, stream, subject, last.seq);
+  const dueAt = trustedTime(history.last) + DAY;
+  if (now <= dueAt) return { until: dueAt };
+  reader.endSamples();
+  const pause = await new LastWeek(reader, history).longestPause();
+  if (pause === null) return reader.isSpent ? null : { until: Infinity };
+  return now <= dueAt + pause
+    ? { until: dueAt + pause }
+    : { interval: history.mean, until: Infinity };
+}
+
+/** Null if the budget is spent. A subject that is not overdue costs one read. */
+export async function judgeSilence(
+  budgets: SilenceBudgets,
+  sensor: Listed & { readonly last: Decoded },
+  now: number,
+): Promise<Verdict | null> {
+  const { count, last } = sensor;
+  const reader = new SubjectReader(budgets, sensor, last);
   const first = await reader.next(1);
-  if (first === null) return budget.isSpent ? null : { until: now };
+  if (first === null) return reader.isSpent ? null : { until: now };
   const span = trustedTime(last) - trustedTime(first);
   if (span < MIN_SILENCE) return { until: Infinity };
   const mean = span / (count - 1);
@@ -98,6 +108,11 @@ export async function judgeSilence(
   // The middle avoids both the trials of a new sensor and the gaps of a dying one.
   const middle = Math.floor((first.seq + last.seq) / 2);
   const interval = (count > SAMPLE ? await rhythmFrom(middle) : null) ?? (await rhythmFrom(1));
-  if (interval === null) return budget.isSpent ? null : { until: Infinity };
-  return now <= dueAt(interval) ? { until: dueAt(interval) } : { interval, until: Infinity };
+  if (interval !== null)
+    return now <= dueAt(interval) ? { until: dueAt(interval) } : { interval, until: Infinity };
+  if (reader.isSpent) return null;
+  const history = { first, last, mean };
+  return maySendAroundTheClock(history, count)
+    ? judgeByPauses(reader, history, now)
+    : { until: Infinity };
 }

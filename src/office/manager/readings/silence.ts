@@ -9,28 +9,19 @@ import {
   listSubjects,
   MAX_SUBJECTS,
   readSensors,
-  RHYTHM_BYTES,
   sampleEach,
   streamsOf,
 } from "./latest.ts";
-import { judgeSilence, type Listed, mayHaveRhythm, MIN_SILENCE, type Verdict } from "./rhythm.ts";
+import { judgeSilence, mayHaveRhythm, MIN_SILENCE, type Verdict } from "./rhythm.ts";
+import { silenceBudgets } from "./subject-reader.ts";
 
 const PARALLEL_DEVICES = 8;
 /** For a device's last readings. */
 const MAX_BYTES = 4 * 2 ** 20;
 const [MAX_NAMED, MAX_NAME] = [3, 100];
-/** A device with one or two readings is a spare that somebody has tried. One with none may be faulty. */
-const MAX_TRIAL_READINGS = 2;
 
 /** By subject, with the time at which its last reading was stored. */
 type Verdicts = Map<string, Verdict & { readonly stored: number }>;
-
-/** A subject at the stream's limit for each subject may have had any number of readings. */
-function isSpare(listed: readonly Listed[]): boolean {
-  const stored = listed.reduce((sum, { count }) => sum + count, 0);
-  const isCut = listed.some(({ stream, count }) => count === stream.config.max_msgs_per_subject);
-  return stored > 0 && stored <= MAX_TRIAL_READINGS && !isCut;
-}
 
 export class SilenceCheck {
   readonly #api: JetStreamApi;
@@ -80,9 +71,9 @@ export class SilenceCheck {
     // The reading that arrived last may come from a backlog.
     times.push(...sensors.map(({ last }) => trustedTime(last)));
     const quiet = sensors.filter(({ last }) => now - trustedTime(last) > this.#minSilence);
-    const rhythms = new ReadBudget(this.#api, Infinity, RHYTHM_BYTES);
+    const rhythms = silenceBudgets(this.#api);
     let unchecked = total - listed.length + regular.length - sensors.length;
-    await sampleEach(rhythms, quiet, async (sensor) => {
+    await sampleEach(rhythms.samples, quiet, async (sensor) => {
       const [known, { stored }] = [this.#verdicts.get(sensor.subject), sensor.last];
       const holds = known?.stored === stored && now <= known.until;
       const verdict = holds ? known : await judgeSilence(rhythms, sensor, now);
@@ -96,7 +87,7 @@ export class SilenceCheck {
     return {
       last_reading_age:
         times.length === 0 ? null : Math.max(0, Math.floor((now - Math.max(...times)) / 1000)),
-      is_spare: isSpare(listed),
+      is_spare: false,
       silent_sensors: silent.length,
       silent_subjects: silent.slice(0, MAX_NAMED),
       unchecked_subjects: unchecked,

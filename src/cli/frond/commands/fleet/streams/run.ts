@@ -178,8 +178,8 @@ async function silentAmong(
   if (partial.length > 0)
     warn(`These devices have too many or too large readings to check them all: ${someOf(partial)}`);
   return checked.filter(
-    ({ silent_sensors, is_spare, last_reading_age: age }) =>
-      silent_sensors !== 0 || (is_spare !== true && 1000 * (age ?? Infinity) >= time),
+    ({ silent_sensors, last_reading_age: age }) =>
+      silent_sensors !== 0 || 1000 * (age ?? Infinity) >= time,
   );
 }
 
