@@ -113,7 +113,7 @@ const changes = (
   interval: number,
   days: number,
   end: number,
-  isOff = (_: number) => false,
+  isOff: (time: number) => boolean = () => false,
 ): number[] => randomly(interval, (days * DAY) / interval, end).filter((age) => !isOff(age - end));
 const atNight = (time: number): boolean => time % DAY > 17 * HOUR;
 const atWeekend = (time: number): boolean => time % (7 * DAY) > 5 * DAY;
