@@ -10,6 +10,7 @@ import {
   decodeSignature,
   effort,
   isText,
+  JETSTREAM_API,
   KIND_CLIENT,
   latin1,
   type Latin1,
@@ -369,7 +370,12 @@ export class Store {
 
   #hasReceivers(subject: string): boolean {
     const { count, singles } = this.account.resolve(this.#mapped(subject, new Range(), "")).result;
-    return count > singles.filter((sub) => relaySkips(sub, subject)).length;
+    // This server's JetStream also subscribes in the accounts that it does not serve.
+    const isOwnApi = (sub: Subscription): boolean =>
+      !this.location.isLocal &&
+      sub.subject === JETSTREAM_API &&
+      sub.receiver?.takesImports === true;
+    return count > singles.filter((sub) => relaySkips(sub, subject) || isOwnApi(sub)).length;
   }
 
   *#ensure(stream: StreamName, prefix: string, settings: object): Procedure<Answer> {

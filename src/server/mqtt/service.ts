@@ -75,13 +75,20 @@ export class MqttService implements MqttHost {
 
   locate(account: string): StoreLocation {
     const { jetstream, defaultJsDomain, mqtt } = this.#server.options;
-    const byAccount = Object.hasOwn(defaultJsDomain, account) ? defaultJsDomain[account] : "";
+    const byAccount = Object.hasOwn(defaultJsDomain, account) ? defaultJsDomain[account] : null;
     const named = byAccount || mqtt?.jsDomain || jetstream.domain;
     const isOwn = jetstream.enabled && named === jetstream.domain;
     // The answers of a store name its real domain, which only the mappings may know.
     const request = `$JS.${isOwn ? "" : `${named}.`}API.STREAM.INFO.$MQTT_msgs`;
     const mapped = isOwn || named !== "" ? this.#mapped(account, request) : request;
-    if (mapped === request) return { domain: named, isLocal: isOwn };
+    if (mapped === request) {
+      // An empty default lets the API cross leaf links, where it reaches a store of any domain.
+      const isBehindLink =
+        isOwn &&
+        byAccount === "" &&
+        this.#server.jetstream.service?.isDisabledFor(account) === true;
+      return isBehindLink ? { domain: "", isLocal: false } : { domain: named, isLocal: isOwn };
+    }
     const domain = /^\$JS\.([^.]+)\.API\./.exec(mapped)?.[1] ?? (isOwn ? "" : named);
     return { domain, isLocal: jetstream.enabled && domain !== "" && domain === jetstream.domain };
   }

@@ -21,6 +21,7 @@ export interface MqttServer {
   };
   readonly jetstream: {
     readonly service: {
+      isDisabledFor(account: string): boolean;
       writeFailure(account: string, stream: string): string | null;
       mqttMessages(account: string): LocalMessages | null;
       dateShift(account: string, stream: string, seq: number): number;

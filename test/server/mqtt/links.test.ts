@@ -158,3 +158,39 @@ for (const block of ["cluster", "gateway"]) {
     );
   });
 }
+
+for (const [hubDomain, leafDomain] of [
+  ["", ""],
+  ["hub", "leaf"],
+] as const) {
+  test(`an empty default_js_domain selects the hub's store for an account without JetStream (domain "${hubDomain}")`, async (t) => {
+    const hub = await start(t, {
+      ...MQTT,
+      jetstream: { domain: hubDomain },
+      accounts: { A: account("a") },
+      defaultJsDomain: { A: "" },
+      leafnodes: { port: -1 },
+    });
+    const remote = { url: hub.leafUrl.replace("//", "//a:pw@"), account: "A" };
+    const options = (disabled: boolean) => ({
+      ...MQTT,
+      jetstream: { domain: leafDomain },
+      accounts: { A: { users: account("a").users }, OWN: account("own") },
+      defaultJsDomain: { A: "", OWN: "" },
+      leafnodes: { remotes: [{ ...remote, disabled }] },
+    });
+    const leaf = await start(t, options(true));
+    // This client connects before the link does, and an account with JetStream needs no link.
+    const early = Client.connect(leaf, { user: "a", id: "early", resume: true });
+    await (await Client.connect(leaf, { user: "own" })).publish("t", "local", 1);
+    await leaf.reload(options(false));
+    const subscribers = [await early, await Client.connect(hub, { user: "a" })];
+    for (const subscriber of subscribers) await subscriber.subscribe("t", 1);
+    const publisher = await Client.connect(leaf, { user: "a" });
+    for (const payload of ["reading", "end"]) await publisher.publish("t", payload, 1);
+    for (const subscriber of subscribers)
+      assert.deepEqual(await untilEnd(subscriber), ["1 reading"]);
+    // The leaf node needs the hub to store its sessions.
+    await leaf.stop();
+  });
+}
