@@ -3,7 +3,7 @@
  * nothing touches the system. As a script it installs if needed and prints the path of the binary.
  */
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -24,13 +24,20 @@ function placeOf(target) {
   };
 }
 
+/** A used clone may still have the Node of an earlier `NODE_VERSION`. @param {string} binary */
+function isPinned(binary) {
+  const manifest = resolve(binary, "../../package.json");
+  if (!existsSync(binary) || !existsSync(manifest)) return false;
+  return JSON.parse(readFileSync(manifest, "utf8")).version.replace(/^v/, "") === NODE_VERSION;
+}
+
 /**
  * The path of the binary of `NODE_VERSION` for a platform. It is installed if it is missing.
  * @param {string} target such as `linux-arm64`
  */
 export function pinnedNode(target) {
   const { prefix, packageName, binary } = placeOf(target);
-  if (existsSync(binary)) return binary;
+  if (isPinned(binary)) return binary;
   const args = ["install", "--no-save", "--no-audit", "--no-fund", "--prefix", prefix];
   // npm installs a package for another platform only with --force.
   if (target !== OWN_TARGET) args.push("--force", "--loglevel=error");
@@ -38,7 +45,7 @@ export function pinnedNode(target) {
     stdio: ["ignore", "inherit", "inherit"],
     shell: PLATFORM === "win",
   });
-  if (npm.status !== 0 || !existsSync(binary)) {
+  if (npm.status !== 0 || !isPinned(binary)) {
     throw new Error(`npm could not install ${packageName}@${NODE_VERSION} into ${prefix}`);
   }
   return binary;
@@ -51,7 +58,7 @@ export function pinnedNode(target) {
  */
 export function newestNode({ install }) {
   if (Number(process.versions.node.split(".")[0]) >= 26) return process.execPath;
-  return install || existsSync(placeOf(OWN_TARGET).binary) ? pinnedNode(OWN_TARGET) : null;
+  return install || isPinned(placeOf(OWN_TARGET).binary) ? pinnedNode(OWN_TARGET) : null;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
