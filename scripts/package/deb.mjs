@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { gzipSync } from "node:zlib";
 import { packTar } from "modern-tar";
+import { manualFiles } from "./manual-files.mjs";
 
 /** @typedef {{ path: string, body?: Buffer, mode?: number, linkname?: string }} Entry */
 
@@ -23,6 +24,13 @@ const NAMING = `ExecStartPre=-/${NAME_SCRIPT}\nEnvironment=FROND_DEFAULT_NAME=\n
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, import.meta.url));
 
 const compressed = (/** @type {string | Buffer} */ text) => gzipSync(text, { level: 9 });
+
+/** The pages stay uncompressed, so that their links and the paths in messages work. */
+const manual = () =>
+  manualFiles().map((path) => ({
+    path: `usr/share/doc/frond/${path}`,
+    body: read(`../../${path}`),
+  }));
 
 const changelog = (/** @type {string} */ version) => `frond (${version}) unstable; urgency=medium
 
@@ -54,6 +62,7 @@ export async function writeDeb(arch, from, into) {
         unit.replace(/# `env`.*\n/, NAMING).replaceAll("/usr/bin/env ", "/usr/bin/"),
       ),
     },
+    ...manual(),
     { path: NAME_SCRIPT, body: read("debian/name-device"), mode: 0o755 },
     { path: CONFIG, body: read("debian/server.conf"), mode: 0o640 },
   ];
@@ -68,6 +77,7 @@ Section: net
 Priority: optional
 Description: ${description.replace(/^An? /, "")}
  This package has the server, its systemd unit and the command line client.
+ The manual is in /usr/share/doc/frond/docs.
 `;
   const sums = files.map(
     ({ path, body }) => `${createHash("md5").update(body).digest("hex")}  ${path}\n`,

@@ -5,7 +5,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
@@ -14,10 +14,11 @@ import { connectAsync } from "mqtt";
 import { startServer } from "../../src/server/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { until } from "../cli/server-process.ts";
-import { ROOT } from "./releases.ts";
+import { filesIn, ROOT } from "./releases.ts";
 import { reservePorts } from "../support/ports.ts";
 
 const BUILD = join(ROOT, "build");
+const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 const LIMIT = { timeout: 400_000 };
 const TARGETS = [
   { arch: "x64", debian: "amd64", emulator: [] },
@@ -93,16 +94,19 @@ for (const { arch, debian, emulator } of TARGETS) {
   );
 
   test(
-    `${arch}: the Debian package has both commands, a unit, a valid configuration and the credits`,
+    `${arch}: the Debian package has both commands, a unit, a valid configuration, the manual and the credits`,
     LIMIT,
     async () => {
-      const file = readdirSync(BUILD).find((name) => name.endsWith(`_${debian}.deb`));
+      const file = `frond_${version}_${debian}.deb`;
       const root = directory();
-      await exec("dpkg-deb", ["--extract", join(BUILD, String(file)), root]);
+      await exec("dpkg-deb", ["--extract", join(BUILD, file), root]);
       for (const folder of [join(root, "usr/share/doc/frond"), join(BUILD, `linux-${arch}`)]) {
         deepEqual(readFileSync(join(folder, "NOTICE")), readFileSync(join(ROOT, "NOTICE")));
         match(readFileSync(join(folder, "LICENSES.txt"), "utf8"), /^Node\.js \d/m);
       }
+      const manual = join(root, "usr/share/doc/frond");
+      deepEqual(filesIn(join(manual, "docs")), filesIn(join(ROOT, "docs")));
+      ok(filesIn(manual).includes("examples/fleet/maintenance.sh"));
       const unit = readFileSync(join(root, "usr/lib/systemd/system/frond.service"), "utf8");
       const [, program = "", config = ""] = /^ExecStart=(\S+) --config (\S+)$/m.exec(unit) ?? [];
       await output([...emulator, join(root, program), "-t", "--config", join(root, config)]);
@@ -115,7 +119,7 @@ for (const { arch, debian, emulator } of TARGETS) {
 }
 
 test("lintian finds no error in the Debian package", LIMIT, async () => {
-  const file = readdirSync(BUILD).find((name) => name.endsWith("_amd64.deb"));
-  const { stdout } = await exec("lintian", ["--fail-on", "none", join(BUILD, String(file))]);
+  const file = `frond_${version}_amd64.deb`;
+  const { stdout } = await exec("lintian", ["--fail-on", "none", join(BUILD, file)]);
   deepEqual(stdout.match(/^E: .*/gm), null);
 });
