@@ -124,6 +124,31 @@ test("the unit's next start finishes an interrupted update", WITH_DPKG, async ()
   equal(device.starts, "121");
 });
 
+test("a device that runs only briefly still undoes an update", WITH_DPKG, async () => {
+  const device = new Device();
+  device.offer(2, "");
+  device.command(
+    "sleep",
+    `[ $1 = 5 ] || exit 1\necho >>$0.calls\n[ $(($(wc -l <$0.calls) % 25)) != 0 ] || kill -9 $PPID`,
+  );
+  await device.run();
+  await device.run("listen", "a");
+  equal(device.starts, "12");
+  await device.run("listen", "a");
+  equal(device.starts, "121");
+});
+
+test("the unit's next start configures a package that was only unpacked", WITH_DPKG, async (t) => {
+  const report = await linksReport(t, true);
+  const device = new Device(report);
+  device.offer(2, report);
+  device.command("apt-get", 'dpkg --unpack "$(dirname $0)/../new.deb"; kill -9 $PPID');
+  await device.run();
+  equal(device.starts, "1");
+  await device.run("listen", "a");
+  deepEqual([device.starts, existsSync(device.saved)], ["12", false]);
+});
+
 test("nothing is updated if the installed package cannot be saved", WITH_DPKG, async () => {
   const device = new Device();
   device.offer(2, "");
