@@ -1,7 +1,15 @@
 /** A Debian machine with a real systemd, in `systemd-nspawn` and without access to a network. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { until } from "../support/until.ts";
@@ -28,6 +36,7 @@ let machines = 0;
 export class DebianMachine {
   readonly root = `${IMAGE}.${process.pid}.${++machines}`;
   #init = "";
+  #isMounted = false;
   #stop = async () => {};
 
   readonly #network: string;
@@ -39,7 +48,8 @@ export class DebianMachine {
       : "--private-network";
   }
 
-  async create(): Promise<void> {
+  /** With `isResizable`, the machine has a file system of its own, for `setFreeSpace`. */
+  async create({ isResizable = false } = {}): Promise<void> {
     mkdirSync(dirname(IMAGE), { recursive: true });
     if (!existsSync(IMAGE)) {
       await exec("debootstrap", [
@@ -50,7 +60,18 @@ export class DebianMachine {
       ]);
       renameSync(this.root, IMAGE);
     }
-    await exec("cp", ["--archive", IMAGE, this.root]);
+    if (isResizable) {
+      mkdirSync(this.root);
+      await exec("mount", ["--types", "tmpfs", "--options", "size=2g", "none", this.root]);
+      this.#isMounted = true;
+    }
+    await exec("cp", ["--archive", "--no-target-directory", IMAGE, this.root]);
+  }
+
+  async setFreeSpace(megabytes: number): Promise<void> {
+    const { blocks, bfree, bsize } = statfsSync(this.root);
+    const size = (blocks - bfree) * bsize + megabytes * 1e6;
+    await exec("mount", ["--options", `remount,size=${size}`, this.root]);
   }
 
   /** Resolves when systemd has one of these states. */
@@ -70,9 +91,14 @@ export class DebianMachine {
       this.#init = children.trim();
       // At first, the child is a helper that still has the host's files.
       const root = statSync(`/proc/${this.#init}/root`, { throwIfNoEntry: false });
-      if (root?.ino !== statSync(this.root).ino) return false;
+      const own = statSync(this.root);
+      if (root?.ino !== own.ino || root.dev !== own.dev) return false;
       return states.test((await this.run("systemctl is-system-running")).out);
     });
+  }
+
+  shutDown(): Promise<void> {
+    return this.#stop();
   }
 
   async reboot(states?: RegExp): Promise<void> {
@@ -82,15 +108,16 @@ export class DebianMachine {
 
   async remove(): Promise<void> {
     await this.#stop();
+    if (this.#isMounted) await exec("umount", ["--lazy", this.root]);
     rmSync(this.root, { recursive: true, force: true });
   }
 
   /** Runs a shell command as root. `out` has both of its outputs. */
-  run(command: string): Promise<{ code: number; out: string }> {
+  run(command: string, timeout = 120_000): Promise<{ code: number; out: string }> {
     const args = ["--target", this.#init, "--all", "bash", "-c", `exec 2>&1; ${command}`];
     const env = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" };
     return new Promise((resolve) =>
-      execFile("nsenter", args, { env, timeout: 120_000 }, (error, out) =>
+      execFile("nsenter", args, { env, timeout }, (error, out) =>
         resolve({ code: error === null ? 0 : Number(error.code ?? -1), out: out.trim() }),
       ),
     );

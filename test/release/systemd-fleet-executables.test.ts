@@ -3,48 +3,29 @@
  * The tests share the machines and run in order. The office is an ordinary user on the hub's machine.
  */
 import { equal, match, notEqual } from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
-import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { spawnSync } from "node:child_process";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { referencePath } from "../support/reference.ts";
-import { until } from "../support/until.ts";
-import { cannotBoot, DebianMachine } from "./debian-machine.ts";
-import { ROOT } from "./releases.ts";
-
-const HOSTS = ["hub", "pump-1", "pump-2"];
-const namespaceOf = (host: string) => `frond-${process.pid}-${host}`;
-const addressOf = (host: string) => `192.0.2.${HOSTS.indexOf(host) + 1}`;
-const machines = HOSTS.map((host) => new DebianMachine(namespaceOf(host)));
-const [hub, device, clone] = machines as [DebianMachine, DebianMachine, DebianMachine];
-const textOf = (file: string) => readFileSync(join(ROOT, file), "utf8");
-const ip = (words: string) => execFileSync("ip", words.split(" "));
-
-function connectHosts(): void {
-  const network = namespaceOf("switch");
-  ip(`netns add ${network}`);
-  ip(`-n ${network} link add br0 up type bridge`);
-  for (const host of HOSTS) {
-    const own = namespaceOf(host);
-    ip(`netns add ${own}`);
-    ip(`-n ${network} link add ${host} master br0 up type veth peer name eth0 netns ${own}`);
-    ip(`-n ${own} address add ${addressOf(host)}/24 dev eth0`);
-    for (const link of ["lo", "eth0"]) ip(`-n ${own} link set ${link} up`);
-  }
-}
-
-async function on(machine: DebianMachine, command: string): Promise<string> {
-  const { code, out } = await machine.run(`set -e; ${command.replace(/^sudo /, "")}`);
-  equal(code, 0, `${command}: ${out}`);
-  return out;
-}
-
-const asOffice = (command: string) => `runuser --login office <<'END'\nset -e\n${command}\nEND`;
-const office = (command: string) => on(hub, asOffice(command));
-
-function copy(file: string, to: DebianMachine, as = basename(file)): void {
-  copyFileSync(join(hub.root, "home/office", file), join(to.root, as));
-}
+import { cannotBoot } from "./debian-machine.ts";
+import {
+  addressOf,
+  bootMachines,
+  clone,
+  copy,
+  device,
+  HOSTS,
+  hub,
+  machines,
+  namespaceOf,
+  office,
+  officeSees,
+  on,
+  PACKAGE,
+  removeMachines,
+  textOf,
+} from "./debian-fleet.ts";
 
 /** The image has no MQTT client, so this machine's runs in the host's network. */
 function sensor(host: string, command: string): number | null {
@@ -52,34 +33,9 @@ function sensor(host: string, command: string): number | null {
   return spawnSync("ip", ["netns", "exec", namespaceOf(host), "sh", "-c", local]).status;
 }
 
-async function officeSees(command: string, pattern: RegExp): Promise<void> {
-  let out = "";
-  await until(
-    () => `${pattern} in ${out}`,
-    async () => pattern.test((out = (await hub.run(asOffice(command))).out)),
-  );
-}
-
 describe("a generated fleet under systemd", { skip: cannotBoot(), timeout: 1_200_000 }, () => {
-  before(async () => {
-    const { version } = JSON.parse(textOf("package.json"));
-    const file = `frond_${version}_${process.arch === "x64" ? "amd64" : process.arch}.deb`;
-    const names = HOSTS.map((host) => `${addressOf(host)} ${host}.example.com\n`);
-    connectHosts();
-    for (const machine of machines) {
-      await machine.create();
-      appendFileSync(join(machine.root, "etc/hosts"), names.join(""));
-      copyFileSync(join(ROOT, "build", file), join(machine.root, "frond.deb"));
-      await machine.boot();
-      await on(machine, "dpkg --install /frond.deb");
-    }
-    await on(hub, "useradd --create-home office");
-  });
-  after(async () => {
-    for (const machine of machines) await machine.remove();
-    for (const host of [...HOSTS, "switch"])
-      spawnSync("ip", ["netns", "delete", namespaceOf(host)]);
-  });
+  before(() => bootMachines(PACKAGE));
+  after(removeMachines);
 
   test("the README's six lines bring a reading to the office", async () => {
     const lines =
