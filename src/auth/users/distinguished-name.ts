@@ -50,7 +50,8 @@ function splitUnescaped(text: string): Piece[] {
 }
 
 function unescapeValue(text: string): string | null {
-  const source = text.trimStart();
+  // Only U+0020 is padding. Other white space, such as a no-break space, is part of the name.
+  const source = text.replace(/^ +/, "");
   let out = "";
   let kept = 0;
   for (let i = 0; i < source.length; i++) {
