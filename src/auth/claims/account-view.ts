@@ -20,7 +20,7 @@ import { permissionsOf } from "./user.ts";
 type ViewedExport = ExportDefinition & { readonly claim: ExportClaim };
 type ViewedImport = ImportDefinition & { readonly claim: ImportClaim };
 
-/** An import with account hashes expanded. `fault` is the error if that failed. */
+/** An import with account hashes expanded. `fault` is the error if it cannot be used. */
 type ResolvedImport = ViewedImport & {
   readonly fault: string | null;
 };
@@ -50,6 +50,12 @@ export interface AccountClaimsView {
   readonly claims: AccountClaims;
 }
 
+/**
+ * Valid claims have no spaces in their subjects, but may have these characters. In a protocol line
+ * they would let an account add its own operations to a route or to another account's connection.
+ */
+const SPLITS_LINE = /[\t\n\r]/;
+
 /** Converts validated account claims. */
 export function viewAccount(claims: AccountClaims): AccountClaimsView {
   const { limits, trace, subject: account } = claims;
@@ -65,13 +71,15 @@ export function viewAccount(claims: AccountClaims): AccountClaimsView {
       return { ...view, subject: literal(view.subject, { account }) };
     }),
     imports: claims.imports.map((item) => resolvedImport(viewImport(item), account)),
-    mappings: [...claims.mappings].map(([subject, destinations]) => ({
-      subject: literal(subject, { account }),
-      destinations: destinations.map((one) => ({
-        ...one,
-        subject: literal(one.subject, { account }),
-      })),
-    })),
+    mappings: [...claims.mappings]
+      .map(([subject, destinations]) => ({
+        subject: literal(subject, { account }),
+        destinations: destinations.map((one) => ({
+          ...one,
+          subject: literal(one.subject, { account }),
+        })),
+      }))
+      .filter(({ subject }) => !SPLITS_LINE.test(subject)),
     limits: {
       maxConnections: limits.connections,
       maxLeafnodes: limits.leafnodes,
@@ -100,7 +108,10 @@ function resolvedImport(view: ViewedImport, account: string): ResolvedImport {
   const texts = [view.subject, view.to, view.kind === "stream" ? view.prefix : ""];
   const [fault = null] = texts
     .map((text) => withAccountHashes(text, accounts))
-    .flatMap((made) => (typeof made === "string" ? [] : made.fault));
+    .flatMap((made) => {
+      if (typeof made !== "string") return made.fault;
+      return SPLITS_LINE.test(made) ? "a subject contains a tab or a line break" : [];
+    });
   const common = {
     subject: literal(view.subject, accounts),
     to: literal(view.to, accounts),
@@ -145,7 +156,7 @@ function viewExport(claim: ExportClaim): ViewedExport {
   if (claim.kind !== "service") return { kind: "stream", ...shared };
   const type = responseType(claim.responseType);
   // Latency is defined only for services that send a single response.
-  const isMeasured = latency !== null && type === "singleton";
+  const isMeasured = latency !== null && type === "singleton" && !SPLITS_LINE.test(latency.results);
   return {
     kind: "service",
     ...shared,
