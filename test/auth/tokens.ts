@@ -122,7 +122,7 @@ export class TestOperator {
     );
     const base = {
       defaultSentinel: "",
-      pinnedAccounts: [],
+      pinnedAccounts: null,
       systemAccount: this.system.public,
       trustedProxies: [],
       leafnodes: OPEN_SERVER.leafnodes,

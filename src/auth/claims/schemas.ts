@@ -42,7 +42,8 @@ const networks: JsonType<readonly string[]> = {
   read(json) {
     if (json.kind() !== "string") return strings.read(json, undefined);
     const parts = json.string().toLowerCase().split(",");
-    return parts.map((part) => part.trim()).filter((part) => part !== "");
+    // A lone BOM is a malformed network, although `trim` would leave nothing of it.
+    return parts.filter((part) => /\P{White_Space}/u.test(part)).map((part) => part.trim());
   },
 };
 
@@ -92,6 +93,7 @@ type SigningKey = string | ValueOf<typeof SCOPE>;
 /** Signing keys, plain or scoped. A repeated member appends to the earlier list. */
 const signingKeys: JsonType<readonly SigningKey[]> = {
   name: "jwt.SigningKeys",
+  item: SCOPE,
   zero: () => [],
   read(json, before = []) {
     if (json.passNull()) return before;

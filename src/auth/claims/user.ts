@@ -3,12 +3,12 @@ import type { Millis, Permissions, SubjectRules } from "../../core/index.ts";
 import { isKeyId } from "../keys/nkeys.ts";
 import { normalizePermissions } from "../users/users.ts";
 import { error, subjectIssues, timeIssues, type Issue } from "./validation-issues.ts";
-import { isZone, type TimeWindow } from "./time-windows.ts";
+import { isZone, parseTimeOfDay, type TimeWindow } from "./time-windows.ts";
 import { parseNetwork } from "./cidr.ts";
 import type { NatsOf } from "./schemas.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 
-/** Allow and deny lists as they stand in claims; empty allow lists restrict nothing. */
+/** The allow and deny lists of claims. An empty allow list restricts nothing. */
 export interface SubjectClaims {
   readonly allow: readonly string[];
   readonly deny: readonly string[];
@@ -29,7 +29,7 @@ export interface UserRights {
   readonly maxPayload: number;
   readonly networks: readonly string[];
   readonly windows: readonly TimeWindow[];
-  /** An IANA zone, or "" for the server's own. */
+  /** An IANA zone, or "" or `Local` for the server's own. */
   readonly zone: string;
   readonly bearer: boolean;
   readonly proxyRequired: boolean;
@@ -73,8 +73,12 @@ type PermissionMembers = Pick<NatsOf<"user">, "pub" | "sub" | "resp">;
 
 export function readPermissions({ pub, sub, resp }: PermissionMembers): PermissionClaims {
   const lists = ({ allow = [], deny = [] }: typeof pub = {}): SubjectClaims => ({ allow, deny });
+  const publish = lists(pub);
+  // In nats-server, `allow: []` beside a deny list allows nothing, unlike an absent or null list.
+  // That holds only for publishing. With `resp`, the user is limited to responses anyway.
+  const isClosed = pub?.allow?.length === 0 && publish.deny.length > 0 && resp === undefined;
   return {
-    publish: lists(pub),
+    publish: isClosed ? { allow: [], deny: [...publish.deny, ">"] } : publish,
     subscribe: lists(sub),
     responses: resp === undefined ? null : { max: resp.max ?? 0, ttl: resp.ttl ?? 0 },
   };
@@ -86,13 +90,18 @@ export function permissionsOf(claims: PermissionClaims): Permissions | null {
   const lists = [publish.allow, publish.deny, subscribe.allow, subscribe.deny];
   if (responses === null && lists.every((list) => list.length === 0)) return null;
   return normalizePermissions({
-    publish: rulesOf(publish),
+    publish: rulesOf({ ...publish, deny: publish.deny.map(withoutQueue) }),
     subscribe: rulesOf(subscribe),
     responses:
       responses === null
         ? null
         : { max: responses.max, expires: responses.ttl < 0 ? -1 : responses.ttl / 1e6 },
   });
+}
+
+/** A publish rule with a queue would match nothing. nats-server denies its subject. */
+function withoutQueue(entry: string): string {
+  return /[^ \t\n\r\f]+/.exec(entry)?.[0] ?? entry;
 }
 
 function rulesOf({ allow, deny }: SubjectClaims): SubjectRules {
@@ -146,7 +155,7 @@ function clockIssues(which: "start" | "end", time: string): readonly Issue[] {
     const member = which === "start" ? "a start" : "an end";
     return [error(`time ranges ${which} must contain ${member}`)];
   }
-  if (/^([01]\d|2[0-3]):[0-5]\d:[0-5]\d$/.test(time)) return [];
+  if (parseTimeOfDay(time) !== null) return [];
   return [error(`${which} in time range is invalid "${time}"`)];
 }
 

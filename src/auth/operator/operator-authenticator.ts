@@ -38,8 +38,8 @@ import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 export interface OperatorAuthOptions {
   /** The user JWT assumed for clients that send none, or "". */
   readonly defaultSentinel: string;
-  /** If not empty, only users of these accounts and of the system account may connect. */
-  readonly pinnedAccounts: readonly string[];
+  /** The accounts whose users may connect, or null for all. A list that is not empty implies the system account. */
+  readonly pinnedAccounts: readonly string[] | null;
   readonly systemAccount: string;
   readonly trustedProxies: readonly string[];
   readonly leafnodes: LeafAuthOptions;
@@ -189,9 +189,8 @@ export class OperatorAuthenticator implements Authenticator {
 
   #isPinned(account: string): boolean {
     const { pinnedAccounts, systemAccount } = this.#options;
-    return (
-      pinnedAccounts.length === 0 || pinnedAccounts.includes(account) || account === systemAccount
-    );
+    if (pinnedAccounts === null || pinnedAccounts.includes(account)) return true;
+    return pinnedAccounts.length > 0 && account === systemAccount;
   }
 
   /** Runs the account's checks. `unproven` is the signature error, ignored for bearer JWTs. */

@@ -45,6 +45,7 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
       );
     }),
     ...(hasOtherUsers || hasValue(top, LOGIN) ? [] : openServer(places, accounts)),
+    ...emptyPinnedAccounts(places),
   ];
   // A user that a certificate identifies, or that stands for anonymous clients, needs no password.
   if (LISTENERS.some((path) => isOn(places.node(...path, "tls", "verifyAndMap")))) return open;
@@ -59,6 +60,17 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
     ...nameless,
     ...[...blocks, ...listed].flatMap((one) => missingPassword(one, anonymous)),
   ];
+}
+
+function emptyPinnedAccounts(places: ConfigPlaces): Mistake[] {
+  const list = places.node("resolverPinnedAccounts");
+  const usesJwts = [places.node("operator"), places.node("trustedKeys")].some(isSet);
+  if (list === null || itemsOf(list).length > 0 || !usesJwts) return [];
+  return mistake(
+    list,
+    "an empty resolver_pinned_accounts refuses the users of every account",
+    "list the accounts, or remove the option to admit all",
+  );
 }
 
 /** A password or `proxy_required` in a block without a login. As in nats-server, it has no effect. */

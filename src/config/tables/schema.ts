@@ -147,7 +147,7 @@ const monitorListen = (port: "httpPort" | "httpsPort", doc: string): Directive<O
 // A reload logs changes in row order, so these two rows go where nats-server has them.
 const { write_deadline, max_producer_stall, ...SIZE_LIMITS } = LIMIT_ROWS;
 
-export const OPTIONS = defineSchema<Options, "httpHost">({
+export const OPTIONS = defineSchema<Options, "httpHost" | "pinsNoAccount">({
   name: "options",
   computed: { httpHost: null },
   directives: {
@@ -314,12 +314,17 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
     ),
     resolver_tls: tlsRow("TLS settings for the connection to an HTTPS resolver."),
     resolver_preload: row(preload, null, "hot", "Account JWTs to load at startup, by account key."),
-    resolver_pinned_accounts: row(
-      keyList("resolver_pinned_accounts"),
-      [],
-      "hot",
-      "Only users of these accounts may connect.",
-    ),
+    resolver_pinned_accounts: {
+      ...row(
+        keyList("resolver_pinned_accounts"),
+        [],
+        "hot",
+        "Only users of these accounts and of the system account may connect. An empty list admits nobody.",
+      ),
+      also(draft, accounts) {
+        draft.pinsNoAccount = accounts.length === 0;
+      },
+    },
     default_sentinel: row(text, null, "hot", "The user JWT assumed for clients that send none."),
     proxies: row(
       block(PROXIES),

@@ -68,7 +68,7 @@ function faults({ account = "" }: FleetRecord, options: Options): string[] {
   return texts([
     lacksAccount &&
       `the hub lacks the fleet's account. Keep the line include "accounts.conf", and do not replace its settings`,
-    pinned.length > 0 &&
+    (pinned.length > 0 || options.pinsNoAccount === true) &&
       !pinned.includes(account) &&
       `resolver_pinned_accounts lacks the fleet's account ${account}`,
     options.systemAccount === account &&

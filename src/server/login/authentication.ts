@@ -118,11 +118,11 @@ export class Authentication {
   #base(): CalloutBase | null {
     const { options } = this.#host;
     if (this.operator !== null) {
-      const { defaultSentinel, resolverPinnedAccounts } = options;
+      const { defaultSentinel, resolverPinnedAccounts: pinned, pinsNoAccount } = options;
       const { leafnodes, trustedProxies } = authOptions(options, "");
       const auth = this.operator.authenticator({
         defaultSentinel: defaultSentinel ?? "",
-        pinnedAccounts: resolverPinnedAccounts,
+        pinnedAccounts: pinned.length > 0 || pinsNoAccount === true ? pinned : null,
         systemAccount: this.operator.settings.systemAccount,
         trustedProxies,
         leafnodes,
