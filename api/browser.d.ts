@@ -180,9 +180,12 @@ interface TlsInput {
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
     /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
-    /** Timeout for the TLS handshake. Defaults to 2 s. */
+    /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`. */
     readonly timeout?: number | string | null | undefined;
-    /** IANA names of the cipher suites to offer. */
+    /**
+     * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure
+     * suites.
+     */
     readonly cipherSuites?: readonly string[] | undefined;
     /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
     readonly allowInsecureCipherSuites?: boolean | undefined;
@@ -263,7 +266,7 @@ interface RemoteOptionsInput {
      * Default: `false`.
      */
     readonly requestIsolation?: boolean | undefined;
-    /** Compression of this link. Default: `s2_auto`. */
+    /** Compression of this link. A reload that changes it reconnects the link. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
     /**
      * Timeout for the remote's first INFO. If it is not set, a slow line gets more time. Default:

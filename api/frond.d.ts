@@ -367,7 +367,10 @@ interface OptionsInput {
     readonly resolverTls?: TlsInput | null | undefined;
     /** Account JWTs to load at startup, by account key. */
     readonly resolverPreload?: Readonly<Record<string, string>> | null | undefined;
-    /** Only users of these accounts may connect. */
+    /**
+     * Only users of these accounts and of the system account may connect. An empty list admits
+     * nobody.
+     */
     readonly resolverPinnedAccounts?: string | readonly string[] | undefined;
     /** The user JWT assumed for clients that send none. */
     readonly defaultSentinel?: string | null | undefined;
@@ -613,9 +616,12 @@ interface TlsInput {
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
     /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
-    /** Timeout for the TLS handshake. Defaults to 2 s. */
+    /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`. */
     readonly timeout?: number | string | null | undefined;
-    /** IANA names of the cipher suites to offer. */
+    /**
+     * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure
+     * suites.
+     */
     readonly cipherSuites?: readonly string[] | undefined;
     /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
     readonly allowInsecureCipherSuites?: boolean | undefined;
@@ -668,7 +674,9 @@ interface LeafNodesInput {
     readonly noAdvertise?: boolean | undefined;
     /** Reject leaf nodes older than this version. */
     readonly minVersion?: string | null | undefined;
-    /** Compression of incoming leaf links. Default: `s2_auto`. */
+    /**
+     * Compression of incoming leaf links. A reload applies it only to new links. Default: `s2_auto`.
+     */
     readonly compression?: boolean | string | CompressionInput | undefined;
     /**
      * Do not forward one leaf node's subscriptions and messages to other leaf nodes. Default:
@@ -740,7 +748,10 @@ interface WebSocketInput {
     readonly allowedOrigins?: string | readonly string[] | undefined;
     /** If set, reject requests whose `Origin` header is not in this list. */
     readonly allowedOrigin?: string | readonly string[] | undefined;
-    /** Timeout for the HTTP upgrade request. 0 means 10 s. Default: `0s`. */
+    /**
+     * Timeout for the HTTP upgrade request. 0 means 10 s. If it is set, the TLS handshake gets at
+     * least as long. Default: `0s`.
+     */
     readonly handshakeTimeout?: number | string | undefined;
     /** Allow per-message compression. Default: `false`. */
     readonly compression?: boolean | undefined;
@@ -1164,7 +1175,7 @@ interface RemoteOptionsInput {
      * Default: `false`.
      */
     readonly requestIsolation?: boolean | undefined;
-    /** Compression of this link. Default: `s2_auto`. */
+    /** Compression of this link. A reload that changes it reconnects the link. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
     /**
      * Timeout for the remote's first INFO. If it is not set, a slow line gets more time. Default:
@@ -1352,9 +1363,12 @@ interface ClusterTlsInput {
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
     /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
-    /** Timeout for the TLS handshake. Defaults to 2 s. */
+    /** Timeout for the TLS handshake. Defaults to 2 s, and to 10 s in `websocket`. */
     readonly timeout?: number | string | null | undefined;
-    /** IANA names of the cipher suites to offer. */
+    /**
+     * IANA names of the cipher suites to offer. The default is Node's list, which includes insecure
+     * suites.
+     */
     readonly cipherSuites?: readonly string[] | undefined;
     /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
     readonly allowInsecureCipherSuites?: boolean | undefined;

@@ -640,6 +640,8 @@ interface RouteCredentials {
     readonly isWaiting: () => boolean;
     /** The peer is already a member and is being checked again. */
     readonly isAgain?: boolean;
+    /** The configured passwords that this route counts as knowing. `authorize` updates the set. */
+    readonly knownPasswords?: Set<string>;
 }
 interface RouteOptions {
     /**
@@ -656,7 +658,7 @@ interface RouteOptions {
      * accepts every peer.
      */
     authorize: ((credentials: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null) | null;
-    /** The password is being rotated, so established routes stay whatever password they used. */
+    /** Whether `previous_password` is set. `authorize` alone decides which routes stay. */
     isRotating: boolean;
     /** The cluster name was generated, and a peer's configured name replaces it. */
     isNameDynamic: boolean;

@@ -115,7 +115,10 @@ export interface OptionsInput {
   readonly resolverTls?: TlsInput | null | undefined;
   /** Account JWTs to load at startup, by account key. */
   readonly resolverPreload?: Readonly<Record<string, string>> | null | undefined;
-  /** Only users of these accounts may connect. */
+  /**
+   * Only users of these accounts and of the system account may connect. An empty list admits
+   * nobody.
+   */
   readonly resolverPinnedAccounts?: string | readonly string[] | undefined;
   /** The user JWT assumed for clients that send none. */
   readonly defaultSentinel?: string | null | undefined;
