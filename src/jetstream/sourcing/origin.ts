@@ -18,6 +18,8 @@ const MAX_SUBJECT_LENGTH = 64 * 1024;
 export class Origin {
   readonly kind: SourcingKind;
   readonly config: StreamSource;
+  /** The stream's name with the hash of an external API. Before 2.10, headers had only this field. */
+  readonly qualifiedName: string;
   /** The three fields that identify a source in `Nats-Stream-Source` headers. */
   readonly indexName: string;
   readonly filterField: string;
@@ -32,10 +34,9 @@ export class Origin {
     const filter = config.filter_subject ?? "";
     this.kind = kind;
     this.config = config;
+    this.qualifiedName = name + (external ? `:${accountHash(external.api)}` : "");
     this.indexName =
-      name +
-      (external ? `:${accountHash(external.api)}` : "") +
-      (consumer ? `:C=${accountHash(consumer.name ?? "")}` : "");
+      this.qualifiedName + (consumer ? `:C=${accountHash(consumer.name ?? "")}` : "");
     this.filters = filter === "" ? transforms.map(({ src }) => src || ">") : [filter];
     this.filterField = this.filters.join("\f") || ">";
     this.destinationField = transforms.map(({ dest }) => dest || ">").join("\f") || ">";

@@ -15,6 +15,8 @@ import type { SourcingTarget } from "./target.ts";
 const { int, readStruct, string, struct, uint64 } = json;
 
 export const SOURCE_HEADER = "Nats-Stream-Source";
+/** The oldest headers are a delivery's reply subject, which does not show the origin's domain. */
+const ACK_PREFIX = "$JS.ACK.";
 const VERSION = 1;
 
 export interface Position {
@@ -177,8 +179,9 @@ export class NewestCopies {
 
   /** Undefined if the source has no copy above the sequence `after`. */
   *find(origin: Origin, after: number): Task<Copy | undefined> {
-    const [exact, legacy] = [this.#byKey.get(origin.key), this.#byKey.get(origin.config.name)];
-    const known = (legacy?.at ?? 0) > (exact?.at ?? 0) ? legacy : exact;
+    const [known] = keysOf(origin)
+      .flatMap((key) => this.#byKey.get(key) ?? [])
+      .sort((a, b) => b.at - a.at);
     if (known !== undefined) return known.at > after ? known : undefined;
     for (const copy of copiesBetween(this.#store, after, this.#unreadThrough)) {
       if (copy === null) {
@@ -194,8 +197,15 @@ export class NewestCopies {
   }
 }
 
+/** The keys that the headers of a source's copies can have, from the newest form to the oldest. */
+const keysOf = (origin: Origin): string[] => [
+  origin.key,
+  origin.qualifiedName,
+  ACK_PREFIX + origin.config.name,
+];
+
 function isCopyOf({ key }: Copy, origin: Origin): boolean {
-  return key === origin.key || key === origin.config.name;
+  return keysOf(origin).includes(key);
 }
 
 /** The stored copies of a source above the sequence `after`, newest first. */
@@ -244,10 +254,10 @@ function sourceOf(view: MessageView): Omit<Copy, "at"> | null {
   );
   if (value === undefined) return null;
   const text = latin1ToUtf8(value);
-  const isAckSubject = text.startsWith("$JS.ACK.");
+  const isAckSubject = text.startsWith(ACK_PREFIX);
   const fields = text.split(isAckSubject ? "." : " ");
   const [name = "", seq, filter, destination, , identity = ""] = isAckSubject
-    ? [fields[2], fields[5]]
+    ? [`${ACK_PREFIX}${fields[2]}`, fields[5]]
     : fields;
   if (!/^\d{1,15}$/.test(seq ?? "")) return null;
   const key = destination === undefined ? name : `${name} ${filter} ${destination}`;

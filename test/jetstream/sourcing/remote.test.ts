@@ -1,6 +1,8 @@
 /** A source against a scripted origin in another domain: requests, retries, order and flow control. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { accountHash, utf8Bytes } from "../../../src/core/index.ts";
+import { MessageView } from "../../../src/jetstream/store/index.ts";
 import { Harness, type Headers, type Loose, type Received } from "../harness.ts";
 
 class Origin {
@@ -237,4 +239,30 @@ test("a changed deliver prefix is used at once, and the source keeps its positio
   origin.h.updateStream({ description: "unrelated" }, "T");
   origin.h.advance(1);
   equal(origin.requests.length, 2);
+});
+
+test("each origin of one name continues after its own last copy by nats-server 2.9", () => {
+  const apis = ["$JS.API", "$JS.far.API", "JS.other-account.API", "$JS.new.API"];
+  const headers = [
+    `O:${accountHash("$JS.far.API")} 20`,
+    `O:${accountHash("JS.other-account.API")} 7`,
+    "O 50",
+  ];
+  for (const stored of [headers, headers.toReversed()]) {
+    const h = new Harness({ domain: "near" });
+    h.addStream({ name: "T", subjects: ["t"] });
+    for (const header of stored) {
+      const block = utf8Bytes(`NATS/1.0\r\nNats-Stream-Source: ${header}\r\n\r\n`);
+      const copy = new MessageView().set(utf8Bytes("o.a"), block, utf8Bytes(""));
+      h.js.accounts.get("A")?.streams.get("T")?.writer.storeSourced(copy);
+    }
+    const requests = apis.map((api) => h.subscribe(`${api}.CONSUMER.CREATE.>`));
+    const sources = apis.map((api, i) => ({ name: "O", external: i === 0 ? undefined : { api } }));
+    h.updateStream({ sources }, "T");
+    h.advance(1000);
+    const starts = requests
+      .map(([first]) => first?.json.config)
+      .map((config) => config.opt_start_seq ?? config.deliver_policy);
+    deepEqual(starts, [51, 21, 8, "all"]);
+  }
 });
