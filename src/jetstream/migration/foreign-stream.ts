@@ -3,11 +3,13 @@ import { finish, messageOf, rfc3339, wallTime } from "../../core/index.ts";
 import { MalformedError, pause, readFile, StorageError, textOf } from "../../storage/index.ts";
 import type { Disk, Steps, StorageHost } from "../../storage/index.ts";
 import { decode, optional, record, time, type Codec } from "../base/codec.ts";
+import { parseTime } from "../base/time.ts";
 import * as consumers from "../consumer/index.ts";
 import { saveImportedPosition } from "../sourcing/position.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import { STREAM_CONFIG } from "../stream/config.ts";
 import type { StreamMeta } from "../stream/meta.ts";
+import { type DatedFolder, olderThanImport } from "./file-times.ts";
 import { type BlockVisitor, readBlock } from "./foreign-block.ts";
 import { isIndexed, readBlockIndex, readConsumerState } from "./foreign-state.ts";
 import { readIndex, readSources } from "./foreign-state.ts";
@@ -103,24 +105,32 @@ export class ForeignStream {
 
   /**
    * Corrects a copy that Frond 0.7 or earlier has made without reading the indexes of the blocks.
-   * Returns the number of messages that it removes because nats-server had removed them.
+   * It removes what nats-server had removed, and keeps what an index may have lost after the `receipt`.
    */
-  *applyBlockIndexes(store: MessageStore): Steps<number> {
-    let count = 0;
+  *applyBlockIndexes(
+    store: MessageStore,
+    receipt: string,
+  ): Steps<{ removed: number; kept: number }> {
+    const counts = { removed: 0, kept: 0 };
+    const isOlder = olderThanImport(this.#disk, receipt, this.#dated());
     let blockStart = 1;
     for (const block of this.blocks) {
       const index = this.#readState(indexOf(block.number), readBlockIndex);
       if (index === null) continue;
       // Reading every block would delay the start for as long as the import took.
       const first = store.nextSeq(null, blockStart);
-      if ((first > 0 && first < index.firstSeq) || [...index.gaps].some((seq) => store.has(seq)))
-        count += this.#removeRevived(store, block, index);
+      const differs =
+        (first > 0 && first < index.firstSeq) || [...index.gaps].some((seq) => store.has(seq));
+      const seqs = differs ? this.#copiesOfRemoved(store, block, index) : [];
       blockStart = index.lastSeq + 1;
-      store.skipTo(index.lastSeq);
+      if (isOlder(`${this.folder}/${indexOf(block.number)}`)) {
+        for (const seq of seqs) if (store.remove(seq)) counts.removed++;
+        store.skipTo(index.lastSeq);
+      } else counts.kept += seqs.length;
       yield (committed) => store.whenCommitted(committed);
     }
     yield (synced) => store.sync(synced);
-    return count;
+    return counts;
   }
 
   *copyConsumers(store: MessageStore): Steps<number> {
@@ -144,15 +154,21 @@ export class ForeignStream {
     return count;
   }
 
+  #dated(): DatedFolder {
+    const first = parseTime(this.readMeta().created)?.time ?? 0;
+    const index = this.#readState(indexOf(this.blocks.at(-1)?.number ?? 0), readBlockIndex);
+    return { folder: this.folder, first, last: Math.max(first, index?.lastTime.time ?? 0) };
+  }
+
   /** A message with the same sequence but another time was stored after the import, and stays. */
-  #removeRevived(store: MessageStore, block: Block, index: BlockIndex): number {
+  #copiesOfRemoved(store: MessageStore, block: Block, index: BlockIndex): number[] {
     const copied = new MessageView({ isTransient: true });
-    let count = 0;
+    const seqs: number[] = [];
     this.#readBlock(block, (kind, { seq, time, nanos }) => {
       if (kind !== "message" || !index.hasRemoved(seq) || !store.load(seq, copied)) return;
-      if (copied.time === time && copied.nanos === nanos && store.remove(seq)) count++;
+      if (copied.time === time && copied.nanos === nanos) seqs.push(seq);
     });
-    return count;
+    return seqs;
   }
 
   #readBlock({ number, path, size }: Block, record: BlockVisitor["record"]): void {

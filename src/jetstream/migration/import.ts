@@ -46,7 +46,7 @@ export function* importForeignStreams(
 /**
  * A receipt keeps a stream from being imported again after it was deleted in Frond. It holds the
  * state of the original's last block, so that later writes by nats-server are noticed. A second
- * receipt says that the indexes of a nats-server before 2.10 have been applied.
+ * receipt says that the indexes of a nats-server before 2.10 have been checked.
  */
 function* importOnce(
   disk: Disk,
@@ -66,7 +66,7 @@ function* importOnce(
       return host.log("warn", `  ${place} has changed since its import; the changes are ignored`);
     if (disk.size(indexReceipt) >= 0 || !stream.hasBlockIndexes) return;
     try {
-      yield* correctCopy(host, storage, stream, meta);
+      yield* correctCopy(host, storage, stream, meta, path);
       yield* replaceFile(disk, indexReceipt, utf8Bytes(fingerprint));
     } catch (error) {
       // The copy is usable as it is, so a full disk must not keep the server from starting.
@@ -92,13 +92,20 @@ function* correctCopy(
   storage: StreamStorage,
   stream: ForeignStream,
   { created }: StreamMeta,
+  receipt: string,
 ): Steps {
   const store = storage.recover(stream.account).find(({ name }) => name === stream.name)?.store;
   if (store?.meta.includes(JSON.stringify(created)) !== true) return;
-  const count = yield* stream.applyBlockIndexes(store);
-  if (count === 0) return;
-  const text = `Removed ${count} messages from stream '${stream.label}' that nats-server had removed before the import`;
-  host.log("notice", `  ${text}`);
+  const { removed, kept } = yield* stream.applyBlockIndexes(store, receipt);
+  if (removed > 0) {
+    const text = `Removed ${removed} messages from stream '${stream.label}' that nats-server had removed before the import`;
+    host.log("notice", `  ${text}`);
+  }
+  if (kept > 0) {
+    const text = `Kept ${kept} messages in stream '${stream.label}' that nats-server has removed from its own files`;
+    const reason = "because those files may have changed since the import";
+    host.log("warn", `  ${text}, ${reason}. Delete the messages if you do not want them`);
+  }
 }
 
 function* copyStream(

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { directory } from "../../../src/testing/servers/directory.ts";
+import { PATIENT } from "../../support/until.ts";
 import { mqttPort } from "../mqtt/brokers.ts";
 import { natsClient } from "../mqtt/clients.ts";
 import { frondServer, natsCli, natsServer, natsServer210, oldNatsServer } from "../servers.ts";
@@ -42,7 +43,7 @@ async function run(t: TestContext, program: Program, dir: string) {
 
 function copyOf(dir: string): string {
   const copy = directory();
-  cpSync(join(dir, "store"), join(copy, "store"), { recursive: true });
+  cpSync(join(dir, "store"), join(copy, "store"), { recursive: true, preserveTimestamps: true });
   return copy;
 }
 
@@ -110,3 +111,37 @@ for (const [minor, writer] of [
     }
   });
 }
+
+test(
+  "messages stay that nats-server 2.9 has deleted after an earlier import",
+  { skip: skipWithout(oldNatsServer) },
+  async (t) => {
+    const dir = directory();
+    const ask = async (program: Program, where: string, ...requests: [string, object][]) => {
+      const { nc, stop } = await run(t, program, where);
+      for (const [subject, body] of requests)
+        await nc.request(subject, JSON.stringify(body), PATIENT);
+      const { state } = await (await jetstreamManager(nc, PATIENT)).streams.info("S");
+      await stop();
+      return state.messages;
+    };
+    const remove = (seq: number): [string, object] => [
+      "$JS.API.STREAM.MSG.DELETE.S",
+      { seq, no_erase: true },
+    ];
+    await ask(
+      oldNatsServer,
+      dir,
+      ["$JS.API.STREAM.CREATE.S", { name: "S" }],
+      ["S", {}],
+      ["S", {}],
+      ["S", {}],
+      remove(1),
+    );
+    await importWithoutIndexes(t, dir);
+    const untouched = copyOf(dir);
+    equal(await ask(oldNatsServer, dir, remove(2)), 1);
+    const stores = [untouched, dir, copyOf(dir)];
+    deepEqual(await Promise.all(stores.map((one) => ask(frondServer, one))), [2, 3, 3]);
+  },
+);

@@ -2,11 +2,16 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { withFolder } from "./folder.ts";
+import { RECORDED } from "./recorded.ts";
 
 const MESSAGES = "streams/LOG/msgs";
 /** The recorded stream LOG has the sequences 1 to 70, in two blocks. */
 const LAST_SEQ = 70;
 const REMOVED = [1, 2, 3, 7];
+const CREATED = Date.parse(
+  JSON.parse(atob(RECORDED.files["$G/streams/LOG/meta.inf"] ?? "")).Created,
+);
+const HOUR = 3_600_000;
 
 /** Every number here fits in one byte. The times and the checksum are 0. */
 function blockIndex(first: number, last: number, gaps: readonly number[] = []): Uint8Array {
@@ -21,7 +26,19 @@ function oldStore() {
   const { h } = folder;
   const addIndex = (block = 1, bytes = blockIndex(4, 10, [7])): void =>
     h.disk.write(`A/${MESSAGES}/${block}.idx`, 0, bytes, () => {});
-  return { ...folder, addIndex };
+  // When the files were written, counted from the stream's creation. `original`: nats-server's other files.
+  const dates = { firstIndex: HOUR, secondIndex: HOUR, original: 0, frond: 2 * HOUR };
+  const dateOf = (path: string): number => {
+    if (!path.startsWith("A")) return dates.frond;
+    if (path.endsWith("1.idx")) return dates.firstIndex;
+    return path.endsWith("2.idx") ? dates.secondIndex : dates.original;
+  };
+  const times = (path: string) => ({
+    modified: CREATED + dateOf(path),
+    created: CREATED + dateOf(path),
+  });
+  Object.assign(h.disk, { times });
+  return { ...folder, addIndex, dates };
 }
 
 function importedEarlier() {
@@ -93,4 +110,40 @@ test("the correction reads only the blocks that have revived messages", (t) => {
     .map((call) => call.arguments[0])
     .filter((path) => path.endsWith(".blk"));
   deepEqual([...new Set(blocks)], [`A/${MESSAGES}/1.blk`]);
+});
+
+const UNPROVEN = {
+  "nats-server has run since the import": { firstIndex: 3 * HOUR },
+  "nats-server has run with a clock that was not set": { firstIndex: -CREATED },
+  "the index is as old as the import": { firstIndex: 2 * HOUR },
+  "a quick copy has replaced the files' times": { original: HOUR, frond: HOUR + 4 },
+  "a slow copy has replaced the files' times": { original: HOUR - 9000, frond: HOUR + 2000 },
+};
+
+for (const [name, changed] of Object.entries(UNPROVEN)) {
+  test(`an earlier copy keeps all messages if ${name}`, () => {
+    const { h, start, dates, copied, live } = importedEarlier();
+    const usual = { ...dates };
+    Object.assign(dates, changed);
+    match(start(), new RegExp(`warn: +Kept ${copied.length - live.length} messages in .*LOG`));
+    // The decision is final, whatever happens to the files later.
+    Object.assign(dates, usual);
+    start();
+    deepEqual(h.seqs("LOG"), copied);
+  });
+}
+
+test("folders that were copied before the import still correct it", () => {
+  const { h, start, dates, live } = importedEarlier();
+  dates.original = HOUR - 9000;
+  start();
+  deepEqual(h.seqs("LOG"), live);
+});
+
+test("an untouched block is corrected although nats-server has changed another", () => {
+  const { h, start, addIndex, dates, live } = importedEarlier();
+  addIndex(2, blockIndex(LAST_SEQ + 1, LAST_SEQ));
+  dates.secondIndex = 3 * HOUR;
+  match(start(), /Kept \d+ messages/);
+  deepEqual(h.seqs("LOG"), live);
 });
