@@ -1,7 +1,12 @@
 /** Sessions that nats-server has left in the store. `interop/takeover` runs the real servers. */
 import assert from "node:assert/strict";
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { accountHash } from "../../../src/core/index.ts";
+import type { Completion } from "../../../src/storage/index.ts";
+import { NodeDisk } from "../../../src/storage/node/index.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
 import { PATIENT } from "../../support/until.ts";
 import { start } from "../peers.ts";
 import { Client } from "./client.ts";
@@ -9,8 +14,8 @@ import { Client } from "./client.ts";
 const PUMP = { id: "pump", resume: true };
 
 /** A store with the streams of nats-server. `leaveSession` adds a session for `meter/+`. */
-async function oldStore(t: TestContext, messageLimits = {}) {
-  const { server } = await start(t, { mqtt: { port: -1 } });
+async function oldStore(t: TestContext, messageLimits = {}, options = {}) {
+  const { server } = await start(t, { mqtt: { port: -1 }, ...options });
   const nc = await server.connect();
   t.after(() => nc.close());
   const ask = async (subject: string, body = {}) =>
@@ -74,4 +79,69 @@ test("a session that a nats-server is delivering stays there", async (t) => {
   await leaveSession();
   const pump = await Client.connect(server, PUMP);
   assert.deepEqual([pump.isPresent, await hasOldConsumer()], [false, true]);
+});
+
+/**
+ * Copies the store at the end of each sync, as a power cut at that moment could leave it: the stream of
+ * sessions has only what was synced, and all other changes have reached the disk. `finish` adds a last copy.
+ */
+function recordPowerCuts(t: TestContext, storeDir: string): { finish(): string[] } {
+  const root = join(storeDir, "jetstream");
+  const sessionFiles = (dir: string): string[] =>
+    readdirSync(dir, { recursive: true, encoding: "utf8" }).filter((path) =>
+      /MQTT_sess-\w+.(mark|[\w-]+\.log)$/.test(path),
+    );
+  const synced = new Map(sessionFiles(root).map((path) => [path, readFileSync(join(root, path))]));
+  const copies: string[] = [];
+  const cut = (): void => {
+    const copy = directory();
+    const folder = join(copy, "jetstream");
+    cpSync(join(root, "frond.store"), join(folder, "frond.store"), { recursive: true });
+    for (const path of sessionFiles(folder))
+      writeFileSync(join(folder, path), synced.get(path) ?? "");
+    copies.push(copy);
+  };
+  const sync = t.mock.method(NodeDisk.prototype, "sync", (path: string, done: Completion) => {
+    const content = path.includes("MQTT_sess") ? readFileSync(join(root, path)) : null;
+    setImmediate(() => {
+      cut();
+      if (content !== null) synced.set(join(path), content);
+      done(null);
+    });
+  });
+  // A removal in the background would delete files while they are being copied.
+  const remove = t.mock.method(NodeDisk.prototype, "remove", (path: string, done: Completion) => {
+    rmSync(join(root, path), { recursive: true, force: true });
+    done(null);
+  });
+  return {
+    finish() {
+      cut();
+      for (const { mock } of [sync, remove]) mock.restore();
+      return [...copies];
+    },
+  };
+}
+
+test("a power cut during the takeover loses neither the session nor its messages", async (t) => {
+  const storeDir = directory();
+  const on = (dir: string) => ({ mqtt: { port: -1 }, jetstream: { storeDir: dir } });
+  const old = await oldStore(t, {}, on(storeDir));
+  await old.leaveSession();
+  await old.server.stop();
+  const { server } = await start(t, on(storeDir));
+  await Client.connect(server);
+  const cuts = recordPowerCuts(t, storeDir);
+  await Client.connect(server, PUMP);
+  for (const [i, copy] of cuts.finish().entries()) {
+    const { server: after } = await start(t, on(copy));
+    const pump = await Client.connect(after, PUMP);
+    await (await Client.connect(after)).publish("meter/b", "next", 1);
+    assert.deepEqual(
+      [pump.isPresent, (await pump.message()).payload],
+      [true, "missed"],
+      `cut ${i}`,
+    );
+    assert.equal((await pump.message()).payload, "next");
+  }
 });
