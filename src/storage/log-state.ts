@@ -66,6 +66,9 @@ export interface KeptLog {
   readonly failure: StorageError | null;
   sync(done: Completion): void;
   read(seq: number, into: RecordView): boolean;
+  readonly pendingBytes: number;
+  getNote(key: string): string | null;
+  setNote(key: string, value: string): void;
 }
 
 /** Lets recovery skip segments. */

@@ -20,7 +20,7 @@ import { SubjectTable } from "./subject-table.ts";
 export const LAST_TIME_NOTE = "last-time";
 
 /** What the log reports to its store. */
-export interface LogListener extends Pick<TableOwner, "lacksRoom"> {
+export interface LogListener extends Pick<TableOwner, "limitShare" | "lacksRoom"> {
   /** The store must remove this message. */
   damaged(seq: number): void;
   /** The store must subtract these figures of a subject, whose messages are gone already. */
@@ -91,6 +91,10 @@ export class IndexedLog implements LogOwner, TableOwner {
   /** A message of this subject was erased. Without other messages, its name must leave the disk. */
   erased(id: number): void {
     if (this.subjects.counts[id] === 0) this.#files?.erase(this.subjects.nameOf(id));
+  }
+
+  limitShare(): number {
+    return this.#listener.limitShare();
   }
 
   lacksRoom(records: number, overhead: number): void {

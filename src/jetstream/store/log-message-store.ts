@@ -561,6 +561,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #open(): void {
     this.#indexed = new IndexedLog(this.context, this.#logOptions, this.kind, {
       damaged: (seq) => void this.remove(seq),
+      limitShare: () => this.listener?.limitShare?.() ?? 0,
       lacksRoom: (messages, overhead) => this.listener?.lacksRoom?.(messages, overhead),
       vanished: (id, messages, bytes) => {
         this.#bookmarks.clear();

@@ -62,9 +62,12 @@ export interface Durable {
 export interface StoreListener {
   /** A message was removed by `remove`, or was found to be damaged. The state is already updated. */
   removed(seq: number, subject: Latin1, size: number): void;
+  /** The used part of the limit at which the stream evicts its oldest messages, or 0 without such a limit. */
+  limitShare?(): number;
   /**
    * The disk is nearly full, and memory can take no more of the index. Removing this many of the oldest
-   * messages would make room. The index files take `overhead` bytes for each byte of the messages' files.
+   * messages would free what the stream's own growth has taken, so it is 0 if other files are the cause.
+   * The index files take `overhead` bytes for each byte of the messages' files.
    */
   lacksRoom?(messages: number, overhead: number): void;
 }

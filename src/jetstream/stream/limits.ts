@@ -55,23 +55,29 @@ function* trimTotals(stream: LimitedStream): Task {
 export const evictedEarly = ({ store }: StreamContext): number =>
   Number(store.getNote(EVICTED_NOTE));
 
-/**
- * Only a stream that evicts at its limits may evict early, and only while its messages and index take more
- * than its messages would at those limits. Another program that fills the disk therefore cannot empty it.
- */
-function mayEvictEarly({ config, store, isStopped }: LimitedStream, overhead: number): boolean {
-  if (config.discard !== "old" || config.retention !== "limits") return false;
-  if (isStopped || store.messages <= 1) return false;
-  return (
-    exceeds(store.bytes * (1 + overhead), config.max_bytes) ||
-    exceeds(store.messages * (1 + overhead), config.max_msgs)
-  );
+/** The used part of `max_bytes` or `max_msgs`, or 0 if the stream does not evict at either. */
+export function limitShare({ config, store }: StreamContext): number {
+  if (config.discard !== "old" || config.retention !== "limits") return 0;
+  const share = (value: number, limit: number): number => (limit > 0 ? value / limit : 0);
+  return Math.max(share(store.bytes, config.max_bytes), share(store.messages, config.max_msgs));
+}
+
+/** A stream evicts early only while its messages and index take more than its messages would at its limits. */
+function mayEvictEarly(stream: LimitedStream, overhead: number): boolean {
+  return !stream.isStopped && stream.store.messages > 1 && limitShare(stream) * (1 + overhead) > 1;
 }
 
 /** Evicts up to this many messages below the limits, because the disk has no room for the index. */
 export function evictEarly(stream: LimitedStream, messages: number, overhead: number): void {
   const { removals } = stream;
-  if (removals.isTrimming || !mayEvictEarly(stream, overhead)) return;
+  if (removals.isTrimming) return;
+  if (messages === 0 || !mayEvictEarly(stream, overhead)) {
+    // Without a failure, an eviction may be about to free the space.
+    if (stream.store.failure?.code !== "full") return;
+    return stream.warnRarely(
+      `JetStream stream '${stream.label}' keeps its messages and refuses new ones, because the disk is full. Free disk space, or purge old messages and lower the stream's max_bytes`,
+    );
+  }
   removals.isTrimming = true;
   removals.add(evictMany(stream, messages, overhead));
 }

@@ -29,7 +29,7 @@ import { ConsumerSet } from "./consumer-set.ts";
 import type { StreamContext } from "./context.ts";
 import { DirectGet } from "./direct-get.ts";
 import { Expiry } from "./expiry.ts";
-import { enforceAllLimits, evictEarly, evictedEarly } from "./limits.ts";
+import { enforceAllLimits, evictEarly, evictedEarly, limitShare } from "./limits.ts";
 import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
 import { ownerPatterns } from "./owners/names.ts";
 import { Shares } from "./owners/shares.ts";
@@ -124,6 +124,7 @@ export class Stream implements StreamContext {
     store.configure(settingsOf(config));
     store.listener = {
       removed: (seq, subject) => this.#removed(seq, subject),
+      limitShare: () => limitShare(this),
       lacksRoom: (messages, overhead) => evictEarly(this, messages, overhead),
     };
     if (store.lastSeq === 0 && config.first_seq > 1) store.skipTo(config.first_seq - 1);

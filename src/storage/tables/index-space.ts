@@ -3,6 +3,7 @@
  * files of all logs move into memory, up to a limit, and return to the disk when it has room again.
  */
 import type { LogState } from "../log-state.ts";
+import { type GrowingLog, OwnGrowth } from "./own-growth.ts";
 
 /** Free space, in segments. Below `LOW`, index files make room. They are written only above `AMPLE`. */
 const [LOW, AMPLE] = [3, 4];
@@ -21,6 +22,7 @@ export interface IndexFiles {
 
 export class IndexSpace {
   readonly logs = new Set<IndexFiles>();
+  readonly growth = new OwnGrowth();
   readonly #memoryLimit: number;
 
   constructor(memoryLimit: number) {
@@ -49,6 +51,14 @@ export class IndexSpace {
       if ((lacking -= freed) <= 0) return 0;
     }
     return logs.some(({ pinned }) => pinned.size > 0) ? 0 : lacking;
+  }
+
+  /** The bytes that the disk lacks because of this log's own growth. */
+  ownShortage(log: GrowingLog): number {
+    const { disk, segmentBytes } = log.state;
+    // Tables that exceed the memory limit are about to be written.
+    const free = disk.freeBytes() + Math.min(0, this.#memoryLeft);
+    return this.growth.measure(log, free, LOW * segmentBytes);
   }
 
   get #memoryLeft(): number {

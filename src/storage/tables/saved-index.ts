@@ -17,6 +17,7 @@ import {
   editBlock,
   writeDraft,
 } from "./checkpoint.ts";
+import { type GrowingLog, indexOverhead } from "./own-growth.ts";
 import type { PagedTable } from "./paged-table.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
 import { Scrubber } from "./scrubber.ts";
@@ -45,6 +46,7 @@ export class SavedIndex implements IndexKeeper {
   readonly #log: KeptLog;
   readonly #cache: TableCache;
   readonly #owner: TableOwner;
+  readonly #growing: GrowingLog;
   /** Null for as long as the log has been small. */
   #tablesIfUsed: TableSet | null = null;
   #resumption: Resumption | null = null;
@@ -62,6 +64,8 @@ export class SavedIndex implements IndexKeeper {
   #erased = new Set<string>();
   /** The last sequence when the free space was last checked. */
   #checkedSeq = 0;
+  /** The open segment when the log's growth was last measured. */
+  #measured: Segment | undefined;
   /** The checkpoint has erased data, lacks a loss or names an unusable file, so it must be replaced or deleted. */
   #isOutdated = false;
   /** Only a scan of all segments repairs the index. */
@@ -79,6 +83,8 @@ export class SavedIndex implements IndexKeeper {
     this.#log = log;
     this.#cache = cache;
     this.#owner = owner;
+    const indexBytes = (): number => this.#tables.writtenBytes;
+    this.#growing = { state, log, indexBytes, limitShare: () => owner.limitShare() };
   }
 
   open(files: readonly string[], names: readonly string[]): Shortcut {
@@ -175,6 +181,7 @@ export class SavedIndex implements IndexKeeper {
     this.#cancelRetry?.();
     this.#scrubber?.stop();
     this.#cache.logs.delete(this.#wake);
+    this.#cache.space.growth.forget(this.#growing);
     if (this.#tablesIfUsed !== null) this.#cache.space.logs.delete(this.#tablesIfUsed);
     this.#setCacheShare(0);
     if (this.#waiters !== null) this.#waiters.push(() => this.stop(done));
@@ -359,16 +366,21 @@ export class SavedIndex implements IndexKeeper {
     const { segments } = state.index;
     const isGrowing = state.lastSeq > this.#checkedSeq || this.#log.failure?.code === "full";
     this.#checkedSeq = state.lastSeq;
-    let lacking = isGrowing ? this.#cache.space.makeRoom(state) : 0;
+    const { space } = this.#cache;
+    space.logs.add(this.#tables);
+    const shortage = isGrowing ? space.makeRoom(state) : 0;
+    const open = this.#owner.limitShare() > 0 ? segments.at(-1) : undefined;
+    if (shortage === 0 && this.#measured === open) return;
+    this.#measured = open;
+    let lacking = Math.min(shortage, space.ownShortage(this.#growing));
+    if (shortage === 0) return;
     let records = 0;
     for (let i = 0; i < segments.length - 1 && lacking > 0; i++) {
       const { live, size } = segments[i] as Segment;
       records += live;
       lacking -= size;
     }
-    if (records === 0) return;
-    const logBytes = segments.reduce((sum, { size }) => sum + size, 0);
-    this.#owner.lacksRoom(records, this.#tables.writtenBytes / logBytes);
+    this.#owner.lacksRoom(records, indexOverhead(this.#growing));
   }
 
   /** A checkpoint needs all tables on the disk. */

@@ -28,9 +28,12 @@ export interface TableOwner {
   rowFiller(): RowFiller;
   /** These records were lost together with their rows, whose columns are now 0. */
   loseUnknown(seqs: readonly number[]): void;
+  /** The used part of the limit at which the owner removes its oldest records, or 0 without such a limit. */
+  limitShare(): number;
   /**
    * The disk is nearly full, and memory can take no more of the index. Removing this many of the oldest
-   * records would make room. The table files take `overhead` bytes for each byte of the segments.
+   * records would free what the log's own growth has taken, so it is 0 if other files are the cause.
+   * The table files take `overhead` bytes for each byte of the segments.
    */
   lacksRoom(records: number, overhead: number): void;
 }

@@ -115,18 +115,132 @@ for (const [name, config] of Object.entries(NEVER_EARLY)) {
   });
 }
 
-// The small stream is about as large as the free space that Frond tries to keep.
-for (const count of [COUNT, 250]) {
-  test(`another program that fills the disk costs ${count} messages no more than their index takes`, () => {
-    const h = start({ max_bytes: 47 * count }, 0);
-    h.disk.capacity = Infinity;
-    publish(h, count);
-    let fewest = count;
-    for (let round = 0; round < 30; round++) {
-      h.disk.capacity = Math.min(h.disk.capacity, h.disk.usedBytes);
-      publish(h, 25);
-      fewest = Math.min(fewest, h.state().messages);
+/** Another program's file grows until only `free` bytes are left. */
+function leave({ disk }: Harness, free: number): void {
+  const bytes = new Uint8Array(Math.max(0, disk.freeBytes() - free));
+  disk.write("other", Math.max(0, disk.size("other")), bytes, () => {});
+}
+
+/** A stream at 80 % of its limit, on a disk that has room for that limit and the index. */
+function withRoom(config: Loose = { max_bytes: MAX_BYTES }): Harness {
+  const h = start(config, SEGMENT);
+  h.disk.capacity = 2 * CAPACITY;
+  publish(h, 0.8 * COUNT);
+  return h;
+}
+
+const OTHER_CAUSES: Record<string, (h: Harness, round: number) => void> = {
+  "another program fills the disk": (h) => leave(h, 0),
+  "another program nearly fills the disk": (h) => leave(h, 2 * SEGMENT),
+  "another program fills the disk slowly": (h, round) => leave(h, (5 - round) * SEGMENT),
+  "the server restarts on a disk that another program has filled": (h, round) => {
+    leave(h, 3 * SEGMENT);
+    h.restart({ kill: round % 2 === 0 });
+  },
+  "the disk shrinks, as in a shared pool": (h) => void (h.disk.capacity = h.disk.usedBytes),
+  "a stream without a limit fills the disk": (h) => fillWithStream(h, {}),
+  "a stream with a distant limit fills the disk": (h) => fillWithStream(h, { max_msgs: 1e6 }),
+};
+
+function fillWithStream(h: Harness, limits: Loose): void {
+  h.api("STREAM.CREATE.R", { name: "R", subjects: ["r.>"], ...limits });
+  for (let i = 0; i < 300 && h.disk.freeBytes() > SEGMENT; i++) {
+    h.send("r.a", "x".repeat(1000));
+    h.advance(300);
+  }
+}
+
+for (const [name, cause] of Object.entries(OTHER_CAUSES)) {
+  test(`a stream keeps its messages when ${name}`, () => {
+    const h = withRoom();
+    for (let round = 0; round < 6; round++) {
+      cause(h, round);
+      publish(h, 50);
     }
-    ok(fewest > 0.7 * count && fewest < 0.9 * count, `${fewest} messages`);
+    h.disk.capacity *= 2;
+    h.advance(10_000);
+    equal(publish(h, 50), 0);
+    deepEqual([h.state().first_seq, evictedEarly(h)], [1, undefined]);
   });
 }
+
+test("a stream that has never measured its room keeps its messages on a disk that others have filled", () => {
+  const h = withRoom({});
+  for (let round = 0; round < 3; round++) {
+    leave(h, SEGMENT);
+    publish(h, 1);
+  }
+  h.updateStream({ max_bytes: MAX_BYTES });
+  ok(publish(h, 200) > 0);
+  equal(h.state().first_seq, 1);
+});
+
+test("a stream that has never measured its room evicts if it fills the whole disk", () => {
+  const h = start({}, 0);
+  while (h.disk.freeBytes() > 2 * SEGMENT) publish(h, 25);
+  h.updateStream({ max_bytes: MAX_BYTES });
+  equal(publish(h, 1000), 0);
+});
+
+test("a stream that evicts early loses no more when another program takes the rest", () => {
+  const h = start({ max_bytes: MAX_BYTES }, 2 * SEGMENT);
+  publish(h, COUNT);
+  const { first_seq } = h.state();
+  for (let round = 0; round < 6; round++) {
+    leave(h, 0);
+    publish(h, 1);
+  }
+  equal(h.state().first_seq, first_seq);
+  h.disk.remove("other", () => {});
+  h.advance(10_000);
+  equal(publish(h, 1000), 0);
+});
+
+test("a stream rotates beside files that were there before, also across restarts", () => {
+  const h = start({ max_bytes: MAX_BYTES }, 2 * SEGMENT);
+  h.disk.capacity *= 2;
+  leave(h, CAPACITY);
+  equal(publish(h, COUNT), 0);
+  for (let round = 0; round < 10; round++) {
+    h.restart({ kill: round % 2 === 0 });
+    equal(publish(h, 40), 0);
+  }
+});
+
+test("two streams that fill the disk together both rotate", () => {
+  const h = start({ max_bytes: MAX_BYTES / 2 }, 2 * SEGMENT);
+  h.addStream({ name: "R", subjects: ["r.>"], max_bytes: MAX_BYTES / 2 });
+  for (let round = 0; round < 100; round++) equal(publish(h, 30) + publish(h, 20, "R"), 0);
+});
+
+test("a stream that refuses messages logs a remedy that works", () => {
+  const h = withRoom();
+  leave(h, 0);
+  ok(publish(h, 300) > 0);
+  match(logged(h), /'A > S' keeps its messages and refuses new ones.*purge.*max_bytes/);
+  equal(h.api("STREAM.PURGE.S", { keep: COUNT / 2 }).error, undefined);
+  h.advance(10_000);
+  h.updateStream({ max_bytes: MAX_BYTES / 2 });
+  equal(publish(h, 1000), 0);
+});
+
+test("a note `disk-room` of version 1 keeps its meaning", () => {
+  const h = start({ max_bytes: MAX_BYTES }, 0);
+  const store = h.js.accounts.get("A")?.streams.get("S")?.store as Loose;
+  store.log.setNote("disk-room", "1 1000000");
+  h.restart();
+  ok(publish(h, COUNT) > 0);
+  equal(h.state().first_seq, 1);
+});
+
+test("a quiet bucket keeps its keys beside a stream that evicts early", () => {
+  const h = start({ max_bytes: MAX_BYTES }, 2 * SEGMENT);
+  h.disk.capacity += 90 * 450;
+  h.addStream({ name: "R", subjects: ["r.>"], max_msgs: 500, max_msgs_per_subject: 1 });
+  for (let key = 0; key < 450; key++) h.publish(`r.key${key}`, "21.5");
+  for (let round = 0; round < 40; round++) {
+    h.publish("r.key449", "22.0");
+    equal(publish(h, 100), 0);
+  }
+  deepEqual([h.state("R").messages, evictedEarly(h) !== undefined], [450, true]);
+});
