@@ -6,6 +6,7 @@ import { COMMANDS_STREAM } from "../../fleet/contract/names.ts";
 import { AnswerDeadlines, MAX_QUEUE_TIME } from "./answer-deadlines.ts";
 import { cannot, FleetError, type FleetErrorCode } from "./errors.ts";
 import type { HubCertificate } from "./health/hub-certificates.ts";
+import { protectInbox } from "./direct-answers.ts";
 
 /** JetStream's error codes, and negative ones for a request that got no answer. */
 export const CODES = {
@@ -233,6 +234,7 @@ export class JetStreamApi {
     const timeout = Math.max(options.timeout, MAX_QUEUE_TIME);
     try {
       const answer = withoutStacks(() => nc.request(subject, data, { ...options, timeout }));
+      protectInbox(nc);
       return await this.#deadlines.watch(answer, options.timeout, (at) => new NoAnswer(nc, at));
     } catch (error) {
       throw error instanceof NoAnswer ? error : explained(error, nc);

@@ -26,6 +26,7 @@ import {
   headerBlockOf,
   type Stored,
 } from "./stored.ts";
+import { locationOf, protectInbox } from "./direct-answers.ts";
 
 /** A consumer is worth its cost after this many calls. If it fails, another is tried much later. */
 const [CALLS_BEFORE_CONSUMER, CALLS_BETWEEN_CONSUMERS] = [2, 2000];
@@ -187,13 +188,15 @@ export async function readDirectly(
     const answers = await withoutStacks(() =>
       api.nc.requestMany(subject, JSON.stringify(query), options),
     );
+    protectInbox(api.nc);
     if (isLarge) overdue = setTimeout(() => void endAfterPong(api, answers), api.timeout);
     for await (const msg of answers) {
       const headers = headerBlockOf(msg);
-      const [origin, pending] = [headers.last("Nats-Stream"), headers.last("Nats-Num-Pending")];
+      const ofHub = locationOf(headers) ?? headers;
+      const [origin, pending] = [ofHub.last("Nats-Stream"), ofHub.last("Nats-Num-Pending")];
       if (origin === undefined && msg.headers?.code === 404) return "end";
       const isContinued =
-        pending !== undefined && Number(headers.last("Nats-Last-Sequence")) === last;
+        pending !== undefined && Number(ofHub.last("Nats-Last-Sequence")) === last;
       if (origin === undefined && isContinued)
         return pending === "0" || last === 0 ? "end" : "batch";
       // A mirror may answer too, and a reconnect may lose a part of the batch.

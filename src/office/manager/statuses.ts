@@ -5,7 +5,8 @@ import { MAX_STATUS_BYTES, STATUS, type Status } from "../../fleet/contract/stat
 import { ApiError, inParallel, type JetStreamApi, retrying, type StreamInfo } from "./api.ts";
 import type { ConsumerInfo } from "./consumers.ts";
 import { readMessage, scan } from "./scan.ts";
-import type { Stored } from "./stored.ts";
+import { fromDirect, headerBlockOf, type Stored } from "./stored.ts";
+import { locationOf } from "./direct-answers.ts";
 
 const MAX_SINGLE_READS = 256;
 
@@ -37,14 +38,11 @@ export async function readStatus(
     const stored = await readMessage(api, STATUS_STREAM, { last_by_subj: subject });
     return stored && reportOf(stored);
   }
-  const { headers, data } = await retrying(() =>
-    api.request(`DIRECT.GET.${STATUS_STREAM}.${subject}`),
-  );
-  if (headers?.code === 404) return null;
-  if (headers === undefined || headers.code !== 0)
-    throw new ApiError(0, `the hub answers ${headers?.code}`);
-  // The device may have sent a header of this name too. The hub's comes last.
-  return reportOf({ time: Date.parse(headers.values("Nats-Time-Stamp").at(-1) ?? ""), data });
+  const msg = await retrying(() => api.request(`DIRECT.GET.${STATUS_STREAM}.${subject}`));
+  const location = locationOf(headerBlockOf(msg));
+  if (location !== null) return reportOf(fromDirect(msg, location));
+  if (msg.headers?.code === 404) return null;
+  throw new ApiError(0, `the hub answers ${msg.headers?.code}`);
 }
 
 /** Reads at least the statuses of these devices, as the stream's leader has them. */

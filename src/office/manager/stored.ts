@@ -49,7 +49,7 @@ export function headerBlockOf(msg: Msg, size = msg.data.length): HeaderBlock {
   if (raw !== undefined)
     return new HeaderBlock(decoder.decode(size === 0 ? raw : raw.subarray(0, -size)));
   const lines = [...(msg.headers ?? [])].flatMap(([name, values]) =>
-    values.map((value) => `\n${name}:${value}`),
+    values.map((value) => `\n${name}: ${value}`),
   );
   return new HeaderBlock(`${lines.join("")}\n`);
 }
