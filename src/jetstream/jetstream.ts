@@ -13,7 +13,7 @@ import type { JetStreamOptions, TieredLimits } from "./base/options.ts";
 import type { StreamStorage } from "./store/index.ts";
 import type { StreamWatcher } from "./stream/stream.ts";
 
-const ROUTES = [
+export const ROUTES = [
   ACCOUNT_ROUTES,
   STREAM_ROUTES,
   BACKUP_ROUTES,

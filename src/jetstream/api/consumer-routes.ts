@@ -38,15 +38,15 @@ import type { Stream } from "../stream/stream.ts";
 import { type ApiCall, type ApiRequest, type ApiRoute } from "./call.ts";
 import { EMPTY_PAGE, page, writeItems } from "./paging.ts";
 
-const CREATE_REQUEST = record("CreateConsumerRequest", {
+export const CREATE_REQUEST = record("CreateConsumerRequest", {
   stream_name: text,
   config: CONSUMER_CONFIG,
   action: oneOf(["", "create", "update"]),
   pedantic: bool,
 });
-const PAGE_REQUEST = record("JSApiConsumersRequest", { offset: int64 });
-const PAUSE_REQUEST = record("JSApiConsumerPauseRequest", { pause_until: time });
-const UNPIN_REQUEST = record("JSApiConsumerUnpinRequest", { group: text });
+export const PAGE_REQUEST = record("JSApiConsumersRequest", { offset: int64 });
+export const PAUSE_REQUEST = record("JSApiConsumerPauseRequest", { pause_until: time });
+export const UNPIN_REQUEST = record("JSApiConsumerUnpinRequest", { group: text });
 
 /** `ephemeral` and `durable` are the subjects of servers before 2.9. */
 type CreateForm = "ephemeral" | "named" | "durable";

@@ -36,19 +36,22 @@ const SUBJECTS_PAGE_SIZE = 100_000;
 /** `deleted_details` lists no more sequences than this. */
 const MAX_DELETED_DETAILS = 1_000_000;
 
-const CONFIG_REQUEST = record("StreamConfigRequest", { ...STREAM_CONFIG.members, pedantic: bool });
-const INFO_REQUEST = record("JSApiStreamInfoRequest", {
+export const CONFIG_REQUEST = record("StreamConfigRequest", {
+  ...STREAM_CONFIG.members,
+  pedantic: bool,
+});
+export const INFO_REQUEST = record("JSApiStreamInfoRequest", {
   offset: int64,
   deleted_details: bool,
   subjects_filter: text,
 });
-const LIST_REQUEST = record("JSApiStreamListRequest", { offset: int64, subject: text });
-const PURGE_REQUEST = record("JSApiStreamPurgeRequest", {
+export const LIST_REQUEST = record("JSApiStreamListRequest", { offset: int64, subject: text });
+export const PURGE_REQUEST = record("JSApiStreamPurgeRequest", {
   seq: uint64,
   filter: text,
   keep: uint64,
 });
-const DELETE_REQUEST = record("JSApiMsgDeleteRequest", { seq: uint64, no_erase: bool });
+export const DELETE_REQUEST = record("JSApiMsgDeleteRequest", { seq: uint64, no_erase: bool });
 
 export const STREAM_ROUTES: readonly ApiRoute[] = [
   { subject: "STREAM.CREATE.*", type: "stream_create_response", handle: create },

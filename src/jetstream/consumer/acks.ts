@@ -20,7 +20,7 @@ import { samplePercent } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
 import { NO_SLOT } from "./state/pending-table.ts";
 
-const NAK_OPTIONS = record("ConsumerNakOptions", { delay: duration });
+export const NAK_OPTIONS = record("ConsumerNakOptions", { delay: duration });
 const NO_BODY = new Uint8Array(0);
 const DELETED_REASON = "Unacknowledged message was deleted";
 

@@ -12,7 +12,7 @@ import type { Consumer } from "./consumer.ts";
 
 export const STREAM_IDENTITY = "Nats-Stream-Identity";
 
-const RESET_REQUEST = record("JSApiConsumerResetRequest", { seq: uint64 });
+export const RESET_REQUEST = record("JSApiConsumerResetRequest", { seq: uint64 });
 
 export function serveReset(consumer: Consumer, message: Inbound): void {
   const reply = replyOf(message);

@@ -22,7 +22,7 @@ import type { MonitorState } from "../../monitoring/index.ts";
  * The options of all services and the server filters. Fields whose type varies by service are
  * `any`.
  */
-const REQUEST = struct("server.EventFilterOptions", {
+export const REQUEST = struct("server.EventFilterOptions", {
   server_name: string,
   host: string,
   cluster: string,

@@ -59,7 +59,7 @@ export interface SystemServicesHost extends Profiler {
   countElsewhere(request: Readonly<Record<string, string>>, done: (count: number) => void): void;
 }
 
-const ACCOUNT_NAMES = ["SUBSZ", "CONNZ", "LEAFZ", "JSZ", "INFO", "STATZ", "CONNS"] as const;
+export const ACCOUNT_NAMES = ["SUBSZ", "CONNZ", "LEAFZ", "JSZ", "INFO", "STATZ", "CONNS"] as const;
 const ACCOUNT_TOKENS = 5;
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 

@@ -16,7 +16,7 @@ import type { ConsumerConfig } from "../config.ts";
 const MAX_PRIORITY = 9;
 const MAX_NAME_LENGTH = 32;
 
-const PULL_REQUEST = record("JSApiConsumerGetNextRequest", {
+export const PULL_REQUEST = record("JSApiConsumerGetNextRequest", {
   batch: int64,
   expires: duration,
   no_wait: bool,
