@@ -4,9 +4,10 @@
  */
 import type { LinkId, LogLevel, Millis, WallTime } from "../core/index.ts";
 import type { MlDsaAlgorithm } from "../core/bytes/ml-dsa-nkey.ts";
+import type { Requester } from "../core/contract/contract.ts";
 
 /** The source of a login, used to queue password checks fairly and to drop abandoned ones. */
-export interface LoginOrigin {
+export interface LoginOrigin extends Requester {
   readonly host: string;
   readonly isWaiting?: () => boolean;
   readonly isAgain?: boolean;
@@ -29,7 +30,10 @@ export interface MlDsa {
   readonly digest: (bytes: number, data: Uint8Array) => Uint8Array;
 }
 
-/** Cryptography and the clock. Keys, seeds and signatures are raw bytes (32, 32 and 64 of them). */
+/**
+ * Cryptography and the clock. Keys, seeds and signatures are raw bytes (32, 32 and 64 of them).
+ * An exception in a `done` callback goes to `from.failed`.
+ */
 export interface Crypto {
   /** Undefined where the platform lacks it. */
   readonly mlDsa?: MlDsa | undefined;
@@ -42,6 +46,7 @@ export interface Crypto {
     signature: Uint8Array,
     data: Uint8Array,
     done: (ok: boolean) => void,
+    from: Requester,
   ): void;
   sign(seed: Uint8Array, data: Uint8Array): Uint8Array;
   /** The Ed25519 public key of a seed. */

@@ -11,7 +11,7 @@
 import { messageOf } from "../core/index.ts";
 import type { LockedDisk } from "../leaf/spool/slot.ts";
 import { type Completion, MemoryDisk, StorageError } from "../storage/index.ts";
-import { guarded } from "../core/contract/guard.ts";
+import { guarded } from "../core/runtime/guard.ts";
 
 /** The format's version, stored as the version of the database. */
 const VERSION = 1;

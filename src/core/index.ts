@@ -200,6 +200,7 @@ export { Outbound } from "./features/outbound.ts";
 export { type Route, Sender } from "./features/sender.ts";
 export * from "./features/client-link.ts";
 export { ExpectedError, type Procedure, runProcedure, waitFor } from "./contract/procedure.ts";
+export { internalErrorText } from "./runtime/guard.ts";
 export {
   type FeatureIdentity,
   hasPermission,

@@ -9,7 +9,7 @@ import {
   type StorageHost,
 } from "./disk.ts";
 import type { Segment } from "./segment.ts";
-import { internalErrorText } from "../core/contract/guard.ts";
+import { internalErrorText } from "../core/runtime/guard.ts";
 
 const RETRY_DELAY: Millis = 500;
 /** Batches that wait behind a slow write are joined up to this size. */

@@ -153,6 +153,10 @@ export function login(
     host: "127.0.0.1",
     tls: null,
     now: wallTime(NOW),
+    failed: (_, error) =>
+      queueMicrotask(() => {
+        throw error;
+      }),
     ...more,
   };
 }

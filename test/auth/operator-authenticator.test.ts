@@ -432,7 +432,7 @@ describe("while the nonce's signature is checked in another thread", () => {
 
   test("a revocation during the signature check refuses the login", async () => {
     const { o, a, finish } = slow();
-    o.auth.accounts.lookup(a.public, () => {});
+    o.auth.accounts.lookup(a.public, () => {}, login({}));
     const revoked = outcome(o.auth, login(proof(userToken(a, user.public), user)));
     const token = accountToken(
       o.key,

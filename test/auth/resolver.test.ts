@@ -554,7 +554,7 @@ describe("the claims services", () => {
     const key = new Key("account");
     const [a, jwt] = account({}, key);
     jwts.save(a, jwt);
-    assert.ok(accounts.lookup(a, () => undefined)?.ok);
+    assert.ok(accounts.lookup(a, () => undefined, { failed: assert.fail })?.ok);
     const rows: [string, string][] = [
       [account({ exp: SECONDS - 1 }, key)[1], "account validation failed"],
       [accountToken(new Key("operator"), a), "account JWT issuer is not trusted"],

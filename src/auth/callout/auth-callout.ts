@@ -43,6 +43,7 @@ import type {
 import { grantUser, type Referral, typeAdmitted } from "../operator/user-grant.ts";
 import { GLOBAL_ACCOUNT } from "../users/users.ts";
 import { sweeper } from "../abandoned-logins.ts";
+import { guarded } from "../../core/runtime/guard.ts";
 
 /** The header that carries the server's public curve key in encrypted requests. */
 export const CALLOUT_XKEY_HEADER = "Nats-Server-Xkey";
@@ -206,7 +207,7 @@ export class CalloutAuthenticator implements Authenticator {
     if (pending === undefined) return;
     this.#pending.delete(reply);
     pending.stopTimer();
-    this.#answer(pending, payload);
+    guarded(pending.attempt.request, "an auth callout", () => this.#answer(pending, payload))();
   }
 
   #afterConfig(decision: Decision, ask: Ask): AuthVerdict | null {
@@ -253,7 +254,8 @@ export class CalloutAuthenticator implements Authenticator {
     const expires = crypto.now() + timeout;
     const server = this.#world.server();
     const payload = encodeRequest(crypto, query, server, { seed, curve }, expires);
-    const stopTimer = this.#world.startTimer(timeout, () => this.#timedOut(reply));
+    const timedOut = guarded(asked.attempt.request, "an auth callout", () => this.#timedOut(reply));
+    const stopTimer = this.#world.startTimer(timeout, timedOut);
     this.#sweepOccasionally();
     this.#pending.set(reply, { ...query, callout, later, stopTimer });
     this.#world.publishRequest({
@@ -424,7 +426,7 @@ export class CalloutAuthenticator implements Authenticator {
         done(scoped.ok ? { user, rights: scoped.rights, account } : `${what}: ${scoped.error}`);
       }
     };
-    const lookup = base.auth.accounts.lookup(key, conclude);
+    const lookup = base.auth.accounts.lookup(key, conclude, pending.attempt.request);
     if (lookup !== null) conclude(lookup);
   }
 

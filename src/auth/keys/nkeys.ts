@@ -15,6 +15,7 @@ import {
   encodeMlDsaKey,
 } from "../../core/bytes/ml-dsa-nkey.ts";
 import { allowsKeys, mlDsaOf, NEEDS_ML_DSA } from "./algorithms.ts";
+import type { Requester } from "../../core/contract/contract.ts";
 
 export type KeyKind = "operator" | "account" | "user" | "server" | "cluster" | "curve";
 
@@ -149,7 +150,7 @@ export function checkSignature(
   crypto: Crypto,
   publicKey: string,
   sig: string,
-  challenge: Challenge,
+  challenge: Challenge & Requester,
   later: (fault: string | null) => void,
 ): { readonly fault: string | null } | null {
   const key = decodePublicKey(publicKey);
@@ -158,7 +159,7 @@ export function checkSignature(
   if (crypto.verifyEd25519Later === undefined || key === null || signature.length !== 64)
     return { fault: signatureFault(crypto, publicKey, sig, challenge) };
   const data = utf8Bytes(challenge.nonce);
-  crypto.verifyEd25519Later(key.key, signature, data, (ok) => later(faultOf(ok)));
+  crypto.verifyEd25519Later(key.key, signature, data, (ok) => later(faultOf(ok)), challenge);
   return null;
 }
 

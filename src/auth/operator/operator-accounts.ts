@@ -18,6 +18,8 @@ import { algorithmOfNkey } from "../../core/bytes/ml-dsa-nkey.ts";
 import type { KeysById } from "../claims/ml-dsa-claims.ts";
 import { lapseOf, type OperatorClaims, trustedKeys } from "../claims/operator.ts";
 import { allowsKeys } from "../keys/algorithms.ts";
+import type { Requester } from "../../core/contract/contract.ts";
+import { guarded, internalErrorText } from "../../core/runtime/guard.ts";
 
 export type AccountLookup =
   | { readonly ok: true; readonly account: LoadedAccount }
@@ -56,6 +58,8 @@ const LAPSE_LOG_PAUSE: Millis = 60_000;
 
 /** The error for a JWT that would roll an account back, and so could undo a revocation. */
 export const OLDER_JWT = "jwt is older than the stored jwt, it must be re-issued";
+
+const LOOKUP = "an account lookup";
 
 interface Waiter {
   readonly later: (lookup: AccountLookup) => void;
@@ -153,12 +157,12 @@ export class OperatorAccounts {
 
   /**
    * Returns the account, or returns null and calls `later` once. `later` may be dropped after
-   * `isWaiting` has returned false.
+   * `isWaiting` has returned false. An exception in `later` fails only its requester.
    */
   lookup(
     key: string,
     later: Waiter["later"],
-    isWaiting = (): boolean => true,
+    from: Requester & Partial<Pick<Waiter, "isWaiting">>,
   ): AccountLookup | null {
     const account = this.#loaded.get(key);
     if (account !== undefined && !this.isExpired(account)) return { ok: true, account };
@@ -167,9 +171,13 @@ export class OperatorAccounts {
       if (this.#crypto.elapsed() - account.since < FETCH_PAUSE) return expired();
     }
     this.#sweepOccasionally();
+    const waiter = {
+      later: guarded(from, LOOKUP, later),
+      isWaiting: from.isWaiting ?? (() => true),
+    };
     const waiting = this.#waiting.get(key);
     if (waiting !== undefined) {
-      waiting.push({ later, isWaiting });
+      waiting.push(waiter);
       return null;
     }
     const asked = this.#crypto.elapsed();
@@ -179,7 +187,7 @@ export class OperatorAccounts {
       this.#arrive(key, late);
     });
     if (fetched !== null) return this.#load(key, fetched);
-    this.#waiting.set(key, [{ later, isWaiting }]);
+    this.#waiting.set(key, [waiter]);
     return null;
   }
 
@@ -247,7 +255,21 @@ export class OperatorAccounts {
     for (const { later } of waiting) later(lookup);
   }
 
+  /** An exception fails the lookup, so that no login keeps waiting for it. */
   #load(key: string, fetched: Fetched): AccountLookup {
+    const wasLoaded = this.#loaded.has(key);
+    try {
+      if ("thrown" in fetched) throw fetched.thrown;
+      return this.#accept(key, fetched);
+    } catch (error) {
+      // The account's limits may not be in force, so the next login must load it again.
+      if (!wasLoaded) this.#loaded.delete(key);
+      this.#log("error", null, internalErrorText(LOOKUP, error));
+      return { ok: false, error: "internal error" };
+    }
+  }
+
+  #accept(key: string, fetched: Fetched): AccountLookup {
     const known = this.#loaded.has(key);
     const failed = (error: string): AccountLookup => (known ? expired() : { ok: false, error });
     if (!fetched.ok) {

@@ -122,7 +122,7 @@ export class OperatorAuthenticator implements Authenticator {
     const lookup = this.accounts.lookup(
       key,
       (late) => answer(this.#prove(attempt, user, late, answer)),
-      request.isWaiting,
+      request,
     );
     return lookup === null ? null : this.#prove(attempt, user, lookup, answer);
   }
@@ -144,7 +144,11 @@ export class OperatorAuthenticator implements Authenticator {
     const { sig } = attempt.credentials;
     const key = user.keys?.get(user.subject) ?? user.subject;
     const proof = checkSignature(this.#crypto, key, sig, attempt.request, (fault) => {
-      const again = this.accounts.lookup(accountOf(user), (late) => later(conclude(late, fault)));
+      const again = this.accounts.lookup(
+        accountOf(user),
+        (late) => later(conclude(late, fault)),
+        attempt.request,
+      );
       if (again !== null) later(conclude(again, fault));
     });
     return proof === null ? null : conclude(lookup, proof.fault);
@@ -161,7 +165,7 @@ export class OperatorAuthenticator implements Authenticator {
         this.#log("error", null, `authentication of user ${user} failed, ${where}`);
         return concluded(attempt, refuse(attempt));
       };
-      const lookup = this.accounts.lookup(account, (late) => wait(conclude(late)));
+      const lookup = this.accounts.lookup(account, (late) => wait(conclude(late)), attempt.request);
       return lookup === null ? null : conclude(lookup);
     };
     const verdict = this.#leaf.decide(attempt, (late) => {

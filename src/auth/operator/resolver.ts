@@ -8,7 +8,16 @@ import { DELETED_JWT, type JwtStore } from "./jwt-store.ts";
 
 export type Fetched =
   | { readonly ok: true; readonly jwt: string }
-  | { readonly ok: false; readonly error: string };
+  | { readonly ok: false; readonly error: string; readonly thrown?: unknown };
+
+/** Turns an exception into a failed fetch, which the lookup logs. */
+function caught<T>(fetch: () => T): T | Fetched {
+  try {
+    return fetch();
+  } catch (thrown) {
+    return { ok: false, error: "internal error", thrown };
+  }
+}
 
 export interface AccountResolver {
   readonly kind: "memory" | "url" | "full" | "cache";
@@ -103,16 +112,18 @@ export class StoreResolver implements AccountResolver {
   fetch(account: string, later: (fetched: Fetched) => void): Fetched | null {
     const jwt = this.jwts.lookUp(account);
     if (jwt !== null) return { ok: true, jwt };
-    this.#remote(account, (fetched) => {
-      if (!fetched.ok) return later(fetched);
-      const error = this.jwts.saveIfNewer(account, fetched.jwt);
-      const current = error === null ? this.jwts.current(account) : { fault: error };
-      // Only what the store has accepted counts. It may know of a newer JWT, or of a deletion.
-      if ("fault" in current) later({ ok: false, error: current.fault });
-      else if (current.jwt === null) later({ ok: false, error: DELETED_JWT });
-      else later({ ok: true, jwt: current.jwt });
-    });
+    this.#remote(account, (fetched) => later(caught(() => this.#save(account, fetched))));
     return null;
+  }
+
+  #save(account: string, fetched: Fetched): Fetched {
+    if (!fetched.ok) return fetched;
+    const error = this.jwts.saveIfNewer(account, fetched.jwt);
+    const current = error === null ? this.jwts.current(account) : { fault: error };
+    // Only what the store has accepted counts. It may know of a newer JWT, or of a deletion.
+    if ("fault" in current) return { ok: false, error: current.fault };
+    if (current.jwt === null) return { ok: false, error: DELETED_JWT };
+    return { ok: true, jwt: current.jwt };
   }
 
   store(account: string, jwt: string): string | null {
@@ -150,6 +161,6 @@ export function fetchAccount(
   account: string,
   later: (fetched: Fetched) => void,
 ): Fetched | null {
-  if (isKeyId(account, "account")) return resolver.fetch(account, later);
+  if (isKeyId(account, "account")) return caught(() => resolver.fetch(account, later));
   return { ok: false, error: "will only fetch valid account keys" };
 }

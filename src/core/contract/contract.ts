@@ -175,7 +175,13 @@ export interface Credentials {
   readonly proxySig: string;
 }
 
-export interface AuthRequest {
+/** The login or other work that waits for a result. */
+export interface Requester {
+  /** Logs an exception from the handling of a result, and ends the work that waited for it. */
+  readonly failed: (place: string, error: unknown) => void;
+}
+
+export interface AuthRequest extends Requester {
   readonly link: LinkId;
   readonly kind: "client" | "leaf";
   readonly connectionType: ConnectionType;

@@ -2,7 +2,6 @@
  * Procedures: work that waits for callbacks, written as generators. Unlike a promise, a procedure
  * continues when its runner decides, so it stays deterministic.
  */
-import { errorOf } from "../bytes/error-text.ts";
 
 /** Yields functions that each start one operation. An operation's error is thrown at the `yield`. */
 export type Procedure<T = void> = Generator<
@@ -33,7 +32,7 @@ export function runProcedure(
   schedule: (step: () => void) => void,
   ended: (error: unknown) => void,
 ): void {
-  const resume = (error: Error | null): void => {
+  const resume = (error: unknown): void => {
     let next;
     try {
       next = error === null ? procedure.next() : procedure.throw(error);
@@ -42,7 +41,7 @@ export function runProcedure(
     }
     if (next.done === true) return ended(null);
     const operation = { isOver: false };
-    const finish = (result: Error | null = null): void => {
+    const finish = (result: unknown = null): void => {
       if (operation.isOver) return;
       operation.isOver = true;
       schedule(() => resume(result));
@@ -52,7 +51,7 @@ export function runProcedure(
     } catch (thrown) {
       if (operation.isOver) throw thrown;
       // An operation that failed to start would never resume the procedure.
-      finish(errorOf(thrown));
+      finish(thrown ?? new Error("an operation could not start"));
     }
   };
   resume(null);

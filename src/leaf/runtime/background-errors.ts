@@ -2,7 +2,7 @@
  * Guards work that nobody awaits: timer callbacks and the promises of accepting and dialling. An
  * exception fails only that piece of work. It is logged and never ends the process.
  */
-import { internalErrorText } from "../../core/contract/guard.ts";
+import { internalErrorText } from "../../core/runtime/guard.ts";
 import type { Engine, LogLevel } from "../../core/index.ts";
 import { now } from "./clock.ts";
 

@@ -47,6 +47,7 @@ import { operatorSettings, type OperatorSettings } from "./operator-settings.ts"
 import type { Slices } from "../sliced-tasks.ts";
 import { StartError } from "../../leaf/runtime/start-error.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
+import { loggingRequester } from "../../core/runtime/guard.ts";
 
 /** The directory in which a FULL or CACHE resolver stores its JWTs. */
 interface JwtFolder extends JwtFiles {
@@ -100,6 +101,7 @@ export class OperatorMode {
   /** The valid imports of each account. */
   readonly #validImports = new Map<string, ValidImports>();
   readonly #importers = new Map<string, Set<string>>();
+  readonly #requester = loggingRequester((text) => this.#log("error", text));
   #bootstrap: Timer | null = null;
   #built = false;
   #started = false;
@@ -201,7 +203,7 @@ export class OperatorMode {
   /** Returns an account, fetching it first if it is not loaded. */
   lookup(key: string): Promise<AccountLookup> {
     return new Promise((resolve) => {
-      const lookup = this.accounts.lookup(key, resolve);
+      const lookup = this.accounts.lookup(key, resolve, this.#requester);
       if (lookup !== null) resolve(lookup);
     });
   }
@@ -459,10 +461,14 @@ export class OperatorMode {
   /** Applies new or replaced claims: at once for new connections, and in slices for open links. */
   #changed(view: AccountClaimsView, before: AccountClaimsView | null): void {
     const { engine } = this.#host;
-    this.#apply(view);
-    if (before !== null) {
-      this.#host.slices.add(updateLinks(engine, this.accounts, before, view));
-      this.#calloutChanged(before);
+    try {
+      this.#apply(view);
+    } finally {
+      // Revocations take effect even if the rest of the claims cannot be applied.
+      if (before !== null) {
+        this.#host.slices.add(updateLinks(engine, this.accounts, before, view));
+        this.#calloutChanged(before);
+      }
     }
     const importers = this.#importers.get(view.name);
     if (importers !== undefined && importers.size > 0)
@@ -509,7 +515,7 @@ export class OperatorMode {
         this.#log("debug", `Can't locate account [${key}] ${what}`);
       }
     };
-    const lookup = this.accounts.lookup(key, conclude);
+    const lookup = this.accounts.lookup(key, conclude, this.#requester);
     if (lookup !== null) conclude(lookup);
   }
 

@@ -72,7 +72,7 @@ export class Gateways {
       url,
       tlsRequired: tls !== null,
       authTimeout: authTimeout(authorization?.timeout ?? null, tls?.timeout, tls !== null),
-      authorize: routeAuthorizer(rules, platform.crypto),
+      authorize: routeAuthorizer(rules, platform.crypto, this.#host.engine),
       accepts: (cluster: string) =>
         !block.rejectUnknownCluster || this.#dialling()?.has(cluster) === true,
       pingInterval: Math.min(options.pingInterval, MAX_PING_INTERVAL),

@@ -27,6 +27,8 @@ import { onEngine } from "../../leaf/runtime/background-errors.ts";
 import { OperatorMode, type OperatorHost } from "../accounts/operator.ts";
 import { ProgramUsers } from "../program/authenticate.ts";
 import type { OperatorSettings } from "../accounts/operator-settings.ts";
+import { guarded, internalErrorText } from "../../core/runtime/guard.ts";
+import { FAILED_LOGIN } from "../../core/runtime/failure.ts";
 
 export interface AuthenticationHost {
   readonly engine: Engine;
@@ -192,6 +194,13 @@ class EngineAuthenticator implements Authenticator {
       const fresh = isStale ? authenticator.authenticate(request, later) : verdict;
       if (fresh !== null) later(fresh);
     };
-    return this.#inner.authenticate(request, onEngine(this.#host, onVerdict));
+    const deliver = onEngine(this.#host, guarded(request, "a login", onVerdict));
+    try {
+      return this.#inner.authenticate(request, deliver);
+    } catch (error) {
+      // A reload checks all links in one engine call, which must continue with the next link.
+      this.#host.log("error", request.link, internalErrorText("a login", error));
+      return FAILED_LOGIN;
+    }
   }
 }

@@ -3,6 +3,7 @@ import { type CalloutAuthenticator, grantOf } from "../../auth/index.ts";
 import type { AuthRequest, Engine, Link, RefusedUser, Task } from "../../core/index.ts";
 import { clientAuthRequest } from "../../core/links/client/login.ts";
 import { onEngine } from "../../leaf/runtime/background-errors.ts";
+import { guarded } from "../../core/runtime/guard.ts";
 
 interface ReviewHost {
   readonly engine: Engine;
@@ -21,7 +22,9 @@ export function reviewLink(host: ReviewHost, callout: CalloutAuthenticator, link
     if (refusal === null) engine.close(link, "Client Closed");
     else refuseOpenLink(engine, link, refusal);
   };
-  callout.review(requestOf(engine, link), referral, onEngine(host, end));
+  const request = requestOf(engine, link);
+  const ended = onEngine(host, guarded(request, "a login", end));
+  guarded(request, "a login", () => callout.review(request, referral, ended))();
 }
 
 /** Reviews the links that an account's callout has admitted, in whichever account they are. */

@@ -16,6 +16,8 @@ import { date, now } from "../../leaf/runtime/clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import { nodeMlDsa } from "./signatures/ml-dsa.ts";
+import type { Requester } from "../../core/contract/contract.ts";
+import { guarded } from "../../core/runtime/guard.ts";
 
 /** The DER headers of private keys (PKCS #8). */
 const PKCS8_HEADERS = {
@@ -48,8 +50,10 @@ export class NodeCrypto implements Crypto {
     publicKey: Uint8Array,
     signature: Uint8Array,
     data: Uint8Array,
-    done: (ok: boolean) => void,
+    then: (ok: boolean) => void,
+    from: Requester,
   ): void {
+    const done = guarded(from, "a signature check", then);
     if (poolThreads() === 0) {
       queueMicrotask(() => done(this.verifyEd25519(publicKey, signature, data)));
       return;
@@ -75,7 +79,8 @@ export class NodeCrypto implements Crypto {
     return publicHalf(importSeed("X25519", seed));
   }
 
-  bcryptCompare(plain: string, hash: string, from: LoginOrigin, done: (ok: boolean) => void): void {
+  bcryptCompare(plain: string, hash: string, from: LoginOrigin, then: (ok: boolean) => void): void {
+    const done = guarded(from, "a password check", then);
     if (from.isAgain === true) this.passwords.compareAgain(plain, hash, from.host, done);
     else this.passwords.compare(plain, hash, from.host, done, from.isWaiting);
   }

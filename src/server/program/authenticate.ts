@@ -253,7 +253,10 @@ class ProgramAuthenticator implements Authenticator {
       return anonymousUser(request.credentials);
     if (!this.#table.hasHook) return this.#inner.authenticate(request, later);
     const ask = (then = later): null => {
-      void this.#users.ask(request, admission.account).then(then);
+      this.#users
+        .ask(request, admission.account)
+        .then(then)
+        .catch((error: unknown) => request.failed("a login", error));
       return null;
     };
     if (listsNobody(admission)) {

@@ -1,11 +1,10 @@
 /** Loads a roster from its folder, and writes its changes there in batches. */
-import { type LogLevel, messageOf, type Millis } from "../../core/index.ts";
+import { internalErrorText, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
 import { date } from "../../leaf/runtime/clock.ts";
 import { openRosterFolder, type RosterFolder } from "../node/roster-folder.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
 import type { RosterEntry } from "./entry.ts";
 import type { Roster } from "./roster.ts";
-import { internalErrorText } from "../../core/contract/guard.ts";
 
 /** The entries that are written in one turn of the event loop. */
 const BATCH = 256;

@@ -2,12 +2,15 @@
 import { type Crypto, checkPassword, subjectNames } from "../../auth/index.ts";
 import { isBcrypt } from "../../auth/users/passwords.ts";
 import type { ClusterOptions, ServerUrl } from "../../config/index.ts";
-import type { RouteCredentials, RouteOptions } from "../../core/index.ts";
+import type { Engine, RouteCredentials, RouteOptions } from "../../core/index.ts";
+import { logFailure } from "../../core/runtime/failure.ts";
+import type { Requester } from "../../core/contract/contract.ts";
 
 /** Returns null if routes need no authentication. */
 export function routeAuthorizer(
   cluster: Pick<ClusterOptions, "authorization" | "tls" | "routes" | "previousPassword">,
   crypto: Crypto,
+  engine: Engine,
 ): RouteOptions["authorize"] {
   const { authorization, tls, routes, previousPassword } = cluster;
   const { user = "", password = "" } = authorization ?? {};
@@ -29,7 +32,13 @@ export function routeAuthorizer(
   }
   if (user === "") return null;
   const accepted = previousPassword === "" ? [password] : [password, previousPassword];
-  return (asked, later) => asked.user === user && checkPasswords(crypto, accepted, asked, later);
+  return (asked, later) => {
+    const failed = (place: string, error: unknown): void => {
+      logFailure(engine, null, place, error);
+      later(false);
+    };
+    return asked.user === user && checkPasswords(crypto, accepted, { ...asked, failed }, later);
+  };
 }
 
 /**
@@ -40,7 +49,7 @@ export function routeAuthorizer(
 function checkPasswords(
   crypto: Crypto,
   accepted: readonly string[],
-  asked: RouteCredentials,
+  asked: RouteCredentials & Requester,
   later: (isAllowed: boolean) => void,
 ): boolean | null {
   const known = asked.isAgain === true ? [...(asked.knownPasswords ?? [])] : [];

@@ -106,7 +106,7 @@ export class Routes {
       port: this.#host.listeners.port("routes") || cluster.port,
       isNameDynamic: name === null && this.#isNameDynamic,
       urls: this.#addresses.own,
-      authorize: routeAuthorizer(cluster, this.#host.platform.crypto),
+      authorize: routeAuthorizer(cluster, this.#host.platform.crypto, this.#host.engine),
       accountsComeLater: this.#host.authentication.operator !== null,
     });
     return this.#addresses.amend({ ...options, clusterName, route });

@@ -16,7 +16,8 @@ import { codeOf, isMissing, isOutOfFiles, OpenFiles, withDescriptor } from "./op
 import { makeFolders } from "./ownership.ts";
 import { type Finished, PoolQueue } from "./pool-queue.ts";
 import { ReadLatency } from "./read-latency.ts";
-import { guarded, loggingRequester, type Requester } from "../../core/contract/guard.ts";
+import type { Requester } from "../../core/contract/contract.ts";
+import { guarded, loggingRequester } from "../../core/runtime/guard.ts";
 
 /** A write that takes longer has waited for the device, or for a processor. */
 const SLOW_WRITE: Millis = 2;

@@ -1,6 +1,6 @@
 /** A storage host on Node's event loop, for logs that are used outside an engine. */
 import type { StorageHost } from "../index.ts";
-import { guarded, loggingRequester } from "../../core/contract/guard.ts";
+import { guarded, loggingRequester } from "../../core/runtime/guard.ts";
 
 export function nodeHost(log: StorageHost["log"]): StorageHost {
   const requester = loggingRequester((text) => log("error", text));

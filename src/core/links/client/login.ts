@@ -35,6 +35,7 @@ import {
 import { forgetRules } from "../../registry/release-memory.ts";
 import { dropSubscriptions } from "../../registry/drop-subscriptions.ts";
 import { awaitVerdict } from "../base-protocol.ts";
+import { loginFailed } from "../../runtime/failure.ts";
 
 const MAX_FIRST_PING = 2000;
 const MAX_LABEL = 256;
@@ -306,6 +307,7 @@ export function clientAuthRequest(engine: LinksHost, link: Link): AuthRequest {
     nonce: link.login.nonce,
     host: link.host,
     isWaiting: () => isOpen(link),
+    failed: (place, error) => loginFailed(engine, link, place, error),
     tls: link.tls,
     now: engine.world.date(engine.now),
   };

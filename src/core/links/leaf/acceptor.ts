@@ -57,6 +57,7 @@ import { forgetRules } from "../../registry/release-memory.ts";
 import { awaitVerdict } from "../base-protocol.ts";
 import { losesRight } from "./lost-rights.ts";
 import { atLeast } from "./versions.ts";
+import { loginFailed } from "../../runtime/failure.ts";
 
 export class LeafAcceptor {
   /** The links that a refusal closes. A later check may replace a queued one, and inherits this. */
@@ -158,6 +159,7 @@ export class LeafAcceptor {
       nonce: link.login.nonce,
       host: link.host,
       isWaiting: () => isOpen(link),
+      failed: (place, error) => loginFailed(this.#engine, link, place, error),
       tls: link.tls,
       now: this.#engine.world.date(this.#engine.now),
     };

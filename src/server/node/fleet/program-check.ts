@@ -19,6 +19,7 @@ import { admissionTable, authOptions } from "../../login/auth-options.ts";
 import type { FrondServer } from "../../server.ts";
 import type { Managed } from "./config-rules.ts";
 import type { RecentSubject, RecentSubjects } from "./recent-subjects.ts";
+import { errorOf } from "../../../core/bytes/error-text.ts";
 
 /** What the permissions of a link to the hub allow. */
 export interface LinkRights {
@@ -169,8 +170,9 @@ class Outlook {
     );
     for (const login of logins) {
       if (this.#rights.has(keyOf(login)) || !users.required(login.connectionType)) continue;
-      const verdict = await new Promise<AuthVerdict>((resolve) => {
-        const atOnce = users.authenticate(login, resolve);
+      const verdict = await new Promise<AuthVerdict>((resolve, reject) => {
+        const failed = (_: string, error: unknown): void => reject(errorOf(error));
+        const atOnce = users.authenticate({ ...login, failed }, resolve);
         if (atOnce !== null) resolve(atOnce);
       });
       const rights = verdict.ok

@@ -116,6 +116,8 @@ function refuses(hub: Examination, remote: LeafRemoteOptions, url: ServerUrl): b
     host: "127.0.0.1",
     tls: null,
     now: crypto.now(),
+    // `BlockingCrypto` has no asynchronous results, so exceptions reach the caller.
+    failed: () => {},
   };
   let isAccepted = false;
   const authenticator = new ConfigAuthenticator(auth, crypto, () => undefined);

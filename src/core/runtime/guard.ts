@@ -4,12 +4,7 @@
  * signature makes each caller name a `Requester`.
  */
 import { stackOf } from "../bytes/error-text.ts";
-
-/** The login or other work that waits for a result. */
-export interface Requester {
-  /** Logs an exception from the handling of a result, and ends the work that waited for it. */
-  readonly failed: (place: string, error: unknown) => void;
-}
+import type { Requester } from "../contract/contract.ts";
 
 export function internalErrorText(place: string, error: unknown): string {
   return `Internal error in ${place}: ${stackOf(error)}`;
