@@ -111,7 +111,8 @@ const signingKeys: JsonType<readonly SigningKey[]> = {
 /** Like the Go library, re-encodes a scope with sorted members before decoding it as a struct. */
 function readScope(item: Readonly<Record<string, unknown>>, json: JsonCursor): SigningKey {
   const { kind } = item;
-  if (kind !== "user_scope") throw new JsonFault(`unknown signing key scope "${String(kind)}"`);
+  if (kind !== "user_scope")
+    throw new JsonFault(`unknown signing key scope ${JSON.stringify(kind ?? "")}`);
   const scope = readParsed(JSON.stringify(inOrder(item)), SCOPE, json.rest);
   if (!scope.ok) throw new JsonFault(scope.error);
   return scope.value;

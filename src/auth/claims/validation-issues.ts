@@ -18,7 +18,16 @@ export function isBlocking(issues: readonly Issue[], includingTime: boolean): bo
 
 /** Issues as Go prints its validation results. */
 export function describeIssues(issues: readonly Issue[]): string {
-  return `&{Issues:[${issues.map((issue) => issue.text).join(" ")}]}`;
+  return `&{Issues:[${listIssues(issues)}]}`;
+}
+
+/** One JWT can have enough issues to fill many megabytes of a reply and of the log. */
+const MAX_LISTED = 100;
+
+export function listIssues(issues: readonly Issue[]): string {
+  const texts = issues.slice(0, MAX_LISTED).map((issue) => issue.text);
+  if (issues.length > MAX_LISTED) texts.push(`(and ${issues.length - MAX_LISTED} more)`);
+  return texts.join(" ");
 }
 
 export function error(text: string): Issue {

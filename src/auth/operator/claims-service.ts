@@ -7,7 +7,7 @@ import { latin1, latin1ToUtf8 } from "../../core/bytes/ascii.ts";
 import type { AccountClaims } from "../claims/account.ts";
 import { accountIssues } from "../claims/account-check.ts";
 import { mappingFault } from "../claims/account-view.ts";
-import { isBlocking } from "../claims/validation-issues.ts";
+import { isBlocking, listIssues } from "../claims/validation-issues.ts";
 import { decodeWhole, type WholeJwt } from "../claims/jwt.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
 import { DELETED_JWT, type JwtStore, REISSUED } from "./jwt-store.ts";
@@ -169,8 +169,8 @@ export class ClaimsService {
   #invalid(claims: AccountClaims): string | null {
     const issues = accountIssues(this.#crypto, claims, this.#crypto.now());
     if (!isBlocking(issues, false)) return mappingFault(claims);
-    const texts = issues.filter((issue) => issue.level === "error").map((issue) => issue.text);
-    return `validation errors: [${texts.join(" ")}]`;
+    const errors = issues.filter((issue) => issue.level === "error");
+    return `validation errors: [${listIssues(errors)}]`;
   }
 
   #lookup(store: JwtStore, account: string): readonly ClaimsReply[] {

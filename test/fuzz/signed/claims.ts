@@ -43,7 +43,15 @@ const EXPORTS = [
 ];
 
 /** The members of an account that hold most of its fields. */
-const NESTED = ["imports", "exports", "mappings", "limits", "trace", "default_permissions"];
+const NESTED = [
+  "imports",
+  "exports",
+  "mappings",
+  "limits",
+  "trace",
+  "signing_keys",
+  "default_permissions",
+];
 
 const SUBJECT_VALUE = /(?<="(?:subject|local_subject|results|dest)":)"[^"]*"/g;
 const ACCOUNTS = [TENANT, PARTNER, SYSTEM, CALLOUT, ROLE].map(({ id }) => id);

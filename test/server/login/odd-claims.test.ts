@@ -8,7 +8,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Key } from "../../auth/fixtures.ts";
 import { scopedToken, userToken } from "../../auth/tokens.ts";
-import { Operator, present, user } from "../operators.ts";
+import { Operator, present, push, user } from "../operators.ts";
 import { dialPlain, start, until } from "../peers.ts";
 
 type Json = Record<string, unknown>;
@@ -118,6 +118,19 @@ for (const mark of ["\t", "\r\n"])
     assert.doesNotMatch(service.received + client.received + leaf.received, /injected/);
     assert.match(log.join("\n"), /Error adding stream import .* a tab or a line break/);
   });
+
+test("a push of malformed claims gets a short error", async (t) => {
+  const operator = new Operator();
+  const { server } = await operator.startFull(t, directory(), PATIENT);
+  const system = await user(t, server, operator.system);
+  const errorOf = (nats: Json): Promise<string> => push(system, operator.token(ROLE, nats));
+  assert.match(
+    await errorOf({ signing_keys: [{ kind: { toString: 1 } }] }),
+    /unknown signing key scope/,
+  );
+  const long = await errorOf({ imports: Array.from({ length: 1000 }, () => ({})) });
+  assert.match(long, /^.{1,5000}\(and 2900 more\)\]$/);
+});
 
 test("the zone Local is the server's own", () => {
   const at = (hour: number): number => new Date(2024, 0, 10, hour).getTime();
