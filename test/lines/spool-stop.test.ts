@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test, type TestContext } from "node:test";
+import { slowTest } from "../support/slow.ts";
 import { MINUTE, SECOND, Site, type SiteOptions } from "./site.ts";
 import { clock, run, runUntil } from "./virtual-time.ts";
 
@@ -72,16 +73,19 @@ for (const [name, subject, options] of [
     await expectEachOnce(site);
   });
 
-test("a clean stop closes the batch of a backlog, and leaves the rest for the next start", async (t) => {
-  const site = await start(t, { up: 256 });
-  site.line.reset();
-  await run(100);
-  site.publish(3000);
-  await site.timeUntil("a batch", () => (site.spool.batches?.confirmed ?? 0) > 200, MINUTE);
-  await stop(site);
-  ok((await site.stored()) < site.published);
-  await expectEachOnce(site);
-});
+slowTest(
+  "a clean stop closes the batch of a backlog, and leaves the rest for the next start",
+  async (t) => {
+    const site = await start(t, { up: 256 });
+    site.line.reset();
+    await run(100);
+    site.publish(3000);
+    await site.timeUntil("a batch", () => (site.spool.batches?.confirmed ?? 0) > 200, MINUTE);
+    await stop(site);
+    ok((await site.stored()) < site.published);
+    await expectEachOnce(site);
+  },
+);
 
 test("a stop does not wait with nothing in flight, or without a link", async (t) => {
   const site = await start(t);
