@@ -12,7 +12,7 @@ import { accountToken, operatorToken, SECONDS, token, userToken } from "../../au
 import { PATIENT } from "../../support/until.ts";
 import { isConnected, startSite, withListeners } from "../login/admission-site.ts";
 import { credsFile, Operator, present, push, request, seconds, user } from "../operators.ts";
-import { type Peer, until } from "../peers.ts";
+import { type Peer, start, until } from "../peers.ts";
 import { connectAs, serveCallout, SIGNING_WAYS } from "./services.ts";
 
 const DEVICE = new Key("user");
@@ -168,7 +168,8 @@ test("a user that the hook of attach has named ends with its account", async (t)
   assert.deepEqual(await Promise.all(peers.map(isConnected)), [false, false]);
 });
 
-test("a rotated route stays when its password is hashed, and when the next rotation names it in plain text", async () => {
+test("a rotated route stays when its password is hashed, and when the next rotation names it in plain text", async (t) => {
+  const { server } = await start(t);
   const route = {
     user: "r",
     pass: "one",
@@ -186,7 +187,11 @@ test("a rotated route stays when its password is hashed, and when the next rotat
         routes: [],
         previousPassword,
       };
-      const verdict = routeAuthorizer(rules, new TestCrypto())?.(route, resolve);
+      const verdict = routeAuthorizer(
+        rules,
+        new TestCrypto(),
+        server.inner.engine,
+      )?.(route, resolve);
       if (verdict !== null) resolve(verdict);
     });
   assert.equal(await stays("two", "one"), true);
