@@ -15,7 +15,7 @@ import { nodeHost } from "../../src/server/node/host.ts";
 import { Ownership } from "../../src/server/node/spool/ownership.ts";
 import { assign } from "../../src/spool/assign.ts";
 import { chownAdvice } from "../../src/storage/node/folder-fault.ts";
-import { isUnused } from "../../src/storage/node/folders.ts";
+import { isUnused } from "../../src/service/setup/unused-folder.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 
 const home = process.cwd();

@@ -16,7 +16,7 @@ import {
 import { nodeHost } from "../../server/node/host.ts";
 import { syncDirectorySync, tryMakeFolders } from "../../server/node/files/durable-folders.ts";
 import { writeSynced } from "../../server/node/files/atomic-write.ts";
-import { isUnused } from "../../storage/node/folders.ts";
+import { isUnused } from "./unused-folder.ts";
 import { credsText } from "../../auth/keys/creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";

@@ -19,7 +19,7 @@ import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
 import { syncDirectorySync, makeFoldersDurably } from "../../server/node/files/durable-folders.ts";
 import { hasCode } from "../../server/node/os-error.ts";
-import { isUnused } from "../../storage/node/folders.ts";
+import { isUnused } from "../setup/unused-folder.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 /** Copies a service's folder into a new one. */

@@ -1,5 +1,5 @@
 /** Facts about a folder: whether it exists, its mount, and whether it belongs to the system. */
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
 /** The path itself, or the closest of its parents that exists. */
@@ -13,15 +13,6 @@ const realPath = (path: string): string => (existsSync(path) ? realpathSync(path
 export function imageVolume(): string | null {
   const volume = process.env["FROND_IMAGE_VOLUME"];
   return volume ? realPath(volume) : null;
-}
-
-/** Whether a folder is missing or empty. A new volume of the image has an empty `jetstream`. */
-export function isUnused(folder: string): boolean {
-  if (!existsSync(folder)) return true;
-  return readdirSync(folder, { withFileTypes: true }).every(
-    (entry) =>
-      entry.name === "jetstream" && entry.isDirectory() && isUnused(join(folder, entry.name)),
-  );
 }
 
 const SYSTEM_FOLDERS = [

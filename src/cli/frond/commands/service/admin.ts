@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Command } from "commander";
 import type { NewKey } from "../../../../service/setup/init.ts";
 import { counted } from "../../../../service/plans/plan.ts";
-import { isUnused } from "../../../../storage/node/folders.ts";
+import { isUnused } from "../../../../service/setup/unused-folder.ts";
 import { CliError } from "../../errors.ts";
 import { outLine, quote, renderTable, toJson } from "../../text/output.ts";
 import type { ServiceClient } from "../../client/account-service-client.ts";
