@@ -2,7 +2,12 @@
  * The real timers and clocks, captured at load time so that a test's fake timers
  * (`vi.useFakeTimers()`) do not stop embedded servers. It also fills in those that browsers lack.
  */
-export const { setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask } = globalThis;
+// The bundler of `api/` cannot read a destructured export.
+export const setTimeout = globalThis.setTimeout;
+export const clearTimeout = globalThis.clearTimeout;
+export const setInterval = globalThis.setInterval;
+export const clearInterval = globalThis.clearInterval;
+export const queueMicrotask = globalThis.queueMicrotask;
 
 export type Timer = ReturnType<typeof globalThis.setTimeout>;
 

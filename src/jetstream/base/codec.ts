@@ -11,8 +11,15 @@ export type Decoded<C> = json.ValueOf<C>;
 export type Decode = <T>(source: string, codec: Codec<T>) => T;
 type UnknownMember = JsonCursor["unknownMember"];
 
-export const { bool, int32, int64, omit, optional, record, uint64 } = json;
-export const { string: text, sortedMapOf: mapOf } = json;
+export const bool = json.bool;
+export const int32 = json.int32;
+export const int64 = json.int64;
+export const omit = json.omit;
+export const optional = json.optional;
+export const record = json.record;
+export const uint64 = json.uint64;
+export const text = json.string;
+export const mapOf = json.sortedMapOf;
 export const listOf = <T>(item: Codec<T>): Codec<readonly T[]> => json.listOf(item, "slice");
 /** Nanoseconds. */
 export const duration = json.integer("time.Duration", -(2n ** 63n), 2n ** 63n - 1n);

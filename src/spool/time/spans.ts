@@ -9,7 +9,8 @@ export type Micros = number;
 export type Range = readonly [first: number, last: number];
 
 /** The flags of a span. `UNSTAMPED` records were stored without `timestamp`, and may share a date. */
-export const [UNCERTAIN, UNSTAMPED] = [1, 2];
+export const UNCERTAIN = 1;
+export const UNSTAMPED = 2;
 const MAX_SPANS = 2048;
 const SECOND: Micros = 1e6;
 
