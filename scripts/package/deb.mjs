@@ -11,8 +11,8 @@ import { manualFiles } from "./manual-files.mjs";
 /** @type {Record<string, string>} */
 export const DEBIAN_ARCHITECTURES = { x64: "amd64", arm64: "arm64" };
 /** Debian requires an address. Whoever distributes the package sets these two variables. */
-const { DEBFULLNAME = "The Frond project", DEBEMAIL = "noreply@frond.invalid" } = process.env;
-const MAINTAINER = `${DEBFULLNAME} <${DEBEMAIL}>`;
+const { DEBFULLNAME, DEBEMAIL } = process.env;
+const MAINTAINER = `${DEBFULLNAME || "The Frond project"} <${DEBEMAIL || "noreply@frond.invalid"}>`;
 const CONFIG = "etc/frond/server.conf";
 const NAME_SCRIPT = "usr/lib/frond/name-device";
 /**
