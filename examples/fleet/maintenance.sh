@@ -185,6 +185,8 @@ watch_executable() {
 if [ "$1" = listen ]; then
   # A power cut may have interrupted an update.
   confirm_update >&2
+  # `frond reply` exits if the server's port is not open yet.
+  while [ "$(systemctl is-active frond 2>/dev/null)" = activating ]; do sleep 1; done
   subject=$(subject_of "$2")
   (watch_subject "$2" &) >/dev/null 2>&1
   (watch_executable &) >/dev/null 2>&1

@@ -124,6 +124,18 @@ test("the unit's next start finishes an interrupted update", WITH_DPKG, async ()
   equal(device.starts, "121");
 });
 
+test("the listener waits for a starting server, and a rollback does not", WITH_DPKG, async () => {
+  const device = new Device();
+  device.offer(2, "", "kill -9 $PPID");
+  await device.run();
+  device.command(
+    "systemctl",
+    'cd "$(dirname $0)/.."; printf . >>starts; grep -qF ... starts || echo activating',
+  );
+  match((await device.run("listen", "a")).out, /^1 .* reply /);
+  equal(device.starts, "121...");
+});
+
 test("a device that runs only briefly still undoes an update", WITH_DPKG, async () => {
   const device = new Device();
   device.offer(2, "");
