@@ -213,6 +213,17 @@ test("the store of 0.8.0 stays beside one of nats-server, with a warning", optio
   match(await during(t, service, stores(3)), /WRN.*"\/data\/data", not "\/data"/);
 });
 
+test("an empty store of 0.8.0 stays beside a store of root, with a warning", options, async (t) => {
+  const mounts = {
+    "/leaf.conf": config(store("store")),
+    "/data": volume(),
+    "/store": await storeOfNatsServer(t),
+  };
+  await during(t, { command: NAMED, mounts, isOld: true });
+  const log = await during(t, { command: NAMED, mounts }, stores(1));
+  match(log, /WRN.*"\/data\/store", not "\/store"/);
+});
+
 for (const uid of ["1000", "0"])
   test(`with ${ALPINE}, the spool of user ${uid} outlives the container`, options, async (t) => {
     const service = { user: uid, mounts: { [ALPINE]: config(remote()), "/data": volume() } };

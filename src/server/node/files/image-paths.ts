@@ -55,6 +55,10 @@ const HAS_DATA: Readonly<Record<Store, (folder: string) => boolean>> = {
   fleet: hasFolderWith("owner.json"),
 };
 
+/** The folder that a server creates at its start, even if it stores nothing. */
+const contentOf = (folder: string, kind: Store): string =>
+  join(folder, kind === "store" ? "jetstream" : "");
+
 const isWritable = (path: string): boolean =>
   querySystem(() => (accessSync(nearestExisting(path), constants.W_OK), true), false);
 
@@ -154,6 +158,9 @@ export class ImagePaths {
       const [here, there] = [HAS_DATA[kind](usual), HAS_DATA[kind](other)];
       if (here && there)
         return choose(false, ", which has data too; write an absolute path to choose", "warn");
+      // A container that has run with an empty store must still start.
+      if (there && existsSync(contentOf(usual, kind)) && !isWritable(contentOf(other, kind)))
+        return choose(false, ", which may have data but is not writable for this user", "warn");
       const isOther = there || (!here && this.#startsElsewhere(path, kind));
       return isOther || kind === "store" || kind === "resolver" ? choose(isOther) : path;
     };
@@ -166,7 +173,7 @@ export class ImagePaths {
   /** Whether a new store must leave the working directory to be on the volume that is meant for it. */
   #startsElsewhere(path: string, kind: Store): boolean {
     const inRoot = join(this.#root, path);
-    const content = join(inRoot, kind === "store" ? "jetstream" : "");
+    const content = contentOf(inRoot, kind);
     const mount = this.#mountOf(content);
     if (this.#cwd === this.#root) {
       const isUsable = isWritable(join(this.#volume, path)) || !isWritable(content);
