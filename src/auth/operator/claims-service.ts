@@ -139,7 +139,8 @@ export class ClaimsService {
     if (!this.#accounts.isTrusted(issuer)) return failed(subject, UNTRUSTED);
     const invalid = this.#invalid(decoded.claims);
     const store = this.#store();
-    if (invalid === null) store?.undoDeletion(subject, issuedAt);
+    const unsaved = invalid === null ? store?.undoDeletion(subject, issuedAt) : null;
+    if (typeof unsaved === "string") return failed(subject, unsaved);
     if (cache && this.#accounts.loaded(subject) === null) {
       // The next login would read a file from the preload or from before a restart.
       const isCached = invalid === null && typeof store?.load(subject) === "string";
@@ -228,7 +229,8 @@ export class ClaimsService {
     }
     const faults = accounts.map((account) => store.delete(account, jwt)).filter((f) => f !== null);
     const deleted = `deleted ${accounts.length - faults.length} accounts`;
-    if (faults.length === 0) return this.#status("", deleted);
+    const unsaved = store.saveDeletions();
+    if (faults.length === 0) return this.#status("", deleted, unsaved);
     return this.#status("", `${deleted}, failed for ${faults.length}`, faults.join("\n"));
   }
 

@@ -35,6 +35,11 @@ export interface JwtFiles {
   setAside(account: string): void;
   /** The `.deleted` files. Each holds the request that deleted its account, or else the last JWT. */
   readonly tombstones?: Pick<JwtFiles, "list" | "read" | "write">;
+  /** The dates of the deletions that leave no tombstone, by account. */
+  readonly deletions?: {
+    readonly atStart: ReadonlyMap<string, number>;
+    write(dates: ReadonlyMap<string, number>): void;
+  };
 }
 
 export interface JwtStoreOptions {
@@ -92,7 +97,8 @@ export class JwtStore {
   /** Expired JWTs kept in case the clock is wrong. `lookUp` and the limit ignore them. */
   readonly #keptExpired = new Set<string>();
   /** The dates of the deletions that leave no tombstone file: a cache's, and those with `hard_delete`. */
-  readonly #deletedAt = new Map<string, number>();
+  readonly #deletedAt: Map<string, number>;
+  #hasUnsavedDeletions = false;
   /** Both clocks' readings at startup, or when the system clock was last set. */
   #steady: { readonly date: Millis; readonly elapsed: Millis };
 
@@ -101,6 +107,7 @@ export class JwtStore {
     this.#files = files;
     this.#crypto = crypto;
     this.#events = events;
+    this.#deletedAt = new Map(files.deletions?.atStart);
     this.#steady = { date: crypto.now(), elapsed: crypto.elapsed() };
     for (const account of files.list()) {
       const jwt = files.read(account);
@@ -194,9 +201,29 @@ export class JwtStore {
   }
 
   /** A push undoes a deletion that left no tombstone file, even with the JWT that was deleted. */
-  undoDeletion(account: string, issuedAt: number): void {
-    if ((this.#deletedAt.get(account) ?? -Infinity) >= issuedAt)
-      this.#deletedAt.set(account, issuedAt - 1);
+  undoDeletion(account: string, issuedAt: number): string | null {
+    const before = this.#deletedAt.get(account) ?? -Infinity;
+    if (before < issuedAt) return null;
+    this.#setDeletedAt(account, issuedAt - 1);
+    const fault = this.saveDeletions();
+    if (fault !== null) this.#setDeletedAt(account, before);
+    return fault;
+  }
+
+  #setDeletedAt(account: string, date: number): void {
+    this.#deletedAt.set(account, date);
+    this.#hasUnsavedDeletions = true;
+  }
+
+  /** Writes the dates that `delete` has changed, with one sync for a whole request. */
+  saveDeletions(): string | null {
+    try {
+      if (this.#hasUnsavedDeletions) this.#files.deletions?.write(this.#deletedAt);
+    } catch (cause) {
+      return `could not record the deleted accounts: ${messageOf(cause)}`;
+    }
+    this.#hasUnsavedDeletions = false;
+    return null;
   }
 
   /** Yields each deleted account with the content of its tombstone. */
@@ -235,7 +262,7 @@ export class JwtStore {
       return messageOf(cause);
     }
     if (deleting === "remove" && request !== undefined && !this.wasDeleted(account, deletedAt))
-      this.#deletedAt.set(account, deletedAt);
+      this.#setDeletedAt(account, deletedAt);
     if (!exists) return null;
     this.#rows.delete(account);
     this.#keptExpired.delete(account);
@@ -282,7 +309,7 @@ export class JwtStore {
         ? this.saveIfNewer(account, jwt, "peer")
         : applyDeletion?.(account, jwt);
     });
-    return faults.find((fault) => typeof fault === "string") ?? null;
+    return [...faults, this.saveDeletions()].find((fault) => typeof fault === "string") ?? null;
   }
 
   /**

@@ -30,8 +30,6 @@ export class AccountModel {
 
   started(): void {
     if (this.#resolver === "memory" || this.#resolver === "url") this.inForce = null;
-    // Only a tombstone file outlasts a restart.
-    if (this.#resolver !== "full") this.#deletedAt = 0;
     if (this.preloaded !== null) this.#offer(this.preloaded);
   }
 

@@ -1,6 +1,7 @@
 /** Withdrawals, and changes that must withdraw nothing, which the generated histories do not reach. */
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { mkdirSync, readdirSync, rmdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { hashSync } from "bcryptjs";
 import type { AuthorizationOptions } from "../../../src/config/options.ts";
@@ -47,9 +48,46 @@ test("a leaf node's cache follows a deletion at the hub, and a restore with the 
   await remove(admin, operator, account);
   await client.end();
   assert.ok(!(await admits(t, leaf, account)));
-  assert.deepEqual(readdirSync(dir), [`${system.public}.jwt`]);
+  assert.deepEqual(readdirSync(dir).toSorted(), [`${system.public}.jwt`, "deletions.json"]);
   await push(admin, jwt);
   assert.ok(await admits(t, leaf, account));
+});
+
+for (const kind of [
+  { type: "cache" },
+  { type: "full", allowDelete: true, hardDelete: true },
+] as const)
+  test(`a deletion without a tombstone outlasts a restart, and so does a restore: ${kind.type}`, async (t) => {
+    const [operator, dir] = [new Operator(), directory()];
+    const account = operator.account();
+    const more = { resolver: { ...kind, dir } };
+    const { server: first } = await operator.start(t, more);
+    const admin = await user(t, first, operator.system);
+    mkdirSync(join(dir, "deletions.json"));
+    assert.match(await remove(admin, operator, account), /"error".*could not record/);
+    rmdirSync(join(dir, "deletions.json"));
+    assert.doesNotMatch(await remove(admin, operator, account), /"error"/);
+    await first.stop();
+    const { server: second } = await operator.start(t, more);
+    assert.ok(!(await admits(t, second, account)));
+    await push(await user(t, second, operator.system), operator.preload.get(account.public) ?? "");
+    await second.stop();
+    assert.ok(await admits(t, (await operator.start(t, more)).server, account));
+  });
+
+test("a resolver reads version 1 of deletions.json, and refuses another", async (t) => {
+  const [operator, dir] = [new Operator(), directory()];
+  const account = operator.account();
+  const startWith = (version: number) => {
+    const text = `{"version":${version},"accounts":{"${account.public}":${seconds() + 60}}}`;
+    writeFileSync(join(dir, "deletions.json"), text);
+    return operator.start(t, { resolver: { type: "cache", dir } });
+  };
+  await assert.rejects(startWith(2), {
+    code: "BAD_OPTIONS",
+    message: /deletions.json: its version/,
+  });
+  assert.ok(!(await admits(t, (await startWith(1)).server, account)));
 });
 
 test("a cache keeps a revocation that arrives before the account's first login", async (t) => {

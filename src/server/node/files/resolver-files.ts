@@ -5,6 +5,7 @@ import type { JwtFiles, JwtSync } from "../../../auth/index.ts";
 import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 import { BackgroundWrites, type PendingWrite } from "./background-writes.ts";
+import { readDeletionDates, writeDeletionDates } from "./deletion-dates.ts";
 import { removeDurably, syncDirectorySync, tryMakeFolders } from "./durable-folders.ts";
 
 const SUFFIX = ".jwt";
@@ -26,6 +27,8 @@ export class JwtDirectory implements JwtFiles {
       writeAtomicallySync(this.#file(account) + DELETED, request),
   };
 
+  readonly deletions: NonNullable<JwtFiles["deletions"]>;
+
   /** Creates the directories if they are missing. */
   constructor(path: string, shared: string | null = null) {
     this.path = resolve(path);
@@ -37,6 +40,10 @@ export class JwtDirectory implements JwtFiles {
     // A configuration may name the same directory for both.
     const same = shared !== null && realpathSync(shared) === realpathSync(path);
     this.#shared = same ? null : shared;
+    this.deletions = {
+      atStart: readDeletionDates(this.path),
+      write: (dates) => writeDeletionDates(this.path, dates),
+    };
   }
 
   list(): readonly string[] {

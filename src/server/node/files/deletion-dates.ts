@@ -1,0 +1,36 @@
+/** The file in which a `cache`, or a resolver with `hard_delete`, records deletions. See docs/internals/formats.md. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { messageOf } from "../../../core/index.ts";
+import { writeAtomicallySync } from "./atomic-write.ts";
+
+const FILE = "deletions.json";
+const VERSION = 1;
+
+/** Throws if the file is damaged, because ignoring it would let deleted accounts return. */
+export function readDeletionDates(directory: string): Map<string, number> {
+  const file = join(directory, FILE);
+  try {
+    return existsSync(file) ? parse(readFileSync(file, "utf8")) : new Map<string, number>();
+  } catch (cause) {
+    const remedy = "Repair the file, or remove it to forget which accounts were deleted";
+    throw new Error(`cannot read ${file}: ${messageOf(cause)}. ${remedy}`, { cause });
+  }
+}
+
+export function writeDeletionDates(directory: string, dates: ReadonlyMap<string, number>): void {
+  const text = JSON.stringify({ version: VERSION, accounts: Object.fromEntries(dates) });
+  writeAtomicallySync(join(directory, FILE), `${text}\n`, { keepsOwner: true });
+}
+
+function parse(text: string): Map<string, number> {
+  const { version, accounts } = (JSON.parse(text.trim()) ?? {}) as Record<string, unknown>;
+  if (version !== VERSION) throw new Error(`its version is not ${VERSION}`);
+  if (typeof accounts !== "object" || accounts === null) throw new Error("it lists no accounts");
+  const dates = new Map<string, number>();
+  for (const [account, date] of Object.entries(accounts)) {
+    if (typeof date !== "number") throw new Error(`the date of ${account} is not a number`);
+    dates.set(account, date);
+  }
+  return dates;
+}
