@@ -280,6 +280,10 @@ function finish(
     );
     throw new ConfigError(reading.errors, [...reading.warnings, ...mistakes.map(problemOf)]);
   }
+  // A program's empty list is the default, which it may have read from another server's options.
+  const isPinnedByFile = origin.places.node("resolverPinnedAccounts")?.path === null;
+  if (isPinnedByFile && draft.resolverPinnedAccounts.length === 0) draft.pinsNoAccount = true;
+  else if (draft.pinsNoAccount === true) draft.pinsNoAccount = false;
   const options = deepFreeze(draft);
   return {
     options,

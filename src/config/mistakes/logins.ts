@@ -65,7 +65,7 @@ export function loginMistakes(places: ConfigPlaces): Mistake[] {
 function emptyPinnedAccounts(places: ConfigPlaces): Mistake[] {
   const list = places.node("resolverPinnedAccounts");
   const usesJwts = [places.node("operator"), places.node("trustedKeys")].some(isSet);
-  if (list === null || itemsOf(list).length > 0 || !usesJwts) return [];
+  if (list?.path !== null || itemsOf(list).length > 0 || !usesJwts) return [];
   return mistake(
     list,
     "an empty resolver_pinned_accounts refuses the users of every account",

@@ -16,6 +16,8 @@ export const algorithms: Kind<readonly string[]> = {
   read(node, reading, key) {
     const given = keyList("allowed_algorithms").read(node, reading, key);
     if (given === undefined) return undefined;
+    // A program's empty list is the default, which it may have read from another server's options.
+    if (given.length === 0 && node.path !== null) return given;
     if (given.length === 0) return reading.error(node, "allowed_algorithms cannot be empty");
     const names = given.map((name) => (/^ed25519/i.test(name) ? name.toLowerCase() : name));
     const unknown = given.find((_, i) => !ALGORITHMS.test(names[i] ?? ""));

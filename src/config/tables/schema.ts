@@ -314,17 +314,12 @@ export const OPTIONS = defineSchema<Options, "httpHost" | "pinsNoAccount">({
     ),
     resolver_tls: tlsRow("TLS settings for the connection to an HTTPS resolver."),
     resolver_preload: row(preload, null, "hot", "Account JWTs to load at startup, by account key."),
-    resolver_pinned_accounts: {
-      ...row(
-        keyList("resolver_pinned_accounts"),
-        [],
-        "hot",
-        "Only users of these accounts and of the system account may connect. An empty list admits nobody.",
-      ),
-      also(draft, accounts) {
-        draft.pinsNoAccount = accounts.length === 0;
-      },
-    },
+    resolver_pinned_accounts: row(
+      keyList("resolver_pinned_accounts"),
+      [],
+      "hot",
+      "Only users of these accounts and of the system account may connect. An empty list in a file admits nobody.",
+    ),
     default_sentinel: row(text, null, "hot", "The user JWT assumed for clients that send none."),
     proxies: row(
       block(PROXIES),
