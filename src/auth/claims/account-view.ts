@@ -51,10 +51,10 @@ export interface AccountClaimsView {
 }
 
 /**
- * Valid claims have no spaces in their subjects, but may have these characters. In a protocol line
- * they would let an account add its own operations to a route or to another account's connection.
+ * Valid claims may have tabs and line breaks in any subject, and spaces in an import's `to`. These
+ * would let an account add arguments or operations to a route or to another account's connection.
  */
-const SPLITS_LINE = /[\t\n\r]/;
+const SPLITS_LINE = /[ \t\n\r]/;
 
 /** Converts validated account claims. */
 export function viewAccount(claims: AccountClaims): AccountClaimsView {
@@ -110,7 +110,7 @@ function resolvedImport(view: ViewedImport, account: string): ResolvedImport {
     .map((text) => withAccountHashes(text, accounts))
     .flatMap((made) => {
       if (typeof made !== "string") return made.fault;
-      return SPLITS_LINE.test(made) ? "a subject contains a tab or a line break" : [];
+      return SPLITS_LINE.test(made) ? "a subject contains a space, a tab or a line break" : [];
     });
   const common = {
     subject: literal(view.subject, accounts),

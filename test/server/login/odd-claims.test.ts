@@ -119,6 +119,32 @@ for (const mark of ["\t", "\r\n"])
     assert.match(log.join("\n"), /Error adding stream import .* a tab or a line break/);
   });
 
+test("a space in an import's deprecated `to` reaches no connection", async (t) => {
+  const operator = new Operator();
+  const exporter = operator.account({
+    exports: [
+      { type: "stream", subject: "news.*" },
+      { type: "service", subject: "ask.*" },
+    ],
+  });
+  const imports = [
+    { type: "stream", subject: "news.a", to: "prefix injected" },
+    { type: "service", subject: "renamed", to: "ask.remote injected" },
+    { type: "stream", subject: "news.good" },
+    { type: "service", subject: "ask.good" },
+  ].map((one) => ({ ...one, account: exporter.public }));
+  const importer = operator.account({ imports });
+  const { server } = await operator.start(t, PATIENT);
+  const [service, client] = [await user(t, server, exporter), await user(t, server, importer)];
+  service.send("SUB > 1\r\nPING\r\n");
+  await service.until(/PONG/);
+  client.send("SUB > 1\r\nPUB renamed 0\r\n\r\nPUB ask.good 0\r\n\r\n");
+  await service.until(/MSG ask.good/);
+  for (const name of ["a", "good"]) service.send(`PUB news.${name} 0\r\n\r\n`);
+  await client.until(/MSG news.good/);
+  assert.doesNotMatch(service.received + client.received, /injected/);
+});
+
 test("a push of malformed claims gets a short error", async (t) => {
   const operator = new Operator();
   const { server } = await operator.startFull(t, directory(), PATIENT);
@@ -139,21 +165,31 @@ test("the zone Local is the server's own", () => {
   assert.equal(windowAt(windows, "Local", at(18)), null);
 });
 
-test("an empty list of pinned accounts admits nobody, until the option is removed", async (t) => {
-  const operator = new Operator();
+test("a file's empty list of pinned accounts admits nobody, until the option is removed", async (t) => {
+  const [operator, configFile] = [new Operator(), join(directory(), "server.conf")];
   const account = operator.account();
-  const { server, log } = await operator.start(t, PATIENT);
+  writeFileSync(configFile, "debug: false");
+  const { server, log } = await operator.start(t, { configFile });
   const earlier = await user(t, server, account);
-  await server.update({ resolverPinnedAccounts: [] });
-  for (const one of [account, operator.system])
-    assert.equal(await accessOf(t, server, userToken(one, USER.public)), "refused");
+  writeFileSync(configFile, "resolver_pinned_accounts: []");
+  await server.reload(operator.options({ configFile }));
   await earlier.end();
   assert.match(log.join("\n"), /^warn .*empty resolver_pinned_accounts/m);
+  await server.update({ maxPayload: 4096 });
+  for (const one of [account, operator.system])
+    assert.equal(await accessOf(t, server, userToken(one, USER.public)), "refused");
   await server.update({ resolverPinnedAccounts: null });
   assert.equal(await accessOf(t, server, userToken(account, USER.public)), "full");
 });
 
-test("an empty list of algorithms is an error in a file too, as in nats-server 2.15.4", async (t) => {
+test("a program may pass back the empty lists of the default options", async (t) => {
+  const operator = new Operator();
+  const account = operator.account();
+  const { server } = await operator.start(t, { resolverPinnedAccounts: [], allowedAlgorithms: [] });
+  assert.equal(await accessOf(t, server, userToken(account, USER.public)), "full");
+});
+
+test("an empty list of algorithms is an error in a file, as in nats-server 2.15.4", async (t) => {
   const configFile = join(directory(), "server.conf");
   writeFileSync(configFile, "listen: 127.0.0.1:-1\nallowed_algorithms: []");
   await assert.rejects(start(t, { configFile }), /allowed_algorithms cannot be empty/);
