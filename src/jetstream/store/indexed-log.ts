@@ -20,7 +20,10 @@ import { SubjectTable } from "./subject-table.ts";
 export const LAST_TIME_NOTE = "last-time";
 
 /** What the log reports to its store. */
-export interface LogListener extends Pick<TableOwner, "limitShare" | "lacksRoom"> {
+export interface LogListener extends Pick<
+  TableOwner,
+  "limitShare" | "hasEvictedEarly" | "lacksRoom"
+> {
   /** The store must remove this message. */
   damaged(seq: number): void;
   /** The store must subtract these figures of a subject, whose messages are gone already. */
@@ -95,6 +98,10 @@ export class IndexedLog implements LogOwner, TableOwner {
 
   limitShare(): number {
     return this.#listener.limitShare();
+  }
+
+  hasEvictedEarly(): boolean {
+    return this.#listener.hasEvictedEarly();
   }
 
   lacksRoom(records: number, overhead: number): void {

@@ -562,6 +562,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.#indexed = new IndexedLog(this.context, this.#logOptions, this.kind, {
       damaged: (seq) => void this.remove(seq),
       limitShare: () => this.listener?.limitShare?.() ?? 0,
+      hasEvictedEarly: () => this.listener?.hasEvictedEarly?.() ?? false,
       lacksRoom: (messages, overhead) => this.listener?.lacksRoom?.(messages, overhead),
       vanished: (id, messages, bytes) => {
         this.#bookmarks.clear();

@@ -64,6 +64,8 @@ export interface StoreListener {
   removed(seq: number, subject: Latin1, size: number): void;
   /** The used part of the limit at which the stream evicts its oldest messages, or 0 without such a limit. */
   limitShare?(): number;
+  /** Whether `lacksRoom` has ever made the stream evict messages. */
+  hasEvictedEarly?(): boolean;
   /**
    * The disk is nearly full, and memory can take no more of the index. Removing this many of the oldest
    * messages would free what the stream's own growth has taken, so it is 0 if other files are the cause.

@@ -125,6 +125,7 @@ export class Stream implements StreamContext {
     store.listener = {
       removed: (seq, subject) => this.#removed(seq, subject),
       limitShare: () => limitShare(this),
+      hasEvictedEarly: () => evictedEarly(this) > 0,
       lacksRoom: (messages, overhead) => evictEarly(this, messages, overhead),
     };
     if (store.lastSeq === 0 && config.first_seq > 1) store.skipTo(config.first_seq - 1);

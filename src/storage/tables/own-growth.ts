@@ -16,6 +16,7 @@ export interface GrowingLog {
   readonly log: KeptLog;
   /** See `TableOwner`. */
   limitShare(): number;
+  hasEvictedEarly(): boolean;
   /** The size of its index files on the disk. */
   indexBytes(): number;
 }
@@ -51,7 +52,9 @@ export class OwnGrowth {
     const bytes = logs.reduce((sum, log) => sum + recordBytes(log) + log.indexBytes(), 0);
     const used = Math.ceil(FILE_SYSTEM_OVERHEAD * bytes);
     // A disk that is short already says nothing about the room without other programs' files.
-    const room = Math.max(free < reserve ? 0 : free + used, ...logs.map(savedRoom));
+    const measured = Math.max(free < reserve ? 0 : free + used, ...logs.map(savedRoom));
+    // 0.8.0 saved no room. A log that has rotated early under it keeps its size, and goes on rotating.
+    const room = measured || (own.hasEvictedEarly() ? used + reserve : 0);
     if (room > savedRoom(own) + own.state.segmentBytes / 8)
       own.log.setNote(ROOM_NOTE, `${VERSION} ${room}`);
     const largest = room || (own.state.disk.totalBytes?.() ?? Infinity);

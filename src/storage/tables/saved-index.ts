@@ -84,7 +84,13 @@ export class SavedIndex implements IndexKeeper {
     this.#cache = cache;
     this.#owner = owner;
     const indexBytes = (): number => this.#tables.writtenBytes;
-    this.#growing = { state, log, indexBytes, limitShare: () => owner.limitShare() };
+    this.#growing = {
+      state,
+      log,
+      indexBytes,
+      limitShare: () => owner.limitShare(),
+      hasEvictedEarly: () => owner.hasEvictedEarly(),
+    };
   }
 
   open(files: readonly string[], names: readonly string[]): Shortcut {

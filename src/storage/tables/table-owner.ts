@@ -30,6 +30,8 @@ export interface TableOwner {
   loseUnknown(seqs: readonly number[]): void;
   /** The used part of the limit at which the owner removes its oldest records, or 0 without such a limit. */
   limitShare(): number;
+  /** Whether `lacksRoom` has ever made the owner remove records. */
+  hasEvictedEarly(): boolean;
   /**
    * The disk is nearly full, and memory can take no more of the index. Removing this many of the oldest
    * records would free what the log's own growth has taken, so it is 0 if other files are the cause.

@@ -207,6 +207,30 @@ test("a stream rotates beside files that were there before, also across restarts
   }
 });
 
+/** A stream that evicts early beside older files, without the note that 0.8.0 did not write. */
+function upgraded(free: number): Harness {
+  const h = start({ max_bytes: MAX_BYTES }, 0);
+  h.disk.capacity *= 2;
+  leave(h, CAPACITY);
+  publish(h, COUNT);
+  const store = h.js.accounts.get("A")?.streams.get("S")?.store as Loose;
+  store.log.setNote("disk-room", "");
+  h.restart();
+  leave(h, free);
+  return h;
+}
+
+test("a stream that has evicted early under 0.8.0 goes on rotating", () => {
+  equal(publish(upgraded(2.5 * SEGMENT), 1000), 0);
+});
+
+test("that stream loses no more if another program has filled the disk at the upgrade", () => {
+  const h = upgraded(0);
+  const { first_seq } = h.state();
+  publish(h, 5);
+  equal(h.state().first_seq, first_seq);
+});
+
 test("two streams that fill the disk together both rotate", () => {
   const h = start({ max_bytes: MAX_BYTES / 2 }, 2 * SEGMENT);
   h.addStream({ name: "R", subjects: ["r.>"], max_bytes: MAX_BYTES / 2 });
