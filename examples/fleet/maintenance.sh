@@ -43,7 +43,7 @@ save_package() (
 )
 
 prepare_rollback() {
-  rm -f "$saved/failures"
+  rm -f "$saved/failures" && sync "$saved"
   # After a failed reinstallation, the saved package is still the last one that worked.
   [ -e "$saved/frond.deb" ] || save_package || {
     echo "the installed package could not be saved in $saved, so nothing was updated"
@@ -62,13 +62,15 @@ is_working() {
   fi
 }
 
-# Waits about five minutes for three successful checks in a row. The failed checks are counted
+# Waits about five minutes for three successful checks in a row. Consecutive failures are counted
 # on disk, because a device may never run for that long at a time.
 await_link() {
   ups=0
   for _ in $(seq 60); do
     ups=$((ups + 1))
-    if ! is_working 2>/dev/null; then
+    if is_working 2>/dev/null; then
+      rm -f "$saved/failures" && sync "$saved"
+    else
       ups=0
       echo >>"$saved/failures" && sync "$saved/failures" "$saved" &&
         [ "$(wc -l <"$saved/failures")" -ge 60 ] && return 1

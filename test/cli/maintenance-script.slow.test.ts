@@ -150,6 +150,19 @@ test("a device that runs only briefly still undoes an update", WITH_DPKG, async 
   equal(device.starts, "121");
 });
 
+test("a device that links only at the end of each run keeps its update", WITH_DPKG, async () => {
+  const device = new Device();
+  device.offer(2, "");
+  device.command("frond-server", 'cd "$(dirname $0)"; echo >>checks; [ $(wc -l <checks) = 35 ]');
+  device.command(
+    "sleep",
+    'cd "$(dirname $0)"; [ $(wc -l <checks) -lt 35 ] || { rm checks; kill -9 $PPID; }',
+  );
+  await device.run();
+  await device.run("listen", "a");
+  deepEqual([device.starts, existsSync(device.saved)], ["12", true]);
+});
+
 test("the unit's next start configures a package that was only unpacked", WITH_DPKG, async (t) => {
   const report = await linksReport(t, true);
   const device = new Device(report);
