@@ -148,7 +148,9 @@ export class System {
   }
 
   #token({ account, publish, subscribe }: User, key: Key): string {
-    const claims = { bearer_token: true, pub: publish, sub: subscribe };
+    // In a JWT, an empty allow list beside a deny list would allow nothing.
+    const pub = publish.allow.length === 0 ? { deny: publish.deny } : publish;
+    const claims = { bearer_token: true, pub, sub: subscribe };
     return userToken(this.#keys[account], key.public, claims);
   }
 
