@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-export const NODE_VERSION = "26.10.0";
+export const NODE_VERSION = "26.15.1";
 const PLATFORM = process.platform === "win32" ? "win" : process.platform;
 export const OWN_TARGET = `${PLATFORM}-${process.arch}`;
 
