@@ -4,7 +4,7 @@
  */
 import type { Millis } from "../../core/index.ts";
 import type { Disk } from "../../storage/index.ts";
-import { ROOT } from "../store/index.ts";
+import { type MessageStore, ROOT } from "../store/index.ts";
 
 /** More than the delay between a timestamp and its write, and less than the start of a server. */
 const MOMENT: Millis = 50;
@@ -12,23 +12,45 @@ const MOMENT: Millis = 50;
 const ROUNDING: Millis = 2000;
 
 /** A stream of nats-server, with the first and last date that the content of its files shows. */
-export interface DatedFolder {
+interface DatedFolder {
   readonly folder: string;
   readonly first: number;
   readonly last: number;
 }
 
-/** Returns a test for paths. It fails for all of them if a copy of the store has replaced the times. */
+/** Returns a test for a path and the last date in its content. It always fails if a copy of the store has replaced the times. */
 export function olderThanImport(
   disk: Disk,
   receipt: string,
   { folder, first, last }: DatedFolder,
-): (path: string) => boolean {
+): (path: string, date: number) => boolean {
   const hasOriginalTimes = spanOf(disk, [folder]).oldest <= last + MOMENT;
   if (!hasOriginalTimes && !wasCopiedBeforeImport(disk)) return () => false;
   const imported = modified(disk, receipt);
-  // A file that seems older than its stream was written while the clock was wrong.
-  return (path) => modified(disk, path) < imported && modified(disk, path) >= first - ROUNDING;
+  // A file that seems older than its stream or its content was written while the clock was wrong.
+  return (path, date) =>
+    modified(disk, path) < imported && modified(disk, path) >= Math.max(first, date) - ROUNDING;
+}
+
+/**
+ * Whether Frond has stored a message of its own before the receipt's time. That time then comes from
+ * a copy or from a wrong clock. `end` describes the last block of nats-server, as its index does.
+ */
+export function isMisdated(
+  disk: Disk,
+  receipt: string,
+  store: MessageStore,
+  end: { readonly path: string; readonly seq: number; readonly date: number },
+): boolean {
+  const written = Math.max(end.date, modified(disk, end.path)) + MOMENT;
+  const imported = modified(disk, receipt) - MOMENT;
+  // After a crash, the index lacks the block's last messages.
+  for (let seq = store.nextSeq(null, end.seq + 1); seq > 0; seq = store.nextSeq(null, seq + 1)) {
+    const time = store.timeAt(seq)?.time ?? 0;
+    if (time >= imported) return false;
+    if (time > written) return true;
+  }
+  return false;
 }
 
 /** NaN if the time is unknown, so that every comparison fails. */

@@ -9,7 +9,7 @@ import { saveImportedPosition } from "../sourcing/position.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import { STREAM_CONFIG } from "../stream/config.ts";
 import type { StreamMeta } from "../stream/meta.ts";
-import { type DatedFolder, olderThanImport } from "./file-times.ts";
+import { isMisdated, olderThanImport } from "./file-times.ts";
 import { type BlockVisitor, readBlock } from "./foreign-block.ts";
 import { isIndexed, readBlockIndex, readConsumerState } from "./foreign-state.ts";
 import { readIndex, readSources } from "./foreign-state.ts";
@@ -112,7 +112,7 @@ export class ForeignStream {
     receipt: string,
   ): Steps<{ removed: number; kept: number }> {
     const counts = { removed: 0, kept: 0 };
-    const isOlder = olderThanImport(this.#disk, receipt, this.#dated());
+    const isOlder = this.#olderThanImport(store, receipt);
     let blockStart = 1;
     for (const block of this.blocks) {
       const index = this.#readState(indexOf(block.number), readBlockIndex);
@@ -123,7 +123,7 @@ export class ForeignStream {
         (first > 0 && first < index.firstSeq) || [...index.gaps].some((seq) => store.has(seq));
       const seqs = differs ? this.#copiesOfRemoved(store, block, index) : [];
       blockStart = index.lastSeq + 1;
-      if (isOlder(`${this.folder}/${indexOf(block.number)}`)) {
+      if (isOlder(`${this.folder}/${indexOf(block.number)}`, index.lastTime.time)) {
         for (const seq of seqs) if (store.remove(seq)) counts.removed++;
         store.skipTo(index.lastSeq);
       } else counts.kept += seqs.length;
@@ -154,10 +154,16 @@ export class ForeignStream {
     return count;
   }
 
-  #dated(): DatedFolder {
-    const first = parseTime(this.readMeta().created)?.time ?? 0;
-    const index = this.#readState(indexOf(this.blocks.at(-1)?.number ?? 0), readBlockIndex);
-    return { folder: this.folder, first, last: Math.max(first, index?.lastTime.time ?? 0) };
+  #olderThanImport(store: MessageStore, receipt: string): ReturnType<typeof olderThanImport> {
+    const { created, config } = this.readMeta();
+    const { number = 0, path = "" } = this.blocks.at(-1) ?? {};
+    const index = this.#readState(indexOf(number), readBlockIndex);
+    const first = parseTime(created)?.time ?? 0;
+    const last = Math.max(first, index?.lastTime.time ?? 0);
+    // A mirror's messages have the times of their origin.
+    const end = index === null || config.mirror ? null : { path, seq: index.lastSeq, date: last };
+    if (end !== null && isMisdated(this.#disk, receipt, store, end)) return () => false;
+    return olderThanImport(this.#disk, receipt, { folder: this.folder, first, last });
   }
 
   /** A message with the same sequence but another time was stored after the import, and stays. */

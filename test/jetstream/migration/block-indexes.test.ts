@@ -13,10 +13,28 @@ const CREATED = Date.parse(
 );
 const HOUR = 3_600_000;
 
-/** Every number here fits in one byte. The times and the checksum are 0. */
-function blockIndex(first: number, last: number, gaps: readonly number[] = []): Uint8Array {
+const varint = (n: bigint): number[] =>
+  n < 128n ? [Number(n)] : [Number(n % 128n) + 128, ...varint(n / 128n)];
+
+/** Every sequence here fits in one byte. The first time and the checksum are 0. */
+function blockIndex(
+  first: number,
+  last: number,
+  gaps: readonly number[] = [],
+  lastTime = 0,
+): Uint8Array {
   const count = last - first + 1 - gaps.length;
-  const head = [22, 1, count, 0, first, 0, last, 0, gaps.length];
+  const head = [
+    22,
+    1,
+    count,
+    0,
+    first,
+    0,
+    last,
+    ...varint(BigInt(lastTime) * 2_000_000n),
+    gaps.length,
+  ];
   return Uint8Array.from([...head, ...new Uint8Array(8), ...gaps.map((seq) => seq - first)]);
 }
 
@@ -147,3 +165,24 @@ test("an untouched block is corrected although nats-server has changed another",
   match(start(), /Kept \d+ messages/);
   deepEqual(h.seqs("LOG"), live);
 });
+
+test("an index that seems older than its last message removes nothing", () => {
+  const { h, start, addIndex, copied } = importedEarlier();
+  addIndex(1, blockIndex(4, 10, [7], CREATED + 1.5 * HOUR));
+  match(start(), /Kept \d+ messages/);
+  deepEqual(h.seqs("LOG"), copied);
+});
+
+for (const [order, stored, expected] of [
+  ["before", HOUR / 2, /Kept \d+ messages/],
+  ["after", 3 * HOUR, /Removed \d+ messages/],
+] as const) {
+  test(`Frond's own message from ${order} the receipt's time decides whether that time counts`, () => {
+    const { h, start, addIndex } = importedEarlier();
+    addIndex(2, blockIndex(1, LAST_SEQ));
+    h.restart({ downFor: CREATED + stored - h.date });
+    h.publish("log.new");
+    match(start(), expected);
+    equal(h.seqs("LOG").includes(7), order === "before");
+  });
+}
