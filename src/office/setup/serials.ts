@@ -33,10 +33,9 @@ export function checkSerialIsUnused(
   throw new SetupError(`${someOf(ahead.map(({ name }) => name))}: ${aheadText(highest)}`);
 }
 
-/** The IDs of a change's rounds. `prune` may have deleted any of them, so counting up would end too early. */
+/** The IDs of a change's rounds, in order. `prune` may have deleted any of them, so counting up would end too early. */
 async function roundIds({ api }: FleetManager, serial: number): Promise<string[]> {
-  const first = changeId(serial, 1);
-  const [ids, prefix] = [[first], recordSubject(`${first}-`)];
+  const [rounds, prefix] = [[1], recordSubject(`${changeId(serial, 1)}-`)];
   for (let offset = 0; ;) {
     const page = await api
       .callWithRetries<StreamInfo & { total: number }>(`STREAM.INFO.${RESULTS_STREAM}`, {
@@ -47,10 +46,11 @@ async function roundIds({ api }: FleetManager, serial: number): Promise<string[]
     const subjects = Object.keys(page?.state.subjects ?? {});
     for (const subject of subjects) {
       const round = subject.startsWith(prefix) ? subject.slice(prefix.length) : "";
-      if (/^\d+$/.test(round)) ids.push(changeId(serial, Number(round)));
+      if (/^\d+$/.test(round)) rounds.push(Number(round));
     }
     offset += subjects.length;
-    if (subjects.length === 0 || offset >= (page?.total ?? 0)) return ids;
+    if (subjects.length === 0 || offset >= (page?.total ?? 0))
+      return rounds.sort((a, b) => a - b).map((round) => changeId(serial, round));
   }
 }
 
@@ -63,8 +63,9 @@ export async function checkIssuable(fleet: FleetManager, config: DeviceConfig): 
   if (config.hasChanged || devices.some((device) => device.config === serial)) return;
   const rows: RequestRow[] = [];
   for (const id of await roundIds(fleet, serial)) rows.push(...(await resultsOrNone(fleet, id)));
-  const accepted = new Set(rows.filter(({ state }) => state === "done").map(({ name }) => name));
-  const failed = rows.find(({ name, state }) => state === "failed" && !accepted.has(name));
+  const answers = rows.filter(({ state }) => state === "done" || state === "failed");
+  const latest = new Map(answers.map((row) => [row.name, row]));
+  const failed = [...latest.values()].find(({ state }) => state === "failed");
   if (failed !== undefined)
     throw new SetupError(
       printable(

@@ -33,4 +33,6 @@ test("a refusal in any round counts, until that device has accepted the change",
   await rejects(check(1), /pump has refused/);
   await round("config-1-4", "done");
   await doesNotReject(check(1));
+  await round("config-1-10", "failed");
+  await rejects(check(1), /pump has refused/);
 });
