@@ -35,6 +35,7 @@ import { upgradeRetained } from "./takeover/retained-stream.ts";
 import { adoptSession } from "./takeover/sessions.ts";
 
 const RESYNC_RETRY: Millis = 1000;
+const IDLE_POLL: Millis = 100;
 
 /** A connection that holds, or is about to hold, a client identifier. */
 export interface Holder {
@@ -68,6 +69,7 @@ export class AccountBroker implements Waiter {
   readonly #name: string;
   #responses: ResponseTopics | null = null;
   #opening: ((error: unknown) => void)[] | null = null;
+  #isDeleted = false;
   #resyncs = 0;
   #writes = 0;
   #answers = 0;
@@ -84,11 +86,11 @@ export class AccountBroker implements Waiter {
     this.wills = new Wills(this.store, this.publisher, this);
     this.unsaved = new UnsavedMessages(this);
     this.#name = context.randomName();
-    this.store.listen("$MQTT.takeover", (source, m) => this.#noticed(source, m));
+    this.store.keepListening("$MQTT.takeover", (source, m) => this.#noticed(source, m));
   }
 
   get responses(): ResponseTopics {
-    return (this.#responses ??= new ResponseTopics(this.context, this.store.account));
+    return (this.#responses ??= new ResponseTopics(this.store));
   }
 
   /** Whether no request is open, and no connect or disconnect is in progress. */
@@ -136,6 +138,28 @@ export class AccountBroker implements Waiter {
     }
     const error = yield* waitFor<unknown>((done) => this.#opening?.push(done));
     if (error !== null) throw error;
+  }
+
+  /** Ends the subscriptions in a deleted account, once its clients' last writes are done. */
+  suspend(): void {
+    if (this.#isDeleted) return;
+    this.#isDeleted = true;
+    this.context.port.start(this.#suspendWhenIdle());
+  }
+
+  /** The account has a client, so it exists again if it was deleted. */
+  resume(): void {
+    if (!this.#isDeleted) return;
+    this.#isDeleted = false;
+    this.store.resume();
+  }
+
+  *#suspendWhenIdle(): Procedure {
+    while (this.#isDeleted && (!this.isIdle || this.holders.size > 0 || this.#opening !== null))
+      yield* this.context.port.sleep(IDLE_POLL);
+    if (!this.#isDeleted) return;
+    this.retained.unfollow();
+    this.store.suspend();
   }
 
   /** Runs a procedure after the earlier ones for the same session. */

@@ -50,7 +50,12 @@ export class Broker implements ConnectionHost {
     let broker = this.#accounts.get(account);
     if (broker === undefined)
       this.#accounts.set(account, (broker = new AccountBroker(this, account)));
+    broker.resume();
     return broker;
+  }
+
+  accountDeleted(name: string): void {
+    this.#accounts.get(this.engine.account(name))?.suspend();
   }
 
   /** A leaf link is up. An account whose store may be behind it catches up. */

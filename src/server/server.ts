@@ -464,7 +464,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.origin = origin;
     this.loaded = now();
     this.applyOptions();
-    applyAccounts(this.engine, this.options, before);
+    applyAccounts(this.engine, this.options, before, (name) =>
+      this.mqtt.service?.broker.accountDeleted(name),
+    );
     this.engine.authenticator = this.authentication.make();
     this.authentication.operator?.reloaded();
   }

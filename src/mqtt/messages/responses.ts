@@ -20,6 +20,7 @@ import {
 } from "../../core/index.ts";
 import type { Context } from "../host.ts";
 import { type Properties, PROPERTY } from "../packets/properties.ts";
+import type { Store } from "../store/store.ts";
 import { encodeValue, headerBlock, linesOf, withoutInternal } from "./headers.ts";
 import { responseSubjectOf } from "./topic.ts";
 
@@ -69,13 +70,16 @@ export class ResponseTopics {
   readonly #identities = new WeakMap<Link, UserIdentity>();
   readonly #memory: MemoryShare;
 
-  constructor(context: Context, account: Account) {
+  constructor(store: Store) {
+    const { context, account } = store;
     this.#context = context;
     this.#account = account;
     this.#memory = context.engine.limits.features.share(account.name);
     this.#prefix = `_INBOX.${context.randomName()}.`;
     const inbox = `${this.#prefix}*` as Latin1;
-    context.engine.subscribeInternal(account, inbox, "", (answer) => this.#answered(answer));
+    store.keep(() =>
+      context.engine.subscribeInternal(account, inbox, "", (answer) => this.#answered(answer)),
+    );
   }
 
   /** The reply subject for a request, or "" if answers may not be published on `subject`. */

@@ -73,7 +73,7 @@ export class RetainedMessages implements FeedReader {
     this.#entries = new RetainedIndex(store);
     this.#expiryTimer = port.timer(() => port.runJob(store.account, this.#removeExpired()));
     this.#markerTimer = port.timer(() => this.#sweep(engine.now));
-    store.listen("$MQTT.JSA.*.RD", (source, m) => this.#deletedElsewhere(source, m));
+    store.keepListening("$MQTT.JSA.*.RD", (source, m) => this.#deletedElsewhere(source, m));
   }
 
   /** Reads the whole stream, and then follows it. Entries that it no longer has are removed. */
@@ -95,6 +95,12 @@ export class RetainedMessages implements FeedReader {
       if (entry.generation < generation && entry.seq !== Infinity) this.#remove(entry);
     });
     yield* context.port.awaitJob(this.#store.account, removeMissing);
+  }
+
+  /** Stops until the next `follow`. The consumer expires. */
+  unfollow(): void {
+    this.#feed?.close();
+    this.#feed = null;
   }
 
   take(m: Message): void {

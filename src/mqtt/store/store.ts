@@ -137,6 +137,8 @@ export class Store {
   /** The date of the store's server minus the engine's time. NaN until an answer has a date. */
   #clockOffset = Number.NaN;
   #lastId = 0;
+  /** The subscriptions that last as long as the account. `sub` is null while it is deleted. */
+  readonly #standing: { readonly subscribe: () => Subscription; sub: Subscription | null }[] = [];
   #lastResult: { whole: MatchResult; here: MatchResult; away: MatchResult } | null = null;
 
   constructor(context: Context, account: Account) {
@@ -152,10 +154,10 @@ export class Store {
     this.#domainMember = isLocal || domain === "" ? "" : utf8ToLatin1(JSON.stringify(domain));
     this.#inbox = `$MQTT.JSA.${context.randomName()}.R.`;
     this.#timer = context.port.timer(() => this.#expire(engine.now));
-    this.listen(`${this.#inbox}*`, (source, m) =>
+    this.keepListening(`${this.#inbox}*`, (source, m) =>
       source?.kind === KIND_CLIENT ? 1 : this.#receive(m),
     );
-    if (!isLocal && domain !== "") this.listen(userSubjectOf(domain), () => 0);
+    if (!isLocal && domain !== "") this.keepListening(userSubjectOf(domain), () => 0);
   }
 
   get isIdle(): boolean {
@@ -180,6 +182,28 @@ export class Store {
   /** Subscribes in the account. `receive` runs during routing, so it must not publish. */
   listen(subject: string, receive: (source: Link | null, m: Message) => number): Subscription {
     return this.context.port.subscribe(this.account, subject as Latin1, { receive });
+  }
+
+  /** Like `listen`, for a subscription that ends only with `suspend`. */
+  keepListening(...args: Parameters<Store["listen"]>): void {
+    this.keep(() => this.listen(...args));
+  }
+
+  /** Subscribes now, and again when the store resumes. */
+  keep(subscribe: () => Subscription): void {
+    this.#standing.push({ subscribe, sub: subscribe() });
+  }
+
+  suspend(): void {
+    this.isOpen = false;
+    for (const standing of this.#standing) {
+      if (standing.sub !== null) this.context.port.unsubscribe(standing.sub);
+      standing.sub = null;
+    }
+  }
+
+  resume(): void {
+    for (const standing of this.#standing) standing.sub ??= standing.subscribe();
   }
 
   /**

@@ -43,9 +43,14 @@ type ServiceOffer = Omit<ServiceExportDefinition, "accounts" | "accountTokenPosi
 
 /**
  * Defines all configured accounts in the engine. On a reload, an account that was only in `before`
- * gets an empty definition.
+ * gets an empty definition, and `deleted` is called with its name.
  */
-export function applyAccounts(engine: Engine, options: Options, before: Options | null): void {
+export function applyAccounts(
+  engine: Engine,
+  options: Options,
+  before: Options | null,
+  deleted?: (name: string) => void,
+): void {
   // In operator mode, a loaded account is defined by its JWT.
   const isOperatorMode = options.operator.length > 0 || options.trustedKeys.length > 0;
   const specs = accountSpecs(options).filter(
@@ -58,7 +63,10 @@ export function applyAccounts(engine: Engine, options: Options, before: Options 
   engine.at(now(), () => {
     const limits = new Map(all.map(({ name }) => [name, engine.accounts.get(name)?.limits]));
     defineAccounts(engine, all);
-    for (const { name } of lost) stopSharing(engine, engine.account(name));
+    for (const { name } of lost) {
+      stopSharing(engine, engine.account(name));
+      deleted?.(name);
+    }
     for (const spec of all) {
       if (JSON.stringify(spec.limits) !== JSON.stringify(limits.get(spec.name)))
         enforceLimits(engine, spec);

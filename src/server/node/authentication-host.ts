@@ -9,6 +9,7 @@ import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { Slices } from "../sliced-tasks.ts";
 import type { System } from "../system/system.ts";
 import type { NodeCrypto } from "./crypto.ts";
+import type { MqttSlot } from "../mqtt/slot.ts";
 import { JwtDirectory } from "./files/resolver-files.ts";
 import { accountGet } from "./resolver-http.ts";
 
@@ -23,6 +24,7 @@ interface Served {
   readonly slices: Slices;
   readonly system: System;
   readonly jetstream: JetStreamSlot;
+  readonly mqtt: MqttSlot;
   readonly sharedTokens: string | null;
   log(level: LogLevel, label: string, text: string): void;
 }
@@ -54,6 +56,7 @@ export function authenticationHost(server: Served): OperatorHost {
     accountDeleted(key) {
       server.jetstream.service?.accountChanged(key, true);
       stopSharing(server.engine, server.engine.account(key));
+      server.mqtt.service?.broker.accountDeleted(key);
     },
     afterCall: () => server.hub.afterCall(),
   };

@@ -3,7 +3,8 @@ import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Key } from "../../auth/fixtures.ts";
 import { token } from "../../auth/tokens.ts";
-import { natsClient } from "../mqtt/client.ts";
+import { until } from "../../support/until.ts";
+import { Client, natsClient, start as startMqtt } from "../mqtt/client.ts";
 import { Operator, outcome, push, request, seconds, user } from "../operators.ts";
 import { start } from "../peers.ts";
 
@@ -52,5 +53,24 @@ test("a reload without the account removes them, with the one for its service's 
   await server.reload({ ...common, accounts: { A: { users } } });
   equal(count(), 0);
   await server.reload(both);
+  equal(count(), before);
+});
+
+test("the MQTT broker ends its own, and serves the account again when it returns", async (t) => {
+  const [A, B] = ["a", "b"].map((name) => ({
+    jetstream: true,
+    users: [{ user: name, password: "pw" }],
+  }));
+  ok(A && B);
+  const options = { mqtt: { port: -1 }, accounts: { A, B } };
+  const server = await startMqtt(t, options);
+  const count = (): number => server.inner.engine.account("B").subscriptionCount;
+  const client = await Client.connect(server, { user: "b" });
+  await client.publish("t", "old", 1);
+  const before = count();
+  await server.reload({ ...options, accounts: { A } });
+  await until("no subscription", () => count() === 0);
+  await server.reload(options);
+  await (await Client.connect(server, { user: "b" })).publish("t", "new", 1, true);
   equal(count(), before);
 });
