@@ -7,6 +7,7 @@ import { MINUTE, SECOND, Site, type SiteOptions } from "./site.ts";
 import { clock, run, runUntil } from "./virtual-time.ts";
 
 const { NodeDisk } = await import("../../src/storage/node/node-disk.ts");
+const { ProgramClients } = await import("../../src/leaf/program/clients.ts");
 const { frondBlock } = await import("../../src/office/setup/templates.ts");
 const { directory } = await import("../../src/testing/servers/directory.ts");
 
@@ -106,3 +107,13 @@ test("a dead line delays a stop by less than a second, and the reading is kept",
   ok((await stop(site)) < SECOND);
   await expectEachOnce(site);
 });
+
+for (const spool of ["confirm: stream, batch: true", "confirm: stream, sync: always"])
+  test(`a stop in the same turn as a reading does not repeat it (${spool})`, async (t) => {
+    const site = await start(t, { spool });
+    const program = new ProgramClients(site.leaf, () => true);
+    program.of().publish("t.a", site.body(++site.published));
+    program.sendNow();
+    await stop(site);
+    await expectEachOnce(site);
+  });
