@@ -43,7 +43,7 @@ save_package() (
 )
 
 prepare_rollback() {
-  rm -f "$saved/failures" && sync "$saved"
+  rm -f "$saved/failures"
   # After a failed reinstallation, the saved package is still the last one that worked.
   [ -e "$saved/frond.deb" ] || save_package || {
     echo "the installed package could not be saved in $saved, so nothing was updated"
