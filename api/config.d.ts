@@ -707,7 +707,7 @@ interface Options extends Readonly<Limits> {
     readonly resolverTls: TlsOptions | null;
     readonly resolverPreload: Readonly<Record<string, string>> | null;
     readonly resolverPinnedAccounts: readonly string[];
-    /** `resolverPinnedAccounts` was given as an empty list, which admits no account. */
+    /** A file gives `resolverPinnedAccounts` as an empty list, which admits no account. */
     readonly pinsNoAccount?: boolean;
     readonly defaultSentinel: string | null;
     readonly proxies: ProxiesOptions | null;

@@ -116,8 +116,8 @@ export interface OptionsInput {
   /** Account JWTs to load at startup, by account key. */
   readonly resolverPreload?: Readonly<Record<string, string>> | null | undefined;
   /**
-   * Only users of these accounts and of the system account may connect. An empty list admits
-   * nobody.
+   * Only users of these accounts and of the system account may connect. An empty list in a file
+   * admits nobody.
    */
   readonly resolverPinnedAccounts?: string | readonly string[] | undefined;
   /** The user JWT assumed for clients that send none. */
