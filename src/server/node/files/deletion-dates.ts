@@ -1,11 +1,13 @@
 /** The file in which a `cache`, or a resolver with `hard_delete`, records deletions. See docs/internals/formats.md. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf } from "../../../core/index.ts";
+import { json, messageOf } from "../../../core/index.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 
 const FILE = "deletions.json";
 const VERSION = 1;
+/** The dates are not `int64`, because the largest `iat` is rounded beyond that range. */
+const CONTENT = json.struct("deletions", { version: json.int, accounts: json.mapOf(json.any) });
 
 /** Throws if the file is damaged, because ignoring it would let deleted accounts return. */
 export function readDeletionDates(directory: string): Map<string, number> {
@@ -24,9 +26,11 @@ export function writeDeletionDates(directory: string, dates: ReadonlyMap<string,
 }
 
 function parse(text: string): Map<string, number> {
-  const { version, accounts } = (JSON.parse(text.trim()) ?? {}) as Record<string, unknown>;
+  const read = json.readStruct(text.trim(), CONTENT);
+  if (!read.ok) throw new Error(read.error);
+  const { version, accounts } = read.value;
   if (version !== VERSION) throw new Error(`its version is not ${VERSION}`);
-  if (typeof accounts !== "object" || accounts === null) throw new Error("it lists no accounts");
+  if (accounts === undefined) throw new Error("it lists no accounts");
   const dates = new Map<string, number>();
   for (const [account, date] of Object.entries(accounts)) {
     if (typeof date !== "number") throw new Error(`the date of ${account} is not a number`);
