@@ -1,6 +1,7 @@
 /** Writes an apt repository with `apt-ftparchive`, and signs it with `gpg`. */
 import { spawnSync } from "node:child_process";
 import {
+  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -9,7 +10,6 @@ import {
   renameSync,
   rmSync,
   statSync,
-  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -127,7 +127,8 @@ function signedIndex(pool, key) {
   };
   try {
     mkdirSync(join(cwd, "pool"));
-    for (const [path, file] of pool) symlinkSync(file, join(cwd, path));
+    // For a link with a short target, apt-ftparchive would list the target's path.
+    for (const [path, file] of pool) copyFileSync(file, join(cwd, path));
     for (const arch of ARCHITECTURES) {
       const list = run("apt-ftparchive", ["--arch", arch, "packages", "pool"], { cwd });
       add(`main/binary-${arch}/Packages`, list);
@@ -150,6 +151,10 @@ function signedIndex(pool, key) {
  * @param {{ key: string, url: string, folder: string, packages: string[] }} options with absolute paths
  */
 export function writeRepository({ key: keyName, url, folder, packages }) {
+  for (const file of ["Release", "InRelease"].map((name) => join(folder, SUITE, name))) {
+    if (existsSync(file) && !/^Origin: Frond$/m.test(readFileSync(file, "utf8")))
+      throw new Error(`${file} belongs to another repository: choose another folder with --out`);
+  }
   const key = signingKey(keyName, folder);
   const added = new Map(packages.map((file) => [poolPath(file), file]));
   const kept = existsSync(join(folder, "pool")) ? readdirSync(join(folder, "pool")) : [];

@@ -81,6 +81,25 @@ test(
       deepEqual([versions("amd64"), versions("arm64")], [["1"], ["1", "2"]]);
     });
 
+    await t.test("the index names the copy in the pool, however short the given path", async () => {
+      await publish(`--key Acme ${tinyPackage(`0.${"1".repeat(100)}`, "amd64")}`);
+      const names = read("dists/stable/main/binary-amd64/Packages").match(/(?<=^Filename: ).*/gm);
+      deepEqual(
+        names?.map((name) => filesIn(folder).includes(name)),
+        [true, true],
+      );
+    });
+
+    await t.test("another repository is not replaced", async () => {
+      const other = directory();
+      mkdirSync(join(other, "dists/stable"), { recursive: true });
+      writeFileSync(join(other, "dists/stable/Release"), "Origin: Acme\n");
+      await rejects(publish(`--key Acme --out ${other} ${first}`), {
+        stderr: /another repository/,
+      });
+      deepEqual(filesIn(other), ["dists/stable/Release"]);
+    });
+
     await t.test("a failure leaves the folder unchanged", async () => {
       const contents = () => filesIn(folder).map((path) => read(path));
       const [before, cut, next] = [
