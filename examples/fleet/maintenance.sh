@@ -43,7 +43,7 @@ save_package() (
 )
 
 prepare_rollback() {
-  rm -f "$saved/failures"
+  rm -f "$saved/failures" "$saved/linked"
   # After a failed reinstallation, the saved package is still the last one that worked.
   [ -e "$saved/frond.deb" ] || save_package || {
     echo "the installed package could not be saved in $saved, so nothing was updated"
@@ -62,17 +62,17 @@ is_working() {
   fi
 }
 
-# Waits about five minutes for three successful checks in a row. Consecutive failures are counted
-# on disk, because a device may never run for that long at a time.
+# Waits about five minutes for three successful checks in a row. A device may never run for that
+# long at a time, so failures are also counted on disk, until the version has linked once.
 await_link() {
   ups=0
   for _ in $(seq 60); do
     ups=$((ups + 1))
     if is_working 2>/dev/null; then
-      rm -f "$saved/failures" && sync "$saved"
+      touch "$saved/linked" && sync "$saved"
     else
       ups=0
-      echo >>"$saved/failures" && sync "$saved/failures" "$saved" &&
+      [ ! -e "$saved/linked" ] && echo >>"$saved/failures" && sync "$saved/failures" "$saved" &&
         [ "$(wc -l <"$saved/failures")" -ge 60 ] && return 1
     fi
     [ $ups -lt 3 ] || return 0
@@ -81,12 +81,24 @@ await_link() {
   return 1
 }
 
+# A power cut or a full disk may have stopped dpkg halfway. Another program may hold its lock.
+finish_installation() {
+  for _ in $(seq 20); do
+    is_installed && return
+    said=$(LC_ALL=C dpkg --force-confold --configure frond 2>&1)
+    printf '%s\n' "$said" >&2
+    case $said in
+    *"locked by"*) sleep 30 ;;
+    *) return ;;
+    esac
+  done
+}
+
 # apt-get succeeds even if the new server does not start. Fails if the update had to be undone.
 confirm_update() {
   [ -e "$saved/frond.deb" ] || return 0
   previous=$(dpkg-deb --field "$saved/frond.deb" Version)
-  # A power cut or a full disk may have stopped dpkg halfway.
-  is_installed || dpkg --force-confold --configure frond >&2
+  finish_installation
   current=$(package_field Version)
   if ! is_installed; then
     echo "frond $current is only partly installed: reinstalling $previous"
@@ -141,9 +153,10 @@ update_frond() {
     echo "the repository has no package frond for $(dpkg --print-architecture)"
     return 1
   fi
+  finish_installation 2>/dev/null
+  if is_installed && dpkg --compare-versions "$offered" le "$old"; then return 0; fi
   # apt-get refuses to work after an interrupted run of dpkg.
   dpkg --force-confold --configure --pending >/dev/null 2>&1
-  if is_installed && dpkg --compare-versions "$offered" le "$old"; then return 0; fi
   # The update must not fill the spool's disk. A rollback needs most: the download, the saved
   # package, and two executables beside the one that the listener still runs.
   has_room /usr/bin 3 && has_room "${saved%/*}" 2 && install_frond --download-only && prepare_rollback || return

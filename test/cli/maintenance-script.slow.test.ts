@@ -160,6 +160,9 @@ test("a device that links only at the end of each run keeps its update", WITH_DP
   );
   await device.run();
   await device.run("listen", "a");
+  // A later outage says nothing about this version.
+  device.command("frond-server", 'cd "$(dirname $0)"; echo >>checks; exit 1');
+  for (let boot = 0; boot < 2; boot++) await device.run("listen", "a");
   deepEqual([device.starts, existsSync(device.saved)], ["12", true]);
 });
 
@@ -172,6 +175,21 @@ test("the unit's next start configures a package that was only unpacked", WITH_D
   equal(device.starts, "1");
   await device.run("listen", "a");
   deepEqual([device.starts, existsSync(device.saved)], ["12", false]);
+});
+
+test("an unpacked update stays while another program holds dpkg's lock", WITH_DPKG, async (t) => {
+  const report = await linksReport(t, true);
+  const device = new Device(report);
+  device.offer(2, report);
+  device.command("apt-get", 'dpkg --unpack "$(dirname $0)/../new.deb"; kill -9 $PPID');
+  await device.run();
+  device.command(
+    "dpkg",
+    `mkdir $0.once 2>/dev/null && echo "dpkg: error: lock was locked by another process" >&2 && exit 2
+     exec /usr/bin/dpkg --force-not-root --log=/dev/null "$@"`,
+  );
+  await device.run("listen", "a");
+  equal(device.starts, "12");
 });
 
 test("nothing is updated if the installed package cannot be saved", WITH_DPKG, async () => {
