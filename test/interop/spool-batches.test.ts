@@ -37,7 +37,9 @@ async function startHub(t: TestContext, stream: object, kind = natsServer, limit
 
 async function stored(nc: NatsConnection, stream = "T"): Promise<string[]> {
   const bodies = [];
-  const consumer = await jetstream(nc, { timeout: 60_000 }).consumers.get(stream);
+  const create = () => jetstream(nc, { timeout: 60_000 }).consumers.get(stream);
+  // A nats-server cluster may not answer this request just after a member's restart.
+  const consumer = await create().catch(create);
   for await (const message of await consumer.consume({ max_messages: 5000 })) {
     bodies.push(message.string());
     if (message.info.pending === 0) break;
