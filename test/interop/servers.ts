@@ -50,7 +50,15 @@ export const frondServer: Program = {
 };
 export const natsServer = reference("nats-server 2.15.3");
 export const oldNatsServer = reference("nats-server 2.9.10");
-export const natsServer210 = reference("nats-server 2.10.29");
+const server210 = reference("nats-server 2.10.29");
+/**
+ * It runs on one Go thread, which avoids a race at its start. With more threads, its Raft sender can read the
+ * system account before that is set. Such a member never sends a vote, so it never joins JetStream's cluster.
+ */
+export const natsServer210: Program = {
+  ...server210,
+  command: ["env", "GOMAXPROCS=1", ...server210.command],
+};
 export const frondCli: Program = { name: "frond", command: [process.execPath, FROND], missing: "" };
 export const natsCli = reference("nats");
 const NATS_PY = repoPath(".reference/nats-py");

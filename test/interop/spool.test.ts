@@ -174,7 +174,6 @@ test(
   "below a 2.10 cluster, refused messages are stored once the stream has room",
   { skip: skipWithout(natsServer210) },
   async (t) => {
-    // With three members that start together, 2.10 sometimes never admits the last one.
     const ports = await reservePorts(2);
     const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
     const members = await Promise.all(

@@ -1,7 +1,6 @@
 /** A hub with one account for each test, and clients that play a device's part of the contract step by step. */
 import { deepEqual } from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { connect, headers, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import type { Status } from "../../../src/fleet/contract/status.ts";
 import type { ConsumerInfo } from "../../../src/office/manager/consumers.ts";
@@ -11,7 +10,7 @@ import {
   type RequestRow,
 } from "../../../src/office/manager/index.ts";
 import { reservePorts } from "../../support/ports.ts";
-import { natsServer210, type Program, ServerUnderTest, until } from "../servers.ts";
+import { type Program, ServerUnderTest, until } from "../servers.ts";
 
 /** The monitoring ports of each cluster's members, by the hub's address. */
 const monitors = new Map<string, number[]>();
@@ -23,8 +22,7 @@ export async function startHub(
   size: number,
   limits: readonly string[],
 ): Promise<string> {
-  // The last account is for `hasAllMembers`.
-  const accounts = [...limits, "enabled"].map(
+  const accounts = limits.map(
     (limit, i) => `A${i} { jetstream: ${limit}, users: [{ user: u${i}, password: p }] }`,
   );
   const [ports, httpPorts] = [await reservePorts(size), await reservePorts(size)];
@@ -42,28 +40,7 @@ export async function startHub(
   );
   const address = `127.0.0.1:${await members[0]?.clientPort()}`;
   monitors.set(address, size > 1 ? httpPorts : []);
-  if (kind !== natsServer210 || (await hasAllMembers(address, `u${limits.length}`, size)))
-    return address;
-  t.diagnostic(`${kind.name} has formed its cluster without a member, and is started again`);
-  for (const { child } of members) child.kill("SIGKILL");
-  t.signal.throwIfAborted();
-  return startHub(t, kind, size, limits);
-}
-
-/** On a busy machine, nats-server 2.10 can form its metadata group with two members, and never add the third. */
-async function hasAllMembers(servers: string, user: string, size: number): Promise<boolean> {
-  const nc = await connect({ servers, user, pass: "p" });
-  const config = JSON.stringify({ name: "PROBE", storage: "memory", num_replicas: size });
-  try {
-    for (let tries = 0; tries < 30; tries++) {
-      const answer = await nc.request("$JS.API.STREAM.CREATE.PROBE", config).catch(() => null);
-      if (answer !== null && !("error" in answer.json<object>())) return true;
-      await sleep(500);
-    }
-    return false;
-  } finally {
-    await nc.close();
-  }
+  return address;
 }
 
 /**
