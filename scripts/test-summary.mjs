@@ -2,6 +2,8 @@
 import { inspect } from "node:util";
 
 const PROGRESS_INTERVAL = 5000;
+/** The summary names a test or file that ends this long after the previous one. */
+const LONG_WAIT = 60_000;
 
 /** @param {AsyncIterable<import("node:test/reporters").TestEvent>} events */
 export default async function* summary(events) {
@@ -14,9 +16,15 @@ export default async function* summary(events) {
   let finished = 0;
   const started = performance.now();
   let printed = started;
+  let lastEnd = started;
   for await (const { type, data } of events) {
     // Unlike `test:pass`, this event does not wait for the files before its own.
-    if (type === "test:complete") finished++;
+    if (type === "test:complete") {
+      finished++;
+      const wait = performance.now() - lastEnd;
+      lastEnd += wait;
+      if (wait >= LONG_WAIT) yield `waited ${Math.round(wait / 1000)} s for ${data.name}\n`;
+    }
     if (performance.now() - printed >= PROGRESS_INTERVAL) {
       printed = performance.now();
       yield `… ${finished} tests after ${Math.round((printed - started) / 1000)} s\n`;
