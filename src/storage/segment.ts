@@ -42,6 +42,7 @@ export interface SegmentPages {
   /** The page with this row. It is valid until any log loads another page. */
   cellsOf(row: number): Int32Array;
   seqOf(row: number): number;
+  /** `seq` must not be below the segment's `base`. `Segment.rowFrom` takes any sequence. */
   rowFrom(seq: number): number;
   /** Only the removed rows after `firstLive` are marked. */
   isRemoved(row: number): boolean;

@@ -174,7 +174,7 @@ export class PagedTable implements SegmentPages {
   /** -1 if there is no such row, or if the disk fails. */
   #findRow(seq: number): number {
     try {
-      const row = this.rowFrom(seq);
+      const row = this.segment.rowFrom(seq);
       return row < this.segment.count && this.seqOf(row) === seq ? row : -1;
     } catch (error) {
       return onDiskFailure(error, -1);

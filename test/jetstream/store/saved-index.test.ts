@@ -6,6 +6,9 @@ import { ConsumerCursor } from "../../../src/jetstream/consumer/cursor.ts";
 import { MessageView } from "../../../src/jetstream/store/index.ts";
 import type { Cipher } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
+import { Random } from "../../storage/virtual-host.ts";
+import { seedsOf } from "../../support/seeds.ts";
+import { slowTest } from "../../support/slow.ts";
 import { CACHE_BYTES, LargeStream, SEGMENT_BYTES } from "./large-stream.ts";
 import { checkIndex, contents, put } from "./messages.ts";
 
@@ -29,6 +32,41 @@ test("a start after a kill reads only the end of a stream, whatever was removed 
     ok(read < 18 * SEGMENT_BYTES, `${read} of ${it.disk.usedBytes} bytes`);
     ok(it.tables.bytes < 1.25 * CACHE_BYTES, `${it.tables.bytes} bytes in the cache`);
     deepEqual(it.host.lines, []);
+  }
+});
+
+test("a start after a kill replays removals whose neighbours lay before a table with gaps", () => {
+  const it = new LargeStream().fill(1500);
+  const [doomed = "", sparse = ""] = it.files(".log").slice(20);
+  const seqsIn = (path: string): number[] =>
+    [
+      ...it
+        .bytesOf(path)
+        .toString("latin1")
+        .matchAll(/<(\d+)> /g),
+    ].map(([, seq]) => Number(seq));
+  for (const seq of seqsIn(sparse)) if (seq % 4 !== 0) it.store.remove(seq);
+  it.host.run(3000);
+  it.restart("stop");
+  for (const seq of seqsIn(doomed)) it.store.remove(seq);
+  it.host.run(3000);
+  it.survives("kill");
+  deepEqual(it.host.lines, []);
+});
+
+slowTest("a start after a kill replays random runs of removals", () => {
+  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 12)) {
+    const [it, random] = [new LargeStream().fill(1000), new Random(seed)];
+    for (let round = 0; round < 120; round++) {
+      const { store, host } = it;
+      for (let left = random.below(50); left > 0; left--)
+        put(store, `s.${random.below(random.pick([3, 200]))}`, "".padEnd(80));
+      const from = random.between(store.firstSeq, store.lastSeq);
+      for (let left = random.below(50); left > 0; left--) store.remove(store.nextSeq(null, from));
+      host.run(random.pick([20, 1500]));
+      if (random.chance(0.2)) it.survives("kill");
+      deepEqual(it.host.lines, [], `seed ${seed}`);
+    }
   }
 });
 
