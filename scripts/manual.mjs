@@ -14,6 +14,7 @@ import {
   headlineCells,
   hubCells,
   overlapText,
+  releasesText,
   runText,
   slowLinkCells,
   topicCells,
@@ -171,7 +172,7 @@ const PAGES = {
     ...topics((name) => !SIZING_TOPICS.has(name) && !NICHE_TOPICS.has(name)),
   },
   "bench/results/README.md": {
-    results: [tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
+    results: [releasesText, "", tableOf(allCells), "", overlapText, "", ...failures].join("\n"),
     ...topics((name) => NICHE_TOPICS.has(name)),
   },
   "docs/api-reference.md": {
@@ -183,7 +184,7 @@ const PAGES = {
     ]),
   },
   "docs/sizing.md": {
-    hubs: recordedTable(hubCells),
+    hubs: `${releasesText}\n\n${recordedTable(hubCells)}`,
     ...topics((name) => SIZING_TOPICS.has(name)),
   },
   "docs/troubleshooting.md": {

@@ -94,6 +94,7 @@ function cells(figures, show = withRange) {
 export const overlapText =
   "† marks a ratio whose two ranges overlap, so the run shows no difference there.";
 export const runText = `Frond ${run.frond} and nats-server ${run.other} ran side by side on ${run.machine}. Each figure is the median of ${run.rounds} alternating rounds. Above 1x, Frond is better. ${overlapText}`;
+export const releasesText = `The run measured Frond ${run.frond} and nats-server ${run.other}.`;
 export const conditionsText = [
   `The run is from ${run.date}.`,
   run.steal
