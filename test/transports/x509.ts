@@ -34,6 +34,8 @@ export interface CertificateRequest {
   readonly keyOf?: Certificate;
   /** Days until it expires; 2 by default. */
   readonly days?: number;
+  /** Changes the bytes before they are signed. */
+  readonly alter?: (signed: Buffer) => void;
 }
 
 export interface Certificate {
@@ -67,6 +69,7 @@ export function issue(request: CertificateRequest): Certificate {
     keys.publicKey.export({ type: "spki", format: "der" }),
     extensions.length === 0 ? [] : der(0xa3, sequence(...extensions)),
   );
+  request.alter?.(signed);
   const whole = sequence(signed, algorithm, der(0x03, [0], sign("sha256", signed, signingKey)));
   const lines = whole.toString("base64").replaceAll(/.{1,64}/g, "$&\n");
   return {
@@ -107,7 +110,7 @@ function extensionsOf(request: CertificateRequest): Buffer[] {
 }
 
 function generalName(text: string): Buffer {
-  const [, kind = "", value = ""] = /^(\w+):(.*)$/.exec(text) ?? [];
+  const [, kind = "", value = ""] = /^(\w+):(.*)$/s.exec(text) ?? [];
   return der(NAME_TAGS[kind] ?? 0, kind === "IP" ? value.split(".").map(Number) : value);
 }
 

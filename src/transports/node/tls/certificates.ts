@@ -72,7 +72,7 @@ export function chainToRoot(
  * peer's own certificate, because the others are not trustworthy.
  */
 export function describeCertificate(certificate: X509Certificate, isOwn = true): PeerCertificate {
-  const names = isOwn ? parseAltNames(certificate.subjectAltName ?? "") : [];
+  const names = isOwn ? parseAltNames(altNamesText(certificate)) : [];
   return {
     subject: subjectText(certificate.subject),
     emails: names.filter((name) => name.kind === "email").map((name) => name.value),
@@ -83,6 +83,15 @@ export function describeCertificate(certificate: X509Certificate, isOwn = true):
     notAfter: Date.parse(certificate.validTo),
     pem: certificate.toString(),
   };
+}
+
+/** Empty if the extension is malformed. Some versions of Node then return null, and others throw. */
+function altNamesText(certificate: X509Certificate): string {
+  try {
+    return certificate.subjectAltName ?? "";
+  } catch {
+    return "";
+  }
 }
 
 function sha256(bytes: Uint8Array): string {

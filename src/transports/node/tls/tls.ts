@@ -405,11 +405,16 @@ function hostnameText(host: string, peer: PeerCertificate | null): string {
   return `${prefix}valid for ${names.join(", ")}, not ${host}`;
 }
 
+/** Null also if the certificate is unreadable. A stranger chooses it, and nothing would catch an exception from here. */
 function peerOf(socket: TLSSocket, raw: Buffer | undefined): PeerCertificate | null {
-  // A destroyed socket has no certificate any more, but the error may carry it.
-  const own = socket.destroyed ? null : peerCertificate(socket);
-  const certificate = raw === undefined ? own : new X509Certificate(raw);
-  return certificate === null ? null : describeCertificate(certificate);
+  try {
+    // A destroyed socket has no certificate any more, but the error may carry it.
+    const own = socket.destroyed ? null : peerCertificate(socket);
+    const certificate = raw === undefined ? own : new X509Certificate(raw);
+    return certificate === null ? null : describeCertificate(certificate);
+  } catch {
+    return null;
+  }
 }
 
 function certificateText(peer: PeerCertificate | null): string {
