@@ -405,7 +405,10 @@ function hostnameText(host: string, peer: PeerCertificate | null): string {
   return `${prefix}valid for ${names.join(", ")}, not ${host}`;
 }
 
-/** Null also if the certificate is unreadable. A stranger chooses it, and nothing would catch an exception from here. */
+/**
+ * The peer's certificate, or null if it is missing or unreadable. This runs in the socket's event
+ * handlers, where an exception would end the process.
+ */
 function peerOf(socket: TLSSocket, raw: Buffer | undefined): PeerCertificate | null {
   try {
     // A destroyed socket has no certificate any more, but the error may carry it.
