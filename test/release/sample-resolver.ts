@@ -9,13 +9,14 @@ import { pack } from "./releases.ts";
 
 const UNLIMITED = { subs: -1, data: -1, payload: -1 };
 
-export function resolverIn(dir: string): Promise<Server> {
+export function resolverIn(dir: string, hardDelete = false, more = ""): Promise<Server> {
   const at = (name: string) => JSON.stringify(join(dir, name));
   const configFile = join(dir, "server.conf");
   writeFileSync(
     configFile,
     `listen: "127.0.0.1:-1", operator: ${at("operator.jwt")}
-     resolver { type: full, dir: ${at("jwt")}, allow_delete: true, timeout: "50ms" }`,
+     resolver { type: full, dir: ${at("jwt")}, allow_delete: true, hard_delete: ${hardDelete}, timeout: "50ms" }
+     ${more}`,
   );
   return startServer({ configFile });
 }
@@ -31,8 +32,12 @@ function sign(issuer: KeyPair, subject: KeyPair, nats: object): string {
   return `${text}.${Buffer.from(issuer.sign(Buffer.from(text))).toString("base64url")}`;
 }
 
-export async function writeSampleResolver(folder: string): Promise<void> {
-  const dir = join(folder, "deleted-account");
+export async function writeSampleResolvers(folder: string): Promise<void> {
+  await writeDeletion(join(folder, "deleted-account"), false);
+  await writeDeletion(join(folder, "deletions"), true);
+}
+
+async function writeDeletion(dir: string, hardDelete: boolean): Promise<void> {
   mkdirSync(join(dir, "jwt"), { recursive: true });
   const write = (name: string, text: string) => writeFileSync(join(dir, name), text);
   const block = (name: string, text: string) =>
@@ -50,7 +55,7 @@ export async function writeSampleResolver(folder: string): Promise<void> {
         block("USER NKEY SEED", Buffer.from(user.getSeed()).toString()),
     );
   }
-  const server = await resolverIn(dir);
+  const server = await resolverIn(dir, hardDelete);
   const admin = await logIn(server, dir, "system");
   const request = sign(operator, operator, { type: "generic", accounts: [gone.getPublicKey()] });
   await admin.request("$SYS.REQ.CLAIMS.DELETE", request, PATIENT);

@@ -14,7 +14,8 @@ import { writeSampleFleet } from "./sample-fleet.ts";
 import { writeSampleNotes } from "./sample-notes.ts";
 import { writeKilledStore, writeSampleOffice } from "./sample-office.ts";
 import { writeSampleRequests } from "./sample-requests.ts";
-import { writeSampleResolver } from "./sample-resolver.ts";
+import { writeSampleResolvers } from "./sample-resolver.ts";
+import { writeSampleRoom } from "./sample-room.ts";
 
 /** The folders with streams, and the JetStream options that open each. */
 export const STREAM_FOLDERS = { streams: {}, "encrypted-streams": { key: "protects nothing" } };
@@ -56,7 +57,8 @@ export async function writeSampleStores(folder: string): Promise<void> {
   await writeSampleCommands(folder);
   await writeSampleRequests(folder);
   await writeSampleNotes(folder);
-  await writeSampleResolver(folder);
+  await writeSampleResolvers(folder);
+  writeSampleRoom(folder);
   await writeKilledStore(folder);
   writeSampleOffice(folder);
   await writeSampleDevices(folder);

@@ -118,3 +118,18 @@ for (const release of releasesWith("deleted-account")) {
     equal(await isRestored(), true);
   });
 }
+
+for (const release of releasesWith("deletions")) {
+  test(`${release}: deletions.json keeps the preload from restoring an account`, async () => {
+    const dir = copyOf(release, "deletions");
+    const jwt = readFileSync(join(dir, "gone.jwt"), "utf8");
+    const { sub } = JSON.parse(Buffer.from(jwt.split(".")[1] ?? "", "base64url").toString());
+    const isRestored = async () => {
+      await (await resolverIn(dir, true, `resolver_preload { ${sub}: "${jwt}" }`)).stop();
+      return filesIn(dir).includes(`jwt/${sub}.jwt`);
+    };
+    equal(await isRestored(), false);
+    rmSync(join(dir, "jwt/deletions.json"));
+    equal(await isRestored(), true);
+  });
+}
