@@ -10,7 +10,7 @@ import { mappingFault } from "../claims/account-view.ts";
 import { isBlocking, listIssues } from "../claims/validation-issues.ts";
 import { decodeWhole, type WholeJwt } from "../claims/jwt.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
-import { DELETED_JWT, type JwtStore, REISSUED } from "./jwt-store.ts";
+import { type JwtStore, REISSUED } from "./jwt-store.ts";
 import { isKeyId } from "../keys/nkeys.ts";
 import { OLDER_JWT, type OperatorAccounts } from "./operator-accounts.ts";
 import { StoreResolver } from "./resolver.ts";
@@ -143,7 +143,10 @@ export class ClaimsService {
     if (typeof unsaved === "string") return failed(subject, unsaved);
     if (cache && this.#accounts.loaded(subject) === null) {
       // The next login would read a file from the preload or from before a restart.
-      const isCached = invalid === null && typeof store?.load(subject) === "string";
+      const isCached =
+        invalid === null &&
+        store !== null &&
+        (store.load(subject) ?? store.readFault(subject)) !== null;
       const fault = isCached ? store.saveIfNewer(subject, jwt) : null;
       return fault === null ? this.#status(subject, `${what} skipped`) : failed(subject, fault);
     }
@@ -159,7 +162,8 @@ export class ClaimsService {
   #rejectionOf({ subject, issuedAt, expires }: AccountClaims): string | null {
     const expired = expires > 0 && expires * 1000 <= this.#crypto.now();
     if (expired && this.#accounts.loaded(subject) !== null) return "account validation failed";
-    if (this.#store()?.wasDeleted(subject, issuedAt)) return DELETED_JWT;
+    const deletion = this.#store()?.deletionFault(subject, issuedAt) ?? null;
+    if (deletion !== null) return deletion;
     const current = this.#store()?.current(subject) ?? { jwt: null };
     if ("fault" in current) return current.fault;
     const stored = this.#accounts.decode(current.jwt ?? "");
@@ -177,6 +181,8 @@ export class ClaimsService {
   #lookup(store: JwtStore, account: string): readonly ClaimsReply[] {
     if (isKeyId(account)) {
       const jwt = store.lookUp(account);
+      // An empty answer would say that the account does not exist.
+      if (jwt === null && store.readFault(account) !== null) return [];
       if (jwt === null)
         this.#log("debug", null, `DirResolver - Could not find account "${account}"`);
       return [jwt ?? ""];
@@ -199,7 +205,7 @@ export class ClaimsService {
   merge(store: JwtStore, pack: string): string | null {
     return store.merge(pack, (account, request) => {
       if (store.options.deleting === "no") return null;
-      const fault = this.#deletionFault(account, request) ?? store.delete(account, request);
+      const fault = this.#deletionFault(account, request) ?? store.delete(account, request, "peer");
       return fault === REISSUED ? null : fault;
     });
   }

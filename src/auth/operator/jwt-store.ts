@@ -2,7 +2,8 @@
  * Stores the account JWTs of a full or cache resolver, one file per account, with an index in
  * memory. Methods that can fail return an error text, or null on success.
  *
- * The index has a row for each readable file, and `hash` is the XOR of the rows' hashes.
+ * The index has a row for each readable file, and `hash` is the XOR of the rows' hashes. An
+ * unreadable file is not a missing one: it may hold a newer JWT than any that is offered in its place.
  */
 import { messageOf, type Millis, type Task } from "../../core/index.ts";
 import { latin1, utf8Bytes } from "../../core/bytes/ascii.ts";
@@ -66,8 +67,10 @@ export interface JwtStoreEvents {
   inUse?(account: string): string | null;
   /** Reports that this account's JWT was evicted or rejected because of `limit`. */
   full?(account: string): void;
-  /** Reports a file error. The store then treats the file as missing. */
+  /** Reports a file error. An unreadable JWT is reported once, until it has been read again. */
   failed?(account: string, not: "read" | "removed", fault: string): void;
+  /** Reports that an unreadable JWT has been repaired or removed. The handler may store a newer one. */
+  repaired?(account: string): void;
 }
 
 interface Row {
@@ -75,7 +78,6 @@ interface Row {
   readonly hash: string;
   /** When to remove the JWT: its expiry in wall time or, with a `ttl`, a monotonic time. */
   removeAt: Millis;
-  isUnreadable: boolean;
 }
 
 export const REISSUED = "jwt was re-issued after the delete";
@@ -96,6 +98,8 @@ export class JwtStore {
   readonly #rows = new Map<string, Row>();
   /** Expired JWTs kept in case the clock is wrong. `lookUp` and the limit ignore them. */
   readonly #keptExpired = new Set<string>();
+  /** The last error of each unreadable JWT. One that has never been read has no row. */
+  readonly #unreadable = new Map<string, string>();
   /** The dates of the deletions that leave no tombstone file: a cache's, and those with `hard_delete`. */
   readonly #deletedAt: Map<string, number>;
   #hasUnsavedDeletions = false;
@@ -110,8 +114,12 @@ export class JwtStore {
     this.#deletedAt = new Map(files.deletions?.atStart);
     this.#steady = { date: crypto.now(), elapsed: crypto.elapsed() };
     for (const account of files.list()) {
-      const jwt = files.read(account);
-      if (jwt !== null && isKeyId(account)) this.#track(account, jwt);
+      try {
+        const jwt = isKeyId(account) ? files.read(account) : null;
+        if (jwt !== null) this.#track(account, jwt);
+      } catch (cause) {
+        this.#readFailed(account, cause);
+      }
     }
     this.expire();
   }
@@ -130,9 +138,13 @@ export class JwtStore {
 
   load(account: string): string | null {
     const row = this.#rows.get(account);
-    if (row === undefined) return null;
-    this.#touch(account, row);
+    if (row !== undefined) this.#touch(account, row);
     return this.#readable(account);
+  }
+
+  /** Why the last read of this account's JWT has failed, or null. */
+  readFault(account: string): string | null {
+    return this.#unreadable.get(account) ?? null;
   }
 
   /**
@@ -144,7 +156,7 @@ export class JwtStore {
     try {
       return { jwt: this.#reread(account) ?? this.#events.inUse?.(account) ?? null };
     } catch (cause) {
-      return { fault: messageOf(cause) };
+      return { fault: this.#readFailed(account, cause) };
     }
   }
 
@@ -182,7 +194,8 @@ export class JwtStore {
     const { issuedAt, issuer, subject } = fresh.claims;
     if (subject !== account) return "jwt subject nkey and provided nkey do not match";
     if (this.#events.trusts?.(issuer) === false) return "account JWT issuer is not trusted";
-    if (this.wasDeleted(account, issuedAt)) return null;
+    const deletion = this.deletionFault(account, issuedAt);
+    if (deletion !== null) return deletion === DELETED_JWT ? null : deletion;
     const existing = stored.jwt === null ? null : this.#decode(stored.jwt);
     if (existing !== null && this.#events.trusts?.(existing.issuer) !== false) {
       if (existing.subject !== subject) return "subject of existing and new jwt do not match";
@@ -193,11 +206,19 @@ export class JwtStore {
     return this.save(account, jwt, undefined, source);
   }
 
-  /** Whether the account was deleted at or after this date. Only a newer JWT brings it back. */
-  wasDeleted(account: string, issuedAt: number): boolean {
-    if ((this.#deletedAt.get(account) ?? -Infinity) >= issuedAt) return true;
-    const tombstone = this.#tombstone(account);
-    return tombstone !== null && peekClaims(tombstone).issuedAt >= issuedAt;
+  /**
+   * Returns `DELETED_JWT` if the account was deleted at or after this date, the error of a tombstone
+   * that might say so, or null.
+   */
+  deletionFault(account: string, issuedAt: number): string | null {
+    if ((this.#deletedAt.get(account) ?? -Infinity) >= issuedAt) return DELETED_JWT;
+    try {
+      const tombstone = isKeyId(account) ? (this.#files.tombstones?.read(account) ?? null) : null;
+      return tombstone !== null && peekClaims(tombstone).issuedAt >= issuedAt ? DELETED_JWT : null;
+    } catch (cause) {
+      // A stored JWT is newer than its tombstone, and already keeps the older ones out.
+      return this.#rows.has(account) ? null : messageOf(cause);
+    }
   }
 
   /** A push undoes a deletion that left no tombstone file, even with the JWT that was deleted. */
@@ -241,31 +262,37 @@ export class JwtStore {
     }
   }
 
-  /** `request` is the operator's signed request, which then serves as the tombstone. */
-  delete(account: string, request?: string): string | null {
+  /**
+   * `request` is the operator's signed request, which then serves as the tombstone. A peer repeats
+   * old requests, so it may not delete or replace a file whose date cannot be read.
+   */
+  delete(account: string, request?: string, source: Source = "update"): string | null {
     const { deleting } = this.#options;
     if (deleting === "no") return "store is not set up to for delete";
     // An account may be in use though its file has gone.
     const stored = this.current(account);
     const deletedAt = request === undefined ? Infinity : peekClaims(request).issuedAt;
-    const { issuedAt } = peekClaims(("jwt" in stored ? stored.jwt : null) ?? "");
-    if (issuedAt > deletedAt) return REISSUED;
+    const jwt = "jwt" in stored ? stored.jwt : (this.#events.inUse?.(account) ?? null);
+    if (peekClaims(jwt ?? "").issuedAt > deletedAt) return REISSUED;
+    const earlier = this.deletionFault(account, deletedAt);
+    const unread = "fault" in stored ? stored.fault : earlier;
+    if (source === "peer" && jwt === null && unread !== null && unread !== DELETED_JWT)
+      return unread;
     const exists = "fault" in stored || stored.jwt !== null;
     try {
       if (deleting === "remove") this.#files.remove(account);
       else {
         if ("fault" in stored || this.#rows.has(account)) this.#files.setAside(account);
-        const isKnown = !exists && this.wasDeleted(account, deletedAt);
+        const isKnown = !exists && earlier === DELETED_JWT;
         if (request !== undefined && !isKnown) this.#files.tombstones?.write(account, request);
       }
     } catch (cause) {
       return messageOf(cause);
     }
-    if (deleting === "remove" && request !== undefined && !this.wasDeleted(account, deletedAt))
+    if (deleting === "remove" && request !== undefined && earlier !== DELETED_JWT)
       this.#setDeletedAt(account, deletedAt);
     if (!exists) return null;
-    this.#rows.delete(account);
-    this.#keptExpired.delete(account);
+    this.#untrack(account);
     this.#events.deleted(account);
     return null;
   }
@@ -316,10 +343,15 @@ export class JwtStore {
    * Rereads the directory to pick up external changes. Unreadable files are reported and skipped.
    */
   *reload(failed: (account: string, fault: string) => void = () => {}): Task {
-    for (const account of new Set([...this.#rows.keys(), ...this.#files.list()])) {
+    for (const account of new Set([
+      ...this.#rows.keys(),
+      ...this.#unreadable.keys(),
+      ...this.#files.list(),
+    ])) {
       try {
         if (isKeyId(account)) this.#reread(account);
       } catch (cause) {
+        this.#unreadable.set(account, messageOf(cause));
         failed(account, messageOf(cause));
       }
       yield;
@@ -336,16 +368,18 @@ export class JwtStore {
 
   #reread(account: string): string | null {
     const jwt = this.#files.read(account);
-    if (jwt === null) {
-      this.#rows.delete(account);
-      this.#keptExpired.delete(account);
-      return null;
+    const isRepaired = this.#unreadable.delete(account);
+    if (jwt === null) this.#untrack(account);
+    else {
+      const hash = this.#hashOf(jwt);
+      if (hash !== this.#rows.get(account)?.hash) {
+        this.#track(account, jwt, hash);
+        this.#events.changed(account);
+      }
     }
-    const hash = this.#hashOf(jwt);
-    if (hash === this.#rows.get(account)?.hash) return jwt;
-    this.#track(account, jwt, hash);
-    this.#events.changed(account);
-    return jwt;
+    if (!isRepaired) return jwt;
+    this.#events.repaired?.(account);
+    return this.#files.read(account);
   }
 
   /**
@@ -426,10 +460,17 @@ export class JwtStore {
 
   #track(account: string, jwt: string, hash = this.#hashOf(jwt), expiry?: number): void {
     this.#keptExpired.delete(account);
-    const row = { hash, removeAt: Infinity, isUnreadable: false };
+    this.#unreadable.delete(account);
+    const row = { hash, removeAt: Infinity };
     const expires = this.#options.ttl === 0 ? (expiry ?? peekClaims(jwt).expires) : 0;
     if (expires > 0) row.removeAt = expires * 1000;
     this.#touch(account, row);
+  }
+
+  #untrack(account: string): void {
+    this.#rows.delete(account);
+    this.#keptExpired.delete(account);
+    this.#unreadable.delete(account);
   }
 
   #touch(account: string, row: Row): void {
@@ -438,19 +479,22 @@ export class JwtStore {
     this.#rows.set(account, row);
   }
 
-  /** Reads a JWT, treating an unreadable file as missing. The error is reported only once. */
+  /** Returns null for a missing or unreadable JWT. Each call tries an unreadable one again. */
   #readable(account: string): string | null {
-    const row = this.#rows.get(account);
-    if (row === undefined) return null;
     try {
-      const jwt = this.#files.read(account);
-      row.isUnreadable = false;
-      return jwt;
+      if (this.#unreadable.has(account)) return this.#reread(account);
+      return this.#rows.has(account) ? this.#files.read(account) : null;
     } catch (cause) {
-      if (!row.isUnreadable) this.#events.failed?.(account, "read", messageOf(cause));
-      row.isUnreadable = true;
+      this.#readFailed(account, cause);
       return null;
     }
+  }
+
+  #readFailed(account: string, cause: unknown): string {
+    const fault = messageOf(cause);
+    if (!this.#unreadable.has(account)) this.#events.failed?.(account, "read", fault);
+    this.#unreadable.set(account, fault);
+    return fault;
   }
 
   #forget(account: string): void {
@@ -459,8 +503,7 @@ export class JwtStore {
     } catch (cause) {
       this.#events.failed?.(account, "removed", messageOf(cause));
     }
-    this.#rows.delete(account);
-    this.#keptExpired.delete(account);
+    this.#untrack(account);
   }
 
   #decode(jwt: string): Jwt | null {

@@ -222,8 +222,11 @@ export class OperatorAccounts {
     return { ok: false, error: "account validation failed" };
   }
 
-  /** Adds a system account without claims, so that its users can push the first JWTs. */
-  addPlaceholder(key: string, operator: string): void {
+  /**
+   * Adds a system account without claims, so that its users can push the first JWTs. If it stands in
+   * for a JWT that cannot be read, it admits nobody, because that JWT may revoke users.
+   */
+  addPlaceholder(key: string, operator: string, admitsUsers: boolean): void {
     const claims: AccountClaims = {
       ...PLACEHOLDER,
       subject: key,
@@ -231,7 +234,8 @@ export class OperatorAccounts {
       issuer: operator,
     };
     const view = viewAccount(claims);
-    this.#loaded.set(key, { claims, view, jwt: "", signers: this.#signersOf(claims), since: 0 });
+    const signers = admitsUsers ? this.#signersOf(claims) : new Map<string, null>();
+    this.#loaded.set(key, { claims, view, jwt: "", signers, since: 0 });
     this.#changed(view, null);
   }
 
@@ -277,7 +281,11 @@ export class OperatorAccounts {
       return failed(fetched.error);
     }
     const checked = this.verify(fetched.jwt);
-    if (!checked.ok) return failed(checked.error);
+    if (!checked.ok) {
+      if (!this.decode(fetched.jwt).ok)
+        this.#log("warn", null, `Account ${key} has a damaged JWT: ${checked.error}`);
+      return failed(checked.error);
+    }
     if (checked.claims.subject !== key) return failed("account validation failed");
     if (this.isNewerThan(key, checked.claims.issuedAt)) return failed(OLDER_JWT);
     return { ok: true, account: this.#set(key, checked.claims, fetched.jwt) };

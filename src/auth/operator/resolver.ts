@@ -112,6 +112,8 @@ export class StoreResolver implements AccountResolver {
   fetch(account: string, later: (fetched: Fetched) => void): Fetched | null {
     const jwt = this.jwts.lookUp(account);
     if (jwt !== null) return { ok: true, jwt };
+    const fault = this.jwts.readFault(account);
+    if (fault !== null) return { ok: false, error: fault };
     this.#remote(account, (fetched) => later(caught(() => this.#save(account, fetched))));
     return null;
   }

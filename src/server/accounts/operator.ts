@@ -164,16 +164,17 @@ export class OperatorMode {
     const { systemAccount, operators } = this.settings;
     if (systemAccount === "" || (this.#store !== null && operators.length === 0)) return;
     const [operator] = operators;
-    if (operator !== undefined && this.#resolver.kind !== "memory") {
-      if (!(await this.#fetch(systemAccount)).ok) {
-        this.accounts.addPlaceholder(systemAccount, operator.subject);
-        return;
-      }
-    }
-    const found = await this.lookup(systemAccount);
-    if (!found.ok) {
+    const mayWait = operator !== undefined && this.#resolver.kind !== "memory";
+    const fetched = mayWait ? await this.#fetch(systemAccount) : null;
+    const found = fetched?.ok === false ? fetched : await this.lookup(systemAccount);
+    if (found.ok) return;
+    const fault =
+      this.#store === null ? null : storedFault(this.#store, this.accounts, systemAccount);
+    if (operator === undefined || (fault === null && fetched?.ok !== false))
       throw new StartError("BAD_OPTIONS", `error resolving system account: ${found.error}`);
-    }
+    if (fault !== null)
+      this.#log("error", `The system account admits nobody until its JWT is repaired: ${fault}`);
+    this.accounts.addPlaceholder(systemAccount, operator.subject, fault === null);
   }
 
   /** Starts answering requests. Throws a StartError. */
@@ -340,6 +341,10 @@ export class OperatorMode {
         full: (account) => this.#limitReached(account),
         failed: (account, not, fault) =>
           this.#log("error", `Account ${account} not ${not}: ${fault}`),
+        repaired: (account) => {
+          const jwt = this.#host.options.resolverPreload?.[account];
+          if (this.#store !== null) this.#preload.retry(this.#store, account, jwt);
+        },
       },
     );
   }
@@ -560,6 +565,13 @@ export class OperatorMode {
   #log(level: "notice" | "debug" | "error", text: string): void {
     this.#host.log(level, null, text);
   }
+}
+
+/** Why the stored JWT of an account cannot be read or decoded; null if it can, or if there is none. */
+function storedFault(store: JwtStore, accounts: OperatorAccounts, key: string): string | null {
+  const jwt = store.readFault(key) === null ? store.lookUp(key) : null;
+  const decoded = jwt === null ? null : accounts.decode(jwt);
+  return decoded?.ok === false ? decoded.error : store.readFault(key);
 }
 
 function openDirectory(host: OperatorHost, path: string): JwtFolder {

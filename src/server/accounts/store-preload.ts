@@ -25,10 +25,20 @@ export class StorePreload {
     // Store the system account first: if the store fills up, it is needed to fetch the others.
     const rank = (account: string): number => (account === this.#systemAccount ? 0 : 1);
     for (const [account, jwt] of changed.toSorted(([a], [b]) => rank(a) - rank(b))) {
-      const fault = store.saveIfNewer(account, jwt, source);
-      if (fault === null) this.#written.set(account, jwt);
-      else this.#log("warn", null, `Account ${account} not stored: ${fault}`);
+      this.#save(store, account, jwt, source);
       yield;
     }
+  }
+
+  /** Stores the entry that an unreadable file has kept out. It may revoke users whom that file admits. */
+  retry(store: JwtStore, account: string, jwt: string | undefined): void {
+    if (jwt !== undefined && this.#written.get(account) !== jwt)
+      this.#save(store, account, jwt, "update");
+  }
+
+  #save(store: JwtStore, account: string, jwt: string, source: "preload" | "update"): void {
+    const fault = store.saveIfNewer(account, jwt, source);
+    if (fault === null) this.#written.set(account, jwt);
+    else this.#log("warn", null, `Account ${account} not stored: ${fault}`);
   }
 }

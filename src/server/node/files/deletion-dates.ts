@@ -1,8 +1,8 @@
 /** The file in which a `cache`, or a resolver with `hard_delete`, records deletions. See docs/internals/formats.md. */
-import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { json, messageOf } from "../../../core/index.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
+import { readOptionalFile } from "./optional-file.ts";
 
 const FILE = "deletions.json";
 const VERSION = 1;
@@ -13,7 +13,8 @@ const CONTENT = json.struct("deletions", { version: json.int, accounts: json.map
 export function readDeletionDates(directory: string): Map<string, number> {
   const file = join(directory, FILE);
   try {
-    return existsSync(file) ? parse(readFileSync(file, "utf8")) : new Map<string, number>();
+    const text = readOptionalFile(file);
+    return text === null ? new Map<string, number>() : parse(text);
   } catch (cause) {
     const remedy = "Repair the file, or remove it to forget which accounts were deleted";
     throw new Error(`cannot read ${file}: ${messageOf(cause)}. ${remedy}`, { cause });

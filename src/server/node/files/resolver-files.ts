@@ -1,12 +1,14 @@
 /** The directory of a FULL or CACHE resolver: one `<account>.jwt` per account, with mode 0600. */
-import { existsSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync } from "node:fs";
+import { lstatSync, readdirSync, realpathSync, renameSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import type { JwtFiles, JwtSync } from "../../../auth/index.ts";
+import { messageOf } from "../../../core/index.ts";
 import { querySystem } from "../system-query.ts";
 import { writeAtomicallySync } from "./atomic-write.ts";
 import { BackgroundWrites, type PendingWrite } from "./background-writes.ts";
 import { readDeletionDates, writeDeletionDates } from "./deletion-dates.ts";
 import { removeDurably, syncDirectorySync, tryMakeFolders } from "./durable-folders.ts";
+import { readOptionalFile } from "./optional-file.ts";
 
 const SUFFIX = ".jwt";
 const DELETED = ".deleted";
@@ -93,13 +95,13 @@ export class JwtDirectory implements JwtFiles {
   remove(account: string, isRepeatable = false): void {
     const file = this.#file(account);
     this.#writes.finish(file);
-    if (existsSync(file)) (isRepeatable ? rmSync : removeDurably)(file, { force: true });
+    if (exists(file)) (isRepeatable ? rmSync : removeDurably)(file, { force: true });
   }
 
   setAside(account: string): void {
     const file = this.#file(account);
     this.#writes.finish(file);
-    if (this.#shared !== null && !existsSync(file)) return;
+    if (this.#shared !== null && !exists(file)) return;
     renameSync(file, file + DELETED);
     syncDirectorySync(this.path);
   }
@@ -119,16 +121,15 @@ function accountsIn(directory: string, suffix = SUFFIX): readonly string[] {
     .map((name) => name.slice(0, -suffix.length));
 }
 
-/**
- * Returns null if the file is missing. It checks first, because an exception costs more than the
- * read.
- */
 function textOf(file: string): string | null {
-  if (!existsSync(file)) return null;
   try {
-    return readFileSync(file, "utf8");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-    throw error;
+    return readOptionalFile(file);
+  } catch (cause) {
+    throw new Error(`cannot read ${file}: ${messageOf(cause)}`, { cause });
   }
+}
+
+/** Unlike `existsSync`, this throws if it cannot tell. */
+function exists(file: string): boolean {
+  return lstatSync(file, { throwIfNoEntry: false }) !== undefined;
 }
