@@ -1,7 +1,7 @@
 /** Opens a server's stream storage. */
 import type { Millis } from "../core/index.ts";
-import { openDataKey, runSteps, StorageError, TableCache } from "../storage/index.ts";
-import type { Disk, Encryption, Steps, StorageHost } from "../storage/index.ts";
+import { openDataKey, runSteps, TableCache } from "../storage/index.ts";
+import type { Disk, Encryption, Steps, StorageError, StorageHost } from "../storage/index.ts";
 import { importForeignStreams } from "./migration/import.ts";
 import { ROOT, StreamCatalog, type StreamStorage } from "./store/index.ts";
 
@@ -26,9 +26,8 @@ export function occupiedBytes(disk: Disk): number {
     try {
       if (depth === 0) return Math.max(0, disk.size(path));
       return disk.list(path).reduce((sum, name) => sum + sizeOf(`${path}/${name}`, depth - 1), 0);
-    } catch (error) {
-      if (error instanceof StorageError) return 0;
-      throw error;
+    } catch {
+      return 0;
     }
   };
   return sizeOf(`${ROOT}/streams`, 3);

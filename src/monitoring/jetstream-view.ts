@@ -23,6 +23,8 @@ export interface JetStreamAccountView {
   readonly maxMemory: number;
   readonly maxStorage: number;
   readonly api: { readonly total: number; readonly errors: number };
+  /** Its folder could not be listed, so all its streams are offline. */
+  readonly isUnlisted: boolean;
   /** Stored streams that could not be recovered. */
   readonly offlineStreams: readonly string[];
   streams(): Iterable<StreamView>;
@@ -35,6 +37,7 @@ export interface StreamView {
   readonly consumerCount: number;
   /** Why writes fail at the moment; "" if they work. */
   readonly writeError: string;
+  hasOfflineConsumer(name: string): boolean;
   /** The stream's info, in the format of the JetStream API. */
   info(): JsonObject;
   consumers(): Iterable<ConsumerView>;

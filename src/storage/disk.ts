@@ -29,6 +29,16 @@ export const internalFailure = (error: unknown): StorageError =>
 export const isUnreadable = (error: unknown): error is StorageError =>
   error instanceof StorageError && error.code === "unreadable";
 
+/** Whether an exception says nothing about the file, because the process could not try it. */
+export const isUntried = (error: unknown): boolean =>
+  error instanceof StorageError && (error.code === "busy" || error.code === "closed");
+
+/** Returns `result` after any failure of a file that the log can do without. */
+export function onHintFailure<T>(error: unknown, result: T): T {
+  if (isUntried(error)) throw error;
+  return result;
+}
+
 /** Returns `result` if the error comes from the disk, and throws it otherwise. */
 export function onDiskFailure<T>(error: unknown, result: T): T {
   if (error instanceof StorageError) return result;
@@ -58,6 +68,8 @@ export interface Disk {
   times?(path: string): { readonly modified: number; readonly created: number } | null;
   /** The names in a folder; none if the folder does not exist. */
   list(folder: string): string[];
+  /** Whether the path is a symbolic link whose target is missing, such as a volume that is not mounted. */
+  isBrokenLink?(path: string): boolean;
   /** The size of a file, or -1 if there is no such file. */
   size(path: string): number;
   /** Fills `into` from `position`. Returns fewer bytes than its length only at the end of the file. */

@@ -2,6 +2,7 @@
 export { ByteReader, ByteWriter, Copier, MalformedError, textOf, viewOf } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
 export {
+  isUntried,
   onDiskFailure,
   StorageError,
   type Completion,

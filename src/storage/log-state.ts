@@ -40,6 +40,8 @@ export interface LogOptions {
   readonly owner?: LogOwner;
   /** Without a keeper, the whole index is in memory, and each start scans the log. */
   readonly keeper?: (state: LogState, log: KeptLog) => IndexKeeper;
+  /** The keeper reads none of its files, and replaces them. */
+  readonly ignoresIndex?: boolean;
   /**
    * The log stays in use while writes fail, and its sequences may be assigned again after a crash.
    * It then drops its unused segments, written or not, and it retries a failed fsync.

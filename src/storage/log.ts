@@ -86,10 +86,16 @@ export class Log {
       last === undefined || tail === "unusable" ? this.#addSegment((last?.id ?? 0) + 1) : last;
     this.#maxLiveBytes = state.maxLiveBytes();
     this.#encoder = new Encoder(active, state.codec, !disk.isVolatile);
-    if (isIncomplete || active.size === 0) this.#writePreamble();
-    for (const [from, to] of this.#mark.backup.removed) this.#removeRange(from, to);
-    // In a batch with new records, they would count as replacements.
-    if (this.#removals !== null) this.#endBatch();
+    try {
+      if (isIncomplete || active.size === 0) this.#writePreamble();
+      for (const [from, to] of this.#mark.backup.removed) this.#removeRange(from, to);
+      // In a batch with new records, they would count as replacements.
+      if (this.#removals !== null) this.#endBatch();
+    } catch (error) {
+      // Its timers would otherwise write to files that the next attempt has opened.
+      this.abandon(ignore);
+      throw error;
+    }
     this.#touch();
   }
 

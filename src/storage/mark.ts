@@ -11,12 +11,12 @@
 import { utf8Bytes } from "../core/index.ts";
 import { ByteReader, ByteWriter, NO_BYTES, textOf, viewOf } from "./bytes.ts";
 import { xxh32 } from "./checksum.ts";
-import type { Completion } from "./disk.ts";
+import { type Completion, onHintFailure } from "./disk.ts";
 import type { LogState } from "./log-state.ts";
 import { SECTOR_BYTES } from "./read/sectors.ts";
 import { eachRange, type Range } from "./removals.ts";
 import { MARK_FILE } from "./segment.ts";
-import { readHint, type Steps } from "./steps.ts";
+import { readFile, type Steps } from "./steps.ts";
 
 const VERSION = 1;
 const SEQ_BYTES = 12;
@@ -51,18 +51,23 @@ export class Mark {
   extent: Extent = [0, 0, 0];
   backup = NO_BACKUP;
   isWriting = false;
-  readonly isUnreadable: boolean;
+  readonly isUnreadable: boolean = false;
   readonly #state: LogState;
   readonly #waiters: (() => void)[] = [];
-  #size: number;
+  #size = 0;
   #isEncrypted = false;
   #isBackupSynced = true;
 
   constructor(state: LogState) {
     this.#state = state;
-    const path = state.pathOf(MARK_FILE);
-    const bytes = readHint(state.disk, path) ?? NO_BYTES;
-    this.isUnreadable = bytes.length === 0 && state.disk.size(path) > 0;
+    try {
+      this.#load(readFile(state.disk, state.pathOf(MARK_FILE)) ?? NO_BYTES);
+    } catch (error) {
+      this.isUnreadable = onHintFailure(error, true);
+    }
+  }
+
+  #load(bytes: Uint8Array): void {
     const view = viewOf(bytes);
     this.#size = bytes.length;
     if (bytes.length < SEQ_BYTES || view.getInt32(8, true) !== xxh32(view, 0, 8, 0)) return;
@@ -75,7 +80,7 @@ export class Mark {
     if (end > bytes.length || view.getInt32(32, true) !== xxh32(view, 36, end, 0)) return;
     const stored = bytes.subarray(HEADER_BYTES, end);
     this.#isEncrypted = bytes[41] === 1;
-    const body = this.#isEncrypted ? state.codec.cipher?.open(MARK_FILE, stored) : stored;
+    const body = this.#isEncrypted ? this.#state.codec.cipher?.open(MARK_FILE, stored) : stored;
     if (body) this.backup = decodeBackup(new ByteReader(body));
   }
 

@@ -1,6 +1,6 @@
 /** Rebuilds a log's index from its segment files, and cuts off a torn tail. */
 import { ByteReader, MalformedError, textOf } from "./bytes.ts";
-import { type Disk, StorageError } from "./disk.ts";
+import { type Disk, onHintFailure, StorageError } from "./disk.ts";
 import * as frame from "./frame.ts";
 import type { LogState, Shortcut } from "./log-state.ts";
 import type { Mark } from "./mark.ts";
@@ -97,7 +97,12 @@ function completeFromMark(state: LogState, { seq, backup }: Mark): boolean {
 export function cutAfter(state: LogState, seq: number): void {
   const { disk } = state;
   state.keeper?.invalidate(seq);
-  cutFile(disk, state.pathOf(MARK_FILE), 0);
+  try {
+    cutFile(disk, state.pathOf(MARK_FILE), 0);
+  } catch (error) {
+    // If the old mark is read again, its sequences count as lost, and are cut off once more.
+    onHintFailure(error, null);
+  }
   const later = state.index.segments.filter(
     (segment, i, all) => segment.last > seq || i === all.length - 1,
   );

@@ -1,22 +1,16 @@
 /** JetStream of one account: its streams, limits and usage. */
-import { finish, formatDuration, messageOf, rfc3339, some, type Task } from "../../core/index.ts";
+import { messageOf, rfc3339, some, stackOf, type Task } from "../../core/index.ts";
 import { AccountContext, type ServerContext } from "../base/context.ts";
 import { apiError } from "../base/errors.ts";
 import type { Closable } from "../base/host.ts";
-import { recoverConsumers } from "../consumer/index.ts";
-import { skipSequencesOfSessions } from "../stream/mqtt-sessions.ts";
 import { attachSourcing } from "../sourcing/index.ts";
 import type { MessageStore, StorageKind, StreamStorage } from "../store/index.ts";
 import { settingsOf, type StreamConfig } from "../stream/config.ts";
-import { decodeStreamMeta, encodeStreamMeta } from "../stream/meta.ts";
+import { decodeStreamMeta, encodeStreamMeta, type StreamMeta } from "../stream/meta.ts";
+import { OfflineAssets } from "../stream/offline.ts";
 import { overlapTest } from "../stream/overlap-index.ts";
 import { Stream, type StreamOwner, type StreamWatcher } from "../stream/stream.ts";
-
-/** A stored stream that this server cannot serve. Its data stays until it is deleted. */
-interface OfflineStream {
-  readonly reason: string;
-  destroy(): void;
-}
+import { StreamRecovery } from "./recovery.ts";
 
 /** What an account needs of its server. */
 export interface AccountServer extends ServerContext {
@@ -26,7 +20,9 @@ export interface AccountServer extends ServerContext {
 
 export class JetStreamAccount extends AccountContext<AccountServer> implements StreamOwner {
   readonly streams = new Map<string, Stream>();
-  readonly offline = new Map<string, OfflineStream>();
+  readonly offline = new OfflineAssets();
+  /** Why the account's folder could not be listed, or null. Any stream may then exist. */
+  unlisted: string | null = null;
   /** Backups and restores in progress. */
   readonly transfers = new Set<Closable>();
   configVersion = 0;
@@ -44,8 +40,13 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
   }
 
   checkNotOffline(name: string): void {
-    const offline = this.offline.get(name);
+    this.checkIsListed();
+    const offline = this.offline.find(name);
     if (offline !== undefined) throw apiError("streamOfflineReason", offline.reason);
+  }
+
+  checkIsListed(): void {
+    if (this.unlisted !== null) throw apiError("streamOfflineReason", this.unlisted);
   }
 
   /** Throws if the limits leave no room for this stream. A stream of that name is not counted. */
@@ -104,7 +105,7 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
 
   /** Starts the stream of a store from `createStore`, which a restore may have filled. */
   *startStream(store: MessageStore, beforeStart?: (stream: Stream) => Task): Task<Stream> {
-    const stream = this.#open(store);
+    const stream = this.openStream(store, decodeStreamMeta(store.meta));
     yield* attachSourcing(stream);
     if (beforeStart !== undefined) yield* beforeStart(stream);
     if (!stream.isStopped) yield* stream.start();
@@ -113,62 +114,41 @@ export class JetStreamAccount extends AccountContext<AccountServer> implements S
     return stream;
   }
 
-  /** Opens the stored streams, and then their consumers, mirrors and sources. */
+  /** Adds the stream of a store, without starting it. */
+  openStream(store: MessageStore, meta: StreamMeta): Stream {
+    const stream = new Stream(this, store, meta);
+    this.streams.set(stream.name, stream);
+    return stream;
+  }
+
+  /** Opens the stored streams. Whatever fails is offline. */
   recover(): void {
-    for (const found of this.server.storage.recover(this.name)) {
-      if (found.store === null) this.#markOffline(found.name, found);
-      else this.#recoverStream(found.name, found.store);
+    let found;
+    try {
+      found = this.server.storage.recover(this.name);
+    } catch (cause) {
+      this.unlisted = `the streams of its account cannot be listed: ${messageOf(cause)}`;
+      this.host.log("error", `  All streams of '${this.name}' are offline: ${messageOf(cause)}`);
+      return;
     }
-    this.server.diskLimit.recovered(this.server.usage.file.used);
-    let downtime = Infinity;
-    for (const { store, clock } of this.streams.values()) {
-      const time = store.lastTime()?.time ?? -Infinity;
-      downtime = Math.min(downtime, clock.date() - clock.dateOf(store.lastSeq, time));
-    }
-    for (const stream of this.streams.values()) {
-      // Before the consumers, because recovery may shorten a mirror.
-      finish(attachSourcing(stream));
-      skipSequencesOfSessions(stream);
-      stream.expiry.recovered(downtime);
-      recoverConsumers(stream);
-      finish(stream.start());
-    }
+    new StreamRecovery(this).run(found);
   }
 
   stop(): void {
     this.#isStopped = true;
     for (const transfer of this.transfers) transfer.close();
-    for (const stream of this.streams.values()) stream.stop();
+    for (const stream of this.streams.values()) {
+      try {
+        stream.stop();
+      } catch (cause) {
+        this.host.log("error", `Cannot stop stream '${stream.label}': ${stackOf(cause)}`);
+      }
+    }
     this.offline.clear();
   }
 
   *#subjectsExcept(name: string): Generator<string> {
     for (const { config } of this.streams.values())
       if (config.name !== name) yield* config.subjects;
-  }
-
-  #recoverStream(name: string, store: MessageStore): void {
-    const { host } = this;
-    const began = host.now();
-    host.log("notice", `  Starting restore for stream '${this.name} > ${name}'`);
-    try {
-      const { label } = this.#open(store);
-      const count = String(store.messages).replaceAll(/\B(?=(?:\d{3})+$)/g, ",");
-      const took = formatDuration(Math.round(host.now() - began));
-      host.log("notice", `  Restored ${count} messages for stream '${label}' in ${took}`);
-    } catch (cause) {
-      this.#markOffline(name, { reason: messageOf(cause), destroy: () => store.destroy() });
-    }
-  }
-
-  #open(store: MessageStore): Stream {
-    const stream = new Stream(this, store, decodeStreamMeta(store.meta));
-    this.streams.set(stream.name, stream);
-    return stream;
-  }
-
-  #markOffline(name: string, stream: OfflineStream): void {
-    this.host.log("error", `  Stream '${this.name} > ${name}' is offline: ${stream.reason}`);
-    this.offline.set(name, stream);
   }
 }

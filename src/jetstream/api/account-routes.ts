@@ -95,9 +95,9 @@ function* purge(call: ApiCall): Task<JsonObject> {
   const details = `streams: ${account?.streams.size ?? 0}, hasAccount: ${account !== undefined}`;
   js.host.log("notice", `Purge request for account ${name} (${details})`);
   if (account === undefined) {
-    for (const found of js.storage.recover(name))
-      (found.store === null ? found : found.store).destroy();
+    for (const found of js.storage.recover(name)) found.destroy();
   } else {
+    account.checkIsListed();
     for (const stream of account.streams.values()) {
       // In one step, because the account could otherwise reuse the name too early.
       finish(stream.delete());

@@ -259,8 +259,7 @@ function* info(call: ApiCall): Task<JsonObject> {
 function remove(call: ApiCall): JsonObject | null {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
   const stream = call.stream();
-  stream.offlineConsumers.get(call.arg(1))?.destroy();
-  if (!stream.offlineConsumers.delete(call.arg(1))) requireConsumer(call).delete();
+  if (!stream.offlineConsumers.destroy(call.arg(1))) requireConsumer(call).delete();
   else if (stream.config.retention === "interest") stream.removeUnneeded();
   return call.deleted();
 }

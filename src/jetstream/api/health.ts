@@ -26,7 +26,9 @@ export function healthOf(account: JetStreamAccount): JsonObject {
   };
 }
 
-function refusalOf({ server, streams, offline, memory }: JetStreamAccount): string | undefined {
+function refusalOf(account: JetStreamAccount): string | undefined {
+  const { server, streams, offline, unlisted, memory } = account;
+  if (unlisted !== null) return `each stream is offline: ${unlisted}`;
   for (const { name, store } of streams.values())
     if (store.failure !== null) return `${name} cannot be written: ${store.failure.message}`;
   for (const [name, { reason }] of offline) return `${name} is offline: ${reason}`;

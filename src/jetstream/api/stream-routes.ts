@@ -151,9 +151,7 @@ function* update(call: ApiCall): Task<null> {
 
 function* deleteStream(call: ApiCall): Task<JsonObject | null> {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
-  const { offline } = call.account();
-  offline.get(call.arg(0))?.destroy();
-  if (!offline.delete(call.arg(0))) yield* call.stream().delete();
+  if (!call.account().offline.destroy(call.arg(0))) yield* call.stream().delete();
   return call.deleted();
 }
 
@@ -197,6 +195,7 @@ function countMember(store: MessageStore, subject: Latin1): string {
 }
 
 function matchingStreams(call: ApiCall, subject: string): Task<Stream[]> {
+  call.account().checkIsListed();
   const collides = (own: string): boolean => textsCollide(own, subject);
   return gather(call.account().streams.values(), (stream) =>
     subject === "" || stream.config.subjects.some(collides) ? stream : undefined,

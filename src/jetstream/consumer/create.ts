@@ -1,13 +1,13 @@
-/** Creates, updates, recovers and restores the consumers of a stream. */
+/** Creates, updates and restores the consumers of a stream. */
 import { messageOf, rfc3339, some, type Task } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { newNuid } from "../base/advisories.ts";
-import { API_LEVEL, MAX_NAME_LENGTH } from "../base/constants.ts";
+import { MAX_NAME_LENGTH } from "../base/constants.ts";
 import { apiError } from "../base/errors.ts";
 import { requireMemory } from "../base/memory.ts";
-import { byteLength, requiredLevelOf } from "../base/names.ts";
+import { byteLength } from "../base/names.ts";
 import type { Work } from "../base/worker.ts";
-import { type ConsumerStore, finishBlocking } from "../store/index.ts";
+import type { ConsumerStore } from "../store/index.ts";
 import { overlapTest } from "../stream/overlap-index.ts";
 import type { Stream } from "../stream/stream.ts";
 import { checkConfig, checkUpdate } from "./checks.ts";
@@ -22,9 +22,8 @@ import {
 import { Consumer } from "./consumer.ts";
 import { findStart } from "./cursor.ts";
 import { DEFAULT_INACTIVE_THRESHOLD, withDefaults } from "./defaults.ts";
-import { decodeMeta, encodeMeta, type SavedState } from "./state/format.ts";
+import { encodeMeta, type SavedState } from "./state/format.ts";
 import { type BackupEntry, writeBackupEntry } from "./state/portable.ts";
-import { recoverState } from "./state/recovery.ts";
 
 export const GENERATED_NAME_LENGTH = 8;
 /**
@@ -46,7 +45,7 @@ export function consumersOf(stream: Stream): Consumer[] {
 
 /** Undefined if there is none; throws if it is offline. */
 export function findConsumer(stream: Stream, name: string): Consumer | undefined {
-  const offline = stream.offlineConsumers.get(name);
+  const offline = stream.offlineConsumers.find(name);
   if (offline !== undefined) throw apiError("consumerOfflineReason", offline.reason);
   const consumer = stream.consumers.get(name);
   return consumer instanceof Consumer ? consumer : undefined;
@@ -79,30 +78,6 @@ export function* putConsumer(
   // A mirror or source creates its consumer again when it has missed messages.
   if (config.sourcing) existing.reset(existing.state.floorStream + 1);
   return existing;
-}
-
-/** Starts the consumers that are stored with a stream. One that cannot be read is offline. */
-export function recoverConsumers(stream: Stream): void {
-  const found = stream.store.recoverConsumers();
-  if (found.length === 0) return;
-  stream.host.log(
-    "notice",
-    `  Recovering ${found.length} consumers for stream - '${stream.label}'`,
-  );
-  const markOffline = (name: string, reason: string, owner: { destroy(): void }): void => {
-    stream.host.log("error", `  Consumer '${stream.label} > ${name}' is offline: ${reason}`);
-    stream.offlineConsumers.set(name, { reason, destroy: () => owner.destroy() });
-  };
-  const consumers: Consumer[] = [];
-  for (const entry of found) {
-    try {
-      if (entry.store === null) markOffline(entry.name, entry.reason, entry);
-      else consumers.push(recover(stream, entry.store));
-    } catch (cause) {
-      markOffline(entry.name, messageOf(cause), entry.store ?? entry);
-    }
-  }
-  if (stream.config.retention === "workqueue") consumers.forEach(removeAcknowledged);
 }
 
 /** The consumers of a backup: the name and the JSON of each entry `consumers/<name>`. */
@@ -235,33 +210,14 @@ function start(
     );
     throw apiError("consumerCreate", "error creating store for consumer");
   }
-  const consumer = new Consumer(stream, meta, store, state);
+  let consumer;
+  try {
+    consumer = new Consumer(stream, meta, store, state);
+  } catch (cause) {
+    store?.destroy();
+    throw cause;
+  }
   consumer.adviseAction("create");
   consumer.whenConfigIsStored(saved);
   return consumer;
-}
-
-function recover(stream: Stream, store: ConsumerStore): Consumer {
-  const meta = decodeMeta(store.meta);
-  const level = requiredLevelOf(meta.config.metadata);
-  if (level > API_LEVEL) {
-    throw new Error(`unsupported - required API level: ${level}, current API level: ${API_LEVEL}`);
-  }
-  return new Consumer(
-    stream,
-    meta,
-    store,
-    finishBlocking(recoverState(stream, store, meta)) ??
-      finishBlocking(findStart(stream, meta.config)),
-  );
-}
-
-/** Removes what a crash left in a work queue between an acknowledgement and the removal. */
-function removeAcknowledged({ stream, state, cursor }: Consumer): void {
-  const { store } = stream;
-  let sequence = store.nextSeq(cursor.filter, state.completeFrom);
-  while (sequence !== 0 && sequence <= state.deliveredStream) {
-    stream.acked(sequence);
-    sequence = store.nextSeq(cursor.filter, sequence + 1);
-  }
 }

@@ -5,9 +5,9 @@ export {
   createSuccessor,
   exportConsumers,
   findConsumer,
-  recoverConsumers,
   restoreConsumer,
 } from "./create.ts";
+export { recoverConsumers } from "./recovery.ts";
 export { BackupEntryReader, fromPortableState, type PortableState } from "./state/portable.ts";
 export {
   encodeMeta as encodeConsumerMeta,

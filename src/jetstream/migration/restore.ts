@@ -107,7 +107,8 @@ export function* startRestore(
 function* checkVacancy(account: JetStreamAccount, config: StreamConfig): Task {
   const overlaps = yield* account.overlapsOtherStream(config);
   account.checkRoomFor(config);
-  if (account.streams.has(config.name) || account.offline.has(config.name)) {
+  account.checkIsListed();
+  if (account.streams.has(config.name) || account.offline.find(config.name) !== undefined) {
     throw apiError("streamNameExistRestoreFailed");
   }
   if (overlaps) throw apiError("streamSubjectOverlap");

@@ -2,7 +2,7 @@
  * A write-ahead log for the configurations of all consumers of a server. Each consumer has files of its
  * own, which cannot share an fsync. A change is therefore synced here, and stays until those files are.
  */
-import { type Millis, utf8Bytes } from "../../core/index.ts";
+import { messageOf, type Millis, utf8Bytes } from "../../core/index.ts";
 import {
   ByteReader,
   ByteWriter,
@@ -12,7 +12,7 @@ import {
   RecordView,
   runSteps,
   type Steps,
-  StorageError,
+  type StorageError,
   textOf,
 } from "../../storage/index.ts";
 import type { Syncable } from "./background-syncs.ts";
@@ -49,10 +49,10 @@ interface LoggedChange extends ConsumerChange {
 
 interface Entry {
   readonly seq: number;
-  /** Null until the consumer of a recovered change is open. */
+  /** Null while the consumer is not open. */
   journal: Syncable | null;
-  /** A change of the last run that is not applied yet. */
-  recovered: LoggedChange | null;
+  /** Null unless it is a change of the last run. */
+  readonly recovered: LoggedChange | null;
 }
 
 type ChangesPlace = Pick<LogOptions, "disk" | "host" | "folder" | "cipher">;
@@ -75,7 +75,7 @@ export class ConsumerChanges {
   constructor(place: ChangesPlace) {
     this.#place = place;
     this.#witnesses = new Witnesses(place.disk, place.host);
-    if (place.disk.list(place.folder).length > 0) this.#open();
+    if (this.#mayHaveFiles()) this.#open();
   }
 
   /** Whether a start could apply a change to this consumer, and so replace a newer configuration. */
@@ -115,15 +115,20 @@ export class ConsumerChanges {
   /** Applies the last run's change of a consumer. The change of an offline consumer stays in the log. */
   replay(folder: string, journal: Replayable): void {
     const entry = this.#entries.get(folder);
-    if (!entry?.recovered) return;
+    if (!entry?.recovered || entry.journal !== null) return;
     if (entry.recovered.witness === NO_WITNESS) {
       this.#wasIgnored ||= journal.supersedes(entry.recovered);
       if (this.#wasIgnored) return this.forget(folder);
     }
     journal.redo(entry.recovered);
-    entry.recovered = null;
     entry.journal = journal;
     this.#scheduleCheckpoint();
+  }
+
+  /** The consumer's files were closed unsynced, so its change stays for the next time that they are opened. */
+  detach(folder: string): void {
+    const entry = this.#entries.get(folder);
+    if (entry !== undefined) entry.journal = null;
   }
 
   /** The consumer was deleted, or its own files are synced. */
@@ -145,7 +150,9 @@ export class ConsumerChanges {
     else this.#log.sync(done);
   }
 
-  forgetBelow(parent: string): void {
+  /** The folder of a consumer or of a stream was deleted. */
+  forgetFolder(parent: string): void {
+    if (isConsumerFolder(parent)) return this.forget(parent);
     for (const [folder] of this.#below(parent)) this.forget(folder);
   }
 
@@ -163,6 +170,14 @@ export class ConsumerChanges {
     });
   }
 
+  #mayHaveFiles(): boolean {
+    try {
+      return this.#place.disk.list(this.#place.folder).length > 0;
+    } catch {
+      return true;
+    }
+  }
+
   *#removeFiles(): Steps {
     for (const path of [this.#place.folder, ...this.#witnesses.paths])
       yield (done) => this.#place.disk.remove(path, done);
@@ -174,10 +189,9 @@ export class ConsumerChanges {
       const settings = { syncInterval: CHECKPOINT_DELAY, segmentBytes: SEGMENT_BYTES };
       this.#log = new Log({ ...this.#place, ...settings, label: LABEL, isQueue: true });
     } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
       if (attempt < READ_ATTEMPTS) return this.#open(attempt + 1);
       this.#isUnusable = true;
-      this.#place.host.log("warn", `Cannot read ${LABEL}: ${error.message}`);
+      this.#place.host.log("warn", `Cannot read ${LABEL}: ${messageOf(error)}`);
       // At a later start, its changes would replace newer ones.
       this.#place.disk.remove(this.#place.folder, () => {});
       return null;
@@ -207,10 +221,16 @@ export class ConsumerChanges {
 
   #read(log: Log, seq: number): LoggedChange | null {
     const record = new RecordView();
-    for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++)
-      if (log.read(seq, record))
-        return decode(new ByteReader(record.bytes, record.start, record.end));
-    this.#place.host.log("warn", `Cannot read one of ${LABEL}`);
+    let cause = "";
+    for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+      try {
+        if (log.read(seq, record))
+          return decode(new ByteReader(record.bytes, record.start, record.end));
+      } catch (error) {
+        cause = `: ${messageOf(error)}`;
+      }
+    }
+    this.#place.host.log("warn", `Cannot read one of ${LABEL}${cause}`);
     log.remove(seq, true);
     return null;
   }
@@ -242,6 +262,9 @@ export class ConsumerChanges {
       if (this.#entries.get(folder) === entry) this.forget(folder);
   }
 }
+
+/** A stream's folder is named after its account's, which ends with a hash. */
+const isConsumerFolder = (folder: string): boolean => folder.split("/").at(-2) === "consumers";
 
 function encode(change: LoggedChange): Uint8Array {
   const { folder, name, meta, journalSeq, startAhead, snapshot } = change;

@@ -136,9 +136,9 @@ export class ConsumerJournal extends StoredAsset implements ConsumerStore {
     });
   }
 
-  protected override abandon(): void {
-    this.context.consumerChanges?.forget(this.place.folder);
-    super.abandon();
+  protected override abandon(done: () => void): void {
+    this.context.consumerChanges?.detach(this.place.folder);
+    super.abandon(done);
   }
 
   /** The log itself retries after a failure. */
@@ -187,7 +187,7 @@ export function volatileConsumer(context: StoreContext, initialMeta: string): Co
     append() {},
     replace() {},
     flush() {},
-    retire() {},
+    retire: (idle) => idle?.(),
     destroy() {},
   };
 }

@@ -56,25 +56,27 @@ export class IndexedLog implements LogOwner, TableOwner {
     this.#kind = kind;
     this.#listener = listener;
     this.subjects = new SubjectTable(context.hashKey);
-    this.log = new Log({
-      ...options,
-      get syncInterval() {
-        return context.syncsFirst ? "always" : context.syncInterval;
-      },
-      owner: this,
-      keeper: (state, log) => (this.#files = new SavedIndex(state, log, context.tables, this)),
-    });
-    this.index = new MessageIndex(this.log.index, this.subjects);
+    let log: Log | undefined;
     try {
+      this.log = log = new Log({
+        ...options,
+        get syncInterval() {
+          return context.syncsFirst ? "always" : context.syncInterval;
+        },
+        owner: this,
+        keeper: (state, kept) => (this.#files = new SavedIndex(state, kept, context.tables, this)),
+      });
+      this.index = new MessageIndex(log.index, this.subjects);
       this.#files?.replay();
       this.#removeNameless();
+      this.#saved = null;
+      this.subjects.releaseUnused();
+      this.#recoverLastTime();
     } catch (error) {
-      this.log.abandon(context.busy());
+      if (log === undefined) this.#files?.stop(context.busy());
+      else log.abandon(context.busy());
       throw error;
     }
-    this.#saved = null;
-    this.subjects.releaseUnused();
-    this.#recoverLastTime();
   }
 
   get stateBytes(): number {

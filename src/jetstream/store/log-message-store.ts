@@ -18,6 +18,7 @@ import type {
 } from "../../storage/index.ts";
 import { Bookmarks } from "./bookmarks.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
+import { DRAFT_FILE, vacateFolder } from "./folders.ts";
 import { IndexFault, nextPossible } from "./index-fault.ts";
 import { IndexedLog, LAST_TIME_NOTE } from "./indexed-log.ts";
 import { MatchCounter } from "./match-counter.ts";
@@ -25,13 +26,8 @@ import { type MessageIndex, STEP_EFFORT, SUBJECT } from "./message-index.ts";
 import * as record from "./message-record.ts";
 import type * as api from "./message-store.ts";
 import { MessageView } from "./message-view.ts";
-import {
-  DRAFT_FILE,
-  recoverAssets,
-  StoredAsset,
-  vacateFolder,
-  VITAL_NOTES,
-} from "./stored-asset.ts";
+import { recoverAssets } from "./recovery.ts";
+import { StoredAsset, VITAL_NOTES } from "./stored-asset.ts";
 import type { Place, StoreContext } from "./stored-asset.ts";
 import { PatternSet } from "./pattern-set.ts";
 import { StepMeter } from "./step-meter.ts";
@@ -50,6 +46,8 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   tally: api.SubjectTally | null = null;
   bytes = 0;
   isWaiting = false;
+  /** A restore or an import is filling it, so a new stream of its name may replace it. */
+  isDraft = false;
 
   protected log!: Log;
   readonly #logOptions: Omit<LogOptions, "syncInterval">;
@@ -222,6 +220,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   beginDraft(): void {
     const { disk, folder } = this.place;
+    this.isDraft = true;
     disk.write(`${folder}/${DRAFT_FILE}`, 0, new Uint8Array(0), () => {});
   }
 
@@ -445,18 +444,24 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     const changes = this.context.consumerChanges;
     const open = (at: string, name: string): ConsumerJournal => {
       const consumer = this.#openConsumer(at, name);
-      changes?.replay(at, consumer);
+      try {
+        changes?.replay(at, consumer);
+      } catch (error) {
+        consumer.retire();
+        throw error;
+      }
       return consumer;
     };
     const restored = changes?.recoveredBelow(folder).map((name) => folderName(name));
-    return recoverAssets(this.context, disk, `${folder}/consumers`, open, restored);
+    const shelf = { context: this.context, disk, parent: `${folder}/consumers`, open };
+    return recoverAssets(shelf, restored);
   }
 
   createConsumer(name: string, meta: string, inMemory: boolean): api.ConsumerStore {
     const { disk } = this.place;
     if (disk.isVolatile) return volatileConsumer(this.context, meta);
     const folder = `${this.place.folder}/consumers/${folderName(name)}`;
-    this.#consumers.get(folder)?.destroy();
+    if (this.#consumers.has(folder)) throw new Error(`consumer '${name}' is already stored`);
     vacateFolder(this.context, disk, folder);
     if (inMemory) return volatileConsumer(this.context, meta);
     const consumer = this.#openConsumer(folder, name);
@@ -476,9 +481,13 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     super.close(closed);
   }
 
-  protected override abandon(): void {
-    for (const consumer of this.#consumers.values()) consumer.retire();
-    super.abandon();
+  protected override abandon(done: () => void): void {
+    let left = this.#consumers.size + 1;
+    const idle = (): void => {
+      if (--left === 0) done();
+    };
+    for (const consumer of this.#consumers.values()) consumer.retire(idle);
+    super.abandon(idle);
   }
 
   *#finishDraft(): Steps {
@@ -488,6 +497,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     if (this.failure !== null) throw this.failure;
     yield (done) => disk.remove(`${folder}/${DRAFT_FILE}`, done);
     yield (done) => disk.syncFolder(folder, done);
+    this.isDraft = false;
   }
 
   #openConsumer(folder: string, name: string): ConsumerJournal {

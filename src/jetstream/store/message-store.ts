@@ -57,6 +57,11 @@ export interface Durable {
   saveMeta(meta: string, done?: Completion): void;
   /** Deletes the data. Pending callbacks receive an error with the code `closed`. */
   destroy(): void;
+  /**
+   * Stops without writing and leaves the files. A later `destroy` does nothing. `idle` runs when no
+   * write is in flight, possibly at once.
+   */
+  retire(idle?: () => void): void;
 }
 
 export interface StoreListener {
@@ -239,8 +244,6 @@ export interface ConsumerStore extends Durable, DatedRecords {
   readonly hasGap: boolean;
   /** Copies one change into the journal. A full disk delays the write but does not refuse it. */
   append(bytes: Uint8Array, start: number, end: number): void;
-  /** Stops without writing, and leaves the files to the deletion of the stream. */
-  retire(): void;
   /** Replaces the journal with one snapshot. */
   replace(snapshot: Uint8Array): void;
   /** The size of the journal. Call `replace` when it is several times that of a snapshot. */
@@ -262,17 +265,24 @@ export interface StoreSettings {
 }
 
 /** A stored stream or consumer. One that cannot be read stays on the disk and is offline. */
-export type Recovered<Store> =
-  | { readonly name: string; readonly store: Store }
-  | { readonly name: string; readonly store: null; readonly reason: string; destroy(): void };
+export type Recovered<Store> = {
+  readonly name: string;
+  /** Deletes the files, also after the store was retired. */
+  destroy(): void;
+} & ({ readonly store: Store } | { readonly store: null; readonly reason: string });
 
 /** All streams of one server. Names are Unicode text and may contain any character. */
 export interface StreamStorage {
-  /** The accounts that have streams on the disk. */
+  /** The accounts that have streams on the disk, or a folder that cannot be listed. */
   accounts(): string[];
-  /** Opens the file streams of an account. Streams that are already open are returned as they are. */
+  /**
+   * Opens the file streams of an account. Streams that are already open are returned as they are.
+   * It throws only if the account's folder cannot be listed.
+   */
   recover(account: string): Recovered<MessageStore>[];
-  /** Creates an empty stream. Use `whenCommitted` to learn whether it reached the disk. */
+  /** Opens a retired stream again, without its index files. Null if nothing of it is left. */
+  reopen(account: string, name: string): Recovered<MessageStore> | null;
+  /** Creates an empty stream, and throws if one of that name is stored. Use `whenCommitted` to learn whether it reached the disk. */
   create(account: string, name: string, kind: StorageKind, meta: string): MessageStore;
   /** Like `create`, but recovery deletes the stream unless `finishDraft` was called. */
   createDraft(account: string, name: string, kind: StorageKind, meta: string): MessageStore;

@@ -12,14 +12,17 @@ import {
   isFolderName,
   MemoryDisk,
   nameOfFolder,
+  StorageError,
   TableCache,
 } from "../../storage/index.ts";
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
 import { BackgroundSyncs } from "./background-syncs.ts";
 import { ConsumerChanges } from "./consumer-changes.ts";
+import { listFolder, vacateFolder } from "./folders.ts";
 import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
-import { recoverAssets, type StoreContext, vacateFolder } from "./stored-asset.ts";
+import { recoverAsset, recoverAssets, type Shelf } from "./recovery.ts";
+import type { StoreContext } from "./stored-asset.ts";
 
 /** Frond's folder inside `<store_dir>/jetstream`, beside the account folders of nats-server. */
 export const ROOT = "frond.store";
@@ -60,7 +63,7 @@ export class StreamCatalog implements StreamStorage {
         hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
       copier: new Copier(),
       tables: options.tables ?? new TableCache(),
-      removing: new Set(),
+      leftovers: new Map(),
       consumerChanges: disk ? new ConsumerChanges({ host, disk, cipher, folder: CHANGES }) : null,
       workspace: () => (this.#workspace ??= new S2Workspace()),
       busy: () => {
@@ -74,18 +77,25 @@ export class StreamCatalog implements StreamStorage {
 
   accounts(): string[] {
     const { disk } = this.#options;
-    const isUsed = (entry: string): boolean =>
-      isFolderName(entry) && (disk?.list(`${STREAMS}/${entry}`).some(isFolderName) ?? false);
-    return disk?.list(STREAMS).filter(isUsed).map(nameOfFolder) ?? [];
+    if (!disk) return [];
+    const mayBeUsed = (entry: string): boolean => {
+      try {
+        return listFolder(disk, `${STREAMS}/${entry}`).some(isFolderName);
+      } catch {
+        return true;
+      }
+    };
+    return disk.list(STREAMS).filter(isFolderName).filter(mayBeUsed).map(nameOfFolder);
   }
 
   recover(account: string): Recovered<LogMessageStore>[] {
     const { disk } = this.#options;
-    if (!disk) return [];
-    const parent = `${STREAMS}/${folderName(account)}`;
-    return recoverAssets(this.#context, disk, parent, (folder, name) =>
-      this.#open(folder, account, name, "file"),
-    );
+    return disk ? recoverAssets(this.#shelf(disk, account)) : [];
+  }
+
+  reopen(account: string, name: string): Recovered<LogMessageStore> | null {
+    const { disk } = this.#options;
+    return disk ? recoverAsset(this.#shelf(disk, account), folderName(name), true) : null;
   }
 
   create(account: string, name: string, kind: StorageKind, meta: string): LogMessageStore {
@@ -118,16 +128,34 @@ export class StreamCatalog implements StreamStorage {
     else consumerChanges.sync(synced);
   }
 
+  #shelf(disk: Disk, account: string): Shelf<LogMessageStore> {
+    return {
+      context: this.#context,
+      disk,
+      parent: `${STREAMS}/${folderName(account)}`,
+      open: (folder, name, ignoresIndex) => this.#open(folder, account, name, "file", ignoresIndex),
+    };
+  }
+
   #openEmpty(account: string, name: string, kind: StorageKind): LogMessageStore {
     const { disk } = this.#options;
     const folder = `${STREAMS}/${folderName(account)}/${folderName(name)}`;
-    this.#stores.get(folder)?.destroy();
-    this.#context.consumerChanges?.forgetBelow(folder);
+    const known = this.#stores.get(folder);
+    if (known?.isDraft === false)
+      throw new StorageError("io", `stream '${account} > ${name}' is already stored`);
+    known?.destroy();
     if (disk) vacateFolder(this.#context, disk, folder);
-    return this.#open(folder, account, name, kind);
+    this.#context.consumerChanges?.forgetFolder(folder);
+    return this.#open(folder, account, name, kind, false);
   }
 
-  #open(folder: string, account: string, name: string, kind: StorageKind): LogMessageStore {
+  #open(
+    folder: string,
+    account: string,
+    name: string,
+    kind: StorageKind,
+    ignoresIndex: boolean,
+  ): LogMessageStore {
     const known = this.#stores.get(folder);
     if (known !== undefined) return known;
     const disk = kind === "file" ? this.#options.disk : null;
@@ -136,6 +164,7 @@ export class StreamCatalog implements StreamStorage {
       folder,
       cipher: disk ? (this.#options.cipher ?? null) : null,
       label: `stream '${account} > ${name}'`,
+      ignoresIndex,
       released: () => this.#stores.delete(folder),
     };
     const store = new LogMessageStore(this.#context, place, kind, this.#options.segmentBytes);

@@ -3,7 +3,7 @@
  * release ignores the change, and may make newer ones. It also deletes every name with `TRASH_PREFIX`
  * at its start, so an empty file with that prefix exists only until then.
  */
-import { type Completion, type Disk, StorageError, type StorageHost } from "../../storage/index.ts";
+import type { Completion, Disk, StorageHost } from "../../storage/index.ts";
 
 /** A deleted store's folder has this prefix until it is removed. */
 export const TRASH_PREFIX = "deleted.";
@@ -37,8 +37,8 @@ export class Witnesses {
     const account = accountOf(consumer);
     try {
       if (this.#disk.size(pathOf(account, id)) < 0) return false;
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
+    } catch {
+      // Only a missing file voids the change.
     }
     this.paths.add(pathOf(account, id));
     this.#found.set(account, id);

@@ -31,6 +31,7 @@ import { DirectGet } from "./direct-get.ts";
 import { Expiry } from "./expiry.ts";
 import { enforceAllLimits, evictEarly, evictedEarly, limitShare } from "./limits.ts";
 import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
+import { OfflineAssets } from "./offline.ts";
 import { ownerPatterns } from "./owners/names.ts";
 import { Shares } from "./owners/shares.ts";
 import { Ingest } from "./publish/ingest.ts";
@@ -87,8 +88,7 @@ export class Stream implements StreamContext {
   readonly direct: DirectGet;
   readonly accountUsage: StorageUsage;
   readonly serverUsage: StorageUsage;
-  /** Consumers that are stored but cannot be served, with the reason. */
-  readonly offlineConsumers = new Map<string, { readonly reason: string; destroy(): void }>();
+  readonly offlineConsumers = new OfflineAssets();
   sourcing: StreamSourcing | null = null;
   /** Null unless the messages have owners. */
   shares: Shares | null = null;
@@ -238,6 +238,12 @@ export class Stream implements StreamContext {
     this.clock.stop();
     if (this.store.kind === "memory") this.store.destroy();
     else this.store.flush();
+  }
+
+  /** Stops a stream whose start has failed, without the removals that it has queued. */
+  abandon(): void {
+    finish(this.#shutDown(false));
+    this.clock.stop();
   }
 
   *delete(): Task {

@@ -60,6 +60,10 @@ function storageProblems(
     const error = `JetStream account '${name}' could not be resolved`;
     return [{ code: 503, type: "ACCOUNT", account: name, error }];
   }
+  if (account.isUnlisted) {
+    const error = `JetStream account '${name}' could not be recovered`;
+    return [{ code: 503, type: "ACCOUNT", account: name, error }];
+  }
   const faults = account.offlineStreams.map((stream) => [stream, "could not be recovered"]);
   for (const { name: stream, writeError } of account.streams()) {
     if (writeError !== "") faults.push([stream, `write error: ${writeError}`]);
@@ -89,6 +93,10 @@ function missingAsset(
     return { code: 404, type: "STREAM", account, stream, error };
   }
   if (consumer === "" || [...found.consumers()].some(({ name }) => name === consumer)) return null;
+  if (found.hasOfflineConsumer(consumer)) {
+    const error = `JetStream consumer '${account} > ${stream} > ${consumer}' could not be recovered`;
+    return { code: 503, type: "CONSUMER", account, stream, consumer, error };
+  }
   const what = `JetStream consumer ${quoteText(consumer)} not found`;
   const error = `${what} for stream ${quoteText(stream)} ${where}`;
   return { code: 404, type: "CONSUMER", account, stream, consumer, error };

@@ -92,12 +92,12 @@ export class JetStreamService {
     this.#listed = (options.accounts ?? []).map(({ name }) => name);
     for (const name of [...this.#listed, engine.global.name, engine.options.systemAccount])
       this.#deleted.delete(name);
-    this.#run(() => {
-      for (const account of engine.accounts.values()) {
-        const limits =
-          configured === null ? this.#claimed(account.name) : configured.get(account.name);
-        this.#apply(account, limits ?? null);
-      }
+    const limitsOf = ({ name }: Account): TieredLimits | null =>
+      configured === null ? this.#claimed(name) : (configured.get(name) ?? null);
+    this.#server.drive(() => {
+      // Each account has a task of its own, which an exception would end.
+      for (const account of engine.accounts.values())
+        this.host.port.run(() => this.#apply(account, limitsOf(account)));
     });
   }
 

@@ -78,6 +78,7 @@ function accountView(account: JetStreamAccount): JetStreamAccountView {
     maxMemory: limits?.maxMemory ?? 0,
     maxStorage: limits?.maxStorage ?? 0,
     api: account.apiStats,
+    isUnlisted: account.unlisted !== null,
     offlineStreams: [...account.offline.keys()],
     *streams() {
       for (const stream of account.streams.values()) yield streamView(stream);
@@ -93,6 +94,7 @@ function streamView(stream: Stream): StreamView {
     bytes: store.bytes,
     consumerCount: stream.consumerCount,
     writeError: store.failure?.message ?? "",
+    hasOfflineConsumer: (name) => stream.offlineConsumers.find(name) !== undefined,
     info: () => plain(stream.info({ isListed: true })),
     *consumers() {
       for (const consumer of stream.consumers.values()) {

@@ -175,6 +175,17 @@ export class NodeDisk implements Disk {
     }
   }
 
+  isBrokenLink(path: string): boolean {
+    try {
+      const full = this.describe(path);
+      const isLink = fs.lstatSync(full, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+      return isLink && !fs.existsSync(full);
+    } catch (error) {
+      if (isMissing(error)) return false;
+      throw storageError(error);
+    }
+  }
+
   size(path: string): number {
     try {
       const stats = fs.statSync(this.describe(path), { throwIfNoEntry: false });

@@ -2,7 +2,7 @@
  * Reads a segment file around its unreadable sectors. Such a sector reads as zeros, so the frames
  * in it fail their checksums and are handled like any other damage.
  */
-import { isUnreadable, type StorageError, type Disk } from "../disk.ts";
+import { isUnreadable, onHintFailure, type StorageError, type Disk } from "../disk.ts";
 import { MARK_FILE, type Segment } from "../segment.ts";
 import type { Steps } from "../steps.ts";
 
@@ -39,16 +39,23 @@ export class SectorReader {
   /** False if the log has sectors other than the one at `failed`, and a sample of them fails too. */
   *#isDeviceWorking({ path, name }: Segment, failed: number): Steps<boolean> {
     const sectorOf = (position: number): number => Math.floor(position / SECTOR_BYTES);
-    const samples = [0, this.#disk.size(path) - 1]
-      .filter((position) => sectorOf(position) !== sectorOf(failed))
-      .map((position) => ({ file: path, position }));
+    const samples = [0, this.#disk.size(path) - 1].filter(
+      (position) => sectorOf(position) !== sectorOf(failed),
+    );
     const mark = path.slice(0, -name.length) + MARK_FILE;
-    if (this.#disk.size(mark) > 0) samples.unshift({ file: mark, position: 0 });
-    for (const { file, position } of samples) {
-      if (typeof (yield* this.#attempt(file, position, new Uint8Array(1))) === "number")
-        return true;
+    let hasMark = true;
+    try {
+      hasMark = this.#disk.size(mark) > 0;
+      if (hasMark && (yield* this.#isReadable(mark, 0))) return true;
+    } catch (error) {
+      onHintFailure(error, null);
     }
-    return samples.length === 0;
+    for (const position of samples) if (yield* this.#isReadable(path, position)) return true;
+    return samples.length === 0 && !hasMark;
+  }
+
+  *#isReadable(path: string, position: number): Steps<boolean> {
+    return typeof (yield* this.#attempt(path, position, new Uint8Array(1))) === "number";
   }
 
   *#attempt(path: string, position: number, into: Uint8Array): Steps<number | StorageError> {

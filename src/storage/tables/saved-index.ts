@@ -94,7 +94,9 @@ export class SavedIndex implements IndexKeeper {
   }
 
   open(files: readonly string[], names: readonly string[]): Shortcut {
-    const resumption = this.#resume(files, names);
+    const resumption = this.#state.options.ignoresIndex
+      ? this.#discardAll(files)
+      : this.#resume(files, names);
     let memory = 0;
     return {
       adopt: (name) => resumption?.adopt(name) ?? null,
@@ -248,6 +250,15 @@ export class SavedIndex implements IndexKeeper {
         this.#tables.discard(state.pathOf(name));
     }
     return (this.#resumption = resumption);
+  }
+
+  /** The files stay until the log has opened, because they may not be the cause of its failure. */
+  #discardAll(files: readonly string[]): null {
+    for (const name of files) {
+      if (name === CHECKPOINT_FILE || name === CHECKPOINT_DRAFT || isTableName(name))
+        this.#tables.discardLater(this.#state.pathOf(name));
+    }
+    return null;
   }
 
   #setSaved(saved: ReadonlyMap<TableFile, number>): void {

@@ -4,7 +4,7 @@
  */
 import { NO_BYTES, viewOf } from "../bytes.ts";
 import { xxh32 } from "../checksum.ts";
-import { type Completion, onDiskFailure, StorageError } from "../disk.ts";
+import { type Completion, onDiskFailure, onHintFailure, type StorageError } from "../disk.ts";
 import type { LogState } from "../log-state.ts";
 import type { Segment } from "../segment.ts";
 import type { TableCache } from "./table-cache.ts";
@@ -210,8 +210,7 @@ export class TableFile implements TableShape {
     try {
       return this.#state.disk.read(this.path, page * this.pageBytes, into) === into.length;
     } catch (error) {
-      if (error instanceof StorageError && ["io", "unreadable"].includes(error.code)) return false;
-      throw error;
+      return onHintFailure(error, false);
     }
   }
 

@@ -1,5 +1,5 @@
 /** The paged tables of one log: creates, writes, rebuilds and deletes their files. */
-import { effort } from "../../core/index.ts";
+import { effort, errorOf } from "../../core/index.ts";
 import { type Disk, onDiskFailure, StorageError } from "../disk.ts";
 import type { LogState } from "../log-state.ts";
 import { LENGTH, OFFSET, REMOVED, type Segment } from "../segment.ts";
@@ -8,7 +8,7 @@ import type { IndexFiles } from "./index-space.ts";
 import { PagedTable, type TableHome } from "./paged-table.ts";
 import { rebuildRows } from "./rebuild.ts";
 import type { TableCache } from "./table-cache.ts";
-import { type PageRows, TableFile, type TableShape } from "./table-file.ts";
+import { isTableName, type PageRows, TableFile, type TableShape } from "./table-file.ts";
 import type { TableOwner } from "./table-owner.ts";
 
 /** A page has 256 rows, and fewer if segments are small. */
@@ -32,7 +32,7 @@ export class TableSet implements TableHome, IndexFiles {
   readonly #files = new Set<TableFile>();
   readonly #beyondRepair = new WeakSet<TableFile>();
   /** The paths that are still to be deleted. */
-  readonly #obsolete: string[] = [];
+  readonly #obsolete = new Set<string>();
   #hasWarned = false;
 
   constructor(
@@ -170,7 +170,7 @@ export class TableSet implements TableHome, IndexFiles {
 
   /** Frees a file's space at once, and leaves its deletion to `tidy`. */
   discard(path: string): void {
-    this.#obsolete.push(path);
+    this.discardLater(path);
     try {
       if (this.disk.size(path) > 0) this.disk.truncate(path, 0);
     } catch (error) {
@@ -178,7 +178,15 @@ export class TableSet implements TableHome, IndexFiles {
     }
   }
 
-  /** Deletes the files that nothing needs, and repeats the writes that have failed. */
+  /** Leaves a file untouched until `tidy`. */
+  discardLater(path: string): void {
+    this.#obsolete.add(path);
+  }
+
+  /**
+   * Deletes the files that nothing needs, and repeats the writes that have failed. A table that cannot be
+   * deleted waits for the next call. Only a checkpoint's file fails the call, because the next one needs its name.
+   */
   *tidy(): Steps {
     const current = new Set(this.#state.index.segments.map(tableOf));
     for (const table of this.#tables) if (!current.has(table)) this.#release(table);
@@ -186,17 +194,23 @@ export class TableSet implements TableHome, IndexFiles {
     for (const file of this.#files) {
       if (used.has(file) || this.pinned.has(file) || file.isWriting) continue;
       this.#files.delete(file);
-      if (file.size > 0) this.#obsolete.push(file.path);
+      if (file.size > 0) this.#obsolete.add(file.path);
     }
-    while (this.#obsolete.length > 0) {
-      yield (done) => this.disk.remove(this.#obsolete[0] as string, done);
-      this.#obsolete.shift();
+    let failure: unknown = null;
+    for (const path of this.#obsolete) {
+      try {
+        yield (done) => this.disk.remove(path, done);
+        this.#obsolete.delete(path);
+      } catch (error) {
+        if (!isTableName(path.slice(path.lastIndexOf("/") + 1))) failure ??= error;
+      }
     }
     for (const file of used) {
       if (file.isWritten) continue;
       if (!this.#mayWrite(file)) break;
       yield (done) => file.write(done);
     }
+    if (failure !== null) throw errorOf(failure);
   }
 
   /** Frees the memory, and calls back once no write is in flight. */

@@ -81,7 +81,7 @@ test("acks keep working on a full disk", () => {
 
 test("a consumer of a newer format is offline, keeps its messages and can be deleted", () => {
   const f = new Fixture({ retention: "interest" }).add().fill(2);
-  streamOf(f).store.createConsumer("C", '{"version":2}', false);
+  streamOf(f).store.recoverConsumers()[0]?.store?.saveMeta('{"version":2}');
   f.restart();
   equal(f.info().error.err_code, 10195);
   match(f.api("CONSUMER.LIST.S").offline.C, /version 2/);

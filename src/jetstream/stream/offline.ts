@@ -1,0 +1,24 @@
+/** The stored streams of an account, or consumers of a stream, that cannot be served. Their files stay until they are deleted. */
+import { folderName } from "../../storage/index.ts";
+
+export interface OfflineAsset {
+  readonly reason: string;
+  destroy(): void;
+}
+
+/** By name. A folder's name holds only the start of a long name, so it stands for that name if the files cannot be read. */
+export class OfflineAssets extends Map<string, OfflineAsset> {
+  find(name: string): OfflineAsset | undefined {
+    return this.get(this.#keyOf(name));
+  }
+
+  /** Deletes the files. False if no such asset is offline. */
+  destroy(name: string): boolean {
+    this.find(name)?.destroy();
+    return this.delete(this.#keyOf(name));
+  }
+
+  #keyOf(name: string): string {
+    return this.size === 0 || this.has(name) ? name : folderName(name);
+  }
+}
