@@ -10,6 +10,7 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Client as Mqtt } from "../server/mqtt/client.ts";
 import { reservePorts } from "../support/ports.ts";
+import { moduleUrl } from "../support/root.ts";
 import { PATIENT, until } from "../support/until.ts";
 import { Line } from "./line.ts";
 
@@ -18,8 +19,8 @@ export type Workload = (site: Site) => Promise<unknown>;
 type Name = "hub" | "leaf";
 type Ports = Readonly<Record<Name | "mqtt" | "leafnodes" | "line" | "monitor", number>>;
 
-export const METER = new URL("meter.js", import.meta.url).href;
-const DEVICES = new URL("devices.js", import.meta.url);
+export const METER = moduleUrl("test/counts/meter").href;
+const DEVICES = moduleUrl("test/counts/devices");
 /** A code cache would add its own writes and syncs. */
 export const ENVIRONMENT = { NODE_DISABLE_COMPILE_CACHE: "1" };
 

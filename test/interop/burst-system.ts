@@ -7,8 +7,8 @@ import { connect as connectTcp, type Socket } from "node:net";
 import type { TestContext } from "node:test";
 import { connect as connectOfficial } from "@nats-io/transport-node";
 import { WebSocket } from "ws";
-import type { Random } from "../../src/testing/index.js";
-import type { TestCertificates } from "../transports/certificates.js";
+import type { Random } from "../../src/testing/index.ts";
+import type { TestCertificates } from "../transports/certificates.ts";
 import { frondServer, natsServer, type Program, ServerUnderTest } from "./servers.ts";
 
 const HOST = "127.0.0.1";

@@ -2,18 +2,20 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { FleetManager } from "../../src/office/manager/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { DEVICES, haproxy, KILLS, startFleet, Victim } from "./fleet-cluster.ts";
 import { frondServer, natsPython, natsServer, Running, skipWithout, until } from "./servers.ts";
 import { FIRST_SEED } from "../support/seeds.ts";
-import { repoPath } from "../support/root.ts";
+import { moduleUrl, repoPath } from "../support/root.ts";
 
+const HANDLER = fileURLToPath(moduleUrl("test/interop/handlers/handler"));
 const PROGRAMS = [
-  [process.execPath, repoPath("dist/test/interop/handlers/handler.js"), "nats"],
+  [process.execPath, HANDLER, "nats"],
   [...natsPython.command, repoPath("test/interop/handlers/nats_handler.py")],
-  [process.execPath, repoPath("dist/test/interop/handlers/handler.js"), "mqtt"],
+  [process.execPath, HANDLER, "mqtt"],
 ];
 const REQUESTS_PER_ROUND = 4;
 

@@ -2,8 +2,8 @@
 import { deepEqual, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
-import { startServer } from "../../src/server/index.js";
-import { FaultProxy } from "../../src/testing/index.js";
+import { startServer } from "../../src/server/index.ts";
+import { FaultProxy } from "../../src/testing/index.ts";
 import { makeCertificates } from "../transports/certificates.ts";
 import { natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
 

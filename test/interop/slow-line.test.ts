@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
-import { FaultProxy } from "../../src/testing/index.js";
+import { FaultProxy } from "../../src/testing/index.ts";
 import { frondServer, natsServer, type Program, ServerUnderTest, skipWithout } from "./servers.ts";
 
 /** 50 kbit/s. */

@@ -1,9 +1,9 @@
 /** `urgent`, `linger` and `max_bandwidth` on virtual time, with the real S2 codec. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LeafOptions, Shaping } from "../../src/core/index.js";
-import { SendWindow } from "../../src/core/model/flow/send-window.js";
-import { linkPair } from "../../src/testing/index.js";
+import type { LeafOptions, Shaping } from "../../src/core/index.ts";
+import { SendWindow } from "../../src/core/model/flow/send-window.ts";
+import { linkPair } from "../../src/testing/index.ts";
 
 /** 64 kbit/s. */
 const SLOW = 8000;

@@ -10,7 +10,7 @@ import {
   type SimClient,
   type SimRemote,
   type SimSubscription,
-} from "../../src/testing/index.js";
+} from "../../src/testing/index.ts";
 import { slowTest } from "../support/slow.ts";
 
 const MINUTE = 60_000;

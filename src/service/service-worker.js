@@ -1,0 +1,2 @@
+/** Lets tests run from their source. Bundlers need the worker's compiled name in its URL. */
+export * from "./service-worker.ts";
