@@ -24,6 +24,7 @@ export * from "./operator/claims-service.ts";
 export * from "./keys/algorithms.ts";
 export * from "./keys/creds.ts";
 export * from "./operator/jwt-store.ts";
+export * from "./operator/lookup-answers.ts";
 export * from "./keys/nkeys.ts";
 export { subjectNames } from "./users/distinguished-name.ts";
 export { checkPassword } from "./users/passwords.ts";

@@ -14,8 +14,8 @@ import { isKeyId } from "../keys/nkeys.ts";
 
 /** When a written JWT is synced. The default is `now`. */
 export type JwtSync = "now" | "later" | "never";
-/** Where a JWT comes from. Peers and the preload would bring a lost one again. */
-type Source = "update" | "peer" | "preload";
+/** Where a JWT comes from. Peers and the preload would bring a lost one again. A `restore` undoes a deletion. */
+type Source = "update" | "peer" | "preload" | "restore";
 
 /** The directory of `<account>.jwt` files. Any method may throw; the store reports the message. */
 export interface JwtFiles {
@@ -63,6 +63,10 @@ export interface JwtStoreEvents {
   /** Reports that an account's JWT was added or replaced. */
   changed(account: string): void;
   deleted(account: string): void;
+  /** Reports, once for each deletion in `deletions`, that a peer still has the deleted JWT. */
+  stillOffered?(account: string): void;
+  /** Reports that the answers to a lookup have undone a deletion. */
+  restored?(account: string): void;
   /** The JWT of a loaded account, which may still be in use after its file was removed. */
   inUse?(account: string): string | null;
   /** Reports that this account's JWT was evicted or rejected because of `limit`. */
@@ -82,6 +86,10 @@ interface Row {
 
 export const REISSUED = "jwt was re-issued after the delete";
 export const DELETED_JWT = "jwt was deleted, it must be re-issued";
+
+/** The remedy for a deletion that has left no tombstone. */
+export const pushAgain = (account: string): string =>
+  `to restore account ${account}, push it again while this server is connected`;
 
 const HASH_BYTES = 32;
 const EVICT_AT_ONCE = 64;
@@ -103,6 +111,9 @@ export class JwtStore {
   /** The dates of the deletions that leave no tombstone file: a cache's, and those with `hard_delete`. */
   readonly #deletedAt: Map<string, number>;
   #hasUnsavedDeletions = false;
+  #deleteCount = 0;
+  /** The accounts that `stillOffered` has reported. */
+  readonly #stillOffered = new Set<string>();
   /** Both clocks' readings at startup, or when the system clock was last set. */
   #steady: { readonly date: Millis; readonly elapsed: Millis };
 
@@ -134,6 +145,11 @@ export class JwtStore {
 
   get size(): number {
     return this.#rows.size;
+  }
+
+  /** Grows with each deletion, also with a repeated one. */
+  get deleteCount(): number {
+    return this.#deleteCount;
   }
 
   load(account: string): string | null {
@@ -194,6 +210,10 @@ export class JwtStore {
     const { issuedAt, issuer, subject } = fresh.claims;
     if (subject !== account) return "jwt subject nkey and provided nkey do not match";
     if (this.#events.trusts?.(issuer) === false) return "account JWT issuer is not trusted";
+    const unsaved = source === "restore" ? this.undoDeletion(account, issuedAt) : null;
+    if (unsaved !== null) return unsaved;
+    if (source === "restore") this.#events.restored?.(account);
+    if (source === "peer" && this.deletedAt(account) >= issuedAt) this.#reportOffer(account);
     const deletion = this.deletionFault(account, issuedAt);
     if (deletion !== null) return deletion === DELETED_JWT ? null : deletion;
     const existing = stored.jwt === null ? null : this.#decode(stored.jwt);
@@ -206,12 +226,22 @@ export class JwtStore {
     return this.save(account, jwt, undefined, source);
   }
 
+  #reportOffer(account: string): void {
+    if (!this.#stillOffered.has(account)) this.#events.stillOffered?.(account);
+    this.#stillOffered.add(account);
+  }
+
+  /** The date of the account's last deletion that has left no tombstone, or -Infinity. */
+  deletedAt(account: string): number {
+    return this.#deletedAt.get(account) ?? -Infinity;
+  }
+
   /**
    * Returns `DELETED_JWT` if the account was deleted at or after this date, the error of a tombstone
    * that might say so, or null.
    */
   deletionFault(account: string, issuedAt: number): string | null {
-    if ((this.#deletedAt.get(account) ?? -Infinity) >= issuedAt) return DELETED_JWT;
+    if (this.deletedAt(account) >= issuedAt) return DELETED_JWT;
     try {
       const tombstone = isKeyId(account) ? (this.#files.tombstones?.read(account) ?? null) : null;
       return tombstone !== null && peekClaims(tombstone).issuedAt >= issuedAt ? DELETED_JWT : null;
@@ -221,9 +251,9 @@ export class JwtStore {
     }
   }
 
-  /** A push undoes a deletion that left no tombstone file, even with the JWT that was deleted. */
+  /** A push or a `restore` undoes a deletion that left no tombstone file, even with the JWT that was deleted. */
   undoDeletion(account: string, issuedAt: number): string | null {
-    const before = this.#deletedAt.get(account) ?? -Infinity;
+    const before = this.deletedAt(account);
     if (before < issuedAt) return null;
     this.#setDeletedAt(account, issuedAt - 1);
     const fault = this.saveDeletions();
@@ -233,6 +263,7 @@ export class JwtStore {
 
   #setDeletedAt(account: string, date: number): void {
     this.#deletedAt.set(account, date);
+    this.#stillOffered.delete(account);
     this.#hasUnsavedDeletions = true;
   }
 
@@ -269,6 +300,7 @@ export class JwtStore {
   delete(account: string, request?: string, source: Source = "update"): string | null {
     const { deleting } = this.#options;
     if (deleting === "no") return "store is not set up to for delete";
+    this.#deleteCount++;
     // An account may be in use though its file has gone.
     const stored = this.current(account);
     const deletedAt = request === undefined ? Infinity : peekClaims(request).issuedAt;

@@ -4,10 +4,10 @@
  */
 import { redactedUrl } from "../../core/index.ts";
 import { isKeyId } from "../keys/nkeys.ts";
-import { DELETED_JWT, type JwtStore } from "./jwt-store.ts";
+import { DELETED_JWT, type JwtStore, pushAgain } from "./jwt-store.ts";
 
 export type Fetched =
-  | { readonly ok: true; readonly jwt: string }
+  | { readonly ok: true; readonly jwt: string; readonly undoesDeletion?: true }
   | { readonly ok: false; readonly error: string; readonly thrown?: unknown };
 
 /** Turns an exception into a failed fetch, which the lookup logs. */
@@ -119,36 +119,26 @@ export class StoreResolver implements AccountResolver {
   }
 
   #save(account: string, fetched: Fetched): Fetched {
-    if (!fetched.ok) return fetched;
-    const error = this.jwts.saveIfNewer(account, fetched.jwt);
+    if (!fetched.ok) return fetched.error === DELETED_JWT ? this.#deleted(account) : fetched;
+    const source = fetched.undoesDeletion === true ? "restore" : "update";
+    const error = this.jwts.saveIfNewer(account, fetched.jwt, source);
     const current = error === null ? this.jwts.current(account) : { fault: error };
     // Only what the store has accepted counts. It may know of a newer JWT, or of a deletion.
     if ("fault" in current) return { ok: false, error: current.fault };
-    if (current.jwt === null) return { ok: false, error: DELETED_JWT };
+    if (current.jwt === null) return this.#deleted(account);
     return { ok: true, jwt: current.jwt };
+  }
+
+  #deleted(account: string): Fetched {
+    const isRecorded = this.jwts.deletedAt(account) > -Infinity;
+    return {
+      ok: false,
+      error: isRecorded ? `jwt was deleted: ${pushAgain(account)}` : DELETED_JWT,
+    };
   }
 
   store(account: string, jwt: string): string | null {
     return this.jwts.saveIfNewer(account, jwt);
-  }
-}
-
-/**
- * Collects the responses to one account lookup. The first JWT wins. The lookup fails only when
- * every known server has sent an empty response.
- */
-export class LookupAnswers {
-  #awaited: number;
-
-  constructor(servers: number) {
-    this.#awaited = servers;
-  }
-
-  /** Takes one response. Returns the result, or null to keep waiting. */
-  take(payload: string): Fetched | null {
-    this.#awaited--;
-    if (payload !== "") return { ok: true, jwt: payload };
-    return this.#awaited > 0 ? null : { ok: false, error: "account jwt not found" };
   }
 }
 

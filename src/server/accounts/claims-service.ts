@@ -8,6 +8,7 @@ import {
   LookupAnswers,
   PACK_SUBJECT,
   lookupSubject,
+  peekClaims,
   type AuthLog,
   type Fetched,
   type JwtStore,
@@ -34,6 +35,8 @@ export interface ClaimsHost {
   readonly engine: Engine;
   readonly log: AuthLog;
   readonly systemAccount: string;
+  /** Whether the system account has leaf remotes. */
+  hasRemotes(): boolean;
   /** Must be called after publishing from outside an engine call, to update the engine's timer. */
   afterCall(): void;
 }
@@ -44,7 +47,7 @@ const EXPIRE_EVERY: Millis = 1000;
 interface PendingLookup {
   readonly account: string;
   /** Takes one response, or null when the server stops. */
-  readonly answer: (payload: string | null) => void;
+  readonly answer: (payload: string | null, source?: Link | null) => void;
 }
 
 export class ClaimsResponder {
@@ -78,8 +81,8 @@ export class ClaimsResponder {
     }
     const store = this.#store;
     if (store === null) return;
-    this.#listen(link, `${this.#inbox}.lookup.*`, "", ({ subject, payload }) => {
-      this.#storing(() => this.#lookups.get(subject)?.answer(textOf(payload)));
+    this.#listen(link, `${this.#inbox}.lookup.*`, "", ({ subject, payload, source }) => {
+      this.#storing(() => this.#lookups.get(subject)?.answer(textOf(payload), source));
     });
     this.#every(EXPIRE_EVERY, () => store.expire());
     if (interval === null) return;
@@ -143,24 +146,45 @@ export class ClaimsResponder {
       return;
     }
     const reply = utf8ToLatin1(`${this.#inbox}.lookup.${++this.#lastLookup}`);
-    const answers = new LookupAnswers(others);
+    const store = this.#store;
+    const isDeleted = (jwt: string): boolean =>
+      store?.options.evict === true && store.deletedAt(key) >= peekClaims(jwt).issuedAt;
+    const answers = new LookupAnswers(others, isDeleted);
+    const [deleteCount, wasCutOff] = [store?.deleteCount, this.#isCutOff()];
+    const mayRestore = (source?: Link | null): boolean =>
+      source?.kind.isServer === true &&
+      store?.deleteCount === deleteCount &&
+      !wasCutOff &&
+      !this.#isCutOff();
+    const ask = (): void => this.#publish(subject, reply, new Uint8Array(0));
     const finish = (fetched: Fetched): void => {
       timer.cancel();
       this.#lookups.delete(reply);
       later(fetched);
     };
-    const tooLate = (): void => finish({ ok: false, error: "fetching jwt timed out" });
-    const timer = new Timer(onEngine(this.#host, tooLate)).after(timeout);
-    const answer: PendingLookup["answer"] = (payload) => {
+    const tooLate = (): void => {
+      const fetched = answers.timedOut();
+      if (fetched !== null) return finish(fetched);
+      timer.after(timeout);
+      ask();
+    };
+    const timer: Timer = new Timer(onEngine(this.#host, tooLate)).after(timeout);
+    const answer: PendingLookup["answer"] = (payload, source) => {
       if (payload === null) finish({ ok: false, error: "fetching jwt failed due to shutdown" });
       else {
-        const fetched = answers.take(payload);
+        const fetched = answers.take(payload, mayRestore(source));
         if (fetched !== null) finish(fetched);
       }
     };
     this.#lookups.set(reply, { account: key, answer });
-    const ask = (): void => this.#publish(subject, reply, new Uint8Array(0));
     queueMicrotask(onEngine(this.#host, ask));
+  }
+
+  /** Whether this server has hubs but reaches none, so that their silence confirms nothing. */
+  #isCutOff(): boolean {
+    if (!this.#host.hasRemotes()) return false;
+    const leaves = this.#link?.account.leaves.values() ?? [];
+    return ![...leaves].some(({ leaf }) => leaf?.solicited === true);
   }
 
   /** Subscribes a handler that runs in a microtask, after the engine has routed the message. */

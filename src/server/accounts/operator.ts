@@ -10,6 +10,7 @@ import {
   OperatorAccounts,
   OperatorAuthenticator,
   peekClaims,
+  pushAgain,
   StoreResolver,
   UrlResolver,
   encodeBase64Url,
@@ -142,6 +143,10 @@ export class OperatorMode {
       },
       log,
       systemAccount,
+      hasRemotes: () =>
+        host.options.leafnodes.remotes.some(
+          (one) => one.account === systemAccount && !one.disabled,
+        ),
       afterCall: () => host.afterCall(),
     };
     this.#claims = new ClaimsResponder(claimsHost, service, this.#store, inbox);
@@ -337,6 +342,10 @@ export class OperatorMode {
         issuerKeys: () => this.settings.trust.keys,
         changed: (account) => this.#stored(account),
         deleted: (account) => this.#deleted(account),
+        stillOffered: (account) =>
+          this.#log("warn", `Another server still has a deleted JWT: ${pushAgain(account)}`),
+        restored: (account) =>
+          this.#log("notice", `Account ${account} restored: the other resolvers still have it`),
         inUse: (account) => this.#inUse(account),
         full: (account) => this.#limitReached(account),
         failed: (account, not, fault) =>
@@ -562,7 +571,7 @@ export class OperatorMode {
     this.#calloutChanged(loaded.view);
   }
 
-  #log(level: "notice" | "debug" | "error", text: string): void {
+  #log(level: "notice" | "debug" | "warn" | "error", text: string): void {
     this.#host.log(level, null, text);
   }
 }
