@@ -5,7 +5,7 @@
 import type { Millis } from "../../core/index.ts";
 
 export interface TimeWindow {
-  /** `HH:MM:SS`. */
+  /** `HH:MM:SS`. A scope may also use the spellings of `scopeTimeOfDay`. */
   readonly start: string;
   readonly end: string;
 }
@@ -27,9 +27,26 @@ export function parseTimeOfDay(text: string): Millis | null {
 }
 
 /**
+ * A scope's template is not validated with its account, and JWT libraries sign any text there. This
+ * also reads `9`, `9:5`, `9.5`, `09:00:00:000`, `23:59:60` and `24:00`, with spaces around each number.
+ */
+function scopeTimeOfDay(text: string): Millis | null {
+  const parts = text.split(":").map((part) => part.trim());
+  const [hours = "", minutes = "", seconds = "", fraction = "", more] = parts;
+  const isNumeric = [hours, minutes, seconds, fraction].every((part) =>
+    /^(\d+(\.\d*)?)?$/.test(part),
+  );
+  // `9.30` may mean 9:30 or 9:18.
+  const isAmbiguous = /\.(?!00)[0-5]\d$/.test(hours);
+  if (!isNumeric || isAmbiguous || hours === "" || more !== undefined) return null;
+  const time = millis(Number(hours), Number(minutes), Number(seconds));
+  const isInRange = Number(minutes) < 60 && (Number(seconds) < 60 || time === DAY) && time <= DAY;
+  return isInRange ? time : null;
+}
+
+/**
  * Returns null outside all windows, and otherwise when access ends (`ends: null` for no windows).
- * A scope's template is not validated with its account, so an unknown zone or a malformed time can
- * arrive here. Either allows no access, as in nats-server.
+ * A scope can bring an unknown zone, or text that is no time. Either allows no access.
  */
 export function windowAt(
   windows: readonly TimeWindow[],
@@ -42,7 +59,8 @@ export function windowAt(
   const clock = timeOfDay(format, now);
   let left = -1;
   for (const window of windows) {
-    const [start, end] = [parseTimeOfDay(window.start), parseTimeOfDay(window.end)];
+    const start = parseTimeOfDay(window.start) ?? scopeTimeOfDay(window.start);
+    const end = parseTimeOfDay(window.end) ?? scopeTimeOfDay(window.end);
     if (start === null || end === null) return null;
     left = Math.max(left, remaining(start, end, clock));
   }

@@ -33,7 +33,6 @@ const LIMITS: readonly (readonly [Json, Access])[] = [
   [{ times: allDay("01:00:00"), times_location: "Local" }, "full"],
   [{ times: allDay("01:00:00"), times_location: "Europe/Nowhere" }, "refused"],
   [{ times: allDay("1:00:00.5") }, "full"],
-  [{ times: allDay("01:00") }, "refused"],
   [{ times: [{ start: "00:00:00", end: "5pm" }] }, "refused"],
   [{ times: [...allDay("01:00:00"), null] }, "refused"],
 ];
@@ -71,6 +70,12 @@ test("empty and malformed restrictions mean the same in a user, a scope and an a
       jwt: jwtOf(rights),
       expected,
     })),
+  );
+  // Only a user's own times are validated, as in nats-server.
+  const short = { times: allDay("01:00") };
+  cases.push(
+    { name: "user with HH:MM", jwt: places.user(short), expected: "refused" },
+    { name: "scope with HH:MM", jwt: scoped(short), expected: "full" },
   );
   const { server, log } = await operator.start(t, PATIENT);
   for (const { name, jwt, expected } of cases)
