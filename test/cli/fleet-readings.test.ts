@@ -121,16 +121,18 @@ const atWeekend = (time: number): boolean => time % (7 * DAY) > 5 * DAY;
 test("a subject that sent around the clock is silent after a day, unlike one that rests", async (t) => {
   const { api, plant } = await hub(t);
   const dead = {
-    "a.busy": changes(30, 2.5, 25 * HOUR),
+    "a.busy": changes(30, 4.5, 25 * HOUR),
     "a.freezer": changes(900, 7, 25 * HOUR),
     "a.moved": changes(1200, 20, 2 * DAY, (time) => time > 8 * DAY && atNight(time)),
-    "a.outages": changes(1200, 7, 2 * DAY, (time) => time % (3 * DAY) > 2.7 * DAY),
-    "a.timers": every(1800, 150, 2 * DAY).flatMap((age) => [age, age + 300]),
+    "a.outages": changes(1200, 7, 2 * DAY, (time) => time < 2.1 * DAY && time % DAY > 0.7 * DAY),
+    "a.timers": every(1800, 220, 2 * DAY).flatMap((age) => [age, age + 300]),
   };
   await plant({
     ...dead,
-    "a.recent": changes(1200, 4, 23 * HOUR),
+    "a.recent": changes(1200, 5, 23 * HOUR),
     "a.new": changes(1200, 1.5, 5 * DAY),
+    "a.fault": changes(600, 3.5, 9 * DAY),
+    "a.generator": changes(600, 16, 6 * DAY, (time) => time > 2.2 * DAY && time % (7 * DAY) > HOUR),
     "a.door": changes(HOUR, 14, 14 * DAY, atNight),
     "a.hall": changes(30, 2.5, 14 * DAY, atNight),
     "a.bedroom": [...changes(1200, 7, 9 * DAY, atNight), ...every(DAY, 7, 9.85 * DAY)],

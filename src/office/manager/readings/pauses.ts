@@ -11,7 +11,7 @@ const WEEK = 7 * DAY;
 /** A longer interval is a pause. A night has one even if somebody gets up once. */
 const MAX_INTERVAL: Millis = DAY / 8;
 /** A week may have this many pauses, such as power cuts, but needs this much time in a row without one. */
-const [MAX_PAUSES, MIN_STRETCH] = [2, 2 * DAY];
+const [MAX_PAUSES, MIN_STRETCH] = [2, 4 * DAY];
 /** This much of a history has more than `MAX_PAUSES` nights, so one batch usually decides. */
 const BATCH_TIME = 4 * DAY;
 const MAX_BATCHES = 6;
