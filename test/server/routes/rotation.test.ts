@@ -1,6 +1,7 @@
 /** Another password, and other certificates, for the routes of a running cluster: nobody leaves it, and no message is lost. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hashSync } from "bcryptjs";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { logged, makeCertificate, until } from "../peers.ts";
 import { isMesh, type Member, member } from "./members.ts";
@@ -79,6 +80,24 @@ test("a new password for routes, one member after the other", async (t) => {
   const seed = { ...one, route: routes[0] ?? "" };
   const next = await member(t, "n4", [seed], { cluster: { authorization: after } });
   await isMesh(...members, next);
+});
+
+test("a rotation whose hashes are salted anew at each step keeps the routes", async (t) => {
+  const salted = (password: string): Cluster => ({
+    authorization: { user: USER, password: hashSync(password, 4), timeout: 50_000 },
+  });
+  const one = await member(t, "n1", [], { cluster: salted("old") });
+  const two = await member(t, "n2", [{ ...one, route: dialled([one], "old")[0] ?? "" }]);
+  await isMesh(one, two);
+  const past = closings([one, two]).length;
+  await reload(one, { ...salted("new"), previousPassword: hashSync("old", 4) });
+  await (await traffic([one, two])).end();
+  await reload(one, salted("new"));
+  await logged(one.log, /Routes stay open/);
+  await (await traffic([one, two])).end();
+  assert.deepEqual(closings([one, two]).slice(past), []);
+  await reload(one, salted("third"));
+  await logged(two.log, /Authorization Violation/);
 });
 
 test("an account gets routes of its own in the same reload as a new password", async (t) => {
