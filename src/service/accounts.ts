@@ -9,27 +9,36 @@ import {
   decodeWhole,
   encodeBase64Url,
   readAccount,
+  isPublicKey,
   peekClaims,
   type Crypto,
 } from "../auth/index.ts";
 import { utf8Bytes } from "../core/bytes/ascii.ts";
-import { type AccountRow, type Change, stoppedText } from "./store/account-row.ts";
+import { type AccountRow, type Change, closedReason, stoppedText } from "./store/account-row.ts";
 import { type AccountStore, StoreError, type ServiceLog } from "./store/account-store.ts";
 import { WindowedLimit } from "./http/rate-limit.ts";
 import { sameName, type ServiceOptions } from "./options.ts";
 import type { BackgroundPacer } from "./background-pacer.ts";
 import { closedLimits, type Limits, type Plan } from "./plans/plan.ts";
 import {
+  hasLimits,
   readPost,
   signedLimits,
   replayed,
   signAccount,
-  storedClaims,
   type OwnerClaims,
   type Post,
   type Signer,
 } from "./posted-token.ts";
 import { Refusal } from "./refusal.ts";
+import {
+  hasOverflow,
+  peekToken,
+  storedClaims,
+  type StoredToken,
+  type TokenFault,
+} from "./stored-token.ts";
+import type { Delivery, Published } from "./hub/token-delivery.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 
 /** What a reload can change. */
@@ -55,7 +64,7 @@ export interface AccountsDeps {
   /**
    * Sends a new token to the servers. False if none answered in time; it is then sent again later.
    */
-  publish(account: string): Promise<boolean>;
+  publish(account: string): Promise<Published>;
 }
 
 export interface Pushed {
@@ -101,6 +110,7 @@ export class ServiceAccounts {
   readonly #mutex = new KeyedMutex();
   readonly #opened = new WindowedLimit();
   readonly #written = new WindowedLimit();
+  readonly #unreadable = new Set<string>();
   #ended = false;
   readonly #marks = new WeakMap<Limits, { readonly signer: Signer; readonly mark: string }>();
 
@@ -116,7 +126,7 @@ export class ServiceAccounts {
       const row = store.row(account);
       if (row !== null) refuseStopped(row);
       const plan = this.planOf(row);
-      const stored = row === null ? null : await store.jwt(account);
+      const stored = await this.#beforePush(account, row, text);
       const context = { crypto, row, limits: plan.limits, operators: this.settings.operators };
       const post = readPost(account, text, { ...context, signingKeys: this.#keysOf(stored) });
       if (row === null) this.#countNew(address);
@@ -131,21 +141,106 @@ export class ServiceAccounts {
       } as const;
       return { row: await this.#commit(draft), plan, isNew: row === null };
     });
-    return { ...pushed, published: await this.#deps.publish(account) };
+    const published = await this.#deps.publish(account);
+    if (typeof published === "boolean") return { ...pushed, published };
+    throw new Refusal(
+      502,
+      "HUB",
+      `the account is stored, but the servers refuse it: ${published.reason}`,
+    );
   }
 
-  /** The token that is served; null where there is none. */
+  /** The token that a push replaces. Without it, only the account's own key can sign a push. */
+  async #beforePush(account: string, row: AccountRow | null, text: string): Promise<string | null> {
+    if (row === null) {
+      // A copied file that cannot be read may be newer than the push.
+      if (isPublicKey(account, "account")) await this.served(account);
+      return null;
+    }
+    const token = await this.#token(row);
+    if (!("fault" in token)) return token.jwt;
+    const { issuer } = peekClaims(text.trim());
+    if (issuer === account || this.settings.operators.includes(issuer)) return null;
+    throw unreadable();
+  }
+
+  /** The token that is served; null where there is none. Throws a `Refusal` if it is unreadable. */
   async served(account: string): Promise<string | null> {
-    const { store } = this.#deps;
-    const row = store.row(account);
+    const row = this.#deps.store.row(account);
     if (row?.state === "deleted") return null;
-    const jwt = await store.jwt(account);
+    const token = row === null ? await this.#read(account) : await this.#token(row);
+    if (token === null) return null;
+    if ("fault" in token) throw unreadable();
     // Until a copied file is adopted, only its issuer is checked. Adoption checks its signature.
-    if (row !== null || jwt === null) return jwt;
-    return this.settings.operators.includes(peekClaims(jwt).issuer) ? jwt : null;
+    const isOwn = row !== null || this.settings.operators.includes(peekClaims(token.jwt).issuer);
+    return isOwn ? token.jwt : null;
   }
 
-  /** Edits an account's row. If that changes its token, it signs and publishes a new one. */
+  /** What the servers need for this version of an account. A deleted account has no token. */
+  async delivery(row: AccountRow): Promise<Delivery> {
+    const { signer, operators } = this.settings;
+    return {
+      account: row.account,
+      token: row.state === "deleted" ? null : await this.#token(row),
+      limits: this.limitsOf(row),
+      isClosed: closedReason(row) !== null,
+      operators,
+      sign: (claims, limits) =>
+        signAccount(this.#deps.crypto, signer, claims, limits, row.signedAt),
+    };
+  }
+
+  async #read(account: string): Promise<{ readonly jwt: string } | TokenFault | null> {
+    try {
+      const jwt = await this.#deps.store.jwt(account);
+      return jwt === null ? null : { jwt };
+    } catch (error) {
+      return { fault: messageOf(error) };
+    }
+  }
+
+  /** An account's token. A fault is logged once, until the token has been read again. */
+  async #token(row: AccountRow): Promise<StoredToken | TokenFault> {
+    const { account } = row;
+    const read = (await this.#read(account)) ?? { fault: "its file is missing" };
+    const token = "fault" in read ? read : this.#upToDate(row, read.jwt);
+    if (!("fault" in token)) this.#unreadable.delete(account);
+    else if (this.#unreadable.size < this.#unreadable.add(account).size) {
+      const remedy = "repair the file, or have its owner push the account again";
+      this.#deps.log("error", `The token of ${account} cannot be read: ${token.fault}; ${remedy}`);
+    }
+    return token;
+  }
+
+  /** A file lacks the changes of limits that were made while it was unreadable. */
+  #upToDate(row: AccountRow, jwt: string): StoredToken | TokenFault {
+    const { crypto } = this.#deps;
+    const token = peekToken(row.account, jwt);
+    if (token === null) return DAMAGED;
+    // Outdated claims must not get a newer date, unless the token admits nobody.
+    const isUsable = token.issuedAt >= row.takenAt || closedReason(row) !== null;
+    if (!isUsable || (token.issuedAt >= row.signedAt && !hasOverflow(jwt))) return token;
+    const claims = storedClaims(crypto, jwt);
+    if (claims === null) return DAMAGED;
+    const signed = signAccount(
+      crypto,
+      this.settings.signer,
+      claims,
+      this.limitsOf(row),
+      row.signedAt,
+    );
+    return peekToken(row.account, signed) ?? DAMAGED;
+  }
+
+  async #claims(row: AccountRow): Promise<OwnerClaims | null> {
+    const token = await this.#token(row);
+    return "fault" in token ? null : storedClaims(this.#deps.crypto, token.jwt);
+  }
+
+  /**
+   * Edits an account's row. If that changes its token, it signs and publishes a new one. Rejects
+   * with a `Refusal` if the servers refuse the new limits, unless the service made the change.
+   */
   async change(
     account: string,
     by: string,
@@ -157,7 +252,11 @@ export class ServiceAccounts {
       const draft = { what, by, row: { ...row, ...edit(row) }, ownerClaims: null };
       return { row, next: await this.#commit(draft) };
     });
-    if (next.signedAt !== row.signedAt) await this.#deps.publish(account);
+    // The servers may have refused an earlier attempt at the same change.
+    const isRepeated = what === "suspend" || what === "resume" || what === "plan";
+    if (next.signedAt === row.signedAt && !isRepeated) return next;
+    const published = await this.#deps.publish(account);
+    if (by !== "service") requireLimits(published);
     return next;
   }
 
@@ -182,7 +281,7 @@ export class ServiceAccounts {
         ownerClaims,
       });
     });
-    await this.#deps.publish(account);
+    requireLimits(await this.#deps.publish(account));
     return next;
   }
 
@@ -246,8 +345,9 @@ export class ServiceAccounts {
       this.#mutex.take(account, async () => {
         // A copied resolver folder also contains the system account's token.
         if (store.row(account) !== null || account === this.settings.systemAccount) return;
-        const jwt = await this.served(account);
-        const ownerClaims = jwt === null ? null : storedClaims(crypto, jwt);
+        const jwt = await store.jwt(account);
+        const isOwn = jwt !== null && this.settings.operators.includes(peekClaims(jwt).issuer);
+        const ownerClaims = isOwn ? storedClaims(crypto, jwt) : null;
         if (jwt === null || ownerClaims?.account !== account) {
           log("warn", `${account}.jwt is no token of this account by this operator: left alone`);
           return;
@@ -271,11 +371,8 @@ export class ServiceAccounts {
   #asSigned(row: AccountRow, jwt: string): AccountRow | null {
     const decoded = decodeWhole(this.#deps.crypto, jwt);
     if (!decoded.ok || decoded.claims.issuer !== this.settings.signer.key) return null;
-    const { issuedAt, nats } = decoded.claims;
-    const have = Object.entries(nats["limits"] ?? {});
-    const wanted = this.limitsOf(row);
-    const same =
-      have.length === Object.keys(wanted).length && have.every(([k, v]) => wanted[k] === v);
+    const { issuedAt } = decoded.claims;
+    const same = hasLimits(decoded.claims, this.limitsOf(row));
     return same ? { ...row, takenAt: issuedAt, signedAt: issuedAt, mark: this.#markOf(row) } : null;
   }
 
@@ -303,18 +400,16 @@ export class ServiceAccounts {
     let next: AccountRow = row;
     let jwt: string | undefined;
     if (row.state !== "deleted" && (ownerClaims !== null || mark !== row.mark)) {
-      const claims = ownerClaims ?? storedClaims(crypto, (await store.jwt(row.account)) ?? "");
-      if (claims === null) throw new StoreError(`the token of ${row.account} cannot be read`);
+      const claims = ownerClaims ?? (await this.#claims(store.row(row.account) ?? row));
       // Tools keep the newer token, so each of ours must be newer than any that they hold.
       const now = Math.floor(crypto.now() / 1000);
       const signedAt = Math.max(now, row.signedAt + 1, row.postedAt);
       const takenAt = ownerClaims === null ? row.takenAt : signedAt;
-      next = { ...row, mark, signedAt, takenAt };
+      // An unreadable token stays as it is. The change still counts, so that it can close the account.
+      next = { ...row, mark: claims === null ? "" : mark, signedAt, takenAt };
       const { signer } = this.settings;
-      jwt = signAccount(crypto, signer, claims, this.limitsOf(row), signedAt);
-      if (what === "push" && jwt.length > MAX_TOKEN) {
-        throw new Refusal(413, "TOO_LARGE", "the account is too large for servers: shorten it");
-      }
+      if (claims !== null) jwt = signAccount(crypto, signer, claims, this.limitsOf(row), signedAt);
+      if (what === "push" && jwt !== undefined) checkSigned(crypto, jwt);
     }
     if (by !== "service" && by !== "operator") this.#countWritten(row.account, jwt);
     const record = { at: crypto.now(), by, what, row: next };
@@ -330,11 +425,7 @@ export class ServiceAccounts {
 
   /** The limits in the served token, which can be stricter than the plan's. */
   async signedLimits(row: AccountRow): Promise<Limits> {
-    const ownerClaims = storedClaims(
-      this.#deps.crypto,
-      (await this.#deps.store.jwt(row.account)) ?? "",
-    );
-    return signedLimits(this.limitsOf(row), ownerClaims);
+    return signedLimits(this.limitsOf(row), await this.#claims(row));
   }
 
   /** What the served token allows: nothing while the account is stopped. */
@@ -377,6 +468,33 @@ export class ServiceAccounts {
     const text = "too many new accounts from your address: try again later";
     throw new Refusal(429, "TOO_MANY", text);
   }
+}
+
+const DAMAGED: TokenFault = { fault: "its file is damaged" };
+
+function unreadable(): Refusal {
+  const text = "the service cannot read the account's token now: ask its operator";
+  return new Refusal(503, "STORE", text);
+}
+
+/** Refuses a push whose token no server could read. */
+function checkSigned(crypto: Crypto, jwt: string): void {
+  if (jwt.length > MAX_TOKEN) {
+    throw new Refusal(413, "TOO_LARGE", "the account is too large for servers: shorten it");
+  }
+  const decoded = decodeAs(crypto, jwt, readAccount);
+  if (decoded.ok) return;
+  throw new Refusal(400, "BAD_CLAIMS", `servers could not read the account: ${decoded.error}`);
+}
+
+/** Throws a `Refusal` if the servers have answered, but do not enforce the account's limits. */
+function requireLimits(published: Published): void {
+  if (typeof published === "boolean" || published.isLimited) return;
+  const why =
+    published.cause === "refused"
+      ? `the servers refuse it: ${published.reason}`
+      : "the servers get it only when the account's token can be read again";
+  throw new Refusal(502, "HUB", `the change is stored, but ${why}`);
 }
 
 function taken(row: AccountRow, { ownerClaims, issuedAt, fresh }: Post): AccountRow {

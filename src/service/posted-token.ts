@@ -31,6 +31,9 @@ const MAX_SHARED = 1000;
 /** No valid claim is nested this deeply, and signing unbounded nesting would overflow the stack. */
 const MAX_LEVELS = 32;
 
+/** The largest JavaScript number that fits into a 64-bit integer. */
+const MAX_INTEGER = 2 ** 63 - 1024;
+
 /** The number of errors that a refusal lists. */
 const MAX_LISTED_ERRORS = 20;
 
@@ -186,7 +189,9 @@ function isDeeper(value: unknown, levels: number): boolean {
 }
 
 /** The user's part of an account token. */
-function ownerClaimsOf(token: WholeJwt): OwnerClaims {
+export function ownerClaimsOf(
+  token: Pick<WholeJwt, "subject" | "name" | "expires" | "notBefore" | "nats">,
+): OwnerClaims {
   const nats: Record<string, unknown> = {};
   for (const name of OWNER_CLAIMS)
     if (token.nats[name] !== undefined) nats[name] = token.nats[name];
@@ -200,10 +205,10 @@ function ownerClaimsOf(token: WholeJwt): OwnerClaims {
   return { account, name, expires, notBefore, nats, disallowBearer };
 }
 
-/** The owner's claims in a token that the service signed. */
-export function storedClaims(crypto: Crypto, jwt: string): OwnerClaims | null {
-  const decoded = decodeWhole(crypto, jwt);
-  return decoded.ok && decoded.claims.kind === "account" ? ownerClaimsOf(decoded.claims) : null;
+/** Whether a token has exactly these limits. */
+export function hasLimits({ nats }: WholeJwt, wanted: Limits): boolean {
+  const have = Object.entries(nats["limits"] ?? {});
+  return have.length === Object.keys(wanted).length && have.every(([k, v]) => wanted[k] === v);
 }
 
 /** The plan's limits as they are signed for an account with these claims. */
@@ -222,13 +227,14 @@ export function signAccount(
 ): string {
   const { account, name, expires, notBefore } = ownerClaims;
   const jwt = encodeJwt(crypto, signer.seed, signer.key, {
-    ...(expires > 0 && { exp: expires }),
-    ...(notBefore > 0 && { nbf: notBefore }),
+    // nats-server overflows on an expiry this late, and would end the account at once.
+    ...(expires > 0 && expires <= MAX_INTEGER && { exp: expires }),
+    ...(notBefore > 0 && { nbf: Math.min(notBefore, MAX_INTEGER) }),
     iat: issuedAt,
     name,
     sub: account,
     nats: {
-      ...withinLimits(ownerClaims.nats, limits),
+      ...withinRange(withinLimits(ownerClaims.nats, limits)),
       limits: signedLimits(limits, ownerClaims),
       type: "account",
       version: 2,
@@ -236,6 +242,16 @@ export function signAccount(
   });
   rememberSigned(crypto, jwt);
   return jwt;
+}
+
+/** Decoding rounds the limits of a 64-bit integer to numbers outside its range. */
+function withinRange(nats: OwnerClaims["nats"]): OwnerClaims["nats"] {
+  const clamped = (value: unknown): unknown => {
+    if (typeof value === "number") return Math.max(-MAX_INTEGER, Math.min(value, MAX_INTEGER));
+    if (Array.isArray(value)) return value.map(clamped);
+    return typeof value === "object" && value !== null ? withinRange({ ...value }) : value;
+  };
+  return Object.fromEntries(Object.entries(nats).map(([name, value]) => [name, clamped(value)]));
 }
 
 /**

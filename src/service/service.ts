@@ -14,6 +14,7 @@ import type { ServiceFolder } from "./setup/folder.ts";
 import { askHook } from "./plans/approval-hook.ts";
 import { type HttpAnswer, type HttpRequest, HttpServer, plainText } from "./http/http-server.ts";
 import { HubLink } from "./hub/hub-link.ts";
+import type { Delivery, Published } from "./hub/token-delivery.ts";
 import { hubAddresses } from "./setup/hub-addresses.ts";
 import { type Mail, sendMail } from "./plans/mail.ts";
 import { NodeDisk } from "./store/node-disk.ts";
@@ -68,19 +69,20 @@ export class AccountService {
     const pace = this.#pace;
     this.#hub = new HubLink({
       log,
+      crypto,
       pace,
       connect: () => deps.connect(),
-      handOver: async (account, jwt) => {
+      handOver: async (account, jwt, isCurrent) => {
         if (deps.handOver === undefined) return false;
         // A hub that finds the token in the shared folder does not write it again.
         await store.filed();
-        return deps.handOver(account, jwt);
+        return isCurrent() && deps.handOver(account, jwt);
       },
       accounts: () => this.#accounts(),
-      token: (account) => this.#token(account),
+      delivery: (account) => this.#delivery(account),
       version: (account) => this.#version(account),
     });
-    const publish = (account: string): Promise<boolean> => this.#hub.publish(account);
+    const publish = (account: string): Promise<Published> => this.#hub.publish(account);
     this.#registry = new ServiceAccounts(settingsOf(folder), {
       store,
       crypto,
@@ -228,12 +230,14 @@ export class AccountService {
   *#accounts(): Generator<string> {
     yield this.#system.id;
     for (const row of this.#store.rows()) if (row.state !== "deleted") yield row.account;
+    // The servers may have been down during a deletion, and then still admit the account.
+    for (const row of this.#store.rows()) if (row.state === "deleted") yield row.account;
   }
 
-  async #token(account: string): Promise<{ jwt: string; version: unknown } | null> {
-    const version = this.#version(account);
-    const jwt = account === this.#system.id ? this.#system.jwt : await this.#store.jwt(account);
-    return jwt === null ? null : { jwt, version };
+  async #delivery(account: string): Promise<string | Delivery | null> {
+    if (account === this.#system.id) return this.#system.jwt;
+    const row = this.#store.row(account);
+    return row === null ? null : this.#registry.delivery(row);
   }
 
   #version(account: string): unknown {

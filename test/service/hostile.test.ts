@@ -9,7 +9,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { HubLink } from "../../src/service/hub/hub-link.ts";
 import type { NewKey } from "../../src/service/setup/init.ts";
 import { BackgroundPacer } from "../../src/service/background-pacer.ts";
-import { accountJwt } from "./registry.ts";
+import { accountJwt, crypto } from "./registry.ts";
 import { Rig } from "./service-rig.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -129,7 +129,8 @@ test("a malformed response from the hub does not affect other responses", async 
     connect: async () => connection as unknown as NatsConnection,
     handOver: async () => false,
     accounts: () => [],
-    token: async () => null,
+    crypto,
+    delivery: async () => null,
     version: () => null,
   });
   link.start();

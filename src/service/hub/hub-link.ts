@@ -14,20 +14,35 @@ import {
 } from "../../core/bytes/json-struct.ts";
 import { messageOf, type Millis } from "../../core/index.ts";
 import type { ServiceLog } from "../store/account-store.ts";
+import type { Crypto } from "../../auth/index.ts";
+import { printable } from "../../core/bytes/redaction.ts";
+import {
+  resultOf,
+  TokenDelivery,
+  type Delivery,
+  type Published,
+  type Servers,
+  type Verdict,
+} from "./token-delivery.ts";
 import { HubRequests } from "./hub-requests.ts";
 import type { BackgroundPacer } from "../background-pacer.ts";
 
 export interface HubDeps {
   readonly log: ServiceLog;
+  readonly crypto: Crypto;
   readonly pace: BackgroundPacer;
   /** A new connection, which does not reconnect by itself. */
   connect(): Promise<NatsConnection>;
-  /** Gives a token to a hub in this process. False if a request to the servers is needed. */
-  handOver(account: string, jwt: string): Promise<boolean>;
+  /**
+   * Gives a token to a hub in this process, if it is still current. False if a request to the
+   * servers is needed.
+   */
+  handOver(account: string, jwt: string, isCurrent: () => boolean): Promise<boolean>;
   /** All accounts to publish, the system account first. */
   accounts(): Iterable<string>;
-  /** The token to publish now, with a value that changes whenever the token does. */
-  token(account: string): Promise<{ readonly jwt: string; readonly version: unknown } | null>;
+  /** What to publish now: the system account's token, or a version of another account. */
+  delivery(account: string): Promise<string | Delivery | null>;
+  /** A value that changes whenever the account does. */
   version(account: string): unknown;
 }
 
@@ -49,6 +64,10 @@ const ANSWER_WITHIN: Millis = 2000;
 const RETRY_FIRST: Millis = 100;
 const MAX_RETRY: Millis = 2000;
 const CONCURRENCY = 8;
+/** The rounds between two attempts to read a token, or to close an account despite a refusal. */
+const RETRY_PAUSE = { unreadable: 2, refused: 15 } as const;
+/** A server's reason can quote the owner's claims. */
+const MAX_REASON = 500;
 /** How long to wait for the answer of one more cluster member. */
 const STATS_WITHIN: Millis = 1000;
 
@@ -58,8 +77,10 @@ export class HubLink {
   #hub: HubRequests | null = null;
   #stopped = false;
   #retry: NodeJS.Timeout | null = null;
-  /** Accounts whose token no server acknowledged, to be published again. */
-  readonly #missed = new Set<string>();
+  /** Accounts to publish again, each with the number of rounds to skip before that. */
+  readonly #missed = new Map<string, number>();
+  /** The last refusal of each account, so that a retry does not log it again. */
+  readonly #refusals = new Map<string, string>();
   #running: Promise<void> = Promise.resolve();
   #wake: () => void = () => {};
   #greeted: () => void = () => {};
@@ -97,13 +118,10 @@ export class HubLink {
   /**
    * Publishes an account's token. False if no server took it in time; it is then sent again later.
    */
-  async publish(account: string): Promise<boolean> {
+  async publish(account: string): Promise<Published> {
     const hub = this.#hub;
     // The next connection publishes all accounts anyway.
-    if (hub === null) return false;
-    const done = await this.#publishToken(hub, account);
-    if (!done) this.#missed.add(account);
-    return done;
+    return hub === null ? false : this.#publishToken(hub, account);
   }
 
   /** Publishes a message that nobody has to answer. */
@@ -173,17 +191,14 @@ export class HubLink {
     const accounts = this.#deps.accounts()[Symbol.iterator]();
     const first = accounts.next();
     // Servers may refuse other accounts until they know the system account.
-    if (first.done !== true && !(await this.#publishToken(hub, first.value))) {
-      this.#missed.add(first.value);
-    }
+    if (first.done !== true) await this.#publishToken(hub, first.value);
     this.#greeted();
     let count = 1;
     const worker = async (): Promise<void> => {
       for (let next = accounts.next(); next.done !== true; next = accounts.next()) {
         await this.#deps.pace.pause();
         if (this.#hub !== hub) return;
-        if (await this.#publishToken(hub, next.value)) count++;
-        else this.#missed.add(next.value);
+        if ((await this.#publishToken(hub, next.value)) === true) count++;
       }
     };
     await Promise.all(Array.from({ length: CONCURRENCY }, worker));
@@ -194,32 +209,91 @@ export class HubLink {
 
   async #publishMissed(hub: HubRequests): Promise<void> {
     while (this.#hub === hub) {
-      for (const account of this.#missed) {
-        if (await this.#publishToken(hub, account)) this.#missed.delete(account);
+      for (const [account, pause] of this.#missed) {
+        if (this.#hub !== hub) return;
+        if (pause > 0) this.#missed.set(account, pause - 1);
+        else await this.#publishToken(hub, account);
       }
       await new Promise((resolve) => setTimeout(resolve, MAX_RETRY).unref());
     }
   }
 
-  async #publishToken(hub: HubRequests, account: string): Promise<boolean> {
-    let token = await this.#deps.token(account);
-    // Older servers keep the token that arrives last, and newer ones refuse an outdated one.
-    while (token !== null && token.version !== this.#deps.version(account)) {
-      token = await this.#deps.token(account);
-    }
-    if (token === null || (await this.#deps.handOver(account, token.jwt))) return true;
-    const subject = `$SYS.REQ.ACCOUNT.${account}.CLAIMS.UPDATE`;
-    const answer = await hub.ask(subject, token.jwt, ANSWER_WITHIN);
-    if (answer === null) return false;
+  /** Never rejects, so that one account's fault cannot stop the others. */
+  async #publishToken(hub: HubRequests, account: string): Promise<Published> {
+    const version = this.#deps.version(account);
+    let result: Published;
     try {
-      const { error } = JSON.parse(answer) as { error?: { description?: string } };
-      if (error === undefined) return true;
-      const reason = error.description ?? "no reason";
-      this.#deps.log("error", `The servers refuse the token of ${account}: ${reason}`);
-      return true;
-    } catch {
-      return false;
+      const what = await this.#deps.delivery(account);
+      if (what === null) return true;
+      const servers = this.#servers(hub, account, version);
+      result =
+        typeof what === "string"
+          ? resultOf(await servers.give(what))
+          : await new TokenDelivery(this.#deps.crypto, what, servers).run();
+    } catch (error) {
+      this.#logRefusal(account, `The token of ${account} cannot be sent: ${messageOf(error)}`);
+      result = {
+        reason: messageOf(error),
+        cause: "unreadable",
+        isLimited: false,
+        needsRetry: true,
+      };
     }
+    if (version !== this.#deps.version(account)) return this.#publishToken(hub, account);
+    this.#record(account, result);
+    return result;
+  }
+
+  /** Logs a refusal, and decides whether to publish the account again. */
+  #record(account: string, result: Published): void {
+    if (result === true) this.#refusals.delete(account);
+    else if (result !== false && result.cause === "refused") {
+      this.#logRefusal(account, `The servers refuse the token of ${account}: ${result.reason}`);
+    }
+    if (result === false) this.#missed.set(account, 0);
+    else if (result === true || !result.needsRetry) this.#missed.delete(account);
+    else this.#missed.set(account, RETRY_PAUSE[result.cause]);
+  }
+
+  #logRefusal(account: string, text: string): void {
+    if (this.#refusals.get(account) !== text) this.#deps.log("error", text);
+    this.#refusals.set(account, text);
+  }
+
+  /** The requests for one version of an account. They send nothing once there is a newer one. */
+  #servers(hub: HubRequests, account: string, version: unknown): Servers {
+    const subject = `$SYS.REQ.ACCOUNT.${account}.CLAIMS`;
+    // Older servers keep the token that arrives last, and newer ones refuse an outdated one.
+    const isCurrent = (): boolean => version === this.#deps.version(account);
+    const offer: Servers["offer"] = async (jwt, refusedLater) => {
+      if (!isCurrent()) return false;
+      const max = hub.connection.info?.max_payload ?? Infinity;
+      if (jwt.length > max) return `its ${jwt.length} bytes exceed their max_payload of ${max}`;
+      const later = (answer: string): void => {
+        const verdict = verdictOf(answer);
+        if (typeof verdict !== "string") return;
+        this.#logRefusal(account, `A server refuses the token of ${account}: ${verdict}`);
+        refusedLater?.();
+      };
+      return verdictOf(await hub.ask(`${subject}.UPDATE`, jwt, ANSWER_WITHIN, later));
+    };
+    return {
+      offer,
+      give: async (jwt) => (await this.#deps.handOver(account, jwt, isCurrent)) || offer(jwt),
+      held: () => hub.ask(`${subject}.LOOKUP`, "", ANSWER_WITHIN),
+    };
+  }
+}
+
+function verdictOf(answer: string | null): Verdict {
+  if (answer === null) return false;
+  try {
+    const { error } = JSON.parse(answer) as { error?: { description?: string } };
+    return (
+      error === undefined || printable((error.description ?? "no reason").slice(0, MAX_REASON))
+    );
+  } catch {
+    return false;
   }
 }
 

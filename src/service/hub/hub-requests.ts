@@ -18,15 +18,27 @@ export class HubRequests {
     });
   }
 
-  /** Resolves with null if there is no responder, or after the timeout. */
-  ask(subject: string, payload: string, within: Millis): Promise<string | null> {
+  /**
+   * Resolves with the first answer, or with null if there is no responder or after the timeout.
+   * `later` receives the further answers until the timeout.
+   */
+  ask(
+    subject: string,
+    payload: string,
+    within: Millis,
+    later?: (answer: string) => void,
+  ): Promise<string | null> {
     if (this.#inbox === "") this.#listen();
     return new Promise((resolve) => {
       const reply = `${this.#inbox}.${++this.#last}`;
       const done = (answer: string | null): void => {
+        resolve(answer);
+        if (answer !== null && later !== undefined) {
+          this.#waiting.set(reply, (next) => (next === null ? done(null) : later(next)));
+          return;
+        }
         clearTimeout(timer);
         this.#waiting.delete(reply);
-        resolve(answer);
       };
       const timer = setTimeout(done, within, null);
       this.#waiting.set(reply, done);

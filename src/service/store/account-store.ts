@@ -47,10 +47,14 @@ export class AccountStore {
   /** A failed write may have left bytes after the valid part. */
   #torn = false;
   #indexed: number;
+  /** The journal offset in the index. */
+  #replayFrom: number;
   readonly #waiting: Waiting[] = [];
   #writing: Promise<void> | null = null;
   /** Tokens whose file is not written yet; null if the file must be removed. */
   readonly #unwritten = new Map<string, string | null>();
+  /** Accounts whose failed write has been logged. */
+  readonly #unwritable = new Set<string>();
   #filing: Promise<boolean> | null = null;
   /** Accounts whose files may still be lost in a crash. */
   #unsynced = new Set<string>();
@@ -64,6 +68,7 @@ export class AccountStore {
     this.#rows = rows;
     this.#length = length;
     this.#indexed = length;
+    this.#replayFrom = length;
   }
 
   /** Reads the store, and repairs what a crash left. */
@@ -220,18 +225,28 @@ export class AccountStore {
     return this.#filing;
   }
 
+  /** A token whose file cannot be written stays in memory, and does not delay the others. */
   async #writeFiles(): Promise<boolean> {
     await Promise.resolve();
-    let failed: PromiseSettledResult<void> | undefined;
-    while (this.#unwritten.size > 0 && failed === undefined) {
-      const some = [...take(this.#unwritten, FILES_AT_ONCE)];
-      const results = await Promise.allSettled(some.map(([id, jwt]) => this.#writeFile(id, jwt)));
-      failed = results.find((result) => result.status === "rejected");
+    const failed = new Set<string>();
+    const attempt = async (account: string, jwt: string | null): Promise<void> => {
+      try {
+        await this.#writeFile(account, jwt);
+        this.#unwritable.delete(account);
+      } catch (error) {
+        failed.add(account);
+        if (this.#unwritable.has(account)) return;
+        this.#unwritable.add(account);
+        this.#log("error", `The token of ${account} cannot be written: ${messageOf(error)}`);
+      }
+    };
+    for (;;) {
+      const some = [...take(this.#unwritten, FILES_AT_ONCE, ([account]) => !failed.has(account))];
+      if (some.length === 0) break;
+      await Promise.all(some.map(([account, jwt]) => attempt(account, jwt)));
     }
     this.#filing = null;
-    if (failed?.status !== "rejected") return true;
-    this.#log("error", `Tokens cannot be written to their files: ${messageOf(failed.reason)}`);
-    return false;
+    return failed.size === 0;
   }
 
   async #writeFile(account: string, jwt: string | null): Promise<void> {
@@ -245,7 +260,8 @@ export class AccountStore {
     const length = this.#length;
     // Rows are immutable, so a copy of the list is a snapshot.
     const rows = [...this.#rows.values()];
-    if (!(await this.#settleFiles())) throw new Error("some tokens could not be written");
+    // The next start finds a token without a file only by replaying its part of the journal.
+    const offset = (await this.#settleFiles()) ? length : this.#replayFrom;
     const unsynced = this.#unsynced;
     this.#unsynced = new Set();
     try {
@@ -256,12 +272,13 @@ export class AccountStore {
           await new Promise((resolve) => setTimeout(resolve, SYNCS_REST));
         }
       }
-      await this.#disk.writeIndex(encodeIndex(rows, length));
+      await this.#disk.writeIndex(encodeIndex(rows, offset));
     } catch (error) {
       for (const account of unsynced) this.#unsynced.add(account);
       throw error;
     }
     this.#indexed = length;
+    this.#replayFrom = offset;
   }
 }
 
@@ -270,9 +287,10 @@ const EMPTY_INDEX = (): { rows: Map<string, AccountRow>; offset: number } => ({
   offset: 0,
 });
 
-function* take<T>(items: Iterable<T>, count: number): Generator<T> {
+function* take<T>(items: Iterable<T>, count: number, wanted: (item: T) => boolean): Generator<T> {
   let left = count;
   for (const item of items) {
+    if (!wanted(item)) continue;
     if (left-- <= 0) return;
     yield item;
   }

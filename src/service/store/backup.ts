@@ -14,6 +14,8 @@ import {
 } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { Crypto } from "../../auth/index.ts";
+import { messageOf } from "../../core/index.ts";
+import type { TokenFault } from "../stored-token.ts";
 import type { AccountRow } from "./account-row.ts";
 import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
@@ -22,8 +24,8 @@ import { hasCode } from "../../server/node/os-error.ts";
 import { isUnused } from "../setup/unused-folder.ts";
 import { NodeDisk } from "./node-disk.ts";
 
-/** Copies a service's folder into a new one. */
-export function copyService(from: string, to: string, crypto: Crypto): void {
+/** Copies a service's folder into a new one. Returns the errors of tokens that it had to skip. */
+export function copyService(from: string, to: string, crypto: Crypto): readonly string[] {
   const root = resolve(from);
   const target = resolve(to);
   if (!isUnused(target)) throw new Error(`${target} is not empty`);
@@ -34,19 +36,29 @@ export function copyService(from: string, to: string, crypto: Crypto): void {
   const inStore = (name: string): string => relative(root, join(store, name));
   const first = [FILES.config, FILES.operator, FILES.creds, FILES.keys, inStore("index")];
   // Mails are left out because they contain live secrets. The hub gets its tokens from the service.
+  const skipped: string[] = [];
   for (const name of [...first, inStore("accounts"), inStore("usage"), inStore("journal")]) {
-    copy(join(root, name), join(target, name));
+    copy(join(root, name), join(target, name), name === inStore("accounts") ? skipped : null);
   }
   for (const dir of [join(target, inStore("")), target]) {
     if (existsSync(dir)) syncDirectorySync(dir);
   }
+  return skipped;
 }
 
-function copy(from: string, to: string): void {
+/** With `skipped`, an entry of the folder that cannot be copied does not stop the others. */
+function copy(from: string, to: string, skipped: string[] | null = null): void {
   const found = statSync(from, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) {
     makeFoldersDurably(to, { keepsOwner: false });
-    for (const name of readdirSync(from)) copy(join(from, name), join(to, name));
+    for (const name of readdirSync(from)) {
+      try {
+        copy(join(from, name), join(to, name));
+      } catch (error) {
+        if (skipped === null) throw error;
+        skipped.push(messageOf(error));
+      }
+    }
     syncDirectorySync(to);
     return;
   }
@@ -72,7 +84,7 @@ function copy(from: string, to: string): void {
 
 export interface SavedAccount {
   readonly row: AccountRow;
-  readonly jwt: string;
+  readonly token: { readonly jwt: string } | TokenFault;
 }
 
 /** The accounts of a backup. */
@@ -82,8 +94,12 @@ export async function* savedAccounts(dir: string, crypto: Crypto): AsyncGenerato
   const store = await AccountStore.open({ disk, log: () => undefined });
   try {
     for (const row of store.rows()) {
-      const jwt = await store.jwt(row.account);
-      if (jwt !== null) yield { row, jwt };
+      if (row.state === "deleted") continue;
+      const token = await store.jwt(row.account).then(
+        (jwt) => (jwt === null ? { fault: "the backup has no token for it" } : { jwt }),
+        (error: unknown) => ({ fault: messageOf(error) }),
+      );
+      yield { row, token };
     }
   } finally {
     await store.close();

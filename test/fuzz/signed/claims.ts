@@ -178,7 +178,8 @@ export class Claims {
     };
   }
 
-  tenant(): string {
+  /** A tenant of the account service signs its account itself. */
+  tenant(issuer = OPERATOR): string {
     const granted = { kind: "service", subject: "ask.>" };
     const token = this.#sign("activation", "activation", PARTNER, TENANT.id, granted);
     let template: Json = TEMPLATE;
@@ -189,7 +190,7 @@ export class Claims {
       );
       this.mutated.push(`scope ${writeJson(template)}`);
     }
-    return this.#sign("account", "account", OPERATOR, TENANT.id, {
+    return this.#sign("account", "account", issuer, TENANT.id, {
       limits: { ...LIMITS, mem_storage: -1, disk_storage: -1, streams: -1, consumer: -1 },
       signing_keys: [{ kind: "user_scope", key: ROLE.id, role: "role", template }],
       exports: EXPORTS,

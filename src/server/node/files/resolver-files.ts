@@ -79,7 +79,8 @@ export class JwtDirectory implements JwtFiles {
 
   /** Writes atomically: readers see either the old JWT or the new one. */
   write(account: string, jwt: string, sync: JwtSync = "now"): void {
-    if (this.#sharedText(account) === jwt) {
+    // An unreadable shared file must not keep the account service from closing its account.
+    if (querySystem(() => this.#sharedText(account), null) === jwt) {
       this.remove(account);
       return;
     }

@@ -5,7 +5,7 @@ import type { Command } from "commander";
 import type { NewKey } from "../../../../service/setup/init.ts";
 import { counted } from "../../../../service/plans/plan.ts";
 import { isUnused } from "../../../../service/setup/unused-folder.ts";
-import { CliError } from "../../errors.ts";
+import { CliError, errorText } from "../../errors.ts";
 import { outLine, quote, renderTable, toJson } from "../../text/output.ts";
 import type { ServiceClient } from "../../client/account-service-client.ts";
 
@@ -59,6 +59,10 @@ class Admin {
     return (await this.#client.prove(this.#key, "admin", method, ADMIN + path, body)).body;
   }
 
+  async ping(): Promise<void> {
+    await this.#client.ask("GET", "/healthz");
+  }
+
   async accounts(): Promise<readonly AdminAccount[]> {
     return (await this.ask("GET", ""))["accounts"] as readonly AdminAccount[];
   }
@@ -87,8 +91,9 @@ export function addServiceAdmin(service: Command): void {
     .action(async (dir: string, to: string) => {
       const { copyService } = await import("../../../../service/store/backup.ts");
       const { crypto } = await import("../../client/nsc-store.ts");
-      copyService(dir, to, crypto);
+      const skipped = copyService(dir, to, crypto);
       outLine(`copied ${dir} to ${to}; it holds the service's keys`);
+      failFor(skipped, "copied");
     });
   service
     .command("restore")
@@ -127,17 +132,33 @@ async function restore(dir: string, from: string): Promise<void> {
   const { copyService, savedAccounts } = await import("../../../../service/store/backup.ts");
   const { crypto } = await import("../../client/nsc-store.ts");
   if (isUnused(dir)) {
-    copyService(from, dir, crypto);
+    const skipped = copyService(from, dir, crypto);
     outLine(`restored the service in ${dir}`);
+    failFor(skipped, "copied");
     return;
   }
   const admin = await Admin.of(dir);
   let count = 0;
-  for await (const { row, jwt } of savedAccounts(from, crypto)) {
-    await admin.ask("POST", `/${row.account}/restore`, { row, jwt });
-    count++;
+  const faults: string[] = [];
+  for await (const { row, token } of savedAccounts(from, crypto)) {
+    try {
+      if ("fault" in token) throw new CliError(token.fault);
+      await admin.ask("POST", `/${row.account}/restore`, { row, jwt: token.jwt });
+      count++;
+    } catch (error) {
+      faults.push(`${row.account}: ${errorText(error)}`);
+      // This rejects if the service itself is unreachable, which ends the command.
+      await admin.ping();
+    }
   }
   outLine(`restored ${counted(count, "account")}`);
+  failFor(faults, "restored");
+}
+
+function failFor(faults: readonly string[], done: string): void {
+  if (faults.length === 0) return;
+  const head = `${counted(faults.length, "account")} could not be ${done}:`;
+  throw new CliError([head, ...faults].join("\n"));
 }
 
 function addAccounts(service: Command): void {
