@@ -7,6 +7,7 @@ import type {
   DialFailure,
   DialState,
   Engine,
+  Latin1,
   Link,
   Millis,
   Reason,
@@ -41,6 +42,8 @@ export interface MonitorState {
   readonly closed: ClosedConnections;
   /** Null unless JetStream is running. */
   readonly jetstream: JetStreamView | null;
+  /** With an MQTT port: the subject of a text that looks like a topic, or null. */
+  readonly subjectMeantBy?: ((text: Latin1) => Latin1 | null) | undefined;
   /** Every configured listener, up or not. */
   readonly listeners: readonly ListenerView[];
   /** Every configured remote, up or down, in the configuration's order. */

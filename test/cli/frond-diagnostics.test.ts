@@ -105,6 +105,13 @@ slowTest("explain -c checks the file's rules if it names no monitoring port", as
   match(out, /no fixed monitoring port; add http:/);
 });
 
+slowTest("explain -c names a topic's subject if the file has an MQTT port", async (t) => {
+  const ask = async (text: string) =>
+    (await new Desk(t).run(["explain", "tank/level", "-c", fileWith(text)])).out;
+  match(await ask("server_name: a, jetstream {}, mqtt { port: 1883 }"), /Note: .*"tank\.level"/);
+  doesNotMatch(await ask("server_name: a"), /tank\.level/);
+});
+
 slowTest("a client is told why the server refuses it", async (t) => {
   const server = await startServer({
     leafnodes: { port: -1 },

@@ -33,7 +33,10 @@ import type { MonitorState, RemoteView } from "../state.ts";
 import { shapingNote } from "../link-bytes.ts";
 
 /** The part of a server's state that an explanation needs. */
-export interface ExplainState extends Pick<MonitorState, "remotes" | "spools" | "place"> {
+export interface ExplainState extends Pick<
+  MonitorState,
+  "remotes" | "spools" | "place" | "subjectMeantBy"
+> {
   readonly engine: BaseEngine;
 }
 
@@ -135,7 +138,8 @@ export function* explainLeafLinks(state: ExplainState, options: ExplainOptions):
   const subject = utf8ToLatin1(options.subject);
   if (!isValidLiteral(subject)) {
     if (subject === "") throw new MonitorError(400, "a subject is required");
-    throw new MonitorError(400, `"${options.subject}" is not a valid publish subject`);
+    const invalid = `"${options.subject}" is not a valid publish subject`;
+    throw new MonitorError(400, [invalid, ...topicNotes(state, subject)].join("; "));
   }
   const account = engine.accounts.get(name);
   const remotes = state.remotes.filter((remote) => remote.account === name);
@@ -171,6 +175,7 @@ export function* explainLeafLinks(state: ExplainState, options: ExplainOptions):
     members: [],
     gateways: [],
     notes: [
+      ...topicNotes(state, subject),
       ...spools.flatMap((spool) => spoolNotes(spool, subject)),
       ...notes(account, subject, links),
       ...(advice === null ? [] : [advice]),
@@ -354,6 +359,14 @@ function verdict(state: ExplainState, { crosses, reasons, note }: Verdict): Expl
     })),
     note,
   };
+}
+
+/** A NATS subject may contain a slash, so the verdict stays that of the literal subject. */
+export function topicNotes(state: Pick<ExplainState, "subjectMeantBy">, subject: Latin1): string[] {
+  const meant = state.subjectMeantBy?.(subject) ?? null;
+  if (meant === null) return [];
+  const [topic, converted] = [subject, meant].map((text) => quoteText(latin1ToUtf8(text)));
+  return [`if you mean the MQTT topic ${topic}, check its subject ${converted} instead`];
 }
 
 function notes(

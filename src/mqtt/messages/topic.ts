@@ -126,6 +126,15 @@ export function parseFilter(filter: string): ParsedFilter | null {
   return tokens.includes(null) ? null : { subject: tokens.join(".") as Latin1, queue };
 }
 
+/**
+ * The subject of `text` read as a topic or filter. Null unless its slashes or spaces show that it is
+ * no subject that a topic converts to.
+ */
+export function subjectMeantBy(text: Latin1): Latin1 | null {
+  if (!/[/ ]/.test(text) || subjectOfTopic(topicOfSubject(text) ?? "") === text) return null;
+  return parseFilter(text)?.subject ?? null;
+}
+
 /** The topic filter that a subject with wildcards stands for. Null if there is none. */
 export function filterOfSubject(subject: string): Latin1 | null {
   const special: Readonly<Record<string, string>> = { "*": "+", ">": "#", "/": "" };

@@ -25,6 +25,7 @@ import type { Gateways } from "../gateways/gateways.ts";
 import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { Listeners } from "../listen/listeners.ts";
 import type { Authentication } from "../login/authentication.ts";
+import type { MqttSlot } from "../mqtt/slot.ts";
 import type { DashboardSlot } from "../node/dashboard/slot.ts";
 import type { RosterSlot } from "../roster/slot.ts";
 import type { Routes } from "../routes/routes.ts";
@@ -48,6 +49,7 @@ interface MonitoringHost {
   readonly system: System;
   readonly dashboard: DashboardSlot;
   readonly jetstream: JetStreamSlot;
+  readonly mqtt: MqttSlot;
   readonly spools: SpoolSlot;
   readonly roster: RosterSlot;
   readonly fleet: FleetSlot;
@@ -152,6 +154,7 @@ export class Monitoring {
       }),
       closed: this.closed,
       jetstream: this.#server.jetstream.service?.view ?? null,
+      subjectMeantBy: this.#server.mqtt.service?.subjectMeantBy,
       listeners: listeners.views,
       remotes: remotes.all,
       spools: this.#server.spools.service?.views() ?? [],

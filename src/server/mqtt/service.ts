@@ -18,6 +18,7 @@ import {
   SpooledCopies,
   StoreInterest,
   type StoreLocation,
+  subjectMeantBy,
 } from "../../mqtt/index.ts";
 import { now } from "../../leaf/runtime/clock.ts";
 import { Timer } from "../../leaf/runtime/timer.ts";
@@ -35,6 +36,7 @@ export class MqttService implements MqttHost {
   readonly broker: Broker;
   readonly interest: StoreInterest;
   readonly copies: SpooledCopies;
+  readonly subjectMeantBy = subjectMeantBy;
   settings: MqttSettings;
   readonly #server: MqttServer;
 

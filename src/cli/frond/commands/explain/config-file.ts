@@ -12,8 +12,10 @@ import {
   withMqttCopies,
   withName,
 } from "../../../../core/index.ts";
+import { topicNotes } from "../../../../monitoring/endpoints/explainz.ts";
 import { encodeJson, explainz } from "../../../../monitoring/index.ts";
 import { LATEST_NOTE, prefixNotes } from "../../../../monitoring/spools.ts";
+import { subjectMeantBy } from "../../../../mqtt/messages/topic.ts";
 import { loadServerConfig } from "../../../../server/node/files/image-paths.ts";
 import { nodePlatform } from "../../../../server/node/platform.ts";
 import { configuredLogin, deviceName } from "../../../../server/fleet/login.ts";
@@ -52,7 +54,8 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
   const logger = { debugEnabled: false, traceEnabled: false, log: () => undefined };
   const server = new FrondServer(options, { logger, origin });
   for (const remote of options.leafnodes.remotes) server.remotes.create(remote);
-  const json = encodeJson(finish(explainz(server.monitorState(), question)), 0);
+  const state = { ...server.monitorState(), ...(hasMqtt(options) && { subjectMeantBy }) };
+  const json = encodeJson(finish(explainz(state, question)), 0);
   const answer = JSON.parse(json) as Answer;
   const byRules = ({ reasons = [], ...rest }: Verdict): Verdict => {
     const rules = reasons.filter(({ rule }) => rule !== "link-state");
@@ -69,6 +72,7 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
     ),
     from_file: true,
     notes: [
+      ...topicNotes(state, utf8ToLatin1(question.subject)),
       ...spoolNotes(options, question),
       `the server was not asked: ${why}`,
       "only the file's rules were checked, not the links, subscriptions or the other side's rules",
@@ -76,12 +80,13 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
   };
 }
 
+const hasMqtt = ({ mqtt }: Options): boolean => (mqtt?.port ?? 0) !== 0;
+
 function spoolNotes(options: Options, { account, subject }: Question): string[] {
   const bytes = utf8Bytes(subject);
-  const policy =
-    (options.mqtt?.port ?? 0) === 0
-      ? undefined
-      : { withCopies: withMqttCopies, isUnneeded: () => false };
+  const policy = hasMqtt(options)
+    ? { withCopies: withMqttCopies, isUnneeded: () => false }
+    : undefined;
   const wanted = wantedSpools(options, options.leafnodes.remotes, policy);
   const takes = (one: WantedSpool | null): boolean =>
     one !== null &&
